@@ -1,33 +1,25 @@
 package volume
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/launcher"
 	"github.com/distkit/dist/runtime/passfd"
 )
 
-const (
-	envLaunch = "DIST_DISK_LAUNCH" // makes a process that mounts a disk and becomes another program
-	protocol  = "1"
+const device = "/dev/fuse"
 
-	exitLost = 97 // of a process that was started as one of ours and cannot be one
-
-	device = "/dev/fuse"
-)
+// mounter mounts a disk and then becomes another program.
+var mounter = launcher.Role{Env: "DIST_DISK_LAUNCH", Purpose: "to mount a node's disk"}
 
 // A launch is what a process is to do before it becomes the program of a node.
 type launch struct {
-	Key   string // of the binary that has started it
-	FD    int    // of its socket
 	Mount string // where
 	Path  string // of the program; "": it is only tried whether there can be a mount
 	Dir   string // its working directory; "": as it is
@@ -36,35 +28,19 @@ type launch struct {
 
 // This runs before the code of any package that knows of us.
 func init() {
-	v, ok := os.LookupEnv(envLaunch)
+	var l launch
+	socket, ok := mounter.Assume(&l)
 	if !ok {
 		return
 	}
-	os.Unsetenv(envLaunch)
-	var l launch
-	if _, own, err := host.Binary(); err != nil || json.Unmarshal([]byte(v), &l) != nil || l.Key != protocol+" "+own {
-		return // meant for another program
-	}
-	mustHaveParent(l.FD, "mount")
-	unix.CloseOnExec(l.FD)
 	var f Failed
-	f.Fail(l.run())
-	passfd.Send(l.FD, &f)
-	os.Exit(exitLost)
-}
-
-// mustHaveParent ends a process that has come to its task by an inherited environment: then the
-// other end of the socket fd is not its parent's. The process must not go on to run the tests.
-func mustHaveParent(fd int, task string) {
-	cred, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
-	if err != nil || int(cred.Pid) != os.Getppid() {
-		fmt.Fprintf(os.Stderr, "dist: this process was started to %s a node's disk, but its parent is not at the other end: it stops here instead of running the tests\n", task)
-		os.Exit(exitLost)
-	}
+	f.Fail(l.run(socket))
+	passfd.Send(socket, &f)
+	os.Exit(launcher.ExitLost)
 }
 
 // run returns only if something has failed, and says what, or if nothing is to be run.
-func (l *launch) run() (op string, err error) {
+func (l *launch) run(socket int) (op string, err error) {
 	// What is mounted here is to stay here.
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return "make the mounts of a namespace private", err
@@ -80,12 +56,12 @@ func (l *launch) run() (op string, err error) {
 	if l.Path == "" {
 		return "", nil
 	}
-	if err := passfd.Send(l.FD, &Failed{}, fuse); err != nil {
+	if err := passfd.Send(socket, &Failed{}, fuse); err != nil {
 		return "pass on " + device, err
 	}
 	unix.Close(fuse)
-	if _, err := passfd.Receive(l.FD, &struct{}{}); err != nil {
-		os.Exit(exitLost) // nobody serves the disk, and nobody wants to know
+	if _, err := passfd.Receive(socket, &struct{}{}); err != nil {
+		os.Exit(launcher.ExitLost) // nobody serves the disk, and nobody wants to know
 	}
 	if err := dropRights(l.User); err != nil {
 		return "become the user of the program", err
@@ -116,9 +92,7 @@ func dropRights(user *syscall.Credential) error {
 	if os.Geteuid() == 0 {
 		return nil
 	}
-	// An exec gives an ordinary user what is ambient for this thread, and nothing else. An init
-	// is bound to one.
-	return unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0)
+	return launcher.WithholdCapabilities()
 }
 
 // A Started is a process that is on its way to become a node's program.
@@ -134,7 +108,7 @@ func (v *Volume) Prepare(cmd *exec.Cmd) (*Started, error) {
 	if err := v.open(); err != nil {
 		return nil, err
 	}
-	s, err := prepare(cmd, launch{Mount: v.dir, Path: cmd.Path, Dir: cmd.Dir}, wayHere().flags)
+	s, err := prepare(cmd, launch{Mount: v.dir, Path: cmd.Path, Dir: cmd.Dir}, wayHere().namespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -143,43 +117,19 @@ func (v *Volume) Prepare(cmd *exec.Cmd) (*Started, error) {
 }
 
 // prepare has a command be one that first does what l says.
-func prepare(cmd *exec.Cmd, l launch, namespaces uintptr) (*Started, error) {
-	_, key, err := host.Binary()
-	if err != nil {
-		return nil, err
-	}
-	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return nil, os.NewSyscallError("socketpair", err)
-	}
-	s := &Started{ours: pair[0], theirs: os.NewFile(uintptr(pair[1]), "launch")}
-	cmd.ExtraFiles = append(slices.Clip(cmd.ExtraFiles), s.theirs)
-	l.Key, l.FD = protocol+" "+key, 2+len(cmd.ExtraFiles)
+func prepare(cmd *exec.Cmd, l launch, namespaces launcher.Namespaces) (*Started, error) {
 	attr := syscall.SysProcAttr{}
 	if cmd.SysProcAttr != nil {
 		attr = *cmd.SysProcAttr
 	}
 	l.User, attr.Credential = attr.Credential, nil // who may not mount
-	attr.Cloneflags |= namespaces
-	if namespaces&unix.CLONE_NEWUSER != 0 {
-		// The same user as outside: what runs there finds its files its own.
-		attr.UidMappings = []syscall.SysProcIDMap{{ContainerID: os.Geteuid(), HostID: os.Geteuid(), Size: 1}}
-		attr.GidMappings = []syscall.SysProcIDMap{{ContainerID: os.Getegid(), HostID: os.Getegid(), Size: 1}}
-		attr.AmbientCaps = []uintptr{unix.CAP_SYS_ADMIN}
-	}
-	cmd.SysProcAttr = &attr
-	text, err := json.Marshal(l)
+	namespaces.Apply(&attr)
+	ours, theirs, err := mounter.Prepare(cmd, l)
 	if err != nil {
-		s.Cancel()
 		return nil, err
 	}
-	env := cmd.Env
-	if env == nil {
-		env = os.Environ()
-	}
-	cmd.Env = append(slices.DeleteFunc(slices.Clone(env), func(v string) bool { return strings.HasPrefix(v, envLaunch+"=") }), envLaunch+"="+string(text))
-	cmd.Path = self
-	return s, nil
+	cmd.SysProcAttr = &attr
+	return &Started{ours: ours, theirs: theirs}, nil
 }
 
 // Cancel gives up a start.

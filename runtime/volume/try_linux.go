@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/launcher"
 	"github.com/distkit/dist/runtime/forkexec"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/passfd"
@@ -15,21 +16,17 @@ import (
 
 // A way is how a process gets to mount something.
 type way struct {
-	flags uintptr // namespaces of its own
-	err   error   // there is none
+	namespaces launcher.Namespaces
+	err        error // there is none
 }
 
 // wayHere is found out once: what a machine allows it goes on to allow.
 var wayHere = sync.OnceValue(func() way {
-	flags := []uintptr{unix.CLONE_NEWNS | unix.CLONE_NEWUSER}
-	if os.Geteuid() == 0 { // who may give files to other users only without a user namespace
-		flags = []uintptr{unix.CLONE_NEWNS, flags[0]}
-	}
 	var first error
-	for _, f := range flags {
-		err := tryMount(f)
+	for _, namespaces := range launcher.Candidates(unix.CLONE_NEWNS, unix.CAP_SYS_ADMIN) {
+		err := tryMount(namespaces)
 		if err == nil {
-			return way{flags: f}
+			return way{namespaces: namespaces}
 		}
 		if first == nil {
 			first = err
@@ -49,7 +46,7 @@ func Try() error {
 // TryMount is Try for a binary that has no nodes.
 func TryMount() error { return wayHere().err }
 
-func tryMount(namespaces uintptr) error {
+func tryMount(namespaces launcher.Namespaces) error {
 	cmd := &exec.Cmd{Args: []string{os.Args[0], "(dist: try to mount)"}, Dir: "/"}
 	s, err := prepare(cmd, launch{Mount: os.TempDir()}, namespaces)
 	if err != nil {

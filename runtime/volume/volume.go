@@ -26,7 +26,7 @@ func (u *Unsupported) Error() string {
 func (u *Unsupported) Unwrap() error { return u.Err }
 
 // serve is the life of a process that serves a disk; nil: package disk is not part of this binary.
-var serve func()
+var serve func(requests int)
 
 // errUnlinked is of a binary whose bootstrap does not import package disk.
 var errUnlinked = errors.New("package disk is not part of the test binary")

@@ -1,7 +1,6 @@
 package namespaces
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -16,12 +15,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/forkexec"
+	"github.com/distkit/dist/internal/launcher"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/passfd"
@@ -33,13 +31,9 @@ type Network struct {
 	hosts []*Host
 	ports []uint16 // that nodes listen on
 
-	cmd      *exec.Cmd // the switch
-	pid      int       // of it
-	said     *bytes.Buffer
-	lifeline *os.File // its write end
-
-	asking   sync.Mutex
-	requests int // a socket; -1 after Close
+	asking sync.Mutex
+	server *launcher.Server // the switch; nil after Close
+	pid    int              // of it
 
 	setting    sync.Mutex // conditions change one after the other
 	conditions map[network.Pair]network.Condition
@@ -66,7 +60,7 @@ type Host struct {
 // hostPorts, a node reaches at its own 127.0.0.1. Where there are no networks to
 // be had, the error is a *network.Unsupported.
 func Between(nodes int, ports []string, addr func(node int, port string) string, hostPorts ...int) (*Network, error) {
-	n := &Network{requests: -1, forwarders: newForwarders()}
+	n := &Network{forwarders: newForwarders()}
 	at := make(map[netip.Addr]bool)
 	var all [][]netip.AddrPort
 	for i := range nodes {
@@ -135,7 +129,7 @@ func Try() error { return try(network.Condition{Cut: true}) }
 func TryShaping() error { return try(network.Condition{Delay: time.Millisecond}) }
 
 func try(c network.Condition) error {
-	n := &Network{requests: -1, forwarders: newForwarders()}
+	n := &Network{forwarders: newForwarders()}
 	for i := range 2 {
 		n.hosts = append(n.hosts, &Host{n: n, node: i, addr: netip.AddrFrom4([4]byte{127, 77, 77, byte(i + 1)})})
 	}
@@ -155,18 +149,7 @@ func (n *Network) start() error {
 	for _, h := range n.hosts {
 		r.Addrs = append(r.Addrs, h.addr)
 	}
-	ways := []*syscall.SysProcAttr{{
-		Setpgid: true, Cloneflags: unix.CLONE_NEWUSER | unix.CLONE_NEWNET,
-		// The same user as outside: what runs there finds its files its own.
-		UidMappings: []syscall.SysProcIDMap{{ContainerID: os.Geteuid(), HostID: os.Geteuid(), Size: 1}},
-		GidMappings: []syscall.SysProcIDMap{{ContainerID: os.Getegid(), HostID: os.Getegid(), Size: 1}},
-		AmbientCaps: []uintptr{unix.CAP_NET_ADMIN, unix.CAP_SYS_ADMIN, unix.CAP_NET_BIND_SERVICE, unix.CAP_NET_RAW},
-	}}
-	if os.Geteuid() == 0 {
-		// With all rights there is no need to be a user of another kind, who has
-		// less of them.
-		ways = append([]*syscall.SysProcAttr{{Setpgid: true, Cloneflags: unix.CLONE_NEWNET}}, ways...)
-	}
+	ways := launcher.Candidates(unix.CLONE_NEWNET, unix.CAP_NET_ADMIN, unix.CAP_SYS_ADMIN, unix.CAP_NET_BIND_SERVICE, unix.CAP_NET_RAW)
 	var err error
 	for _, how := range ways {
 		if err = n.run(how); err == nil {
@@ -179,50 +162,13 @@ func (n *Network) start() error {
 	return fmt.Errorf("no networks could be made for them: %w", err)
 }
 
-// self is this binary, also where the file has been removed since.
-const self = "/proc/self/exe"
-
-// answerTime is how long the switch may take to answer.
-const answerTime = 60 * time.Second
-
 // run starts the switch.
-func (n *Network) run(how *syscall.SysProcAttr) error {
-	_, key, err := host.Binary()
+func (n *Network) run(how launcher.Namespaces) error {
+	server, err := switchRole.Start("the networks of a cluster", how)
 	if err != nil {
 		return err
 	}
-	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return os.NewSyscallError("socketpair", err)
-	}
-	theirs := os.NewFile(uintptr(pair[1]), "switch")
-	defer theirs.Close()
-	n.requests = pair[0]
-	read, write, err := os.Pipe()
-	if err != nil {
-		n.stop()
-		return err
-	}
-	defer read.Close()
-	n.lifeline, n.said = write, new(bytes.Buffer)
-	patience := unix.NsecToTimeval(answerTime.Nanoseconds())
-	unix.SetsockoptTimeval(pair[0], unix.SOL_SOCKET, unix.SO_RCVTIMEO, &patience)
-	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "GOCOVERDIR=") })
-	n.cmd = &exec.Cmd{
-		Path:        self,
-		Args:        []string{os.Args[0], "(dist: the networks of a cluster)"},
-		Dir:         "/",
-		Env:         append(env, envSwitch+"="+protocol+" "+key),
-		Stderr:      n.said,
-		ExtraFiles:  []*os.File{theirs, read},
-		SysProcAttr: how,
-	}
-	if err := forkexec.Start(n.cmd); err != nil {
-		n.cmd = nil
-		n.stop()
-		return err
-	}
-	n.pid = n.cmd.Process.Pid
+	n.server, n.pid = server, server.PID()
 	children.Store(n.pid, true)
 	return nil
 }
@@ -231,19 +177,10 @@ func (n *Network) run(how *syscall.SysProcAttr) error {
 func (n *Network) stop() {
 	n.asking.Lock()
 	defer n.asking.Unlock()
-	if n.cmd != nil {
-		n.cmd.Process.Kill()
-		n.cmd.Wait()
-		n.cmd = nil
+	if n.server != nil {
+		n.server.Close()
+		n.server = nil
 		children.Delete(n.pid)
-	}
-	if n.requests >= 0 {
-		unix.Close(n.requests)
-		n.requests = -1
-	}
-	if n.lifeline != nil {
-		n.lifeline.Close()
-		n.lifeline = nil
 	}
 }
 
@@ -251,23 +188,18 @@ func (n *Network) stop() {
 func (n *Network) ask(r request, descriptors ...int) (a reply, got []int, err error) {
 	n.asking.Lock()
 	defer n.asking.Unlock()
-	if n.requests < 0 {
+	if n.server == nil {
 		return a, nil, net.ErrClosed
 	}
-	if err = passfd.Send(n.requests, &r, descriptors...); err == nil {
-		got, err = passfd.Receive(n.requests, &a)
-	}
+	got, err = n.server.Call(&r, &a, descriptors...)
 	if err == passfd.ErrLost {
 		return a, nil, fmt.Errorf("%s: %w", r.Op, err)
 	}
 	if err != nil {
-		// What is asked next would get the answer to this.
-		n.cmd.Process.Kill()
-		n.cmd.Wait()
 		if errors.Is(err, unix.EAGAIN) {
-			err = fmt.Errorf("the process that has the nodes' networks did not answer in %v, and was killed: %w", answerTime, err)
+			err = fmt.Errorf("the process that has the nodes' networks did not answer in %v, and was killed: %w", launcher.ReplyTimeout, err)
 		}
-		if said, _, _ := bytes.Cut(bytes.TrimSpace(n.said.Bytes()), []byte("\n")); len(said) > 0 {
+		if said, _, _ := strings.Cut(n.server.Stderr(), "\n"); said != "" {
 			err = fmt.Errorf("%w: %s", err, said)
 		}
 		if errors.Is(err, io.EOF) || errors.Is(err, unix.EPIPE) || errors.Is(err, unix.ECONNRESET) {
@@ -548,7 +480,7 @@ func (h *Host) Start(cmd *exec.Cmd) error {
 		}
 		return &os.PathError{Op: "fork/exec", Path: cmd.Path, Err: err}
 	}
-	if filepath.Base(cmd.Path) == filepath.Base(self) {
+	if filepath.Base(cmd.Path) == filepath.Base(launcher.Self) {
 		children.Store(a.PID, true)
 	}
 	if cmd.Process, err = os.FindProcess(a.PID); err != nil {

@@ -69,7 +69,7 @@ func TestMain(m *testing.M) {
 			fmt.Println(err)
 			os.Exit(1)
 		}
-		fmt.Println(n.cmd.Process.Pid)
+		fmt.Println(n.pid)
 		select {}
 	}
 }
@@ -612,14 +612,14 @@ func TestSetAgain(t *testing.T) {
 	set := func(m map[network.Pair]network.Condition) {
 		t.Helper()
 		n.asking.Lock()
-		requests := n.requests
-		n.requests = -1
+		server := n.server
+		n.server = nil
 		n.asking.Unlock()
 		if err := n.Set(m); !errors.Is(err, net.ErrClosed) {
 			t.Fatalf("a change without anybody to do it: %v", err)
 		}
 		n.asking.Lock()
-		n.requests = requests
+		n.server = server
 		n.asking.Unlock()
 		if err := n.Set(m); err != nil {
 			t.Fatal(err)
@@ -652,7 +652,7 @@ func TestSetAgain(t *testing.T) {
 func TestSwitchIsKilled(t *testing.T) {
 	n := open(t, 2)
 	cmd, _ := command(t, n.Host(0), "wait")
-	unix.Kill(n.cmd.Process.Pid, unix.SIGKILL)
+	unix.Kill(n.pid, unix.SIGKILL)
 	err := n.Set(cutOff(network.Pair{From: 0, To: 1}))
 	if err == nil || !strings.Contains(err.Error(), "has ended") {
 		t.Errorf("a cut without a switch: %v", err)

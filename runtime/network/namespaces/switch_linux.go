@@ -8,48 +8,20 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
-	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/launcher"
 	"github.com/distkit/dist/runtime/forkexec"
-	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/passfd"
 )
 
-const (
-	envSwitch = "DIST_SWITCH" // makes a switch, with its descriptors
-	protocol  = "1"
+var switchRole = launcher.Role{Env: "DIST_SWITCH", Purpose: "as the switch of a cluster's networks"}
 
-	fdRequests = 3 // where requests come from
-	fdLifeline = 4 // the read end of a pipe that is closed when the test process ends
-
-	exitLost = 97 // of a process that was started as a switch and cannot be one
-)
-
-// This runs before the code of any package that knows of us. What the process
-// is, is told by the variable and by what descriptor 3 is: a socket that its
-// parent has made.
-func init() {
-	v, ok := os.LookupEnv(envSwitch)
-	if !ok {
-		return
-	}
-	os.Unsetenv(envSwitch)
-	version, key, _ := strings.Cut(v, " ")
-	if _, own, err := host.Binary(); err != nil || version != protocol || key != own {
-		return // meant for another program
-	}
-	cred, err := unix.GetsockoptUcred(fdRequests, unix.SOL_SOCKET, unix.SO_PEERCRED)
-	if err != nil || int(cred.Pid) != os.Getppid() {
-		fmt.Fprintln(os.Stderr, "dist: this process was started as the switch of a cluster's networks, but its parent is not at the other end: it stops here instead of running the tests")
-		os.Exit(exitLost)
-	}
-	(&networkSwitch{}).serve()
-	os.Exit(0)
-}
+// This runs before the code of any package that knows of us.
+func init() { switchRole.Serve(new(networkSwitch).serve) }
 
 // A networkSwitch is the networks of a cluster, from within. All is done by the
 // main thread, to which an init is bound: which network it is in is a matter of
@@ -79,16 +51,12 @@ type place struct {
 }
 
 // serve does what it is asked until nobody asks any more.
-func (s *networkSwitch) serve() {
-	unix.CloseRange(fdRequests, ^uint(0)>>1, unix.CLOSE_RANGE_CLOEXEC)
-	unix.CloseOnExec(fdRequests)
-	unix.CloseOnExec(fdLifeline)
-	holdLifeline()
-	dropAmbient()
+func (s *networkSwitch) serve(requests int) {
+	launcher.WithholdCapabilities()
 	runtime.LockOSThread() // threads that the runtime starts are not to be in a node's network
 	for {
 		var r request
-		fds, err := passfd.Receive(fdRequests, &r)
+		fds, err := passfd.Receive(requests, &r)
 		if err != nil && err != passfd.ErrLost {
 			return
 		}
@@ -102,41 +70,14 @@ func (s *networkSwitch) serve() {
 		}
 		passfd.CloseAll(fds)
 		if made < 0 {
-			err = passfd.Send(fdRequests, &a)
+			err = passfd.Send(requests, &a)
 		} else {
-			err = passfd.Send(fdRequests, &a, made)
+			err = passfd.Send(requests, &a, made)
 			unix.Close(made)
 		}
 		if err != nil {
 			return
 		}
-	}
-}
-
-// holdLifeline has the kernel kill this process when the test process ends, even
-// while it is stopped.
-func holdLifeline() {
-	_, err := unix.FcntlInt(fdLifeline, unix.F_SETOWN, os.Getpid())
-	if err == nil {
-		_, err = unix.FcntlInt(fdLifeline, unix.F_SETSIG, int(unix.SIGKILL))
-	}
-	if err == nil {
-		unix.FcntlInt(fdLifeline, unix.F_SETFL, unix.O_ASYNC|unix.O_NONBLOCK)
-	}
-}
-
-// dropAmbient has what is started from here have no more rights than it would
-// have outside. This process keeps its own.
-func dropAmbient() {
-	unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0)
-	if os.Geteuid() == 0 {
-		return
-	}
-	h := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
-	var data [2]unix.CapUserData
-	if unix.Capget(&h, &data[0]) == nil {
-		data[0].Inheritable, data[1].Inheritable = 0, 0
-		unix.Capset(&h, &data[0])
 	}
 }
 
