@@ -1,9 +1,10 @@
 package network
 
 import (
-	"errors"
 	"fmt"
 	"time"
+
+	"github.com/distkit/dist/internal/fault"
 )
 
 // A Pair is one direction of traffic between two nodes of a cluster, by index:
@@ -18,7 +19,7 @@ type Condition struct {
 	Jitter    time.Duration // and up to so much more, at random; order is kept
 	Bandwidth int64         // bytes a second; 0: as many as the machine bears
 	Loss      float64       // the part of the packets that is lost, by chance: 0 to 1
-	Seed      uint64        // what Loss loses follows from it, where the backend decides that
+	Seed      uint64        // Loss and Jitter follow from it, where the backend decides that
 }
 
 // Faults are the faults of one cluster's network. It is safe for concurrent use.
@@ -54,35 +55,10 @@ func (e *Unsupported) Error() string {
 // Across returns the pairs between groups of n nodes, in both directions. Nodes
 // that are in no group form one more. Errors call nodes by name.
 func Across(n int, groups [][]int, name func(node int) string) ([]Pair, error) {
-	const none = -1
-	of := make([]int, n)
-	for i := range of {
-		of[i] = none
-	}
-	for g, group := range groups {
-		if len(group) == 0 {
-			return nil, fmt.Errorf("group %d is empty", g+1)
-		}
-		for _, i := range group {
-			if i < 0 || i >= n {
-				return nil, fmt.Errorf("there is no node with index %d in a cluster of %d", i, n)
-			}
-			if of[i] != none {
-				return nil, fmt.Errorf("%s is in two groups, or twice in one", name(i))
-			}
-			of[i] = g
-		}
-	}
+	links, err := fault.Across(n, groups, name)
 	var pairs []Pair
-	for from := range n {
-		for to := range n {
-			if of[from] != of[to] {
-				pairs = append(pairs, Pair{from, to})
-			}
-		}
+	for _, l := range links {
+		pairs = append(pairs, Pair(l))
 	}
-	if pairs == nil {
-		return nil, errors.New("all nodes are in one group: nothing is parted")
-	}
-	return pairs, nil
+	return pairs, err
 }

@@ -1,0 +1,84 @@
+package fault
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// A Cluster is what an [Injector] needs of the cluster that it acts on.
+type Cluster struct {
+	Nodes     []Node
+	Executors map[Layer]Executor
+	// Allow returns why the cluster takes no op now. do names the op, and begins the error.
+	Allow   func(do string) error
+	Running func(node int) bool
+	Seed    func() (uint64, error) // of the test
+	Record  func(Event)
+}
+
+// A Node is one of a Cluster.
+type Node struct {
+	Name    string
+	Program string // "" for the test binary
+	Place   Place
+}
+
+// An Executor carries out the ops of one layer. It gets one op of the network at a time, and
+// one of each node's process or disk.
+type Executor interface {
+	// Execute returns when the op has taken effect. Its error begins with c.Do, or is a diagnosis.
+	Execute(ctx context.Context, c Change) (Result, error)
+	// Close ends the faults that would get in the way of the nodes' cleanups.
+	Close() error
+}
+
+// A Change is an op that has been checked.
+type Change struct {
+	Entry
+	Do            string // names the op in errors: "kill node-1"
+	Before, After Ledger
+}
+
+// Node returns the index of the node of a process or disk op.
+func (c Change) Node() int { return c.Targets[0].From }
+
+// Unknown is the number of hits where nobody can count them.
+const Unknown = -1
+
+// A Result is what an executor says of an op.
+type Result struct {
+	Hits   int64        // of an op that has all its hits at once
+	Count  func() int64 // returns the hits so far of any other op
+	Detail fmt.Stringer // what came of it, for the log; may be nil
+	PID    int          // of the node's process afterwards, for the log; 0 if there is none
+	Anyway bool         // it has taken effect in spite of the error
+}
+
+// An Applied is an op that has taken effect.
+type Applied struct {
+	Op     Op
+	Text   string       // "cut node-1 → node-2"
+	Hits   int64        // so far, or Unknown; 0 for a repair
+	Detail fmt.Stringer // of its Result
+}
+
+// An Event says that an op was applied, has failed, or has ended.
+type Event struct {
+	Applied
+	Began  time.Time
+	Err    error
+	Ended  bool   // an op that lasted is over, and its hits are final
+	Active Ledger // from now on; not set with Ended
+}
+
+// A Log is where a test hears of its ops.
+type Log struct {
+	T    interface{ Helper() }
+	Logf func(format string, args ...any)
+	Fail func(error) // fails the test; nil: errors are logged, and left to the caller
+}
+
+type noTest struct{}
+
+func (noTest) Helper() {}

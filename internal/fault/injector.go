@@ -1,0 +1,326 @@
+package fault
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// An Injector applies ops to one cluster. It is safe for concurrent use.
+type Injector struct {
+	*state
+	log   Log
+	seeds *Seeds // nil: those of the current schedule, or of the test
+}
+
+// state is shared by all Injectors of a cluster.
+type state struct {
+	cluster  Cluster
+	topology func() *topology // most tests never need it
+
+	mu      sync.Mutex
+	lanes   map[lane]*sync.Mutex
+	ledger  Ledger
+	records map[int]*record // by ID; nil for an op that is under way or has failed
+	order   []*record       // as they took effect
+	lastID  int
+	closed  bool
+
+	test      *Seeds // nil until an op needs it
+	numbered  uint64
+	schedules []*Seeds
+}
+
+// A lane is what takes one op at a time. Ops in different lanes end none of each other, and
+// must not wait for each other: a restart may need a heal to become ready.
+type lane struct {
+	layer Layer
+	node  int // 0 for the network
+}
+
+type record struct {
+	Applied
+	count func() int64 // nil if Hits is final
+}
+
+// New returns an Injector that logs nothing.
+func New(c Cluster) *Injector {
+	s := &state{cluster: c, lanes: make(map[lane]*sync.Mutex), records: make(map[int]*record)}
+	s.topology = sync.OnceValue(func() *topology {
+		names := make([]string, len(c.Nodes))
+		for i, n := range c.Nodes {
+			names[i] = n.Name
+		}
+		return newTopology(names)
+	})
+	return &Injector{state: s, log: Log{T: noTest{}, Logf: func(string, ...any) {}}}
+}
+
+// Logging returns an Injector for the same cluster that tells a test of its ops.
+func (in *Injector) Logging(log Log) *Injector { return &Injector{in.state, log, in.seeds} }
+
+// Apply checks an op, executes it, records it and logs it. It returns when the op has taken
+// effect. The result has the op with its ID and seed, also after an error: an op that nodes
+// bypass is active all the same, and has to be undone.
+func (in *Injector) Apply(ctx context.Context, op Op) (Applied, error) {
+	in.log.T.Helper()
+	a := attempt{Event: Event{Applied: Applied{Op: op}, Began: time.Now()}, words: words{done: "given " + op.Kind}}
+	if a.Err = in.check(&a); a.Err == nil {
+		in.execute(ctx, &a)
+	} else {
+		a.Active = in.active()
+		in.cluster.Record(a.Event)
+	}
+	switch {
+	case a.Err == nil:
+		in.log.Logf("dist: %s", a.line())
+	case in.log.Fail == nil:
+		in.log.Logf("dist: %s was not %s: %v", a.Op.Subject(), a.done, a.Err)
+	default:
+		in.log.Fail(a.Err)
+	}
+	return a.Applied, a.Err
+}
+
+// An attempt is an op on its way through Apply.
+type attempt struct {
+	Event
+	words
+	kind     *Kind
+	reach    reach
+	testSeed uint64 // 0 unless the op's seed follows from it
+	pid      int
+}
+
+// check refuses an op that cannot be applied, and gives any other its ID and seed.
+func (in *Injector) check(a *attempt) (err error) {
+	k := Lookup(a.Op.Kind)
+	if k == nil {
+		return fmt.Errorf("apply op %d: there is no fault of kind %q: if a later release of dist has saved it, use that release", a.Op.ID, a.Op.Kind)
+	}
+	a.kind = k
+	a.reach, err = in.topology().resolve(k, &a.Op)
+	in.describe(a)
+	if refused := in.cluster.Allow(a.do); refused != nil {
+		return refused
+	}
+	if err == nil && k.check != nil {
+		err = k.check(a.Op.Args)
+	}
+	if err == nil {
+		err = in.checkPlaces(k, a.reach.targets)
+	}
+	if err == nil {
+		err = in.identify(a)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", a.do, err)
+	}
+	return nil
+}
+
+func (in *Injector) checkPlaces(k *Kind, targets []Target) error {
+	for _, t := range targets {
+		n := in.cluster.Nodes[t.From]
+		if k.Places&n.Place != 0 {
+			continue
+		}
+		remedy := fmt.Sprintf("give [program.%s] a `package` or `command` instead of `image`", n.Program)
+		switch {
+		case n.Place == InPod:
+			remedy = `set engine = "process" in [cluster]`
+		case k.Needs&NeedFailpoints != 0:
+			remedy = fmt.Sprintf("give [program.%s] a `package` instead of `image`, and failpoints = true", n.Program)
+		}
+		return fmt.Errorf("%s is a %v, and a fault of kind %s does not work there: %s", n.Name, n.Place, k.Name, remedy)
+	}
+	return nil
+}
+
+func (in *Injector) identify(a *attempt) (err error) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	op := &a.Op
+	if _, taken := in.records[op.ID]; taken || op.ID < 0 {
+		return fmt.Errorf("the id %d is taken or negative: give each op an id of its own, or none", op.ID)
+	}
+	op.ID = cmp.Or(op.ID, in.lastID+1)
+	in.records[op.ID], in.lastID = nil, max(in.lastID, op.ID)
+	a.testSeed, err = in.seed(a.kind, op)
+	return err
+}
+
+// execute hands an op to its executor, and enters it into the ledger and the recording.
+func (in *Injector) execute(ctx context.Context, a *attempt) {
+	c := Change{Entry: Entry{a.Op, a.kind, a.reach.targets}, Do: a.do}
+	at := lane{layer: a.kind.Layer}
+	if at.layer != Network {
+		at.node = c.Node()
+	}
+	defer in.lock(at)()
+	if a.Err = in.cluster.Allow(a.do); a.Err != nil { // the test has ended meanwhile
+		return
+	}
+	c.Before = in.active()
+	c.After, _ = c.Before.with(a.kind, a.Op, a.reach)
+	// A process counts for itself, and cannot be asked once it is paused or gone.
+	countsFirst := at.layer == Process
+	if countsFirst {
+		in.count(c.Before.On(Process, at.node))
+	}
+
+	r, err := in.cluster.Executors[at.layer].Execute(ctx, c)
+	a.Err, a.Hits, a.Detail, a.pid = err, r.Hits, r.Detail, r.PID
+	if r.Detail != nil {
+		a.Text += ": " + r.Detail.String()
+	}
+
+	var ended []Op
+	in.mu.Lock()
+	if (err == nil || r.Anyway) && !in.closed {
+		in.ledger, ended = in.ledger.with(a.kind, a.Op, a.reach) // other lanes may have changed it
+		rec := &record{Applied: a.Applied}
+		if a.Op.Lasts() {
+			rec.count = r.Count
+		}
+		in.records[a.Op.ID], in.order = rec, append(in.order, rec)
+	}
+	a.Active = in.ledger
+	in.mu.Unlock()
+	in.cluster.Record(a.Event)
+	if !countsFirst {
+		in.count(ended)
+	}
+	in.end(ended)
+}
+
+func (in *Injector) lock(at lane) (unlock func()) {
+	in.mu.Lock()
+	mu := in.lanes[at]
+	if mu == nil {
+		mu = new(sync.Mutex)
+		in.lanes[at] = mu
+	}
+	in.mu.Unlock()
+	mu.Lock()
+	return mu.Unlock
+}
+
+func (in *Injector) active() Ledger {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.ledger
+}
+
+// IsActive reports whether the op with an ID holds anywhere.
+func (in *Injector) IsActive(id int) bool {
+	return slices.ContainsFunc(in.active(), func(e Entry) bool { return e.Op.ID == id })
+}
+
+// count brings the hits of some ops up to date.
+func (in *Injector) count(ops []Op) {
+	for _, op := range ops {
+		in.mu.Lock()
+		r := in.records[op.ID]
+		count := r.count
+		in.mu.Unlock()
+		if count == nil {
+			continue
+		}
+		hits := count() // may ask another process
+		in.mu.Lock()
+		if r.count != nil && (hits > r.Hits || r.Hits <= 0) { // what was counted is never forgotten
+			r.Hits = hits
+		}
+		in.mu.Unlock()
+	}
+}
+
+// end makes the hits of ops final, and records them.
+func (in *Injector) end(ops []Op) {
+	for _, op := range ops {
+		in.mu.Lock()
+		r := in.records[op.ID]
+		r.count = nil
+		e := Event{Applied: r.Applied, Began: time.Now(), Ended: true}
+		in.mu.Unlock()
+		in.cluster.Record(e)
+	}
+}
+
+// Applied returns the ops that have taken effect, in that order, with their hits so far.
+func (in *Injector) Applied() []Applied {
+	if in.cluster.Allow("count hits") == nil {
+		in.count(in.active().ops())
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	all := make([]Applied, len(in.order))
+	for i, r := range in.order {
+		all[i] = r.Applied
+	}
+	return all
+}
+
+// Replay applies ops of another run, in order, and stops at the first error. It skips an op
+// whose node is not in the state for it, such as the pause of a node that is down: the op that
+// led to that state may have been deleted.
+func (in *Injector) Replay(ctx context.Context, ops []Op) error {
+	in.log.T.Helper()
+	for _, op := range ops {
+		if state := in.obstacle(op); state != "" {
+			in.log.Logf("dist: skipped op %d (%s): %s is %s", op.ID, op.Kind, op.Subject(), state)
+		} else if _, err := in.Apply(ctx, op); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (in *Injector) obstacle(op Op) string {
+	k := Lookup(op.Kind)
+	if k == nil || k.Needs&NeedRunning == 0 {
+		return ""
+	}
+	r, err := in.topology().resolve(k, &op)
+	if err != nil {
+		return "" // Apply says it
+	}
+	node := r.targets[0].From
+	switch {
+	case !in.cluster.Running(node):
+		return "down"
+	case k.Needs&NeedFailpoints != 0 && slices.ContainsFunc(in.active().On(Process, node), func(op Op) bool { return op.Kind == Pause }):
+		return "paused"
+	}
+	return ""
+}
+
+// Close ends the active ops, and returns what has gone wrong with that. Cluster.Allow must
+// refuse ops by then.
+func (in *Injector) Close() (errs []error) {
+	in.mu.Lock()
+	lanes := slices.Collect(maps.Keys(in.lanes))
+	in.mu.Unlock()
+	for _, at := range lanes {
+		if at.layer != Process { // which may be waiting for the others to be healed
+			in.lock(at)()
+		}
+	}
+	for _, layer := range slices.Sorted(maps.Keys(in.cluster.Executors)) {
+		if err := in.cluster.Executors[layer].Close(); err != nil {
+			errs = append(errs, err)
+		}
+	}
+	in.mu.Lock()
+	ops := in.ledger.ops()
+	in.ledger, in.closed = nil, true
+	in.mu.Unlock()
+	in.count(ops)
+	in.end(ops)
+	return errs
+}

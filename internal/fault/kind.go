@@ -1,0 +1,134 @@
+package fault
+
+import (
+	"slices"
+	"strings"
+)
+
+// A Kind is a row of the table [Kinds].
+type Kind struct {
+	Name    string
+	Methods []string // of package dist that make it: "Link.Cut"
+	Nemesis []string // the functions of package nemesis that make it
+	Layer   Layer
+	Needs   Need
+	Places  Place  // where the nodes may run
+	Hits    string // what its hits count; "" for a repair
+	Band    Band   // how the report draws it while it lasts; "" if it is over at once
+	Effect  Effect // on traffic, for a network fault
+
+	cover  func(*Op, *topology) (reach, error) // finds its targets; nil: its one node
+	ends   func(op, active Op) bool            // within its scope; nil: it ends nothing
+	check  func(Args) error                    // nil: it takes no arguments
+	off    func(Args) bool                     // these arguments only end earlier ops
+	random func(Args) bool                     // with these arguments it needs a seed
+	say    func(Op) words
+}
+
+// words are what is said of an op.
+type words struct {
+	do     string // for errors, and the events of the network: "delay node-1 → node-2"
+	done   string // for the log, after the subject: "delayed by 5ms to 7ms"
+	amount string // for the events of the network, after do: "5ms to 7ms"
+}
+
+// A Layer is what an op acts on. Each has an [Executor].
+type Layer int
+
+// The layers.
+const (
+	Process Layer = iota
+	Network
+	Disk
+)
+
+// A Need is a set of things that an op depends on.
+type Need uint8
+
+// The needs. A cluster has links and disks only if distgen has seen that its test needs them.
+const (
+	NeedNetwork    Need = 1 << iota
+	NeedShaping         // a network that can delay, throttle and drop
+	NeedDisk            // a file system of the node's own
+	NeedFailpoints      // a program that was built with them
+	NeedRunning         // the node's process exists
+)
+
+func (n Need) String() string {
+	return members(n, "network", "shaping", "disk", "failpoints", "a running node")
+}
+
+// A Place is a set of places where nodes run.
+type Place uint8
+
+// The places.
+const (
+	InProcess Place = 1 << iota
+	InContainer
+	InPod
+	Anywhere = InProcess | InContainer | InPod
+)
+
+func (p Place) String() string { return members(p, "process", "container", "pod") }
+
+func members[Set ~uint8](set Set, names ...string) string {
+	var in []string
+	for i, name := range names {
+		if set&(1<<i) != 0 {
+			in = append(in, name)
+		}
+	}
+	return strings.Join(in, ", ")
+}
+
+// A Band is a style in which the report draws the time of a fault.
+type Band string
+
+// The bands.
+const (
+	BandCut   Band = "cut"
+	BandPause Band = "pause"
+	BandSlow  Band = "slow" // the node works on, impaired
+	BandDisk  Band = "disk"
+)
+
+// Lookup returns the row of a kind, or nil.
+func Lookup(name string) *Kind {
+	for i := range Kinds {
+		if Kinds[i].Name == name {
+			return &Kinds[i]
+		}
+	}
+	return nil
+}
+
+// Needing returns the names of the faults that have any of these needs.
+func Needing(need Need) (names []string) {
+	for _, k := range Kinds {
+		if k.Needs&need != 0 && k.Hits != "" {
+			names = append(names, k.Name)
+		}
+	}
+	return names
+}
+
+// NeedsOf returns what a cluster must be prepared for if its test names a function, such as
+// "Cluster.Partition", "Node.Disk" or "nemesis.Halves".
+func NeedsOf(function string) (need Need) {
+	name, scheduled := strings.CutPrefix(function, "nemesis.")
+	makes := func(method string) bool {
+		receiver, _, _ := strings.Cut(method, ".")
+		return method == function || receiver == selectors[function]
+	}
+	for _, k := range Kinds {
+		if k.Hits != "" && (scheduled && slices.Contains(k.Nemesis, name) || slices.ContainsFunc(k.Methods, makes)) {
+			need |= k.Needs
+		}
+	}
+	return need
+}
+
+// verb is the say of a kind without arguments.
+func verb(do, done string) func(Op) words {
+	return func(op Op) words { return words{do: do + " " + op.Subject(), done: done} }
+}

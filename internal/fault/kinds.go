@@ -1,0 +1,287 @@
+package fault
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// The names of the kinds.
+const (
+	Kill      = "kill"
+	Stop      = "stop"
+	Restart   = "restart"
+	RestartAs = "restart-as"
+	Pause     = "pause"
+	Resume    = "resume"
+	Failpoint = "failpoint"
+	PowerOff  = "power-off"
+
+	DiskFull = "disk-full"
+	DiskFail = "disk-fail"
+	DiskSlow = "disk-slow"
+	DiskHeal = "disk-heal"
+
+	Partition = "partition"
+	Isolate   = "isolate"
+	Cut       = "cut"
+	Sever     = "sever"
+	Delay     = "delay"
+	Bandwidth = "bandwidth"
+	Loss      = "loss"
+	Reset     = "reset"
+	Heal      = "heal"
+)
+
+// Args are the arguments of all kinds. Each kind reads its own.
+type Args struct {
+	Program string `json:"program,omitempty"` // a [program.NAME]
+	Name    string `json:"name,omitempty"`    // of a failpoint
+	Terms   string `json:"terms,omitempty"`   // in gofail's syntax
+
+	Files  string        `json:"files,omitempty"` // a pattern; "": all files
+	Reads  bool          `json:"reads,omitempty"`
+	Writes bool          `json:"writes,omitempty"`
+	Syncs  bool          `json:"syncs,omitempty"`
+	Errno  syscall.Errno `json:"errno,omitempty"`
+
+	Delay    time.Duration `json:"delay,omitempty"`
+	Jitter   time.Duration `json:"jitter,omitempty"`
+	Rate     int64         `json:"rate,omitempty"`     // bytes per second
+	Fraction float64       `json:"fraction,omitempty"` // of the packets, 0 to 1
+}
+
+// MaxDelay is the longest delay of a link, and the longest jitter.
+const MaxDelay = time.Hour
+
+// selectors are the methods of package dist that return a type whose methods make faults.
+var selectors = map[string]string{"Cluster.Link": "Link", "Cluster.Links": "Link", "Node.Disk": "Disk"}
+
+// Kinds is the table of all kinds of op.
+var Kinds = []Kind{
+	{
+		Name: Kill, Methods: []string{"Node.Kill"}, Nemesis: []string{"Kill", "Crash"},
+		Layer: Process, Places: Anywhere, Hits: "processes signalled",
+		ends: all, say: verb("kill", "killed"),
+	},
+	{
+		Name: Stop, Methods: []string{"Node.Stop"}, Nemesis: []string{"Stop"},
+		Layer: Process, Places: Anywhere, Hits: "nodes stopped",
+		ends: all, say: verb("stop", "stopped"),
+	},
+	{
+		Name: Restart, Methods: []string{"Node.Restart"}, Nemesis: []string{"Restart"},
+		Layer: Process, Places: Anywhere, Hits: "nodes started",
+		ends: all, say: verb("restart", "restarted"),
+	},
+	{
+		Name: RestartAs, Methods: []string{"Node.RestartAs"}, Nemesis: []string{"RestartAs"},
+		Layer: Process, Places: Anywhere, Hits: "nodes started",
+		ends: all,
+		say: func(op Op) words {
+			return words{do: "restart " + op.Subject() + " as " + op.Args.Program, done: "restarted as " + op.Args.Program}
+		},
+	},
+	{
+		Name: Pause, Methods: []string{"Node.Pause"}, Nemesis: []string{"Pause"},
+		Layer: Process, Needs: NeedRunning, Places: Anywhere, Hits: "processes signalled", Band: BandPause,
+		ends: only(Pause), say: verb("pause", "paused"),
+	},
+	{
+		Name: Resume, Methods: []string{"Node.Resume"},
+		Layer: Process, Needs: NeedRunning, Places: Anywhere,
+		ends: only(Pause), say: verb("resume", "resumed"),
+	},
+	{
+		Name: Failpoint, Methods: []string{"Node.Failpoint"}, Nemesis: []string{"Failpoint"},
+		Layer: Process, Needs: NeedFailpoints | NeedRunning, Places: InProcess | InPod, Hits: "evaluations", Band: BandSlow,
+		ends: func(op, active Op) bool { // a name may have the path of its package before it
+			a, b := "/"+op.Args.Name, "/"+active.Args.Name
+			return active.Kind == Failpoint && (strings.HasSuffix(a, b) || strings.HasSuffix(b, a))
+		},
+		off: noTerms,
+		say: func(op Op) words {
+			w := words{do: "set failpoint " + op.Args.Name + " of " + op.Subject(), done: "given failpoint " + op.Args.Name + "=" + op.Args.Terms}
+			if noTerms(op.Args) {
+				w.done = "rid of failpoint " + op.Args.Name
+			}
+			return w
+		},
+	},
+	{
+		Name: PowerOff, Methods: []string{"Node.PowerOff"}, Nemesis: []string{"PowerOff"},
+		Layer: Process, Needs: NeedDisk, Places: InProcess, Hits: "bytes lost",
+		ends: all, random: func(Args) bool { return true }, say: verb("take the power of", "powered off"),
+	},
+
+	{
+		Name: DiskFull, Methods: []string{"Disk.Full"}, Nemesis: []string{"DiskFull"},
+		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations failed", Band: BandDisk,
+		check: checkFiles, say: func(op Op) words { return diskWords(op, "is full") },
+	},
+	{
+		Name: DiskFail, Methods: []string{"Disk.Fail"}, Nemesis: []string{"DiskFail", "DiskFailSyncs"},
+		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations failed", Band: BandDisk,
+		check: func(a Args) error {
+			const kernelOnly = 512 // FUSE refuses a reply with such a number, and the node would hang
+			if a.Errno == 0 || a.Errno >= kernelOnly {
+				return fmt.Errorf("%d is not an error number: pass one such as syscall.EIO", a.Errno)
+			}
+			return checkFiles(a)
+		},
+		say: func(op Op) words { return diskWords(op, "fails: "+op.Args.Errno.Error()) },
+	},
+	{
+		Name: DiskSlow, Methods: []string{"Disk.Slow"}, Nemesis: []string{"DiskSlow"},
+		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations delayed", Band: BandDisk,
+		check: func(a Args) error {
+			if a.Delay < 0 {
+				return fmt.Errorf("slower by %v: a delay must not be negative", a.Delay)
+			}
+			return checkFiles(a)
+		},
+		say: func(op Op) words { return diskWords(op, "is slower by "+op.Args.Delay.String()) },
+	},
+	{
+		Name: DiskHeal, Methods: []string{"Disk.Heal"},
+		Layer: Disk, Needs: NeedDisk, Places: InProcess,
+		ends: all, say: verb("heal the disk of", "has a disk without faults"),
+	},
+
+	{
+		Name: Partition, Methods: []string{"Cluster.Partition"}, Nemesis: []string{"Halves", "Isolate"},
+		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held", Band: BandCut, Effect: Held,
+		cover: betweenSides, ends: only(Partition, Isolate, Cut, Sever),
+		say: func(op Op) words { return words{do: "partition " + op.sides(","), done: "parted: " + op.sides(", ")} },
+	},
+	{
+		Name: Isolate, Methods: []string{"Cluster.Isolate"},
+		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held", Band: BandCut, Effect: Held,
+		cover: aroundNode, say: verb("isolate", "isolated"),
+	},
+	{
+		Name: Cut, Methods: []string{"Link.Cut"}, Nemesis: []string{"Bridge", "Ring", "CutInbound", "CutOutbound"},
+		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held", Band: BandCut, Effect: Held,
+		cover: links, say: verb("cut", "cut"),
+	},
+	{
+		Name: Sever, Methods: []string{"Link.Sever"}, Nemesis: []string{"Sever", "SeverHalves"},
+		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held or reset", Band: BandCut, Effect: Held | Broken,
+		cover: links, say: verb("sever", "severed"),
+	},
+	{
+		Name: Delay, Methods: []string{"Link.Delay"}, Nemesis: []string{"Slow"},
+		Layer: Network, Needs: NeedNetwork | NeedShaping, Places: Anywhere, Hits: "connections and datagrams delayed", Band: BandSlow, Effect: Slowed,
+		cover: links, ends: only(Delay),
+		check: func(a Args) error {
+			switch {
+			case a.Delay < 0 || a.Jitter < 0:
+				return fmt.Errorf("by %v and up to %v more: a delay must not be negative", a.Delay, a.Jitter)
+			case a.Delay > MaxDelay || a.Jitter > MaxDelay:
+				return fmt.Errorf("by %v and up to %v more: the longest is %v; to stop all traffic, use Cut", a.Delay, a.Jitter, MaxDelay)
+			}
+			return nil
+		},
+		off:    func(a Args) bool { return a.Delay == 0 && a.Jitter == 0 },
+		random: func(a Args) bool { return a.Jitter > 0 },
+		say: func(op Op) words {
+			span := fmt.Sprintf("%v to %v", op.Args.Delay, op.Args.Delay+op.Args.Jitter)
+			w := words{do: "delay " + op.Subject(), done: "delayed by " + span, amount: span}
+			if op.Args.Jitter == 0 {
+				w.amount = op.Args.Delay.String()
+			}
+			return w
+		},
+	},
+	{
+		Name: Bandwidth, Methods: []string{"Link.Bandwidth"},
+		Layer: Network, Needs: NeedNetwork | NeedShaping, Places: Anywhere, Hits: "connections and datagrams delayed", Band: BandSlow, Effect: Slowed,
+		cover: links, ends: only(Bandwidth),
+		check: func(a Args) error {
+			if a.Rate < 0 {
+				return fmt.Errorf("to %d bytes a second: a bandwidth must not be negative", a.Rate)
+			}
+			return nil
+		},
+		off: func(a Args) bool { return a.Rate == 0 },
+		say: func(op Op) words {
+			rate := fmt.Sprintf("%d bytes a second", op.Args.Rate)
+			return words{do: "slow down " + op.Subject(), done: "limited to " + rate, amount: rate}
+		},
+	},
+	{
+		Name: Loss, Methods: []string{"Link.Loss"}, Nemesis: []string{"Lossy"},
+		Layer: Network, Needs: NeedNetwork | NeedShaping, Places: Anywhere, Hits: "datagrams dropped", Band: BandSlow, Effect: Dropped,
+		cover: links, ends: only(Loss),
+		check: func(a Args) error {
+			if !(a.Fraction >= 0 && a.Fraction <= 1) {
+				return fmt.Errorf("the fraction must be from 0 to 1, and is %v", a.Fraction)
+			}
+			return nil
+		},
+		off:    func(a Args) bool { return a.Fraction == 0 },
+		random: func(Args) bool { return true },
+		say: func(op Op) words {
+			percent := fmt.Sprintf("%.4g %%", 100*op.Args.Fraction)
+			return words{do: "lose packets of " + op.Subject(), done: "loses " + percent + " of the packets", amount: percent}
+		},
+	},
+	{
+		Name: Reset, Methods: []string{"Link.Reset"},
+		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections reset",
+		cover: links, say: verb("reset", "reset"),
+	},
+	{
+		Name: Heal, Methods: []string{"Cluster.Heal", "Link.Heal"},
+		Layer: Network, Needs: NeedNetwork, Places: Anywhere,
+		cover: linksOrGroup, ends: all,
+		say: func(op Op) words {
+			if len(op.Peers) == 0 {
+				return words{do: "heal the network", done: "healed"}
+			}
+			return words{do: "heal " + op.Subject(), done: "healed"}
+		},
+	},
+}
+
+// all ends every op of the same layer.
+func all(_, _ Op) bool { return true }
+
+// only ends the ops of some kinds.
+func only(kinds ...string) func(_, active Op) bool {
+	return func(_, active Op) bool { return slices.Contains(kinds, active.Kind) }
+}
+
+func noTerms(a Args) bool {
+	terms := strings.TrimSpace(a.Terms)
+	return terms == "" || terms == "off"
+}
+
+func checkFiles(a Args) error {
+	if _, err := path.Match(a.Files, ""); err != nil {
+		return fmt.Errorf("Files(%q): %w", a.Files, err)
+	}
+	return nil
+}
+
+func diskWords(op Op, state string) words {
+	var selected []string
+	if op.Args.Reads {
+		selected = append(selected, "reads")
+	}
+	if op.Args.Writes {
+		selected = append(selected, "writes")
+	}
+	if op.Args.Syncs {
+		selected = append(selected, "syncs")
+	}
+	for _, what := range []string{strings.Join(selected, " and "), op.Args.Files} {
+		if what != "" {
+			state += ", for " + what
+		}
+	}
+	return words{do: "have the disk of " + op.Subject() + " fail", done: "disk " + state}
+}

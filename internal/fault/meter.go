@@ -1,0 +1,77 @@
+package fault
+
+import (
+	"slices"
+	"sync"
+)
+
+// An Effect is a set of things that faults do to traffic.
+type Effect uint8
+
+// The effects.
+const (
+	Held    Effect = 1 << iota // stopped at a cut
+	Slowed                     // queued for a delay or a bandwidth
+	Dropped                    // lost by chance
+	Broken                     // reset
+)
+
+// A Meter attributes what a network does to traffic to the ops that have caused it. The
+// network knows only the state of each link, which several ops may share. The zero Meter is
+// ready for use, and safe for concurrent use.
+type Meter struct {
+	mu    sync.Mutex
+	links map[Target][]*Entry
+	hits  map[int]int64 // by op
+}
+
+// Counted holds the ops that have counted a connection, so that each counts it once. It is
+// guarded by the Meter.
+type Counted struct{ ops []int }
+
+// Watch sets the ops that get hits from now on.
+func (m *Meter) Watch(active Ledger) {
+	links := make(map[Target][]*Entry)
+	for i, e := range active {
+		for _, t := range e.Targets {
+			links[t] = append(links[t], &active[i])
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.links = links
+}
+
+// Hit counts an effect on a connection, or on a datagram if c is nil. A negative end of the
+// link stands for any node: the sender may be gone before it was identified.
+func (m *Meter) Hit(link Target, effect Effect, c *Counted) {
+	if c == nil {
+		c = new(Counted)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	entries := m.links[link]
+	if link.From < 0 || link.To < 0 {
+		for t, more := range m.links {
+			if t.From == link.From || t.To == link.To {
+				entries = append(entries, more...)
+			}
+		}
+	}
+	for _, e := range entries {
+		if id := e.Op.ID; e.Kind.Effect&effect != 0 && !slices.Contains(c.ops, id) {
+			if m.hits == nil {
+				m.hits = make(map[int]int64)
+			}
+			m.hits[id]++
+			c.ops = append(c.ops, id)
+		}
+	}
+}
+
+// Hits returns the count of an op, by its ID.
+func (m *Meter) Hits(op int) int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.hits[op]
+}

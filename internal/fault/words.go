@@ -1,0 +1,72 @@
+package fault
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// describe finds the words of an op, and the text of its event.
+func (in *Injector) describe(a *attempt) {
+	a.words = a.kind.say(a.Op)
+	if id := a.Op.Undoes; id != 0 {
+		a.amount = fmt.Sprintf("undo op %d, which was not applied", id)
+		in.mu.Lock()
+		if r := in.records[id]; r != nil {
+			a.amount = "undo " + r.Text
+		}
+		in.mu.Unlock()
+		a.done = "healed (" + a.amount + ")"
+	} else if a.amount != "" && a.Op.IsRepair() {
+		a.amount = "none"
+	}
+	switch {
+	case a.kind.Layer != Network:
+		a.Text = a.Op.Subject() + " " + a.done
+	case a.amount == "":
+		a.Text = a.do
+	default:
+		a.Text = a.do + ": " + a.amount
+	}
+}
+
+// line is what the test's log says of an op that has succeeded.
+func (a *attempt) line() string {
+	line := a.Op.Subject() + " " + a.done
+	if a.Detail != nil {
+		line += ": " + a.Detail.String()
+	}
+	if a.testSeed != 0 && !a.Op.IsRepair() {
+		line += fmt.Sprintf(", by DIST_SEED=%d,", a.testSeed)
+	}
+	line += " in " + time.Since(a.Began).Round(10*time.Microsecond).String()
+	if a.pid != 0 {
+		line += fmt.Sprintf(" (pid %d)", a.pid)
+	}
+	return line
+}
+
+// Idle says in a line which faults have had no hits; "" if there is none. That is no failure:
+// a test may cut an idle link on purpose.
+func Idle(applied []Applied) string {
+	var idle []string
+	faults := 0
+	for _, a := range applied {
+		if a.Op.IsRepair() {
+			continue
+		}
+		faults++
+		if a.Hits == 0 && a.Op.Kind != PowerOff { // which has killed its node, if nothing else
+			idle = append(idle, a.Text)
+		}
+	}
+	if idle == nil {
+		return ""
+	}
+	const most = 3
+	line := fmt.Sprintf("%d of %d faults hit nothing: %s", len(idle), faults, strings.Join(idle[:min(len(idle), most)], "; "))
+	if len(idle) > most {
+		line += fmt.Sprintf("; and %d more", len(idle)-most)
+	}
+	return line
+}

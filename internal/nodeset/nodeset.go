@@ -1,0 +1,72 @@
+// Package nodeset writes sets of node names as ranges, and reads them back.
+package nodeset
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// mostNodes is how many names a range may stand for.
+const mostNodes = 100_000
+
+// Format writes names of nodes briefly, in order: "node-1…3,node-7".
+func Format(names []string) string {
+	names = slices.Clone(names)
+	slices.SortFunc(names, Compare)
+	var b strings.Builder
+	for i := 0; i < len(names); {
+		stem, first := numbered(names[i])
+		last := i
+		for first > 0 && last+1 < len(names) && names[last+1] == stem+strconv.Itoa(first+last+1-i) {
+			last++
+		}
+		if i > 0 {
+			b.WriteByte(',')
+		}
+		b.WriteString(names[i])
+		if last > i {
+			b.WriteString("…" + strconv.Itoa(first+last-i))
+		}
+		i = last + 1
+	}
+	return b.String()
+}
+
+// Compare has node-2 before node-10.
+func Compare(a, b string) int {
+	stem, n := numbered(a)
+	other, m := numbered(b)
+	return cmp.Or(strings.Compare(stem, other), cmp.Compare(n, m), strings.Compare(a, b))
+}
+
+// Parse returns the names that Format has written.
+func Parse(nodes string) (names []string) {
+	for part := range strings.SplitSeq(nodes, ",") {
+		from, to, ranged := strings.Cut(part, "…")
+		stem, first := numbered(from)
+		last, err := strconv.Atoi(to)
+		if !ranged || first == 0 || err != nil || last < first || last-first >= mostNodes {
+			if part != "" {
+				names = append(names, part)
+			}
+			continue
+		}
+		for i := first; i <= last; i++ {
+			names = append(names, stem+strconv.Itoa(i))
+		}
+	}
+	return names
+}
+
+// numbered takes "node-12" apart. The number is 0 if there is none, or one that is written in
+// another way than numbers of nodes are.
+func numbered(name string) (stem string, n int) {
+	stem = strings.TrimRight(name, "0123456789")
+	digits := name[len(stem):]
+	if n, err := strconv.Atoi(digits); err == nil && strconv.Itoa(n) == digits {
+		return stem, n
+	}
+	return name, 0
+}

@@ -1,0 +1,22 @@
+// Package private lets an exported type carry a value that only this module can reach.
+//
+// Every exported name is supported for ever, and so is each internal type that it
+// exposes. A struct that embeds a [Field] under an unexported alias gains no exported name:
+//
+//	type injector = private.Field[*fault.Injector]
+//	type Cluster struct{ injector }
+package private
+
+// A Field holds the value.
+type Field[T any] struct{ value T }
+
+// Wrap returns a Field that holds v.
+func Wrap[T any](v T) Field[T] { return Field[T]{v} }
+
+func (f Field[T]) unwrap() T { return f.value }
+
+// A Holder is a Field, or a struct that embeds one.
+type Holder[T any] interface{ unwrap() T }
+
+// Get returns the value that h holds.
+func Get[T any](h Holder[T]) T { return h.unwrap() }
