@@ -2,10 +2,10 @@ package dist
 
 import (
 	"context"
-	"fmt"
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -31,13 +31,7 @@ import (
 // only if distgen has seen the call.
 func (n *Node) PowerOff(ctx context.Context) error {
 	n.held.T().Helper()
-	begin := time.Now()
-	lost, err := n.node.PowerOff(ctx)
-	what := "powered off"
-	if err == nil {
-		what += ": " + lost.String()
-	}
-	return n.done("power-off", what, begin, err)
+	return n.apply(ctx, fault.PowerOff, fault.Args{})
 }
 
 // A Disk is the disk that a node has its directory on, [Node.Dir], or a part of what is on it. Its
@@ -52,8 +46,8 @@ func (n *Node) PowerOff(ctx context.Context) error {
 // As with other faults of a [Node], an error also fails the test. What is needed is what
 // [Node.PowerOff] needs.
 type Disk struct {
-	n     *Node
-	fault volume.Fault
+	n        *Node
+	selected fault.Args
 }
 
 // Disk returns the node's disk.
@@ -63,7 +57,7 @@ func (n *Node) Disk() *Disk { return &Disk{n: n} }
 // is in directories that match. A pattern without a slash selects names in all directories.
 func (d *Disk) Files(pattern string) *Disk {
 	c := *d
-	c.fault.Files = pattern
+	c.selected.Files = pattern
 	return &c
 }
 
@@ -71,14 +65,14 @@ func (d *Disk) Files(pattern string) *Disk {
 // not among it.
 func (d *Disk) Writes() *Disk {
 	c := *d
-	c.fault.Ops |= volume.Write
+	c.selected.Writes = true
 	return &c
 }
 
 // Syncs selects fsync and its like.
 func (d *Disk) Syncs() *Disk {
 	c := *d
-	c.fault.Ops |= volume.Sync
+	c.selected.Syncs = true
 	return &c
 }
 
@@ -86,7 +80,7 @@ func (d *Disk) Syncs() *Disk {
 // removed.
 func (d *Disk) Full() error {
 	d.n.held.T().Helper()
-	return d.fail("disk-full", "is full", func(f *volume.Fault) { f.Full = true })
+	return d.n.apply(context.Background(), fault.DiskFull, d.selected)
 }
 
 // Fail has writes and syncs fail with an error such as syscall.EIO, or only those that are
@@ -96,26 +90,24 @@ func (d *Disk) Full() error {
 // Linux takes the pages for written. PowerOff shows that.
 func (d *Disk) Fail(errno syscall.Errno) error {
 	d.n.held.T().Helper()
-	return d.fail("disk-fail", fmt.Sprintf("fails: %v", errno), func(f *volume.Fault) {
-		f.Errno = errno
-		if f.Ops == 0 {
-			f.Ops = volume.Write | volume.Sync
-		}
-	})
+	args := d.selected
+	args.Errno = errno
+	return d.n.apply(context.Background(), fault.DiskFail, args)
 }
 
 // Slow has each read, write and sync take longer, or only those that are selected. What the kernel
 // has in memory is read as fast as ever. A node that waits for its disk can still be killed.
 func (d *Disk) Slow(delay time.Duration) error {
 	d.n.held.T().Helper()
-	return d.fail("disk-slow", fmt.Sprintf("is slower by %v", delay), func(f *volume.Fault) { f.Delay = delay })
+	args := d.selected
+	args.Delay = delay
+	return d.n.apply(context.Background(), fault.DiskSlow, args)
 }
 
 // Heal ends all faults of the node's disk, whatever is selected.
 func (d *Disk) Heal() error {
 	d.n.held.T().Helper()
-	begin := time.Now()
-	return d.n.done("disk-heal", "has a disk without faults", begin, d.n.node.HealDisk("heal the disk of "+d.n.Name()))
+	return d.n.apply(context.Background(), fault.DiskHeal, fault.Args{})
 }
 
 // Lost is what a power failure has undone. String has it in a line.
@@ -124,20 +116,3 @@ type Lost = volume.Lost
 // Lost returns what the last [Node.PowerOff] has undone. The zero Lost is nothing: a test that always
 // gets that has taken the power at moments when everything was synced.
 func (d *Disk) Lost() Lost { return d.n.node.Lost() }
-
-func (d *Disk) fail(event, what string, set func(*volume.Fault)) error {
-	d.n.held.T().Helper()
-	begin, f := time.Now(), d.fault
-	set(&f)
-	what = "disk " + what
-	switch f.Ops {
-	case volume.Write:
-		what += ", for writes"
-	case volume.Sync:
-		what += ", for syncs"
-	}
-	if f.Files != "" {
-		what += ", for " + f.Files
-	}
-	return d.n.done(event, what, begin, d.n.node.FailDisk("have the disk of "+d.n.Name()+" fail", f))
-}

@@ -10,11 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -50,9 +51,10 @@ func Require(t testing.TB, opts ...Option) *Cluster {
 		t.Fatalf("dist.Require: %v", err)
 	}
 	h := runtime.Require(t, r)
-	c := &Cluster{held: h, nodes: make([]*Node, len(h.Nodes))}
+	faults := private.Wrap(private.Get(h.Lease).Logging(fault.Log{T: h.T(), Logf: h.Logf, Fail: h.Fail}))
+	c := &Cluster{held: h, injector: faults, nodes: make([]*Node, len(h.Nodes))}
 	for i, n := range h.Nodes {
-		c.nodes[i] = &Node{held: h, node: n, place: i}
+		c.nodes[i] = &Node{held: h, injector: faults, node: n, place: i}
 	}
 	return c
 }
@@ -173,6 +175,7 @@ type Cluster struct {
 	held  *runtime.Held
 	nodes []*Node
 	group string // "": it is the whole cluster
+	injector
 }
 
 // ID returns the name of the cluster. No other cluster has the same name. Groups have the name
@@ -186,7 +189,7 @@ func (c *Cluster) Size() int { return len(c.nodes) }
 // Network faults are those of links among them; for links between groups, see [Cluster.Links].
 // Group panics if there is no group of that name.
 func (c *Cluster) Group(name string) *Cluster {
-	part := &Cluster{held: c.held, group: name}
+	part := &Cluster{held: c.held, injector: c.injector, group: name}
 	var names []string
 	for _, n := range c.nodes {
 		g := n.node.Group()
@@ -315,8 +318,8 @@ type Missing = runtime.Missing
 type Node struct {
 	held  *runtime.Held
 	node  *manager.Node
-	place int  // among all nodes of the test
-	tried bool // errors do not fail the test, see Try
+	place int // among all nodes of the test
+	injector
 }
 
 // Name returns the node's name, "node-1" for index 0, or "worker-1" if it is in the group
@@ -431,7 +434,7 @@ func (n *Node) Wait(ctx context.Context) (Exit, error) {
 // status and its last lines.
 func (n *Node) Try() *Node {
 	tried := *n
-	tried.tried = true
+	tried.injector = private.Wrap(private.Get(n).Logging(fault.Log{T: n.held.T(), Logf: n.held.Logf}))
 	return &tried
 }
 
@@ -447,7 +450,7 @@ func (n *Node) Try() *Node {
 // that is paused, or that does not react within 2 seconds, is lost.
 func (n *Node) Kill() error {
 	n.held.T().Helper()
-	return n.fault("kill", "killed", n.node.Kill)
+	return n.apply(context.Background(), fault.Kill, fault.Args{})
 }
 
 // Stop ends the node gracefully. On a node of the test binary the context of
@@ -456,7 +459,7 @@ func (n *Node) Kill() error {
 // killed.
 func (n *Node) Stop(ctx context.Context) error {
 	n.held.T().Helper()
-	return n.fault("stop", "stopped", func() error { return n.node.Stop(ctx) })
+	return n.apply(ctx, fault.Stop, fault.Args{})
 }
 
 // Restart starts the node again with the same name, addresses and Dir. A node
@@ -465,7 +468,7 @@ func (n *Node) Stop(ctx context.Context) error {
 // that ran before the restart do not start again by themselves: call them again.
 func (n *Node) Restart(ctx context.Context) error {
 	n.held.T().Helper()
-	return n.fault("restart", "restarted", func() error { return n.node.Restart(ctx) })
+	return n.apply(ctx, fault.Restart, fault.Args{})
 }
 
 // RestartAs is Restart with another program of the configuration: an upgrade or
@@ -485,7 +488,7 @@ func (n *Node) Restart(ctx context.Context) error {
 // ready with that data, the cluster starts anew.
 func (n *Node) RestartAs(ctx context.Context, program string) error {
 	n.held.T().Helper()
-	return n.fault("restart-as", "restarted as "+program, func() error { return n.node.RestartAs(ctx, program) })
+	return n.apply(ctx, fault.RestartAs, fault.Args{Program: program})
 }
 
 // Pause stops the node and all processes in its process group by SIGSTOP. It
@@ -493,13 +496,13 @@ func (n *Node) RestartAs(ctx context.Context, program string) error {
 // them.
 func (n *Node) Pause() error {
 	n.held.T().Helper()
-	return n.fault("pause", "paused", n.node.Pause)
+	return n.apply(context.Background(), fault.Pause, fault.Args{})
 }
 
 // Resume lets a paused node go on, by SIGCONT.
 func (n *Node) Resume() error {
 	n.held.T().Helper()
-	return n.fault("resume", "resumed", n.node.Resume)
+	return n.apply(context.Background(), fault.Resume, fault.Args{})
 }
 
 // Failpoint has the node's program do something when it next comes to a failpoint, a comment in
@@ -524,34 +527,7 @@ func (n *Node) Resume() error {
 // lasts until the process ends, so that a restarted node has none, or until the test ends.
 func (n *Node) Failpoint(ctx context.Context, name, terms string) error {
 	n.held.T().Helper()
-	what := "given failpoint " + name + "=" + terms
-	if terms == "" || terms == "off" {
-		what = "rid of failpoint " + name
-	}
-	return n.fault("failpoint", what, func() error { return n.node.Failpoint(ctx, name, terms) })
-}
-
-// fault does what a test asked for and notes it in the test's log.
-func (n *Node) fault(event, what string, act func() error) error {
-	n.held.T().Helper()
-	begin := time.Now()
-	return n.done(event, what, begin, act())
-}
-
-// done notes what was done to the node, or could not be.
-func (n *Node) done(event, what string, begin time.Time, err error) error {
-	n.held.T().Helper()
-	n.held.RecordFault(event, n.Name(), n.Name()+" "+what, begin, err)
-	if err != nil && n.tried {
-		n.held.Logf("dist: %s was not %s: %v", n.Name(), what, err)
-		return err
-	}
-	if err != nil {
-		n.held.Fail(err)
-		return err
-	}
-	n.held.Logf("dist: %s %s in %v%s", n.Name(), what, time.Since(begin).Round(10*time.Microsecond), events.Process(n.PID()))
-	return nil
+	return n.apply(ctx, fault.Failpoint, fault.Args{Name: name, Terms: terms})
 }
 
 // These are the outcomes of a Call besides a result. errors.As finds them in the

@@ -3,10 +3,9 @@ package dist
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/distkit/dist/runtime/manager"
+	"github.com/distkit/dist/internal/fault"
 )
 
 // Partition splits the network into sides. From now on nodes reach only the
@@ -20,25 +19,14 @@ import (
 // The Partition of a [Cluster.Group] is about the links among its nodes.
 func (c *Cluster) Partition(sides ...[]*Node) error {
 	c.held.T().Helper()
-	var places [][]int
-	var texts []string
-	named := 0
-	for _, s := range sides {
-		var names []string
-		for _, n := range s {
-			if err := c.owns(n); err != nil {
-				return c.fault("partition", "", func() error { return fmt.Errorf("partition: %w", err) })
-			}
-			names = append(names, n.Name())
-		}
-		places = append(places, placesOf(s))
-		named += len(s)
-		texts = append(texts, strings.Join(names, ", "))
+	if err := c.owns(slices.Concat(sides...)...); err != nil {
+		return c.refuse(fmt.Errorf("partition: %w", err))
 	}
-	if named < c.Size() {
-		texts = append(texts, "the others")
+	op := fault.Op{Kind: fault.Partition, Nodes: namesOf(c.nodes)}
+	for _, side := range sides {
+		op.Sides = append(op.Sides, namesOf(side))
 	}
-	return c.fault(c.network(), "parted: "+strings.Join(texts, " | "), func() error { return c.held.Partition(c.places(), places) })
+	return c.apply(op)
 }
 
 // Isolate cuts a node off from all other nodes, in both directions. Earlier
@@ -46,9 +34,9 @@ func (c *Cluster) Partition(sides ...[]*Node) error {
 func (c *Cluster) Isolate(n *Node) error {
 	c.held.T().Helper()
 	if err := c.owns(n); err != nil {
-		return c.fault("", "", func() error { return fmt.Errorf("isolate: %w", err) })
+		return c.refuse(fmt.Errorf("isolate: %w", err))
 	}
-	return c.fault(n.Name(), "isolated", func() error { return c.held.Isolate(n.place, c.places()) })
+	return c.apply(fault.Op{Kind: fault.Isolate, Nodes: []string{n.Name()}, Peers: namesOf(c.nodes)})
 }
 
 // Heal ends all network faults. It returns when connections that were held up
@@ -56,7 +44,7 @@ func (c *Cluster) Isolate(n *Node) error {
 // the faults of links among its nodes.
 func (c *Cluster) Heal() error {
 	c.held.T().Helper()
-	return c.fault(c.network(), "healed", func() error { return c.held.Heal(c.places()) })
+	return c.apply(fault.Op{Kind: fault.Heal, Nodes: namesOf(c.nodes)})
 }
 
 // Link returns the link between two nodes in one direction. The link carries what
@@ -68,42 +56,26 @@ func (c *Cluster) Link(from, to *Node) *Link { return c.Links([]*Node{from}, []*
 //
 //	c.Links(brokers.Nodes()[:1], workers.Nodes()).Both().Cut()
 func (c *Cluster) Links(from, to []*Node) *Link {
-	for _, n := range slices.Concat(from, to) {
-		if err := c.owns(n); err != nil {
-			return &Link{c: c, err: fmt.Errorf("link: %w", err)}
+	err := c.owns(slices.Concat(from, to)...)
+	if len(from) == 0 || len(to) == 0 {
+		err = fault.ErrEmptyLink
+	}
+	if err != nil {
+		return &Link{c: c, err: fmt.Errorf("link: %w", err)}
+	}
+	return &Link{c: c, ends: &fault.Op{Nodes: namesOf(from), Peers: namesOf(to)}}
+}
+
+// owns says why some node is not one of the test's; nil if all are.
+func (c *Cluster) owns(nodes ...*Node) error {
+	for _, n := range nodes {
+		switch {
+		case n == nil:
+			return fmt.Errorf("the node is nil")
+		case n.held != c.held:
+			return fmt.Errorf("%s is a node of another cluster", n.Name())
 		}
 	}
-	return &Link{c: c, link: c.held.Lease.Link(placesOf(from), placesOf(to))}
-}
-
-// network is what faults of all links are of, for the test's log.
-func (c *Cluster) network() string {
-	if c.group == "" {
-		return "network"
-	}
-	return "network of " + c.group
-}
-
-// owns says why a node is not one of the test's; nil if it is.
-func (c *Cluster) owns(n *Node) error {
-	switch {
-	case n == nil:
-		return fmt.Errorf("the node is nil")
-	case n.held != c.held:
-		return fmt.Errorf("%s is a node of another cluster", n.Name())
-	}
-	return nil
-}
-
-// fault does what a test asked for and notes it in the test's log.
-func (c *Cluster) fault(what, become string, act func() error) error {
-	c.held.T().Helper()
-	begin := time.Now()
-	if err := act(); err != nil {
-		c.held.Fail(err)
-		return err
-	}
-	c.held.Logf("dist: %s %s in %v", what, become, time.Since(begin).Round(10*time.Microsecond))
 	return nil
 }
 
@@ -114,7 +86,7 @@ func (c *Cluster) fault(what, become string, act func() error) error {
 // a cut as well.
 type Link struct {
 	c    *Cluster
-	link *manager.Link
+	ends *fault.Op // nil with err
 	err  error
 }
 
@@ -123,7 +95,7 @@ func (l *Link) Both() *Link {
 	if l.err != nil {
 		return l
 	}
-	return &Link{c: l.c, link: l.link.Both()}
+	return &Link{c: l.c, ends: &fault.Op{Nodes: l.ends.Nodes, Peers: l.ends.Peers, Both: true}}
 }
 
 // Cut stops all traffic in the direction of the link. Traffic in the other
@@ -131,7 +103,7 @@ func (l *Link) Both() *Link {
 // opens it, because it needs both directions.
 func (l *Link) Cut() error {
 	l.c.held.T().Helper()
-	return l.fault("cut", func() error { return l.link.Cut() })
+	return l.apply(fault.Cut, fault.Args{})
 }
 
 // Sever stops all traffic in the direction of the link, as [Link.Cut] does. When the link heals, what
@@ -147,13 +119,13 @@ func (l *Link) Cut() error {
 // A later cut of the same link does not change that.
 func (l *Link) Sever() error {
 	l.c.held.T().Helper()
-	return l.fault("severed", func() error { return l.link.Sever() })
+	return l.apply(fault.Sever, fault.Args{})
 }
 
 // Heal ends all faults of this link.
 func (l *Link) Heal() error {
 	l.c.held.T().Helper()
-	return l.fault("healed", func() error { return l.link.Heal() })
+	return l.apply(fault.Heal, fault.Args{})
 }
 
 // Delay lets everything arrive later: by delay, and by a random time of up to
@@ -161,7 +133,7 @@ func (l *Link) Heal() error {
 // zeros end the delay.
 func (l *Link) Delay(delay, jitter time.Duration) error {
 	l.c.held.T().Helper()
-	return l.fault(fmt.Sprintf("delayed by %v to %v", delay, delay+jitter), func() error { return l.link.Delay(delay, jitter) })
+	return l.apply(fault.Delay, fault.Args{Delay: delay, Jitter: jitter})
 }
 
 // Bandwidth limits how many bytes arrive in a second. 0 is no limit. With the
@@ -169,7 +141,7 @@ func (l *Link) Delay(delay, jitter time.Duration) error {
 // "namespaces" all connections of the link share it.
 func (l *Link) Bandwidth(bytesPerSecond int64) error {
 	l.c.held.T().Helper()
-	return l.fault(fmt.Sprintf("limited to %d bytes a second", bytesPerSecond), func() error { return l.link.Bandwidth(bytesPerSecond) })
+	return l.apply(fault.Bandwidth, fault.Args{Rate: bytesPerSecond})
 }
 
 // Loss loses a part of the packets at random: 0.3 is 30 %, and 0 is none.
@@ -185,34 +157,22 @@ func (l *Link) Bandwidth(bytesPerSecond int64) error {
 // Linux 6.7 for that.
 func (l *Link) Loss(fraction float64) error {
 	l.c.held.T().Helper()
-	if l.err != nil {
-		return l.fault("", nil)
-	}
-	begin := time.Now()
-	seed, err := l.link.Loss(fraction)
-	if err != nil {
-		return l.fault("", func() error { return err })
-	}
-	took := time.Since(begin).Round(10 * time.Microsecond)
-	if fraction == 0 {
-		l.c.held.Logf("dist: %v: packet loss ended in %v", l.link, took)
-	} else {
-		l.c.held.Logf("dist: %v loses %.4g %% of the packets, by DIST_SEED=%d, in %v", l.link, 100*fraction, seed, took)
-	}
-	return nil
+	return l.apply(fault.Loss, fault.Args{Fraction: fraction})
 }
 
 // Reset ends the open connections between the two nodes, as a router does when it
 // has lost its state. New connections are not affected.
 func (l *Link) Reset() error {
 	l.c.held.T().Helper()
-	return l.fault("reset", func() error { _, err := l.link.Reset(); return err })
+	return l.apply(fault.Reset, fault.Args{})
 }
 
-func (l *Link) fault(become string, act func() error) error {
+func (l *Link) apply(kind string, args fault.Args) error {
 	l.c.held.T().Helper()
 	if l.err != nil {
-		return l.c.fault("", "", func() error { return l.err })
+		return l.c.refuse(l.err)
 	}
-	return l.c.fault(l.link.String(), become, act)
+	op := *l.ends
+	op.Kind, op.Args = kind, args
+	return l.c.apply(op)
 }

@@ -3,9 +3,9 @@ package analyzer
 import (
 	"flag"
 	"fmt"
+	"go/constant"
 	"go/format"
 	"go/types"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,8 +14,9 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 	"golang.org/x/tools/go/analysis/analysistest"
-	"golang.org/x/tools/go/analysis/checker"
 	"golang.org/x/tools/go/packages"
+
+	"github.com/distkit/dist/internal/fault"
 )
 
 var record = flag.Bool("record", false, "write what the tests found to be what they want")
@@ -72,43 +73,44 @@ func withoutBootstraps(t *testing.T) {
 	t.Cleanup(func() { Analyzer.Flags.Set("bootstrap", "true") })
 }
 
-// The tables of those functions of package nemesis whose faults are of the network, or of disks,
-// have all of the real ones: those that get to such a fault of package dist.
+// The table of faults says of each function of package nemesis what the ops that it builds need.
 func TestStrikes(t *testing.T) {
-	withoutBootstraps(t)
 	pkgs, err := packages.Load(&packages.Config{Mode: packages.LoadSyntax}, distPath+"/nemesis")
 	if err != nil || len(pkgs) != 1 || len(pkgs[0].Errors) > 0 {
 		t.Fatalf("%v: %v", pkgs, err)
 	}
-	graph, err := checker.Analyze([]*analysis.Analyzer{withFacts}, pkgs, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	root := graph.Roots[0]
-	if root.Err != nil {
-		t.Fatal(root.Err)
-	}
-	scope := pkgs[0].Types.Scope()
-	for _, kind := range []struct {
-		fact  analysis.Fact
-		table map[string]bool
-		is    func(*types.Func) bool
-	}{
-		{new(networkFaults), networkStrikes, isNetworkFault},
-		{new(diskFaults), diskStrikes, isDiskFault},
-	} {
-		var found, listed []string
-		for _, name := range scope.Names() {
-			fn, ok := scope.Lookup(name).(*types.Func)
-			if ok && fn.Exported() && root.ObjectFact(fn, kind.fact) {
-				found = append(found, name)
+	pkg := pkgs[0]
+	var reached func(fn *types.Func, seen map[*types.Func]bool) fault.Need
+	reached = func(fn *types.Func, seen map[*types.Func]bool) (need fault.Need) {
+		if fn.Pkg() != pkg.Types {
+			return needsOf(fn)
+		}
+		seen[fn] = true
+		for id, obj := range pkg.TypesInfo.Uses {
+			if fn.Scope() == nil || !fn.Scope().Contains(id.Pos()) {
+				continue
 			}
-			if ok && kind.is(fn) {
-				listed = append(listed, name)
+			if callee, ok := obj.(*types.Func); ok && !seen[callee] {
+				need |= reached(callee, seen)
+			}
+			if c, ok := obj.(*types.Const); ok && c.Val().Kind() == constant.String && c.Pkg().Name() == "fault" {
+				need |= fault.Lookup(constant.StringVal(c.Val())).Needs
 			}
 		}
-		if want := slices.Sorted(maps.Keys(kind.table)); !slices.Equal(found, want) || !slices.Equal(listed, want) {
-			t.Errorf("%v: %v get to one, and the table has %v, of which there are %v", kind.fact, found, want, listed)
+		return need
+	}
+	for _, name := range pkg.Types.Scope().Names() {
+		if fn, ok := pkg.Types.Scope().Lookup(name).(*types.Func); ok && fn.Exported() {
+			if got, want := needsOf(fn), reached(fn, make(map[*types.Func]bool)); got != want {
+				t.Errorf("nemesis.%s needs %q, and the table says %q", name, want, got)
+			}
+		}
+	}
+	for _, k := range fault.Kinds {
+		for _, name := range k.Nemesis {
+			if pkg.Types.Scope().Lookup(name) == nil {
+				t.Errorf("%s: there is no nemesis.%s", k.Name, name)
+			}
 		}
 	}
 }

@@ -6,41 +6,33 @@ import (
 	"strings"
 
 	"golang.org/x/tools/go/analysis"
+
+	"github.com/distkit/dist/internal/fault"
 )
-
-// networkStrikes are the functions of package nemesis whose faults are of the
-// network. They are listed rather than looked into: distgen loads no source of
-// dist's own module.
-var networkStrikes = map[string]bool{
-	"Bridge": true, "Halves": true, "Isolate": true, "Lossy": true, "Ring": true, "Slow": true,
-}
-
-// diskStrikes are those whose faults are of disks.
-var diskStrikes = map[string]bool{
-	"DiskFail": true, "DiskFull": true, "DiskSlow": true, "PowerOff": true,
-}
 
 // isNetworkFault reports whether a test that names fn injects network faults:
 // methods of package dist do, and functions of package nemesis.
-func isNetworkFault(fn *types.Func) bool {
-	return isFault(fn, networkStrikes, "Partition", "Isolate", "Link", "Links")
-}
+func isNetworkFault(fn *types.Func) bool { return needsOf(fn)&fault.NeedNetwork != 0 }
 
 // isDiskFault reports whether a test that names fn may take nodes' power, or have their disks
 // fail.
-func isDiskFault(fn *types.Func) bool { return isFault(fn, diskStrikes, "PowerOff", "Disk") }
+func isDiskFault(fn *types.Func) bool { return needsOf(fn)&fault.NeedDisk != 0 }
 
-// isFault reports whether fn is one of the functions of package nemesis, or one of the methods of
-// what a test has of its cluster.
-func isFault(fn *types.Func, strikes map[string]bool, methods ...string) bool {
+// needsOf finds a function of package nemesis, or a method of a cluster or a node, in the table of
+// faults. They are listed rather than looked into: distgen loads no source of dist's own module.
+func needsOf(fn *types.Func) fault.Need {
 	if fn.Pkg() == nil {
-		return false
+		return 0
 	}
 	recv := fn.Signature().Recv()
 	if path, ok := strings.CutSuffix(fn.Pkg().Path(), "/nemesis"); ok && isDistPath(path) && recv == nil {
-		return strikes[fn.Name()]
+		return fault.NeedsOf("nemesis." + fn.Name())
 	}
-	return recv != nil && isDistPath(fn.Pkg().Path()) && slices.Contains(methods, fn.Name()) && isHeld(recv.Type())
+	if recv == nil || !isDistPath(fn.Pkg().Path()) || !isHeld(recv.Type()) {
+		return 0
+	}
+	receiver := types.TypeString(recv.Type(), types.RelativeTo(fn.Pkg()))
+	return fault.NeedsOf(strings.TrimPrefix(receiver, "*") + "." + fn.Name())
 }
 
 // parts reports whether fn gets to a network fault, whatever that depends on: a

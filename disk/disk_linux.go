@@ -27,6 +27,7 @@ type Disk struct {
 	epoch int // how often the power has failed: connections of earlier ones change nothing any more
 
 	faults atomic.Pointer[[]volume.Fault]
+	hits   sync.Map // from the ID of a fault to an *atomic.Int64
 
 	// Whoever needs several of the locks takes power first, then naming, that of an
 	// inode, and mu.

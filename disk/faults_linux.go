@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -15,11 +17,23 @@ import (
 
 // SetFaults has the disk have these faults and no others.
 func (d *Disk) SetFaults(faults []volume.Fault) {
+	before := d.faults.Load()
+	for _, f := range faults {
+		if before == nil || !slices.Contains(*before, f) {
+			d.hits.Delete(f.ID) // an earlier test may have used the ID
+		}
+	}
 	if len(faults) == 0 {
 		d.faults.Store(nil)
 		return
 	}
 	d.faults.Store(&faults)
+}
+
+// counter returns the hits of a fault.
+func (d *Disk) counter(id int) *atomic.Int64 {
+	c, _ := d.hits.LoadOrStore(id, new(atomic.Int64))
+	return c.(*atomic.Int64)
 }
 
 // A request is what the disk is asked for.
@@ -54,12 +68,14 @@ func (d *Disk) fault(r request) error {
 		}
 		delay = max(delay, f.Delay)
 		switch {
-		case err != nil:
-		case f.Errno != 0:
+		case err == nil && f.Errno != 0:
 			err = f.Errno
-		case f.Full && r.room:
+		case err == nil && f.Full && r.room:
 			err = unix.ENOSPC
+		case f.Delay == 0:
+			continue
 		}
+		d.counter(f.ID).Add(1)
 	}
 	if delay > 0 && !wait(r, delay) {
 		return errKilled

@@ -34,7 +34,7 @@ func serve(requests int) {
 		}
 		var a volume.Reply
 		if err == nil {
-			a.Lost, err = s.answer(r, fds)
+			a, err = s.answer(r, fds)
 		} else {
 			passfd.CloseAll(fds)
 		}
@@ -45,32 +45,36 @@ func serve(requests int) {
 	}
 }
 
-func (s *server) answer(r volume.Request, fds []int) (lost volume.Lost, err error) {
+func (s *server) answer(r volume.Request, fds []int) (a volume.Reply, err error) {
 	if r.Op == volume.OpOpen {
 		s.d, err = New(r.Dir, r.Grave)
-		return lost, err
+		return a, err
 	}
 	if s.d == nil {
-		return lost, errors.New("there is no disk yet")
+		return a, errors.New("there is no disk yet")
 	}
 	switch r.Op {
 	case volume.OpMount:
 		if len(fds) != 1 {
 			passfd.CloseAll(fds)
-			return lost, errors.New("there is no descriptor of /dev/fuse")
+			return a, errors.New("there is no descriptor of /dev/fuse")
 		}
-		return lost, s.mount(fds[0])
+		return a, s.mount(fds[0])
 	case volume.OpAwait:
-		return lost, s.await()
+		return a, s.await()
 	case volume.OpPowerOff:
-		return s.d.PowerOff(r.Seed)
+		a.Lost, err = s.d.PowerOff(r.Seed)
+		return a, err
+	case volume.OpHits:
+		a.Hits = s.d.counter(r.Fault).Load()
+		return a, nil
 	case volume.OpFaults:
 		s.d.SetFaults(r.Faults)
-		return lost, nil
+		return a, nil
 	case volume.OpClose:
-		return lost, s.d.Close()
+		return a, s.d.Close()
 	}
-	return lost, errors.New("the server of a disk does not know this")
+	return a, errors.New("the server of a disk does not know this")
 }
 
 // mount returns when a mount can be used.

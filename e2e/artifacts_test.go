@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/runtime/artifacts"
 	"github.com/distkit/dist/runtime/events"
 )
@@ -266,10 +267,21 @@ func TestEventsOfNetworkFaults(t *testing.T) {
 	r := NewRun(t, Programs, "DIST_ARTIFACTS_KEEP=always", "-test.run=^TestDatagrams$")
 	r.Check(t, 0)
 	var got []string
+	var ended []uint64
 	for _, e := range Recorded(t, r.kept(t)[0].Events).Events {
 		if e.Kind == events.Fault {
 			got = append(got, e.What+", "+e.Text)
+			var op fault.Op
+			if err := json.Unmarshal(e.Op, &op); err != nil || op.ID != len(got) || op.Kind != e.What || op.Subject() != e.Node+" → "+e.Peer {
+				t.Errorf("%s has the op %s: %v", e.Text, e.Op, err)
+			}
 		}
+		if e.Kind == events.FaultDone && *e.Hits != 0 {
+			ended = append(ended, e.ID)
+		}
+	}
+	if !slices.Contains(ended, 1) || !slices.Contains(ended, 4) {
+		t.Errorf("the faults %v have ended with hits, want the first cut and the loss", ended)
 	}
 	want := []string{
 		"cut, cut node-1 → node-2", "cut, cut node-2 → node-1", "heal, heal node-1 → node-2",

@@ -7,45 +7,64 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
 )
 
 // PowerOff takes the power of nodes: they lose what they had written and not synced. A restart
 // undoes it, followed by Options.Started. See [dist.Node.PowerOff].
 func PowerOff(v Victims) Fault {
-	return on("power off", v, func(ctx context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.PowerOff(ctx) }, restart)
+	return on("power off", v, func(ctx context.Context, s *Scene, n *dist.Node) error {
+		s.T.Helper()
+		_, err := private.Get(n).Seeded(s.seeds).Apply(ctx, fault.Op{Kind: fault.PowerOff, Nodes: []string{n.Name()}})
+		return err
+	}, restart)
 }
 
-// DiskFull leaves no room on the disks of nodes. It is undone by [dist.Disk.Heal], and by a restart
-// of nodes that have ended, followed by Options.Started.
+// DiskFull leaves no room on the disks of nodes. When it is undone, nodes that have ended are
+// restarted, followed by Options.Started.
 func DiskFull(v Victims) Fault {
-	return on("fill the disk of", v,
-		func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Disk().Full() },
-		func(ctx context.Context, s *Scene, n *dist.Node) error {
-			s.T.Helper()
-			if err := n.Disk().Heal(); err != nil || n.Running() {
-				return err
-			}
-			return s.Restart(ctx, n)
-		})
+	return onDisk("fill the disk of", v, fault.DiskFull, fault.Args{}, func(n *dist.Node) bool { return !n.Running() })
 }
 
-// DiskFail has writes and syncs of nodes fail with an error such as syscall.EIO. It is undone by
-// [dist.Disk.Heal] and a restart, followed by Options.Started: hardly any program goes on after that.
+// DiskFail has writes and syncs of nodes fail with an error such as syscall.EIO. When it is undone,
+// the nodes are restarted, followed by Options.Started: hardly any program goes on after that.
 func DiskFail(errno syscall.Errno, v Victims) Fault {
-	return on(fmt.Sprintf("fail with %q the disk of", errno.Error()), v,
-		func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Disk().Fail(errno) },
-		func(ctx context.Context, s *Scene, n *dist.Node) error {
-			s.T.Helper()
-			if err := n.Disk().Heal(); err != nil {
-				return err
-			}
-			return s.Restart(ctx, n)
-		})
+	return onDisk(fmt.Sprintf("fail with %q the disk of", errno.Error()), v, fault.DiskFail, fault.Args{Errno: errno}, always)
 }
 
-// DiskSlow has each read, write and sync of nodes take longer. [dist.Disk.Heal] undoes it.
+// DiskFailSyncs is [DiskFail] for syncs alone. Writes succeed, so a program that ignores the error
+// of fsync acknowledges data that a later [PowerOff] loses.
+func DiskFailSyncs(errno syscall.Errno, v Victims) Fault {
+	return onDisk(fmt.Sprintf("fail with %q the syncs of", errno.Error()), v, fault.DiskFail, fault.Args{Errno: errno, Syncs: true}, always)
+}
+
+// DiskSlow has each read, write and sync of nodes take longer.
 func DiskSlow(delay time.Duration, v Victims) Fault {
-	return on(fmt.Sprintf("slow down by %v the disk of", delay), v,
-		func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Disk().Slow(delay) },
-		func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Disk().Heal() })
+	return onDisk(fmt.Sprintf("slow down by %v the disk of", delay), v, fault.DiskSlow, fault.Args{Delay: delay}, func(*dist.Node) bool { return false })
+}
+
+func always(*dist.Node) bool { return true }
+
+// onDisk returns a fault of some nodes' disks. restarts says which nodes to restart after it.
+func onDisk(what string, v Victims, kind string, args fault.Args, restarts func(*dist.Node) bool) Fault {
+	return FaultFunc(func(s *Scene) (Strike, error) {
+		strikes := make(map[*dist.Node]Strike)
+		choose := func(s *Scene) ([]*dist.Node, error) {
+			nodes, err := v(s)
+			for _, n := range nodes {
+				strikes[n] = s.overlay(what, n, fault.Op{Kind: kind, Nodes: []string{n.Name()}, Args: args})
+			}
+			return nodes, err
+		}
+		return on(what, choose,
+			func(ctx context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return strikes[n].Do(ctx) },
+			func(ctx context.Context, s *Scene, n *dist.Node) error {
+				s.T.Helper()
+				if err := strikes[n].Undo(ctx); err != nil || !restarts(n) {
+					return err
+				}
+				return s.Restart(ctx, n)
+			}).Plan(s)
+	})
 }

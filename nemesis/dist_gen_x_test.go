@@ -5,11 +5,13 @@
 package nemesis_test
 
 import (
-	"github.com/distkit/dist"
-	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime"
 	"os"
 	"testing"
+
+	"github.com/distkit/dist"
+	_ "github.com/distkit/dist/disk"
+	"github.com/distkit/dist/requirement"
+	"github.com/distkit/dist/runtime"
 )
 
 func init() {
@@ -25,8 +27,9 @@ func init() {
 			{Name: "TestNetworkFaults", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestLinksOfNodes", Requirement: requirement.Requirement{Nodes: 4, Ports: []string{"udp"}}, Faults: true},
 			{Name: "TestTooFewForTheNetwork", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}}, Faults: true},
+			{Name: "TestReleasedSchedule", Requirement: requirement.Requirement{Nodes: 5}, Faults: true, Disks: true},
 		},
-		Digest: "1abb64edcb2aca16",
+		Digest: "6e96f8d3fedf4044",
 	})
 	runtime.Func("github.com/distkit/dist/nemesis_test.answer", answer)                     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/nemesis_test.answerDatagrams", answerDatagrams)   // undefined? run: go generate

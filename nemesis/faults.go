@@ -201,7 +201,7 @@ func on(what string, v Victims, do, undo func(context.Context, *Scene, *dist.Nod
 }
 
 // Together makes several faults in one round, in order. Each fault strikes other
-// nodes. The faults are undone in the opposite order.
+// nodes; network faults overlap on the links that they share. The faults are undone in the opposite order.
 func Together(faults ...Fault) Fault {
 	return FaultFunc(func(s *Scene) (Strike, error) {
 		var names []string

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/network"
@@ -60,8 +62,8 @@ type Scene struct {
 	// Restart restarts a node and calls Options.Started for it.
 	Restart func(ctx context.Context, n *dist.Node) error
 
-	taken  map[string]bool // by name
-	parted bool            // the network has its fault
+	taken map[string]bool // by name
+	seeds *fault.Seeds    // of this round's ops; nil in a Scene that Run has not made
 }
 
 // Free returns the nodes that no fault strikes yet in this round, by index.
@@ -87,7 +89,8 @@ func (s *Scene) Take(nodes ...*dist.Node) {
 
 // Options say how a schedule runs.
 type Options struct {
-	// Seed determines the schedule. 0: the seed of DIST_SEED, or a random one
+	// Seed determines the schedule, and what its faults leave to chance: lost
+	// datagrams, jitter, torn writes. 0: the seed of DIST_SEED, or a random one
 	// if that is not set.
 	Seed uint64
 	// Rounds is the number of faults. 0: faults go on until the Context ends.
@@ -203,8 +206,10 @@ func (s *schedule) story() string {
 // chance is the source of all that is chosen in a round. It does not depend on
 // what earlier rounds have used of theirs.
 func (s *schedule) chance(round int) *rand.Rand {
-	return rand.New(rand.NewPCG(s.seed, s.run<<32|uint64(round)))
+	return rand.New(rand.NewPCG(s.seed, s.stream(round)))
 }
+
+func (s *schedule) stream(round int) uint64 { return s.run<<32 | uint64(round) }
 
 func (s *schedule) rounds(ctx context.Context) error {
 	s.t.Helper()
@@ -234,9 +239,11 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	s.t.Helper()
 	r := s.chance(round)
 	lasting, pause := s.length(r), s.length(r)
-	fault := s.faults[r.IntN(len(s.faults))]
-	scene := &Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: r, Restart: s.restart}
-	strike, err := fault.Plan(scene)
+	chosen := s.faults[r.IntN(len(s.faults))]
+	seeds := fault.NewSeeds(s.seed, s.stream(round)) // not drawn from r: that would change released schedules
+	defer private.Get(s.c).SeedAll(seeds)()
+	scene := &Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: r, Restart: s.restart, seeds: seeds}
+	strike, err := chosen.Plan(scene)
 	if err != nil {
 		return err
 	}

@@ -1,69 +1,77 @@
 package nemesis
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
 )
 
-// The network faults are made of those of dist.Cluster and dist.Link, and need
-// what these need: nodes that talk over named ports. A round has one network
-// fault at most, because dist.Cluster.Heal, which undoes it, ends all others, too.
+// The network faults need what those of dist.Cluster and dist.Link need: nodes that talk over
+// named ports. They overlap with each other and with the test's own, and each is undone alone.
 
 // Halves splits the nodes at random into two halves that do not reach each
 // other. With an odd number of nodes, one half has the majority.
-// [dist.Cluster.Heal] undoes it. A round has one network fault at most.
 func Halves() Fault {
+	return halves("part", func(a, b []string) fault.Op {
+		return fault.Op{Kind: fault.Partition, Nodes: slices.Concat(a, b), Sides: [][]string{a, b}}
+	})
+}
+
+// SeverHalves is [Halves], but what the halves send each other is lost, and their connections are
+// reset when the fault is undone. See [dist.Link.Sever].
+func SeverHalves() Fault {
+	return halves("sever", func(a, b []string) fault.Op { return fault.Op{Kind: fault.Sever, Nodes: a, Peers: b, Both: true} })
+}
+
+func halves(verb string, op func(a, b []string) fault.Op) Fault {
 	return FaultFunc(func(s *Scene) (Strike, error) {
-		order, err := s.takeNetwork("halves", 2)
+		order, err := s.shuffle("halves", 2)
 		if err != nil {
 			return Strike{}, err
 		}
 		a, b := s.nodes(order[:len(order)/2]), s.nodes(order[len(order)/2:])
-		return Strike{
-			Name: fmt.Sprintf("part %s from %s", names(a), names(b)),
-			Do:   s.part(a, b),
-			Undo: s.heal,
-		}, nil
+		return s.overlay(fmt.Sprintf("%s %s from %s", verb, names(a), names(b)), s.Cluster, op(namesOf(a), namesOf(b))), nil
 	})
 }
 
 // Isolate cuts nodes off from all others, and from each other.
-// [dist.Cluster.Heal] undoes it. A round has one network fault at most.
 func Isolate(v Victims) Fault {
-	return FaultFunc(func(s *Scene) (Strike, error) {
-		if _, err := s.takeNetwork("isolate", 2); err != nil {
-			return Strike{}, err
-		}
-		nodes, err := v(s)
-		if err != nil {
-			return Strike{}, fmt.Errorf("isolate: %w", err)
-		}
-		var groups [][]*dist.Node
-		for _, n := range nodes {
-			groups = append(groups, []*dist.Node{n})
-		}
-		if len(groups) == 0 {
-			return Strike{Name: "isolate nobody", Do: func(context.Context) error { return nil }}, nil
-		}
-		return Strike{
-			Name: "isolate " + names(nodes),
-			Do:   s.part(groups...),
-			Undo: s.heal,
-		}, nil
+	return around("isolate", "isolate %s", v, func(targets, all []string) fault.Op {
+		return fault.Op{Kind: fault.Partition, Nodes: all, Sides: slices.Collect(slices.Chunk(targets, 1))}
+	})
+}
+
+// Sever is [Isolate], but what the nodes send and are sent is lost, and their connections are reset
+// when the fault is undone. See [dist.Link.Sever].
+func Sever(v Victims) Fault {
+	return around("sever", "sever %s", v, bothWays(fault.Sever, fault.Args{}))
+}
+
+// CutOutbound is a one-way partition: the nodes hear all others, and nobody hears them. New
+// connections need both directions, and wait. See [dist.Link.Cut].
+func CutOutbound(v Victims) Fault {
+	return around("cut outbound", "cut the links from %s", v, func(targets, all []string) fault.Op {
+		return fault.Op{Kind: fault.Cut, Nodes: targets, Peers: all}
+	})
+}
+
+// CutInbound is the reverse of [CutOutbound]: all others hear the nodes, and they hear nobody.
+func CutInbound(v Victims) Fault {
+	return around("cut inbound", "cut the links to %s", v, func(targets, all []string) fault.Op {
+		return fault.Op{Kind: fault.Cut, Nodes: all, Peers: targets}
 	})
 }
 
 // Bridge splits the nodes at random into two halves that do not reach each
 // other, and one node that both halves reach. It needs three nodes.
-// [dist.Cluster.Heal] undoes it. A round has one network fault at most.
 func Bridge() Fault {
 	return FaultFunc(func(s *Scene) (Strike, error) {
-		order, err := s.takeNetwork("bridge", 3)
+		order, err := s.shuffle("bridge", 3)
 		if err != nil {
 			return Strike{}, err
 		}
@@ -74,11 +82,10 @@ func Bridge() Fault {
 
 // Ring arranges the nodes at random in a ring, in which each node reaches only
 // its neighbours. Each node reaches a majority, itself included, and no two nodes
-// reach the same majority. Ring needs four nodes. [dist.Cluster.Heal] undoes it.
-// A round has one network fault at most.
+// reach the same majority. Ring needs four nodes.
 func Ring() Fault {
 	return FaultFunc(func(s *Scene) (Strike, error) {
-		order, err := s.takeNetwork("ring", 4)
+		order, err := s.shuffle("ring", 4)
 		if err != nil {
 			return Strike{}, err
 		}
@@ -87,76 +94,46 @@ func Ring() Fault {
 }
 
 // Lossy loses a part of the packets that nodes send and receive, as
-// [dist.Link.Loss] does: 0.3 is 30 %. [dist.Cluster.Heal] undoes it. A round
-// has one network fault at most.
+// [dist.Link.Loss] does: 0.3 is 30 %.
 func Lossy(fraction float64, v Victims) Fault {
-	return around("lossy", func(who string) string { return fmt.Sprintf("lose %.4g %% of the packets of %s", 100*fraction, who) }, v,
-		func(s *Scene, l *dist.Link) error { s.T.Helper(); return l.Loss(fraction) })
+	return around("lossy", fmt.Sprintf("lose %.4g %% of the packets of %%s", 100*fraction), v, bothWays(fault.Loss, fault.Args{Fraction: fraction}))
 }
 
 // Slow delays what nodes send and receive: by delay, and by a random time of up
-// to jitter on top. [dist.Cluster.Heal] undoes it. A round has one network
-// fault at most.
+// to jitter on top.
 func Slow(delay, jitter time.Duration, v Victims) Fault {
-	return around("slow", func(who string) string { return fmt.Sprintf("delay %s by %v to %v", who, delay, delay+jitter) }, v,
-		func(s *Scene, l *dist.Link) error { s.T.Helper(); return l.Delay(delay, jitter) })
+	return around("slow", fmt.Sprintf("delay %%s by %v to %v", delay, delay+jitter), v, bothWays(fault.Delay, fault.Args{Delay: delay, Jitter: jitter}))
 }
 
-// around returns a fault of all links of some nodes.
-func around(what string, name func(who string) string, v Victims, do func(*Scene, *dist.Link) error) Fault {
+func bothWays(kind string, args fault.Args) func(targets, all []string) fault.Op {
+	return func(targets, all []string) fault.Op {
+		return fault.Op{Kind: kind, Nodes: targets, Peers: all, Both: true, Args: args}
+	}
+}
+
+// around returns a fault of the links of some nodes. Their names replace the %s in name.
+func around(what, name string, v Victims, op func(targets, all []string) fault.Op) Fault {
 	return FaultFunc(func(s *Scene) (Strike, error) {
-		if _, err := s.takeNetwork(what, 2); err != nil {
+		if _, err := s.shuffle(what, 2); err != nil { // released seeds draw an order here
 			return Strike{}, err
 		}
 		nodes, err := v(s)
 		if err != nil {
 			return Strike{}, fmt.Errorf("%s: %w", what, err)
 		}
-		if len(nodes) == 0 {
-			return Strike{Name: name("nobody"), Do: func(context.Context) error { return nil }}, nil
+		var ops []fault.Op
+		if len(nodes) > 0 {
+			ops = append(ops, op(namesOf(nodes), namesOf(s.Cluster.Nodes())))
 		}
-		return Strike{
-			Name: name(names(nodes)),
-			Do: func(context.Context) error {
-				s.T.Helper()
-				for i, n := range nodes {
-					for _, other := range s.Cluster.Nodes() {
-						// By name: each Require gives the nodes anew.
-						if !slices.ContainsFunc(nodes[:i+1], func(n *dist.Node) bool { return n.Name() == other.Name() }) {
-							if err := do(s, s.Cluster.Link(n, other).Both()); err != nil {
-								return err // the others would say the same
-							}
-						}
-					}
-				}
-				return nil
-			},
-			Undo: s.heal,
-		}, nil
+		return s.overlay(strings.Replace(name, "%s", cmp.Or(names(nodes), "nobody"), 1), s.Cluster, ops...), nil
 	})
 }
 
-func (s *Scene) part(groups ...[]*dist.Node) func(context.Context) error {
-	return func(context.Context) error {
-		s.T.Helper()
-		return s.Cluster.Partition(groups...)
-	}
-}
-
-func (s *Scene) heal(context.Context) error {
-	s.T.Helper()
-	return s.Cluster.Heal()
-}
-
-// takeNetwork returns the indexes of all nodes in a random order.
-func (s *Scene) takeNetwork(what string, least int) ([]int, error) {
+// shuffle returns the indexes of all nodes in a random order.
+func (s *Scene) shuffle(what string, least int) ([]int, error) {
 	if size := s.Cluster.Size(); size < least {
 		return nil, fmt.Errorf("%s: this fault needs %d nodes, the cluster has %d", what, least, size)
 	}
-	if s.parted {
-		return nil, fmt.Errorf("%s: this round already has a network fault, and can have only one", what)
-	}
-	s.parted = true
 	return s.Rand.Perm(s.Cluster.Size()), nil
 }
 
@@ -172,32 +149,22 @@ func ordered(all []*dist.Node, indexes []int) (nodes []*dist.Node) {
 	return nodes
 }
 
-func names(nodes []*dist.Node) string {
-	var list []string
-	for _, n := range nodes {
-		list = append(list, n.Name())
-	}
-	return strings.Join(list, ", ")
-}
+func names(nodes []*dist.Node) string { return strings.Join(namesOf(nodes), ", ") }
 
 // A pair is two nodes, by index.
 type pair [2]int
 
 // cut returns the strike that cuts links in both directions.
 func (s *Scene) cut(name string, pairs []pair) Strike {
-	return Strike{
-		Name: name,
-		Do: func(context.Context) error {
-			s.T.Helper()
-			for _, p := range pairs {
-				if err := s.Cluster.Link(s.Cluster.Node(p[0]), s.Cluster.Node(p[1])).Both().Cut(); err != nil {
-					return err
-				}
-			}
-			return nil
-		},
-		Undo: s.heal,
+	var ops []fault.Op
+	for i, p := range pairs {
+		if i == 0 || p[0] != pairs[i-1][0] {
+			ops = append(ops, fault.Op{Kind: fault.Cut, Nodes: []string{s.Cluster.Node(p[0]).Name()}, Both: true})
+		}
+		op := &ops[len(ops)-1]
+		op.Peers = append(op.Peers, s.Cluster.Node(p[1]).Name())
 	}
+	return s.overlay(name, s.Cluster, ops...)
 }
 
 // bridge returns the pairs to cut so that the first node of order is the bridge

@@ -106,6 +106,8 @@ func TestNetworkFaults(t *testing.T) {
 		{"halves", nemesis.Halves(), []int{2, 2, 3, 3, 3}},
 		{"one", nemesis.Isolate(nemesis.Any), []int{1, 4, 4, 4, 4}},
 		{"all", nemesis.Isolate(nemesis.All), []int{1, 1, 1, 1, 1}},
+		{"two", nemesis.Together(nemesis.Isolate(nemesis.Any), nemesis.Sever(nemesis.Any)), []int{1, 1, 3, 3, 3}},
+		{"severed halves", nemesis.SeverHalves(), []int{2, 2, 3, 3, 3}},
 		{"bridge", nemesis.Bridge(), []int{3, 3, 3, 3, 5}},
 		{"ring", nemesis.Ring(), []int{3, 3, 3, 3, 3}},
 	} {
@@ -132,9 +134,15 @@ func TestNetworkFaults(t *testing.T) {
 	if err := await(t.Context(), "together", 5, 5, 5, 5, 5); err != nil {
 		t.Error(err)
 	}
-	err = nemesis.Run(t, c, nemesis.Options{Rounds: 1}, nemesis.Together(nemesis.Halves(), nemesis.Ring()))
-	if err == nil || !strings.Contains(err.Error(), "ring: this round already has a network fault") {
-		t.Errorf("two of the network: %v", err)
+	// A schedule leaves the test's own cut alone, while its faults last and when it undoes them.
+	c.Isolate(c.Node(0))
+	second := nemesis.Who(func(context.Context) (*dist.Node, error) { return c.Node(1), nil })
+	if err := nemesis.Run(t, c, nemesis.Options{
+		Rounds: 1,
+		During: func(ctx context.Context) error { return await(ctx, "both cuts", 1, 1, 3, 3, 3) },
+		After:  func(ctx context.Context) error { return await(ctx, "the test's cut", 1, 4, 4, 4, 4) },
+	}, nemesis.Isolate(second)); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -208,6 +216,8 @@ func TestLinksOfNodes(t *testing.T) {
 		{nemesis.Slow(time.Hour, 0, nemesis.All), []int{1, 1, 1, 1}},
 		{nemesis.Slow(time.Hour, 0, nemesis.Who(func(context.Context) (*dist.Node, error) { return dist.Require(t).Node(0), nil })), []int{1, 3, 3, 3}},
 		{nemesis.Slow(time.Hour, 4*time.Second, nemesis.Minority), []int{1, 3, 3, 3}},
+		{nemesis.Together(nemesis.Halves(), nemesis.Slow(time.Hour, 0, nemesis.Any)), []int{1, 1, 2, 2}},
+		{nemesis.Together(nemesis.Slow(time.Hour, 0, nemesis.Any), nemesis.Slow(time.Microsecond, 0, nemesis.All)), []int{1, 3, 3, 3}},
 		{nemesis.Lossy(0, nemesis.All), []int{4, 4, 4, 4}},
 	} {
 		if err := nemesis.Run(t, c, nemesis.Options{

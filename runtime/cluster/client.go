@@ -307,6 +307,15 @@ func (r *remote) Failpoint(ctx context.Context, node int, name, terms string) er
 	return answer.Fault.err()
 }
 
+// FailpointHits is Hold.FailpointHits of the owner.
+func (r *remote) FailpointHits(ctx context.Context, node int, name string) int64 {
+	hits, err := wire.Ask[int64](ctx, r.c.conn, methodHits, failpointRequest{Lease: r.id, Node: node, Name: name})
+	if err != nil {
+		return unknownHits
+	}
+	return hits
+}
+
 func (r *remote) ask(ctx context.Context, method, op string, in nodeRequest) (State, error) {
 	if err := r.check(); err != nil {
 		return State{}, err

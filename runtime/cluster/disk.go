@@ -44,8 +44,6 @@ func (n *node) hasDisk() error {
 	switch {
 	case n.disk != nil:
 		return nil
-	case n.group.Program != nil && n.group.Program.Image != "":
-		return fmt.Errorf("%s is a container, and only processes of this machine have disks that can fail: for that, give [program.%s] a `package` or `command` instead of `image`", n.name, n.group.Program.Name)
 	case n.c.place.disks != nil:
 		return n.c.place.disks
 	}
@@ -101,6 +99,22 @@ func (l *Hold) SetDiskFaults(node int, faults []volume.Fault) error {
 	p, _ := n.lives.Now()
 	n.hurt.set(p, slices.ContainsFunc(faults, func(f volume.Fault) bool { return f.Errno != 0 || f.Full }))
 	return nil
+}
+
+// DiskHits returns how many file operations a fault of a node's disk has failed or delayed, by
+// the fault's ID; -1 if that is not known.
+func (l *Hold) DiskHits(node, id int) int64 {
+	release, err := l.hold(node)
+	if err != nil {
+		return unknownHits
+	}
+	defer release()
+	if disk := l.nodes[node].disk; disk != nil {
+		if hits, err := disk.Hits(id); err == nil {
+			return hits
+		}
+	}
+	return unknownHits
 }
 
 // hurt knows the last process whose disk has failed. Many programs end then, as they should, and

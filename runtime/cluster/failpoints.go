@@ -23,6 +23,7 @@ type failpoints struct {
 	// These are under n.mu.
 	addr string            // of the present program; "" if it has no failpoints
 	set  map[string]string // from names to terms
+	hits map[string]int64  // by name, when the process was last asked
 }
 
 // gofail is what the address of a node for failpoints is leased for. Nobody else sees it.
@@ -51,7 +52,7 @@ func (r *runsProgram) beginFailpoints() error {
 	r.points.names = nil
 	r.n.mu.Lock()
 	defer r.n.mu.Unlock()
-	r.points.addr, r.points.set = addr, nil
+	r.points.addr, r.points.set, r.points.hits = addr, nil, make(map[string]int64)
 	return nil
 }
 
@@ -65,9 +66,6 @@ func (n *node) failpoint(ctx context.Context, name, terms string) error {
 		return errors.New("the node runs the test binary, and only programs have failpoints: let it run one with failpoints = true in its [program.NAME]")
 	}
 	spec := r.spec()
-	if spec.Program.Image != "" {
-		return fmt.Errorf("%s is a container, and only a program that was built for that has failpoints: for them, give [program.%s] a `package` instead of `image`, and failpoints = true", n.name, spec.Program.Name)
-	}
 	if !spec.Program.Failpoints {
 		return fmt.Errorf("program %s was not started for that: add failpoints = true to [program.%[1]s]", spec.Program.Name)
 	}
@@ -106,6 +104,7 @@ func (r *runsProgram) setPoint(name, terms string) (before string) {
 	r.n.mu.Lock()
 	defer r.n.mu.Unlock()
 	before = r.points.set[name]
+	delete(r.points.hits, name)
 	switch {
 	case terms == "" || terms == "off":
 		delete(r.points.set, name)
@@ -139,14 +138,19 @@ func (r *runsProgram) explain() {
 	}
 }
 
-// endedByFailpoint says which failpoints may have ended a process that has ended; "" if none has.
-func (r *runsProgram) endedByFailpoint(p engine.Node) string {
-	var panics []string
+// panicking returns the failpoints that are set to panic.
+func (r *runsProgram) panicking() (names []string) {
 	for _, point := range r.failpoints() {
 		if name, terms, _ := strings.Cut(point, "="); strings.Contains(terms, "panic") {
-			panics = append(panics, name)
+			names = append(names, name)
 		}
 	}
+	return names
+}
+
+// endedByFailpoint says which failpoints may have ended a process that has ended; "" if none has.
+func (r *runsProgram) endedByFailpoint(p engine.Node) string {
+	panics := r.panicking()
 	if panics == nil || !program.EndedByFailpoint(p) {
 		return ""
 	}
@@ -162,4 +166,49 @@ func (r *runsProgram) endFailpoints(ctx context.Context) error {
 		spec.SetFailpoint(ctx, name, "off") // if that fails, it is killed after its grace
 	}
 	return r.n.stopLocked(ctx, "stopped: a test had set failpoints")
+}
+
+const unknownHits = -1
+
+// FailpointHits returns how often a node's process has evaluated the terms that a failpoint has
+// now; -1 if that is not known. A process that has ended cannot be asked: if the failpoint has
+// ended it, the count is a lower bound.
+func (l *Hold) FailpointHits(ctx context.Context, node int, name string) int64 {
+	release, err := l.hold(node)
+	if err != nil {
+		return unknownHits
+	}
+	defer release()
+	n := l.nodes[node]
+	r, ok := n.run.(*runsProgram)
+	if !ok {
+		return unknownHits
+	}
+	n.mu.Lock()
+	name, err = program.FindFailpoint(name, slices.Collect(maps.Keys(r.points.set)))
+	counts := r.points.hits
+	last, asked := counts[name]
+	n.mu.Unlock()
+	p, running := n.lives.Now()
+	switch {
+	case err != nil:
+		return unknownHits
+	case n.lives.Paused():
+		if asked {
+			return last
+		}
+	case running && !n.c.ask.Flags.Has("-race"): // gofail reads its counter without a lock
+		spec := r.spec()
+		if hits, err := spec.FailpointHits(ctx, name); err == nil {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			counts[name] = hits
+			return hits
+		}
+	}
+	n.witness(ctx)
+	if !engine.Alive(p) && slices.Equal(r.panicking(), []string{name}) && program.EndedByFailpoint(p) {
+		return max(last, 1)
+	}
+	return unknownHits
 }

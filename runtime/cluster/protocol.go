@@ -46,6 +46,7 @@ const (
 	methodHealth    = "health"
 	methodRestartAs = "restart as"
 	methodFailpoint = "failpoint"
+	methodHits      = "failpoint hits" // which earlier owners of this version refuse
 	methodEnd       = "end"
 	methodRelease   = "release"
 	methodClusters  = "clusters"

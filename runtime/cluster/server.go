@@ -317,6 +317,14 @@ func (p *peer) handle(ctx context.Context, method string, body []byte) ([]byte, 
 			a.Fault = faultOf(err)
 			return a
 		})
+	case methodHits:
+		return reply(body, func(r failpointRequest) int64 {
+			l, err := p.held(r.Lease)
+			if err != nil {
+				return unknownHits
+			}
+			return l.FailpointHits(ctx, r.Node, r.Name)
+		})
 	case methodHealth:
 		return reply(body, func(r healthRequest) (a healthAnswer) {
 			l, err := p.held(r.Lease)

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"encoding/json"
 	"slices"
 	"unicode/utf8"
 )
@@ -14,6 +15,7 @@ const (
 	maxMany  = 64       // names in a list
 	maxPairs = 1024     // more are not written at all: some would say that the others are not cut
 	maxCuts  = 16 << 10 // bytes; likewise
+	maxOp    = 16 << 10 // bytes; likewise
 	cutMark  = "…"
 )
 
@@ -37,6 +39,9 @@ func (e Event) cut() Event {
 	}
 	if size > maxCuts {
 		e.Cuts = nil
+	}
+	if len(e.Op) > maxOp || e.Op != nil && !json.Valid(e.Op) {
+		e.Op = nil
 	}
 	return e
 }

@@ -63,6 +63,12 @@ func (l *line) event(e *Event) []byte {
 	}
 	l.optional(`,"in":`, e.In)
 	l.optional(`,"out":`, e.Out)
+	if len(e.Op) > 0 {
+		l.any(`,"op":`, &e.Op)
+	}
+	if e.Hits != nil {
+		number(l, `,"hits":`, *e.Hits)
+	}
 	l.WriteString("}\n")
 	return l.Bytes()
 }

@@ -1,6 +1,9 @@
 package events
 
-import "time"
+import (
+	"encoding/json"
+	"time"
+)
 
 // Schema is what a file's first line says it is.
 const Schema = "dist.events/1"
@@ -23,6 +26,7 @@ const (
 	Barrier   Kind = "barrier"
 	Stuck     Kind = "stuck"
 	Fault     Kind = "fault"
+	FaultDone Kind = "fault.done"
 	Schedule  Kind = "schedule"
 	Operation Kind = "operation"
 	Leak      Kind = "leak"
@@ -34,7 +38,7 @@ const (
 )
 
 // Kinds are all kinds of events.
-var Kinds = []Kind{Run, Test, Decision, Lease, Start, Retry, Exit, Call, CallDone, Barrier, Stuck, Fault, Schedule, Operation, Leak, Diagnose, Log, Print, Said, Dropped}
+var Kinds = []Kind{Run, Test, Decision, Lease, Start, Retry, Exit, Call, CallDone, Barrier, Stuck, Fault, FaultDone, Schedule, Operation, Leak, Diagnose, Log, Print, Said, Dropped}
 
 // frequent are the kinds of which there may be any number: where they do not
 // fit any more, the oldest of them make room for the newest.
@@ -56,7 +60,7 @@ type Event struct {
 	Cluster string        `json:"cluster,omitempty"`
 	Node    string        `json:"node,omitempty"` // "": the test process
 	Peer    string        `json:"peer,omitempty"`
-	ID      uint64        `json:"id,omitempty"` // joins a Call with its CallDone
+	ID      uint64        `json:"id,omitempty"` // joins a Call with its CallDone, and a Fault with its FaultDone
 	What    string        `json:"what,omitempty"`
 	Text    string        `json:"text,omitempty"`
 	Outcome string        `json:"outcome,omitempty"`
@@ -78,6 +82,11 @@ type Event struct {
 	Cuts [][2]string `json:"cuts,omitzero"`
 	In   string      `json:"in,omitempty"`  // the argument of a call
 	Out  string      `json:"out,omitempty"` // its result
+	// Op is a Fault as data, see docs/events.md.
+	Op json.RawMessage `json:"op,omitempty"`
+	// Hits is what a fault has touched; -1 if that cannot be counted. A fault that lasts has it
+	// in its FaultDone.
+	Hits *int64 `json:"hits,omitempty"`
 }
 
 // End is when the event was over, since the start of the run.

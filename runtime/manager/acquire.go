@@ -199,6 +199,7 @@ func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found cl
 			m.keeper.Logs.Follow(n.Log, r.Test, n.Name)
 		}
 	}
+	l.prepareFaults(info)
 	l.explain(info)
 	l.recordStarts(info)
 	return l, 0, nil
@@ -220,7 +221,7 @@ func (l *Lease) explain(info cluster.Info) {
 	if info.Over > 0 {
 		d.Reason += fmt.Sprintf("; %d more than this machine may run at once, because the test process already has a cluster and must not wait", info.Over)
 	}
-	if f, err := l.faults(); err == nil {
+	if f, err := l.target().Network(); err == nil {
 		d.Reason += fmt.Sprintf("; network faults by %v", f)
 	}
 }

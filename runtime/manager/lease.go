@@ -29,8 +29,7 @@ type Lease struct {
 	own     *cluster.Hold // held, if the cluster is this process's; nil otherwise
 	began   time.Time     // Acquire
 	ended   atomic.Bool
-	net     conditions
-	disk    diskFaults
+	injector
 
 	mu      sync.Mutex
 	marks   []mark // what was known of each node when the test function ended; nil before
@@ -313,13 +312,7 @@ func (m *Manager) Release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 	ctx, cancel := context.WithTimeout(ctx, timeout+grace)
 	defer cancel()
 
-	var r Report
-	if f, err := l.faults(); err == nil { // the nodes' cleanups may need the network
-		if err := l.withNames(f.Set(nil)); err != nil {
-			r.Notes = append(r.Notes, fmt.Sprintf("network faults by %v: %v", f, err))
-		}
-	}
-	r.Notes = append(r.Notes, l.healDisks()...)
+	r := Report{Notes: l.endFaults()}
 	keep = keep && l.request.Config.Cluster.Reuse != "never"
 	ended, err := l.held.Release(ctx, keep, func(found cluster.Report) {
 		r.Problems, r.Left = found.Problems, found.Left

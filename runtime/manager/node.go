@@ -6,15 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/program"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // A Node is one node of a lease, as its test sees it. It keeps its name,
@@ -150,87 +146,6 @@ func (n *Node) Next(ctx context.Context, kind string) (body []byte, ok bool) {
 		return nil, false
 	}
 	return n.lease.own.Next(ctx, n.place, kind)
-}
-
-// act does something to the node, and returns when it is done.
-func (n *Node) act(ctx context.Context, a cluster.Action) error {
-	if err := n.lease.usable(fmt.Sprintf("%s %s", a, n.Name())); err != nil {
-		return err
-	}
-	_, err := n.lease.held.Act(ctx, n.place, a)
-	n.lease.recordError(n.Name(), err)
-	return err
-}
-
-// Kill ends the node's whole process group by SIGKILL, and returns when the
-// node is gone. A node that has ended already is no error.
-func (n *Node) Kill() error { return n.act(context.Background(), cluster.Kill) }
-
-// Stop ends the node gracefully. If ctx ends first the node is killed, and
-// ctx's error returned.
-func (n *Node) Stop(ctx context.Context) error { return n.act(ctx, cluster.Stop) }
-
-// Restart starts the node again, with its name, addresses and directory. A
-// node that runs is stopped first. It returns when the node is ready.
-func (n *Node) Restart(ctx context.Context) error { return n.act(ctx, cluster.Restart) }
-
-// Pause stops the node's process group by SIGSTOP, and returns when it has
-// stopped.
-func (n *Node) Pause() error { return n.act(context.Background(), cluster.Pause) }
-
-// Resume lets a paused node go on.
-func (n *Node) Resume() error { return n.act(context.Background(), cluster.Resume) }
-
-// RestartAs is Restart as another program of the configuration.
-func (n *Node) RestartAs(ctx context.Context, name string) error {
-	op := fmt.Sprintf("restart %s as %s", n.Name(), name)
-	if err := n.lease.usable(op); err != nil {
-		return err
-	}
-	c := n.lease.request.Config
-	p := c.Programs[name]
-	if p == nil {
-		return fmt.Errorf("%s: %s has no [program.%s]; it has %s", op, c.File, name, strings.Join(slices.Sorted(maps.Keys(c.Programs)), ", "))
-	}
-	_, inputs, err := n.lease.held.RestartAs(ctx, n.place, cluster.As{
-		Program: p, Dir: filepath.Dir(c.File), Ready: c.ReadyTimeout(p.Ready), Grace: c.Grace(p.Stop),
-	})
-	program.Touch(inputs)
-	n.lease.recordError(n.Name(), err)
-	return err
-}
-
-// Failpoint has a failpoint of the node's program do what the terms say; "off" ends it.
-func (n *Node) Failpoint(ctx context.Context, name, terms string) error {
-	if err := n.lease.usable("set failpoint " + name + " of " + n.Name()); err != nil {
-		return err
-	}
-	err := n.lease.held.Failpoint(ctx, n.place, name, terms)
-	n.lease.recordError(n.Name(), err)
-	return err
-}
-
-// PowerOff ends the node as a power failure does, and returns what was undone.
-func (n *Node) PowerOff(ctx context.Context) (volume.Lost, error) {
-	op := "take the power of " + n.Name()
-	if err := n.lease.usable(op); err != nil {
-		return volume.Lost{}, err
-	}
-	own, err := n.lease.disks()
-	if err != nil {
-		return volume.Lost{}, fmt.Errorf("%s: %w", op, err)
-	}
-	_, seed, err := n.lease.net.seeds(n.lease.request.Test)
-	if err != nil {
-		return volume.Lost{}, fmt.Errorf("%s: %w", op, err)
-	}
-	lost, err := own.PowerOff(ctx, n.place, seed)
-	if err != nil {
-		err = fmt.Errorf("%s: %w", op, n.lease.unprepared(err))
-	}
-	n.lease.recordError(n.Name(), err)
-	n.lease.setLost(n.place, lost)
-	return lost, err
 }
 
 // Dump says what the node is doing. See Lease.Dump.

@@ -8,7 +8,6 @@ import (
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/events"
-	"github.com/distkit/dist/runtime/network"
 )
 
 // Record has what becomes of clusters recorded, and what nodes print. show says for people
@@ -62,35 +61,6 @@ func (l *Lease) RecordPending() {
 	if l.own != nil {
 		l.own.RecordPending()
 	}
-}
-
-// RecordFault tells of something done to a node.
-func (l *Lease) RecordFault(what, node, text string, began time.Time, err error) {
-	l.recordDone(events.Event{Kind: events.Fault, Node: node, What: what, Text: text}, began, err)
-}
-
-// A netFault is something done to the network of a lease, by the names it has in
-// events and in errors.
-type netFault struct {
-	what, op   string
-	much       string // "50ms"
-	node, peer string
-}
-
-// recordNet tells of it, with all pairs that are cut from now on.
-func (l *Lease) recordNet(f netFault, m map[network.Pair]network.Condition, began time.Time, err error) {
-	e := events.Event{Kind: events.Fault, Node: f.node, Peer: f.peer, What: f.what, Text: f.op, Pairs: [][2]string{}}
-	if f.much != "" {
-		e.Text += ": " + f.much
-	}
-	for p, c := range m {
-		if c.Cut {
-			e.Pairs = append(e.Pairs, [2]string{l.name(p.From), l.name(p.To)})
-		}
-	}
-	slices.SortFunc(e.Pairs, func(a, b [2]string) int { return slices.Compare(a[:], b[:]) })
-	e.Cuts = events.Cuts(e.Pairs)
-	l.recordDone(e, began, err)
 }
 
 // recordLease tells of a lease that has ended.

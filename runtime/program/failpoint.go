@@ -9,6 +9,7 @@ import (
 	"net/textproto"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -81,6 +82,15 @@ func (s *Spec) SetFailpoint(ctx context.Context, name, terms string) error {
 		return fmt.Errorf(`gofail refuses %q: %w; terms are such as panic, sleep(300), 10%%return("disk full") or 2*off->1*panic`, terms, said)
 	}
 	return err
+}
+
+// FailpointHits returns how often a failpoint's terms have been evaluated since they were set.
+func (s *Spec) FailpointHits(ctx context.Context, name string) (int64, error) {
+	count, err := s.askGofail(ctx, "GET", name+"/count", "")
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(count, 10, 64)
 }
 
 // areTerms reports whether something is to be done. gofail takes "5*", and the program crashes

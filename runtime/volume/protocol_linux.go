@@ -13,6 +13,7 @@ type Request struct {
 	Grave  string  `json:",omitempty"` // and another one, for what was removed
 	Seed   uint64  `json:",omitempty"` // OpPowerOff
 	Faults []Fault `json:",omitempty"` // OpFaults: all that there are to be
+	Fault  int     `json:",omitempty"` // OpHits: its ID
 }
 
 const (
@@ -21,12 +22,14 @@ const (
 	OpAwait    = "await" // the end of all mounts
 	OpPowerOff = "power off"
 	OpFaults   = "faults"
+	OpHits     = "hits"
 	OpClose    = "close"
 )
 
 // A Reply is the server's answer.
 type Reply struct {
 	Lost Lost
+	Hits int64 `json:",omitempty"`
 	Failed
 }
 

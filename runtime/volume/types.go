@@ -27,6 +27,7 @@ type Fault struct {
 	Errno syscall.Errno `json:",omitempty"` // with which they fail; 0: they do not
 	Full  bool          `json:",omitempty"` // there is no room for more: ENOSPC for whatever needs some
 	Delay time.Duration `json:",omitempty"` // by which they take longer
+	ID    int           `json:",omitempty"` // under which its hits are counted
 }
 
 // Matches reports whether the fault is one of a file, by its path below the node's directory.

@@ -138,6 +138,18 @@ func (v *Volume) SetFaults(faults []Fault) error {
 	return err
 }
 
+// Hits returns how many file operations a fault has failed or delayed, by its ID. The count
+// outlasts the fault, until another has that ID. It is lost if the server has died.
+func (v *Volume) Hits(id int) (int64, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.server == nil {
+		return 0, v.lost
+	}
+	a, err := v.askLocked(Request{Op: OpHits, Fault: id})
+	return a.Hits, err
+}
+
 // Close ends the server. The directory stays as it is.
 func (v *Volume) Close() error {
 	v.mu.Lock()

@@ -35,4 +35,5 @@ func (*Volume) Abort()                              {}
 func (*Volume) Await() error                        { return errNone }
 func (*Volume) PowerOff(seed uint64) (Lost, error)  { return Lost{}, errNone }
 func (*Volume) SetFaults([]Fault) error             { return errNone }
+func (*Volume) Hits(int) (int64, error)             { return 0, errNone }
 func (*Volume) Close() error                        { return nil }

@@ -2,12 +2,14 @@ package programs
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/nemesis"
+	"github.com/distkit/dist/runtime/manager"
 )
 
 // TestFailpoints has a program fail in its code, in a cluster whose network can fail as well.
@@ -57,6 +59,25 @@ func TestFailpoints(t *testing.T) {
 	}
 	kv.Failpoint(ctx, "setError", `return("none left")`)
 	set(kv, "none left")
+	set(kv, "none left")
+	kv.Failpoint(ctx, "beforeSet", "sleep(1)")
+	kv.Pause()
+	kv.Kill()
+	wantEvaluations(t, c, 1, 1, 1, 1, 2, 0)
+}
+
+// wantEvaluations checks the hits of a cluster's failpoints.
+func wantEvaluations(t *testing.T, c *dist.Cluster, want ...int64) {
+	t.Helper()
+	var got []int64
+	for _, f := range c.Faults() {
+		if f.Kind == "failpoint" {
+			got = append(got, f.Hits)
+		}
+	}
+	if !slices.EqualFunc(got, want, func(got, want int64) bool { return got == want || manager.RaceEnabled && got == -1 }) {
+		t.Errorf("the failpoints have %v hits, want %v", got, want)
+	}
 }
 
 // TestFailpointSchedule has nodes end by a panic in each round.
@@ -103,7 +124,9 @@ func TestFailpointLeft(t *testing.T) {
 	n := dist.Require(t).Node(0)
 	ask(t, n, "set colour green")
 	n.Failpoint(t.Context(), "setError", `return("still there")`)
+	ask(t, n, "set colour blue")
 	n.Failpoint(t.Context(), "beforeSet", `sleep("1h")`)
+	wantEvaluations(t, dist.Require(t), 1, 0)
 }
 
 //dist:nodes=1 program=failing shared

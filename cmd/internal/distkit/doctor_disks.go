@@ -3,6 +3,7 @@ package distkit
 import (
 	"errors"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/volume"
 )
@@ -11,7 +12,7 @@ import (
 func checkDisks(c *check) *check {
 	err := volume.TryMount()
 	if err == nil {
-		return c.ok("can lose their power, be full, fail and be slow")
+		return c.ok("can have faults: %s", faultsNeeding(fault.NeedDisk))
 	}
 	if u, ok := errors.AsType[*volume.Unsupported](err); ok {
 		c.Details = append(c.Details, u.Op+": "+u.Err.Error())
@@ -22,5 +23,5 @@ func checkDisks(c *check) *check {
 	for _, s := range diagnostics.NamespaceSwitches() {
 		c.Details = append(c.Details, s.Name+" is "+s.Value+" ("+s.Remedy+")")
 	}
-	return c.warn("cannot fail here: tests with disk faults fail")
+	return c.warn("cannot fail here: tests fail if they inject %s", faultsNeeding(fault.NeedDisk))
 }

@@ -2,8 +2,10 @@ package distkit
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/links"
@@ -28,6 +30,7 @@ func checkFaults(c *check, cfg *config.Config) *check {
 		}
 		c.Details = append(c.Details, text)
 	}
+	c.Details = append(c.Details, "needed for "+faultsNeeding(fault.NeedNetwork))
 	tell(links.Backend, byLinks)
 	tell(namespaces.Backend, byNamespaces)
 	if byNamespaces != nil {
@@ -35,7 +38,7 @@ func checkFaults(c *check, cfg *config.Config) *check {
 			c.Details = append(c.Details, s.Name+" is "+s.Value+" ("+s.Remedy+")")
 		}
 	} else if err := namespaces.TryShaping(); err != nil {
-		c.Details = append(c.Details, "namespaces do not delay, slow down or lose: "+reason(err).Error())
+		c.Details = append(c.Details, "namespaces do not delay, slow down or lose: "+reason(err).Error(), "only links can inject "+faultsNeeding(fault.NeedShaping))
 	} else {
 		c.Details = append(c.Details, "namespaces delay, slow down and lose as well")
 	}
@@ -64,3 +67,5 @@ func reason(err error) error {
 	}
 	return err
 }
+
+func faultsNeeding(need fault.Need) string { return strings.Join(fault.Needing(need), ", ") }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/runtime/network"
 )
 
@@ -313,9 +313,9 @@ func (n *Network) answer(f *flow) {
 // apply has the conditions of now hold for a flow. n.mu is held.
 func (n *Network) apply(f *flow) {
 	up, down := n.between(f.from, f.box.node)
-	f.up.set(up, n.chance(network.Pair{From: f.from, To: f.box.node}, up))
+	f.up.set(up, n.direction(f.from, f.box.node, up))
 	if f.down != nil {
-		f.down.set(down, n.chance(network.Pair{From: f.box.node, To: f.from}, down))
+		f.down.set(down, n.direction(f.box.node, f.from, down))
 	}
 }
 
@@ -400,34 +400,6 @@ func (n *Network) closeDatagrams() {
 	}
 }
 
-// A chance decides what is lost between two nodes. The fate of the first, second
-// and third datagram follows from the seed.
-type chance struct {
-	seed uint64
-	mu   sync.Mutex
-	rand *rand.Rand
-}
-
-// chance returns what decides for a pair under a condition. n.mu is held.
-func (n *Network) chance(p network.Pair, c network.Condition) *chance {
-	if c.Loss == 0 {
-		delete(n.chances, p)
-		return nil
-	}
-	ch := n.chances[p]
-	if ch == nil || ch.seed != c.Seed {
-		ch = &chance{seed: c.Seed, rand: rand.New(rand.NewPCG(c.Seed, uint64(p.From)<<32|uint64(p.To)))}
-		n.chances[p] = ch
-	}
-	return ch
-}
-
-func (c *chance) loses(fraction float64) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.rand.Float64() < fraction
-}
-
 // A route is one direction of a flow.
 type route struct {
 	conn *net.UDPConn
@@ -435,7 +407,7 @@ type route struct {
 
 	mu        sync.Mutex // held while a datagram is written, which does not block
 	condition network.Condition
-	chance    *chance // nil where nothing is lost
+	direction *direction
 	queue     []parcel
 	queued    int  // bytes in queue
 	writer    bool // somebody works on the queue
@@ -451,10 +423,10 @@ func newRoute(conn *net.UDPConn, to netip.AddrPort) *route {
 
 // set changes the conditions. When it returns nothing is written any more that
 // they forbid. What is held back on a route that is cut is lost.
-func (r *route) set(c network.Condition, ch *chance) {
+func (r *route) set(c network.Condition, d *direction) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.chance = ch
+	r.direction = d
 	if c == r.condition {
 		return
 	}
@@ -498,14 +470,21 @@ func (r *route) send(b []byte) {
 	defer r.mu.Unlock()
 	c := r.condition
 	switch {
-	case r.ended || c.Cut || r.chance != nil && r.chance.loses(c.Loss):
+	case r.ended:
+	case c.Cut:
 		r.lost++
+		r.direction.hit(fault.Held, nil)
+	case c.Loss > 0 && r.direction.chance.loses(c.Loss):
+		r.lost++
+		r.direction.hit(fault.Dropped, nil)
 	case !shaped(c) && len(r.queue) == 0:
 		r.write(b)
 	case len(r.queue) > 0 && r.queued+len(b) > capacity(c):
 		// The queue is full: there is nobody to wait for it.
+		r.direction.hit(fault.Slowed, nil)
 	default:
-		r.queue = append(r.queue, parcel{bytes: append([]byte(nil), b...), due: r.pace.next(c, len(b), time.Now())})
+		r.direction.hit(fault.Slowed, nil)
+		r.queue = append(r.queue, parcel{bytes: append([]byte(nil), b...), due: r.pace.next(c, r.direction.chance, len(b), time.Now())})
 		r.queued += len(b)
 		if !r.writer {
 			r.writer = true

@@ -8,8 +8,10 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/runtime/network"
 )
 
@@ -19,6 +21,7 @@ type link struct {
 	client   *net.TCPConn
 	up, down *half // from the client to the node, and back
 	shortage *shortage
+	counted  fault.Counted
 
 	ctx    context.Context // until the link has ended
 	cancel context.CancelFunc
@@ -37,6 +40,7 @@ type half struct {
 	*link
 	src, dst  *net.TCPConn
 	condition network.Condition
+	direction atomic.Pointer[direction] // set by the network, before the condition
 
 	writing     bool // something is on its way to dst
 	interrupted bool // dst has a deadline that has passed
@@ -123,6 +127,8 @@ func (l *link) reach(to string) (*net.TCPConn, error) {
 		l.mu.Lock()
 		for !l.ended && (l.up.condition.Cut || l.down.condition.Cut) {
 			l.holding, held = true, true
+			l.up.hit(fault.Held)
+			l.down.hit(fault.Held)
 			l.changed.Wait()
 		}
 		l.holding = false
@@ -326,7 +332,8 @@ func (h *half) pass(p parcel) error {
 
 // enqueue adds to the queue, and finds out when it is to arrive.
 func (h *half) enqueue(p parcel) {
-	p.due = h.pace.next(h.condition, len(p.bytes), time.Now())
+	h.hit(fault.Slowed)
+	p.due = h.pace.next(h.condition, h.direction.Load().chance, len(p.bytes), time.Now())
 	h.queue = append(h.queue, p)
 	h.queued += len(p.bytes)
 	if !h.writer {
@@ -383,6 +390,7 @@ func (h *half) write(p parcel) error {
 		h.mu.Lock()
 		for h.condition.Cut && !h.ended {
 			h.parked = true
+			h.hit(fault.Held)
 			h.changed.Wait()
 		}
 		h.parked = false

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/network"
 )
 
@@ -37,6 +39,7 @@ type Network struct {
 	done       chan struct{} // closed, too
 
 	shortage shortage
+	meter
 	datagrams
 }
 
@@ -59,7 +62,7 @@ func New(pids func() []int) (*Network, error) {
 		return nil, &network.Unsupported{Fault: "a fault between nodes", Backend: Backend, Why: err.Error()}
 	}
 	n := &Network{
-		pids: pids, finder: f,
+		pids: pids, finder: f, meter: private.Wrap(new(fault.Meter)),
 		conditions: make(map[network.Pair]network.Condition), links: make(map[*link]bool),
 		behind: make(map[netip.AddrPort]int), done: make(chan struct{}),
 		datagrams: newDatagrams(),
@@ -190,7 +193,7 @@ func (n *Network) connect(client *net.TCPConn, node int, to string) {
 		l.end(true)
 		return
 	}
-	l.up.condition, l.down.condition = n.between(l.from, node)
+	l.up.condition, l.down.condition = n.direct(l)
 	n.links[l] = true
 	n.mu.Unlock()
 	err := l.work(to)
@@ -315,8 +318,9 @@ func (n *Network) Set(conditions map[network.Pair]network.Condition) error {
 	}
 	before := n.conditions
 	n.conditions = maps.Clone(conditions)
+	maps.DeleteFunc(n.chances, func(p network.Pair, _ *chance) bool { return !random(conditions[p]) })
 	for l := range n.links {
-		up, down := n.between(l.from, l.to)
+		up, down := n.direct(l)
 		changes = append(changes, change{l, up, down})
 	}
 	for _, f := range n.flows {
@@ -426,6 +430,8 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 	for _, l := range links {
 		if l.end(true) {
 			count++
+			l.up.hit(fault.Broken)
+			l.down.hit(fault.Broken)
 		}
 	}
 	return count, nil

@@ -1,7 +1,6 @@
 package links
 
 import (
-	"math/rand/v2"
 	"time"
 
 	"github.com/distkit/dist/runtime/network"
@@ -18,14 +17,14 @@ type pace struct {
 }
 
 // next returns when something arrives that is sent now.
-func (p *pace) next(c network.Condition, size int, now time.Time) time.Time {
+func (p *pace) next(c network.Condition, ch *chance, size int, now time.Time) time.Time {
 	p.sent = later(p.sent, now)
 	if c.Bandwidth > 0 {
 		p.sent = p.sent.Add(time.Duration(float64(size) / float64(c.Bandwidth) * float64(time.Second)))
 	}
 	due := p.sent.Add(c.Delay)
-	if c.Jitter > 0 {
-		due = due.Add(rand.N(c.Jitter + 1))
+	if c.Jitter > 0 && ch != nil { // nil: the jitter is just being ended
+		due = due.Add(ch.jitter(c.Jitter))
 	}
 	p.due = later(p.due, due) // never before what was sent before
 	return p.due

@@ -358,7 +358,7 @@ func union(a, b map[network.Pair]network.Condition) []network.Pair {
 // shapeOf is the part of a condition that is not about cuts.
 func shapeOf(c network.Condition) network.Condition {
 	c.Cut = false
-	if c.Loss == 0 {
+	if c.Loss == 0 && c.Jitter == 0 {
 		c.Seed = 0
 	}
 	return c

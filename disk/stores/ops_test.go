@@ -1,0 +1,86 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/nemesis"
+)
+
+// put writes 64 KiB to a new file, and does not sync it.
+func put(ctx context.Context, name string) (struct{}, error) {
+	return struct{}{}, os.WriteFile(filepath.Join(dist.Self(ctx).Dir(), name), make([]byte, 64<<10), 0o600)
+}
+
+// A schedule fails syncs alone, counts them, and leaves the test's own fault in place.
+//
+//dist:nodes=1
+func TestFaultsOverlap(t *testing.T) {
+	c := dist.Require(t)
+	n := c.Node(0)
+	n.Disk().Files("other").Full()
+	want := func(ofSave error) func(context.Context) error {
+		return func(ctx context.Context) error {
+			_, written := dist.Call(ctx, n, put, "state")
+			_, saved := dist.Call(ctx, n, save, job{First: 1, Count: 1})
+			_, other := dist.Call(ctx, n, put, "other")
+			if written != nil || !errors.Is(saved, ofSave) || !errors.Is(other, syscall.ENOSPC) {
+				return fmt.Errorf("write: %v; save: %v, want %v; the other file: %v", written, saved, ofSave, other)
+			}
+			return nil
+		}
+	}
+	if err := nemesis.Run(t, c, nemesis.Options{Rounds: 1, During: want(syscall.EIO), After: want(nil)}, nemesis.DiskFailSyncs(syscall.EIO, nemesis.Any)); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(c.Faults()), "[{disk-full [node-1] 2} {disk-fail [node-1] 1} {restart [node-1] 1}]"; got != want {
+		t.Errorf("the faults are %s, want %s", got, want)
+	}
+}
+
+// Options.Seed decides where writes are torn, although the nodes lose their power in any order.
+//
+//dist:nodes=3
+func TestSeedOfTornWrites(t *testing.T) {
+	c, ctx := dist.Require(t), t.Context()
+	survivors := func(seed uint64) (sizes [3]int64) {
+		name := fmt.Sprint("file-", len(c.Faults()))
+		for _, n := range c.Nodes() {
+			if err := os.WriteFile(filepath.Join(n.Dir(), name), nil, 0o600); err != nil { // so the name is durable
+				t.Fatal(err)
+			}
+		}
+		if _, err := dist.CallAll(ctx, c, put, name); err != nil {
+			t.Fatal(err)
+		}
+		if err := nemesis.Run(t, c, nemesis.Options{Seed: seed, Rounds: 1, Lasting: [2]time.Duration{1, 1}}, nemesis.PowerOff(nemesis.All)); err != nil {
+			t.Fatal(err)
+		}
+		lost := make(map[string]int64)
+		for _, f := range c.Faults() {
+			if f.Kind == "power-off" {
+				lost[f.Nodes[0]] = f.Hits
+			}
+		}
+		for i, n := range c.Nodes() {
+			info, err := os.Stat(filepath.Join(n.Dir(), name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if sizes[i] = info.Size(); sizes[i]+lost[n.Name()] != 64<<10 {
+				t.Errorf("%s has kept %d bytes, and the fault has %d hits", n.Name(), sizes[i], lost[n.Name()])
+			}
+		}
+		return sizes
+	}
+	if first, again, other := survivors(1), survivors(1), survivors(2); first != again || first == other {
+		t.Errorf("one seed has left %v and %v bytes, another %v", first, again, other)
+	}
+}

@@ -1,0 +1,64 @@
+// Package inject has the executors of faults: one for processes, one for the network, one for
+// disks. Package fault has checked an op, and worked out the ledger, before it gets here.
+package inject
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/runtime/cluster"
+)
+
+// A Lease is the cluster that ops are executed on.
+type Lease struct {
+	cluster.Lease
+	Config *config.Config
+	Shared bool // with other tests
+	// NoNetwork is the error of network faults if the cluster has no network for them.
+	NoNetwork error
+}
+
+// Executors returns an executor for each layer.
+func Executors(l Lease) map[fault.Layer]fault.Executor {
+	return map[fault.Layer]fault.Executor{
+		fault.Process: processes{l},
+		fault.Network: &links{lease: l},
+		fault.Disk:    &disks{lease: l},
+	}
+}
+
+// Nodes describes the nodes of a cluster for package fault.
+func Nodes(info cluster.Info, inPods bool) []fault.Node {
+	nodes := make([]fault.Node, len(info.Nodes))
+	for i, n := range info.Nodes {
+		nodes[i] = fault.Node{Name: n.Name, Program: n.Program, Place: fault.InProcess}
+		switch {
+		case inPods:
+			nodes[i].Place = fault.InPod
+		case n.In != "":
+			nodes[i].Place = fault.InContainer
+		}
+	}
+	return nodes
+}
+
+// askTime is the timeout for what the owner of a cluster answers at once.
+const askTime = 10 * time.Second
+
+// state asks even if the op's context has ended. Its error is that of an owner that is gone.
+func (l Lease) state(node int) (cluster.State, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), askTime)
+	defer cancel()
+	return l.State(ctx, node)
+}
+
+// failed names the op in an error.
+func failed(c fault.Change, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", c.Do, err)
+}

@@ -1,0 +1,179 @@
+package inject
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/runtime/network/backend"
+)
+
+// links executes the ops on the network.
+type links struct {
+	lease Lease
+	// severed are the links whose connections are reset when they are no longer cut. A cut can
+	// outlast the op that has severed them, and nothing crosses it, not even a reset.
+	severed map[fault.Target]bool
+}
+
+// conditions computes the state of each link from the active ops. Ops that overlap act like
+// hops of one path: delays add up, the lowest bandwidth counts, and each loss takes its share.
+func conditions(active fault.Ledger) map[network.Pair]network.Condition {
+	all := make(map[network.Pair]network.Condition)
+	for _, e := range active {
+		if e.Kind.Layer != fault.Network {
+			continue
+		}
+		a := e.Op.Args
+		for _, t := range e.Targets {
+			c := all[network.Pair(t)]
+			c.Cut = c.Cut || e.Kind.Effect&fault.Held != 0
+			switch e.Op.Kind {
+			case fault.Delay:
+				c.Delay, c.Jitter = min(c.Delay+a.Delay, fault.MaxDelay), min(c.Jitter+a.Jitter, fault.MaxDelay)
+				c.Seed = cmp.Or(c.Seed, e.Op.Seed) // a delay does not change what is lost
+			case fault.Bandwidth:
+				c.Bandwidth = min(cmp.Or(c.Bandwidth, a.Rate), a.Rate)
+			case fault.Loss:
+				c.Loss, c.Seed = c.Loss+a.Fraction*(1-c.Loss), e.Op.Seed
+			}
+			all[network.Pair(t)] = c
+		}
+	}
+	return all
+}
+
+func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error) {
+	net, err := l.lease.Network()
+	if err != nil {
+		return fault.Result{}, failed(c, err)
+	}
+	if c.Op.Kind == fault.Reset {
+		n, err := net.Reset(pairs(c.Targets))
+		return fault.Result{Hits: int64(n), Detail: connections(n)}, failed(c, l.withNames(err))
+	}
+
+	var r fault.Result
+	meter := meterOf(net)
+	if id := c.Op.ID; meter != nil {
+		// Until the change is complete, traffic meets the old ops or the new one.
+		meter.Watch(append(slices.Clip(c.Before), c.Entry))
+		r.Count = func() int64 { return meter.Hits(id) }
+	} else if c.Op.Lasts() {
+		r.Hits = fault.Unknown
+	}
+	next := conditions(c.After)
+	resetErr := l.resetSevered(net, next)
+	err = net.Set(next)
+	active := c.Before
+	if _, refused := errors.AsType[*network.Unsupported](err); !refused {
+		r.Anyway, active = true, c.After // even if something has bypassed it
+	}
+	severed := active.Links(fault.Broken)
+	maps.Copy(severed, l.severed)
+	l.severed = severed
+	if meter != nil {
+		meter.Watch(active)
+	}
+	return r, failed(c, l.withNames(errors.Join(resetErr, err)))
+}
+
+// resetSevered resets the connections of severed links that are about to heal. They are still
+// cut, so nothing that waits there can arrive.
+func (l *links) resetSevered(net network.Faults, next map[network.Pair]network.Condition) error {
+	var healing []fault.Target
+	for t := range l.severed {
+		if !next[network.Pair(t)].Cut {
+			healing = append(healing, t)
+			delete(l.severed, t)
+		}
+	}
+	if healing == nil {
+		return nil
+	}
+	_, err := net.Reset(pairs(healing))
+	return err
+}
+
+func (l *links) Close() error {
+	net, err := l.lease.Network()
+	if err != nil {
+		return nil // then it has no faults either
+	}
+	if err := net.Set(nil); err != nil {
+		return fmt.Errorf("network faults by %v: %w", net, l.withNames(err))
+	}
+	return nil
+}
+
+// Network returns what injects network faults, or why the cluster cannot have any.
+func (l Lease) Network() (network.Faults, error) {
+	if l.Shared { // the owner of the cluster refuses all other faults
+		return nil, errors.New("the cluster is shared, and the fault would affect the other tests that use it")
+	}
+	if own, ok := l.Lease.(*cluster.Hold); ok {
+		if net, err := own.Faults(); net != nil || err != nil {
+			return net, err
+		}
+	}
+	return nil, l.NoNetwork
+}
+
+// meterOf returns nil for a backend that cannot count.
+func meterOf(net network.Faults) *fault.Meter {
+	if chosen, ok := net.(*backend.Network); ok {
+		net = chosen.Faults
+	}
+	if h, ok := net.(private.Holder[*fault.Meter]); ok {
+		return private.Get(h)
+	}
+	return nil
+}
+
+func pairs(targets []fault.Target) []network.Pair {
+	all := make([]network.Pair, len(targets))
+	for i, t := range targets {
+		all[i] = network.Pair(t)
+	}
+	return all
+}
+
+type connections int
+
+func (n connections) String() string { return fmt.Sprintf("%d connections", int(n)) }
+
+var placeName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\bnode-[0-9]+\b`) })
+
+// withNames returns an error of the network with the names of nodes in groups. The network
+// itself knows only their indexes.
+func (l *links) withNames(err error) error {
+	if err == nil {
+		return nil
+	}
+	nodes := l.lease.Info().Nodes
+	return &namedError{err, placeName().ReplaceAllStringFunc(err.Error(), func(name string) string {
+		if n, err := strconv.Atoi(strings.TrimPrefix(name, "node-")); err == nil && 1 <= n && n <= len(nodes) {
+			return nodes[n-1].Name
+		}
+		return name
+	})}
+}
+
+type namedError struct {
+	error
+	text string
+}
+
+func (e *namedError) Error() string { return e.text }
+func (e *namedError) Unwrap() error { return e.error }

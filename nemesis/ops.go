@@ -1,0 +1,51 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
+)
+
+// overlay returns the strike that adds network or disk ops to the active ones, and undoes only
+// its own.
+func (s *Scene) overlay(name string, faults private.Holder[*fault.Injector], ops ...fault.Op) Strike {
+	in := private.Get(faults).Seeded(s.seeds)
+	var active []fault.Op
+	return Strike{
+		Name: name,
+		Do: func(ctx context.Context) error {
+			s.T.Helper()
+			for _, op := range ops {
+				op.Overlay = true
+				a, err := in.Apply(ctx, op)
+				if in.IsActive(a.Op.ID) {
+					active = append(active, a.Op)
+				}
+				if err != nil {
+					return err // the others would say the same
+				}
+			}
+			return nil
+		},
+		Undo: func(ctx context.Context) error {
+			s.T.Helper()
+			var errs []error
+			for _, op := range active {
+				_, err := in.Apply(ctx, op.Undo())
+				errs = append(errs, err)
+			}
+			active = nil
+			return errors.Join(errs...)
+		},
+	}
+}
+
+func namesOf(nodes []*dist.Node) (names []string) {
+	for _, n := range nodes {
+		names = append(names, n.Name())
+	}
+	return names
+}

@@ -1,0 +1,68 @@
+package dist
+
+import (
+	"context"
+	"slices"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
+)
+
+// A Fault is one that the test has injected, by hand or by a schedule.
+type Fault struct {
+	// Kind is "kill", "cut", "disk-fail" and so on. docs/faults.md lists the kinds, and what
+	// the hits of each are.
+	Kind string
+	// Nodes has the names of its targets. For a link, the senders come before the receivers.
+	Nodes []string
+	// Hits is what the fault has touched so far, such as connections held or file operations
+	// failed. It is -1 where that cannot be counted.
+	Hits int64
+}
+
+// Faults returns the faults that have taken effect so far, in order, whether or not they have
+// ended. What only ends faults, such as Heal and Resume, is left out. For a [Cluster.Group] it
+// returns the faults that target any of the group's nodes.
+//
+// A test can use it to make sure that a fault has met the traffic that it was meant for.
+func (c *Cluster) Faults() []Fault {
+	var faults []Fault
+	own := namesOf(c.nodes)
+	for _, a := range private.Get(c).Applied() {
+		nodes := a.Op.Named()
+		if !a.Op.IsRepair() && slices.ContainsFunc(nodes, func(name string) bool { return slices.Contains(own, name) }) {
+			faults = append(faults, Fault{Kind: a.Op.Kind, Nodes: nodes, Hits: a.Hits})
+		}
+	}
+	return faults
+}
+
+// injector applies the ops of a cluster, and tells the test of them. Package nemesis uses it, too.
+type injector = private.Field[*fault.Injector]
+
+func (c *Cluster) apply(op fault.Op) error {
+	c.held.T().Helper()
+	_, err := private.Get(c).Apply(context.Background(), op)
+	return err
+}
+
+// refuse fails the test for arguments that make no op.
+func (c *Cluster) refuse(err error) error {
+	c.held.T().Helper()
+	c.held.Fail(err)
+	return err
+}
+
+func (n *Node) apply(ctx context.Context, kind string, args fault.Args) error {
+	n.held.T().Helper()
+	_, err := private.Get(n).Apply(ctx, fault.Op{Kind: kind, Nodes: []string{n.Name()}, Args: args})
+	return err
+}
+
+func namesOf(nodes []*Node) []string {
+	names := make([]string, len(nodes))
+	for i, n := range nodes {
+		names[i] = n.Name()
+	}
+	return names
+}

@@ -1,0 +1,79 @@
+package links
+
+import (
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/runtime/network"
+)
+
+// meter is where a Network counts hits, for the executor of faults to read.
+type meter = private.Field[*fault.Meter]
+
+// A direction is what all traffic from one node to another shares besides its condition.
+type direction struct {
+	link   fault.Target
+	meter  *fault.Meter // nil if one end is not a node
+	chance *chance      // nil if nothing is left to chance
+}
+
+// direction returns that of a pair under a condition. n.mu is held.
+func (n *Network) direction(from, to int, c network.Condition) *direction {
+	d := &direction{link: fault.Target{From: from, To: to}}
+	if source := min(from, to); source >= 0 || source == unknown {
+		d.meter = private.Get(n)
+	}
+	if p := network.Pair(d.link); random(c) {
+		if d.chance = n.chances[p]; d.chance == nil || d.chance.seed != c.Seed {
+			d.chance = newChance(c.Seed, p)
+			n.chances[p] = d.chance
+		}
+	}
+	return d
+}
+
+// direct gives a connection its directions, and returns their conditions. n.mu is held.
+func (n *Network) direct(l *link) (up, down network.Condition) {
+	up, down = n.between(l.from, l.to)
+	l.up.direction.Store(n.direction(l.from, l.to, up))
+	l.down.direction.Store(n.direction(l.to, l.from, down))
+	return up, down
+}
+
+func (d *direction) hit(effect fault.Effect, connection *fault.Counted) {
+	if d.meter != nil {
+		d.meter.Hit(d.link, effect, connection)
+	}
+}
+
+func (h *half) hit(effect fault.Effect) { h.direction.Load().hit(effect, &h.counted) }
+
+func random(c network.Condition) bool { return c.Loss > 0 || c.Jitter > 0 }
+
+// A chance decides what is lost between two nodes, and how late the rest is. The fate of the
+// first, second and third datagram follows from the seed.
+type chance struct {
+	seed           uint64
+	mu             sync.Mutex
+	losses, delays *rand.Rand // apart, so that connections do not change what is lost
+}
+
+func newChance(seed uint64, p network.Pair) *chance {
+	stream := uint64(p.From)<<32 | uint64(p.To)
+	return &chance{seed: seed, losses: rand.New(rand.NewPCG(seed, stream)), delays: rand.New(rand.NewPCG(seed, ^stream))}
+}
+
+func (c *chance) loses(fraction float64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.losses.Float64() < fraction
+}
+
+func (c *chance) jitter(most time.Duration) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Duration(c.delays.Int64N(int64(most) + 1))
+}
