@@ -601,11 +601,12 @@ func Describe(e *Event) string {
 		if e.Error != "" || e.Outcome != "" && e.Outcome != "ok" {
 			return why(s + " failed")
 		}
-		// Some texts are whole sentences, others only say how much.
-		if line := firstLine(e.Text); e.Node == "" && strings.Contains(line, e.What) || e.Node != "" && strings.Contains(line, e.Node) {
-			return line
+		if e.ID == 0 {
+			return releasedText(e, s)
 		}
-		return s + suffix(firstLine(e.Text))
+		return firstLine(e.Text)
+	case "fault.done":
+		return fmt.Sprintf("over: %s (%s)", firstLine(e.Text), hitsOf(e))
 	case "leak":
 		return why(subject + " leaked")
 	case "diagnosis":

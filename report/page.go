@@ -39,13 +39,14 @@ var page = template.Must(template.Must(template.New("page").Parse(pageHTML)).Par
 // pageData is what there is of a run for the page's script: events as columns
 // and texts as numbers in a table, for runs of hundreds of thousands.
 type pageData struct {
-	Run     *Run             `json:"run"`
-	Dir     string           `json:"dir,omitempty"` // where the run was kept
-	Strings []string         `json:"strings"`
-	Lanes   []Lane           `json:"lanes"`
-	Tests   []pageTest       `json:"tests"`
-	Columns map[string][]int `json:"columns"` // numbers of strings, but for t, dur, lane, peer, test
-	More    map[int]pageMore `json:"more"`    // by event
+	Run     *Run               `json:"run"`
+	Dir     string             `json:"dir,omitempty"` // where the run was kept
+	Strings []string           `json:"strings"`
+	Lanes   []Lane             `json:"lanes"`
+	Tests   []pageTest         `json:"tests"`
+	Columns map[string][]int   `json:"columns"` // numbers of strings, but for t, dur, lane, peer, test
+	More    map[int]pageMore   `json:"more"`    // by event
+	Faults  map[int]*pageFault `json:"faults"`  // by event
 }
 
 type pageTest struct {
@@ -149,6 +150,7 @@ func columns(r *Run, a *Analysis, dir string) *pageData {
 	for i, l := range a.Lanes {
 		lanes[l] = i
 	}
+	d.Faults = faultsOf(r.Events, lanes)
 	n := len(r.Events)
 	cols := []string{"t", "dur", "lane", "peer", "test", "kind", "name", "cluster", "what", "text", "outcome", "error", "reason", "code", "in", "out"}
 	for _, c := range cols {

@@ -331,6 +331,7 @@ const MARKS = [
   ["▶ ✕", "a process starts; ends by a signal (in a disc: it crashed)"],
   ["◆ ◇", "a fault; what undoes one"],
   ["▨", "cut off from other nodes, or paused"],
+  ["▥", "the disk is full, failing or slow"],
   ["▲", "a diagnosis"],
   ["━━", "a call, below the arrow from its caller; striped: it had not returned"],
   ["──|", "waiting at a barrier, up to its release"],

@@ -14,7 +14,7 @@ const PROCESS = 0; // the lane of the test process
 // Groups of kinds, as they can be shown and hidden.
 const GROUPS = [
   ["call", "Calls", ["call", "call.done", "stuck", "operation"]],
-  ["fault", "Faults", ["fault", "schedule"]],
+  ["fault", "Faults", ["fault", "fault.done", "schedule"]],
   ["process", "Processes", ["start", "retry", "exit", "leak"]],
   ["barrier", "Barriers", ["barrier"]],
   ["lease", "Leases", ["lease", "decision"]],
@@ -145,38 +145,20 @@ function stack(view) {
   return { row, count };
 }
 
-// faultSpans are the times for which links were cut, nodes paused, and the rest
-// of the network impaired: {from, to, kind, lanes, i, label}.
+// faultSpans are the times for which faults lasted: {from, to, kind, lanes, i, label}.
 function faultSpans(view) {
-  const spans = [], gap = lastOf("dropped"), cut = new Map(), paused = new Map(), slow = new Map();
-  const begin = (map, key, span) => { if (!map.has(key)) { map.set(key, span); spans.push(span); } };
-  const stop = (map, key, at) => { const s = map.get(key); if (s) { s.to = at; map.delete(key); } };
+  const spans = [], gap = lastOf("dropped"), cut = new Map();
   if (gap >= 0 && C.dur[gap]) spans.push({ from: C.t[gap], to: endOf(gap), kind: "gap", lanes: view.lanes, i: gap, label: "not recorded" });
   for (const i of view.events) {
-    const kind = kindOf(i);
-    if (kind === "exit" && paused.has(C.lane[i])) stop(paused, C.lane[i], C.t[i]);
-    if (kind === "lease") continue;
-    if (kind !== "fault" || ill[i]) continue;
-    const what = field("what", i), at = endOf(i), cuts = more(i).cuts, cluster = field("cluster", i);
-    if (cuts) {
-      stop(cut, cluster, at);
-      if (cuts.length) begin(cut, cluster, { from: at, to: view.end, kind: "cut", lanes: [...new Set(cuts.flat(2))], cuts, i, label: what });
-    } else if (what === "pause") {
-      begin(paused, C.lane[i], { from: at, to: view.end, kind: "pause", lanes: [C.lane[i]], i, label: "paused" });
-    } else if (["resume", "kill", "stop", "restart", "restart-as"].includes(what)) {
-      stop(paused, C.lane[i], at);
-    }
-    if (what === "delay" || what === "bandwidth" || what === "loss") {
-      const key = what + " " + C.lane[i] + "," + C.peer[i];
-      stop(slow, key, at);
-      if (!field("text", i).endsWith(": none")) begin(slow, key, { from: at, to: view.end, kind: "slow", lanes: [C.lane[i], C.peer[i]].filter(l => l > 0), i, label: what });
-    } else if (what === "heal") {
-      const link = " " + C.lane[i] + "," + C.peer[i], back = " " + C.peer[i] + "," + C.lane[i], both = field("text", i).includes("↔");
-      for (const [key] of [...slow]) {
-        if (C.peer[i] < 0 || key.endsWith(link) || both && key.endsWith(back)) stop(slow, key, at);
-      }
-      if (!cuts) stop(cut, cluster, at);
-    }
+    if (kindOf(i) !== "fault" || ill[i]) continue;
+    const { band, repair, text, hits } = data.faults[i], at = endOf(i), cuts = more(i).cuts, cluster = field("cluster", i);
+    if (band) spans.push({ ...band, from: at, to: band.to ?? view.end, i, label: hits ? text + " (" + hits + ")" : text });
+    if (!cuts && !(repair && C.lane[i] === PROCESS)) continue;
+    if (cut.has(cluster)) cut.get(cluster).to = at;
+    cut.delete(cluster);
+    if (!cuts?.length) continue;
+    cut.set(cluster, { from: at, to: view.end, kind: "cut", lanes: [...new Set(cuts.flat(2))], cuts, i });
+    spans.push(cut.get(cluster));
   }
   // The end of a lease ends them all.
   for (const i of view.events) {
@@ -289,11 +271,7 @@ function describe(i) {
     case "start": return (node || "a node") + (ill[i] ? " did not start" + why : " started" + took);
     case "retry": return "start tried again after " + duration(C.dur[i]) + (field("reason", i) ? ": " + firstLine(field("reason", i)) : why);
     case "barrier": return "barrier “" + what + "”" + on + (ill[i] ? " failed" + why : C.dur[i] ? ", waited " + duration(C.dur[i]) : "");
-    case "fault": {
-      const peer = C.peer[i] >= 0 ? " → " + data.lanes[C.peer[i]].node : "";
-      if (!ill[i] && text && text.includes(node || what)) return text;
-      return what + (node ? " " + node : "") + peer + (ill[i] ? " failed" : "") + why;
-    }
+    case "fault": case "fault.done": return data.faults[i].text;
     case "leak": return (node || "a node") + " leaked" + why;
     case "diagnosis": return (field("code", i) && !text.includes(field("code", i)) ? field("code", i) + ": " : "") + text;
     case "decision": return (outcome || "decision") + (field("reason", i) ? ": " + firstLine(field("reason", i)) : "");
@@ -347,5 +325,6 @@ function glyph(i) {
   if (kind === "exit") return "✕";
   if (kind === "start") return "▶";
   if (kind === "fault") return "◆";
+  if (kind === "fault.done") return "◇";
   return GLYPHS[GROUPS[group[i]][0]];
 }

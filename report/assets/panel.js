@@ -45,6 +45,7 @@ function showDetails(i, view) {
   add("code", field("code", i));
   add("pid", m.pid);
   add("size", m.size);
+  add("hits", data.faults[i]?.hits);
   add("seed", m.seed);
   add("bytes", m.bytes);
   add("file", m.file);

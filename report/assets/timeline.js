@@ -35,7 +35,7 @@ function hatched(g, name, colour, lean) {
   t.globalAlpha = 0.5;
   t.beginPath();
   for (const d of [-8, 0, 8]) {
-    if (lean > 0) { t.moveTo(d, 8); t.lineTo(d + 8, 0); } else { t.moveTo(d, 0); t.lineTo(d + 8, 8); }
+    if (!lean) { t.moveTo(d + 4, 0); t.lineTo(d + 4, 8); } else if (lean > 0) { t.moveTo(d, 8); t.lineTo(d + 8, 0); } else { t.moveTo(d, 0); t.lineTo(d + 8, 8); }
   }
   t.stroke();
   return timeline.hatch[name] = g.createPattern(tile, "repeat");
@@ -220,12 +220,12 @@ function drawSpans(g, px, yOf, onScreen) {
     for (const l of s.lanes) {
       if (!at.has(l) || !onScreen(l)) continue;
       const y = yOf(l), h = at.get(l).h - 1;
-      const colour = s.kind === "gap" ? c.weak : c.fault;
+      const colour = s.kind === "gap" ? c.weak : s.kind === "disk" ? c.wait : c.fault;
       g.fillStyle = colour;
       g.globalAlpha = s.kind === "slow" ? 0.06 : 0.1;
       g.fillRect(x, y, w, h);
       g.globalAlpha = 0.55;
-      if (s.kind !== "slow") { g.fillStyle = hatched(g, s.kind, colour, s.kind === "pause" ? -1 : 1); g.fillRect(x, y, w, h); }
+      if (s.kind !== "slow") { g.fillStyle = hatched(g, s.kind, colour, s.kind === "pause" ? -1 : s.kind === "disk" ? 0 : 1); g.fillRect(x, y, w, h); }
       g.globalAlpha = 1;
       g.fillStyle = colour;
       g.fillRect(x, y, w, 2);
@@ -235,7 +235,7 @@ function drawSpans(g, px, yOf, onScreen) {
           const side = (a, b) => nodesOf(s.cuts.filter(c => c[a].includes(l)).flatMap(c => c[b]));
           const out = side(0, 1), into = side(1, 0);
           label = out === into ? "cut off from " + out : [out && "does not reach " + out, into && "hears nothing of " + into].filter(Boolean).join(", ");
-        } else if (s.kind === "slow") label = describe(s.i);
+        }
         g.save();
         g.beginPath();
         g.rect(x, y, w, h);
@@ -420,7 +420,7 @@ function drawEvents(g, px, yOf, onScreen, bad) {
 
 // mark draws what happens at one moment.
 function mark(g, kind, i, x, y) {
-  const { colours: c } = timeline, what = field("what", i), bad = ill[i] === 1;
+  const { colours: c } = timeline, bad = ill[i] === 1;
   g.lineWidth = 2;
   g.strokeStyle = g.fillStyle = bad ? c.bad : c.text;
   g.beginPath();
@@ -440,9 +440,11 @@ function mark(g, kind, i, x, y) {
       g.moveTo(x - 3, y - 5); g.lineTo(x + 5, y); g.lineTo(x - 3, y + 5);
       g.fill();
       return;
+    case "fault.done":
+      return; // its band ends here
     case "fault":
       g.strokeStyle = g.fillStyle = bad ? c.bad : c.fault;
-      if (what === "heal" || what === "resume" || what === "restart" || what === "restart-as") { // something is undone
+      if (data.faults[i].repair) { // something is undone
         g.moveTo(x, y - 5); g.lineTo(x + 5, y); g.lineTo(x, y + 5); g.lineTo(x - 5, y); g.closePath();
         g.fillStyle = c.bg;
         g.fill();

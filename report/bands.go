@@ -1,0 +1,101 @@
+package report
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/runtime/events"
+)
+
+// A band is the time for which a fault has lasted. Cuts have none: they overlap, so the page
+// draws them from the whole state of the network that each event has.
+type band struct {
+	Kind  fault.Band    `json:"kind"`
+	Lanes []int         `json:"lanes"`
+	To    time.Duration `json:"to,omitempty"` // 0: until the lease or the recording ends
+}
+
+// A pageFault is what the page shows of a fault besides the fields of its event.
+type pageFault struct {
+	Text   string `json:"text"`
+	Repair bool   `json:"repair,omitempty"`
+	Hits   string `json:"hits,omitempty"`
+	Band   *band  `json:"band,omitempty"`
+}
+
+// faultsOf describes the faults of a run, by the indexes of their events.
+func faultsOf(all []Event, lanes map[Lane]int) map[int]*pageFault {
+	type lasting struct {
+		*pageFault
+		op fault.Op
+	}
+	faults := make(map[int]*pageFault)
+	active := make(map[string][]lasting) // by cluster
+	for i := range all {
+		e := &all[i]
+		end := func(ends func(fault.Op) bool) {
+			for _, f := range active[e.Cluster] {
+				if f.Band != nil && f.Band.To == 0 && ends(f.op) {
+					f.Band.To = e.End()
+				}
+			}
+		}
+		switch e.Kind {
+		case events.Exit:
+			end(func(op fault.Op) bool {
+				return fault.Lookup(op.Kind).Layer == fault.Process && slices.Contains(op.Nodes, e.Node)
+			})
+		case events.FaultDone:
+			faults[i] = &pageFault{Text: Describe(e), Repair: true, Hits: hitsOf(e)}
+			end(func(op fault.Op) bool { return op.ID == int(e.ID) })
+			if at := slices.IndexFunc(active[e.Cluster], func(f lasting) bool { return f.op.ID == int(e.ID) }); at >= 0 {
+				active[e.Cluster][at].Hits = hitsOf(e)
+				active[e.Cluster] = slices.Delete(active[e.Cluster], at, at+1)
+			}
+		case events.Fault:
+			var op fault.Op
+			if json.Unmarshal(e.Op, &op) != nil {
+				op = releasedOp(e)
+			}
+			f := &pageFault{Text: Describe(e), Repair: op.IsRepair() || op.Kind == fault.Restart || op.Kind == fault.RestartAs, Hits: hitsOf(e)}
+			faults[i] = f
+			if grade(e) != fine {
+				continue
+			}
+			if e.ID == 0 {
+				end(func(earlier fault.Op) bool { return releasedEnds(op, earlier) })
+			}
+			if !op.Lasts() {
+				continue
+			}
+			active[e.Cluster] = append(active[e.Cluster], lasting{f, op})
+			if kind := fault.Lookup(op.Kind).Band; kind != fault.BandCut {
+				f.Band = &band{Kind: kind, Lanes: []int{}}
+				for _, name := range op.Named() {
+					if lane, ok := lanes[Lane{e.Cluster, name}]; ok {
+						f.Band.Lanes = append(f.Band.Lanes, lane)
+					}
+				}
+			}
+		}
+	}
+	return faults
+}
+
+// hitsOf says what a fault has touched: "file operations failed: 3". It is "" if the event does
+// not say.
+func hitsOf(e *Event) string {
+	switch k := fault.Lookup(e.What); {
+	case e.Hits == nil:
+		return ""
+	case *e.Hits < 0:
+		return "hits not counted"
+	case k == nil:
+		return fmt.Sprintf("hits: %d", *e.Hits)
+	default:
+		return fmt.Sprintf("%s: %d", k.Hits, *e.Hits)
+	}
+}
