@@ -11,7 +11,10 @@ import (
 )
 
 // A sample is one round of one line, in nanoseconds or bytes.
-type sample struct{ ours, floor float64 }
+type sample struct {
+	ours, floor float64
+	p95         float64 // of ours, if the round has many operations; otherwise 0
+}
 
 // A line is one thing that is measured.
 type line struct {
@@ -74,6 +77,12 @@ var lines = slices.Concat([]line{
 		doc:     "dist.Require, 3 nodes, while 3 used ones are clean",
 		floor:   "a call to each of 3 nodes at once",
 		measure: one(suite.Job{Kind: suite.Leases, Nodes: 3, Reuse: true}),
+	},
+	{
+		name:    "lease_kept",
+		doc:     "a shared lease of 3 servers that are already up, by a client that asks for the first time",
+		floor:   "a connection to each of them, at once",
+		measure: leaseKept,
 	},
 	diagnose(1), diagnose(3),
 	{
@@ -163,7 +172,7 @@ var lines = slices.Concat([]line{
 func one(j suite.Job) func(context.Context, *place, int) (sample, error) {
 	return inBinary(func(ctx context.Context, b *binary, _ int) (sample, error) {
 		s, err := b.do(ctx, j)
-		return sample{s.Ours, s.Floor}, err
+		return sample{s.Ours, s.Floor, s.P95}, err
 	})
 }
 
@@ -181,6 +190,9 @@ func apart(ours, floor suite.Job) func(context.Context, *place, int) (sample, er
 				return s, err
 			}
 			*to = got.Ours
+			if to == &s.ours {
+				s.p95 = got.P95
+			}
 		}
 		return s, nil
 	})

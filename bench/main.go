@@ -44,6 +44,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	rounds := flags.Int("rounds", 25, "measure each line `n` times, in turns with its floor, and print the medians")
 	count := flags.Int("count", 1, "measure and print all lines `n` times, for benchstat")
 	pkg := flags.String("package", "", "measure in the test binary of the package in this `directory` (default: the raft example)")
+	program := flags.String("program", "etcd@examples/etcd", "measure lease_kept with this `program@directory` of a distributed.toml")
+	asJSON := flags.Bool("json", false, "print one JSON object per line (deprecated: benchstat reads the default format)")
 	race := flags.Bool("race", false, "build the test binary with the race detector")
 	if err := flags.Parse(args); err != nil {
 		if err == flag.ErrHelp {
@@ -53,16 +55,18 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	}
 	re, err := regexp.Compile(*pattern)
 	if err != nil || flags.NArg() > 0 || *rounds < 1 || *count < 1 {
-		fmt.Fprintln(stderr, "usage: bench [-run regexp] [-rounds n] [-count n] [-package dir] [-race]")
+		fmt.Fprintln(stderr, "usage: bench [-run regexp] [-rounds n] [-count n] [-package dir] [-program name@dir] [-race] [-json]")
 		return errUsage
 	}
 	selected := slices.DeleteFunc(slices.Clone(lines), func(l line) bool { return !re.MatchString(l.name) })
 	if len(selected) == 0 {
 		return fmt.Errorf("no line matches %q", *pattern)
 	}
-	in := place{pkg: *pkg, race: *race}
+	in := place{pkg: *pkg, race: *race, program: *program, json: *asJSON}
 	defer in.remove()
-	fmt.Fprintf(stdout, "goos: %s\ngoarch: %s\n# %s, %d CPUs\n", runtime.GOOS, runtime.GOARCH, runtime.Version(), runtime.NumCPU())
+	if !*asJSON {
+		fmt.Fprintf(stdout, "goos: %s\ngoarch: %s\n# %s, %d CPUs\n", runtime.GOOS, runtime.GOARCH, runtime.Version(), runtime.NumCPU())
+	}
 	for range *count {
 		if err := in.measure(ctx, selected, *rounds, stdout, stderr); err != nil {
 			return err
@@ -86,7 +90,9 @@ func (p *place) measure(ctx context.Context, selected []line, rounds int, stdout
 				samples = append(samples, s)
 			}
 		}
-		if len(samples) > 0 {
+		if len(samples) > 0 && p.json {
+			err = errors.Join(err, l.printJSON(stdout, samples))
+		} else if len(samples) > 0 {
 			l.print(stdout, samples)
 		}
 		var missing errMissing
@@ -108,7 +114,7 @@ func (l *line) print(w io.Writer, samples []sample) {
 	for _, s := range samples {
 		ours, floors = append(ours, s.ours), append(floors, s.floor)
 	}
-	value, floor := median(ours), median(floors)
+	value, floor := quantile(ours, 0.5), quantile(floors, 0.5)
 	unit := "ns/op"
 	if l.bytes {
 		unit = "bytes"
@@ -117,10 +123,15 @@ func (l *line) print(w io.Writer, samples []sample) {
 	fmt.Fprintf(w, "# %s; floor: %s\nBenchmarkDist/%-19s %s\n", l.doc, l.floor, l.name, r)
 }
 
-func median(values []float64) float64 {
-	slices.Sort(values)
-	n := len(values)
-	return (values[(n-1)/2] + values[n/2]) / 2
+// quantile interpolates between the two nearest of the values.
+func quantile(values []float64, q float64) float64 {
+	v := slices.Sorted(slices.Values(values))
+	at := q * float64(len(v)-1)
+	low := int(at)
+	if low+1 == len(v) {
+		return v[low]
+	}
+	return v[low] + (at-float64(low))*(v[low+1]-v[low])
 }
 
 // A place is where lines are measured. What a line needs is made for the first
@@ -128,6 +139,9 @@ func median(values []float64) float64 {
 type place struct {
 	pkg     string
 	race    bool
+	json    bool
+	program string // of kept: "name@directory"
+	kept    *kept
 	binary  *binary
 	disks   *binary // the same with package disk, which others are to do without
 	tree    *tree
@@ -135,6 +149,9 @@ type place struct {
 }
 
 func (p *place) remove() {
+	if p.kept != nil {
+		p.kept.remove()
+	}
 	if p.binary != nil {
 		p.binary.remove()
 	}
@@ -171,7 +188,7 @@ func onDisk(j suite.Job) func(context.Context, *place, int) (sample, error) {
 			p.disks = b
 		}
 		s, err := p.disks.do(ctx, j)
-		return sample{s.Ours, s.Floor}, err
+		return sample{s.Ours, s.Floor, s.P95}, err
 	}
 }
 

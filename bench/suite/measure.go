@@ -107,7 +107,7 @@ func leases(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	emit(Sample{Ours: median(ours), Floor: median(floor)})
+	emit(Sample{Ours: median(ours), P95: p95(ours), Floor: median(floor)})
 }
 
 // stops measures the end of a lease, from the end of the test that has it.
@@ -149,5 +149,5 @@ func stops(t *testing.T) {
 		wg.Wait()
 		floor = append(floor, since(start))
 	}
-	emit(Sample{Ours: median(ours), Floor: median(floor)})
+	emit(Sample{Ours: median(ours), P95: p95(ours), Floor: median(floor)})
 }
