@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/procfs"
 )
 
 func TestStat(t *testing.T) {
@@ -88,11 +90,11 @@ const line = "7 (a) (b c) S 1 2 3 0 -1 4194560 1 2 3 4 150 50 0 0 20 0 12 0 3600
 
 func TestParseStat(t *testing.T) {
 	want := Process{Comm: "a) (b c", State: "S", PPID: 1, PGRP: 2, CPU: 2 * time.Second, Threads: 12, Start: time.Hour, Exit: 768}
-	if s, ok := parseStat(line); !ok || s != want {
+	if s, ok := procfs.ParseStat(line); !ok || s != want {
 		t.Errorf("%+v, %v; want %+v", s, ok, want)
 	}
 	want = Process{Comm: "a", State: "Z", PPID: 1, PGRP: 2}
-	if s, ok := parseStat("7 (a) Z 1 2"); !ok || s != want {
+	if s, ok := procfs.ParseStat("7 (a) Z 1 2"); !ok || s != want {
 		t.Errorf("of an older kernel: %+v, %v; want %+v", s, ok, want)
 	}
 }
@@ -102,7 +104,7 @@ func FuzzParseStat(f *testing.F) {
 	f.Add("7 )( S 1 2")
 	f.Add("7 (a) S 1")
 	f.Fuzz(func(t *testing.T, line string) {
-		if s, ok := parseStat(line); ok && (s.State == "" || strings.ContainsAny(s.State, " \t\n")) {
+		if s, ok := procfs.ParseStat(line); ok && (s.State == "" || strings.ContainsAny(s.State, " \t\n")) {
 			t.Errorf("%q: %+v", line, s)
 		}
 	})

@@ -30,8 +30,8 @@ const exitLost = 97
 // A Child is the node that this process is.
 type Child struct {
 	control *os.File
-	memory  wire.Memory // none if its In is nil
-	id      string      // which all that it starts has in its environment
+	memory  *wire.Memory // none if its In is nil; a pointer keeps Child comparable
+	id      string       // which all that it starts has in its environment
 }
 
 // inherited is set before user code runs.
@@ -70,7 +70,7 @@ func init() {
 	}
 	closeForeign()
 	holdLifeline()
-	inherited = &Child{control: os.NewFile(fdControl, "control"), memory: memory, id: os.Getenv(envRun)}
+	inherited = &Child{control: os.NewFile(fdControl, "control"), memory: &memory, id: os.Getenv(envRun)}
 	setMark(0, inherited.id)
 }
 
@@ -147,7 +147,7 @@ func (c *Child) Serve(h wire.Handler, ready func(*wire.Conn)) error {
 		return fmt.Errorf("use the control channel: %w", err)
 	}
 	c.control.Close()
-	conn := wire.NewShared(stream, c.memory, h)
+	conn := wire.NewShared(stream, *c.memory, h)
 	ready(conn)
 	if err := conn.Tell(MethodHello, nil); err != nil {
 		return err
