@@ -1,0 +1,43 @@
+// Api checks a checkout against the API of every release.
+//
+//	GOWORK=off go run -C .ci/api . [-goos list] [directory]
+//
+// It exits with 1 if an importable package of any module has changed incompatibly,
+// or if there is a new importable package that is not planned. It exits with 2 if
+// it cannot tell, as in a shallow clone that lacks a release.
+//
+// It is a module of its own to keep apidiff out of dist's requirements.
+package main
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"strings"
+)
+
+var dist = policy{
+	releases: []release{
+		{commit: "2703e3768dcc5b9bac63092176c55eb6568e35f4", upgradeGuide: "docs/compatibility.md"},
+		{commit: "f3e7fd527c46fb21738e23bb6c88cd0163f4b572"},
+	},
+	planned: []string{"explore", "workload", "examples/..."},
+}
+
+func main() {
+	systems := flag.String("goos", "linux", "check the API on this comma-separated `list` of systems")
+	flag.Parse()
+	debug.SetGCPercent(400) // most of the heap is syntax that stays in use
+	problems, err := dist.check(cmp.Or(flag.Arg(0), "../.."), strings.Split(*systems, ","))
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "api:", err)
+		os.Exit(2)
+	}
+	if len(problems) > 0 {
+		fmt.Println(strings.Join(problems, "\n"))
+		fmt.Println("api: released names must keep working; leave an alias or a forwarder (see docs/compatibility.md)")
+		os.Exit(1)
+	}
+}
