@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/distkit/dist/internal/capture"
 )
 
 // Linearizable ends the clients, and fails the test unless one copy of the data could have
@@ -81,7 +83,7 @@ func check[S, In, Out comparable](h *History[In, Out], key func(In) string, step
 	work.Wait()
 
 	if len(failed) == 0 {
-		h.t.Logf("history: one copy could have answered %s so; the outcome of %d is unknown", count(len(all), "operation"), len(all)-answered)
+		capture.Notef(h.t, "history: one copy could have answered %s so; the outcome of %d is unknown", count(len(all), "operation"), len(all)-answered)
 		return
 	}
 	for i, k := range slices.Sorted(maps.Keys(failed)) {

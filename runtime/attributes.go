@@ -34,7 +34,7 @@ func attribute(t testing.TB, key, value string) {
 }
 
 // attributes are those of a test that has a cluster.
-func (s *session) attributes(t testing.TB, l *manager.Lease) {
+func attributes(t testing.TB, l *manager.Lease) {
 	attribute(t, attrCluster, l.ID)
 	attribute(t, attrNodes, strconv.Itoa(l.Size()))
 	attribute(t, attrProgram, strings.Join(l.Programs(), ", "))

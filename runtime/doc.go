@@ -1,20 +1,21 @@
 // Package runtime executes plans. A test binary leads one of two lives, and
 // Main decides which: on the test side it runs the tests and leases clusters to
-// those that ask (session.go); on the node side it answers calls (node.go) and
+// those that ask (internal/session); on the node side it answers calls (internal/node) and
 // never runs a test.
 //
-// Both sides know the same table of functions (table.go), which the generated
-// bootstrap fills through Load and Func.
+// Both sides know the same table of functions (internal/functions), which the generated
+// bootstrap fills through Load and Func. This package connects them with the test's
+// testing.TB; docs/architecture.md has the whole picture.
 //
 // # What a failed test says
 //
 // The first test that a cause keeps from having a cluster has the whole diagnosis. Later
-// tests have the code, the cause and the name of that test (told.go). A test that was
+// tests have the code, the cause and the name of that test. A test that was
 // skipped does not count as the first for one that fails, because go test shows what it
 // says only with -v.
 //
 // The error of a call on several nodes begins with the node that was lost, the first of
-// several (callall.go). Errors that read like those of its peers, such as "connection
+// several. Errors that read like those of its peers, such as "connection
 // refused" or "EOF", follow in lines that begin with "followed:". errors.Is and errors.As
 // find all of them, in that order. At the end of a test that has failed, its log says where
 // each function is that has not returned.
@@ -22,7 +23,7 @@
 // # Nodes that hang
 //
 // -timeout ends a test binary by a panic, which prints the goroutines of the test process
-// alone. So the nodes are asked for theirs before (hung.go): when a tenth of the time is
+// alone. So the nodes are asked for theirs before: when a tenth of the time is
 // left, or 5 seconds and a little for each node if that is less. The answer is in the test's
 // log with -v, and on standard error without it. Some nodes cannot answer:
 //
@@ -37,7 +38,7 @@
 //
 // # Profiles
 //
-// Nodes have go test's flags for profiles, too (profile.go). With -cpuprofile=cpu.out a node
+// Nodes have go test's flags for profiles, too. With -cpuprofile=cpu.out a node
 // writes cpu.TestLeader.node-1.out beside cpu.out when its lease ends, and its process after a
 // Restart writes cpu.TestLeader.node-1-2.out. "go tool pprof cpu.out cpu.TestLeader.node-*.out"
 // adds them up. A test that runs again writes over its files. The test's log names the nodes
@@ -45,7 +46,7 @@
 //
 // # Coverage
 //
-// Nodes write coverage into the directory that go test reads in the end (coverage.go), so their
+// Nodes write coverage into the directory that go test reads in the end, so their
 // lines count with -cover, -coverprofile, -coverpkg and every -covermode. A test binary that is
 // run by hand needs -test.gocoverdir=DIR. go test counts only the lines of its own executable:
 // dist test adds those of programs. Without it, this leaves all data in DIR, for go tool covdata:
@@ -56,8 +57,8 @@
 //
 // # Debuggers
 //
-// DIST_DEBUG=node-2 has that node wait for a debugger in each test, before its first call
-// (debug.go), and again after a Restart. A list names several: node-1,node-3. start_timeout and stop_timeout are a day then,
+// DIST_DEBUG=node-2 has that node wait for a debugger in each test, before its first call,
+// and again after a Restart. A list names several: node-1,node-3. start_timeout and stop_timeout are a day then,
 // the timeout of a directive does not count, and there is no report of nodes that hang. Contexts
 // of the test itself go on. What dist has to say goes to the terminal, or to standard error if
 // there is none.

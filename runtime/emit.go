@@ -6,6 +6,7 @@ import (
 	"iter"
 	"reflect"
 
+	"github.com/distkit/dist/internal/node"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/wire"
@@ -16,17 +17,14 @@ func kindOf(t reflect.Type) string { return t.PkgPath() + " " + t.String() }
 
 // Emit is what dist.Emit does.
 func Emit[T any](ctx context.Context, v T) error {
-	l, t := Self(ctx), reflect.TypeFor[T]()
+	l, t := node.Self(ctx), reflect.TypeFor[T]()
 	err := wire.CheckType(t)
 	var body []byte
 	if err == nil {
 		body, err = wire.Marshal(v)
 	}
 	if err == nil {
-		body, err = wire.Marshal(cluster.Emission{Type: kindOf(t), Body: body})
-	}
-	if err == nil {
-		_, err = l.conn.Call(ctx, cluster.MethodEmit, body)
+		err = l.Emit(ctx, cluster.Emission{Type: kindOf(t), Body: body})
 	}
 	if err != nil {
 		return fmt.Errorf("emit a %v: %w", t, err)

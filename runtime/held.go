@@ -1,17 +1,20 @@
 package runtime
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/call"
+	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/spelling"
-	"github.com/distkit/dist/requirement"
+	"github.com/distkit/dist/internal/tenant"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -20,19 +23,30 @@ import (
 type Held struct {
 	*manager.Lease
 	t        testing.TB
-	options  requirement.Requirement
-	at       string // file:line of the Require
-	parallel bool   // the test was parallel when it asked
+	request  session.Request
+	tenant   *tenant.Tenant
+	parallel bool        // the test was parallel when it asked
+	alarm    *time.Timer // goes off shortly before the deadline; nil if there is none
 
-	began  time.Time      // its Require
-	config *config.Config // as the test had it
-	keep   string         // its artifacts.keep
-	failed bool           // by its nodes, at their end
+	mu   sync.Mutex
+	over bool // the test has ended: t must not be used any more
+}
 
-	mu     sync.Mutex
-	dumped bool        // the stacks of its nodes have been kept
-	over   bool        // the test has ended: t must not be used any more
-	alarm  *time.Timer // goes off shortly before the deadline; nil if there is none
+// holders has the *Held of each test that has a cluster, by the test's name.
+var holders sync.Map
+
+// holder finds the lease of a test, or of a test it is a part of.
+func holder(test string) *Held {
+	for {
+		if h, ok := holders.Load(test); ok {
+			return h.(*Held)
+		}
+		i := strings.LastIndexByte(test, '/')
+		if i < 0 {
+			return nil
+		}
+		test = test[:i]
+	}
 }
 
 // NoPort fails the test that has asked a method for a port that a node does not have.
@@ -42,7 +56,7 @@ func (h *Held) NoPort(method, port string, n *manager.Node) {
 	name := n.Program()
 	if g := n.Group(); g != "" && name == "" {
 		why = fmt.Sprintf("the test did not ask for this port in group %s: %s", g, askForPort)
-		for _, other := range h.options.Groups {
+		for _, other := range h.tenant.Options.Groups {
 			if slices.Contains(other.Ports, port) {
 				why += fmt.Sprintf("; group %s has it: use Cluster.Group", other.Name)
 			}
@@ -65,7 +79,7 @@ func (h *Held) Errorf(format string, args ...any) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.over {
-		theSession.recording.print(h.Test(), fmt.Sprintf(format, args...))
+		theSession.Recording().Print(h.Test(), fmt.Sprintf(format, args...))
 		h.t.Errorf(format, args...)
 	}
 }
@@ -82,7 +96,7 @@ func (h *Held) Logf(format string, args ...any) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.over {
-		theSession.recording.print(h.Test(), fmt.Sprintf(format, args...))
+		theSession.Recording().Print(h.Test(), fmt.Sprintf(format, args...))
 		h.t.Logf(format, args...)
 	}
 }
@@ -90,11 +104,35 @@ func (h *Held) Logf(format string, args ...any) {
 // T is the test that holds the lease.
 func (h *Held) T() testing.TB { return h.t }
 
+// Profile has a node make a profile.
+func (h *Held) Profile(ctx context.Context, n *manager.Node, name string, d time.Duration) ([]byte, error) {
+	return call.Profile(ctx, n, name, d)
+}
+
+// Goroutines has a node print the stacks of its goroutines.
+func (h *Held) Goroutines(ctx context.Context, n *manager.Node) ([]byte, error) {
+	return call.Goroutines(ctx, n)
+}
+
+func (h *Held) isOver() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.over
+}
+
+// logHang prints where the nodes are, shortly before -timeout ends the test binary.
+func (h *Held) logHang(text string) {
+	if testing.Verbose() {
+		h.Logf("%s", text)
+	} else { // what a test has logged is lost when -timeout ends it
+		fmt.Fprintln(os.Stderr, text)
+	}
+}
+
 // say puts what a node says into its test's log, now.
-func (s *session) say(test, node string, w cluster.Words) error {
-	s.mu.Lock()
-	h := s.held[test]
-	s.mu.Unlock()
+func say(test, node string, w cluster.Words) error {
+	v, _ := holders.Load(test)
+	h, _ := v.(*Held)
 	if h == nil {
 		return errors.New("the test has ended")
 	}
@@ -104,7 +142,7 @@ func (s *session) say(test, node string, w cluster.Words) error {
 	if h.over {
 		return errors.New("the test has ended")
 	}
-	s.recording.print(test, text)
+	theSession.Recording().Print(test, text)
 	fmt.Fprintln(h.t.Output(), text) // Log would name a line of ours
 	if w.Fails {
 		h.t.Fail()

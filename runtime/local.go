@@ -6,72 +6,52 @@ import (
 	"io"
 	"net"
 	"os"
-	"runtime/debug"
 	"slices"
 	"sort"
 	"strings"
-	"sync"
 
+	"github.com/distkit/dist/internal/node"
 	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // Local is a node as the functions that run on it see it. It lasts as long as
 // the test has the cluster, which is called the lease. It is safe for
 // concurrent use.
-type Local struct {
-	id     cluster.Identity
-	conn   *wire.Conn // to the test side
-	ctx    context.Context
-	cancel context.CancelFunc
+type Local node.Lease
 
-	mu       sync.Mutex
-	cleanups []func()
-	ended    bool
-	calls    int
-}
+// Local is a defined type rather than an alias, so that its methods are documented here and
+// those of node.Lease stay internal.
+func (l *Local) lease() *node.Lease { return (*node.Lease)(l) }
 
-type localKey struct{}
+func (l *Local) id() *cluster.Identity { return l.lease().Identity() }
 
 // Self returns the node that a function runs on. ctx must be the context that
 // the function was given, or a context derived from it. Any other context makes
 // Self panic.
-func Self(ctx context.Context) *Local {
-	l, ok := ctx.Value(localKey{}).(*Local)
-	if !ok {
-		panic("dist.Self: this context does not come from a call on a node: pass on the ctx that the node function receives; in the test itself there is no Self, use the *dist.Cluster")
-	}
-	return l
-}
-
-func newLocal(id cluster.Identity, c *wire.Conn) *Local {
-	l := &Local{id: id, conn: c}
-	l.ctx, l.cancel = context.WithCancel(context.WithValue(context.Background(), localKey{}, l))
-	return l
-}
+func Self(ctx context.Context) *Local { return (*Local)(node.Self(ctx)) }
 
 // Name returns the node's name, "node-1" for index 0. If the test has groups of nodes, it is
 // "worker-1" for the first of the group worker.
-func (l *Local) Name() string { return l.id.Name }
+func (l *Local) Name() string { return l.id().Name }
 
 // Index returns the node's place in its group, from 0. If the test names no groups, all nodes
 // of the cluster are one group, here and in the other methods.
-func (l *Local) Index() int { return l.id.Index }
+func (l *Local) Index() int { return l.id().Index }
 
 // Size returns the number of nodes in this node's group.
-func (l *Local) Size() int { return l.id.Size }
+func (l *Local) Size() int { return l.id().Size }
 
 // Names returns the names of the nodes in this node's group, by index, this node's included.
-func (l *Local) Names() []string { return l.id.Names() }
+func (l *Local) Names() []string { return l.id().Names() }
 
 // Group returns a group of the cluster by its name: to reach its nodes, not to do anything to
 // them. It panics if the test has no such group.
 func (l *Local) Group(name string) *LocalGroup {
 	var names []string
-	for i := range l.id.Groups {
-		g := &l.id.Groups[i]
+	for i := range l.id().Groups {
+		g := &l.id().Groups[i]
 		if g.Group == name {
 			return &LocalGroup{g}
 		}
@@ -106,22 +86,19 @@ func (g *LocalGroup) Addrs(port string) []string {
 // lease begins, kept through a restart, and removed when the lease ends. Dir
 // panics if the directory cannot be created.
 func (l *Local) Dir() string {
-	l.mu.Lock()
-	ended := l.ended
-	l.mu.Unlock()
-	if !ended {
+	if !l.lease().Ended() {
 		// Only now: see binaryNode.Dir of package manager.
-		if err := os.MkdirAll(l.id.Dir, 0o700); err != nil {
+		if err := os.MkdirAll(l.id().Dir, 0o700); err != nil {
 			panic(fmt.Sprintf("dist: Local.Dir: %v", err))
 		}
 	}
-	return l.id.Dir
+	return l.id().Dir
 }
 
 // Context returns a context that ends with the lease. The ctx of a function
 // ends with the call. So use Context for what goes on between calls, for
 // example a server.
-func (l *Local) Context() context.Context { return l.ctx }
+func (l *Local) Context() context.Context { return l.lease().Context() }
 
 // ListenAddr returns the address, as host:port, that this node binds for a
 // named port. With network faults it differs from [Local.Addr]. It panics if
@@ -129,9 +106,9 @@ func (l *Local) Context() context.Context { return l.ctx }
 func (l *Local) ListenAddr(port string) string { return l.listenAddr("ListenAddr", port) }
 
 func (l *Local) listenAddr(method, port string) string {
-	addr, ok := l.id.Listen[port]
+	addr, ok := l.id().Listen[port]
 	if !ok {
-		unknownPort("Local."+method, port, &l.id.GroupIdentity)
+		unknownPort("Local."+method, port, &l.id().GroupIdentity)
 	}
 	return addr
 }
@@ -139,16 +116,16 @@ func (l *Local) listenAddr(method, port string) string {
 // Addr returns the address, as host:port, under which others reach a named port
 // of this node. A node that tells others its address has to tell this one. It
 // panics if the test has not asked for the port.
-func (l *Local) Addr(port string) string { return l.addrs("Addr", port)[l.id.Index] }
+func (l *Local) Addr(port string) string { return l.addrs("Addr", port)[l.id().Index] }
 
 // Addrs returns the addresses of a named port on the nodes of this node's group, by
 // index, this node's included. It panics if the test has not asked for the port.
 func (l *Local) Addrs(port string) []string { return slices.Clone(l.addrs("Addrs", port)) }
 
 func (l *Local) addrs(method, port string) []string {
-	addrs, ok := l.id.Addrs[port]
+	addrs, ok := l.id().Addrs[port]
 	if !ok {
-		unknownPort("Local."+method, port, &l.id.GroupIdentity)
+		unknownPort("Local."+method, port, &l.id().GroupIdentity)
 	}
 	return addrs
 }
@@ -191,10 +168,10 @@ func listen[T io.Closer](l *Local, op, port, addr string, listen func(network, a
 	c, err := listen(network, addr)
 	if err != nil {
 		f := diagnostics.Failure{
-			Phase: diagnostics.PhaseCall, Op: fmt.Sprintf("%s port %q of %s", op, port, l.id.Name),
-			Node: l.id.Name, Name: port, Address: addr, Err: err, PID: os.Getpid(),
+			Phase: diagnostics.PhaseCall, Op: fmt.Sprintf("%s port %q of %s", op, port, l.id().Name),
+			Node: l.id().Name, Name: port, Address: addr, Err: err, PID: os.Getpid(),
 		}
-		diagnostics.Gather(l.ctx, &f)
+		diagnostics.Gather(l.Context(), &f)
 		var none T
 		return none, diagnostics.Diagnose(f)
 	}
@@ -205,75 +182,43 @@ func listen[T io.Closer](l *Local, op, port, addr string, listen func(network, a
 // Cleanup calls f when the lease ends, or before the node is stopped or
 // restarted. Functions that were added last are called first. A node that is
 // killed calls none.
-func (l *Local) Cleanup(f func()) {
-	l.mu.Lock()
-	ended := l.ended
-	if !ended {
-		l.cleanups = append(l.cleanups, f)
-	}
-	l.mu.Unlock()
-	if ended {
-		f() // too late to wait for anything
-	}
-}
+func (l *Local) Cleanup(f func()) { l.lease().Cleanup(f) }
 
-// begin counts a call in, unless the lease has ended.
-func (l *Local) begin() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.ended {
-		return false
-	}
-	l.calls++
-	return true
-}
+// See package dist.
+type (
+	BarrierError = cluster.BarrierError
+	Missing      = cluster.Missing
+)
 
-func (l *Local) done() {
-	l.mu.Lock()
-	l.calls--
-	l.mu.Unlock()
-}
-
-func (l *Local) running() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.calls
-}
-
-// end ends the lease on this node: the context first, then the cleanups. It
-// returns what the cleanups panicked with.
-func (l *Local) end() (errs []string) {
-	l.cancel()
-	for {
-		l.mu.Lock()
-		n := len(l.cleanups)
-		if n == 0 {
-			l.ended = true
-			l.mu.Unlock()
-			return errs
-		}
-		f := l.cleanups[n-1]
-		l.cleanups = l.cleanups[:n-1]
-		l.mu.Unlock()
-		if err := protect(f); err != "" {
-			errs = append(errs, err)
-		}
-	}
-}
-
-func protect(f func()) (text string) {
-	returned := false
-	defer func() {
-		if returned {
-			return
-		}
-		if v := recover(); v != nil {
-			text = fmt.Sprintf("a cleanup panicked: %v\n\n%s", v, debug.Stack())
-		} else {
-			text = "a cleanup called runtime.Goexit"
-		}
-	}()
-	f()
-	returned = true
-	return ""
-}
+// Barrier waits until every node of this node's group has called Barrier with this
+// name. If the test names no groups, that is every node of the cluster. If the test has called [github.com/distkit/dist.Cluster.Join] for the
+// name, Barrier also waits for the test. Barriers of different tests have
+// nothing to do with each other.
+//
+// A name can be used again, for example in a loop: who has passed the barrier
+// and calls Barrier again waits until all meet again. Several calls on one node
+// at the same time are one arrival.
+//
+// A barrier that is not passed gives a *BarrierError. The error says who is
+// there, who is missing, and where the missing ones are:
+//
+//   - If ctx ends, only this caller gets the error, which wraps the error of
+//     ctx. The arrival of this node is taken back, and the others go on
+//     waiting.
+//   - If a node ends, by itself or by a fault, everybody who waits gets the
+//     error at once. So does everybody who comes before that node has been
+//     restarted. The error says how the node ended. Then everybody has to
+//     arrive anew.
+//   - If a function has returned without coming here, and one that the same CallAll or CallNodes
+//     runs waits, everybody gets the error at once, with what the function has returned.
+//   - A paused node is waited for. A barrier has no time limit of its own.
+//
+// In a function that has called [github.com/distkit/dist.T], Barrier does not return then: the
+// function ends, with this error for the test. So it need not look at the error.
+//
+// If the test ends, everybody who still waits gets an error that says that the
+// lease has ended.
+//
+// The idea is that of enterBarrier in the test conductor of Akka and Pekko.
+// There a timeout fails the barrier for everybody.
+func (l *Local) Barrier(ctx context.Context, name string) error { return l.lease().Barrier(ctx, name) }

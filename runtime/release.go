@@ -2,133 +2,58 @@ package runtime
 
 import (
 	"context"
-	"reflect"
 	"strings"
-	"testing"
 
-	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/runtime/events"
 )
 
 // release ends a lease with its test.
-func (s *session) release(h *Held) {
+func (h *Held) release() {
 	t := h.t
 	t.Helper()
-	if !h.parallel && isParallel(t) {
-		t.Error(misuse(t, diagnostics.UseParallel, diagnostics.Failure{Pos: h.at}).Error())
+	if !h.parallel && testinfo.IsParallel(t) {
+		t.Error(h.request.LateParallel().Error())
 	}
-	s.mu.Lock()
-	delete(s.held, h.Test())
-	m := s.manager
-	s.mu.Unlock()
-	h.mu.Lock()
+	holders.Delete(h.Test())
 	if h.alarm != nil {
 		h.alarm.Stop()
 	}
-	h.mu.Unlock()
-
-	ctx, cancel := context.Background(), func() {}
-	if d, ok := deadline(t); ok {
-		ctx, cancel = context.WithDeadline(ctx, d.Add(-deadlineMargin/2))
-	}
+	ctx, cancel := beforeDeadline(context.Background(), t, deadlineMargin/2)
 	defer cancel()
-	// Coverage is written when a node exits, and counts if that is before the
-	// tests end.
-	keep := testing.CoverMode() == ""
-	rec := s.recording
-	if h.keep == "never" {
-		rec = nil
-	}
-	failing := t.Failed() || panics(t)
-	if failing {
-		words := sayings(h.Test(), said(t), s.dir)
-		s.report.fails(h.Test(), words)
-		if rec != nil {
-			rec.logs.Sync() // what nodes printed until now comes before
-			rec.recordSaid(h, words)
-			// A call whose time was over says no more than that.
-			if running := rec.failing(h); len(running) > 0 {
-				t.Logf("dist: still running:\n%s", strings.Join(running, "\n"))
-			}
+
+	failed := t.Failed() || testinfo.Panics(t)
+	if failed {
+		// A call whose time was over says no more than that.
+		if running := theSession.Failing(h.tenant, capture.Output(t)); len(running) > 0 {
+			t.Logf("dist: still running:\n%s", strings.Join(running, "\n"))
 		}
 	}
-	r := m.Release(ctx, h.Lease, keep, func(problems bool) bool {
-		failed := problems || failing || t.Failed()
-		if rec != nil && (failed || h.keep == "always") {
-			for _, err := range rec.collect(h, h.config.Artifacts.Dirs) {
-				t.Logf("dist: %v", err)
-			}
-		}
-		return failed
-	})
-	for _, p := range foldProblems(r.Problems) {
-		if p.Fails && !failing && !h.failed {
-			s.report.fails(h.Test(), []events.Event{{Text: p.Diagnosis.Line(p.Node), Outcome: events.Failed}})
-		}
-		h.failed = h.failed || p.Fails
+	for _, m := range theSession.Release(ctx, h.tenant, failed, t.Failed) {
+		failed = failed || m.Fails
 		switch {
-		case p.Fails && isForeign(t):
-			defer t.Errorf("%v", p.Diagnosis) // when all else is told
-		case p.Fails:
-			t.Errorf("%v", p.Diagnosis)
+		case m.Fails && testinfo.IsForeign(t):
+			defer t.Errorf("%s", m.Text) // last: it may end the goroutine
+		case m.Fails:
+			t.Errorf("%s", m.Text)
 		default:
-			t.Logf("%v", p.Diagnosis)
-		}
-		if p.Stacks != "" {
-			t.Logf("dist: %s did not stop:\n%s", p.Node, s.keep(h.Test()+"."+p.Node+".stacks.txt", h.keep, []byte(p.Stacks)))
+			t.Logf("%s", m.Text)
 		}
 	}
-	for _, what := range r.Left {
-		t.Logf("dist: ended a process that had left its node's process group: %s", what)
+
+	failed = failed || t.Failed()
+	outcome := events.Passed
+	if failed {
+		outcome = events.Failed
+	} else if t.Skipped() {
+		outcome = events.Skipped
 	}
-	lost := append(s.cover.notes(), r.Lost...)
-	for _, note := range append(r.Notes, lost...) {
-		t.Logf("dist: %s", note)
+	if kept := theSession.Finish(h.tenant, outcome, failed && !t.Failed()); kept && (failed || !isQuiet(t)) {
+		attribute(t, attrArtifacts, theSession.Recording().Dir())
+		t.Log(theSession.Recording().Note())
 	}
-	s.report.lost(h.Test(), lost)
-	for _, said := range r.Logs {
-		t.Logf("%s's last log lines:\n%s", said.Node, prefixed(said.Node, said.Lines))
-	}
-	s.report.released(h.Test())
-	rec.ends(h)
 	h.mu.Lock()
 	h.over = true
 	h.mu.Unlock()
-}
-
-func prefixed(name string, lines []string) string {
-	var b strings.Builder
-	for i, line := range lines {
-		if i > 0 {
-			b.WriteByte('\n')
-		}
-		b.WriteString(name + " | " + line)
-	}
-	return b.String()
-}
-
-// isParallel reports whether t.Parallel has been called for a test. Package
-// testing does not tell; its field is only read, and not there in a later Go it
-// means that this mistake is left to distvet.
-func isParallel(t testing.TB) bool {
-	parallel, _ := field(t, "isParallel")
-	return parallel
-}
-
-// panics reports whether a test whose cleanups run has come to them by a panic:
-// it has not failed yet, and not finished either. In a Go that does not have the
-// field such a test leaves its events, and nothing else.
-func panics(t testing.TB) bool {
-	finished, known := field(t, "finished")
-	return known && !finished
-}
-
-// field is a field of a test's, if it has it.
-func field(t testing.TB, name string) (value, known bool) {
-	if tt, ok := t.(*testing.T); ok {
-		if f := reflect.ValueOf(tt).Elem().FieldByName(name); f.IsValid() && f.Kind() == reflect.Bool {
-			return f.Bool(), true
-		}
-	}
-	return false, false
 }

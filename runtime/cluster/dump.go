@@ -105,7 +105,7 @@ func Waits(stacks string) (places []string) {
 	for _, g := range parseStacks(stacks) {
 		for i := range len(g.frames) - 1 {
 			by := g.frames[i+1]
-			if !slices.Contains(own, packageOf(g.frames[i].function)) || strings.HasPrefix(by.function, moduleFrame) || slices.Contains(own, packageOf(by.function)) {
+			if !slices.Contains(own, packageOf(g.frames[i].function)) || isPlumbing(by.function) || slices.Contains(own, packageOf(by.function)) {
 				continue
 			}
 			name := shortName(g.frames[i].function)
@@ -131,21 +131,35 @@ func IsCalled(stacks, function string) bool {
 }
 
 // These frames of dist enclose a function that the test has called, the outermost
-// first, and a cleanup.
+// first, and a cleanup. The first three are without their package: see plumbingName.
 const (
-	servingFrame = "github.com/distkit/dist/runtime.(*nodeSide).call"
-	wrapperFrame = "github.com/distkit/dist/runtime.Func[...]."
-	cleanupFrame = "github.com/distkit/dist/runtime.protect"
+	servingFrame = ".(*nodeSide).call"
+	wrapperFrame = ".Func[...]."
+	cleanupFrame = ".protect"
 	moduleFrame  = "github.com/distkit/dist/runtime"
 
 	// A function that ends by runtime.Goexit is on the stack of what answers for it.
 	answeringFrame = "github.com/distkit/dist/runtime/wire.(*Conn).serve.func"
 )
 
+// isPlumbing reports whether a function or package is part of dist's runtime.
+func isPlumbing(name string) bool {
+	return strings.HasPrefix(name, moduleFrame) || strings.HasPrefix(name, "github.com/distkit/dist/internal/")
+}
+
+// plumbingName returns the frame's function without its package, or "" if it is not part of
+// dist's runtime.
+func (f frame) plumbingName() string {
+	if !isPlumbing(f.function) {
+		return ""
+	}
+	return strings.TrimPrefix(f.function, packageOf(f.function))
+}
+
 // called returns the part of a goroutine's stack that belongs to the test: to a function
 // that the test has called, or to a cleanup.
 func (g *goroutine) called() (frames []frame, cleanup, ok bool) {
-	end := slices.IndexFunc(g.frames, func(f frame) bool { return f.function == servingFrame || f.function == cleanupFrame })
+	end := slices.IndexFunc(g.frames, func(f frame) bool { return f.plumbingName() == servingFrame || f.plumbingName() == cleanupFrame })
 	if end < 0 {
 		return nil, false, false
 	}
@@ -153,11 +167,11 @@ func (g *goroutine) called() (frames []frame, cleanup, ok bool) {
 	if slices.ContainsFunc(frames, func(f frame) bool { return strings.HasPrefix(f.function, answeringFrame) }) {
 		return nil, false, false
 	}
-	if i := slices.IndexFunc(frames, func(f frame) bool { return strings.HasPrefix(f.function, wrapperFrame) }); i >= 0 {
+	if i := slices.IndexFunc(frames, func(f frame) bool { return strings.HasPrefix(f.plumbingName(), wrapperFrame) }); i >= 0 {
 		frames = frames[:i]
 	}
 	// Without any it is between two of our own lines.
-	return frames, g.frames[end].function == cleanupFrame, len(frames) > 0
+	return frames, g.frames[end].plumbingName() == cleanupFrame, len(frames) > 0
 }
 
 // A Stuck is a place at which a node is: in a function that the test has called and that has not
@@ -196,7 +210,7 @@ func (d *Dump) Stuck() []Stuck {
 		called := frames[len(frames)-1]
 		at := called
 		for _, f := range frames {
-			if pkg := packageOf(f.function); pkg == packageOf(called.function) || !isStandard(pkg) && !strings.HasPrefix(pkg, moduleFrame) {
+			if pkg := packageOf(f.function); pkg == packageOf(called.function) || !isStandard(pkg) && !isPlumbing(pkg) {
 				at = f
 				break
 			}
@@ -224,7 +238,7 @@ func (g *goroutine) locked() (Stuck, bool) {
 	library, _, _ = strings.Cut(library, "/internal/")
 	for _, f := range g.frames {
 		if !strings.HasPrefix(f.position, library+"/") {
-			return Stuck{Function: shortName(f.function), At: f.position, State: g.state, Lock: true}, !strings.HasPrefix(f.function, moduleFrame)
+			return Stuck{Function: shortName(f.function), At: f.position, State: g.state, Lock: true}, !isPlumbing(f.function)
 		}
 	}
 	return Stuck{}, false

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"sync"
 	"syscall"
+
+	"github.com/distkit/dist/internal/cause"
 )
 
 // A RemoteError is the error that the far side's handler returned. Its text
@@ -78,12 +80,13 @@ func Carry(errs ...error) {
 }
 
 type failure struct {
-	Text    string   `cbor:"1,keyasint"`
-	Is      uint     `cbor:"2,keyasint,omitempty"` // bits of portable
-	Panic   bool     `cbor:"3,keyasint,omitempty"`
-	Stack   string   `cbor:"4,keyasint,omitempty"`
-	Errnos  []uint64 `cbor:"5,keyasint,omitempty"`
-	Carried []string `cbor:"6,keyasint,omitempty"` // names
+	Text    string    `cbor:"1,keyasint"`
+	Is      uint      `cbor:"2,keyasint,omitempty"` // bits of portable
+	Panic   bool      `cbor:"3,keyasint,omitempty"`
+	Stack   string    `cbor:"4,keyasint,omitempty"`
+	Errnos  []uint64  `cbor:"5,keyasint,omitempty"`
+	Carried []string  `cbor:"6,keyasint,omitempty"` // names
+	Cause   cause.Key `cbor:"7,keyasint,omitempty"`
 }
 
 func encodeFailure(err error) []byte {
@@ -119,6 +122,7 @@ func (f *failure) identify(err error) {
 			f.Carried = append(f.Carried, carried.names[i])
 		}
 	}
+	f.Cause = cause.Of(err)
 }
 
 // errnos appends what an error is or wraps besides: those of several peers are one
@@ -162,6 +166,9 @@ func decodeFailure(b []byte) error {
 		if slices.Contains(f.Carried, name) {
 			e.is = append(e.is, carried.errs[i])
 		}
+	}
+	if f.Cause != "" {
+		e.is = append(e.is, f.Cause)
 	}
 	return e
 }

@@ -1,0 +1,125 @@
+package capture
+
+import (
+	"bytes"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/distkit/dist/internal/untracked"
+	"github.com/distkit/dist/runtime/events"
+)
+
+// Output returns what a test has said in its log so far, as package testing is going to print it.
+// Package testing does not tell; its field is only read, and where it is not there in a later Go
+// nobody knows. With -v the field is empty, and the listener has what was said.
+func Output(t testing.TB) []byte {
+	tt, ok := t.(*testing.T)
+	if !ok {
+		return nil
+	}
+	if testing.Verbose() {
+		return heard(tt.Name())
+	}
+	v := reflect.ValueOf(tt).Elem()
+	mu, ok := place[sync.RWMutex](v, "mu")
+	output, ok2 := place[[]byte](v, "output")
+	if !ok || !ok2 {
+		return nil
+	}
+	mu.RLock()
+	defer mu.RUnlock()
+	return bytes.Clone(*output)
+}
+
+// Parse takes a test's log apart, as package testing prints it: each call of Log or Error begins
+// with its place, its further lines are indented by more, and so is all that subtests have said.
+// What dist says there is recorded already.
+func Parse(test string, log []byte, dir string) (all []events.Event) {
+	const step = 4
+	sources := make(map[string][]string)
+	of, depth := test, step
+	for line := range strings.Lines(string(log)) {
+		line = strings.TrimRight(line, "\n")
+		body := strings.TrimLeft(line, " ")
+		indent := len(line) - len(body)
+		if verdict, name, ok := strings.Cut(body, ": "); ok && (verdict == "--- FAIL" || verdict == "--- PASS" || verdict == "--- SKIP") {
+			of, _, _ = strings.Cut(name, " ")
+			depth = indent + step
+			continue
+		}
+		at, text, ok := saidAt(body)
+		switch {
+		case ok && (indent == depth || indent == step):
+			if indent < depth {
+				of, depth = test, step
+			}
+			all = append(all, events.Event{Kind: events.Said, Test: of, File: at, Text: text, Outcome: verdictOf(sources, dir, at)})
+		case len(all) > 0:
+			all[len(all)-1].Text += "\n" + line[min(indent, depth+step):]
+		}
+	}
+	all = slices.DeleteFunc(all, func(e events.Event) bool {
+		return strings.HasPrefix(e.Text, "dist: ") || strings.HasPrefix(e.Text, "nemesis: ") || isNote(e.Text)
+	})
+	// What a helper has said may be anything. It is the failure if nothing else is.
+	sure := slices.ContainsFunc(all, func(e events.Event) bool { return e.Outcome == events.Failed })
+	for i := range all {
+		e := &all[i]
+		e.Text = Plain(e.Text)
+		if e.Outcome == perhaps {
+			if e.Outcome = events.Failed; sure {
+				e.Outcome = ""
+			}
+		}
+	}
+	return all
+}
+
+// saidAt takes "x_test.go:12: text" apart.
+func saidAt(s string) (at, text string, ok bool) {
+	i := strings.Index(s, ".go:")
+	if i < 0 {
+		return "", "", false
+	}
+	end := i + len(".go:")
+	for end < len(s) && s[end] >= '0' && s[end] <= '9' {
+		end++
+	}
+	if end == i+len(".go:") || !strings.HasPrefix(s[end:], ":") || strings.ContainsAny(s[:i], " :") {
+		return "", "", false
+	}
+	return s[:end], strings.TrimPrefix(s[end+1:], " "), true
+}
+
+// perhaps is the outcome of a line of the source that neither logs nor fails, as far as one can see.
+const perhaps = "?"
+
+// verdictOf says whether the test's source fails at file:line, by what stands there. What a test says
+// does not tell whether it has failed by that.
+func verdictOf(sources map[string][]string, dir, at string) string {
+	file, number, _ := strings.Cut(at, ":")
+	lines, ok := sources[file]
+	if !ok {
+		lines = strings.Split(string(untracked.ReadFile(filepath.Join(dir, filepath.Base(file)))), "\n")
+		sources[file] = lines
+	}
+	n, err := strconv.Atoi(number)
+	if err != nil || n < 1 || n > len(lines) {
+		return perhaps
+	}
+	has := func(calls ...string) bool {
+		return slices.ContainsFunc(calls, func(call string) bool { return strings.Contains(lines[n-1], call) })
+	}
+	switch {
+	case has(".Error(", ".Errorf(", ".Fatal(", ".Fatalf(", "require.", "assert."):
+		return events.Failed
+	case has(".Log(", ".Logf(", ".Skip"):
+		return ""
+	}
+	return perhaps
+}

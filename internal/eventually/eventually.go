@@ -1,0 +1,137 @@
+package eventually
+
+import (
+	"context"
+	"fmt"
+	goruntime "runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// Pauses between two tries of Eventually.
+const (
+	firstPause = time.Millisecond
+	mostPause  = 100 * time.Millisecond
+)
+
+// Run is what dist.Eventually does.
+func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	defer cancel()
+	last := ""
+	for pause := firstPause; ; pause = min(2*pause, mostPause) {
+		try := &trial{TB: t, ctx: ctx, over: make(chan struct{})}
+		go try.run(f)
+		select {
+		case <-try.over:
+		case <-ctx.Done():
+			select {
+			case <-try.over:
+			case <-time.After(mostPause): // it may be about to notice
+				t.Fatalf("not within %v: the last try has not returned%s", limit, before(last))
+			}
+		}
+		if try.panicked != nil {
+			panic(try.panicked)
+		}
+		said := try.said()
+		if !try.Failed() {
+			if said != "" {
+				t.Log(said)
+			}
+			return
+		}
+		if last == "" || ctx.Err() == nil { // one that was cut off says less than the one before
+			last = said
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			t.Fatalf("not within %v:\n%s", limit, last)
+		}
+	}
+}
+
+func before(last string) string {
+	if last == "" {
+		return ""
+	}
+	return "; the one before:\n" + last
+}
+
+// A trial is the testing.TB of one try. It keeps what is said until it is known whether that
+// matters.
+type trial struct {
+	testing.TB
+	ctx      context.Context
+	over     chan struct{} // closed when the try has returned
+	panicked any
+
+	mu     sync.Mutex
+	text   strings.Builder
+	failed bool
+}
+
+func (t *trial) run(f func(testing.TB)) {
+	defer close(t.over)
+	returned := false
+	defer func() {
+		if v := recover(); v != nil {
+			t.panicked = v
+		} else if !returned { // FailNow, or that of another testing.TB
+			t.Fail()
+		}
+	}()
+	f(t)
+	returned = true
+}
+
+func (t *trial) said() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return strings.TrimSpace(t.text.String())
+}
+
+func (t *trial) say(text string, fails bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.text.WriteString(strings.TrimSuffix(text, "\n") + "\n")
+	t.failed = t.failed || fails
+}
+
+func (t *trial) Context() context.Context { return t.ctx }
+
+func (t *trial) Fail() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.failed = true
+}
+
+func (t *trial) Failed() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.failed
+}
+
+func (t *trial) FailNow() {
+	t.Fail()
+	goruntime.Goexit()
+}
+
+func (t *trial) Log(args ...any)                   { t.say(fmt.Sprintln(args...), false) }
+func (t *trial) Logf(format string, args ...any)   { t.say(fmt.Sprintf(format, args...), false) }
+func (t *trial) Error(args ...any)                 { t.say(fmt.Sprintln(args...), true) }
+func (t *trial) Errorf(format string, args ...any) { t.say(fmt.Sprintf(format, args...), true) }
+
+func (t *trial) Fatal(args ...any) {
+	t.say(fmt.Sprintln(args...), true)
+	goruntime.Goexit()
+}
+
+func (t *trial) Fatalf(format string, args ...any) {
+	t.say(fmt.Sprintf(format, args...), true)
+	goruntime.Goexit()
+}

@@ -1,0 +1,75 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"github.com/distkit/dist/internal/cause"
+	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+// arrivals numbers the waits at barriers of this node.
+var arrivals atomic.Uint64
+
+// Barrier implements runtime.Local.Barrier, which documents it.
+func (l *Lease) Barrier(ctx context.Context, name string) error {
+	err := l.meet(ctx, name)
+	if c, ok := ctx.Value(callKey{}).(*callContext); ok && err != nil && c.t != nil {
+		c.t.exit(withCause(err))
+	}
+	return err
+}
+
+func (l *Lease) meet(ctx context.Context, name string) error {
+	op := fmt.Sprintf("wait at barrier %q", name)
+	r := cluster.BarrierRequest{ID: arrivals.Add(1), Name: name}
+	if c, ok := ctx.Value(callKey{}).(*callContext); ok {
+		r.Step = c.step
+	}
+	body, err := wire.Marshal(r)
+	if err != nil {
+		return fmt.Errorf("%s: %w", op, err)
+	}
+	if l.ctx.Err() != nil {
+		return fmt.Errorf("%s: the lease of this node has ended", op)
+	}
+	// That ctx ends is told to the test side, which decides whether that was
+	// before all had met: the answer is the same for everybody.
+	leave := func() { l.conn.Call(context.WithoutCancel(ctx), cluster.MethodBarrierLeave, body) }
+	defer context.AfterFunc(ctx, leave)()
+	defer context.AfterFunc(l.ctx, leave)() // the node is being stopped
+	b, err := l.conn.Call(context.WithoutCancel(ctx), cluster.MethodBarrier, body)
+	if err != nil {
+		return fmt.Errorf("%s: %w", op, err)
+	}
+	answer, err := wire.Unmarshal[cluster.BarrierAnswer](b)
+	if err != nil {
+		return fmt.Errorf("%s: decode the answer: %w", op, err)
+	}
+	if !answer.Failed {
+		return nil
+	}
+	e := &cluster.BarrierError{Name: name, Arrived: answer.Arrived, Missing: answer.Missing}
+	if answer.GaveUp {
+		if e.Err = ctx.Err(); e.Err == nil {
+			e.Err = fmt.Errorf("the lease of this node has ended: %w", context.Canceled)
+		}
+	}
+	return e
+}
+
+// withCause tags the error of a barrier with who was missing, and with whatever the function has
+// appended to it. Who had arrived is left out: that depends on when each node gave up.
+func withCause(err error) (tagged error) {
+	tagged = err
+	defer func() { recover() }() // the methods of a user's error may panic, as on a nil pointer
+	if e, ok := errors.AsType[*cluster.BarrierError](err); ok {
+		_, appended, _ := strings.Cut(err.Error(), e.Error())
+		tagged = cause.With(err, cause.Key(fmt.Sprintf("%q%s", e.Missing, appended)))
+	}
+	return tagged
+}

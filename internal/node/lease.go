@@ -1,0 +1,137 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+	"sync"
+
+	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+// A Lease is a node's state while one test has it. It is safe for concurrent use.
+type Lease struct {
+	id     cluster.Identity
+	conn   *wire.Conn // to the test side
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	mu       sync.Mutex
+	cleanups []func()
+	ended    bool
+	calls    int
+}
+
+type localKey struct{}
+
+// Self returns the lease of a call. It panics if ctx does not come from a call.
+func Self(ctx context.Context) *Lease {
+	l, ok := ctx.Value(localKey{}).(*Lease)
+	if !ok {
+		panic("dist.Self: this context does not come from a call on a node: pass on the ctx that the node function receives; in the test itself there is no Self, use the *dist.Cluster")
+	}
+	return l
+}
+
+func newLease(id cluster.Identity, c *wire.Conn) *Lease {
+	l := &Lease{id: id, conn: c}
+	l.ctx, l.cancel = context.WithCancel(context.WithValue(context.Background(), localKey{}, l))
+	return l
+}
+
+// Identity says which node this is. The caller must not modify it.
+func (l *Lease) Identity() *cluster.Identity { return &l.id }
+
+// Context is canceled when the lease begins to end.
+func (l *Lease) Context() context.Context { return l.ctx }
+
+// Ended reports whether the lease has ended and its cleanups have run.
+func (l *Lease) Ended() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.ended
+}
+
+// Emit sends an encoded value to the test.
+func (l *Lease) Emit(ctx context.Context, e cluster.Emission) error {
+	body, err := wire.Marshal(e)
+	if err == nil {
+		_, err = l.conn.Call(ctx, cluster.MethodEmit, body)
+	}
+	return err
+}
+
+// Cleanup registers f for the end of the lease, or calls it now if the lease has ended.
+func (l *Lease) Cleanup(f func()) {
+	l.mu.Lock()
+	ended := l.ended
+	if !ended {
+		l.cleanups = append(l.cleanups, f)
+	}
+	l.mu.Unlock()
+	if ended {
+		f() // too late to wait for anything
+	}
+}
+
+// begin counts a call in, unless the lease has ended.
+func (l *Lease) begin() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ended {
+		return false
+	}
+	l.calls++
+	return true
+}
+
+func (l *Lease) done() {
+	l.mu.Lock()
+	l.calls--
+	l.mu.Unlock()
+}
+
+func (l *Lease) running() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.calls
+}
+
+// end ends the lease on this node: the context first, then the cleanups. It
+// returns what the cleanups panicked with.
+func (l *Lease) end() (errs []string) {
+	l.cancel()
+	for {
+		l.mu.Lock()
+		n := len(l.cleanups)
+		if n == 0 {
+			l.ended = true
+			l.mu.Unlock()
+			return errs
+		}
+		f := l.cleanups[n-1]
+		l.cleanups = l.cleanups[:n-1]
+		l.mu.Unlock()
+		if err := protect(f); err != "" {
+			errs = append(errs, err)
+		}
+	}
+}
+
+func protect(f func()) (text string) {
+	returned := false
+	defer func() {
+		if returned {
+			return
+		}
+		if v := recover(); v != nil {
+			text = fmt.Sprintf("a cleanup panicked: %v\n\n%s", v, debug.Stack())
+		} else {
+			text = "a cleanup called runtime.Goexit"
+		}
+	}()
+	f()
+	returned = true
+	return ""
+}

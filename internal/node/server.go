@@ -1,0 +1,202 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/internal/functions"
+	"github.com/distkit/dist/internal/leak"
+	"github.com/distkit/dist/internal/profile"
+	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/engine/process"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+// Serve serves the test side until it lets go of this process, and
+// exits. It does not return: what follows dist.Main in a TestMain is for the
+// test side.
+func Serve(c *process.Child) {
+	if !flag.Parsed() {
+		parseFlags(flag.CommandLine, os.Args[1:])
+	}
+	profile.SetRates()
+	n := &nodeSide{}
+	err := c.Serve(n.handle, func(c *wire.Conn) {
+		n.conn = c
+		c.Hear(n.hear)
+	})
+	if n.stopped.Load() {
+		os.Exit(0) // writes coverage; the race detector may turn it into 66
+	}
+	fmt.Fprintf(os.Stderr, "dist: the control channel ended: %v\n", err)
+	c.Abandoned()
+	os.Exit(1)
+}
+
+// parseFlags gives the package's own flags the values they have on the test
+// side. Flags that only the test side defines are not an error here.
+func parseFlags(f *flag.FlagSet, args []string) {
+	out := f.Output()
+	f.SetOutput(io.Discard)
+	f.Init(f.Name(), flag.ContinueOnError)
+	for f.Parse(args) != nil {
+		// What follows an unknown one may be its value.
+		if args = f.Args(); len(args) > 0 && !strings.HasPrefix(args[0], "-") {
+			args = args[1:]
+		}
+	}
+	f.Init(f.Name(), flag.ExitOnError)
+	f.SetOutput(out)
+}
+
+// nodeSide is what a node has to say to the test side.
+type nodeSide struct {
+	conn    *wire.Conn // to the test side
+	mu      sync.Mutex
+	local   *Lease         // of the current lease
+	base    *leak.Baseline // nil if the node cannot be kept
+	profile *profile.Profiler
+	stopped atomic.Bool
+}
+
+func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]byte, error) {
+	if name, ok := strings.CutPrefix(method, cluster.MethodFunc); ok {
+		return n.call(ctx, name, body)
+	}
+	switch method {
+	case cluster.MethodPing:
+		if len(body) > 0 {
+			wire.Unmarshal[cluster.Identity](body) // a rehearsal, see Identity
+		}
+		return nil, nil
+	case cluster.MethodReset:
+		report := n.end()
+		n.mu.Lock()
+		base := n.base
+		n.mu.Unlock()
+		if base != nil {
+			base.Compare(ctx, &report)
+			if err := base.Restore(); err != nil {
+				return nil, fmt.Errorf("restore the working directory and the environment: %w", err)
+			}
+		}
+		return wire.Marshal(report)
+	case cluster.MethodProfile:
+		r, err := wire.Unmarshal[cluster.ProfileRequest](body)
+		if err != nil {
+			return nil, fmt.Errorf("decode the request for a profile: %w", err)
+		}
+		return profile.Record(ctx, r)
+	case cluster.MethodExit:
+		os.Exit(cluster.ExitKilled)
+	case cluster.MethodStacks:
+		return stack.All(), nil
+	case cluster.MethodStop:
+		n.stopped.Store(true)
+		n.conn.Finish()
+		return wire.Marshal(n.end())
+	}
+	return nil, fmt.Errorf("a node does not know the request %q", method)
+}
+
+// hear is told who the node is from now on.
+func (n *nodeSide) hear(method string, body []byte) {
+	id, err := wire.Unmarshal[cluster.Identity](body)
+	if method != cluster.MethodAssign || err != nil {
+		panic(fmt.Sprintf("a node was told %q, which it does not understand: %v", method, err)) // by the same binary: cannot happen
+	}
+	n.assign(id)
+}
+
+func (n *nodeSide) assign(id cluster.Identity) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case !id.Baseline:
+		n.base = nil
+	case n.base == nil:
+		n.base = leak.NewBaseline()
+	default:
+		// What was found clean at the end of a lease still is what it was at its
+		// beginning.
+	}
+	if id.Debug {
+		allowTracer()
+	}
+	n.local = newLease(id, n.conn)
+	n.profile.Stop() // of a cluster that did not start
+	n.profile = profile.Start(id)
+}
+
+func (n *nodeSide) call(ctx context.Context, name string, body []byte) ([]byte, error) {
+	name, joined, _ := strings.Cut(name, cluster.StepMark)
+	step, _ := strconv.ParseUint(joined, 10, 64)
+	f := functions.Named(name)
+	if f == nil {
+		// Both sides are the same binary: the tables can only differ if a
+		// Register depends on something.
+		return nil, fmt.Errorf("function %s is registered in the test process, but not on the node: call dist.Register in an init, unconditionally", name)
+	}
+	n.mu.Lock()
+	l := n.local
+	n.mu.Unlock()
+	if l == nil || !l.begin() {
+		return nil, errors.New("the lease of this node has ended")
+	}
+	defer l.done()
+	out, err := functions.Run(&callContext{Context: ctx, l: l, step: step}, f, body)
+	if err != nil {
+		return nil, withCause(err)
+	}
+	return out, nil
+}
+
+// A callContext is the context of a function that runs on a node.
+type callContext struct {
+	context.Context
+	l    *Lease
+	step uint64 // joins the calls of one CallAll; 0 for a single one
+	once sync.Once
+	t    *nodeT // see T
+}
+
+type callKey struct{}
+
+// Value implements context.Context.
+func (c *callContext) Value(key any) any {
+	switch key {
+	case localKey{}:
+		return c.l
+	case callKey{}:
+		return c
+	}
+	return c.Context.Value(key)
+}
+
+// end ends the lease, waiting a little for calls that have been cancelled.
+func (n *nodeSide) end() cluster.EndReport {
+	n.mu.Lock()
+	l, profiler := n.local, n.profile
+	n.profile = nil
+	n.mu.Unlock()
+	if l == nil {
+		return cluster.EndReport{} // a spare that nobody used
+	}
+	defer profiler.Finish()
+	report := cluster.EndReport{Errors: l.end()}
+	for pause := 10 * time.Microsecond; l.running() > 0 && pause < 50*time.Millisecond; pause *= 2 {
+		time.Sleep(pause)
+	}
+	report.Calls = l.running()
+	return report
+}

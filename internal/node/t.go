@@ -1,0 +1,235 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	goruntime "runtime"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+// T is what dist.T does.
+func T(ctx context.Context) testing.TB {
+	c, ok := ctx.Value(callKey{}).(*callContext)
+	if !ok {
+		l := Self(ctx) // panics outside a node
+		c = &callContext{Context: ctx, l: l}
+	}
+	c.once.Do(func() { c.t = &nodeT{ctx: c, l: c.l} })
+	return c.t
+}
+
+// A nodeT is the testing.TB of a function on a node. The test hears of what it says at once.
+type nodeT struct {
+	testing.TB // nil: only for the method that package testing keeps to itself
+
+	ctx context.Context // of the function
+	l   *Lease
+
+	mu      sync.Mutex
+	helpers map[string]bool // functions that are no place to name
+	failed  string          // what it has failed with first
+}
+
+// say has the test's log say something, with the place of the caller.
+func (t *nodeT) say(text string, fails bool) {
+	place := t.place() + ": "
+	t.mu.Lock()
+	if fails && t.failed == "" {
+		t.failed = place + summary(text)
+	}
+	t.mu.Unlock()
+	text = place + strings.TrimSuffix(text, "\n")
+	body, err := wire.Marshal(cluster.Words{Text: text, Fails: fails})
+	if err == nil {
+		_, err = t.l.conn.Call(context.WithoutCancel(t.ctx), cluster.MethodSay, body)
+	}
+	if err != nil { // the test has ended
+		fmt.Println(text)
+	}
+}
+
+// summary is a failure in one line.
+func summary(text string) string {
+	line, _, _ := strings.Cut(strings.TrimSpace(capture.Plain(text)), "\n")
+	return line
+}
+
+// isOwn reports whether a function is part of dist's runtime, whose lines mean nothing to a user.
+func isOwn(function string) bool {
+	return strings.HasPrefix(function, "github.com/distkit/dist/runtime.") || strings.HasPrefix(function, "github.com/distkit/dist/internal/")
+}
+
+// place is the file and line that has called a method, without helpers.
+func (t *nodeT) place() string {
+	pcs := make([]uintptr, 32)
+	frames := goruntime.CallersFrames(pcs[:goruntime.Callers(3, pcs)])
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	first := "???"
+	for {
+		f, more := frames.Next()
+		if isOwn(f.Function) && first != "???" || !more {
+			return first // it was called from there: all are helpers
+		}
+		if !isOwn(f.Function) {
+			at := fmt.Sprintf("%s:%d", filepath.Base(f.File), f.Line)
+			if !t.helpers[f.Function] {
+				return at
+			}
+			if first == "???" {
+				first = at
+			}
+		}
+	}
+}
+
+func (t *nodeT) Helper() {
+	pcs := make([]uintptr, 1)
+	if goruntime.Callers(2, pcs) == 0 {
+		return
+	}
+	f, _ := goruntime.CallersFrames(pcs).Next()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.helpers == nil {
+		t.helpers = make(map[string]bool)
+	}
+	t.helpers[f.Function] = true
+}
+
+// exit ends the function, with an error for the test.
+func (t *nodeT) exit(err error) { wire.Exit(t.ctx, err) }
+
+func (t *nodeT) FailNow() {
+	t.Fail()
+	t.mu.Lock()
+	text := t.failed
+	t.mu.Unlock()
+	t.exit(errors.New(text))
+}
+
+func (t *nodeT) Fail() {
+	if !t.Failed() {
+		t.say("the test has failed here", true)
+	}
+}
+
+func (t *nodeT) Failed() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.failed != ""
+}
+
+func (t *nodeT) Log(args ...any)                 { t.say(fmt.Sprintln(args...), false) }
+func (t *nodeT) Logf(format string, args ...any) { t.say(fmt.Sprintf(format, args...), false) }
+
+func (t *nodeT) Error(args ...any)                 { t.say(fmt.Sprintln(args...), true) }
+func (t *nodeT) Errorf(format string, args ...any) { t.say(fmt.Sprintf(format, args...), true) }
+
+func (t *nodeT) Fatal(args ...any) {
+	t.say(fmt.Sprintln(args...), true)
+	t.FailNow()
+}
+
+func (t *nodeT) Fatalf(format string, args ...any) {
+	t.say(fmt.Sprintf(format, args...), true)
+	t.FailNow()
+}
+
+// noSkip is why a node does not skip: the test may have done half of its work.
+const noSkip = "a function on a node cannot skip the test: find out before, in the test itself"
+
+func (t *nodeT) Skip(args ...any) {
+	t.say(noSkip+": "+fmt.Sprintln(args...), true)
+	t.FailNow()
+}
+
+func (t *nodeT) Skipf(format string, args ...any) {
+	t.say(noSkip+": "+fmt.Sprintf(format, args...), true)
+	t.FailNow()
+}
+
+func (t *nodeT) SkipNow() {
+	t.say(noSkip, true)
+	t.FailNow()
+}
+
+func (t *nodeT) Skipped() bool { return false }
+
+// Name is the test's.
+func (t *nodeT) Name() string { return t.l.id.Test }
+
+// Cleanup is that of the node, which outlives the function: what the function has started may
+// go on.
+func (t *nodeT) Cleanup(f func()) { t.l.Cleanup(f) }
+
+func (t *nodeT) Context() context.Context { return t.l.Context() }
+
+func (t *nodeT) Setenv(key, value string) {
+	before, was := os.LookupEnv(key)
+	if err := os.Setenv(key, value); err != nil {
+		t.Fatalf("cannot set environment variable: %v", err)
+	}
+	t.l.Cleanup(func() {
+		if was {
+			os.Setenv(key, before)
+		} else {
+			os.Unsetenv(key)
+		}
+	})
+}
+
+func (t *nodeT) Chdir(dir string) {
+	before, err := os.Getwd()
+	if err == nil {
+		err = os.Chdir(dir)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.l.Cleanup(func() { os.Chdir(before) })
+}
+
+// TempDir is beside the node's own directory, and goes with the cluster.
+func (t *nodeT) TempDir() string {
+	parent := t.l.id.Dir + ".tmp"
+	err := os.MkdirAll(parent, 0o700)
+	if err != nil {
+		t.Fatalf("TempDir: %v", err)
+	}
+	dir, err := os.MkdirTemp(parent, "")
+	if err != nil {
+		t.Fatalf("TempDir: %v", err)
+	}
+	return dir
+}
+
+func (t *nodeT) ArtifactDir() string { return t.TempDir() }
+
+func (t *nodeT) Attr(key, value string) { t.say(key+" = "+value, false) }
+
+// Output writes to the test's log, without a position.
+func (t *nodeT) Output() io.Writer { return output{t} }
+
+type output struct{ t *nodeT }
+
+func (o output) Write(p []byte) (int, error) {
+	body, err := wire.Marshal(cluster.Words{Text: strings.TrimSuffix(string(p), "\n")})
+	if err == nil {
+		_, err = o.t.l.conn.Call(context.WithoutCancel(o.t.ctx), cluster.MethodSay, body)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}

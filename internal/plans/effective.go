@@ -1,0 +1,73 @@
+package plans
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/distkit/dist/requirement"
+)
+
+// Effective is what a test needs by its plan and by the options of the call
+// that is being made. The plan covers all calls of a test, so one call may ask
+// for less; it may also name ports and times that no analyzer could see.
+func Effective(plan, options requirement.Requirement) (requirement.Requirement, error) {
+	if plan.Groups != nil && options.Groups != nil {
+		return effectiveGroups(plan, options)
+	}
+	for _, p := range options.Ports {
+		if !slices.Contains(plan.Ports, p) {
+			plan.Ports = append(slices.Clone(plan.Ports), p)
+		}
+	}
+	options.Ports = nil
+	if options.Min != 0 {
+		plan.Min = 0
+	}
+	if options.Nodes != 0 && plan.Min > options.Nodes {
+		plan.Min = 0
+	}
+	if options.Timeout != 0 {
+		plan.Timeout = 0
+	}
+	r, err := requirement.Merge(plan, options)
+	if err != nil {
+		return r, err
+	}
+	return r, r.Validate()
+}
+
+// effectiveGroups is effective where both name groups. A call may name fewer than the plan,
+// and gets them all.
+func effectiveGroups(plan, options requirement.Requirement) (requirement.Requirement, error) {
+	plan.Groups = slices.Clone(plan.Groups)
+	var others []requirement.Group
+	for _, o := range options.Groups {
+		i := slices.IndexFunc(plan.Groups, func(g requirement.Group) bool { return g.Name == o.Name })
+		if i < 0 {
+			others = append(others, o)
+			continue
+		}
+		part, err := Effective(plan.Groups[i].Part(), o.Part())
+		if err != nil {
+			return plan, fmt.Errorf("group %s: %w", o.Name, err)
+		}
+		plan.Groups[i] = requirement.GroupOf(o.Name, part)
+	}
+	options.Groups = others
+	if others != nil { // the plan knows nothing of them: Merge says so
+		return requirement.Merge(plan, options)
+	}
+	return Effective(plan, options)
+}
+
+// Describe formats a requirement for messages. size is the actual number of nodes, or 0.
+func Describe(r requirement.Requirement, size int) string {
+	text := r.String()
+	if text == "" {
+		text = "no particular size"
+	}
+	if size > 0 && size != r.Nodes {
+		text += fmt.Sprintf(" (%d nodes)", size)
+	}
+	return text
+}

@@ -1,0 +1,345 @@
+package recording
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/functions"
+	"github.com/distkit/dist/internal/hang"
+	"github.com/distkit/dist/internal/summary"
+	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/testflag"
+	"github.com/distkit/dist/runtime/artifacts"
+	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/runtime/manager"
+)
+
+// A Recording is what a test binary notes of its distributed tests, and leaves
+// for people to read. Its events are in memory until there is a file for them,
+// which is made once nobody waits for a first cluster any more. A nil recording
+// is that of a binary that is to keep nothing.
+type Recording struct {
+	events *events.Recorder
+	logs   *events.Logs
+	store  *artifacts.Store
+	report *summary.Writer
+
+	dumped sync.Map    // the tenants whose stacks have been kept
+	leased atomic.Bool // a test has had a cluster
+	keep   atomic.Bool // something has failed, or everything is kept
+
+	opening sync.Once
+	dir     string // since then; "": there is none, and err says why
+	err     error
+
+	describing sync.Once // writes facts.json
+	describes  sync.WaitGroup
+}
+
+// New begins one, if anything can be kept by a configuration.
+func New(pkg string, c *config.Config, store *artifacts.Store, report *summary.Writer) *Recording {
+	if c.Artifacts.Keep == "never" || c.Cluster.Mode == "off" {
+		return nil
+	}
+	var args []string
+	for _, a := range os.Args[1:] {
+		if strings.HasPrefix(a, "-test.") { // others may have secrets in them
+			args = append(args, a)
+		}
+	}
+	r := &Recording{events: events.New(events.Header{Package: pkg, Args: args, Within: within(report)}), store: store, report: report}
+	r.logs = events.NewLogs(r.events)
+	return r
+}
+
+// Attach has a manager record its events and the logs of its nodes here.
+func (r *Recording) Attach(m *manager.Manager) { m.Record(r.events, r.logs, functions.Show) }
+
+// within tells what runs this test binary: that of dist test is the same in all
+// packages, even if it needs several go commands.
+func within(r *summary.Writer) string {
+	if run := r.Run(); run != "" {
+		return run
+	}
+	if testflag.Value("paniconexit0") != "" {
+		return "go-test-" + strconv.Itoa(os.Getppid())
+	}
+	return ""
+}
+
+// openDelay is what a test has of the processor to itself, once it has its
+// cluster.
+const openDelay = 10 * time.Millisecond
+
+// OpenSoon has the file made in a moment.
+func (r *Recording) OpenSoon() {
+	if r != nil && !r.leased.Swap(true) {
+		time.AfterFunc(openDelay, func() { r.open() })
+	}
+}
+
+// open makes the run's directory and the file, the first time, and returns the
+// directory. Nothing that goes wrong here is of any concern to a test.
+func (r *Recording) open() (string, error) {
+	r.opening.Do(func() {
+		if r.dir, r.err = r.store.Dir(); r.err != nil {
+			r.events.Close()
+			return
+		}
+		r.events.Open(filepath.Join(r.dir, events.FileName)) // why it cannot be is told by note
+		r.logs.Watch()
+		r.report.Keeps(r.dir)
+	})
+	return r.dir, r.err
+}
+
+// Note is a line that says where artifacts are, or why they are not.
+func (r *Recording) Note() string {
+	dir, err := r.open()
+	if err != nil {
+		return "dist: no artifacts: " + err.Error()
+	}
+	text := "dist: artifacts: " + dir
+	if err := r.events.Err(); err != nil {
+		text += " (" + err.Error() + ")"
+	}
+	return text
+}
+
+// Dir is the directory of artifacts; "" if there is none.
+func (r *Recording) Dir() string {
+	if r == nil {
+		return ""
+	}
+	dir, _ := r.open()
+	return dir
+}
+
+// Print notes a line of a test's log.
+func (r *Recording) Print(test, text string) {
+	if r != nil {
+		r.events.Add(events.Event{Kind: events.Print, Test: test, Text: text})
+	}
+}
+
+// Refused notes why a test has no cluster.
+func (r *Recording) Refused(test string, err error) {
+	if r == nil {
+		return
+	}
+	e := events.Event{Kind: events.Diagnose, Test: test, Text: err.Error()}
+	if d, ok := err.(*diagnostics.Diagnosis); ok {
+		e.Code = string(d.Code)
+	}
+	outcome := events.Failed
+	if u, ok := err.(*manager.Unavailable); ok {
+		e.Code = string(u.Diagnosis.Code)
+		if u.Skip() {
+			outcome = events.Skipped
+		}
+	}
+	r.events.Add(e)
+	r.events.Add(events.Event{Kind: events.Test, Test: test, Outcome: outcome})
+	if outcome == events.Failed {
+		r.keep.Store(true)
+		r.open()
+	}
+}
+
+// stacksTime is what the nodes of a test that has failed have to say what their
+// goroutines do.
+const stacksTime = 500 * time.Millisecond
+
+// Failing keeps what is there only as long as the nodes of a test are, which
+// has failed, and returns where these are.
+func (r *Recording) Failing(h *tenant.Tenant, output []events.Event) (running []string) {
+	r.logs.Sync() // what nodes printed until now comes before
+	r.recordSaid(h, output)
+	h.RecordPending()
+	if _, err := r.open(); err != nil {
+		return nil
+	}
+	if _, told := r.dumped.Swap(h, true); told {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), stacksTime)
+	defer cancel()
+	dumps := h.Dump(ctx, 0)
+	if slices.ContainsFunc(dumps, func(d cluster.Dump) bool { return d.Stacks != "" }) {
+		r.store.Write(h.Test()+".stacks.txt", hang.StacksFile(h.Lease, dumps))
+	}
+	var places []string
+	nodes := make(map[string][]string) // by the place: all may be at the same
+	for _, d := range dumps {
+		for _, s := range r.recordStuck(h, d) {
+			where := s.String()
+			if nodes[where] == nil {
+				places = append(places, where)
+			}
+			if !slices.Contains(nodes[where], d.Node) {
+				nodes[where] = append(nodes[where], d.Node)
+			}
+		}
+	}
+	for _, where := range places {
+		running = append(running, strings.Join(nodes[where], ", ")+": "+where)
+	}
+	return running
+}
+
+// recordStuck notes where a node is, and returns that.
+func (r *Recording) recordStuck(h *tenant.Tenant, d cluster.Dump) []cluster.Stuck {
+	all := d.Stuck()
+	for _, s := range all {
+		r.events.Add(events.Event{
+			Kind: events.Stuck, Test: h.Test(), Cluster: h.ID, Node: d.Node, What: s.Function, File: s.At, Reason: s.State, Text: s.String(),
+		})
+	}
+	return all
+}
+
+// Hung keeps what can be had of a test that -timeout is about to end with all of
+// the test binary.
+func (r *Recording) Hung(h *tenant.Tenant, dumps []cluster.Dump) {
+	for _, d := range dumps {
+		r.recordStuck(h, d)
+	}
+	r.dumped.Store(h, true)
+	h.RecordPending()
+	r.keep.Store(true)
+	r.Collect(h, false)
+	r.logs.Sync()
+	r.merge()
+	r.describe(h.Config)
+}
+
+// Collect keeps the logs of a lease's nodes, and their directories if these are
+// wanted. The nodes have ended; nothing of them has been removed.
+func (r *Recording) Collect(h *tenant.Tenant, dirs bool) (problems []error) {
+	if _, err := r.open(); err != nil {
+		return nil
+	}
+	for _, n := range h.Nodes {
+		if n.Log() != "" {
+			if _, err := r.store.CopyLog(h.Test()+"."+n.Name()+".log", n.Log()); err != nil && !os.IsNotExist(err) {
+				problems = append(problems, err)
+			}
+		}
+		if dirs {
+			if dir := n.DirName(); dir != "" {
+				if _, err := r.store.CopyDir(h.Test()+"."+n.Name()+".dir", dir); err != nil {
+					problems = append(problems, err)
+				}
+			}
+		}
+	}
+	return problems
+}
+
+// Ended records a test's outcome, and reports whether its artifacts are kept. If the test is
+// panicking, they are written at once: the process will not get to Close.
+func (r *Recording) Ended(h *tenant.Tenant, outcome string, panicking bool) (kept bool) {
+	if r == nil {
+		return false
+	}
+	r.events.Add(events.Event{Kind: events.Test, At: r.events.Since(h.Began), Dur: time.Since(h.Began), Test: h.Test(), Cluster: h.ID, Outcome: outcome})
+	r.dumped.Delete(h)
+	if outcome != events.Failed && h.Config.Artifacts.Keep != "always" {
+		return false
+	}
+	r.keep.Store(true)
+	r.describes.Go(func() { r.describe(h.Config) })
+	if panicking {
+		r.describes.Wait()
+		r.merge()
+	}
+	return true
+}
+
+// describe writes facts.json, of the first test that has failed.
+func (r *Recording) describe(c *config.Config) {
+	r.describing.Do(func() { describeMachine(c, r.store) })
+}
+
+// merge writes the merged log of what is recorded so far.
+func (r *Recording) merge() {
+	file := r.events.File()
+	if file == "" {
+		return
+	}
+	rec, err := events.Open(file)
+	if err != nil {
+		return
+	}
+	var b bytes.Buffer
+	rec.Merge(&b)
+	r.store.Replace("merged.log", b.Bytes())
+}
+
+// Close ends the recording, and returns the directory if it is kept.
+func (r *Recording) Close(code int) string {
+	if r == nil {
+		return ""
+	}
+	keep := r.keep.Load() || code != 0 && r.leased.Load()
+	if keep {
+		r.open()
+	}
+	r.opening.Do(func() {}) // nothing is made after this
+	outcome := events.OK
+	if code != 0 {
+		outcome = events.Failed
+	}
+	r.describes.Wait()
+	r.logs.Close()
+	r.events.Add(events.Event{Kind: events.Run, Outcome: outcome})
+	r.events.Close()
+	switch {
+	case r.dir == "":
+	case keep:
+		r.merge()
+		artifacts.Prune(filepath.Dir(r.dir)) // few runs may be large, too, which is not looked at when one begins
+		return r.dir
+	default:
+		os.RemoveAll(r.dir)
+	}
+	return ""
+}
+
+// Schedule notes what determines a schedule of faults, and what it was.
+func (r *Recording) Schedule(test string, seed uint64, text string) {
+	if r != nil {
+		r.events.Add(events.Event{Kind: events.Schedule, Test: test, Seed: seed, Text: text})
+	}
+}
+
+// Operation notes an operation of a client that no single copy of the data could have answered so.
+func (r *Recording) Operation(test string, client int, began time.Time, took time.Duration, in, out string) {
+	if r != nil {
+		r.events.Add(events.Event{
+			Kind: events.Operation, At: r.events.Since(began), Dur: took, Test: test, What: "client " + strconv.Itoa(client), In: in, Out: out, Outcome: events.Failed,
+		})
+	}
+}
+
+// mostSaid is how many of a test's sayings are recorded: the last.
+const mostSaid = 200
+
+// recordSaid notes what a test that has failed has said.
+func (r *Recording) recordSaid(h *tenant.Tenant, all []events.Event) {
+	for _, e := range all[max(0, len(all)-mostSaid):] {
+		e.Cluster = h.ID
+		r.events.Add(e)
+	}
+}

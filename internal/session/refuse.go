@@ -1,0 +1,69 @@
+package session
+
+import (
+	"errors"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/manager"
+)
+
+// CheckBubble returns a diagnosis if the caller is inside a synctest bubble. Do not pass it to
+// Refuse: a recording starts goroutines, and they would belong to the bubble.
+func (s *Session) CheckBubble(test string) error {
+	err := manager.InBubble("get a cluster for " + test)
+	if err != nil {
+		s.report.Refused(test, err)
+	}
+	return err
+}
+
+// Refuse records that a test gets no cluster. It returns the message for the test, and whether
+// the test is skipped rather than failed.
+func (s *Session) Refuse(test string, err error) (text string, skip bool) {
+	s.recording.Refused(test, err)
+	if u, ok := errors.AsType[*manager.Unavailable](err); ok && u.Skip() {
+		s.report.Skipped(test, u)
+		return s.told.text(test, true, err), true
+	}
+	s.report.Refused(test, err)
+	text = s.told.text(test, false, err)
+	if s.recording != nil && text == err.Error() { // those that refer to it need not say it again
+		text += "\n" + s.recording.Note()
+	}
+	return text, false
+}
+
+// misuse is the diagnosis of a wrong call, as an error.
+func (r Request) misuse(code diagnostics.Code, f diagnostics.Failure) error {
+	f.Phase, f.Code, f.Pos = diagnostics.PhaseBootstrap, code, r.At
+	if f.Op == "" {
+		f.Op = "get a cluster for " + r.Name
+	}
+	if f.Name == "" {
+		f.Name = r.Name
+	}
+	if code == diagnostics.BootstrapMissing || code == diagnostics.BootstrapStale {
+		builtFrom(&f)
+	}
+	return diagnostics.Diagnose(f)
+}
+
+// builtFrom notes how the test binary was built, where distgen and go generate know
+// nothing of that: with build tags, or from files that were named one by one.
+func builtFrom(f *diagnostics.Failure) {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return
+	}
+	for _, s := range info.Settings {
+		if s.Key == "-tags" {
+			f.Tags = s.Value
+		}
+	}
+	if f.Code == diagnostics.BootstrapMissing && strings.HasPrefix(info.Path, "command-line-arguments") {
+		f.Path, _, _ = strings.Cut(filepath.Base(f.Pos), ":")
+	}
+}

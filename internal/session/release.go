@@ -1,0 +1,89 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/runtime/events"
+)
+
+// Failing records the captured output of a failed test, before Release. It returns where the
+// functions are that still run on the test's nodes.
+func (s *Session) Failing(h *tenant.Tenant, output []byte) (running []string) {
+	words := capture.Parse(h.Test(), output, s.dir)
+	s.report.Fails(h.Test(), words)
+	if rec := s.recordingOf(h); rec != nil {
+		return rec.Failing(h, words)
+	}
+	return nil
+}
+
+// A Message is an entry for a test's log.
+type Message struct {
+	Text  string
+	Fails bool
+}
+
+// Release ends a lease, and returns what the test has to log. failing says that Failing was
+// called. failed reports whether the test has failed since: a cleanup on a node may fail it.
+func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, failed func() bool) (log []Message) {
+	logf := func(format string, args ...any) { log = append(log, Message{Text: fmt.Sprintf(format, args...)}) }
+	s.inspector.Remove(h)
+	// Coverage is written when a node exits, and counts if that is before the
+	// tests end.
+	reuse := testing.CoverMode() == ""
+	rec, keep := s.recordingOf(h), h.Config.Artifacts.Keep
+	r := s.manager.Release(ctx, h.Lease, reuse, func(problems bool) bool {
+		bad := problems || failing || failed()
+		if rec != nil && (bad || keep == "always") {
+			for _, err := range rec.Collect(h, h.Config.Artifacts.Dirs) {
+				logf("dist: %v", err)
+			}
+		}
+		return bad
+	})
+	reported := failing
+	for _, p := range foldProblems(r.Problems) {
+		if p.Fails && !reported {
+			reported = true
+			s.report.Fails(h.Test(), []events.Event{{Text: p.Diagnosis.Line(p.Node), Outcome: events.Failed}})
+		}
+		log = append(log, Message{fmt.Sprint(p.Diagnosis), p.Fails})
+		if p.Stacks != "" {
+			logf("dist: %s did not stop:\n%s", p.Node, s.keep(h.Test()+"."+p.Node+".stacks.txt", keep, []byte(p.Stacks)))
+		}
+	}
+	for _, what := range r.Left {
+		logf("dist: ended a process that had left its node's process group: %s", what)
+	}
+	lost := append(s.cover.Notes(), r.Lost...)
+	for _, note := range append(r.Notes, lost...) {
+		logf("dist: %s", note)
+	}
+	s.report.Lost(h.Test(), lost)
+	for _, said := range r.Logs {
+		logf("%s's last log lines:\n%s", said.Node, prefixed(said.Node, said.Lines))
+	}
+	s.report.Released(h.Test())
+	return log
+}
+
+// Finish records a test's outcome, after Release, and reports whether its artifacts are kept.
+func (s *Session) Finish(h *tenant.Tenant, outcome string, panicking bool) (kept bool) {
+	return s.recordingOf(h).Ended(h, outcome, panicking)
+}
+
+func prefixed(name string, lines []string) string {
+	var b strings.Builder
+	for i, line := range lines {
+		if i > 0 {
+			b.WriteByte('\n')
+		}
+		b.WriteString(name + " | " + line)
+	}
+	return b.String()
+}

@@ -1,0 +1,178 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/plans"
+	"github.com/distkit/dist/internal/profile"
+	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/testinfo"
+	"github.com/distkit/dist/requirement"
+	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/manager"
+	"github.com/distkit/dist/runtime/program"
+)
+
+// A Request is one call of Require.
+type Request struct {
+	testinfo.ID
+	Options requirement.Requirement
+	At      string // file:line of the call
+}
+
+// Check returns a diagnosis if no cluster can be requested from where r comes from.
+func (s *Session) Check(r Request) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case !s.began && s.plans.OwnMain():
+		return r.misuse(diagnostics.BootstrapTestMain, diagnostics.Failure{OwnTestMain: true})
+	case !s.began: // or the file with the generated TestMain would have begun
+		return r.misuse(diagnostics.BootstrapMissing, diagnostics.Failure{})
+	case r.FuzzInput:
+		return r.misuse(diagnostics.UseFuzz, diagnostics.Failure{})
+	}
+	return nil
+}
+
+// Conflict returns a diagnosis if r cannot share the cluster that its test, or a parent, has.
+func (r Request) Conflict(h *tenant.Tenant) error {
+	err := h.Admits(r.Options)
+	if err == nil {
+		return nil
+	}
+	return r.misuse(diagnostics.UseConflict, diagnostics.Failure{Err: err, Details: []string{
+		fmt.Sprintf("%s: %s has %s", h.At, h.Test(), plans.Describe(h.Options, h.Size())),
+		fmt.Sprintf("%s: %s asks for %s", r.At, r.Path, plans.Describe(r.Options, 0)),
+	}})
+}
+
+// LateParallel returns the diagnosis for a test that has called t.Parallel after r.
+func (r Request) LateParallel() error {
+	return r.misuse(diagnostics.UseParallel, diagnostics.Failure{})
+}
+
+// A Need is what a test asks for, by its plan, its Require and the configuration.
+type Need struct {
+	Warnings []string // about the configuration; only the first test gets them
+	Advice   string   // for the test's log, once it has its cluster
+	Debugged []string // nodes that are to wait for a debugger
+
+	request Request
+	merged  requirement.Requirement
+	faults  bool // the test may inject network faults
+	disks   bool // the test may inject disk faults
+	config  *config.Config
+}
+
+// Resolve finds out what a test needs. It must run on the test's goroutine, whose stack leads
+// to the directive. An error is a diagnosis; Warnings are valid even then.
+func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
+	n := Need{request: r}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.plans.All()) == 0 {
+		return n, r.misuse(diagnostics.BootstrapMissing, diagnostics.Failure{OwnTestMain: true})
+	}
+	plan, ok := s.plans.Find(r.Top)
+	if !ok {
+		if plan, ok = unplanned(r.Top, r.Options); !ok {
+			return n, r.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: r.Top})
+		}
+		n.Advice = adviseDirective(r.Top, r.Options)
+	}
+	if err := s.plans.Outdated(s.dir, plan, r.At); err != nil {
+		return n, r.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: r.Top, Err: err})
+	}
+	s.prepare(testing.Short())
+	var err error
+	if n.config, err = s.configured(ctx, r.Name); err != nil {
+		return n, err
+	}
+	if !s.warned {
+		s.warned, n.Warnings = true, n.config.Warnings
+	}
+	if n.Debugged, err = readDebug(); err != nil {
+		return n, err
+	}
+	n.faults, n.disks = plan.Faults, plan.Disks
+	if n.merged, err = plans.Effective(plan.Requirement, r.Options); err != nil {
+		return n, r.misuse(diagnostics.UseConflict, diagnostics.Failure{Err: err, Source: diagnostics.SourceDirective, Details: []string{
+			"the plan of this package: " + plans.Describe(plan.Requirement, 0),
+			fmt.Sprintf("%s: asks for %s", r.At, plans.Describe(r.Options, 0)),
+		}})
+	}
+	if len(n.Debugged) > 0 {
+		n.config, n.merged.Timeout = patient(n.config), 0
+	}
+	return n, nil
+}
+
+// configured is the configuration for a test. s.mu is held.
+func (s *Session) configured(ctx context.Context, test string) (*config.Config, error) {
+	c, err := s.configuration()
+	if err != nil {
+		f := diagnostics.Failure{Phase: diagnostics.PhaseConfig, Op: "get a cluster for " + test, Name: test, Err: err}
+		if errors.As(err, new(syscall.Errno)) { // not what it says, but that it cannot be read
+			diagnostics.Gather(ctx, &f)
+		}
+		return nil, diagnostics.Diagnose(f)
+	}
+	return c, nil
+}
+
+// Acquire waits for the cluster that a test needs. It calls announce with the reason for a long
+// wait. During the lease, say receives what nodes log by dist.T.
+func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason string), say func(node string, w cluster.Words) error) (*tenant.Tenant, error) {
+	name := n.request.Path
+	began := time.Now()
+	s.inspector.ListenSoon(s.plans.Package())
+	s.report.Wants(name)
+	flags := program.OwnFlags
+	if n.merged.Programs() != nil {
+		flags = program.TestFlags
+	}
+	lease, err := s.manager.Acquire(ctx, manager.Request{
+		Test: name, Package: s.plans.Package(), Requirement: n.merged, Faults: n.faults, Disks: n.disks, Config: n.config, Short: testing.Short(), OwnTestMain: s.plans.OwnMain(),
+		Flags: flags(testing.CoverMode()), CoverDir: s.cover.Nodes, ProgramCoverDir: s.cover.Programs, Profiled: profile.Requested(),
+		Debug: cluster.Debug{Nodes: n.Debugged, Tell: tell},
+		Say:   say,
+		Announce: func(reason string) {
+			s.report.Waits(name, reason)
+			s.recording.Print(name, "dist: waiting: "+reason)
+			announce(reason)
+		},
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.forecast.Asked(name)
+	if err != nil {
+		return nil, err
+	}
+	h := &tenant.Tenant{Lease: lease, Options: n.merged, At: n.request.At, Began: began, Config: n.config}
+	s.inspector.Add(h)
+	s.warm(n.config, testing.Short(), s.manager.WarmSoon)
+	s.place(n.config.Artifacts.Dir)
+	s.recordingOf(h).OpenSoon()
+	s.report.Leased(lease)
+	return h, nil
+}
+
+// unplanned returns an entry for a test that the bootstrap does not know, if its call says
+// by itself what it needs. distgen cannot see that a test asks for a cluster through the
+// method of a suite, or through a spec.
+func unplanned(top string, options requirement.Requirement) (requirement.Test, bool) {
+	return requirement.Test{Name: top}, top != "" && options.String() != ""
+}
+
+// adviseDirective is what the log of such a test says.
+func adviseDirective(top string, has requirement.Requirement) string {
+	return fmt.Sprintf("dist: distgen cannot see that %s needs a cluster: write //dist:%v above it, and its nodes start ahead of time, and dist test -only runs it", top, has)
+}

@@ -1,0 +1,38 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/distkit/dist/internal/hang"
+	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/tenant"
+)
+
+// Watch asks a test's nodes what they are doing shortly before deadline, when -timeout ends the
+// test binary, and passes the answer to log unless the test is over by then. Stop the timer when
+// the lease ends.
+func (s *Session) Watch(h *tenant.Tenant, deadline time.Time, over func() bool, log func(string)) *time.Timer {
+	after, answer, quit := hang.Schedule(s.start, deadline, time.Now(), h.Size())
+	return time.AfterFunc(after, func() {
+		begin := time.Now()
+		ctx, cancel := context.WithTimeout(context.Background(), answer)
+		defer cancel()
+		dumps := h.Dump(ctx, quit)
+		if over() {
+			return
+		}
+		own := string(stack.All())
+		text := fmt.Sprintf("dist: %s has not ended, %v before -timeout ends the test binary; its nodes (collected in %v):\n%s",
+			h.Test(), time.Until(deadline).Round(time.Millisecond), time.Since(begin).Round(time.Millisecond), hang.Describe(dumps, own))
+		text += s.keep(h.Test()+".stacks.txt", h.Config.Artifacts.Keep, hang.StacksFile(h.Lease, dumps))
+		rec := s.recordingOf(h)
+		if rec == nil {
+			log(text)
+			return
+		}
+		log(text + "\n" + rec.Note())
+		rec.Hung(h, dumps) // last: on a busy machine there may be no time left for this
+	})
+}

@@ -1,0 +1,73 @@
+package testinfo
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/internal/stack"
+)
+
+// An ID identifies a test to code that has no access to its testing.TB.
+type ID struct {
+	Name      string // t.Name(), for messages
+	Path      string // "TestX/sub", the key of its lease; differs from Name only for a foreign TB
+	Top       string // the top-level test; "" if unknown
+	FuzzInput bool   // it runs inside f.Fuzz
+}
+
+// Identify returns the ID of t. For a foreign TB that costs a dump of all goroutines.
+func Identify(t testing.TB) ID {
+	path, top := nameOf(t)
+	_, isT := t.(*testing.T)
+	return ID{Name: t.Name(), Path: path, Top: top, FuzzInput: isT && path != top && strings.HasPrefix(top, "Fuzz")}
+}
+
+// nameOf returns the name of whoever asks for a cluster, and of the top-level test it
+// belongs to.
+//
+// Ginkgo and others pass a testing.TB of their own, whose name is a sentence. Such a spec
+// counts as a subtest of the test that runs it: it has the cluster of that test, if there
+// is one. Without a name, as in BeforeSuite, it counts as that test itself. top is "" if
+// several tests run at once, so that nobody can tell.
+func nameOf(t testing.TB) (name, top string) {
+	name = t.Name()
+	if !IsForeign(t) {
+		top, _, _ = strings.Cut(name, "/")
+		return name, top
+	}
+	tests := runningTests(string(stack.All()))
+	if len(tests) != 1 {
+		return name, ""
+	}
+	spec := strings.ReplaceAll(strings.Join(strings.Fields(name), "_"), "/", "_")
+	return strings.TrimSuffix(tests[0]+"/"+spec, "/"), tests[0]
+}
+
+// IsForeign reports whether t is not of package testing. The Errorf of such a t may end the
+// goroutine, as that of ginkgo does.
+func IsForeign(t testing.TB) bool {
+	switch t.(type) {
+	case *testing.T, *testing.B, *testing.F:
+		return false
+	}
+	return true
+}
+
+// runningTests returns the top-level tests that run, by the stacks of all goroutines: what
+// package testing has called there. Tests that t.Parallel has paused do not run.
+func runningTests(stacks string) (tests []string) {
+	for goroutine := range strings.SplitSeq(stacks, "\n\n") {
+		lines := strings.Split(goroutine, "\n")
+		runner := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, "testing.tRunner(") })
+		if runner < 2 || strings.Contains(goroutine, "\ntesting.(*T).Parallel(") {
+			continue
+		}
+		// kv.TestPut(0x…), kv.TestPut.func1(0x…)
+		called, _, _ := strings.Cut(lines[runner-2], "(")
+		if parts := strings.Split(stack.ShortName(called), "."); len(parts) > 1 && strings.HasPrefix(parts[1], "Test") && !slices.Contains(tests, parts[1]) {
+			tests = append(tests, parts[1])
+		}
+	}
+	return tests
+}

@@ -1,0 +1,35 @@
+package testinfo
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/distkit/dist/internal/stack"
+)
+
+func TestRunningTests(t *testing.T) {
+	paused := make(chan bool)
+	t.Run("a subtest", func(t *testing.T) {
+		go func() { paused <- slices.Equal(runningTests(string(stack.All())), []string{"TestRunningTests"}) }()
+		if !<-paused {
+			t.Errorf("%q run:\n%s", runningTests(string(stack.All())), stack.All())
+		}
+	})
+	const text = `goroutine 7 [chan receive]:
+testing.(*T).Parallel(0xc)
+	/go/src/testing/testing.go:1 +0x1
+example.com/kv.TestPaused(0xc)
+	/kv/a_test.go:1 +0x1
+testing.tRunner(0xc, 0xd)
+	/go/src/testing/testing.go:1 +0x1
+
+goroutine 8 [chan receive]:
+gopkg.in/kv%2ev2.TestPut.func1.2(0xc)
+	/kv/a_test.go:1 +0x1
+testing.tRunner(0xc, 0xd)
+	/go/src/testing/testing.go:1 +0x1
+`
+	if got := runningTests(text); !slices.Equal(got, []string{"TestPut"}) {
+		t.Errorf("%q run", got)
+	}
+}

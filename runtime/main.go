@@ -1,0 +1,32 @@
+package runtime
+
+import (
+	"context"
+
+	"github.com/distkit/dist/internal/node"
+	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/requirement"
+	"github.com/distkit/dist/runtime/engine/process"
+)
+
+var theSession session.Session
+
+// EnvDebug names the nodes that are to be debugged, separated by commas.
+const EnvDebug = session.EnvDebug
+
+// Load gives the runtime the plan of a package. Generated code calls it, in an
+// init: once for the package, and once for its external tests.
+func Load(p requirement.Plan) { theSession.Load(p) }
+
+// Main is what dist.Main does.
+func Main(m interface{ Run() int }) int {
+	if c := process.Inherited(); c != nil {
+		node.Serve(c) // does not return
+	}
+	theSession.Begin()
+	return theSession.End(m.Run())
+}
+
+// AwaitSpares returns when the nodes that are being started ahead of time are
+// ready, for measurements.
+func AwaitSpares(ctx context.Context) error { return theSession.AwaitSpares(ctx) }
