@@ -319,6 +319,9 @@ func (l *Hold) report(ctx context.Context, keep bool) Report {
 				if replaced {
 					r.Replaced++
 				}
+				if b.clean {
+					r.Kept++
+				}
 			})
 		}
 	}
