@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/tenant"
 	"github.com/distkit/dist/runtime/events"
 )
@@ -59,6 +61,10 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	}
 	for _, what := range r.Left {
 		logf("dist: ended a process that had left its node's process group: %s", what)
+	}
+	if idle := fault.Idle(private.Get(h.Lease).Applied()); idle != "" {
+		r.Notes = append(r.Notes, idle)
+		s.report.Idle(h.Test(), idle)
 	}
 	lost := append(s.cover.Notes(), r.Lost...)
 	for _, note := range append(r.Notes, lost...) {

@@ -43,6 +43,9 @@ type Report struct {
 	Stats   manager.Stats   `json:"stats"`
 	Waits   []time.Duration `json:"waits"` // nanoseconds each lease waited for its cluster
 
+	// Idle says, by test, which of its faults have hit nothing.
+	Idle map[string]string `json:"idle_faults,omitempty"`
+
 	// Lost are those whose coverage is lost.
 	Lost []LostCoverage `json:"lost_coverage,omitempty"`
 
@@ -194,6 +197,19 @@ func (r *Writer) Fails(test string, words []events.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.r.Failures = append(r.r.Failures, f)
+}
+
+// Idle is told which faults of a test have hit nothing.
+func (r *Writer) Idle(test, text string) {
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.r.Idle == nil {
+		r.r.Idle = make(map[string]string)
+	}
+	r.r.Idle[test] = text
 }
 
 // Lost is told whose coverage is lost at the end of a test.

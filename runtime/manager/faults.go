@@ -53,12 +53,8 @@ func (r *Request) unprepared() error {
 // endFaults heals the network and the disks, which the nodes' cleanups may need. It returns
 // lines for the test's log.
 func (l *Lease) endFaults() (notes []string) {
-	faults := private.Get(l)
-	for _, err := range faults.Close() {
+	for _, err := range private.Get(l).Close() {
 		notes = append(notes, err.Error())
-	}
-	if idle := fault.Idle(faults.Applied()); idle != "" {
-		notes = append(notes, idle)
 	}
 	return notes
 }

@@ -56,7 +56,7 @@ var formats = map[string]string{
 
 With ` + "`-json`" + ` the line is an object: ` + "`summary`" + ` with ` + "`packages`, `tests`, `started`, `reused`, `replaced`, `ready_p50_ms`, `ready_p95_ms`" + `; ` + "`skipped`" + ` and
 ` + "`failed`" + `, lists of ` + "`reason`, `code`, `tests`" + `; ` + "`cached`, `unfinished`, `unknown`" + `, lists of packages; the counts ` + "`retried`" + ` (starts), ` + "`reduced`" + ` (clusters smaller than asked for),
-` + "`waited`" + ` (tests, for room on this machine) and ` + "`overcommit`" + ` (clusters beyond that room); ` + "`lost_coverage`" + `, a list of ` + "`package`, `test`, `text`" + `; ` + "`failures`" + ` (tests that had a cluster), a list of ` + "`package`, `test`, `at`, `text`" + `; ` + "`findings`" + `, a list of ` + "`at`, `text`" + `; ` + "`artifacts`" + `, a list of
+` + "`waited`" + ` (tests, for room on this machine) and ` + "`overcommit`" + ` (clusters beyond that room); ` + "`lost_coverage` and `idle_faults`" + `, each a list of ` + "`package`, `test`, `text`" + `; ` + "`failures`" + ` (tests that had a cluster), a list of ` + "`package`, `test`, `at`, `text`" + `; ` + "`findings`" + `, a list of ` + "`at`, `text`" + `; ` + "`artifacts`" + `, a list of
 ` + "`package`, `dir`" + `; and ` + "`unbuilt`" + ` if packages do not compile that may need clusters.
 
 With an ` + "`-overlay`" + ` of your own, dist cannot generate a missing bootstrap for the run. It says so; run ` + "`distgen ./...`" + ` first. If dist is killed, go test and its nodes end too (on

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -38,7 +39,8 @@ type summary struct {
 
 	Findings []finding `json:"findings,omitempty"` // of distvet, about tests that ran all the same
 
-	Lost []lostCoverage `json:"lost_coverage,omitempty"` // processes
+	Lost []remark `json:"lost_coverage,omitempty"` // processes that have ended without writing their coverage
+	Idle []remark `json:"idle_faults,omitempty"`   // faults that have hit nothing
 
 	Failures []failedTest `json:"failures,omitempty"` // tests that had a cluster and failed
 
@@ -71,8 +73,8 @@ func (s *summary) noteFindings(all generator.Errors) {
 	}
 }
 
-// A lostCoverage is a process that has ended without writing its coverage.
-type lostCoverage struct {
+// A remark is a line about a test that does not fail it.
+type remark struct {
 	Package string `json:"package"`
 	Test    string `json:"test"`
 	Text    string `json:"text"`
@@ -115,8 +117,11 @@ func summarize(dir string, packages []*generator.Package, content bool) (*summar
 		for _, f := range r.Failures {
 			s.Failures = append(s.Failures, failedTest{path, f})
 		}
+		for _, test := range slices.Sorted(maps.Keys(r.Idle)) {
+			s.Idle = append(s.Idle, remark{path, test, r.Idle[test]})
+		}
 		for _, l := range r.Lost {
-			s.Lost = append(s.Lost, lostCoverage{path, l.Test, l.Text})
+			s.Lost = append(s.Lost, remark{path, l.Test, l.Text})
 		}
 		for _, t := range r.Tests {
 			if t.Outcome != "leased" {
@@ -291,9 +296,10 @@ func (s *summary) onlyCached() bool {
 func (s *summary) lookAt() string {
 	const most = 5
 	var b strings.Builder
-	for i, l := range s.Lost {
+	remarks := slices.Concat(s.Idle, s.Lost)
+	for i, l := range remarks {
 		if i == most {
-			fmt.Fprintf(&b, "dist: and %d more; -json has them all\n", len(s.Lost)-most)
+			fmt.Fprintf(&b, "dist: and %d more; -json has them all\n", len(remarks)-most)
 			break
 		}
 		fmt.Fprintf(&b, "dist: %s: %s\n", l.Test, l.Text)
