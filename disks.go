@@ -61,6 +61,14 @@ func (d *Disk) Files(pattern string) *Disk {
 	return &c
 }
 
+// Reads selects reading the contents of files. With [Disk.Fail], even data that the kernel has
+// cached cannot be read; a page of a mapped file that has to be read raises SIGBUS.
+func (d *Disk) Reads() *Disk {
+	c := *d
+	c.selected.Reads = true
+	return &c
+}
+
 // Writes selects what changes something: writing, creating, renaming and the like. Syncs are
 // not among it.
 func (d *Disk) Writes() *Disk {
@@ -83,7 +91,7 @@ func (d *Disk) Full() error {
 	return d.n.apply(context.Background(), fault.DiskFull, d.selected)
 }
 
-// Fail has writes and syncs fail with an error such as syscall.EIO, or only those that are
+// Fail has writes and syncs fail with an error such as syscall.EIO, or else what is
 // selected. Nothing is written then.
 //
 // After a sync that has failed, what it should have written is lost, although a later one succeeds:

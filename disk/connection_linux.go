@@ -3,6 +3,7 @@ package disk
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -180,7 +181,22 @@ func (c *connection) Lookup(cancel <-chan struct{}, h *fuse.InHeader, name strin
 }
 
 func (c *connection) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
-	return fuse.ToStatus(c.attr(c.at(in.NodeId), &out.Attr))
+	n := c.at(in.NodeId)
+	err := c.attr(n, &out.Attr)
+	// Before it reads from its cache, the kernel asks by the file's handle whether the file has
+	// changed; stat(2) asks without one. Another time makes it drop the cache, so the read gets here.
+	// Notifying the kernel would do the same, but can deadlock with a request that is stalled.
+	if in.Flags()&fuse.FUSE_GETATTR_FH != 0 && c.failsReads(n) {
+		out.Mtimensec = uint32(in.Unique % 1e9)
+	}
+	return fuse.ToStatus(err)
+}
+
+func (c *connection) failsReads(n *inode) bool {
+	all := c.d.faults.Load()
+	return all != nil && slices.ContainsFunc(*all, func(f volume.Fault) bool {
+		return f.Errno != 0 && f.Ops&volume.Read != 0 && f.Matches(c.d.name(n))
+	})
 }
 
 func (c *connection) SetAttr(cancel <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {

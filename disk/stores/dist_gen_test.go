@@ -23,6 +23,7 @@ func init() {
 			{Name: "TestKillWithoutDisk", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestFaultsOverlap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSeedOfTornWrites", Requirement: requirement.Requirement{Nodes: 3}, Disks: true},
+			{Name: "TestReadsFail", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestStoreThatSyncs", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestStoresThatForget", Requirement: requirement.Requirement{Nodes: 3}, Disks: true},
 			{Name: "TestFailedSync", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
@@ -31,8 +32,9 @@ func init() {
 			{Name: "TestEndsForItsDisk", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPartitionWithoutPower", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"any"}}, Faults: true, Disks: true},
 		},
-		Digest: "3cc2f43052480ad0",
+		Digest: "0978874b3ecf704a",
 	})
+	runtime.Func("github.com/distkit/dist/disk/stores.peek", peek)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/disk/stores.put", put)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/disk/stores.save", save)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/disk/stores.saveOrEnd", saveOrEnd) // undefined? run: go generate

@@ -84,3 +84,60 @@ func TestSeedOfTornWrites(t *testing.T) {
 		t.Errorf("one seed has left %v and %v bytes, another %v", first, again, other)
 	}
 }
+
+var opened = make(map[string]*os.File)
+
+// peek reads from a file that it keeps open, as a database does, and returns when it was modified.
+func peek(ctx context.Context, name string) (modified time.Time, err error) {
+	if opened[name] == nil {
+		if opened[name], err = os.Open(filepath.Join(dist.Self(ctx).Dir(), name)); err != nil {
+			return modified, err
+		}
+	}
+	if _, err := opened[name].ReadAt(make([]byte, 1), 0); err != nil {
+		return modified, err
+	}
+	info, err := opened[name].Stat()
+	if err != nil {
+		return modified, err
+	}
+	return info.ModTime(), nil
+}
+
+//dist:nodes=1
+func TestReadsFail(t *testing.T) {
+	c, ctx := dist.Require(t), t.Context()
+	n := c.Node(0)
+	read := func(name string, want error) time.Time {
+		t.Helper()
+		modified, err := dist.Call(ctx, n, peek, name)
+		if !errors.Is(err, want) {
+			t.Errorf("read %s: %v, want %v", name, err, want)
+		}
+		return modified
+	}
+	write := func(name string) {
+		t.Helper()
+		if _, err := dist.Call(ctx, n, put, name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("cached.db")
+	write("log")
+	before := read("cached.db", nil)
+	n.Disk().Files("*.db").Reads().Fail(syscall.EIO)
+	write("new.db")
+	read("cached.db", syscall.EIO)
+	read("new.db", syscall.EIO)
+	read("log", nil)
+	n.Disk().Heal()
+	if after := read("cached.db", nil); !after.Equal(before) {
+		t.Errorf("the file was modified at %v, and now at %v", before, after)
+	}
+	if f := c.Faults()[0]; f.Hits < 2 { // the kernel may retry
+		t.Errorf("%+v after two failed reads", f)
+	}
+	if err := n.Try().Disk().Reads().Full(); err == nil {
+		t.Error("a disk is full for reads")
+	}
+}

@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -120,7 +121,13 @@ var Kinds = []Kind{
 	{
 		Name: DiskFull, Methods: []string{"Disk.Full"}, Nemesis: []string{"DiskFull"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations failed", Band: BandDisk,
-		check: checkFiles, say: func(op Op) words { return diskWords(op, "is full") },
+		check: func(a Args) error {
+			if a.Reads && !a.Writes {
+				return errors.New("reads need no space: to make them fail, use Reads().Fail")
+			}
+			return checkFiles(a)
+		},
+		say: func(op Op) words { return diskWords(op, "is full") },
 	},
 	{
 		Name: DiskFail, Methods: []string{"Disk.Fail"}, Nemesis: []string{"DiskFail", "DiskFailSyncs"},
