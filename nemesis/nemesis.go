@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime"
@@ -168,7 +169,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 		cancel()
 		<-over
 		if t.Failed() {
-			t.Log(s.story())
+			capture.Notef(t, "%s", s.story())
 		}
 	})
 	defer close(over)
@@ -250,7 +251,7 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	s.mu.Lock()
 	s.strikes = append(s.strikes, fmt.Sprintf("round %d: %s", round, strike.Name))
 	s.mu.Unlock()
-	s.t.Logf("nemesis: round %d: %s", round, strike.Name)
+	capture.Notef(s.t, "nemesis: round %d: %s", round, strike.Name)
 	runtime.Schedule(s.t.Name(), s.seed, fmt.Sprintf("round %d: %s", round, strike.Name))
 	if err := s.strike(ctx, strike, lasting); err != nil {
 		return fmt.Errorf("%s: %w", strike.Name, err)

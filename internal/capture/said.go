@@ -64,7 +64,7 @@ func Parse(test string, log []byte, dir string) (all []events.Event) {
 		}
 	}
 	all = slices.DeleteFunc(all, func(e events.Event) bool {
-		return strings.HasPrefix(e.Text, "dist: ") || strings.HasPrefix(e.Text, "nemesis: ") || isNote(e.Text)
+		return strings.HasPrefix(e.Text, "dist: ") || isNote(e.Text)
 	})
 	// What a helper has said may be anything. It is the failure if nothing else is.
 	sure := slices.ContainsFunc(all, func(e events.Event) bool { return e.Outcome == events.Failed })
