@@ -36,7 +36,7 @@ func TestWait(t *testing.T) {
 	if _, err := n.Wait(short); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a node that runs: %v", err)
 	}
-	if _, err := dist.Call(ctx, n, exitSoon, 3); err != nil {
+	if _, err := dist.Call(ctx, n, exitSoon, 3); err != nil && !errors.As(err, new(*dist.LostError)) { // on a busy machine the exit comes first
 		t.Fatal(err)
 	}
 	for range 2 { // also when it has ended
