@@ -59,7 +59,7 @@ func (c *Config) fields() []field {
 		{"network.range", textValue{&c.Network.Range, rangeWhat, checkRange},
 			"Where addresses are taken from; if empty, they are chosen."},
 		{"network.faults", enumValue{&c.Network.Faults, []string{"auto", "namespaces", "links"}},
-			"How partitions and other faults are made, see [network faults](faults.md#two-ways-to-make-them): in network namespaces, or in the links between nodes. `auto`: in links where they can be had, else in namespaces."},
+			"How partitions and other faults are made, see [network faults](network.md#two-ways-to-make-them): in network namespaces, or in the links between nodes. `auto`: in links where they can be had, else in namespaces."},
 		{"network.host_ports", intsValue{&c.Network.HostPorts, 1, 65535, "ports"},
 			"Where nodes are in network namespaces of their own: the ports of TCP and UDP at which they reach, at 127.0.0.1, what this machine has there, a database say. Elsewhere they reach all of it anyhow."},
 
@@ -96,7 +96,7 @@ func (p *Program) fields() []field {
 		{"image", textValue{&p.Image, "an image", checkImage},
 			"The image of which [each node is a container](containers.md). One of this, `package` and `command`."},
 		{"failpoints", boolValue{&p.Failpoints},
-			"Whether a `package` is built with its `// gofail:` comments switched on, for [`Node.Failpoint`](faults.md#failpoints). Of a `command` it says that it was built so."},
+			"Whether a `package` is built with its `// gofail:` comments switched on, for [`Node.Failpoint`](failpoints.md). Of a `command` it says that it was built so."},
 		{"args", listValue{&p.Args, "a list of strings", true, checkText},
 			"Arguments; Go templates."},
 		{"env", envValue{&p.Env},
