@@ -2,6 +2,7 @@ package fault
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 )
@@ -29,9 +30,21 @@ type Node struct {
 type Executor interface {
 	// Execute returns when the op has taken effect. Its error begins with c.Do, or is a diagnosis.
 	Execute(ctx context.Context, c Change) (Result, error)
-	// Close ends the faults that would get in the way of the nodes' cleanups.
+	// Close ends the faults that would get in the way of the nodes' cleanups. An error that is
+	// ErrIneffective fails the test; any other is logged.
 	Close() error
 }
+
+// ErrIneffective marks the error of a fault that cannot have done what the test asked for,
+// because nodes have bypassed it or because it selects nothing.
+var ErrIneffective = errors.New("the fault was ineffective")
+
+// Ineffective marks an error as ErrIneffective, and keeps its text.
+func Ineffective(err error) error { return ineffective{err} }
+
+type ineffective struct{ error }
+
+func (e ineffective) Unwrap() []error { return []error{e.error, ErrIneffective} }
 
 // A Change is an op that has been checked.
 type Change struct {

@@ -186,6 +186,7 @@ func TestDiagnose(t *testing.T) {
 		{ClusterRefused, Failure{Code: ClusterRefused, Phase: PhasePrepare, Err: errors.New("it hung up on what /c/x.owner says is its secret")}, "it hung up on what /c/x.owner says"},
 		{ProgramBuild, Failure{Code: ProgramBuild, Phase: PhasePrepare, Path: "./cmd/kv", Err: errors.New("cmd/kv/main.go:7:2: undefined: x"), Details: []string{"# example.com/kv", "cmd/kv/main.go:7:2: undefined: x"}}, "cmd/kv/main.go:7:2: undefined: x"},
 		{ProgramVersion, Failure{Code: ProgramVersion, Phase: PhasePrepare, Path: "x.io/kv@v1.2.3", Err: errors.New("go: x.io/kv@v1.2.3: unknown revision")}, "go: x.io/kv@v1.2.3: unknown revision"},
+		{FaultIneffective, Failure{Code: FaultIneffective, Phase: PhaseStop, Err: errors.New("no file matches")}, "no file matches"},
 		{ProgramFailpoints, Failure{Code: ProgramFailpoints, Phase: PhasePrepare, Path: "./cmd/kv", Err: errors.New("no package has a comment")}, "no package has a comment"},
 		{NodePodGone, Failure{Code: NodeExitUnnoticed, Phase: PhaseStop, Exit: killed, Log: []string{PodGone + "pod a-7: Evicted"}}, "pod a-7: Evicted"},
 		{ProgramNotReady, Failure{Code: ProgramNotReady, Phase: PhaseHandshake, Node: "node-1", Limit: time.Second, Err: errors.New("GET http://127.0.0.1:1/: connection refused")}, "it runs, but is not ready: GET http://127.0.0.1:1/: connection refused"},

@@ -114,6 +114,8 @@ const (
 	LeftListener  Code = "DIST-LEFT-LISTENER"
 	LeftChild     Code = "DIST-LEFT-CHILD"
 
+	FaultIneffective Code = "DIST-FAULT-INEFFECTIVE"
+
 	Unknown Code = "DIST-UNKNOWN"
 )
 
@@ -1200,6 +1202,15 @@ var table = sync.OnceValue(func() []*row {
 			explain:  "A process that was started on a node still ran when the test had ended. dist ends this process together with its node. If the process has left the process group, dist finds it by its environment and ends it, too.",
 			evidence: "the process's PID and command",
 			remedies: always("start the process with exec.CommandContext(local.Context(), …), or end it and wait for it in Local.Cleanup"),
+		},
+
+		{
+			code:     FaultIneffective,
+			title:    "a fault did not take effect",
+			causes:   []string{"{err}", "nodes have bypassed the fault, or it has selected nothing"},
+			explain:  "The test asked for a fault that cannot have happened: nodes talked past the links that were cut, a pattern matched no file, or a failpoint was given a value of the wrong type. A test must not pass on that. A fault that merely met no traffic is only logged.",
+			evidence: "further faults of this sort",
+			remedies: always("correct the fault as the cause says, or remove it from the test"),
 		},
 
 		{

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/inject"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/volume"
@@ -50,13 +52,20 @@ func (r *Request) unprepared() error {
 	return errors.New("the cluster was not prepared for network faults: run go generate; if that does not help, distgen cannot see the call, because it goes through an interface or a function value: name the method in the test: _ = (*dist.Cluster).Partition")
 }
 
-// endFaults heals the network and the disks, which the nodes' cleanups may need. It returns
-// lines for the test's log.
-func (l *Lease) endFaults() (notes []string) {
+// endFaults heals the network and the disks, which the nodes' cleanups may need.
+func (l *Lease) endFaults() (notes []string, problems []cluster.Problem) {
 	for _, err := range private.Get(l).Close() {
-		notes = append(notes, err.Error())
+		if !errors.Is(err, fault.ErrIneffective) {
+			notes = append(notes, err.Error())
+			continue
+		}
+		d := diagnostics.Diagnose(diagnostics.Failure{
+			Phase: diagnostics.PhaseStop, Code: diagnostics.FaultIneffective, Op: "trust the result of " + l.Test(),
+			Err: err, Details: strings.Split(err.Error(), "\n")[1:],
+		})
+		problems = append(problems, cluster.Problem{Diagnosis: d, Fails: true})
 	}
-	return notes
+	return notes, problems
 }
 
 // recordOp writes the event of an op.

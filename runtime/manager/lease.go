@@ -321,10 +321,11 @@ func (m *Manager) Release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 	ctx, cancel := context.WithTimeout(ctx, timeout+grace)
 	defer cancel()
 
-	r := Report{Notes: l.endFaults()}
+	var r Report
+	r.Notes, r.Problems = l.endFaults()
 	keep = keep && l.request.Config.Cluster.Reuse != "never"
 	ended, err := l.held.Release(ctx, keep, func(found cluster.Report) {
-		r.Problems, r.Left = found.Problems, found.Left
+		r.Problems, r.Left = append(found.Problems, r.Problems...), found.Left
 		for _, n := range l.Nodes {
 			m.keeper.Logs.Finish(n.Log())
 		}
