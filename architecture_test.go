@@ -26,7 +26,7 @@ var layers = []struct{ name, packages string }{
 	{"executors of faults", "internal/inject"},
 	{"node side", "internal/node internal/leak"},
 	{"both sides", "internal/capture internal/eventually internal/functions internal/profile"},
-	{"clusters", "runtime/cluster"},
+	{"clusters", "runtime/cluster internal/logwatch"},
 	{"engines", "runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume
 		runtime/network runtime/network/backend runtime/network/links runtime/network/namespaces`},

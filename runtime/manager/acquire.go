@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/logwatch"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -195,6 +197,7 @@ func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found cl
 	l.own, _ = held.(*cluster.Hold)
 	for i, n := range info.Nodes {
 		l.Nodes = append(l.Nodes, &Node{lease: l, place: i, info: n})
+		l.Nodes[i].logSource = private.Wrap[logwatch.Source](logOf{l.Nodes[i]})
 		if l.own == nil { // of its own clusters the Keeper follows the logs
 			m.keeper.Logs.Follow(n.Log, r.Test, n.Name)
 		}

@@ -20,6 +20,7 @@ type Node struct {
 	lease *Lease
 	place int // among all nodes of the lease
 	info  cluster.NodeInfo
+	logSource
 }
 
 // Name is "node-1", or "worker-1" in a group.

@@ -1,88 +1,49 @@
 package manager
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"regexp"
-	"strings"
-	"time"
-)
 
-// Pauses between two looks at a log.
-const (
-	firstLook = time.Millisecond
-	lastLook  = 20 * time.Millisecond
+	"github.com/distkit/dist/internal/logwatch"
+	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/runtime/cluster"
 )
 
 // WaitLog returns the first line that the node's present process has printed and that matches, as
 // soon as there is one. It returns a *cluster.LostError if the process has ended by itself without.
 func (n *Node) WaitLog(ctx context.Context, pattern *regexp.Regexp) (string, error) {
-	op := fmt.Sprintf("wait for a line %q of %s", pattern, n.Name())
-	if err := n.lease.usable(op); err != nil {
-		return "", err
-	}
-	if n.Log() == "" {
-		return "", fmt.Errorf("%s: the node belongs to the attached cluster %s, and dist does not have its log", op, n.lease.ID)
-	}
-	begin, read := int64(-1), int64(0)
-	for pause := firstLook; ; pause = min(2*pause, lastLook) {
-		s := n.look() // before the log: what it has printed until its end is there then
-		if s.From != begin {
-			begin, read = s.From, s.From // the first look, or it has been started again
-		}
-		line, end, err := findLine(n.Log(), read, pattern)
-		if err != nil {
-			return "", fmt.Errorf("%s: %w", op, err)
-		}
-		if line != "" {
-			return line, nil
-		}
-		read = end
-		if !s.Up {
-			errs, err := n.lease.held.Health(ctx, []int{n.place})
-			if err = errors.Join(append(errs, err)...); err != nil { // or it has just been started again
-				n.lease.recordError(n.Name(), err)
-				return "", fmt.Errorf("%s: %w", op, err)
-			}
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return "", fmt.Errorf("%s: %w", op, ctx.Err())
-		}
-	}
+	_, line, err := logwatch.Current(n.Name(), pattern, logOf{n}).Next(ctx)
+	return line, err
 }
 
-// findLine returns the first line of a file from an offset on that matches; "" if there is none yet.
-// end is where the last line begins that is not whole.
-func findLine(file string, from int64, pattern *regexp.Regexp) (line string, end int64, err error) {
-	f, err := os.Open(file)
-	if errors.Is(err, os.ErrNotExist) {
-		return "", from, nil
+// logSource is how package dist gets at the log of a Node.
+type logSource = private.Field[logwatch.Source]
+
+// logOf implements logwatch.Source.
+type logOf struct{ *Node }
+
+func (n logOf) File(op string) (string, error) {
+	if n.lease.Decision.Row == "attached" {
+		return "", fmt.Errorf("%s: the node belongs to the attached cluster %s, and dist does not have its log", op, n.lease.ID)
 	}
+	return n.Log(), n.lease.usable(op)
+}
+
+func (n logOf) Process() (running bool, from int64) {
+	s := n.look()
+	return s.Up, s.From
+}
+
+func (n logOf) Lost(ctx context.Context) error {
+	errs, err := n.lease.held.Health(ctx, []int{n.place})
 	if err != nil {
-		return "", from, err
+		return err
 	}
-	defer f.Close()
-	if _, err := f.Seek(from, io.SeekStart); err != nil {
-		return "", from, err
+	if _, lost := errors.AsType[*cluster.LostError](errs[0]); !lost { // it is being restarted
+		return nil
 	}
-	r := bufio.NewReader(f)
-	for {
-		text, err := r.ReadString('\n')
-		if err == io.EOF {
-			return "", from, nil
-		}
-		if err != nil {
-			return "", from, err
-		}
-		from += int64(len(text))
-		if text = strings.TrimRight(text, "\r\n"); pattern.MatchString(text) {
-			return text, from, nil
-		}
-	}
+	n.lease.recordError(n.Name(), errs[0])
+	return errs[0]
 }
