@@ -49,6 +49,7 @@ func init() {
 			{Name: "TestNetworkOfGroups", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "left", Nodes: 2, Ports: []string{"tcp"}}, {Name: "right", Nodes: 2, Ports: []string{"tcp"}}}}, Faults: true},
 			{Name: "TestLate", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "member", Nodes: 2}, {Name: "late", Nodes: 1, Ports: []string{"http"}, Late: true}}}},
 			{Name: "TestNeverStarted", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "member", Nodes: 1}, {Name: "late", Nodes: 1, Late: true}}}},
+			{Name: "TestWatchLog", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "early", Nodes: 2}, {Name: "joiner", Nodes: 1, Late: true}}}},
 			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestLink", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestSever", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
@@ -65,7 +66,7 @@ func init() {
 			{Name: "TestEvents", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestWaitLog", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "998a26e0dc0346e4",
+		Digest: "a16eccac0a59e868",
 	})
 	runtime.Func("github.com/distkit/dist_test.answered", answered)                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.asTest", asTest)                               // undefined? run: go generate

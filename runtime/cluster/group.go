@@ -76,6 +76,9 @@ func (c *cluster) populate(built []*program.Executable, where place, spares []*s
 		g.barriers = newBarriers(g)
 		for _, n := range g.nodes {
 			b := &runsBinary{n: n}
+			if g.Late { // the test learns the name now; c.dir is made only if somebody wants it
+				n.log = c.dir + "." + n.name + ".log"
+			}
 			if len(spares) > 0 && !g.Late {
 				b.next, spares = spares[0], spares[1:]
 			}
