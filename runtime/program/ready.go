@@ -23,7 +23,7 @@ const (
 	maxExecPause = 500 * time.Millisecond // a command costs more than a connection
 )
 
-// attempt is how long one check waits for its answer. A lost answer must not use up all the
+// attempt is how long the first check waits for its answer. A lost answer must not use up all the
 // time.
 const attempt = 2 * time.Second
 
@@ -116,13 +116,14 @@ func (c *check) plan(ports []string) {
 	}
 }
 
-// once makes one check, and limits how long it waits for the answer.
+// once makes one check, and limits how long it waits for the answer: never to less than the
+// configured timeout.
 func (c *check) once(ctx context.Context) error {
 	limit := attempt
 	if c.ready.Exec != nil {
 		limit = 10 * time.Second
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, max(limit, c.ready.Timeout))
 	defer cancel()
 	return c.probe(ctx)
 }
@@ -137,8 +138,12 @@ func (c *check) poll(ctx context.Context) (last error, final bool) {
 	last = errNothing
 	for pause := minPause; ; pause = min(pause*3/2, most) {
 		asking, cancel := context.WithTimeout(ctx, limit)
+		began := time.Now()
 		err := c.probe(asking)
 		cancel()
+		if time.Since(began) >= limit-minPause { // the answer may be slow, not lost
+			limit *= 2
+		}
 		if err == nil {
 			return nil, false
 		}
