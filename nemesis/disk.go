@@ -3,6 +3,7 @@ package nemesis
 import (
 	"context"
 	"fmt"
+	"sync"
 	"syscall"
 	"time"
 
@@ -18,7 +19,7 @@ func PowerOff(v Victims) Fault {
 		s.T.Helper()
 		_, err := private.Get(n).Seeded(s.seeds).Apply(ctx, fault.Op{Kind: fault.PowerOff, Nodes: []string{n.Name()}})
 		return err
-	}, restart)
+	}, restart, fault.Op{Kind: fault.PowerOff})
 }
 
 // DiskFull leaves no room on the disks of nodes. When it is undone, nodes that have ended are
@@ -48,23 +49,25 @@ func always(*dist.Node) bool { return true }
 
 // onDisk returns a fault of some nodes' disks. restarts says which nodes to restart after it.
 func onDisk(what string, v Victims, kind string, args fault.Args, restarts func(*dist.Node) bool) Fault {
-	return FaultFunc(func(s *Scene) (Strike, error) {
-		strikes := make(map[*dist.Node]Strike)
-		choose := func(s *Scene) ([]*dist.Node, error) {
-			nodes, err := v(s)
-			for _, n := range nodes {
-				strikes[n] = s.overlay(what, n, fault.Op{Kind: kind, Nodes: []string{n.Name()}, Args: args})
-			}
-			return nodes, err
-		}
-		return on(what, choose,
-			func(ctx context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return strikes[n].Do(ctx) },
+	return builtin(func(s *Scene) (Strike, error) {
+		var strikes sync.Map // by node
+		return on(what, v,
 			func(ctx context.Context, s *Scene, n *dist.Node) error {
 				s.T.Helper()
-				if err := strikes[n].Undo(ctx); err != nil || !restarts(n) {
+				strike := s.overlay(what, n, fault.Op{Kind: kind, Nodes: []string{n.Name()}, Args: args})
+				strikes.Store(n, strike)
+				return strike.Do(ctx)
+			},
+			func(ctx context.Context, s *Scene, n *dist.Node) error {
+				s.T.Helper()
+				strike, done := strikes.Load(n)
+				if !done {
+					return nil
+				}
+				if err := strike.(Strike).Undo(ctx); err != nil || !restarts(n) {
 					return err
 				}
 				return s.Restart(ctx, n)
-			}).Plan(s)
+			}, fault.Op{Kind: kind, Args: args}).Plan(s)
 	})
 }

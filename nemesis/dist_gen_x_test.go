@@ -28,8 +28,13 @@ func init() {
 			{Name: "TestLinksOfNodes", Requirement: requirement.Requirement{Nodes: 4, Ports: []string{"udp"}}, Faults: true},
 			{Name: "TestTooFewForTheNetwork", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestReleasedSchedule", Requirement: requirement.Requirement{Nodes: 5}, Faults: true, Disks: true},
+			{Name: "TestPreflight", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true, Disks: true},
+			{Name: "TestDroppedErrors", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestTwoMinorities", Requirement: requirement.Requirement{Nodes: 5}},
+			{Name: "TestLateNodesDoNotCount", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "joiner", Nodes: 4, Late: true}, {Name: "member", Nodes: 3}}}, Faults: true},
+			{Name: "TestNoHiddenTimeout", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "6e96f8d3fedf4044",
+		Digest: "cfd8846d787caa75",
 	})
 	runtime.Func("github.com/distkit/dist/nemesis_test.answer", answer)                     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/nemesis_test.answerDatagrams", answerDatagrams)   // undefined? run: go generate

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
 )
 
 // Victims chooses the nodes that a fault strikes, among the nodes of
@@ -18,25 +19,25 @@ type Victims func(s *Scene) ([]*dist.Node, error)
 // Any chooses one node.
 func Any(s *Scene) ([]*dist.Node, error) { return s.some(1) }
 
-// Minority chooses one node or more, but fewer than half of the cluster's nodes.
+// Minority chooses one node or more, but fewer than half of those that have been started.
 // Nodes that another fault of the same round strikes count as chosen. A cluster
 // needs three nodes to have a minority.
 func Minority(s *Scene) ([]*dist.Node, error) {
-	size := s.Cluster.Size()
+	size := len(s.members())
 	most := (size-1)/2 - (size - len(s.Free()))
 	if most < 1 {
-		return nil, fmt.Errorf("cannot choose a minority: %d of %d nodes are free in this round", len(s.Free()), size)
+		return nil, choiceError{fmt.Errorf("cannot choose a minority: %d of %d nodes are free in this round", len(s.Free()), size)}
 	}
 	return s.some(1 + s.Rand.IntN(most))
 }
 
-// Majority chooses more than half of the cluster's nodes, but not all of them. A
+// Majority chooses more than half of the nodes that have been started, but not all of them. A
 // cluster needs three nodes for that.
 func Majority(s *Scene) ([]*dist.Node, error) {
-	size := s.Cluster.Size()
+	size := len(s.members())
 	least := size/2 + 1
 	if least >= size || len(s.Free()) < least {
-		return nil, fmt.Errorf("cannot choose a majority: %d of %d nodes are free in this round", len(s.Free()), size)
+		return nil, choiceError{fmt.Errorf("cannot choose a majority: %d of %d nodes are free in this round", len(s.Free()), size)}
 	}
 	return s.some(least + s.Rand.IntN(min(size-1, len(s.Free()))-least+1))
 }
@@ -69,7 +70,7 @@ func Who(f func(ctx context.Context) (*dist.Node, error)) Victims {
 func (s *Scene) some(n int) ([]*dist.Node, error) {
 	free := s.Free()
 	if n < 1 || n > len(free) {
-		return nil, fmt.Errorf("cannot choose nodes: %d wanted, %d of %d are free in this round", n, len(free), s.Cluster.Size())
+		return nil, choiceError{fmt.Errorf("cannot choose nodes: %d wanted, %d of %d are free in this round", n, len(free), len(s.members()))}
 	}
 	chosen := make(map[int]bool)
 	for _, i := range s.Rand.Perm(len(free))[:n] {
@@ -87,30 +88,31 @@ func (s *Scene) some(n int) ([]*dist.Node, error) {
 
 // Kill kills nodes. A restart undoes it, followed by Options.Started.
 func Kill(v Victims) Fault {
-	return on("kill", v, func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Kill() }, restart)
+	return on("kill", v, func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Kill() }, restart, fault.Op{Kind: fault.Kill})
 }
 
 // Stop stops nodes gracefully. A restart undoes it, followed by
 // Options.Started.
 func Stop(v Victims) Fault {
-	return on("stop", v, func(ctx context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Stop(ctx) }, restart)
+	return on("stop", v, func(ctx context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Stop(ctx) }, restart, fault.Op{Kind: fault.Stop})
 }
 
 // Pause pauses nodes, and resumes them to undo it.
 func Pause(v Victims) Fault {
 	return on("pause", v,
 		func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Pause() },
-		func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Resume() })
+		func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Resume() },
+		fault.Op{Kind: fault.Pause})
 }
 
 // Restart restarts nodes, several of them at the same time. Nothing has to be
 // undone.
-func Restart(v Victims) Fault { return on("restart", v, restart, nil) }
+func Restart(v Victims) Fault { return on("restart", v, restart, nil, fault.Op{Kind: fault.Restart}) }
 
 // Crash kills nodes, and restarts them when all of them are gone. Nothing has to
 // be undone, so During may wait for progress even where All crash.
 func Crash(v Victims) Fault {
-	return FaultFunc(func(s *Scene) (Strike, error) {
+	return builtin(func(s *Scene) (Strike, error) {
 		strike, err := Kill(v).Plan(s)
 		if err != nil {
 			return strike, err
@@ -134,17 +136,25 @@ func RestartAs(program, back string, v Victims) Fault {
 			s.T.Helper()
 			return n.RestartAs(ctx, program)
 		},
-		func(ctx context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.RestartAs(ctx, back) })
+		func(ctx context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.RestartAs(ctx, back) },
+		fault.Op{Kind: fault.RestartAs, Args: fault.Args{Program: program}}, fault.Op{Kind: fault.RestartAs, Args: fault.Args{Program: back}})
 }
 
 // Failpoint has nodes do something when they come to a failpoint of their program, such as to
 // panic. A restart undoes it, followed by Options.Started. See [dist.Node.Failpoint].
+//
+// A failpoint that a schedule sets in several rounds, and that no node ever reaches, fails the test.
 func Failpoint(name, terms string, v Victims) Fault {
+	op := fault.Op{Kind: fault.Failpoint, Args: fault.Args{Name: name, Terms: terms}}
 	return on("set failpoint "+name+"="+terms+" of", v,
 		func(ctx context.Context, s *Scene, n *dist.Node) error {
 			s.T.Helper()
-			return n.Failpoint(ctx, name, terms)
-		}, restart)
+			a, err := private.Get(n).Apply(ctx, fault.Op{Kind: op.Kind, Nodes: []string{n.Name()}, Args: op.Args})
+			if err == nil && s.armed != nil && op.Lasts() {
+				s.armed(a.Op)
+			}
+			return err
+		}, restart, op)
 }
 
 func restart(ctx context.Context, s *Scene, n *dist.Node) error {
@@ -154,15 +164,16 @@ func restart(ctx context.Context, s *Scene, n *dist.Node) error {
 
 // Nothing leaves the cluster alone for a round, among rounds with faults.
 func Nothing() Fault {
-	return FaultFunc(func(*Scene) (Strike, error) {
+	return builtin(func(*Scene) (Strike, error) {
 		return Strike{Name: "nothing", Do: func(context.Context) error { return nil }}, nil
 	})
 }
 
-// on returns a fault that strikes some nodes at the same time.
-func on(what string, v Victims, do, undo func(context.Context, *Scene, *dist.Node) error) Fault {
-	return FaultFunc(func(s *Scene) (Strike, error) {
-		nodes, err := v(s)
+// on returns a fault that strikes some nodes at the same time. ops are what that takes of each
+// node, for the preflight check.
+func on(what string, v Victims, do, undo func(context.Context, *Scene, *dist.Node) error, ops ...fault.Op) Fault {
+	return builtin(func(s *Scene) (Strike, error) {
+		nodes, err := s.choose(v, ops...)
 		if err != nil {
 			return Strike{}, fmt.Errorf("%s: %w", what, err)
 		}
@@ -181,9 +192,8 @@ func on(what string, v Victims, do, undo func(context.Context, *Scene, *dist.Nod
 				s.T.Helper()
 				// What has been begun is finished, or a node would be neither as it was
 				// nor as it is to be.
-				lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
+				lasting, cancel := toTheEnd(ctx, s.T)
 				defer cancel()
-				defer context.AfterFunc(ctx, func() { time.AfterFunc(undoTime, cancel) })()
 				if len(nodes) == 1 {
 					return act(lasting, s, nodes[0]) // by this goroutine: the log names the test's line
 				}
@@ -203,10 +213,13 @@ func on(what string, v Victims, do, undo func(context.Context, *Scene, *dist.Nod
 // Together makes several faults in one round, in order. Each fault strikes other
 // nodes; network faults overlap on the links that they share. The faults are undone in the opposite order.
 func Together(faults ...Fault) Fault {
-	return FaultFunc(func(s *Scene) (Strike, error) {
+	return builtin(func(s *Scene) (Strike, error) {
 		var names []string
 		var strikes []Strike
 		for _, f := range faults {
+			if _, ours := f.(builtin); s.trial && !ours {
+				continue
+			}
 			strike, err := f.Plan(s)
 			if err != nil {
 				return Strike{}, err

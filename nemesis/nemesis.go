@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
+	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/network"
@@ -24,8 +27,17 @@ import (
 // Options have none: a number from 1 to 2⁶⁴-1.
 const EnvSeed = network.EnvSeed
 
-// undoTime is how long undoing a fault may take when the test is over.
-const undoTime = 30 * time.Second
+// reportTime is what a schedule leaves of -timeout for the test to report a failure.
+const reportTime = time.Second
+
+// toTheEnd returns a context for what has to be finished even if ctx ends. A recovery may take as
+// long as the configuration allows, so only -timeout ends it.
+func toTheEnd(ctx context.Context, t testing.TB) (context.Context, context.CancelFunc) {
+	if deadline, ok := testinfo.Deadline(t); ok {
+		return context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(-reportTime))
+	}
+	return context.WithCancel(context.WithoutCancel(ctx))
+}
 
 // A Fault is something that can be done to a cluster. Faults of your own work
 // like those of this package.
@@ -63,15 +75,34 @@ type Scene struct {
 	// Restart restarts a node and calls Options.Started for it.
 	Restart func(ctx context.Context, n *dist.Node) error
 
-	taken map[string]bool // by name
-	seeds *fault.Seeds    // of this round's ops; nil in a Scene that Run has not made
+	taken   map[string]bool // by name
+	seeds   *fault.Seeds    // of this round's ops; nil in a Scene that Run has not made
+	armed   func(fault.Op)  // is told of each failpoint that is set; nil likewise
+	started []*dist.Node    // see members
+
+	trial bool         // the plan is only for the preflight check
+	needs [][]fault.Op // one op of each list has to be possible
+}
+
+// members returns the nodes that have been started, even if they are down now. Late nodes have no
+// part in a majority until then.
+func (s *Scene) members() []*dist.Node {
+	if s.started == nil {
+		faults := sync.OnceValue(s.Cluster.Faults)
+		s.started = slices.DeleteFunc(s.Cluster.Nodes(), func(n *dist.Node) bool {
+			// A node in a pod has no PID, but it has run if a fault has hit its process.
+			return n.PID() == 0 && !n.Running() && !slices.ContainsFunc(faults(), func(f dist.Fault) bool {
+				return f.Nodes[0] == n.Name() && f.Hits != 0 && fault.Lookup(f.Kind).Layer == fault.Process
+			})
+		})
+	}
+	return s.started
 }
 
 // Free returns the nodes that no fault strikes yet in this round, by index.
 func (s *Scene) Free() (nodes []*dist.Node) {
-	for _, n := range s.Cluster.Nodes() {
-		late := n.PID() == 0 && !n.Running() // the test has not started it yet
-		if !s.taken[n.Name()] && !late {
+	for _, n := range s.members() {
+		if !s.taken[n.Name()] {
 			nodes = append(nodes, n)
 		}
 	}
@@ -138,6 +169,11 @@ func (o *Options) check(faults []Fault) error {
 // During, After or Started. If the context ends before the last round, Run
 // returns the error of the context.
 //
+// A fault that cannot be made or undone also fails the test, and so does a schedule that ends
+// before its first round. Run checks beforehand that the faults of this package can work on the
+// cluster. An error of During or After is for the test to judge, and fails it only if the test
+// never looks into the result, by errors.Is, errors.As or printing it.
+//
 // Whatever happens, Run undoes what it has done before it returns: after an
 // error, after t.Fatal, and when the context ends. If Run is called in a
 // goroutine of its own, the schedule ends with the test, and everything is
@@ -159,22 +195,41 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 	}
 	ctx := o.Context
 	if ctx == nil {
-		ctx = t.Context()
+		if ctx = t.Context(); ctx.Err() != nil && o.Rounds > 0 { // Run is called by a cleanup
+			ctx = context.WithoutCancel(ctx)
+		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	s := &schedule{t: t, c: c, o: o, faults: faults, seed: seed, run: run}
+	s := &schedule{t: t, c: c, o: o, faults: faults, seed: seed, run: run, armed: make(map[string][]arming)}
 	over := make(chan struct{})
+	stopAlarm := s.tellIfHung()
 	t.Cleanup(func() {
 		t.Helper()
 		cancel()
 		<-over
-		if t.Failed() {
-			capture.Notef(t, "%s", s.story())
-		}
+		stopAlarm()
+		s.conclude()
 	})
 	defer close(over)
 	defer cancel()
-	return s.rounds(ctx)
+	if o.Seed == 0 { // now: a crash may fail the test after the cleanup above
+		capture.Notef(t, "nemesis: %s=%d", EnvSeed, seed)
+	}
+	if err := s.preflight(context.WithoutCancel(ctx)); err != nil {
+		return s.fail(fmt.Errorf("nemesis: before the first round: %w", err))
+	}
+	return s.judge(ctx, s.rounds(ctx))
+}
+
+// tellIfHung prints the schedule shortly before -timeout ends the test binary, which loses the
+// test's log.
+func (s *schedule) tellIfHung() (stop func()) {
+	deadline, ok := testinfo.Deadline(s.t)
+	if !ok {
+		return func() {}
+	}
+	alarm := time.AfterFunc(time.Until(deadline)-reportTime/2, func() { fmt.Fprintf(os.Stderr, "%s: %s\n", s.t.Name(), s.story()) })
+	return func() { alarm.Stop() }
 }
 
 // A schedule is one Run.
@@ -186,8 +241,11 @@ type schedule struct {
 	seed   uint64
 	run    uint64 // which one of its test; 0: it has a seed of its own
 
+	handed *handedError // what Run has returned, if that is for the test to judge
+
 	mu      sync.Mutex
 	strikes []string
+	armed   map[string][]arming // by failpoint
 }
 
 // story is what a test that has failed says of its schedule.
@@ -219,7 +277,7 @@ func (s *schedule) rounds(ctx context.Context) error {
 			return s.ended(err)
 		}
 		if err := s.round(ctx, round); err != nil {
-			if ctx.Err() != nil && errors.Is(err, ctx.Err()) && !errors.As(err, new(*undoError)) {
+			if ctx.Err() != nil && errors.Is(err, ctx.Err()) && !errors.As(err, new(faultError)) {
 				return s.ended(err)
 			}
 			return fmt.Errorf("nemesis: round %d: %w", round, err)
@@ -243,10 +301,13 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	chosen := s.faults[r.IntN(len(s.faults))]
 	seeds := fault.NewSeeds(s.seed, s.stream(round)) // not drawn from r: that would change released schedules
 	defer private.Get(s.c).SeedAll(seeds)()
-	scene := &Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: r, Restart: s.restart, seeds: seeds}
-	strike, err := chosen.Plan(scene)
+	_, strike, err := plan(chosen, Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: r, Restart: s.restart, seeds: seeds, armed: func(op fault.Op) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.armed[op.Args.Name] = append(s.armed[op.Args.Name], arming{round, op.ID})
+	}})
 	if err != nil {
-		return err
+		return unlessEnded(ctx, err)
 	}
 	s.mu.Lock()
 	s.strikes = append(s.strikes, fmt.Sprintf("round %d: %s", round, strike.Name))
@@ -260,7 +321,7 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 		return s.o.After(ctx)
 	}
 	if err := s.c.WaitHealthy(ctx); err != nil {
-		return err
+		return unlessEnded(ctx, err)
 	}
 	return sleep(ctx, pause)
 }
@@ -272,28 +333,21 @@ func (s *schedule) strike(ctx context.Context, strike Strike, lasting time.Durat
 		defer func() {
 			s.t.Helper()
 			// Not by ctx: at the test's end, nodes have to be as they were, too.
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTime)
+			ctx, cancel := toTheEnd(ctx, s.t)
 			defer cancel()
 			if undone := strike.Undo(ctx); undone != nil {
-				err = errors.Join(err, &undoError{undone})
+				err = errors.Join(err, faultError{fmt.Errorf("undo it: %w", undone)})
 			}
 		}()
 	}
 	if err := strike.Do(ctx); err != nil {
-		return err
+		return unlessEnded(ctx, err)
 	}
 	if s.o.During != nil {
 		return s.o.During(ctx)
 	}
 	return sleep(ctx, lasting)
 }
-
-// An undoError says that the cluster is not as it was. It counts even where the
-// schedule was to end.
-type undoError struct{ error }
-
-func (e *undoError) Error() string { return "undo it: " + e.error.Error() }
-func (e *undoError) Unwrap() error { return e.error }
 
 func (s *schedule) restart(ctx context.Context, n *dist.Node) error {
 	s.t.Helper()

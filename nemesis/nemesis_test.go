@@ -212,7 +212,7 @@ func TestUndone(t *testing.T) {
 	fails := nemesis.FaultFunc(func(*nemesis.Scene) (nemesis.Strike, error) {
 		return nemesis.Strike{Name: "fail", Do: func(context.Context) error { return enough }}, nil
 	})
-	if err := nemesis.Run(t, c, nemesis.Options{Started: startAgain}, nemesis.Together(both, fails)); !errors.Is(err, enough) {
+	if err := nemesis.Run(mustFail(t, "enough"), c, nemesis.Options{Started: startAgain}, nemesis.Together(both, fails)); !errors.Is(err, enough) {
 		t.Errorf("a fault fails: %v", err)
 	}
 	whole("a fault fails")
@@ -249,7 +249,7 @@ func TestUndone(t *testing.T) {
 	}
 
 	ctx, cancel := context.WithCancel(t.Context())
-	err = nemesis.Run(t, c, nemesis.Options{
+	err = nemesis.Run(mustFail(t, "undo it"), c, nemesis.Options{
 		Context: ctx, Started: func(ctx context.Context, n *dist.Node) error { return errors.Join(startAgain(ctx, n), enough) },
 		During: func(ctx context.Context) error { cancel(); return ctx.Err() },
 	}, nemesis.Kill(nemesis.Any))
@@ -280,7 +280,7 @@ func TestNoSuchVictims(t *testing.T) {
 		"minority": nemesis.Kill(nemesis.Minority), "majority": nemesis.Kill(nemesis.Majority),
 		"too many": nemesis.Together(nemesis.Kill(nemesis.All), nemesis.Kill(nemesis.Any)),
 	} {
-		if err := nemesis.Run(t, c, nemesis.Options{Rounds: 1}, fault); err == nil || !strings.Contains(err.Error(), "cannot choose ") {
+		if err := nemesis.Run(mustFail(t, "before the first round"), c, nemesis.Options{Rounds: 1}, fault); err == nil || !strings.Contains(err.Error(), "cannot choose ") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -29,7 +29,7 @@ func SeverHalves() Fault {
 }
 
 func halves(verb string, op func(a, b []string) fault.Op) Fault {
-	return FaultFunc(func(s *Scene) (Strike, error) {
+	return builtin(func(s *Scene) (Strike, error) {
 		order, err := s.shuffle("halves", 2)
 		if err != nil {
 			return Strike{}, err
@@ -70,7 +70,7 @@ func CutInbound(v Victims) Fault {
 // Bridge splits the nodes at random into two halves that do not reach each
 // other, and one node that both halves reach. It needs three nodes.
 func Bridge() Fault {
-	return FaultFunc(func(s *Scene) (Strike, error) {
+	return builtin(func(s *Scene) (Strike, error) {
 		order, err := s.shuffle("bridge", 3)
 		if err != nil {
 			return Strike{}, err
@@ -84,12 +84,12 @@ func Bridge() Fault {
 // its neighbours. Each node reaches a majority, itself included, and no two nodes
 // reach the same majority. Ring needs four nodes.
 func Ring() Fault {
-	return FaultFunc(func(s *Scene) (Strike, error) {
+	return builtin(func(s *Scene) (Strike, error) {
 		order, err := s.shuffle("ring", 4)
 		if err != nil {
 			return Strike{}, err
 		}
-		return s.cut("ring of "+names(ordered(s.Cluster.Nodes(), order)), ring(order)), nil
+		return s.cut("ring of "+names(ordered(s.members(), order)), ring(order)), nil
 	})
 }
 
@@ -113,13 +113,16 @@ func bothWays(kind string, args fault.Args) func(targets, all []string) fault.Op
 
 // around returns a fault of the links of some nodes. Their names replace the %s in name.
 func around(what, name string, v Victims, op func(targets, all []string) fault.Op) Fault {
-	return FaultFunc(func(s *Scene) (Strike, error) {
+	return builtin(func(s *Scene) (Strike, error) {
 		if _, err := s.shuffle(what, 2); err != nil { // released seeds draw an order here
 			return Strike{}, err
 		}
-		nodes, err := v(s)
+		nodes, err := s.choose(v)
 		if err != nil {
 			return Strike{}, fmt.Errorf("%s: %w", what, err)
+		}
+		if s.trial && len(nodes) == 0 {
+			nodes = s.members()[:1] // all links are alike
 		}
 		var ops []fault.Op
 		if len(nodes) > 0 {
@@ -129,17 +132,21 @@ func around(what, name string, v Victims, op func(targets, all []string) fault.O
 	})
 }
 
-// shuffle returns the indexes of all nodes in a random order.
+// shuffle returns the indexes of the members in a random order.
 func (s *Scene) shuffle(what string, least int) ([]int, error) {
 	if size := s.Cluster.Size(); size < least {
 		return nil, fmt.Errorf("%s: this fault needs %d nodes, the cluster has %d", what, least, size)
 	}
-	return s.Rand.Perm(s.Cluster.Size()), nil
+	if started := len(s.members()); started < least {
+		return nil, fmt.Errorf("%s: this fault needs %d nodes, and only %d have been started: start late nodes first, by Node.Restart", what, least, started)
+	}
+	// Of all nodes: released seeds draw as much.
+	return slices.DeleteFunc(s.Rand.Perm(s.Cluster.Size()), func(i int) bool { return i >= len(s.members()) }), nil
 }
 
 // nodes returns the nodes with these indexes, sorted by index.
 func (s *Scene) nodes(indexes []int) []*dist.Node {
-	return ordered(s.Cluster.Nodes(), slices.Sorted(slices.Values(indexes)))
+	return ordered(s.members(), slices.Sorted(slices.Values(indexes)))
 }
 
 func ordered(all []*dist.Node, indexes []int) (nodes []*dist.Node) {
@@ -159,10 +166,10 @@ func (s *Scene) cut(name string, pairs []pair) Strike {
 	var ops []fault.Op
 	for i, p := range pairs {
 		if i == 0 || p[0] != pairs[i-1][0] {
-			ops = append(ops, fault.Op{Kind: fault.Cut, Nodes: []string{s.Cluster.Node(p[0]).Name()}, Both: true})
+			ops = append(ops, fault.Op{Kind: fault.Cut, Nodes: []string{s.members()[p[0]].Name()}, Both: true})
 		}
 		op := &ops[len(ops)-1]
-		op.Peers = append(op.Peers, s.Cluster.Node(p[1]).Name())
+		op.Peers = append(op.Peers, s.members()[p[1]].Name())
 	}
 	return s.overlay(name, s.Cluster, ops...)
 }

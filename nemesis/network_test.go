@@ -234,7 +234,7 @@ func TestLinksOfNodes(t *testing.T) {
 func TestTooFewForTheNetwork(t *testing.T) {
 	c := dist.Require(t)
 	for name, fault := range map[string]nemesis.Fault{"bridge: this fault needs 3 nodes, the cluster has 2": nemesis.Bridge(), "ring: this fault needs 4 nodes": nemesis.Ring()} {
-		if err := nemesis.Run(t, c, nemesis.Options{Rounds: 1}, fault); err == nil || !strings.Contains(err.Error(), name) {
+		if err := nemesis.Run(mustFail(t, "before the first round"), c, nemesis.Options{Rounds: 1}, fault); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("got %v, want %s", err, name)
 		}
 	}

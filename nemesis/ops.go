@@ -3,6 +3,7 @@ package nemesis
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
@@ -13,6 +14,7 @@ import (
 // its own.
 func (s *Scene) overlay(name string, faults private.Holder[*fault.Injector], ops ...fault.Op) Strike {
 	in := private.Get(faults).Seeded(s.seeds)
+	s.needs = slices.AppendSeq(s.needs, slices.Chunk(ops, 1))
 	var active []fault.Op
 	return Strike{
 		Name: name,

@@ -12,7 +12,9 @@ type Cluster struct {
 	Nodes     []Node
 	Executors map[Layer]Executor
 	// Allow returns why the cluster takes no op now. do names the op, and begins the error.
-	Allow   func(do string) error
+	Allow func(do string) error
+	// Probe returns why the cluster lacks something that an op needs, for Check.
+	Probe   func(context.Context, Entry) error
 	Running func(node int) bool
 	Seed    func() (uint64, error) // of the test
 	Record  func(Event)
@@ -61,11 +63,12 @@ const Unknown = -1
 
 // A Result is what an executor says of an op.
 type Result struct {
-	Hits   int64        // of an op that has all its hits at once
-	Count  func() int64 // returns the hits so far of any other op
-	Detail fmt.Stringer // what came of it, for the log; may be nil
-	PID    int          // of the node's process afterwards, for the log; 0 if there is none
-	Anyway bool         // it has taken effect in spite of the error
+	Hits    int64        // of an op that has all its hits at once
+	Count   func() int64 // returns the hits so far of any other op
+	Witness func() bool  // reports a hit that Count has missed, even after the op; may be nil
+	Detail  fmt.Stringer // what came of it, for the log; may be nil
+	PID     int          // of the node's process afterwards, for the log; 0 if there is none
+	Anyway  bool         // it has taken effect in spite of the error
 }
 
 // An Applied is an op that has taken effect.

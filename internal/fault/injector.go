@@ -44,7 +44,8 @@ type lane struct {
 
 type record struct {
 	Applied
-	count func() int64 // nil if Hits is final
+	count   func() int64 // nil if Hits is final
+	witness func() bool
 }
 
 // New returns an Injector that logs nothing.
@@ -69,7 +70,7 @@ func (in *Injector) Logging(log Log) *Injector { return &Injector{in.state, log,
 func (in *Injector) Apply(ctx context.Context, op Op) (Applied, error) {
 	in.log.T.Helper()
 	a := attempt{Event: Event{Applied: Applied{Op: op}, Began: time.Now()}, words: words{done: "given " + op.Kind}}
-	if a.Err = in.check(&a); a.Err == nil {
+	if a.Err = in.check(&a, in.identify); a.Err == nil {
 		in.execute(ctx, &a)
 	} else {
 		a.Active = in.active()
@@ -96,8 +97,16 @@ type attempt struct {
 	pid      int
 }
 
-// check refuses an op that cannot be applied, and gives any other its ID and seed.
-func (in *Injector) check(a *attempt) (err error) {
+// Check returns why an op cannot work on the cluster, as far as that is known without applying
+// it. It records and logs nothing.
+func (in *Injector) Check(ctx context.Context, op Op) error {
+	var a attempt
+	a.Op = op
+	return in.check(&a, func(a *attempt) error { return in.cluster.Probe(ctx, Entry{a.Op, a.kind, a.reach.targets}) })
+}
+
+// check refuses an op that cannot be applied, and passes any other on to next.
+func (in *Injector) check(a *attempt, next func(*attempt) error) (err error) {
 	k := Lookup(a.Op.Kind)
 	if k == nil {
 		return fmt.Errorf("apply op %d: there is no fault of kind %q: if a later release of dist has saved it, use that release", a.Op.ID, a.Op.Kind)
@@ -115,7 +124,7 @@ func (in *Injector) check(a *attempt) (err error) {
 		err = in.checkPlaces(k, a.reach.targets)
 	}
 	if err == nil {
-		err = in.identify(a)
+		err = next(a)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", a.do, err)
@@ -141,6 +150,7 @@ func (in *Injector) checkPlaces(k *Kind, targets []Target) error {
 	return nil
 }
 
+// identify gives an op its ID and its seed.
 func (in *Injector) identify(a *attempt) (err error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -185,7 +195,7 @@ func (in *Injector) execute(ctx context.Context, a *attempt) {
 		in.ledger, ended = in.ledger.with(a.kind, a.Op, a.reach) // other lanes may have changed it
 		rec := &record{Applied: a.Applied}
 		if a.Op.Lasts() {
-			rec.count = r.Count
+			rec.count, rec.witness = r.Count, r.Witness
 		}
 		in.records[a.Op.ID], in.order = rec, append(in.order, rec)
 	}
@@ -246,6 +256,12 @@ func (in *Injector) end(ops []Op) {
 		in.mu.Lock()
 		r := in.records[op.ID]
 		r.count = nil
+		in.mu.Unlock()
+		witnessed := r.Hits <= 0 && r.witness != nil && r.witness()
+		in.mu.Lock()
+		if witnessed {
+			r.Hits = 1
+		}
 		e := Event{Applied: r.Applied, Began: time.Now(), Ended: true}
 		in.mu.Unlock()
 		in.cluster.Record(e)

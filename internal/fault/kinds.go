@@ -99,9 +99,14 @@ var Kinds = []Kind{
 	{
 		Name: Failpoint, Methods: []string{"Node.Failpoint"}, Nemesis: []string{"Failpoint"},
 		Layer: Process, Needs: NeedFailpoints | NeedRunning, Places: InProcess | InPod, Hits: "evaluations", Band: BandSlow,
-		ends: func(op, active Op) bool { // a name may have the path of its package before it
-			a, b := "/"+op.Args.Name, "/"+active.Args.Name
-			return active.Kind == Failpoint && (strings.HasSuffix(a, b) || strings.HasSuffix(b, a))
+		ends: func(op, active Op) bool {
+			return active.Kind == Failpoint && SameFailpoint(op.Args.Name, active.Args.Name)
+		},
+		check: func(a Args) (err error) {
+			if !noTerms(a) {
+				_, err = Terms(a.Terms)
+			}
+			return err
 		},
 		off: noTerms,
 		say: func(op Op) words {

@@ -24,7 +24,7 @@ type Lease struct {
 // Executors returns an executor for each layer.
 func Executors(l Lease) map[fault.Layer]fault.Executor {
 	return map[fault.Layer]fault.Executor{
-		fault.Process: processes{l},
+		fault.Process: &failpoints{processes: processes{l}, since: make(map[int]int64)},
 		fault.Network: &links{lease: l},
 		fault.Disk:    &disks{lease: l},
 	}

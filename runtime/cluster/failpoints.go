@@ -197,9 +197,9 @@ func (l *Hold) FailpointHits(ctx context.Context, node int, name string) int64 {
 		if asked {
 			return last
 		}
-	case running && !n.c.ask.Flags.Has("-race"): // gofail reads its counter without a lock
+	case running:
 		spec := r.spec()
-		if hits, err := spec.FailpointHits(ctx, name); err == nil {
+		if hits, err := spec.FailpointHits(ctx, name, n.c.ask.Flags.Has("-race")); err == nil {
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			counts[name] = hits

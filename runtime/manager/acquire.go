@@ -134,9 +134,6 @@ func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	if err == nil {
 		err = ctx.Err() // the time that is left is needed to report this
 	}
-	if err == nil {
-		err = m.hopeless(r)
-	}
 	if err != nil {
 		return nil, r.failed(ctx, d, err, nil, begin)
 	}
@@ -146,7 +143,6 @@ func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	}
 	defer cancel()
 	l, tried, err := build(startCtx, r, d, m.lease(found))
-	m.noteReady(r, err)
 	if err != nil {
 		m.touch(ctx, r)
 		return nil, r.failed(ctx, d, err, tried, begin)

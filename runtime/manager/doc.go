@@ -45,9 +45,6 @@
 //     in [ci] says so.
 //   - Otherwise the test fails.
 //
-// When two tests have waited in vain for a program to be ready, further tests of the test
-// binary fail at once: a wrong question would cost each of them the whole timeout.
-//
 // # The end of a lease
 //
 // Nodes of the test binary end with their test: the context of the lease is cancelled,

@@ -26,6 +26,7 @@ func (l *Lease) prepareFaults(info cluster.Info) {
 		Nodes:     inject.Nodes(info, isAway(l.request.Config)),
 		Executors: inject.Executors(l.target()),
 		Allow:     l.allowFault,
+		Probe:     l.target().Probe,
 		Running:   func(node int) bool { return l.Nodes[node].Running() },
 		Seed:      func() (uint64, error) { return network.SeedOf(l.Test()) },
 		Record:    l.recordOp,

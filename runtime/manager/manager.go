@@ -21,10 +21,9 @@ type Manager struct {
 	keeper *cluster.Keeper // of the clusters of this test binary
 	finder cluster.Finder  // of those that others own
 
-	mu      sync.Mutex
-	unready map[string]*unready // by the programs' names, or the attached cluster's
-	stats   Stats
-	starts  []time.Duration
+	mu     sync.Mutex
+	stats  Stats
+	starts []time.Duration
 }
 
 // Stats counts what a Manager has done.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
+
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -83,55 +84,4 @@ func joinPauses(tried []Try) string {
 		s = append(s, t.Pause.String())
 	}
 	return strings.Join(s, ", ")
-}
-
-// unready describes a program, or an attached cluster, whose nodes were not ready in time.
-type unready struct {
-	tests []string // the tests that have waited for it
-	err   *engine.Error
-}
-
-// hopelessAfter is how many tests, one after the other, may wait in vain for a program.
-// Further tests fail at once. If ready asks the wrong question, each test would wait for
-// the whole timeout, and all tests together for longer than the test binary may run.
-const hopelessAfter = 2
-
-// hopeless returns an error if it is of no use to wait for a program once more, and nil
-// otherwise.
-func (m *Manager) hopeless(r Request) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	u := m.unready[programs(r.Requirement)]
-	if u == nil || len(u.tests) < hopelessAfter {
-		return nil
-	}
-	e := *u.err
-	e.Fallback = "dist did not wait again, because " + strings.Join(u.tests, " and ") + " have already waited in vain"
-	return &e
-}
-
-// noteReady notes how an attempt at a cluster has ended.
-func (m *Manager) noteReady(r Request, err error) {
-	p := programs(r.Requirement)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if err == nil {
-		delete(m.unready, p)
-		return
-	}
-	e := (*engine.Error)(nil)
-	if p == "" || r.Requirement.Timeout > 0 || !errors.As(err, &e) {
-		return
-	}
-	if code := whatIs(err).Code; code != diagnostics.ProgramNotReady && code != diagnostics.ClusterUnreachable {
-		return
-	}
-	if m.unready == nil {
-		m.unready = make(map[string]*unready)
-	}
-	if m.unready[p] == nil {
-		m.unready[p] = &unready{}
-	}
-	u := m.unready[p]
-	u.tests, u.err = append(u.tests, r.Test), e
 }

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -74,35 +75,28 @@ func FindFailpoint(name string, names []string) (string, error) {
 
 // SetFailpoint has a failpoint, by the name that the program has for it, do what the terms say.
 func (s *Spec) SetFailpoint(ctx context.Context, name, terms string) error {
-	err := error(refusal("failpoint: could not parse terms"))
-	if areTerms(terms) {
-		_, err = s.askGofail(ctx, "PUT", name, terms)
+	parsed, err := fault.Terms(terms)
+	if err == nil {
+		_, err = s.askGofail(ctx, "PUT", name, parsed)
 	}
 	if said, refused := errors.AsType[refusal](err); refused {
-		return fmt.Errorf(`gofail refuses %q: %w; terms are such as panic, sleep(300), 10%%return("disk full") or 2*off->1*panic`, terms, said)
+		return fmt.Errorf("gofail refuses %q: %w", terms, said)
 	}
 	return err
 }
 
 // FailpointHits returns how often a failpoint's terms have been evaluated since they were set.
-func (s *Spec) FailpointHits(ctx context.Context, name string) (int64, error) {
-	count, err := s.askGofail(ctx, "GET", name+"/count", "")
+// race says that the program has the race detector. If it has also brought its own gofail, that
+// is an error: reading the counter would be reported.
+func (s *Spec) FailpointHits(ctx context.Context, name string, race bool) (int64, error) {
+	count, err := s.askGofail(ctx, "GET", name+safeCount, "")
+	if errors.As(err, new(refusal)) && !race {
+		count, err = s.askGofail(ctx, "GET", name+"/count", "")
+	}
 	if err != nil {
 		return 0, err
 	}
 	return strconv.ParseInt(count, 10, 64)
-}
-
-// areTerms reports whether something is to be done. gofail takes "5*", and the program crashes
-// when it comes to the failpoint.
-func areTerms(terms string) bool {
-	terms, _, _ = strings.Cut(terms, `"`) // in which there may be anything
-	for term := range strings.SplitSeq(terms, "->") {
-		if do := strings.TrimLeft(term, "0123456789.*%"); do == "" || do[0] == '(' {
-			return false
-		}
-	}
-	return true
 }
 
 // A refusal is what gofail answers where it does not do what it is asked for.

@@ -29,17 +29,6 @@ func TestFindFailpoint(t *testing.T) {
 	}
 }
 
-func TestAreTerms(t *testing.T) {
-	for terms, want := range map[string]bool{
-		"panic": true, "sleep(300)": true, "2*off->1*panic": true, `return("->(5")`: true, "12.5%return(true)": true, "what": true, // gofail says so
-		"5*": false, "(3)": false, "50%": false, "off->": false,
-	} {
-		if areTerms(terms) != want {
-			t.Errorf("%q: %t", terms, !want)
-		}
-	}
-}
-
 // endedNode is a process that has ended.
 type endedNode struct {
 	engine.Node

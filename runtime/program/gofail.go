@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/goflags"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -231,10 +232,34 @@ func (g *gofailBuild) runtime(ctx context.Context, packages []listed) (path stri
 	files, err := filepath.Glob(filepath.Join(glob(g.source), "runtime", "*.go"))
 	for _, file := range files {
 		if !strings.HasSuffix(file, "_test.go") {
-			g.overlay[filepath.Join(root, gofailDir, filepath.Base(file))] = file
+			patched := filepath.Join(g.dir, "runtime-"+filepath.Base(file))
+			g.overlay[filepath.Join(root, gofailDir, filepath.Base(file))] = patched
+			err = cmp.Or(err, patchRuntime(file, patched))
 		}
 	}
 	return path + "/" + gofailDir, err
+}
+
+// safeCount is where the patched runtime serves its counter, in place of /count.
+const safeCount = "/hits"
+
+// patchRuntime copies a file of gofail's runtime, of gofailVersion, with changes: its counter can
+// be read without a data race, and the first hit is printed.
+func patchRuntime(from, to string) error {
+	text, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	changes := map[string][]string{
+		"terms.go": {
+			`"sync"`, `"sync"; "sync/atomic"`,
+			"counter int", "counter int32",
+			"t.counter++", fmt.Sprintf("if atomic.AddInt32(&t.counter, 1) == 1 && t.desc != `off` { fmt.Fprintln(os.Stderr, %q+t.fpath) }", fault.ReachedMark),
+		},
+		"failpoint.go": {`"sync"`, `"sync"; "sync/atomic"`, "t.counter", "int(atomic.LoadInt32(&t.counter))"},
+		"http.go":      {"/count", safeCount},
+	}[filepath.Base(from)]
+	return os.WriteFile(to, []byte(strings.NewReplacer(changes...).Replace(string(text))), 0o600)
 }
 
 // replace has the go command see the rewritten files in place of the others. For files in the

@@ -30,7 +30,7 @@ func (b *build) dir() (string, error) {
 	}
 	var with []string
 	if b.p.Failpoints {
-		with = []string{gofail + gofailVersion}
+		with = []string{gofail + gofailVersion, safeCount}
 	}
 	h := sha256.New()
 	for _, part := range slices.Concat(

@@ -24,6 +24,9 @@ func init() {
 			{Name: "TestFailpointLeft", Requirement: requirement.Requirement{Nodes: 1, Program: "failing"}},
 			{Name: "TestFailpointGone", Requirement: requirement.Requirement{Nodes: 1, Program: "failing", Shared: true}},
 			{Name: "TestFailpointErrors", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "failing", Nodes: 1, Program: "failing"}, {Name: "kv", Nodes: 1, Program: "kv"}, {Name: "tests", Nodes: 1}}}},
+			{Name: "TestFailpointPercent", Requirement: requirement.Requirement{Nodes: 1, Program: "failing"}},
+			{Name: "TestIneffectiveType", Requirement: requirement.Requirement{Nodes: 1, Program: "failing"}},
+			{Name: "TestIneffectiveSchedule", Requirement: requirement.Requirement{Nodes: 1, Program: "failing"}},
 			{Name: "TestGroups", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "kv", Nodes: 2, Program: "kv"}, {Name: "worker", Nodes: 2, Ports: []string{"http"}}, {Name: "proxy", Nodes: 1, Program: "aware"}}}, Faults: true},
 			{Name: "TestGroupDies", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "kv", Nodes: 2, Program: "kv"}, {Name: "worker", Nodes: 1}}}},
 			{Name: "TestGroupBroken", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "worker", Nodes: 1}, {Name: "broken", Nodes: 2, Program: "broken"}}}},
@@ -80,8 +83,9 @@ func init() {
 			{Name: "TestFlaky", Requirement: requirement.Requirement{Nodes: 1, Program: "flaky", Ports: []string{"kv"}}},
 			{Name: "TestFlakyOptional", Requirement: requirement.Requirement{Nodes: 1, Program: "flaky", Optional: true}},
 			{Name: "TestReducible", Requirement: requirement.Requirement{Nodes: 3, Min: 2, Program: "kv"}},
+			{Name: "TestReadyAtLast", Requirement: requirement.Requirement{Nodes: 1, Program: "kv2"}},
 		},
-		Digest: "7e1a2505a05f70f8",
+		Digest: "6ccf5be9ad08c437",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/programs.hello", hello)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/programs.whoAnswers", whoAnswers) // undefined? run: go generate

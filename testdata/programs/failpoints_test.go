@@ -9,7 +9,6 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/nemesis"
-	"github.com/distkit/dist/runtime/manager"
 )
 
 // TestFailpoints has a program fail in its code, in a cluster whose network can fail as well.
@@ -75,7 +74,7 @@ func wantEvaluations(t *testing.T, c *dist.Cluster, want ...int64) {
 			got = append(got, f.Hits)
 		}
 	}
-	if !slices.EqualFunc(got, want, func(got, want int64) bool { return got == want || manager.RaceEnabled && got == -1 }) {
+	if !slices.Equal(got, want) {
 		t.Errorf("the failpoints have %v hits, want %v", got, want)
 	}
 }
@@ -160,4 +159,33 @@ func TestFailpointErrors(t *testing.T) {
 			t.Errorf("%s=%s on %s: %v\nwant %s", test.name, test.terms, test.group, err, test.want)
 		}
 	}
+}
+
+//dist:nodes=1 program=failing
+func TestFailpointPercent(t *testing.T) {
+	n := dist.Require(t).Node(0)
+	n.Failpoint(t.Context(), "setError", `0%return("never")->100%return("always")`)
+	if got := ask(t, n, "set colour green"); got != "always" {
+		t.Errorf("it says %q", got)
+	}
+	try(n, "crash") // and cannot be asked for its count
+	n.Wait(t.Context())
+	n.Restart(t.Context())
+	wantEvaluations(t, dist.Require(t), 1)
+}
+
+//dist:nodes=1 program=failing
+func TestIneffectiveType(t *testing.T) {
+	n := dist.Require(t).Node(0)
+	n.Failpoint(t.Context(), "setError", "return(true)")
+	ask(t, n, "set colour green")
+	n.Restart(t.Context())
+}
+
+//dist:nodes=1 program=failing
+func TestIneffectiveSchedule(t *testing.T) {
+	c := dist.Require(t)
+	o := nemesis.Options{Rounds: 2, During: c.WaitHealthy, After: c.WaitHealthy}
+	nemesis.Run(t, c, o, nemesis.Failpoint("beforeSet", "panic", nemesis.Any))
+	nemesis.Run(t, c, o, nemesis.Failpoint("beforeSett", "panic", nemesis.Any))
 }

@@ -1,0 +1,56 @@
+package inject
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/network/backend"
+	proxies "github.com/distkit/dist/runtime/network/links"
+	"github.com/distkit/dist/runtime/network/namespaces"
+)
+
+// Probe returns why the cluster lacks something that an op needs. It injects nothing.
+func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
+	if l.Shared {
+		return errors.New("the cluster is shared, and the fault would affect the other tests that use it: remove shared from the test")
+	}
+	if e.Kind.Needs&fault.NeedNetwork != 0 {
+		return l.probeNetwork(e)
+	}
+	node, args := e.Targets[0].From, e.Op.Args
+	switch {
+	case e.Kind.Needs&fault.NeedDisk != 0:
+		return l.onDisk(func(own *cluster.Hold) error { return own.CheckDisk(node) })
+	case e.Kind.Needs&fault.NeedFailpoints != 0:
+		// Only the process knows its names. Switching off one that is off changes nothing.
+		if s, err := l.state(node); err == nil && s.Up && !s.Paused && len(s.Failpoints) == 0 {
+			err := l.Failpoint(ctx, node, args.Name, "off")
+			return cmp.Or(errors.Unwrap(err), err) // without the name of the op
+		}
+	case args.Program != "" && l.Config.Programs[args.Program] == nil:
+		return fmt.Errorf("%s has no [program.%s]", l.Config.File, args.Program)
+	case args.Program != "" && l.Info().Nodes[node].Program == "":
+		return errors.New("the node runs the test binary: use program= in the directive")
+	}
+	return nil
+}
+
+func (l Lease) probeNetwork(e fault.Entry) error {
+	net, err := l.Network()
+	if err != nil || e.Kind.Needs&fault.NeedShaping == 0 || e.Op.IsRepair() {
+		return err
+	}
+	if net.Backend() == namespaces.Backend {
+		return namespaces.TryShaping()
+	}
+	if chosen, ok := net.(*backend.Network); ok {
+		if proxy, ok := chosen.Faults.(*proxies.Network); ok {
+			return proxies.CheckLoss(conditions(fault.Ledger{e}), func() bool { return proxy.Receives(nil) })
+		}
+	}
+	return nil
+}

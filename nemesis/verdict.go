@@ -1,0 +1,118 @@
+package nemesis
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/testinfo"
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// A faultError is the error of a fault that could not be planned, made or undone.
+type faultError struct{ error }
+
+func (e faultError) Unwrap() error { return e.error }
+
+// unlessEnded marks an error as a faultError. Once the schedule is over, errors are expected, and
+// not every client wraps that of its context.
+func unlessEnded(ctx context.Context, err error) error {
+	if hasEnded(ctx) && !errors.As(err, new(*diagnostics.Diagnosis)) {
+		return err
+	}
+	return faultError{err}
+}
+
+// hasEnded does not wait for the timer of ctx: a connection may time out a moment before it.
+func hasEnded(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ctx.Err() != nil || ok && !time.Now().Before(deadline)
+}
+
+// A handedError is an error of During or After. Tests also end a schedule by one on purpose, so
+// it fails the test only if nobody has looked at it.
+type handedError struct {
+	err  error
+	seen atomic.Bool
+}
+
+func (e *handedError) Error() string { return e.Unwrap().Error() }
+
+func (e *handedError) Unwrap() error {
+	e.seen.Store(true)
+	return e.err
+}
+
+// judge fails the test if the schedule, which has ended with err, has not tested what it should.
+// It returns the result of Run.
+func (s *schedule) judge(ctx context.Context, err error) error {
+	s.t.Helper()
+	switch {
+	case errors.As(err, new(faultError)):
+		return s.fail(err)
+	case len(s.strikes) == 0:
+		return s.fail(fmt.Errorf("nemesis: no fault was made, because the schedule's context ended before the first round: %w", cmp.Or(err, ctx.Err())))
+	case err != nil && !hasEnded(ctx):
+		s.handed = &handedError{err: err}
+		err = s.handed
+	}
+	if unreached := s.unreached(); unreached != nil {
+		return errors.Join(err, s.fail(unreached))
+	}
+	return err
+}
+
+func (s *schedule) fail(err error) error {
+	s.t.Helper()
+	text := err.Error()
+	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && s.t.Failed() { // the fault has printed all of it
+		text = strings.Replace(text, d.Error(), d.Line(""), 1)
+	}
+	s.t.Errorf("%s", text)
+	return err
+}
+
+// conclude is the last word of a schedule, in a cleanup of its test.
+func (s *schedule) conclude() {
+	s.t.Helper()
+	if e := s.handed; e != nil && !e.seen.Load() && !s.t.Failed() {
+		s.t.Errorf("%v\nthe test has ignored this error of nemesis.Run: if it is expected, check it with errors.Is", e)
+	}
+	if s.t.Failed() || testinfo.Panics(s.t) {
+		capture.Notef(s.t, "%s", s.story())
+	}
+}
+
+// An arming is one failpoint op of a schedule.
+type arming struct{ round, op int }
+
+// unreached returns an error for the failpoints that were set in several rounds, and reached
+// in none.
+func (s *schedule) unreached() error {
+	if len(s.armed) == 0 {
+		return nil
+	}
+	hits := make(map[int]int64)
+	for _, a := range private.Get(s.c).Applied() {
+		hits[a.Op.ID] = a.Hits
+	}
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(s.armed)) {
+		rounds, reached := make(map[int]bool), false
+		for _, a := range s.armed[name] {
+			rounds[a.round], reached = true, reached || hits[a.op] != 0
+		}
+		if len(rounds) > 1 && !reached {
+			errs = append(errs, fmt.Errorf("nemesis: failpoint %s was set in %d rounds, and no node reached it: let Options.During run a workload that gets there, or remove the fault", name, len(rounds)))
+		}
+	}
+	return errors.Join(errs...)
+}
