@@ -1,0 +1,247 @@
+// Package kinds takes every row of the table of faults through a cluster, and asks the target what
+// has happened. Packages e2e and engines/docker/e2e/runs run it in every place and with every
+// backend.
+package kinds
+
+import (
+	"bufio"
+	"errors"
+	"flag"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/runtime/network/namespaces"
+	"github.com/distkit/dist/runtime/volume"
+)
+
+//go:generate go run github.com/distkit/dist/cmd/distgen
+
+var place = flag.String("place", "process", "where the configuration puts the nodes: process, container or pod")
+
+// A scene has two nodes without faults. a has a connection to b.
+type scene struct {
+	*testing.T
+	c    *dist.Cluster
+	a, b *dist.Node
+	ab   *dist.Link
+	word string // that no other scene uses
+}
+
+const (
+	silence = 100 * time.Millisecond // in which what must not arrive would
+	missing = "no such file or directory"
+)
+
+// observations has, by kind, how to make the op and see its effect.
+var observations = map[string]func(s scene){
+	fault.Kill:    func(s scene) { s.ends(func() { s.a.Kill(); s.a.Restart(s.Context()) }, missing) },
+	fault.Stop:    func(s scene) { s.ends(func() { s.a.Stop(s.Context()); s.a.Kill(); s.a.Restart(s.Context()) }, "ok") },
+	fault.Restart: func(s scene) { s.ends(func() { s.a.Restart(s.Context()) }, "ok") },
+	fault.RestartAs: func(s scene) {
+		s.want(s.a, "version", "1")
+		s.a.RestartAs(s.Context(), "next")
+		s.want(s.a, "version", "2")
+	},
+	fault.Pause:  pauses,
+	fault.Resume: pauses,
+	fault.Failpoint: func(s scene) {
+		s.a.Failpoint(s.Context(), "answer", `return("injected")`)
+		s.want(s.a, "failpoint", "injected")
+		s.want(s.b, "failpoint", "ok")
+	},
+	fault.PowerOff: func(s scene) {
+		s.want(s.a, "sync durable", "ok")
+		s.want(s.a, "write volatile", "ok")
+		s.ends(func() { s.a.PowerOff(s.Context()); s.a.Restart(s.Context()) }, missing)
+		s.want(s.a, "read durable", "ok")
+		s.want(s.a, "read volatile", missing)
+	},
+
+	fault.DiskFull: fills,
+	fault.DiskHeal: fills,
+	fault.DiskFail: func(s scene) {
+		disk := s.a.Disk()
+		for command, selected := range map[string]*dist.Disk{"write": disk.Writes(), "sync": disk.Syncs(), "read": disk.Reads()} {
+			s.want(s.a, "sync file", "ok")
+			selected.Fail(syscall.EIO)
+			s.want(s.a, command+" file", "input/output error")
+			disk.Heal()
+		}
+	},
+	fault.DiskSlow: func(s scene) {
+		s.a.Disk().Syncs().Slow(silence)
+		s.slow("sync file")
+		s.a.Disk().Heal()
+	},
+
+	fault.Partition: func(s scene) { s.c.Partition(s.c.Nodes()[:1]); s.held("ok") },
+	fault.Isolate:   func(s scene) { s.c.Isolate(s.b); s.held("ok") },
+	fault.Cut:       func(s scene) { s.ab.Cut(); s.held("ok") },
+	fault.Heal:      func(s scene) { s.ab.Both().Cut(); s.held("ok") },
+	fault.Sever:     func(s scene) { s.ab.Sever(); s.held("connection reset by peer") },
+	fault.Reset:     func(s scene) { s.ab.Reset(); s.want(s.a, "receive", "connection reset by peer") },
+	fault.Delay:     func(s scene) { s.ab.Delay(silence, 0); s.slow("exchange x") },
+	fault.Bandwidth: func(s scene) { s.ab.Bandwidth(100_000); s.slow("exchange " + strings.Repeat("x", 20_000)) },
+	fault.Loss: func(s scene) {
+		s.ab.Loss(1)
+		s.want(s.a, "post "+s.word, "ok")
+		s.never(s.word)
+		s.ab.Heal()
+		dist.Eventually(s, time.Minute, func(t testing.TB) {
+			if s.want(s.a, "post later", "ok"); s.ask(s.b, "has later") != "true" {
+				t.Error("no datagram arrives")
+			}
+		})
+		s.want(s.b, "has "+s.word, "false")
+	},
+}
+
+//dist:nodes=2 program=target
+func TestKinds(t *testing.T) {
+	c := dist.Require(t)
+	_ = (*dist.Node).Disk // which the table hides from distgen
+	for _, k := range fault.Kinds {
+		t.Run(k.Name, func(t *testing.T) {
+			observe := observations[k.Name]
+			if observe == nil {
+				t.Fatal("this kind has no observation: add one")
+			}
+			s := scene{t, c, c.Node(0), c.Node(1), c.Link(c.Node(0), c.Node(1)), k.Name}
+			switch {
+			case !strings.Contains(k.Places.String(), *place):
+				s.refused(k, "is a "+*place)
+				return
+			case k.Needs&fault.NeedShaping != 0 && os.Getenv("DIST_NETWORK_FAULTS") == "namespaces" && namespaces.TryShaping() != nil:
+				s.refused(k, "unsupported")
+				t.Skip("this kernel has no netem")
+			case k.Needs&fault.NeedDisk != 0 && volume.Try() != nil:
+				s.refused(k, "cannot have disks")
+				t.Skip(volume.Try())
+			}
+			c.Heal()
+			s.want(s.a, "dial "+s.b.Addr("rpc"), "ok")
+			s.want(s.a, "exchange hello", "ok")
+			before := len(private.Get(c).Applied())
+			observe(s)
+			if applied := private.Get(c).Applied()[before:]; !slices.ContainsFunc(applied, func(a fault.Applied) bool {
+				return a.Op.Kind == k.Name && (a.Hits != 0 || k.Hits == "")
+			}) {
+				t.Errorf("no op of this kind has hit anything: %+v", applied)
+			}
+		})
+	}
+}
+
+// refused checks that an op fails where it cannot work.
+func (s scene) refused(k fault.Kind, want string) {
+	op := fault.Op{Kind: k.Name, Nodes: []string{s.a.Name()}, Peers: []string{s.b.Name()}, Args: fault.Args{Errno: syscall.EIO, Delay: silence, Rate: 1, Fraction: 1}}
+	faults := private.Get(s.a.Try())
+	_, applied := faults.Apply(s.Context(), op)
+	for _, err := range []error{faults.Check(s.Context(), op), applied} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			s.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
+
+func (s scene) dial(n *dist.Node) net.Conn {
+	s.Helper()
+	c, err := net.DialTimeout("tcp", n.Addr("rpc"), time.Minute)
+	if err != nil {
+		s.Fatal(err)
+	}
+	return c
+}
+
+func answer(c net.Conn, limit time.Duration) (string, error) {
+	c.SetReadDeadline(time.Now().Add(limit))
+	line, err := bufio.NewReader(c).ReadString('\n')
+	return strings.TrimSpace(line), err
+}
+
+func (s scene) ask(n *dist.Node, request string) string {
+	s.Helper()
+	c := s.dial(n)
+	defer c.Close()
+	fmt.Fprintln(c, request)
+	line, err := answer(c, time.Minute)
+	if err != nil {
+		s.Fatalf("%.40s: %v", request, err)
+	}
+	return line
+}
+
+func (s scene) want(n *dist.Node, request, want string) {
+	s.Helper()
+	if got := s.ask(n, request); got != want {
+		s.Errorf("%s answers %q with %q, want %q", n.Name(), request, got, want)
+	}
+}
+
+// ends checks that a has a new process after do, and whether the old one has handled SIGTERM.
+func (s scene) ends(do func(), farewell string) {
+	s.Helper()
+	old := s.ask(s.a, "incarnation")
+	do()
+	if s.ask(s.a, "incarnation") == old {
+		s.Error("it is still the same process")
+	}
+	s.want(s.a, "read stopped-"+old, farewell)
+}
+
+func pauses(s scene) {
+	same := s.ask(s.a, "incarnation")
+	c := s.dial(s.a)
+	defer c.Close()
+	s.a.Pause()
+	fmt.Fprintln(c, "incarnation")
+	if got, err := answer(c, silence); !errors.Is(err, os.ErrDeadlineExceeded) {
+		s.Errorf("while paused: %q, %v", got, err)
+	}
+	s.a.Resume()
+	if got, err := answer(c, time.Minute); got != same {
+		s.Errorf("after the pause: %q, %v", got, err)
+	}
+}
+
+func fills(s scene) {
+	s.a.Disk().Full()
+	s.want(s.a, "write "+s.word, "no space left on device")
+	s.a.Disk().Heal()
+	s.want(s.a, "write "+s.word, "ok")
+}
+
+// slow checks how long a command takes by the clock of a.
+func (s scene) slow(command string) {
+	s.Helper()
+	if took, err := time.ParseDuration(s.ask(s.a, "time "+command)); err != nil || took < silence {
+		s.Errorf("it took %v, want at least %v: %v", took, silence, err)
+	}
+}
+
+// never checks that b does not get a note.
+func (s scene) never(note string) {
+	s.Helper()
+	for begin := time.Now(); time.Since(begin) < silence && !s.Failed(); {
+		s.want(s.b, "has "+note, "false")
+	}
+}
+
+// held checks that nothing gets from a to b, and what a sees once the network heals.
+func (s scene) held(afterwards string) {
+	s.Helper()
+	s.want(s.a, "send "+s.word, "ok")
+	s.never(s.word)
+	s.c.Heal()
+	s.want(s.a, "receive", afterwards)
+	s.want(s.b, "has "+s.word, fmt.Sprint(afterwards == "ok"))
+}
