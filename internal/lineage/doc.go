@@ -1,0 +1,17 @@
+// Package lineage tells which processes belong to a node: its first process and
+// all descendants, whatever session or process group they move to, and whoever
+// their parent is by now.
+//
+// Without privileges, Linux has no single way to follow descendants. A process
+// belongs to a node if any of these holds:
+//
+//   - It is in the process group of the node's first process.
+//   - It has the node's mark, a resource limit that children inherit.
+//   - It has the node's id in its environment, and runs as this user.
+//   - Its parent belongs to the node.
+//
+// All of this needs /proc. On other systems the package has only [Env].
+package lineage
+
+// Env is the environment variable that holds a node's id: "RUN/NUMBER".
+const Env = "DIST_RUN_ID"
