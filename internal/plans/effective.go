@@ -47,7 +47,11 @@ func effectiveGroups(plan, options requirement.Requirement) (requirement.Require
 			others = append(others, o)
 			continue
 		}
+		// A part is validated as a whole cluster, which cannot be late.
+		late := plan.Groups[i].Late || o.Late
+		plan.Groups[i].Late, o.Late = false, false
 		part, err := Effective(plan.Groups[i].Part(), o.Part())
+		part.Late = late
 		if err != nil {
 			return plan, fmt.Errorf("group %s: %w", o.Name, err)
 		}
