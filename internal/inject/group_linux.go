@@ -1,14 +1,15 @@
 package inject
 
-import "github.com/distkit/dist/runtime/host"
+import (
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/lineage"
+)
 
-// groupSize counts a process and those of its descendants that are in its process group.
-func groupSize(leader int) int64 {
-	size := int64(1)
-	for todo := host.Children(leader); len(todo) > 0; todo = append(todo[1:], host.Children(todo[0])...) {
-		if p, ok := host.Stat(todo[0]); ok && p.PGRP == leader && !p.Zombie() {
-			size++
-		}
+// groupSize counts a node's processes, given the first.
+func groupSize(first int) int64 {
+	pids, err := lineage.Processes(first)
+	if err != nil || len(pids) == 0 { // /proc may be hidden
+		return fault.Unknown
 	}
-	return size
+	return int64(len(pids))
 }

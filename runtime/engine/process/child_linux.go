@@ -6,14 +6,13 @@ import (
 	"math"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/lineage"
 	"github.com/distkit/dist/runtime/host"
 )
 
@@ -194,7 +193,7 @@ func groupLives(pgid int) bool {
 // livesIn reports whether a process lives and is of a group.
 func livesIn(pgid, pid int) bool {
 	group, err := unix.Getpgid(pid)
-	return err == nil && group == pgid && lives(pid)
+	return err == nil && group == pgid && lineage.Alive(pid)
 }
 
 // IsFit is for [engine.IsFit].
@@ -204,28 +203,4 @@ func (n *node) IsFit() bool {
 	b := make([]byte, 1)
 	_, err := unix.ProcessVMReadv(n.PID(), []unix.Iovec{{Base: &b[0], Len: 1}}, []unix.RemoteIovec{{Len: 1}}, 0)
 	return err != unix.ESRCH
-}
-
-// lives reports whether a process is there, and more than a zombie: not every
-// container has an init that reaps what has ended.
-func lives(pid int) bool {
-	p, ok := host.Stat(pid)
-	return ok && (!p.Zombie() || p.Threads > 1)
-}
-
-// waitsForDisk reports whether a thread of a group waits for something that no signal ends: state
-// D, by which the kernel means disks.
-func waitsForDisk(pgid int) bool {
-	pids, _ := host.PIDs()
-	return slices.ContainsFunc(pids, func(pid int) bool {
-		if group, err := unix.Getpgid(pid); err != nil || group != pgid {
-			return false
-		}
-		tasks, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
-		return slices.ContainsFunc(tasks, func(task string) bool {
-			text, err := host.Read(task)
-			i := strings.LastIndexByte(text, ')') // of the name, which may have some itself
-			return err == nil && i >= 0 && strings.HasPrefix(text[i:], ") D")
-		})
-	})
 }

@@ -44,6 +44,3 @@ func hasStopped(pid int) (bool, error) {
 
 // groupLives cannot be told here.
 func groupLives(int) bool { return false }
-
-// waitsForDisk reports nothing here: no node has a disk of its own.
-func waitsForDisk(int) bool { return false }

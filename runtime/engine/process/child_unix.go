@@ -71,7 +71,7 @@ func init() {
 	closeForeign()
 	holdLifeline()
 	inherited = &Child{control: os.NewFile(fdControl, "control"), memory: &memory, id: os.Getenv(envRun)}
-	setMark(0, inherited.id)
+	setMark(0, inherited.id, nil)
 }
 
 // maxDepth is how many processes of a binary may have started each other: a

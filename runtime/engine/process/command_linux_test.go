@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/lineage"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -51,7 +52,7 @@ func program() {
 		}
 	}
 	if slices.Contains(args, "spawn") {
-		for markOn(os.Getpid()) == 0 { // it comes a moment after the start
+		for lineage.MarkOn(os.Getpid()) == 0 { // it comes a moment after the start
 			time.Sleep(time.Millisecond)
 		}
 		for _, session := range []bool{false, true} {

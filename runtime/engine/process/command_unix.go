@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -52,7 +53,7 @@ func (e *Engine) command(r *run, seq int64, c engine.Command) (_ *node, err erro
 		return nil, failed(diagnostics.PhasePrepare, "create a log file", logName, err)
 	}
 	defer log.Close()
-	n := &node{id: r.nodeID(seq), log: logName, logFrom: engine.LogSize(logName), lifeline: write, done: make(chan struct{}), disk: c.Disk}
+	n := &node{began: time.Now(), id: r.nodeID(seq), log: logName, logFrom: engine.LogSize(logName), lifeline: write, done: make(chan struct{}), disk: c.Disk}
 	n.cmd = &exec.Cmd{
 		Path:       c.Path,
 		Args:       append([]string{c.Path}, c.Args...),
@@ -71,7 +72,7 @@ func (e *Engine) command(r *run, seq int64, c engine.Command) (_ *node, err erro
 	err = n.begin(func() (err error) {
 		if c.Host != nil {
 			if err = c.Host.Start(n.cmd); err == nil {
-				setMark(n.cmd.Process.Pid, n.id)
+				setMark(n.cmd.Process.Pid, n.id, n.cmd.SysProcAttr.Credential)
 			}
 			return err
 		}
@@ -83,7 +84,7 @@ func (e *Engine) command(r *run, seq int64, c engine.Command) (_ *node, err erro
 		return nil, failed(diagnostics.PhaseExec, "start "+filepath.Base(c.Path), c.Path, err)
 	}
 	armLifeline(read, n.cmd.Process.Pid)
-	go n.wait(pidfd)
+	n.watch(pidfd)
 	return n, nil
 }
 
@@ -95,7 +96,7 @@ func (n *node) Interrupt(signal string) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.reaped {
+	if n.exited {
 		return os.ErrProcessDone
 	}
 	return os.NewSyscallError("kill", unix.Kill(n.cmd.Process.Pid, syscall.Signal(sig)))

@@ -18,7 +18,7 @@
 //     kills the group before it reaps the node.
 //   - Processes that left their node's group (setsid, daemons). They still have
 //     the run's id in their environment, and a mark in a limit that they inherit.
-//     The end of the lease, the run's reaper or the next run finds them by these.
+//     They are killed with their node, or else by the run's reaper or the next run.
 //     This needs /proc.
 //   - Directories and logs: by the reaper, or by the next run.
 //
@@ -26,8 +26,8 @@
 // what is left, and ends. If the reaper is killed too, the next run cleans up, and
 // so does dist clean, by way of [Leftovers].
 //
-// A process is ended only if its user, its environment or its mark, and its start prove that it
-// belongs to the run. A pidfd holds the process while it is examined. Neither a
+// A process is ended only if its group, its parent, its environment or its mark proves that it
+// belongs to the run, and its start time that it is still the same process. Neither a
 // name nor a process id alone is enough.
 //
 // A test binary under the go command also ends when the go command is killed. A

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/lineage"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"
@@ -20,10 +21,10 @@ import (
 )
 
 const (
-	envNode   = "DIST_NODE"        // makes a node, with its descriptors; removed before user code runs
-	envReaper = "DIST_REAPER"      // makes a reaper, likewise
-	envDepth  = "DIST_DEPTH"       // how many processes of one binary have started each other; stays
-	envRun    = diagnostics.EnvRun // stays in a node's environment, so that what it starts can be found
+	envNode   = "DIST_NODE"   // makes a node, with its descriptors; removed before user code runs
+	envReaper = "DIST_REAPER" // makes a reaper, likewise
+	envDepth  = "DIST_DEPTH"  // how many processes of one binary have started each other; stays
+	envRun    = lineage.Env   // stays in a node's environment, so that what it starts can be found
 )
 
 // MethodHello is what a node tells first: it lives, and leads a node's life.

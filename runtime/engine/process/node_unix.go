@@ -3,6 +3,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/lineage"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/forkexec"
@@ -45,10 +47,13 @@ type node struct {
 	done     chan struct{}
 	ended    func(engine.Node) // told before done is closed; may be nil
 	disk     *volume.Volume    // nil if it has none of its own
+	tree     *lineage.Tree
 
-	mu     sync.Mutex
-	reaped bool // the process id may belong to somebody else
-	exit   diagnostics.Exit
+	mu       sync.Mutex
+	exited   bool // the process id may belong to somebody else
+	exit     diagnostics.Exit
+	strays   []lineage.Stray // that Sweep has not reported yet
+	survivor error           // why a descendant may still run; valid after done
 
 	stopped atomic.Bool // by Pause
 }
@@ -193,7 +198,7 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, hello chan<- struct{}) 
 	if err := n.begin(func() error { return begin(n.cmd, s.Host) }); err != nil {
 		return nil, failed(diagnostics.PhaseExec, "start the test binary as a node", path, err)
 	}
-	go n.wait(pidfd)
+	n.watch(pidfd)
 	stream, err := net.FileConn(ours)
 	if err != nil {
 		n.Kill()
@@ -262,14 +267,24 @@ func socketpair() (ours, theirs *os.File, err error) {
 	return os.NewFile(uintptr(fds[0]), "control"), os.NewFile(uintptr(fds[1]), "control"), nil
 }
 
-// wait reaps the process. The rest of its group is killed before that: until
+// watch follows a process that has just started.
+func (n *node) watch(pidfd int) {
+	n.tree = lineage.NewTree(n.PID(), n.id, n.began)
+	go n.wait(pidfd)
+}
+
+// wait reaps the process. Its descendants are killed before that: until
 // then the group's id cannot be given to anybody else.
 func (n *node) wait(pidfd int) {
 	awaitExit(n.cmd, pidfd)
 	n.mu.Lock()
+	n.exited = true
+	n.mu.Unlock()
+	strays, err := n.tree.End(groupTime)
+	n.mu.Lock()
+	n.strays, n.survivor = strays, err
 	unix.Kill(-n.cmd.Process.Pid, unix.SIGKILL)
 	n.cmd.Wait() // its error is in the ProcessState
-	n.reaped = true
 	n.exit = exitOf(n.cmd.ProcessState)
 	n.mu.Unlock()
 	awaitGroup(n.cmd.Process.Pid)
@@ -314,7 +329,7 @@ func exitOf(s *os.ProcessState) diagnostics.Exit {
 func (n *node) signal(sig syscall.Signal) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.reaped {
+	if n.exited {
 		return os.ErrProcessDone
 	}
 	err := unix.Kill(-n.cmd.Process.Pid, sig)
@@ -338,6 +353,7 @@ func (n *node) LogFile() string { return n.log }
 func (n *node) LogFrom() int64  { return n.logFrom }
 
 func (n *node) Kill() error {
+	n.tree.Kill()
 	if err := n.signal(unix.SIGKILL); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
 	}
@@ -348,7 +364,7 @@ func (n *node) Kill() error {
 	if n.conn != nil {
 		n.conn.Close()
 	}
-	return nil
+	return n.survivor
 }
 
 // stuckTime is how long a node that was killed may wait for its disk.
@@ -362,7 +378,7 @@ func (n *node) release() {
 			return
 		case <-time.After(stuckTime):
 		}
-		if waitsForDisk(n.cmd.Process.Pid) {
+		if n.tree.Blocked() {
 			n.disk.Abort()
 			return
 		}
@@ -371,7 +387,8 @@ func (n *node) release() {
 
 func (n *node) Resume() error {
 	n.stopped.Store(false)
-	return n.signal(unix.SIGCONT)
+	err := n.tree.Resume() // first: a parent is not to find its children stopped
+	return cmp.Or(n.signal(unix.SIGCONT), err)
 }
 
 func (n *node) Pause() error {
@@ -382,6 +399,7 @@ func (n *node) Pause() error {
 		return nil
 	}
 	if err := n.awaitStop(); err != nil {
+		n.Resume() // a node is paused entirely or not at all
 		return err
 	}
 	n.stopped.Store(true)
@@ -395,8 +413,13 @@ func (n *node) awaitStop() error {
 	// end of a node that is killed meanwhile; so look, with growing pauses.
 	for pause := 10 * time.Microsecond; ; pause = min(2*pause, time.Millisecond) {
 		stopped, err := hasStopped(n.cmd.Process.Pid)
-		if err != nil || stopped {
+		if err != nil {
 			return err
+		}
+		if stopped { // only now, or it could react to the stop of a child
+			if all, err := n.tree.Pause(); err != nil || all {
+				return err
+			}
 		}
 		select {
 		case <-n.done:
@@ -408,7 +431,7 @@ func (n *node) awaitStop() error {
 		}
 		// A child that was stopped between vfork and exec keeps the thread that
 		// started it from stopping: it has to get on first.
-		if err := n.signal(unix.SIGCONT); err != nil {
+		if err := n.Resume(); err != nil {
 			return err
 		}
 		time.Sleep(patience / 20)
@@ -419,20 +442,25 @@ func (n *node) awaitStop() error {
 	}
 }
 
-// Sweep implements engine.Engine.
-func (e *Engine) Sweep(nodes []engine.Node) []string {
-	var ids []string
-	var first *node
+// Sweep implements engine.Engine. It only reports: descendants end with their node.
+func (e *Engine) Sweep(nodes []engine.Node) (found []string) {
 	for _, n := range nodes {
 		if n, ok := n.(*node); ok {
-			ids = append(ids, n.id)
-			if first == nil || n.began.Before(first.began) {
-				first = n
+			n.mu.Lock()
+			for _, s := range n.strays {
+				found = append(found, describeCommand(s.PID, s.Args))
 			}
+			n.strays = nil
+			n.mu.Unlock()
 		}
 	}
-	if first == nil {
-		return nil
+	return found
+}
+
+func describeCommand(pid int, args []string) string {
+	command := "exiting"
+	if args != nil {
+		command = diagnostics.CommandLine(args)
 	}
-	return sweep(ofNodes(ids...).since(first.PID(), first.began))
+	return fmt.Sprintf("process %d (%s)", pid, command)
 }

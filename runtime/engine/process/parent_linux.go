@@ -5,6 +5,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -18,7 +19,8 @@ var watchParent = sync.OnceFunc(func() {
 		return
 	}
 	fd, err := unix.PidfdOpen(parent, unix.PIDFD_NONBLOCK)
-	if err != nil {
+	if err != nil { // an old kernel, or a seccomp profile
+		pollParent(parent)
 		return
 	}
 	if os.Getppid() != parent { // killed just now; the descriptor may be somebody else's
@@ -31,9 +33,23 @@ var watchParent = sync.OnceFunc(func() {
 
 var parentWatch atomic.Pointer[os.File]
 
+var parentForgotten atomic.Bool
+
+// pollParent is the watch without a pidfd. It uses timers, which leave no goroutine behind.
+func pollParent(parent int) {
+	if parentForgotten.Load() {
+		return
+	}
+	if os.Getppid() != parent {
+		orphaned()
+	}
+	time.AfterFunc(100*time.Millisecond, func() { pollParent(parent) })
+}
+
 // ForgetParent ends the watch. What a package does after its tests is its own,
 // and may look for goroutines that are left.
 func ForgetParent() {
+	parentForgotten.Store(true)
 	if f := parentWatch.Swap(nil); f != nil {
 		f.Close()
 	}

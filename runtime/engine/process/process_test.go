@@ -359,8 +359,8 @@ func TestSweepFindsWhatLeftTheGroup(t *testing.T) {
 	mine, other := start(t, e), start(t, e)
 	left, stays := spawned(t, mine, "spawn-session"), spawned(t, other, "spawn-session")
 	mine.Kill()
-	if left.gone(0) {
-		t.Fatal("the child left its group and still ended with it: this test shows nothing")
+	if !left.gone(0) {
+		t.Error("a child that left its group has survived Kill")
 	}
 	found := e.Sweep([]engine.Node{mine})
 	mustGo(t, "a child of a node that ended", left)
@@ -484,9 +484,9 @@ func drive() {
 		if i == 1 {
 			fail(n.Pause())
 		}
-		if i == 2 { // its children outlive it
+		if i == 2 { // the test process may die while it ends the children of this one
 			pid := n.PID()
-			c.Nodes = c.Nodes[:2]
+			c.Nodes, c.Strays = c.Nodes[:2], c.Strays[:2]
 			fail(unix.Kill(pid, unix.SIGKILL))
 		}
 	}

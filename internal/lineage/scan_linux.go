@@ -1,0 +1,76 @@
+package lineage
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strconv"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/runtime/host"
+)
+
+const (
+	idTime  = 3 * time.Microsecond // less than a machine takes to start a process or thread, on average
+	fewIDs  = 1000                 // are probed one by one: listing all processes takes longer
+	overlap = 32                   // ids of forks that may be under way, and so in no list yet
+	chases  = 100                  // bounds a scan on a machine that never stops forking
+)
+
+// wrapTime is less than a machine takes to use every process id once.
+var wrapTime = sync.OnceValue(func() time.Duration {
+	ids, _ := host.Number("/proc/sys/kernel/pid_max")
+	return time.Duration(ids) * idTime
+})
+
+// haveProc reports whether /proc is mounted, and is that of our PID namespace.
+var haveProc = sync.OnceValue(func() bool {
+	self, _ := os.Readlink("/proc/self")
+	return self == strconv.Itoa(os.Getpid())
+})
+
+// lastID returns the process id that was assigned last; 0 if that is unknown.
+func lastID() int {
+	last, _ := host.Number("/proc/sys/kernel/ns_last_pid")
+	return int(last)
+}
+
+// scan visits at least the processes that are younger than first, which started
+// after began. It may visit one twice. Ids are assigned in order, so for a young
+// node few have to be probed.
+//
+// A process may fork and exit before its visit. So scan goes on with the ids that
+// were assigned meanwhile, until there are none.
+func scan(first int, began time.Time, visit func(pid int)) error {
+	if !haveProc() {
+		return nil
+	}
+	done, list := first, time.Since(began) >= wrapTime()
+	for range chases {
+		last := lastID()
+		if list || last < done || last > done+fewIDs {
+			pids, err := host.PIDs()
+			if err != nil && !errors.Is(err, fs.ErrPermission) {
+				return fmt.Errorf("list the node's processes: %w", err)
+			}
+			for _, pid := range pids {
+				visit(pid)
+			}
+			done, list = max(0, last-overlap), false
+		}
+		if last == done {
+			break
+		}
+		for done < last {
+			done++
+			if unix.Tgkill(done, done, 0) != unix.ESRCH { // neither gone nor a mere thread
+				visit(done)
+			}
+		}
+	}
+	return nil
+}
