@@ -129,12 +129,10 @@ func (h *Held) logHang(text string) {
 	}
 }
 
-// say puts what a node says into its test's log, now.
-func say(test, node string, w cluster.Words) error {
-	v, _ := holders.Load(test)
-	h, _ := v.(*Held)
+// say puts what a node says into its test's log, now. It works during the release, too.
+func (h *Held) say(node string, w cluster.Words) error {
 	if h == nil {
-		return errors.New("the test has ended")
+		return errors.New("the test does not have the cluster yet")
 	}
 	text := node + ": " + strings.ReplaceAll(w.Text, "\n", "\n    ")
 	h.mu.Lock()
@@ -142,7 +140,7 @@ func say(test, node string, w cluster.Words) error {
 	if h.over {
 		return errors.New("the test has ended")
 	}
-	theSession.Recording().Print(test, text)
+	theSession.Recording().Print(h.Test(), text)
 	fmt.Fprintln(h.t.Output(), text) // Log would name a line of ours
 	if w.Fails {
 		h.t.Fail()

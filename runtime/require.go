@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	goruntime "runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,13 +63,15 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	capture.Start(t)
 	ctx, cancel := beforeDeadline(t.Context(), t, deadlineMargin)
 	defer cancel()
+	var held atomic.Pointer[Held]
 	leased, err := s.Acquire(ctx, need,
 		func(reason string) { announce(t, reason) },
-		func(node string, w cluster.Words) error { return say(r.Path, node, w) })
+		func(node string, w cluster.Words) error { return held.Load().say(node, w) })
 	if err != nil {
 		return refuse(t, err)
 	}
 	h := &Held{Lease: leased.Lease, t: t, request: r, tenant: leased, parallel: testinfo.IsParallel(t)}
+	held.Store(h)
 	holders.Store(r.Path, h)
 
 	// Tie the lease to the test. Nodes may write to t.TempDir until they exit, so its removal,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/wire"
@@ -16,6 +17,7 @@ type Lease struct {
 	conn   *wire.Conn // to the test side
 	ctx    context.Context
 	cancel context.CancelFunc
+	failed atomic.Bool // by dist.T
 
 	mu       sync.Mutex
 	cleanups []func()
@@ -113,25 +115,26 @@ func (l *Lease) end() (errs []string) {
 		f := l.cleanups[n-1]
 		l.cleanups = l.cleanups[:n-1]
 		l.mu.Unlock()
-		if err := protect(f); err != "" {
+		result := make(chan string)
+		go protect(l, f, result) // a Fatal there is not to skip the other cleanups
+		if err := <-result; err != "" {
 			errs = append(errs, err)
 		}
 	}
 }
 
-func protect(f func()) (text string) {
+// protect runs a cleanup and sends its failure, or "". Dumps recognize cleanups by this frame.
+func protect(l *Lease, f func(), result chan<- string) {
 	returned := false
 	defer func() {
-		if returned {
-			return
-		}
+		text := ""
 		if v := recover(); v != nil {
 			text = fmt.Sprintf("a cleanup panicked: %v\n\n%s", v, debug.Stack())
-		} else {
+		} else if !returned && !l.failed.Load() {
 			text = "a cleanup called runtime.Goexit"
 		}
+		result <- text
 	}()
 	f()
 	returned = true
-	return ""
 }

@@ -36,6 +36,10 @@ func Serve(c *process.Child) {
 		c.Hear(n.hear)
 	})
 	if n.stopped.Load() {
+		if lost := lostFailures(); lost != nil {
+			fmt.Fprintln(os.Stderr, "dist.T has reported a failure:", strings.Join(lost, "\n"))
+			os.Exit(1)
+		}
 		os.Exit(0) // writes coverage; the race detector may turn it into 66
 	}
 	fmt.Fprintf(os.Stderr, "dist: the control channel ended: %v\n", err)
@@ -89,6 +93,9 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 			if err := base.Restore(); err != nil {
 				return nil, fmt.Errorf("restore the working directory and the environment: %w", err)
 			}
+		}
+		if lostFailures() != nil { // the node is stopped instead, and its exit status tells
+			return nil, errors.New("a failure has not reached its test")
 		}
 		return wire.Marshal(report)
 	case cluster.MethodProfile:

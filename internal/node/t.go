@@ -49,13 +49,33 @@ func (t *nodeT) say(text string, fails bool) {
 	}
 	t.mu.Unlock()
 	text = place + strings.TrimSuffix(text, "\n")
+	if fails {
+		t.l.failed.Store(true)
+		if t.l.Ended() { // another test may have the node by now
+			text += " (reported after the cleanups of " + t.Name() + ")"
+		}
+		undelivered.Store(&text, nil)
+	}
 	body, err := wire.Marshal(cluster.Words{Text: text, Fails: fails})
 	if err == nil {
 		_, err = t.l.conn.Call(context.WithoutCancel(t.ctx), cluster.MethodSay, body)
 	}
 	if err != nil { // the test has ended
 		fmt.Println(text)
+		return
 	}
+	undelivered.Delete(&text)
+}
+
+// undelivered has as keys the failures (*string) that no test has acknowledged.
+var undelivered sync.Map
+
+// lostFailures returns the failures that must reach the test some other way.
+func lostFailures() (texts []string) {
+	for text := range undelivered.Range {
+		texts = append(texts, *text.(*string))
+	}
+	return texts
 }
 
 // summary is a failure in one line.
