@@ -438,7 +438,7 @@ func (n *Node) Try() *Node {
 	return &tried
 }
 
-// Kill ends the node and all processes in its process group by SIGKILL. It
+// Kill ends the node and all its descendants by SIGKILL. It
 // returns when the node is gone. No cleanup runs.
 //
 // Kill shows whether a program recovers from what it has written, not whether
@@ -456,7 +456,7 @@ func (n *Node) Kill() error {
 // Stop ends the node gracefully. On a node of the test binary the context of
 // the lease ends, the cleanups run, and coverage is written. A program is
 // stopped as "stop" in distributed.toml says. If ctx ends first, the node is
-// killed.
+// killed. A panic or fatal signal during the stop fails the test.
 func (n *Node) Stop(ctx context.Context) error {
 	n.held.T().Helper()
 	return n.apply(ctx, fault.Stop, fault.Args{})
@@ -474,7 +474,9 @@ func (n *Node) Restart(ctx context.Context) error {
 // RestartAs is Restart with another program of the configuration: an upgrade or
 // a downgrade of this node. The other program is a [program.NAME] with
 // arguments, "ready" and "stop" of its own, and with the same ports, since the
-// addresses stay.
+// addresses stay. The node keeps its directory, and the test's [Args] and [Env].
+// Those "files" of the program that are missing are written; its "init" runs only
+// if this is the node's first start.
 //
 // The program is built, and its ports are compared, before the node is stopped.
 // If the program does not exist or has other ports, RestartAs returns an error,
@@ -491,7 +493,7 @@ func (n *Node) RestartAs(ctx context.Context, program string) error {
 	return n.apply(ctx, fault.RestartAs, fault.Args{Program: program})
 }
 
-// Pause stops the node and all processes in its process group by SIGSTOP. It
+// Pause stops the node and all its descendants by SIGSTOP. It
 // returns when they have stopped. Connections stay open, and nobody answers on
 // them.
 func (n *Node) Pause() error {

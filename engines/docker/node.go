@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/containerd/errdefs"
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/mount"
 	"github.com/moby/moby/api/types/network"
@@ -34,6 +35,7 @@ type directory struct {
 	container string         // its id; "": there is none yet
 	command   plugin.Command // that it was made for
 	running   bool
+	added     map[string]string // files to write before the next start, if they are missing
 }
 
 // Prepare implements plugin.Backend.
@@ -147,6 +149,9 @@ func (r *run) Run(ctx context.Context, c plugin.Command) (plugin.Process, error)
 	if err := anchored.wait(); err != nil {
 		return nil, err
 	}
+	if err := r.writeAdded(ctx, n); err != nil {
+		return nil, fmt.Errorf("write the files of %s: %w", filepath.Base(c.Dir), err)
+	}
 	p, err := r.start(ctx, n.container, c, func() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -199,7 +204,7 @@ func (r *run) fill(ctx context.Context, n *directory, container string) error {
 		if !strings.HasPrefix(name, "/") {
 			name = n.Dir + "/" + name
 		}
-		if !n.filled || !slices.ContainsFunc(n.mounts, func(m mount.Mount) bool { return strings.HasPrefix(name, m.Target+"/") }) {
+		if !n.filled || !n.inVolume(name) {
 			files[name] = text
 		}
 	}
@@ -212,6 +217,56 @@ func (r *run) fill(ctx context.Context, n *directory, container string) error {
 	}
 	n.filled = n.filled || err == nil
 	return err
+}
+
+func (n *directory) inVolume(path string) bool {
+	return slices.ContainsFunc(n.mounts, func(m mount.Mount) bool { return strings.HasPrefix(path, m.Target+"/") })
+}
+
+// AddFiles has the node's next start write those files that it lacks.
+func (r *run) AddFiles(_ context.Context, d plugin.Directory) error {
+	n, err := r.directory(d.Dir)
+	if err != nil {
+		return err
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.added = d.Files
+	return nil
+}
+
+// writeAdded writes the missing files of AddFiles. As in fill, they replace what the image has
+// outside volumes.
+func (r *run) writeAdded(ctx context.Context, n *directory) error {
+	missing := make(map[string]string)
+	for name, text := range n.added {
+		if !strings.HasPrefix(name, "/") {
+			name = n.Dir + "/" + name
+		}
+		_, exists := n.Files[name]
+		if n.inVolume(name) {
+			_, err := r.client.ContainerStatPath(ctx, n.container, client.ContainerStatPathOptions{Path: name})
+			if exists = err == nil; !exists && !errdefs.IsNotFound(err) {
+				return err
+			}
+		}
+		if !exists {
+			missing[name] = text
+		}
+	}
+	if len(missing) > 0 {
+		content, err := archive(n.Dir, missing)
+		if err == nil {
+			_, err = r.client.CopyToContainer(ctx, n.container, client.CopyToContainerOptions{DestinationPath: "/", Content: content})
+		}
+		if err != nil {
+			return err
+		}
+		maps.Copy(missing, n.Files)
+		n.Files = missing // for later containers
+	}
+	n.added = nil
+	return nil
 }
 
 // make makes a container that has an address in the network of the run, if that is valid.

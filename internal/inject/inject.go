@@ -19,6 +19,8 @@ type Lease struct {
 	Shared bool // with other tests
 	// NoNetwork is the error of network faults if the cluster has no network for them.
 	NoNetwork error
+	// Adapt, if not nil, adds to a program the arguments and variables that the test gave a node.
+	Adapt func(node int, p *config.Program) *config.Program
 }
 
 // Executors returns an executor for each layer.

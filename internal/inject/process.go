@@ -76,6 +76,9 @@ func (p processes) restartAs(ctx context.Context, c fault.Change) error {
 	if as == nil {
 		return fmt.Errorf("%s: %s has no [program.%s]; it has %s", c.Do, cfg.File, name, strings.Join(slices.Sorted(maps.Keys(cfg.Programs)), ", "))
 	}
+	if p.Adapt != nil {
+		as = p.Adapt(c.Node(), as)
+	}
 	_, inputs, err := p.RestartAs(ctx, c.Node(), cluster.As{
 		Program: as, Dir: filepath.Dir(cfg.File), Ready: cfg.ReadyTimeout(as.Ready), Grace: cfg.Grace(as.Stop),
 	})

@@ -310,7 +310,8 @@ func (b *runsBinary) stop(ctx context.Context, p engine.Node) error {
 	}
 	exit := p.Exit()
 	switch {
-	case n.lives.Told(), exit.Code == raceExit && n.raced(0) != nil: // it has been told, or is going to be
+	case n.excused(p):
+	case n.lives.Told() && !crashed(p, p.LogFrom(), ""), exit.Code == raceExit && n.raced(0) != nil: // it has been told, or is going to be
 	case exit.Signal != "" && n.raced(0) == nil:
 		// The test did not kill the process. Either it had ended just before it was asked to
 		// end, or a cleanup did that.

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
-	"sync"
 
-	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -26,8 +23,8 @@ func (n *node) insertDisk() error {
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
 		return prepareError("create the directory of "+n.name, n.dir, err)
 	}
-	// What the last process had in memory is to arrive before the next one looks. One that has
-	// left its node's group may have the disk for longer, which is no reason to have no node.
+	// What the last process had in memory is to arrive before the next one looks. One that could
+	// not be killed may have the disk for longer, which is no reason to have no node.
 	n.disk.Await()
 	return nil
 }
@@ -68,13 +65,10 @@ func (l *Hold) PowerOff(ctx context.Context, node int, seed uint64) (volume.Lost
 		return volume.Lost{}, err
 	}
 	n.touched = true
-	if p, running := n.lives.Expect("powered off by the test"); running {
-		if err := n.run.kill(p); err != nil {
-			return volume.Lost{}, err
-		}
+	if err := n.killLocked("powered off by the test"); err != nil {
+		return volume.Lost{}, err
 	}
-	// A machine without power runs no daemon either.
-	n.c.engine().Sweep(n.lives.Ended())
+	n.lives.Ended() // its daemons have not leaked
 	lost, err := n.disk.PowerOff(seed)
 	if err != nil {
 		err = fmt.Errorf("undo what %s had not synced: %w", n.name, err)
@@ -93,12 +87,7 @@ func (l *Hold) SetDiskFaults(node int, faults []volume.Fault) error {
 	if err := n.hasDisk(); err != nil {
 		return err
 	}
-	if err := n.disk.SetFaults(faults); err != nil {
-		return err
-	}
-	p, _ := n.lives.Now()
-	n.hurt.set(p, slices.ContainsFunc(faults, func(f volume.Fault) bool { return f.Errno != 0 || f.Full }))
-	return nil
+	return n.hurt.setFaults(n.disk, faults)
 }
 
 // DiskHits returns how many file operations a fault of a node's disk has failed or delayed, by
@@ -115,39 +104,4 @@ func (l *Hold) DiskHits(node, id int) int64 {
 		}
 	}
 	return unknownHits
-}
-
-// hurt knows the last process whose disk has failed. Many programs end then, as they should, and
-// perhaps a moment later.
-type hurt struct {
-	mu      sync.Mutex
-	failing bool
-	process engine.Node
-}
-
-func (h *hurt) set(p engine.Node, failing bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.failing = failing; failing {
-		h.process = p
-	}
-}
-
-// begin notes the next process.
-func (h *hurt) begin(p engine.Node) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.failing {
-		h.process = p
-	}
-}
-
-// explainDisk has the end of a process whose disk has failed be one that the test has made.
-func (n *node) explainDisk() {
-	p, running := n.lives.Now()
-	n.hurt.mu.Lock()
-	defer n.hurt.mu.Unlock()
-	if p != nil && !running && n.hurt.process == p {
-		n.lives.Explain(p, "ended after its disk had failed")
-	}
 }

@@ -15,3 +15,10 @@ func (n *node) isEnding(_ context.Context, p engine.Node) bool {
 	s, ok := host.Stat(p.PID())
 	return !ok || s.Exiting || s.Zombie()
 }
+
+// isExiting reports whether a process is certainly past reacting to a signal. A zombie
+// is no proof if other threads remain, unless it has failed.
+func isExiting(p engine.Node) bool {
+	s, ok := host.Stat(p.PID())
+	return ok && s.Exiting && (s.Exit != 0 || s.Threads == 1)
+}

@@ -21,3 +21,6 @@ func (n *node) isEnding(ctx context.Context, p engine.Node) bool {
 	err := program.Healthy(ctx, n.run.(*runsProgram).engine, spec, p)
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET)
 }
+
+// isExiting cannot be told here.
+func isExiting(engine.Node) bool { return false }

@@ -265,7 +265,7 @@ func (l *Hold) Release(ctx context.Context, keep bool, look func(Report)) (Repor
 	if look != nil {
 		look(r)
 	}
-	l.giveBack(ctx, keep)
+	r.Problems = append(r.Problems, l.giveBackWatching(ctx, keep)...)
 	for _, n := range l.nodes {
 		r.Ended = append(r.Ended, n.ended()...)
 	}

@@ -47,8 +47,8 @@ type Lease interface {
 	Health(ctx context.Context, nodes []int) ([]error, error)
 	// Release ends the lease, and says what went wrong on the nodes meanwhile. It calls look,
 	// if not nil, when nothing more happens to the nodes, and before others can have them.
-	// With keep = false a cluster of this process does not stay for others. Release does
-	// nothing the second time.
+	// With keep = false a cluster of this process does not stay for others. Programs that crash
+	// as it stops are appended to the problems that look saw. Release does nothing the second time.
 	Release(ctx context.Context, keep bool, look func(Report)) (Report, error)
 }
 
@@ -112,10 +112,10 @@ type Action string
 
 // Actions.
 const (
-	Kill    Action = "kill"    // SIGKILL to all of its process group
+	Kill    Action = "kill"    // SIGKILL to all of its processes
 	Stop    Action = "stop"    // as it should end; killed if ctx ends first
 	Restart Action = "restart" // stopped if it runs, then started with the same name, addresses and data
-	Pause   Action = "pause"   // SIGSTOP to all of its process group
+	Pause   Action = "pause"   // SIGSTOP to all of its processes
 	Resume  Action = "resume"  // SIGCONT
 )
 

@@ -44,6 +44,7 @@ type node struct {
 	had      []engine.Node       // since the last lease began
 	count    int                 // of its processes so far
 	problems map[*Hold][]Problem // of the leases that there are
+	last     *[]Problem          // of a lease whose release is ending the cluster; nil otherwise
 }
 
 // A kind is what a node runs: a program, or the test binary. Other than in abandon and leave,
@@ -140,6 +141,10 @@ func (n *node) startLocked(ctx context.Context) error {
 	if err := n.insertDisk(); err != nil {
 		return err
 	}
+	if n.lives.Asked() == killedByTest {
+		n.lives.Ended() // or each round of a schedule would list the children of a server as leaks
+	}
+	n.hurt.reset(n.disk, nil)
 	p, err := n.run.start(ctx)
 	if err != nil {
 		if e, ok := errors.AsType[*engine.Error](err); ok && e.Node == "" {
@@ -306,11 +311,7 @@ func (n *node) act(ctx context.Context, a Action) error {
 	n.touched = true
 	switch a {
 	case Kill:
-		p, running := n.lives.Expect(killedByTest)
-		if !running {
-			return nil
-		}
-		return n.run.kill(p)
+		return n.killLocked(killedByTest)
 	case Stop:
 		return n.stopLocked(ctx, "stopped by the test")
 	case Restart:
@@ -394,9 +395,10 @@ func (n *node) info() NodeInfo {
 // take is the beginning of a lease: an end from now on is for its holder to
 // see.
 func (n *node) take(l *Hold) {
+	p, running := n.lives.Now()
+	n.hurt.reset(n.disk, p) // the faults of an earlier test excuse nothing
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	p, running := n.lives.Now()
 	if len(n.problems) == 0 && !running {
 		n.lives.Tell(p)
 	}

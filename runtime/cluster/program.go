@@ -20,10 +20,10 @@ import (
 // A runsProgram is the kind of nodes that run a program.
 type runsProgram struct {
 	n        *node
-	engine   engine.Engine // of containers, or the cluster's
-	own      program.Spec  // of the group's program
-	prepared bool          // the node's directory is as the program needs it for a start; under acting
-	as       *program.Spec // of another program that the node has been restarted as; nil: it is own; under n.mu
+	engine   engine.Engine   // of containers, or the cluster's
+	own      program.Spec    // of the group's program
+	prepared *config.Program // for which the node's directory is ready; nil: for none; under acting
+	as       *program.Spec   // of another program that the node has been restarted as; nil: it is own; under n.mu
 	points   failpoints
 }
 
@@ -97,29 +97,14 @@ func (r *runsProgram) start(ctx context.Context) (engine.Node, error) {
 	return p, err
 }
 
-// prepare gives a fresh directory what the program needs there. What a try that failed has
-// left is removed first.
-func (r *runsProgram) prepare(ctx context.Context) error {
-	if r.prepared {
-		return nil
-	}
-	if r.n.disk != nil {
-		if err := r.n.disk.Close(); err != nil {
-			return prepareError("give back the disk of "+r.n.name, r.n.dir, err)
-		}
-	}
-	err := program.Prepare(ctx, r.engine, r.spec())
-	r.prepared = err == nil
-	return err
-}
-
 func (r *runsProgram) health(ctx context.Context, p engine.Node) error {
 	return program.Healthy(ctx, r.engine, r.spec(), p)
 }
 
 func (r *runsProgram) stop(ctx context.Context, p engine.Node) error {
 	n, spec := r.n, r.spec()
-	ended := errors.Is(n.resumeLocked(), os.ErrProcessDone) // just now
+	mark := engine.LogSize(p.LogFile())
+	ended := errors.Is(n.resumeLocked(), os.ErrProcessDone) || isExiting(p) // just now
 	killed, err := program.Stop(ctx, spec, p)
 	if err != nil {
 		return err
@@ -128,7 +113,9 @@ func (r *runsProgram) stop(ctx context.Context, p engine.Node) error {
 	switch {
 	case killed && ctx.Err() != nil:
 		return fmt.Errorf("it did not end in time and was killed: %w", ctx.Err())
-	case ended && r.endedByFailpoint(p) != "": // as the test wanted it
+	case !killed && n.excused(p):
+	case !ended && crashed(p, mark, spec.Program.Stop.Signal):
+		n.crashedAtStop(p)
 	case ended, !killed && p.Exit().Signal == "killed" && spec.Program.Stop.Signal != "SIGKILL": // which nobody here has sent
 		n.problem(n.unnoticed("stop "+n.name, p))
 	case killed:
@@ -182,7 +169,11 @@ func (n *node) discard(ctx context.Context) error {
 	if !n.c.ask.Flags.Has("-cover") && (spec.Grace <= 0 || spec.Grace > discardGrace) {
 		spec.Grace = discardGrace
 	}
+	mark := engine.LogSize(p.LogFile())
 	_, err := program.Stop(ctx, spec, p)
+	if err == nil && crashed(p, mark, spec.Program.Stop.Signal) && !n.excused(p) {
+		n.crashedAtStop(p)
+	}
 	return err
 }
 
@@ -190,7 +181,7 @@ func (n *node) discard(ctx context.Context) error {
 func (n *node) begin(ctx context.Context) error {
 	n.acting.Lock()
 	defer n.acting.Unlock()
-	n.run.(*runsProgram).prepared = false
+	n.run.(*runsProgram).prepared = nil
 	if err := os.Truncate(n.log, 0); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return prepareError("empty the log of "+n.name, n.log, err)
 	}

@@ -122,13 +122,14 @@ type Container struct {
 	Beside bool       // the command is not what the node is, but helps it: it sees the same files
 }
 
-// A Directory is that of one node, fresh.
+// A Directory is that of one node.
 type Directory struct {
 	Path  string            // on this machine, or where the node is
 	Files map[string]string // contents by name, relative to Path; of a node with an image also absolute
 	User  *User             // whom it is for; nil: the user of this process
 	Image string            // the id of the node's; "": it has none
 	Away  *Away             // where it is; nil: on this machine
+	Keep  bool              // the directory is not emptied, and only missing Files are written
 }
 
 // A User is one of the system.
@@ -140,7 +141,7 @@ type Node interface {
 	Conn() *wire.Conn       // nil if it runs a command
 	LogFile() string        // where its output goes
 	LogFrom() int64         // where in that it begins, in bytes: others may have had the file before it
-	Done() <-chan struct{}  // closed when the process is gone and so is its process group
+	Done() <-chan struct{}  // closed when the process is gone and so are its descendants
 	Exit() diagnostics.Exit // how it ended; valid after Done
 	Kill() error            // SIGKILL to all of it; returns when it is gone
 	Pause() error           // SIGSTOP to all of it; returns when it has stopped

@@ -80,6 +80,17 @@ func adapted(p *config.Program, g requirement.Group) *config.Program {
 	return &own
 }
 
+// adapt is adapted for a program that a node is restarted as.
+func (l *Lease) adapt(node int, p *config.Program) *config.Program {
+	groups, _ := groupsOf(l.request.Requirement, l.Size())
+	for _, g := range groups {
+		if g.Name == l.Nodes[node].Group() {
+			return adapted(p, g)
+		}
+	}
+	return p
+}
+
 // who names the test to others that wait for what it has.
 func (r *Request) who() string {
 	if r.Package == "" {

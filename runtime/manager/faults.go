@@ -34,7 +34,7 @@ func (l *Lease) prepareFaults(info cluster.Info) {
 }
 
 func (l *Lease) target() inject.Lease {
-	return inject.Lease{Lease: l.held, Config: l.request.Config, Shared: l.request.Requirement.Shared, NoNetwork: l.request.unprepared()}
+	return inject.Lease{Lease: l.held, Config: l.request.Config, Shared: l.request.Requirement.Shared, NoNetwork: l.request.unprepared(), Adapt: l.adapt}
 }
 
 // allowFault returns why the test cannot inject any fault now.

@@ -324,7 +324,9 @@ func (m *Manager) Release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 	var r Report
 	r.Notes, r.Problems = l.endFaults()
 	keep = keep && l.request.Config.Cluster.Reuse != "never"
+	seen := 0
 	ended, err := l.held.Release(ctx, keep, func(found cluster.Report) {
+		seen = len(found.Problems)
 		r.Problems, r.Left = append(found.Problems, r.Problems...), found.Left
 		for _, n := range l.Nodes {
 			m.keeper.Logs.Finish(n.Log())
@@ -333,6 +335,9 @@ func (m *Manager) Release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 			r.Logs = l.lastLines()
 		}
 	})
+	if len(ended.Problems) > seen { // crashes as the cluster stopped
+		r.Problems = append(r.Problems, ended.Problems[seen:]...)
+	}
 	if err != nil {
 		f := diagnostics.Failure{Phase: diagnostics.PhaseStop, Err: err}
 		if e, ok := errors.AsType[*engine.Error](err); ok {

@@ -38,6 +38,7 @@ type Spec struct {
 	Away *engine.Away     // where it is; nil: on this machine
 
 	Gofail string // the address at which the program is told of failpoints; "": it has none
+	Keep   bool   // Prepare leaves what the directory has, and writes only missing files
 
 	// Spawned, if not nil, is called when the process has started, long before it is ready.
 	Spawned func(engine.Node)
@@ -394,7 +395,7 @@ func Attached(ctx context.Context, e engine.Engine, a *config.Attach, v config.V
 }
 
 // Stop asks a node to end, by the signal of its program's stop. It kills the node if that
-// still runs when the grace or ctx ends. Stop returns when the node and its process group
+// still runs when the grace or ctx ends. Stop returns when the node and its descendants
 // are gone. killed reports whether Stop had to kill the node. The error is an *engine.Error,
 // and says that the node could not be ended.
 func Stop(ctx context.Context, s Spec, n engine.Node) (killed bool, err error) {
@@ -479,7 +480,7 @@ func Prepare(ctx context.Context, e engine.Engine, s Spec) error {
 	if err != nil {
 		return err
 	}
-	d := engine.Directory{Path: s.node().Dir, Files: x.Files, User: user, Away: s.Away}
+	d := engine.Directory{Path: s.node().Dir, Files: x.Files, User: user, Away: s.Away, Keep: s.Keep}
 	if s.Program.Image != "" {
 		d.Image = s.Executable.Key
 	}

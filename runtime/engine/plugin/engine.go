@@ -178,7 +178,11 @@ func (e *Engine) Leave(n Network) {
 func (e *Engine) Prepare(ctx context.Context, d engine.Directory) error {
 	c, err := e.open(ctx)
 	if err == nil {
-		_, err = call[nothing](ctx, c.conn, methodPrepare, "create the volumes of a container", Directory{d.Path, d.Image, d.Files})
+		method, op := methodPrepare, "create the volumes of a container"
+		if d.Keep { // not a flag, which an older engine would ignore, and remove the data
+			method, op = methodAddFiles, "add files to a container"
+		}
+		_, err = call[nothing](ctx, c.conn, method, op, Directory{d.Path, d.Image, d.Files})
 	}
 	return err
 }

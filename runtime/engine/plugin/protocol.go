@@ -28,16 +28,17 @@ type (
 
 // Requests of the test side.
 const (
-	methodImage   = "engine.image"   // ImageRequest, Image
-	methodJoin    = "engine.join"    // JoinRequest, Network
-	methodLeave   = "engine.leave"   // LeaveRequest
-	methodPrepare = "engine.prepare" // Directory
-	methodDiscard = "engine.discard" // DiscardRequest
-	methodRun     = "engine.run"     // Command, Started
-	methodAct     = "engine.act"     // ActRequest, Acted
-	methodPod     = "engine.pod"     // PodRequest, Pod
-	methodWhy     = "engine.why"     // string, the name of a pod that is gone; string
-	methodClose   = "engine.close"   // everything is removed when it is answered
+	methodImage    = "engine.image"    // ImageRequest, Image
+	methodJoin     = "engine.join"     // JoinRequest, Network
+	methodLeave    = "engine.leave"    // LeaveRequest
+	methodPrepare  = "engine.prepare"  // Directory
+	methodAddFiles = "engine.addfiles" // Directory, of which nothing is removed
+	methodDiscard  = "engine.discard"  // DiscardRequest
+	methodRun      = "engine.run"      // Command, Started
+	methodAct      = "engine.act"      // ActRequest, Acted
+	methodPod      = "engine.pod"      // PodRequest, Pod
+	methodWhy      = "engine.why"      // string, the name of a pod that is gone; string
+	methodClose    = "engine.close"    // everything is removed when it is answered
 )
 
 // Requests of the engine.

@@ -163,6 +163,10 @@ func (s *server) containers(ctx context.Context, b Containers, method string, bo
 		})
 	case methodPrepare:
 		return handle(ctx, body, func(ctx context.Context, d Directory) (nothing, error) { return nothing{}, b.Prepare(ctx, d) })
+	case methodAddFiles:
+		if b, ok := b.(fileAdder); ok {
+			return handle(ctx, body, func(ctx context.Context, d Directory) (nothing, error) { return nothing{}, b.AddFiles(ctx, d) })
+		}
 	case methodDiscard:
 		return handle(ctx, body, func(ctx context.Context, r DiscardRequest) (nothing, error) {
 			return nothing{}, b.Discard(ctx, r.Dir)
@@ -205,4 +209,9 @@ func (s *server) run(ctx context.Context, c Command) (Started, error) {
 // tell says something to the test side, which may be gone.
 func (s *server) tell(method string, v any) {
 	wire.Ask[nothing](context.Background(), s.conn, method, v)
+}
+
+// A fileAdder is a Backend that can give a prepared node the files that it lacks.
+type fileAdder interface {
+	AddFiles(context.Context, Directory) error
 }

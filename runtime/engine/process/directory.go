@@ -11,14 +11,19 @@ import (
 
 // Prepare implements engine.Engine.
 func (e *Engine) Prepare(_ context.Context, d engine.Directory) error {
-	if err := os.RemoveAll(d.Path); err != nil {
-		return prepareError("empty a directory", d.Path, err)
+	if !d.Keep {
+		if err := os.RemoveAll(d.Path); err != nil {
+			return prepareError("empty a directory", d.Path, err)
+		}
 	}
 	if err := os.MkdirAll(d.Path, 0o700); err != nil {
 		return prepareError("create a directory", d.Path, err)
 	}
 	for name, text := range d.Files {
 		path := filepath.Join(d.Path, filepath.FromSlash(name))
+		if _, err := os.Lstat(path); d.Keep && err == nil {
+			continue
+		}
 		err := os.MkdirAll(filepath.Dir(path), 0o700)
 		if err == nil {
 			err = os.WriteFile(path, []byte(text), 0o600)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/internal/lineage"
 	"github.com/distkit/dist/runtime/forkexec"
 	"github.com/distkit/dist/runtime/passfd"
 )
@@ -363,6 +364,7 @@ func (s *networkSwitch) start(r *request, fds []int) (pid int, err error) {
 		}
 	}
 	err = s.within(s.nodes[r.Node].ns, func() (err error) {
+		defer lineage.Bequeath(r.Env)()
 		pid, err = syscall.ForkExec(r.Path, r.Args, &syscall.ProcAttr{Dir: r.Dir, Env: r.Env, Files: files, Sys: how})
 		return forkexec.Explain(err, len(fds), fds...)
 	})

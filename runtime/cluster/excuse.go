@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"sync"
+
+	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/program"
+	"github.com/distkit/dist/runtime/volume"
+)
+
+// excused reports whether a fault of the test accounts for the exit of a process.
+func (n *node) excused(p engine.Node) bool {
+	return n.hurt.excuses(n.disk, p) || n.group.Program != nil && program.EndedByFailpoint(p)
+}
+
+// explainDisk records that the last process was expected to exit, if its disk has failed it.
+func (n *node) explainDisk() {
+	if p, running := n.lives.Now(); p != nil && !running && n.hurt.excuses(n.disk, p) {
+		n.lives.Explain(p, "ended after its disk had failed")
+	}
+}
+
+// hurt tracks whether a disk fault has failed an operation of a node's current process. Many
+// programs exit then, as they should, and perhaps only after the disk has healed.
+type hurt struct {
+	mu      sync.Mutex
+	hits    map[int]int64 // last seen, by the ID of each active fault that fails operations
+	process engine.Node   // nil while it starts
+	failed  bool
+	final   bool // the process has exited: later hits are not its own
+}
+
+// poll looks for new hits. h.mu is held.
+func (h *hurt) poll(disk *volume.Volume) {
+	exited := h.process != nil && !engine.Alive(h.process)
+	for id, before := range h.hits {
+		if now, err := disk.Hits(id); err == nil {
+			h.hits[id] = now
+			h.failed = h.failed || now > before && !h.final
+		}
+	}
+	h.final = exited
+}
+
+// setFaults replaces the faults of the disk.
+func (h *hurt) setFaults(disk *volume.Volume, faults []volume.Fault) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.poll(disk) // a new fault with the same ID resets the count
+	if err := disk.SetFaults(faults); err != nil {
+		return err
+	}
+	h.poll(disk)
+	hits := make(map[int]int64)
+	for _, f := range faults {
+		if f.Errno != 0 || f.Full {
+			hits[f.ID] = h.hits[f.ID]
+		}
+	}
+	h.hits = hits
+	return nil
+}
+
+// reset discounts the hits so far. p is nil for a process that is about to start.
+func (h *hurt) reset(disk *volume.Volume, p engine.Node) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.poll(disk)
+	h.process, h.failed, h.final = p, false, false
+}
+
+// begin notes the process that has started since reset.
+func (h *hurt) begin(p engine.Node) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.process = p
+}
+
+func (h *hurt) excuses(disk *volume.Volume, p engine.Node) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.process != p {
+		return false
+	}
+	if !h.final {
+		h.poll(disk)
+	}
+	return h.failed
+}
