@@ -3,14 +3,11 @@ package network
 import (
 	"errors"
 	"net/netip"
-	"os"
-	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sockets"
 )
 
 // forget ends what the kernel still remembers of connections to a listener that
@@ -20,42 +17,33 @@ import (
 // new socket knows of no such connection and resets it, and that ends the memory,
 // too, unless net.ipv4.tcp_rfc1337 is set. (RFC 1337, TIME-WAIT assassination.)
 //
-// Connections whose peer has not closed its end yet stay.
+// Connections whose peer has not closed its end yet stay. Behind a cut it never will, so forget
+// waits for that only if the last listener did not set SO_REUSEADDR.
 func forget(addr netip.AddrPort) {
+	if !sockets.InUse(addr, false) {
+		return
+	}
+	diag, err := sockets.Open()
+	if err != nil {
+		return
+	}
+	defer diag.Close()
 	// Packets may take a moment, on loopback too.
-	for pause := time.Millisecond; pause < 100*time.Millisecond && lingers(addr); pause *= 2 {
-		peers := remembered(addr)
-		if len(peers) == 0 && pause > 4*time.Millisecond { // before, one may be changing its state
-			return
+	for pause := time.Millisecond; pause < 100*time.Millisecond; pause *= 2 {
+		past, _ := diag.List(unix.IPPROTO_TCP, sockets.TimeWait|sockets.FinWait, addr.Port())
+		patient := sockets.InUse(addr, true)
+		again := patient && pause <= 4*time.Millisecond // one may be changing its state
+		for _, s := range past {
+			if s.Local == addr {
+				dialFrom(s.Remote, addr)
+				again = again || patient || s.State == sockets.TimeWait
+			}
 		}
-		for _, peer := range peers {
-			dialFrom(peer, addr)
+		if !again || !sockets.InUse(addr, false) {
+			return
 		}
 		time.Sleep(pause)
 	}
-}
-
-// lingers reports whether a program without SO_REUSEADDR could not bind addr.
-func lingers(addr netip.AddrPort) bool {
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	s, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return false
-	}
-	defer unix.Close(s)
-	return errors.Is(unix.Bind(s, sockaddr(addr)), unix.EADDRINUSE)
-}
-
-// remembered returns the peers of past connections to addr, also of those that are
-// just ending.
-func remembered(addr netip.AddrPort) (peers []netip.AddrPort) {
-	for s, err := range host.Sockets(os.Getpid(), "tcp") {
-		if err == nil && s.Local == addr && (s.State == "TIME_WAIT" || strings.HasPrefix(s.State, "FIN_WAIT")) {
-			peers = append(peers, s.Remote)
-		}
-	}
-	return peers
 }
 
 // dialFrom dials addr from the address of somebody who is gone, and does not wait

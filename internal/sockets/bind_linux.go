@@ -1,0 +1,26 @@
+package sockets
+
+import (
+	"net/netip"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// InUse reports whether binding a TCP socket to an IPv4 address fails with EADDRINUSE, with or
+// without SO_REUSEADDR. That option gets past the connections of an earlier listener only if that
+// listener had it, too.
+func InUse(addr netip.AddrPort, reuse bool) bool {
+	// A child forked now would keep the address until its exec.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	s, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(s)
+	if reuse {
+		unix.SetsockoptInt(s, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
+	}
+	return unix.Bind(s, &unix.SockaddrInet4{Port: int(addr.Port()), Addr: addr.Addr().As4()}) == unix.EADDRINUSE
+}
