@@ -41,8 +41,7 @@
 // they are lost, or arrive.
 //
 // Processes cannot change their network. So the nodes start when the test asks
-// for them, and not ahead of time, which takes some tens of milliseconds more
-// than with links.
+// for them, and not ahead of time.
 //
 // # Cuts
 //

@@ -437,11 +437,14 @@ func (n *Network) Close() error {
 
 // Start starts a command in the network of the host, as a child of this process
 // that leads a process group. Its standard output and error must be files. What
-// the command's SysProcAttr says is not regarded but for PidFD, and for CLONE_NEWNS in Cloneflags:
+// the command's SysProcAttr says is not regarded but for PidFD, Credential, and for CLONE_NEWNS in Cloneflags:
 // then the process may mount.
 func (h *Host) Start(cmd *exec.Cmd) error {
 	r := request{Op: opStart, Node: h.node, Path: cmd.Path, Args: cmd.Args, Dir: cmd.Dir, Env: cmd.Environ()}
 	r.Mounts = cmd.SysProcAttr != nil && cmd.SysProcAttr.Cloneflags&unix.CLONE_NEWNS != 0
+	if cmd.SysProcAttr != nil {
+		r.User = cmd.SysProcAttr.Credential
+	}
 	// What would fail is found out here, if it can be: a child that was not to be
 	// remains to be reaped.
 	if info, err := os.Stat(cmd.Dir); cmd.Dir != "" && err != nil {
@@ -477,6 +480,9 @@ func (h *Host) Start(cmd *exec.Cmd) error {
 		null.Close() // there may be no other descriptor
 		if s, ok := host.Stat(h.n.pid); ok {
 			reapFailed(s.Comm)
+		}
+		if r.User != nil && errors.Is(err, unix.EPERM) {
+			err = fmt.Errorf(`%w: running as another user in a network namespace needs root with CAP_SYS_ADMIN and CAP_NET_ADMIN: set faults = "links" in [network]`, err)
 		}
 		return &os.PathError{Op: "fork/exec", Path: cmd.Path, Err: err}
 	}

@@ -3,6 +3,7 @@ package namespaces
 import (
 	"errors"
 	"net/netip"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -23,7 +24,8 @@ type request struct {
 	Dir  string   `json:",omitempty"`
 	Env  []string `json:",omitempty"` // and its descriptors
 
-	Mounts bool `json:",omitempty"` // opStart: in a mount namespace of its own, where it may mount
+	Mounts bool                `json:",omitempty"` // opStart: in a mount namespace of its own, where it may mount
+	User   *syscall.Credential `json:",omitempty"` // opStart: to run as
 
 	Type int  `json:",omitempty"` // opSocket, opBound: SOCK_STREAM
 	Port int  `json:",omitempty"` // opBound,

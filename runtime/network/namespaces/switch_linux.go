@@ -356,7 +356,7 @@ func (s *networkSwitch) start(r *request, fds []int) (pid int, err error) {
 	for i, fd := range fds {
 		files[i] = uintptr(fd)
 	}
-	how := &syscall.SysProcAttr{Setpgid: true, Cloneflags: unix.CLONE_PARENT}
+	how := &syscall.SysProcAttr{Setpgid: true, Cloneflags: unix.CLONE_PARENT, Credential: r.User}
 	if r.Mounts {
 		how.Cloneflags |= unix.CLONE_NEWNS
 		if os.Geteuid() != 0 {
