@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/distkit/dist/internal/lineage"
 	"github.com/distkit/dist/runtime/host"
 )
 
@@ -67,16 +68,10 @@ func covers(have []netip.AddrPort, want []string) bool {
 	return true
 }
 
-// group is the processes of a process group, its leader first.
-func group(pgid int) []int {
-	pids := []int{pgid}
-	all, _ := host.PIDs()
-	for _, pid := range all {
-		if s, ok := host.Stat(pid); ok && s.PGRP == pgid && pid != pgid {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
+// group is the processes of a node, the first one first.
+func group(first int) []int {
+	all, _ := lineage.Processes(first)
+	return append([]int{first}, slices.DeleteFunc(all, func(pid int) bool { return pid == first })...)
 }
 
 // listenersOf finds the listening sockets of a process among the sockets of its network

@@ -6,6 +6,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/links"
@@ -32,6 +33,9 @@ func checkFaults(c *check, cfg *config.Config) *check {
 	}
 	c.Details = append(c.Details, "needed for "+faultsNeeding(fault.NeedNetwork))
 	tell(links.Backend, byLinks)
+	if err := nettrace.Available(); err != nil && byLinks == nil {
+		c.Details = append(c.Details, "brief traffic past the links goes unnoticed: "+err.Error())
+	}
 	tell(namespaces.Backend, byNamespaces)
 	if byNamespaces != nil {
 		for _, s := range diagnostics.NamespaceSwitches() {

@@ -6,9 +6,10 @@
 //
 //   - Links can delay, slow down and lose on every kernel, not only on one with
 //     netem.
-//   - Nodes reach everything else on this machine.
-//   - The cluster can take nodes that were started ahead of time. Such nodes
-//     cannot be moved into a network of their own.
+//   - Nodes reach everything else on this machine, and the test reaches every
+//     port of a node.
+//   - Links count the hits of a fault, and heal without waiting for TCP to
+//     retransmit.
 //
 // Namespaces take the place of links where nobody can find out which process a
 // connection comes from. If neither works, the tests run all the same, and each
@@ -21,6 +22,7 @@ import (
 	"net/netip"
 	"sync"
 
+	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/links"
 	"github.com/distkit/dist/runtime/network/namespaces"
@@ -122,6 +124,9 @@ func (n *Network) Listen(node int, port string) string {
 
 // String says by what faults are made, and why: "namespaces (links: …)".
 func (n *Network) String() string {
+	if _, ok := n.Faults.(*links.Network); ok && nettrace.Available() != nil {
+		return fmt.Sprintf("%s (brief traffic past them goes unnoticed: %v)", n.Backend(), nettrace.Available())
+	}
 	if n.Why == "" {
 		return n.Backend()
 	}

@@ -227,8 +227,8 @@ func (n *Network) flow(key flowKey) *flow {
 func (n *Network) open(f *flow) error {
 	f.socket = n.finder.socket(udp, f.source, f.box.addr)
 	f.from = n.whence(f.box.node, udp, f.source, f.box.addr, n.look)
-	var local *net.UDPAddr
 	n.mu.Lock()
+	local := &net.UDPAddr{IP: n.sourceFor(f.source, f.box.behind)}
 	for _, b := range n.boxes {
 		if b.node == f.from { // what it sends comes from its host
 			local = &net.UDPAddr{IP: b.addr.Addr().AsSlice()}

@@ -21,23 +21,24 @@
 // does not say so, because on loopback all connections come from 127.0.0.1. So
 // the proxy asks the kernel which socket is at the other end, and /proc which
 // process has that socket open. A node is the process that dist has started and
-// all processes in its process group. The proxy asks when a fault depends on the
+// all of its descendants. The proxy asks when a fault depends on the
 // answer, once for all connections there are.
 //
 // Some connections are treated differently:
 //
 //   - Connections of the test itself, and of processes that the test has
 //     started, are never cut or delayed.
-//   - A process that has left the process group of its node counts as started
-//     by the test.
+//   - If /proc hides the descriptors of a node, as it does for a setuid program,
+//     a connection without a visible owner fails the test.
 //   - If the process has closed its connection before the proxy could look,
 //     nobody knows where the connection comes from. Such a connection is cut
 //     wherever any node is cut off from its destination, and is never delayed.
 //
 // A node that dials what another node binds, instead of its Addr, goes past the
-// proxy. Each cut, and the end of each cut, looks for such connections between
-// nodes that are cut off from each other. One that is found fails the test. UDP
-// sockets are found only if they are connected to that address.
+// proxy, whether or not the port is declared. If a fault applies to the two
+// nodes, that fails the test. Each change of the faults looks for open
+// connections of this kind. Brief ones, and datagrams from unconnected sockets,
+// are found by tracing the node: see [Network.Prepare].
 //
 // # Connections
 //
@@ -66,7 +67,9 @@
 //   - A reset is told to both ends.
 //   - If a node does not run or does not listen, a connection to the node is
 //     accepted and then reset, not refused.
-//   - The remote address that a node sees is the address of the proxy.
+//   - The remote address that a node sees has the dialler's host and a port of
+//     the proxy. The host that a node binds appears as that of its Addr. To or
+//     from a container, the host is the proxy's, too.
 //
 // # Datagrams
 //

@@ -4,15 +4,14 @@ import (
 	"net/netip"
 
 	"github.com/distkit/dist/runtime/host"
-	"github.com/distkit/dist/runtime/network"
 )
 
 // A node that has an address of its own, a container, is in a network namespace of its own, too.
 // Its sockets are in the tables of that, which anybody may read.
 
 // past reports a connection from a node with an address of its own that goes past the links to
-// one that it is cut off from.
-func (n *Network) past(cut map[network.Pair]bool) error {
+// another one in the scope of a fault.
+func (n *Network) past(faulty scope) error {
 	if len(n.hosts) == 0 {
 		return nil
 	}
@@ -21,14 +20,22 @@ func (n *Network) past(cut map[network.Pair]bool) error {
 		if pids[from] == 0 {
 			continue
 		}
-		for _, table := range []string{"tcp", "tcp6", "udp", "udp6"} {
+		for table, p := range map[string]protocol{"tcp": tcp, "tcp6": tcp, "udp": udp, "udp6": udp} {
+			listening := make(map[uint16]bool) // so as to blame the end that has dialled
 			for s, err := range host.Sockets(pids[from], table) {
 				if err != nil {
 					break // it has ended, or has no IPv6
 				}
+				if s.State == "LISTEN" {
+					listening[s.Local.Port()] = true
+				}
 				remote := netip.AddrPortFrom(s.Remote.Addr().Unmap(), s.Remote.Port())
-				if to, ok := n.behind[remote]; ok && to != from && (cut[network.Pair{From: from, To: to}] || cut[network.Pair{From: to, To: from}]) {
-					return bypassed(from, to, remote)
+				to, ok := n.behind[remote]
+				if !ok && s.State == "ESTABLISHED" && !listening[s.Local.Port()] {
+					to, ok = n.hosts[remote.Addr()]
+				}
+				if ok && faulty(p, from, to) {
+					return n.bypassed(from, to, remote)
 				}
 			}
 		}

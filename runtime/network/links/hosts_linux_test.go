@@ -33,7 +33,11 @@ func TestPast(t *testing.T) {
 		hosts:  map[netip.Addr]int{netip.MustParseAddr("172.30.0.2"): 0, netip.MustParseAddr("172.30.0.3"): 1},
 		behind: map[netip.AddrPort]int{netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()): 1},
 	}
-	if err := n.past(map[network.Pair]bool{{From: 0, To: 1}: true}); err == nil {
+	if err := n.past(scopeOf(map[network.Pair]network.Condition{{From: 0, To: 1}: cut})); err == nil {
 		t.Error("nobody has noticed")
+	}
+	n.behind, n.hosts[addr.Addr().Unmap()] = nil, 1
+	if err := n.past(scopeOf(both)); err == nil {
+		t.Error("a connection to an undeclared port went unnoticed")
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"net/netip"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -19,7 +18,8 @@ import (
 type link struct {
 	from, to int // from outside, too; guarded by the network's mu
 	client   *net.TCPConn
-	up, down *half // from the client to the node, and back
+	up, down *half      // from the client to the node, and back
+	dialer   net.Dialer // reaches the node
 	shortage *shortage
 	counted  fault.Counted
 
@@ -109,16 +109,6 @@ func (l *link) work(to string) error {
 	return nil
 }
 
-// behind is the address from which the node was reached, if it was.
-func (l *link) behind() (netip.AddrPort, bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.server == nil {
-		return netip.AddrPort{}, false
-	}
-	return addrPort(l.server.LocalAddr()), true
-}
-
 // reach connects to the node as soon as neither direction is cut: a handshake
 // takes both.
 func (l *link) reach(to string) (*net.TCPConn, error) {
@@ -146,7 +136,7 @@ func (l *link) reach(to string) (*net.TCPConn, error) {
 		// Who has given up in the meantime had not been connected, on a network:
 		// what it wrote must not arrive now.
 		if raw, e := l.client.SyscallConn(); !held || e == nil && !hasLeft(raw) {
-			c, err = (&net.Dialer{}).DialContext(ctx, "tcp4", to)
+			c, err = l.dialer.DialContext(ctx, "tcp4", to)
 		}
 		l.mu.Lock()
 		given := ctx.Err() != nil && !l.ended

@@ -1,6 +1,7 @@
 package links
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -33,19 +34,23 @@ type Network struct {
 	conditions map[network.Pair]network.Condition
 	changing   bool // the conditions are about to change
 	listeners  []*net.TCPListener
-	behind     map[netip.AddrPort]int // what nodes bind: the ends of the links
+	behind     map[netip.AddrPort]int    // what nodes bind: the ends of the links
+	fronts     map[netip.AddrPort]bool   // what others dial
+	advertised map[netip.Addr]netip.Addr // the host of a node's Addr, by the one that it binds
+	observed   error                     // a bypass that the next Set reports
 	links      map[*link]bool
 	closed     bool
 	done       chan struct{} // closed, too
 
 	shortage shortage
+	owners   owners
 	meter
 	datagrams
 }
 
 // New returns a Network without links. pids are the processes of the nodes, by
-// index, at the time it is called; each leads a process group, and what is in
-// that is the node, too. The error is a *network.Unsupported where nobody can
+// index, at the time it is called; their descendants belong to the
+// nodes, too. The error is a *network.Unsupported where nobody can
 // say which process a connection comes from; where this could not be found out
 // for want of descriptors it is the system's.
 func New(pids func() []int) (*Network, error) {
@@ -65,6 +70,7 @@ func New(pids func() []int) (*Network, error) {
 		pids: pids, finder: f, meter: private.Wrap(new(fault.Meter)),
 		conditions: make(map[network.Pair]network.Condition), links: make(map[*link]bool),
 		behind: make(map[netip.AddrPort]int), done: make(chan struct{}),
+		fronts: make(map[netip.AddrPort]bool), advertised: make(map[netip.Addr]netip.Addr),
 		datagrams: newDatagrams(),
 	}
 	if err := n.shortage.end(); err != nil {
@@ -157,14 +163,17 @@ func (n *Network) Serve(node int, addr, to string) error {
 		return net.ErrClosed
 	}
 	n.listeners = append(n.listeners, l)
-	n.behind[end] = node
+	n.behind[end], n.fronts[a] = node, true
+	if a.Addr().IsLoopback() {
+		n.advertised[end.Addr()] = a.Addr()
+	}
 	n.post(&mailbox{node: node, conn: u, addr: a, behind: end})
 	n.going.Go(func() {
 		for {
 			c, err := l.AcceptTCP()
 			switch {
 			case err == nil:
-				n.going.Go(func() { n.connect(c, node, to) })
+				n.going.Go(func() { n.connect(c, node, end) })
 				continue
 			case errors.Is(err, net.ErrClosed):
 				return
@@ -179,7 +188,7 @@ func (n *Network) Serve(node int, addr, to string) error {
 
 // connect makes a link of a connection that has come in, and works on it until
 // it has ended.
-func (n *Network) connect(client *net.TCPConn, node int, to string) {
+func (n *Network) connect(client *net.TCPConn, node int, to netip.AddrPort) {
 	l := newLink(client, node, &n.shortage)
 	n.mu.Lock()
 	for l.from == unasked && n.distinguishes(node) {
@@ -194,15 +203,29 @@ func (n *Network) connect(client *net.TCPConn, node int, to string) {
 		return
 	}
 	l.up.condition, l.down.condition = n.direct(l)
+	if source := n.sourceFor(addrPort(client.RemoteAddr()), to); source != nil {
+		l.dialer = net.Dialer{LocalAddr: &net.TCPAddr{IP: source}, Control: bindLate}
+	}
 	n.links[l] = true
 	n.mu.Unlock()
-	err := l.work(to)
+	err := l.work(to.String())
 	n.mu.Lock()
 	delete(n.links, l)
 	n.mu.Unlock()
 	if err != nil {
 		n.fail(fmt.Sprintf("a connection to node-%d was reset", node+1), err)
 	}
+}
+
+// sourceFor returns the address from which the proxy passes on a client's traffic, or nil for the
+// kernel's choice. Peers compare it with member lists and certificates, so it is the client's
+// own, with the host that a node binds replaced by the one that it advertises. n.mu is held.
+func (n *Network) sourceFor(client, to netip.AddrPort) net.IP {
+	source := client.Addr().Unmap()
+	if !source.IsLoopback() || !to.Addr().IsLoopback() || source == netip.AddrFrom4([4]byte{127, 0, 0, 1}) {
+		return nil
+	}
+	return cmp.Or(n.advertised[source], source).AsSlice()
 }
 
 // A failure is what this process had too few descriptors for, mostly.
@@ -256,7 +279,11 @@ func (n *Network) whence(to int, p protocol, client, server netip.AddrPort, look
 		n.fail(fmt.Sprintf("somebody at %v has reached node-%d", client.Addr(), to+1), errors.New("no node of the cluster has this address, so that nobody can say whether the fault concerns the connection"))
 		return unknown
 	}
-	return n.finder.findIn(looked, p, client, server)
+	from := n.finder.findIn(looked, p, client, server)
+	if from == foreign {
+		n.checkHidden(p, client, server)
+	}
+	return from
 }
 
 // identifyLinks finds out where connections come from that nobody has asked about, or
@@ -330,7 +357,8 @@ func (n *Network) Set(conditions map[network.Pair]network.Condition) error {
 	for _, f := range n.failed {
 		errs = append(errs, f.err)
 	}
-	n.failed = nil
+	bypass := n.observed
+	n.failed, n.observed = nil, nil
 	n.mu.Unlock()
 	for _, c := range changes { // all of them at once,
 		c.set(c.up, c.down)
@@ -338,72 +366,16 @@ func (n *Network) Set(conditions map[network.Pair]network.Condition) error {
 	for _, c := range changes { // and then see that they have
 		c.settle()
 	}
-	return errors.Join(append(errs, n.bypass(before))...)
+	if bypass == nil && len(before)+len(conditions) > 0 {
+		bypass = n.openBypass(scopeOf(before, conditions))
+	}
+	return errors.Join(append(errs, bypass)...)
 }
 
 func (n *Network) change(changing bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.changing = changing
-}
-
-// bypass reports a connection between two nodes that are cut off from each
-// other, or were before, which goes past the links: it was made to what the
-// other node binds.
-func (n *Network) bypass(before map[network.Pair]network.Condition) error {
-	n.mu.Lock()
-	cut := make(map[network.Pair]bool)
-	for _, conditions := range []map[network.Pair]network.Condition{before, n.conditions} {
-		for p, c := range conditions {
-			if c.Cut {
-				cut[p] = true
-			}
-		}
-	}
-	ours := make(map[netip.AddrPort]bool)
-	for l := range n.links {
-		if from, ok := l.behind(); ok {
-			ours[from] = true
-		}
-	}
-	ports := make(map[uint16]bool)
-	for end := range n.behind {
-		ports[end.Port()] = true
-	}
-	for _, f := range n.flows {
-		if f.conn != nil {
-			ours[f.conn.LocalAddr().(*net.UDPAddr).AddrPort()] = true
-		}
-	}
-	n.mu.Unlock()
-	if len(cut) == 0 {
-		return nil
-	}
-	looked := n.lookOnce()
-	for port := range ports {
-		all, err := n.finder.diallers(tcp, port)
-		if err != nil {
-			return fmt.Errorf("see whether anything goes past the links: %w", err)
-		}
-		// Not every kernel tells of these, and of none that does not send to one
-		// address only.
-		connected, _ := n.finder.diallers(udp, port)
-		for _, d := range append(all, connected...) {
-			to, known := n.behind[d.to]
-			if !known || ours[d.from] || d.inode == 0 {
-				continue
-			}
-			from := looked().dialler(d.inode)
-			if cut[network.Pair{From: from, To: to}] || cut[network.Pair{From: to, To: from}] {
-				return bypassed(from, to, d.to)
-			}
-		}
-	}
-	return n.past(cut)
-}
-
-func bypassed(from, to int, addr netip.AddrPort) error {
-	return fmt.Errorf("node-%d has a connection to node-%d that goes past the links: it has dialled %v, which is what node-%d binds (ListenAddr), instead of its Addr", from+1, to+1, addr, to+1)
 }
 
 // Reset implements network.Faults.
@@ -425,6 +397,7 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 			}
 		}
 	}
+	reported := scopeOf(n.conditions) // by Set
 	n.mu.Unlock()
 	count := 0
 	for _, l := range links {
@@ -434,7 +407,9 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 			l.down.hit(fault.Broken)
 		}
 	}
-	return count, nil
+	return count, n.openBypass(func(p protocol, a, b int) bool {
+		return p == tcp && !reported(p, a, b) && (slices.Contains(pairs, network.Pair{From: a, To: b}) || slices.Contains(pairs, network.Pair{From: b, To: a}))
+	})
 }
 
 // Close implements network.Faults.

@@ -4,8 +4,7 @@ package links
 
 import (
 	"net/netip"
-
-	"github.com/distkit/dist/runtime/network"
+	"syscall"
 )
 
 type finder struct{}
@@ -26,14 +25,9 @@ type look struct{}
 
 func (*look) dialler(uint32) int { return foreign }
 
-type dialled struct {
-	from, to netip.AddrPort
-	inode    uint32
-}
-
 func (*finder) bound(protocol, netip.AddrPort) bool { return false }
 
-func (*finder) diallers(protocol, uint16) ([]dialled, error) { return nil, errNoSources }
+func bindLate(_, _ string, _ syscall.RawConn) error { return nil }
 
 func canLook() error { return nil }
 
@@ -43,6 +37,13 @@ func hasLeft(interface {
 	return false
 }
 
-func (*Network) past(map[network.Pair]bool) error { return nil }
+func (*Network) openBypass(scope) error { return nil }
+
+func (*Network) checkHidden(_ protocol, client, server netip.AddrPort) {}
+
+// Prepare readies the links for a new process of a node. There are none on this system.
+func (*Network) Prepare(node int) (launch func(start func())) {
+	return func(start func()) { start() }
+}
 
 func (*Network) listensForDatagrams(netip.AddrPort) bool { return false }

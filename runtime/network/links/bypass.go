@@ -1,0 +1,90 @@
+package links
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/runtime/network"
+)
+
+// A bypass is traffic from one node to another that no proxy sees.
+type bypass struct {
+	network.Pair
+	addr     netip.AddrPort // at the receiver
+	declared bool           // addr is the listen address of one of its ports
+	datagram bool           // from an unconnected socket
+}
+
+func (b *bypass) Error() string {
+	what := fmt.Sprintf("node-%d has a connection to node-%d that goes past the links: it has dialled %v", b.From+1, b.To+1, b.addr)
+	if b.datagram {
+		what = fmt.Sprintf("node-%d has sent node-%d a datagram that goes past the links: it went to %v", b.From+1, b.To+1, b.addr)
+	}
+	if b.declared {
+		return fmt.Sprintf(`%s, which is what node-%d binds (ListenAddr), instead of its Addr: have nodes advertise Addr, or set faults = "namespaces" in [network]`, what, b.To+1)
+	}
+	return fmt.Sprintf(`%s, which is not a declared port of node-%d: add the port to ports (and to derived_ports, if the program computes it) and have nodes dial its Addr, or set faults = "namespaces" in [network]`, what, b.To+1)
+}
+
+func (b *bypass) Unwrap() error { return fault.ErrIneffective }
+
+// bypassed returns the error for a connection. n.mu is not held.
+func (n *Network) bypassed(from, to int, addr netip.AddrPort) *bypass {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	_, declared := n.behind[addr]
+	return &bypass{Pair: network.Pair{From: from, To: to}, addr: addr, declared: declared}
+}
+
+// affects reports whether a proxy would do anything to a protocol's traffic under a condition.
+func affects(c network.Condition, p protocol) bool {
+	return c.Cut || shaped(c) || p == udp && c.Loss > 0
+}
+
+// A scope reports whether a fault applies to connections between two nodes.
+type scope func(p protocol, a, b int) bool
+
+// scopeOf returns the scope of the faults in any of the maps.
+func scopeOf(all ...map[network.Pair]network.Condition) scope {
+	return func(p protocol, a, b int) bool {
+		return slices.ContainsFunc(all, func(c map[network.Pair]network.Condition) bool {
+			return affects(c[network.Pair{From: a, To: b}], p) || affects(c[network.Pair{From: b, To: a}], p)
+		})
+	}
+}
+
+// owners caches whose sockets are, because finding out reads all descriptors of all nodes.
+type owners struct {
+	mu      sync.Mutex
+	pids    []int // of the nodes, for which byInode holds
+	byInode map[uint32]int
+}
+
+// maxOwners bounds the cache, from which closed sockets are not removed.
+const maxOwners = 1 << 16
+
+// ownerFunc returns a function that tells who owns a socket. All sockets that it is asked for
+// must exist before its first call.
+func (n *Network) ownerFunc() func(inode uint32) int {
+	o, pids, looked := &n.owners, n.pids(), n.lookOnce()
+	return func(inode uint32) int {
+		if inode == 0 {
+			return unknown
+		}
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		if o.byInode == nil || len(o.byInode) > maxOwners || !slices.Equal(pids, o.pids) {
+			o.pids, o.byInode = pids, make(map[uint32]int)
+		}
+		owner, ok := o.byInode[inode]
+		if !ok {
+			if owner = looked().dialler(inode); owner != unknown {
+				o.byInode[inode] = owner
+			}
+		}
+		return owner
+	}
+}
