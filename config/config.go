@@ -63,6 +63,7 @@ type Network struct {
 	Range     string `toml:"range"`                        // a CIDR inside 127.0.0.0/8, or ports as "20000-21000"; "": chosen
 	Faults    string `toml:"faults"`                       // auto | namespaces | links
 	HostPorts []int  `toml:"host_ports" json:"-" cbor:"-"` // of 127.0.0.1, that nodes in namespaces reach; those of other processes' clusters never are
+	Trace     string `toml:"trace" json:"-" cbor:"-"`      // auto | off
 }
 
 // Resources is the [resources] section.
@@ -114,6 +115,7 @@ func Default() *Config {
 		Network: Network{
 			Addresses: "auto",
 			Faults:    "auto",
+			Trace:     "auto",
 		},
 		Kubernetes: Kubernetes{
 			Image:  "busybox:stable",

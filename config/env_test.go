@@ -37,6 +37,7 @@ func another(t *testing.T, f field) string {
 		"args":                 `["other"]`,
 		"env":                  `{ OTHER = "1" }`,
 		"ports":                `["a", "b", "other"]`,
+		"derived_ports":        `{ b = "a+1" }`,
 		"ready.http":           "b",
 		"ready.path":           "/other",
 		"ready.tcp":            "a",

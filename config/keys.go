@@ -62,6 +62,8 @@ func (c *Config) fields() []field {
 			"How partitions and other faults are made, see [network faults](network.md#two-ways-to-make-them): in network namespaces, or in the links between nodes. `auto`: in links where they can be had, else in namespaces."},
 		{"network.host_ports", intsValue{&c.Network.HostPorts, 1, 65535, "ports"},
 			"Where nodes are in network namespaces of their own: the ports of TCP and UDP at which they reach, at 127.0.0.1, what this machine has there, a database say. Elsewhere they reach all of it anyhow."},
+		{"network.trace", enumValue{&c.Network.Trace, []string{"auto", "off"}},
+			"Whether links trace where nodes connect and send to, to find brief [traffic that bypasses a fault](network.md#traffic-that-bypasses-the-links). `auto`: where the system allows it."},
 
 		{"resources.max_nodes_on_machine", intValue{&c.Resources.MaxNodesOnMachine, 0, requirement.MaxNodes},
 			"How many nodes all test binaries of a user on this machine may run together, see [limits](limits.md). 0: from cores, memory and process limits."},
@@ -103,6 +105,8 @@ func (p *Program) fields() []field {
 			"Variables added to the environment of the test; the values are Go templates."},
 		{"ports", portsValue{listValue{&p.Ports, "a list of names of ports", true, checkName}, &p.Numbers},
 			"Names of the ports that a node listens on. For an `image` also a table, from the names to the numbers on which the program in it listens anyhow."},
+		{"derived_ports", derivedValue{&p.DerivedPorts},
+			"Those of `ports` whose number the program computes from another one. dist chooses them together, for `Listen` and for `Addr`, within its range of ports: 10000-32000 by default."},
 	}, append(p.Ready.fields(true),
 		field{"stop.signal", enumValue{&p.Stop.Signal, signals},
 			"The signal that asks a node to end. Of an `image` it is the one that the image names, if this is not set."},

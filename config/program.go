@@ -30,6 +30,8 @@ type Program struct {
 	Failpoints bool           `toml:"failpoints" json:",omitempty"` // it is built with its gofail comments switched on; a Command has been
 	Image      string         `toml:"image" json:",omitempty"`      // each node is a container of this image
 	Numbers    map[string]int `toml:"-" json:",omitempty"`          // by Ports: those that the program in the image listens on, where ports says so
+
+	DerivedPorts map[string]DerivedPort `toml:"derived_ports" json:",omitempty"` // those of Ports that the program computes from another one
 }
 
 // Source takes Package apart: "./cmd/kv@v1.2.0" is the path "./cmd/kv" at the version

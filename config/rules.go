@@ -119,6 +119,7 @@ func (l *loader) checkProgram(p *Program) {
 		l.failKey(prefix+"env", section, "sets GOFAIL_HTTP, and so does failpoints = true", "remove it: each node gets an address of its own, for Node.Failpoint")
 	}
 	l.distinct(prefix+"ports", section, p.Ports)
+	l.checkDerived(p, prefix+"derived_ports", section)
 	if p.Image == "" {
 		l.checkOfProcess(p, prefix, section)
 	} else if l.config.Source(prefix+"stop.signal") == sourceDefault {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/nettrace"
+	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/backend"
 	"github.com/distkit/dist/runtime/program"
 )
@@ -64,7 +66,7 @@ func (a *Ask) Size() int {
 }
 
 // Spares is how many nodes of the test binary the cluster can take that have been started
-// ahead of time. Those cannot move into a network of their own, or get a disk.
+// ahead of time. Those cannot move into a network of their own, be traced, or get a disk.
 func (a *Ask) Spares() int {
 	n := 0
 	for _, g := range a.Groups {
@@ -72,7 +74,7 @@ func (a *Ask) Spares() int {
 			n += g.Nodes
 		}
 	}
-	if n > 0 && (a.Disks || a.Engine != "" || a.linked() && backend.Apart(a.Network.Faults)) {
+	if n > 0 && (a.Disks || a.Engine != "" || a.linked() && (backend.Apart(a.Network.Faults) || nettrace.Enabled(a.Network.Trace))) {
 		return 0
 	}
 	return n
@@ -97,6 +99,24 @@ func (a *Ask) ports() []string {
 		}
 	}
 	return all
+}
+
+// derivedPorts are those of all groups. Groups share the number of a port with the same name, so
+// they must not derive it differently.
+func (a *Ask) derivedPorts() (map[string]network.DerivedPort, error) {
+	all := make(map[string]network.DerivedPort)
+	for _, g := range a.Groups {
+		if g.Program == nil {
+			continue
+		}
+		for name, d := range g.Program.DerivedPorts {
+			if other, ok := all[name]; ok && other != network.DerivedPort(d) {
+				return nil, fmt.Errorf("program %s derives port %s differently from another program of the cluster: rename the port in one of them", g.Program.Name, name)
+			}
+			all[name] = network.DerivedPort(d)
+		}
+	}
+	return all, nil
 }
 
 // start is how long the start of all groups may take, one after the other.
@@ -223,7 +243,7 @@ func (a *Ask) key() string {
 			env.WriteByte(0)
 		}
 	}
-	return fmt.Sprintf("%s %v %v %t %t %s %v %q %q %q %x %s", a.Engine, a.Kubernetes, a.sizes(), a.Faults, a.Disks, a.Network.Faults, a.Network.HostPorts, a.Dir, a.Flags.Args, a.Flags.Env, env.Sum64(), a.shape())
+	return fmt.Sprintf("%s %v %v %t %t %s %s %v %q %q %q %x %s", a.Engine, a.Kubernetes, a.sizes(), a.Faults, a.Disks, a.Network.Faults, a.Network.Trace, a.Network.HostPorts, a.Dir, a.Flags.Args, a.Flags.Env, env.Sum64(), a.shape())
 }
 
 // sizes are the numbers of nodes, by group.

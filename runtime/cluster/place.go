@@ -7,11 +7,13 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/away"
 	"github.com/distkit/dist/runtime/engine/plugin"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/backend"
+	"github.com/distkit/dist/runtime/network/links"
 	"github.com/distkit/dist/runtime/program"
 	"github.com/distkit/dist/runtime/volume"
 )
@@ -38,7 +40,11 @@ func (c *cluster) settleDown(ctx context.Context, built []*program.Executable) (
 	if linked {
 		wanted *= 2 // one that others dial, one that the node binds
 	}
-	if p.addrs, err = alloc.Lease(wanted, a.ports()); err != nil {
+	derived, err := a.derivedPorts()
+	if err != nil {
+		return place{}, prepareError("choose ports", "", err)
+	}
+	if p.addrs, err = alloc.LeaseDerived(wanted, a.ports(), derived); err != nil {
 		return place{}, engine.Unaddressed(prepareError("find free addresses", "", err), a.Network.Range)
 	}
 	defer func() {
@@ -70,7 +76,7 @@ func (c *cluster) settleDown(ctx context.Context, built []*program.Executable) (
 			return p, err
 		}
 		if linked = linked || containers < size && len(a.ports()) > 0; linked {
-			if err = p.yard.open(size, a.ports()); err != nil {
+			if err = p.yard.open(size, a.ports(), derived); err != nil {
 				return p, engine.Unaddressed(prepareError("find free ports for links to containers", "", err), a.Network.Range)
 			}
 		}
@@ -111,6 +117,37 @@ func (p *place) listen(node int, port string) string {
 		return p.yard.behind(node, port)
 	}
 	return p.addrs.Addr(node, port)
+}
+
+// An attachment is a node's place on the links of its cluster. It is zero for a node that has none,
+// or that is not a process of this machine.
+type attachment struct {
+	links  *links.Network
+	node   int
+	traced bool
+}
+
+func (c *cluster) attachment(node int) attachment {
+	p := &c.place
+	if p.network == nil || p.yard != nil && p.yard.own[node].IsValid() {
+		return attachment{}
+	}
+	l, ok := p.network.Faults.(*links.Network)
+	if !ok {
+		return attachment{}
+	}
+	return attachment{l, node, nettrace.Enabled(c.ask.Network.Trace)}
+}
+
+// prepare readies the links for the node's next process, and returns the context to start it with.
+func (a attachment) prepare(ctx context.Context) context.Context {
+	if a.links == nil {
+		return ctx
+	}
+	if launch := a.links.Prepare(a.node); a.traced {
+		return nettrace.With(ctx, launch)
+	}
+	return ctx
 }
 
 // leave gives back what the nodes, which have ended, had.
@@ -200,8 +237,8 @@ func (g *Group) numbers(built *program.Executable, chosen func(port string) stri
 }
 
 // open finds ports for links.
-func (y *yard) open(nodes int, ports []string) (err error) {
-	y.links, err = network.At(y.gateway).Lease(nodes, ports)
+func (y *yard) open(nodes int, ports []string, derived map[string]network.DerivedPort) (err error) {
+	y.links, err = network.At(y.gateway).LeaseDerived(nodes, ports, derived)
 	return err
 }
 

@@ -110,6 +110,16 @@ type Lease struct {
 // on every node where nodes have addresses of their own. The ports are held for
 // the nodes: others who ask for them, or for any free port, do not get them.
 func (a *Allocator) Lease(n int, names []string) (*Lease, error) {
+	return a.LeaseDerived(n, names, nil)
+}
+
+// LeaseDerived is like Lease, but the ports named in derived are at a fixed distance from others
+// on each node. It returns ErrTooSmall if the range of ports is shorter than such a distance.
+func (a *Allocator) LeaseDerived(n int, names []string, derived map[string]DerivedPort) (*Lease, error) {
+	families, err := a.families(names, derived)
+	if err != nil {
+		return nil, err
+	}
 	if err := a.fits(n, len(names)); err != nil {
 		return nil, err
 	}
@@ -126,13 +136,13 @@ func (a *Allocator) Lease(n int, names []string) (*Lease, error) {
 		l.hosts = append(l.hosts, host)
 		l.ports = append(l.ports, make(map[string]int, len(names)))
 	}
-	for _, name := range names {
+	for _, f := range families {
 		var err error
 		if a.mode == PerNode {
-			err = l.hold(name, 0, n)
+			err = l.hold(f, 0, n)
 		} else {
 			for i := 0; i < n && err == nil; i++ {
-				err = l.hold(name, i, i+1)
+				err = l.hold(f, i, i+1)
 			}
 		}
 		if err != nil {
@@ -158,14 +168,14 @@ func (a *Allocator) fits(n, names int) error {
 	return nil
 }
 
-// hold finds a port that is free on the nodes from first to before end.
-func (l *Lease) hold(name string, first, end int) error {
+// hold finds ports for a family that are free on the nodes from first to before end.
+func (l *Lease) hold(f family, first, end int) error {
 	hosts := l.hosts[first:end]
 	tried := l.a.ports[1] - l.a.ports[0] + 1
 	var last error
 	for range tried {
-		port := l.a.port()
-		err := l.holdAll(hosts, port)
+		port, ports := f.near(l.a.port(), l.a.ports)
+		err := l.holdAll(hosts, ports)
 		if err != nil {
 			if !inUse(err) {
 				return fmt.Errorf("hold %v: %w", netip.AddrPortFrom(hosts[0], uint16(port)), err)
@@ -174,31 +184,47 @@ func (l *Lease) hold(name string, first, end int) error {
 			continue
 		}
 		for i := first; i < end; i++ {
-			l.ports[i][name] = port
+			for name, offset := range f {
+				l.ports[i][name] = port + offset
+			}
 		}
 		return nil
 	}
 	return fmt.Errorf("%w: all %d ports of %d-%d are taken on %v: %w", ErrExhausted, tried, l.a.ports[0], l.a.ports[1], hosts[0], last)
 }
 
-func (l *Lease) holdAll(hosts []netip.Addr, port int) error {
-	if l.a.mode == Ports {
-		c, err := claim(netip.AddrPortFrom(hosts[0], uint16(port)).String())
-		if err != nil {
-			return err
+// holdAll holds all ports on all hosts, or none.
+func (l *Lease) holdAll(hosts []netip.Addr, ports []int) (err error) {
+	var held []netip.AddrPort
+	claimed := len(l.claims)
+	defer func() {
+		if err == nil {
+			return
 		}
-		l.claims = append(l.claims, c)
-	}
-	for i, host := range hosts {
-		addr := netip.AddrPortFrom(host, uint16(port))
-		h, err := hold(addr)
-		if err != nil {
-			for _, host := range hosts[:i] {
-				l.free(netip.AddrPortFrom(host, uint16(port)))
+		for _, addr := range held {
+			l.free(addr)
+		}
+		for _, c := range l.claims[claimed:] {
+			c.Close()
+		}
+		l.claims = l.claims[:claimed]
+	}()
+	for _, port := range ports {
+		for _, host := range hosts {
+			addr := netip.AddrPortFrom(host, uint16(port))
+			if l.a.mode == Ports {
+				c, err := claim(addr.String())
+				if err != nil {
+					return err
+				}
+				l.claims = append(l.claims, c)
 			}
-			return err
+			h, err := hold(addr)
+			if err != nil {
+				return err
+			}
+			l.holds[addr], held = h, append(held, addr)
 		}
-		l.holds[addr] = h
 	}
 	return nil
 }

@@ -18,6 +18,9 @@ func init() {
 		Package: "github.com/distkit/dist/testdata/suite",
 		Config:  "../../distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestBypassed", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"a"}}, Faults: true},
+			{Name: "TestNoBypass", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"a"}}, Faults: true},
+			{Name: "TestSourceAddress", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"a"}}, Faults: true},
 			{Name: "TestThree", Requirement: requirement.Requirement{Nodes: 3}},
 			{Name: "TestTwo", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"a"}}},
 			{Name: "TestParallelA", Requirement: requirement.Requirement{Nodes: 2}},
@@ -70,7 +73,7 @@ func init() {
 			{Name: "TestNetworkUnseen", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"a"}}},
 			{Name: "TestNetworkSeen", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"a"}}, Faults: true},
 		},
-		Digest: "d8f1a4d11d654051",
+		Digest: "efa4571804392318",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/suite.askOf", askOf)                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.assertAll", assertAll)           // undefined? run: go generate
@@ -88,6 +91,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/suite.listen", listen)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.listenAt", listenAt)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.meet", meet)                     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/suite.mirror", mirror)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.never", never)                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.pid", pid)                       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.race", race)                     // undefined? run: go generate
@@ -95,6 +99,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/suite.sayMuch", sayMuch)               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.spawn", spawn)                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.takesChannel", takesChannel)     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/suite.visit", visit)                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.writeOn", writeOn)               // undefined? run: go generate
 }
 
