@@ -20,8 +20,9 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestStandbyTakesOver", Requirement: requirement.Requirement{Timeout: time.Minute, Groups: []requirement.Group{{Name: "primary", Nodes: 1, Program: "primary"}, {Name: "standby", Nodes: 1, Program: "standby"}}}},
+			{Name: "TestIsolateStopsReplication", Requirement: requirement.Requirement{Timeout: time.Minute, Groups: []requirement.Group{{Name: "primary", Nodes: 1, Program: "primary"}, {Name: "standby", Nodes: 1, Program: "standby"}}}, Faults: true},
 		},
-		Digest: "e007c040b56a929c",
+		Digest: "eb9777734abd29e1",
 	})
 }
 
