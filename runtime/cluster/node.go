@@ -73,6 +73,9 @@ type kind interface {
 // location is where the node is, if that is its own.
 func (n *node) location() location {
 	at := location{host: n.c.place.network.Host(n.place), disk: n.disk}
+	if link := n.c.attachment(n.place); link.traced {
+		at.link = link
+	}
 	if n.c.place.away != nil {
 		at.away = n.c.place.away.Away(n.place)
 	}

@@ -82,6 +82,7 @@ func (r *runsProgram) start(ctx context.Context) (engine.Node, error) {
 	if err := r.beginFailpoints(); err != nil {
 		return nil, err
 	}
+	ctx = r.n.c.attachment(r.n.place).prepare(ctx)
 	r.n.c.place.addrs.Free(r.listens()...)
 	spec := r.spec()
 	spec.Spawned = r.n.spawned

@@ -105,7 +105,7 @@ func (p *Spares) start(env []string, print uint64, timeout time.Duration, at loc
 	p.going.Go(func() {
 		defer cancel()
 		defer close(s.settled)
-		n, err := p.engine.Start(ctx, engine.Spec{Env: env, Host: host, Disk: disk, Away: at.away, Log: log, Handler: s.inbox.handle, Ended: s.inbox.ended, Spawned: func(n engine.Node) {
+		n, err := p.engine.Start(at.link.prepare(ctx), engine.Spec{Env: env, Host: host, Disk: disk, Away: at.away, Log: log, Handler: s.inbox.handle, Ended: s.inbox.ended, Spawned: func(n engine.Node) {
 			s.process = n
 			close(s.spawned)
 		}})
@@ -128,6 +128,7 @@ type location struct {
 	host *namespaces.Host // whose network it is in
 	disk *volume.Volume
 	away *engine.Away // it is not on this machine
+	link attachment   // it is traced
 }
 
 // replace starts a process for one node, where that is, and with its log.

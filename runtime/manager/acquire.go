@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/logwatch"
+	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/cluster"
@@ -78,7 +79,7 @@ func (m *Manager) decide(ctx context.Context, r Request) (Decision, cluster.Foun
 	return d, found, err
 }
 
-// apart reports whether the nodes have to start in pods, or in networks or with disks of their own. Spare nodes
+// apart reports whether the nodes have to start traced, in pods, or in networks or with disks of their own. Spare nodes
 // are of no use then.
 func (r *Request) apart() bool {
 	groups, _ := groupsOf(r.Requirement, 0)
@@ -86,7 +87,7 @@ func (r *Request) apart() bool {
 		p := r.Config.Programs[g.Program]
 		return len(g.Ports) > 0 || p != nil && len(p.Ports) > 0
 	})
-	return isAway(r.Config) || r.Disks || r.Faults && ports && backend.Apart(r.Config.Network.Faults)
+	return isAway(r.Config) || r.Disks || r.Faults && ports && (backend.Apart(r.Config.Network.Faults) || nettrace.Enabled(r.Config.Network.Trace))
 }
 
 // Spares is how many nodes of the test binary that have been started ahead of

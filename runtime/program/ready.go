@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/runtime/engine"
 )
 
@@ -228,7 +229,7 @@ var (
 
 // run makes the check by the command of ready.
 func (c *check) run(ctx context.Context) error {
-	r, err := command(ctx, c.engine, c.exec)
+	r, err := command(nettrace.With(ctx, nil), c.engine, c.exec) // a probe is not part of the node
 	said := ""
 	if n := len(r.said); n > 0 {
 		said = ": " + r.said[n-1]

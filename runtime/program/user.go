@@ -18,9 +18,6 @@ func (s *Spec) user() (*engine.User, error) {
 		return nil, nil
 	}
 	u, err := lookUpUser(s.Program.User)
-	if err == nil && s.Host != nil {
-		err = errors.New(`a user cannot be chosen where nodes are in network namespaces: set faults = "links" in [network]`)
-	}
 	if err != nil {
 		return nil, &engine.Error{Failure: diagnostics.Failure{
 			Phase: diagnostics.PhaseConfig, Code: diagnostics.ConfigInvalid, Op: "run program " + s.Program.Name + " as " + s.Program.User,

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -30,7 +31,7 @@ func (e *Engine) Run(ctx context.Context, c engine.Command) (engine.Node, error)
 	// does not know, nothing but the reaper knows of it.
 	r.enter()
 	e.Guard()
-	return e.command(r, e.seq.Add(1), c)
+	return nettrace.Launch(ctx, c.Path, func() (*node, error) { return e.command(r, e.seq.Add(1), c) })
 }
 
 // command starts the process.

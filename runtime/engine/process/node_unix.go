@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/forkexec"
@@ -67,7 +68,7 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 	begin := time.Now()
 	seq := e.seq.Add(1)
 	hello := make(chan struct{})
-	n, err := e.spawn(r, seq, s, hello)
+	n, err := nettrace.Launch(ctx, "", func() (*node, error) { return e.spawn(r, seq, s, hello) })
 	if err != nil {
 		return nil, err
 	}
