@@ -18,8 +18,9 @@ import (
 //
 // PowerOff is about the node's directory, [Node.Dir]. What is durable there:
 //
-//   - Data of a file, when the file was synced (fsync, fdatasync, msync, O_SYNC, O_DSYNC). Until
-//     then it has its old bytes and size, and a new file is empty.
+//   - Data of a file, when the file was synced (fsync, fdatasync, msync). Until then it has its old
+//     bytes and size, and a new file is empty. A write with O_SYNC or O_DSYNC syncs its own blocks.
+//   - What the test itself has changed in the directory.
 //   - Names, when anything in the directory was synced, as on ext4. A file that was renamed and
 //     not synced before has its new name and is empty.
 //   - Of the very last write, perhaps the first sectors. The seed of the test decides, see DIST_SEED.
@@ -55,6 +56,10 @@ func (n *Node) Disk() *Disk { return &Disk{n: n} }
 
 // Files selects files by a pattern as of [path.Match], relative to the node's directory, with what
 // is in directories that match. A pattern without a slash selects names in all directories.
+// A trailing slash is ignored, and the pattern may start with "./" or with [Node.Dir].
+//
+// If the pattern of a fault matches no file at any time of the test, on any node that it is used on,
+// the test fails at its end.
 func (d *Disk) Files(pattern string) *Disk {
 	c := *d
 	c.selected.Files = pattern
@@ -84,8 +89,8 @@ func (d *Disk) Syncs() *Disk {
 	return &c
 }
 
-// Full leaves no room on the disk: what needs more fails with ENOSPC. Files can be overwritten and
-// removed.
+// Full leaves no room on the disk: what needs more fails with ENOSPC. That includes appending and
+// writing into a hole, unless fallocate has reserved the space. Files can be overwritten and removed.
 func (d *Disk) Full() error {
 	d.n.held.T().Helper()
 	return d.n.apply(context.Background(), fault.DiskFull, d.selected)
@@ -112,7 +117,7 @@ func (d *Disk) Slow(delay time.Duration) error {
 	return d.n.apply(context.Background(), fault.DiskSlow, args)
 }
 
-// Heal ends all faults of the node's disk, whatever is selected.
+// Heal ends all faults of the node's disk, whatever is selected. Delayed operations go on at once.
 func (d *Disk) Heal() error {
 	d.n.held.T().Helper()
 	return d.n.apply(context.Background(), fault.DiskHeal, fault.Args{})

@@ -2,11 +2,11 @@ package disk
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -24,6 +24,8 @@ type connection struct {
 	fuse.RawFileSystem // says of what is not here that there is no such thing
 	d                  *Disk
 	epoch              int
+	pid                int         // of the node's main process; 0 if unknown
+	exiting            atomic.Bool // that process is
 
 	mu       sync.RWMutex
 	nodes    map[uint64]*node
@@ -41,26 +43,30 @@ type node struct {
 
 // A file is one that is open.
 type file struct {
-	n       *inode
-	fd      int
-	synced  bool // by each write (O_SYNC, O_DSYNC)
+	n       *inode // pinned, with a descriptor that is good for I/O
 	mu      sync.Mutex
+	syncing map[uint32]span // by thread: the synchronous write that it is in
 	entries []fuse.DirEntry // of a directory, as when it was read from its beginning
 }
 
 // Serve answers the kernel on a descriptor of /dev/fuse that has been mounted, which it closes.
 // ready is called when the mount can be used. Serve returns when it is not mounted any more.
-func (d *Disk) Serve(fd int, ready func()) error {
-	d.power.RLock()
+func (d *Disk) Serve(fd int, ready func()) error { return d.serve(fd, 0, ready) }
+
+func (d *Disk) serve(fd, pid int, ready func()) error {
+	d.survey(".")
+	d.power.Lock()
+	if err := d.followRoot(); err != nil {
+		d.power.Unlock()
+		unix.Close(fd)
+		return err
+	}
 	c := &connection{
-		RawFileSystem: fuse.NewDefaultRawFileSystem(), d: d, epoch: d.epoch,
+		RawFileSystem: fuse.NewDefaultRawFileSystem(), d: d, epoch: d.epoch, pid: pid,
 		nodes: make(map[uint64]*node), ids: make(map[*inode]uint64), files: make(map[uint64]*file), nextID: fuse.FUSE_ROOT_ID,
 	}
-	d.power.RUnlock()
-	d.mu.Lock()
-	d.root.refs++
-	d.mu.Unlock()
 	c.know(d.root)
+	d.power.Unlock()
 	s, err := fuse.NewServer(c, "/dev/fd/"+strconv.Itoa(fd), &fuse.MountOptions{
 		MaxWrite: maxWrite, MaxBackground: 64, DisableReadDirPlus: true, Name: "dist",
 	})
@@ -80,24 +86,24 @@ func (c *connection) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, f := range c.files {
-		unix.Close(f.fd)
+		c.d.closeFile(f.n)
 		delete(c.files, id)
 	}
 	for id, n := range c.nodes {
 		delete(c.nodes, id)
-		c.d.release(n.inode, 1)
+		c.letGo(n.inode)
 	}
 }
 
-// know has the kernel know an inode, to which there is a reference that the connection takes over.
+// know has the kernel know an inode.
 func (c *connection) know(n *inode) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if id, ok := c.ids[n]; ok {
 		c.nodes[id].lookups++
-		c.d.release(n, 1)
 		return id
 	}
+	c.d.retain(n)
 	id := c.nextID
 	c.nextID++
 	c.ids[n], c.nodes[id] = id, &node{n, 1}
@@ -105,17 +111,34 @@ func (c *connection) know(n *inode) uint64 {
 }
 
 func (c *connection) Forget(id, lookups uint64) {
+	if n := c.forget(id, lookups); n != nil {
+		c.letGo(n)
+	}
+}
+
+// letGo releases an inode that the kernel no longer knows.
+func (c *connection) letGo(n *inode) {
+	c.d.change(c.epoch, func() error {
+		c.d.reclaim(n)
+		return nil
+	})
+	c.d.release(n, 1)
+}
+
+// forget returns the inode if these were its last lookups.
+func (c *connection) forget(id, lookups uint64) *inode {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := c.nodes[id]
 	if n == nil || id == fuse.FUSE_ROOT_ID {
-		return
+		return nil
 	}
-	if n.lookups -= min(lookups, n.lookups); n.lookups == 0 {
-		delete(c.nodes, id)
-		delete(c.ids, n.inode)
-		c.d.release(n.inode, 1)
+	if n.lookups -= min(lookups, n.lookups); n.lookups > 0 {
+		return nil
 	}
+	delete(c.nodes, id)
+	delete(c.ids, n.inode)
+	return n.inode
 }
 
 // at is an inode that the kernel names.
@@ -125,12 +148,23 @@ func (c *connection) at(id uint64) *inode {
 	return c.nodes[id].inode
 }
 
-func (c *connection) open(n *inode, fd int, synced bool) uint64 {
+// on calls f with the inode of a request, pinned.
+func (c *connection) on(h *fuse.InHeader, f func(n *inode) error) fuse.Status {
+	n := c.at(h.NodeId)
+	return fuse.ToStatus(c.d.with(func() error { return f(n) }, n))
+}
+
+// open takes over a descriptor of a pinned inode, and gives the kernel a handle.
+func (c *connection) open(n *inode, fd, access int, out *fuse.OpenOut) error {
+	if err := c.d.openFile(n, fd, access); err != nil {
+		return err
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nextFile++
-	c.files[c.nextFile] = &file{n: n, fd: fd, synced: synced}
-	return c.nextFile
+	c.files[c.nextFile] = &file{n: n}
+	out.Fh = c.nextFile
+	return nil
 }
 
 func (c *connection) file(fh uint64) *file {
@@ -140,24 +174,24 @@ func (c *connection) file(fh uint64) *file {
 }
 
 // write has f change something below a directory, or a file if name is "".
-func (c *connection) write(cancel <-chan struct{}, h *fuse.InHeader, name string, room bool, f func(n *inode) error) fuse.Status {
-	n := c.at(h.NodeId)
-	err := c.d.fault(request{op: volume.Write, header: h, cancel: cancel, room: room, name: func() string { return filepath.Join(c.d.name(n), name) }})
-	if err == nil {
-		err = c.d.change(c.epoch, func() error { return f(n) })
-		c.d.relieve()
-	}
-	return fuse.ToStatus(err)
+// Faults also select it by the other entries.
+func (c *connection) write(cancel <-chan struct{}, h *fuse.InHeader, name string, room bool, f func(n *inode) error, others ...entry) fuse.Status {
+	return c.on(h, func(n *inode) error {
+		if err := c.inject(request{op: volume.Write, header: h, cancel: cancel, room: room, targets: append(others, entry{dir: n, name: name})}); err != nil {
+			return err
+		}
+		return c.d.change(c.epoch, func() error { return f(n) })
+	})
 }
 
 // entry tells the kernel of a name.
 func (c *connection) entry(dir *inode, name string, out *fuse.EntryOut) error {
-	n, err := c.d.find(dir.fd, name)
+	n, err := c.d.find(dir, name)
 	if err != nil {
 		return err
 	}
+	defer c.d.unpin(n)
 	if err := c.attr(n, &out.Attr); err != nil {
-		c.d.release(n, 1)
 		return err
 	}
 	out.NodeId = c.know(n)
@@ -173,16 +207,19 @@ func (c *connection) attr(n *inode, out *fuse.Attr) error {
 	c.d.mu.Lock()
 	defer c.d.mu.Unlock()
 	out.Nlink -= uint32(min(n.buried, int(out.Nlink)))
+	if n.isDir && n.buried > 0 {
+		out.Nlink = 0
+	}
 	return nil
 }
 
 func (c *connection) Lookup(cancel <-chan struct{}, h *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
-	return fuse.ToStatus(c.entry(c.at(h.NodeId), name, out))
+	return c.on(h, func(dir *inode) error { return c.entry(dir, name, out) })
 }
 
 func (c *connection) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
 	n := c.at(in.NodeId)
-	err := c.attr(n, &out.Attr)
+	err := c.d.with(func() error { return c.attr(n, &out.Attr) }, n)
 	// Before it reads from its cache, the kernel asks by the file's handle whether the file has
 	// changed; stat(2) asks without one. Another time makes it drop the cache, so the read gets here.
 	// Notifying the kernel would do the same, but can deadlock with a request that is stalled.
@@ -193,8 +230,7 @@ func (c *connection) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fu
 }
 
 func (c *connection) failsReads(n *inode) bool {
-	all := c.d.faults.Load()
-	return all != nil && slices.ContainsFunc(*all, func(f volume.Fault) bool {
+	return slices.ContainsFunc(c.d.faults.Load().list(), func(f volume.Fault) bool {
 		return f.Errno != 0 && f.Ops&volume.Read != 0 && f.Matches(c.d.name(n))
 	})
 }
@@ -246,7 +282,7 @@ func (c *connection) SetAttr(cancel <-chan struct{}, in *fuse.SetAttrIn, out *fu
 			if newMtime {
 				times[1] = unix.NsecToTimespec(mtime.UnixNano())
 			}
-			if err := unix.UtimesNanoAt(unix.AT_FDCWD, n.link(), times, 0); err != nil {
+			if err := c.d.setTimes(n, times); err != nil {
 				return err
 			}
 		}
@@ -258,7 +294,7 @@ func (c *connection) truncate(n *inode, in *fuse.SetAttrIn, size int64) error {
 	fd := -1
 	if fh, ok := in.GetFh(); ok {
 		if f := c.file(fh); f != nil {
-			fd = f.fd
+			fd = f.n.fd
 		}
 	}
 	if fd < 0 {
@@ -268,24 +304,11 @@ func (c *connection) truncate(n *inode, in *fuse.SetAttrIn, size int64) error {
 		}
 		defer unix.Close(fd)
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	var st unix.Stat_t
-	if err := unix.Fstat(fd, &st); err != nil {
-		return err
-	}
-	if size == st.Size {
-		return nil
-	}
-	if err := c.d.touch(n, fd, min(size, st.Size), st.Size); err != nil {
-		return err
-	}
-	c.d.wrote(lastWrite{})
-	return unix.Ftruncate(fd, size)
+	return c.d.truncate(n, fd, size)
 }
 
-// own gives what a process has made to the process's user, where that is another.
-func (c *connection) own(dir *inode, name string, h *fuse.InHeader) error {
+// own gives what a process has made to the process's user, where that is another. at and name are as for fchownat.
+func (c *connection) own(dir *inode, at int, name string, h *fuse.InHeader) error {
 	if os.Geteuid() != 0 || h.Uid == 0 && h.Gid == 0 {
 		return nil
 	}
@@ -294,7 +317,7 @@ func (c *connection) own(dir *inode, name string, h *fuse.InHeader) error {
 	if unix.Fstat(dir.fd, &st) == nil && st.Mode&unix.S_ISGID != 0 {
 		gid = -1
 	}
-	return unix.Fchownat(dir.fd, name, int(h.Uid), gid, unix.AT_SYMLINK_NOFOLLOW)
+	return unix.Fchownat(at, name, int(h.Uid), gid, unix.AT_SYMLINK_NOFOLLOW|unix.AT_EMPTY_PATH)
 }
 
 // make makes a name, and tells the kernel of it.
@@ -303,7 +326,7 @@ func (c *connection) make(cancel <-chan struct{}, h *fuse.InHeader, name string,
 		if err := c.d.make("create", dir, name, func() error { return f(dir) }); err != nil {
 			return err
 		}
-		if err := c.own(dir, name, h); err != nil {
+		if err := c.own(dir, dir.fd, name, h); err != nil {
 			return err
 		}
 		return c.entry(dir, name, out)
@@ -327,7 +350,8 @@ func (c *connection) Symlink(cancel <-chan struct{}, h *fuse.InHeader, to, name 
 func (c *connection) Link(cancel <-chan struct{}, in *fuse.LinkIn, name string, out *fuse.EntryOut) fuse.Status {
 	return c.write(cancel, &in.InHeader, name, true, func(dir *inode) error {
 		err := c.d.make("link", dir, name, func() error {
-			return unix.Linkat(unix.AT_FDCWD, c.at(in.Oldnodeid).link(), dir.fd, name, unix.AT_SYMLINK_FOLLOW)
+			n := c.at(in.Oldnodeid)
+			return c.d.with(func() error { return unix.Linkat(unix.AT_FDCWD, n.link(), dir.fd, name, unix.AT_SYMLINK_FOLLOW) }, n)
 		})
 		if err != nil {
 			return err
@@ -345,18 +369,26 @@ func (c *connection) Rmdir(cancel <-chan struct{}, h *fuse.InHeader, name string
 }
 
 func (c *connection) Rename(cancel <-chan struct{}, in *fuse.RenameIn, old, name string) fuse.Status {
+	to := c.at(in.Newdir)
 	return c.write(cancel, &in.InHeader, old, false, func(dir *inode) error {
-		return c.d.rename(dir, old, c.at(in.Newdir), name, uint(in.Flags))
-	})
+		return c.d.with(func() error { return c.d.rename(dir, old, to, name, uint(in.Flags)) }, to)
+	}, entry{dir: to, name: name})
 }
 
 func (c *connection) Readlink(cancel <-chan struct{}, h *fuse.InHeader) ([]byte, fuse.Status) {
 	b := make([]byte, unix.PathMax)
-	n, err := unix.Readlinkat(c.at(h.NodeId).fd, "", b)
-	if err != nil {
-		return nil, fuse.ToStatus(err)
-	}
-	return b[:n], fuse.OK
+	size, status := c.fetch(h, func(n *inode) (int, error) { return unix.Readlinkat(n.fd, "", b) })
+	return b[:size], status
+}
+
+// fetch is on for a call that returns a size.
+func (c *connection) fetch(h *fuse.InHeader, f func(n *inode) (int, error)) (uint32, fuse.Status) {
+	size := 0
+	status := c.on(h, func(n *inode) (err error) {
+		size, err = f(n)
+		return err
+	})
+	return uint32(max(size, 0)), status
 }
 
 // access is how a file is opened for a process: whoever writes also reads, for us.
@@ -366,8 +398,6 @@ func access(flags uint32) int {
 	}
 	return unix.O_RDWR
 }
-
-func isSynced(flags uint32) bool { return flags&(unix.O_SYNC|unix.O_DSYNC) != 0 }
 
 func (c *connection) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, out *fuse.CreateOut) fuse.Status {
 	return c.write(cancel, &in.InHeader, name, true, func(dir *inode) error {
@@ -384,28 +414,63 @@ func (c *connection) Create(cancel <-chan struct{}, in *fuse.CreateIn, name stri
 			return err
 		}
 		if made {
-			err = c.own(dir, name, &in.InHeader)
-		}
-		if err == nil {
-			err = c.entry(dir, name, &out.EntryOut)
+			err = c.own(dir, dir.fd, name, &in.InHeader)
 		}
 		if err != nil {
 			unix.Close(fd)
 			return err
 		}
-		out.Fh = c.open(c.at(out.NodeId), fd, isSynced(in.Flags))
-		return nil
+		if !made {
+			return c.opened(fd, access(in.Flags), location{dir.key, name}, out)
+		}
+		return c.opened(fd, unix.O_RDWR, location{dir.key, name}, out)
 	})
 }
 
-func (c *connection) Open(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
-	n := c.at(in.NodeId)
-	fd, err := n.open(access(in.Flags))
-	if err != nil {
-		return fuse.ToStatus(err)
+func (c *connection) Tmpfile(cancel <-chan struct{}, in *fuse.CreateIn, out *fuse.CreateOut) fuse.Status {
+	return c.write(cancel, &in.InHeader, "", true, func(dir *inode) error {
+		fd, err := unix.Openat(dir.fd, ".", unix.O_TMPFILE|unix.O_RDWR|unix.O_CLOEXEC, in.Mode&^unix.S_IFMT)
+		if err != nil {
+			return err
+		}
+		if err := c.own(dir, fd, "", &in.InHeader); err != nil {
+			unix.Close(fd)
+			return err
+		}
+		return c.opened(fd, unix.O_RDWR, location{}, out)
+	})
+}
+
+// opened takes over the descriptor of a new file, and tells the kernel of both.
+func (c *connection) opened(fd, access int, at location, out *fuse.CreateOut) error {
+	var n *inode
+	path, err := unix.Open(fdPath(fd), unix.O_PATH|unix.O_CLOEXEC, 0)
+	if err == nil {
+		n, err = c.d.intern(path, at)
 	}
-	out.Fh = c.open(n, fd, isSynced(in.Flags))
-	return fuse.OK
+	if err == nil {
+		defer c.d.unpin(n)
+		err = c.attr(n, &out.Attr)
+	}
+	if err != nil {
+		unix.Close(fd)
+		return err
+	}
+	if err := c.open(n, fd, access, &out.OpenOut); err != nil {
+		return err
+	}
+	out.NodeId = c.know(n)
+	return nil
+}
+
+func (c *connection) Open(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
+	return c.on(&in.InHeader, func(n *inode) error {
+		fd, err := n.open(access(in.Flags))
+		if err != nil {
+			return err
+		}
+		return c.open(n, fd, access(in.Flags), out)
+	})
 }
 
 func (c *connection) Release(cancel <-chan struct{}, in *fuse.ReleaseIn) { c.close(in.Fh) }
@@ -417,115 +482,15 @@ func (c *connection) close(fh uint64) {
 	delete(c.files, fh)
 	c.mu.Unlock()
 	if f != nil {
-		unix.Close(f.fd)
+		c.d.closeFile(f.n)
 	}
-}
-
-func (c *connection) fault(op volume.Op, cancel <-chan struct{}, h *fuse.InHeader, room bool, n *inode) error {
-	return c.d.fault(request{op: op, header: h, cancel: cancel, room: room, name: func() string { return c.d.name(n) }})
-}
-
-func (c *connection) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (fuse.ReadResult, fuse.Status) {
-	f := c.file(in.Fh)
-	if err := c.fault(volume.Read, cancel, &in.InHeader, false, f.n); err != nil {
-		return nil, fuse.ToStatus(err)
-	}
-	return fuse.ReadResultFd(uintptr(f.fd), int64(in.Offset), len(buf)), fuse.OK
-}
-
-func (c *connection) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
-	f := c.file(in.Fh)
-	off, end := int64(in.Offset), int64(in.Offset)+int64(len(data))
-	if c.d.faults.Load() != nil {
-		var st unix.Stat_t
-		unix.Fstat(f.fd, &st)
-		if err := c.fault(volume.Write, cancel, &in.InHeader, end > st.Size, f.n); err != nil {
-			return 0, fuse.ToStatus(err)
-		}
-	}
-	err := c.d.change(c.epoch, func() error {
-		f.n.mu.Lock()
-		defer f.n.mu.Unlock()
-		if err := c.d.touch(f.n, f.fd, off, end); err != nil {
-			return err
-		}
-		c.d.wrote(lastWrite{f.n, off, end})
-		return pwrite(f.fd, data, off)
-	})
-	if err == nil && (f.synced || isSynced(in.Flags)) {
-		err = c.sync(cancel, &in.InHeader, f.n)
-	}
-	if err != nil {
-		return 0, fuse.ToStatus(err)
-	}
-	c.d.relieve()
-	return uint32(len(data)), fuse.OK
-}
-
-func (c *connection) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.Status {
-	f := c.file(in.Fh)
-	if err := c.fault(volume.Write, cancel, &in.InHeader, true, f.n); err != nil {
-		return fuse.ToStatus(err)
-	}
-	const clears = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_ZERO_RANGE
-	if in.Mode&^(clears|unix.FALLOC_FL_KEEP_SIZE) != 0 {
-		return fuse.Status(unix.EOPNOTSUPP)
-	}
-	return fuse.ToStatus(c.d.change(c.epoch, func() error {
-		f.n.mu.Lock()
-		defer f.n.mu.Unlock()
-		off, end := int64(in.Offset), int64(in.Offset)
-		if in.Mode&clears != 0 {
-			end += int64(in.Length)
-		}
-		if err := c.d.touch(f.n, f.fd, off, end); err != nil {
-			return err
-		}
-		c.d.wrote(lastWrite{})
-		return unix.Fallocate(f.fd, in.Mode, off, int64(in.Length))
-	}))
-}
-
-// sync makes a file durable, and all names. What lies below need not be written for that:
-// this machine is not going to lose its power.
-func (c *connection) sync(cancel <-chan struct{}, h *fuse.InHeader, n *inode) error {
-	if err := c.fault(volume.Sync, cancel, h, false, n); err == errKilled {
-		return err
-	} else if err != nil {
-		c.d.change(c.epoch, func() error {
-			c.d.failSync(n)
-			return nil
-		})
-		return err
-	}
-	return c.d.change(c.epoch, func() error {
-		c.d.syncData(n)
-		c.d.naming.Lock()
-		defer c.d.naming.Unlock()
-		c.d.commit()
-		return nil
-	})
-}
-
-func (c *connection) Fsync(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
-	return fuse.ToStatus(c.sync(cancel, &in.InHeader, c.at(in.NodeId)))
-}
-
-func (c *connection) FsyncDir(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
-	return c.Fsync(cancel, in)
 }
 
 // Flush is the end of one of several descriptors of an open file.
 func (c *connection) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status { return fuse.OK }
 
 func (c *connection) OpenDir(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
-	n := c.at(in.NodeId)
-	fd, err := n.open(unix.O_RDONLY | unix.O_DIRECTORY)
-	if err != nil {
-		return fuse.ToStatus(err)
-	}
-	out.Fh = c.open(n, fd, false)
-	return fuse.OK
+	return c.Open(cancel, in, out)
 }
 
 func (c *connection) ReadDir(cancel <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryList) fuse.Status {
@@ -549,13 +514,15 @@ func (c *connection) ReadDir(cancel <-chan struct{}, in *fuse.ReadIn, out *fuse.
 
 // list reads a directory from its beginning.
 func (f *file) list() error {
+	f.n.mu.Lock() // all who have it open share the offset
+	defer f.n.mu.Unlock()
 	f.entries = nil
-	if _, err := unix.Seek(f.fd, 0, 0); err != nil {
+	if _, err := unix.Seek(f.n.fd, 0, 0); err != nil {
 		return err
 	}
 	buf := make([]byte, 64<<10)
 	for {
-		n, err := unix.Getdents(f.fd, buf)
+		n, err := unix.Getdents(f.n.fd, buf)
 		if err != nil || n == 0 {
 			return err
 		}
@@ -571,28 +538,24 @@ func (f *file) list() error {
 
 func (c *connection) StatFs(cancel <-chan struct{}, h *fuse.InHeader, out *fuse.StatfsOut) fuse.Status {
 	var st syscall.Statfs_t
-	if err := syscall.Fstatfs(c.d.root.fd, &st); err != nil {
+	if err := syscall.Fstatfs(c.d.grave.fd, &st); err != nil {
 		return fuse.ToStatus(err)
 	}
 	out.FromStatfsT(&st)
-	if all := c.d.faults.Load(); all != nil {
-		for _, f := range *all {
-			if f.Full && f.Files == "" {
-				out.Bavail, out.Bfree = 0, 0
-			}
+	for _, f := range c.d.faults.Load().list() {
+		if f.Full && f.Files == "" {
+			out.Bavail, out.Bfree = 0, 0
 		}
 	}
 	return fuse.OK
 }
 
 func (c *connection) GetXAttr(cancel <-chan struct{}, h *fuse.InHeader, attr string, dest []byte) (uint32, fuse.Status) {
-	n, err := unix.Getxattr(c.at(h.NodeId).link(), attr, dest)
-	return uint32(max(n, 0)), fuse.ToStatus(err)
+	return c.fetch(h, func(n *inode) (int, error) { return unix.Getxattr(n.link(), attr, dest) })
 }
 
 func (c *connection) ListXAttr(cancel <-chan struct{}, h *fuse.InHeader, dest []byte) (uint32, fuse.Status) {
-	n, err := unix.Listxattr(c.at(h.NodeId).link(), dest)
-	return uint32(max(n, 0)), fuse.ToStatus(err)
+	return c.fetch(h, func(n *inode) (int, error) { return unix.Listxattr(n.link(), dest) })
 }
 
 func (c *connection) SetXAttr(cancel <-chan struct{}, in *fuse.SetXAttrIn, attr string, data []byte) fuse.Status {
@@ -614,6 +577,6 @@ func xattr(n *inode, attr string) func() error {
 	if err != nil {
 		return func() error { return unix.Removexattr(n.link(), attr) }
 	}
-	old = old[:size:size]
+	old = slices.Clone(old[:size])
 	return func() error { return unix.Setxattr(n.link(), attr, old, 0) }
 }

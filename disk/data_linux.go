@@ -2,6 +2,7 @@ package disk
 
 import (
 	"io"
+	"math"
 	"math/rand/v2"
 
 	"golang.org/x/sys/unix"
@@ -15,77 +16,150 @@ const (
 
 // data is what a file has to be given back after a power failure.
 type data struct {
-	dirty  bool             // something has changed since the last sync
-	size   int64            // at that time
-	blocks map[int64]*block // that have changed, by number; not those after size
-	lost   int              // how many of them are lost
+	dirty    bool            // something has changed since the last sync
+	size     int64           // at that time
+	reserved spans           // at that time
+	blocks   map[int64]block // that have changed, by number; not holes that have stayed holes
+
+	// What a journal has, and so becomes durable when any part of the file is synced:
+	resized int64 // the size without appends
+	cleared spans // truncated, punched or zeroed
 }
 
 // A block is one as the disk has it.
 type block struct {
-	old []byte // nil: zeros
+	old     slot
+	intact  int32 // bytes at its start that are durable, if it was only appended to
+	hole    bool  // it took no space
+	written bool  // and not just cleared
 	// lost is set when a sync has failed. The kernel then takes the page for
 	// written, so that the next sync succeeds without writing it. Only a new write
 	// to the page changes that.
 	lost bool
 }
 
-// touch notes that a file is about to change from off to end. fd is the file, open for
-// reading; n.mu is held.
-func (d *Disk) touch(n *inode, fd int, off, end int64) error {
+// markDirty precedes any change of a file's data. n.mu is held, by [Disk.edit].
+func (d *Disk) markDirty(n *inode) {
+	a := &n.data
+	if a.dirty || n.gone {
+		return
+	}
+	a.dirty, a.size, a.resized, a.reserved = true, n.stamp.size, n.stamp.size, d.reservation(n)
+	if a.blocks == nil { // else the disk knows it already, for what is lost
+		a.blocks = make(map[int64]block)
+		d.mu.Lock()
+		d.dirty[n] = true
+		n.refs++
+		d.mu.Unlock()
+	}
+}
+
+// save keeps block i of a dirty file, which is about to be written or cleared from off on.
+func (d *Disk) save(n *inode, fd int, i, off int64, write bool) error {
 	if n.gone {
 		return nil
 	}
-	a := &n.data
-	if !a.dirty {
-		var st unix.Stat_t
-		if err := unix.Fstat(fd, &st); err != nil {
+	a, start := &n.data, i*blockSize
+	b, saved := a.blocks[i]
+	if durable := min(blockSize, a.size-start); !saved && durable > 0 {
+		var old [blockSize]byte
+		_, err := pread(fd, old[:durable], start)
+		if err == nil {
+			b.old, err = d.undo.put(&old)
+		}
+		if err != nil {
 			return err
 		}
-		a.dirty, a.size = true, st.Size
-		if a.blocks == nil { // else the disk knows it already, for what is lost
-			a.blocks = make(map[int64]*block)
-			d.mu.Lock()
-			d.dirty[n] = true
-			n.refs++
-			d.mu.Unlock()
-		}
+		b.intact = int32(durable)
+		b.hole = b.old == 0 && d.needsSpace(n, fd, span{start, start + durable})
 	}
-	first, after := off/blockSize, (end+blockSize-1)/blockSize
-	if a.lost > 0 {
-		for i := first; i < after; i++ {
-			if b := a.blocks[i]; b != nil && b.lost {
-				b.lost = false
-				a.lost--
-			}
-		}
+	if off < start+int64(b.intact) {
+		b.intact = 0
 	}
-	after = min(after, (a.size+blockSize-1)/blockSize)
-	kept := int64(0)
-	for i := first; i < after; i++ {
-		if a.blocks[i] != nil {
-			continue
-		}
-		j := i + 1
-		for j < after && a.blocks[j] == nil {
-			j++
-		}
-		old := make([]byte, (j-i)*blockSize)
-		if _, err := pread(fd, old[:min(int64(len(old)), a.size-i*blockSize)], i*blockSize); err != nil {
+	b.lost, b.written = false, b.written || write
+	a.blocks[i] = b
+	return nil
+}
+
+// saveCleared keeps the blocks of a span that is about to be cleared. Holes cost nothing.
+func (d *Disk) saveCleared(n *inode, fd int, s span) error {
+	for off, ok := nextData(fd, s.off); ok && off < s.end; off, ok = nextData(fd, roundUp(off+1)) {
+		if err := d.save(n, fd, off/blockSize, off, false); err != nil {
 			return err
 		}
-		kept += int64(len(old))
-		for ; i < j; i++ {
-			a.blocks[i] = &block{old: old[:blockSize:blockSize]}
-			old = old[blockSize:]
-		}
-	}
-	if kept > 0 {
-		d.mu.Lock()
-		d.kept += kept
-		d.mu.Unlock()
 	}
 	return nil
+}
+
+// write writes to an open file.
+func (d *Disk) write(n *inode, b []byte, off int64) error {
+	return d.edit(n, func() error {
+		d.markDirty(n)
+		s := span{off, off + int64(len(b))}
+		for i := range s.blocks() {
+			if err := d.save(n, n.fd, i, off, true); err != nil {
+				return err
+			}
+		}
+		d.wrote(lastWrite{n, s.off, s.end})
+		return pwrite(n.fd, b, off)
+	})
+}
+
+// truncate sets the size of a pinned file, which fd has open for reading and writing.
+func (d *Disk) truncate(n *inode, fd int, size int64) error {
+	return d.edit(n, func() error {
+		cut := span{size, n.stamp.size}
+		if cut.off == cut.end {
+			return nil
+		}
+		d.markDirty(n)
+		if err := d.saveCleared(n, fd, cut); err != nil {
+			return err
+		}
+		d.wrote(lastWrite{})
+		if err := unix.Ftruncate(fd, size); err != nil {
+			return err
+		}
+		n.data.resized = size
+		if cut.off < cut.end {
+			n.data.cleared = n.data.cleared.with(cut)
+			d.setReservation(n, d.reservation(n).without(span{size, math.MaxInt64}))
+		}
+		return nil
+	})
+}
+
+// clearingModes are the modes of fallocate that change data.
+const clearingModes = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_ZERO_RANGE
+
+// allocate is fallocate on an open file.
+func (d *Disk) allocate(n *inode, mode uint32, s span) error {
+	return d.edit(n, func() error {
+		d.markDirty(n)
+		if mode&clearingModes != 0 {
+			if err := d.saveCleared(n, n.fd, s); err != nil {
+				return err
+			}
+		}
+		d.wrote(lastWrite{})
+		if err := unix.Fallocate(n.fd, mode, s.off, s.end-s.off); err != nil {
+			return err
+		}
+		a := &n.data
+		if mode&clearingModes != 0 {
+			a.cleared = a.cleared.with(s)
+		}
+		if mode&unix.FALLOC_FL_KEEP_SIZE == 0 {
+			a.resized = max(a.resized, s.end)
+		}
+		if mode&unix.FALLOC_FL_PUNCH_HOLE != 0 {
+			d.setReservation(n, d.reservation(n).without(span{roundUp(s.off), roundDown(s.end)}))
+		} else {
+			d.setReservation(n, d.reservation(n).with(span{roundDown(s.off), roundUp(s.end)}))
+		}
+		return nil
+	})
 }
 
 // syncData makes a file's data durable, but for what is lost.
@@ -96,59 +170,116 @@ func (d *Disk) syncData(n *inode) {
 	if !a.dirty {
 		return
 	}
-	a.dirty = false
-	freed := int64(0)
-	for i, b := range a.blocks {
-		if !b.lost {
-			freed += int64(len(b.old))
-			delete(a.blocks, i)
-		}
+	a.dirty, a.cleared = false, nil
+	for i := range a.blocks {
+		d.syncBlock(a, i)
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.kept -= freed
-	if d.last.n == n {
-		d.last.n = nil
-	}
+	d.complete(n)
 	if len(a.blocks) == 0 {
 		d.clean(n)
 	}
 }
 
-// clean forgets what is known of a file's data. n.mu and d.mu are held.
+func (d *Disk) syncBlock(a *data, i int64) {
+	if b := a.blocks[i]; !b.lost {
+		d.undo.release(b.old)
+		delete(a.blocks, i)
+	}
+}
+
+// syncSpan makes the blocks of a synchronous write durable, with the metadata that it takes to read
+// them. Other writes to the file stay unsynced.
+func (d *Disk) syncSpan(n *inode, s span) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	a := &n.data
+	if !a.dirty {
+		return nil
+	}
+	for i := range s.blocks() {
+		d.syncBlock(a, i)
+	}
+	if err := d.syncCleared(a); err != nil {
+		return err
+	}
+	a.resized = max(a.resized, min(roundUp(s.end), n.stamp.size))
+	a.size, a.reserved = a.resized, d.reservation(n)
+	d.complete(n)
+	if len(a.blocks) == 0 && a.size == n.stamp.size {
+		d.clean(n)
+	}
+	return nil
+}
+
+// syncCleared makes truncations and punched holes durable.
+func (d *Disk) syncCleared(a *data) error {
+	if a.cleared == nil {
+		return nil
+	}
+	var old [blockSize]byte
+	for i, b := range a.blocks {
+		if !b.written && !b.lost {
+			d.syncBlock(a, i)
+			continue
+		}
+		if err := d.undo.get(b.old, &old); err != nil {
+			return err
+		}
+		for _, s := range a.cleared {
+			if from, to := max(s.off-i*blockSize, 0), min(s.end-i*blockSize, blockSize); from < to {
+				clear(old[from:to])
+			}
+		}
+		cleared, err := d.undo.put(&old)
+		if err != nil {
+			return err
+		}
+		d.undo.release(b.old)
+		b.old = cleared
+		a.blocks[i] = b
+	}
+	a.cleared = nil
+	return nil
+}
+
+// complete notes that no write to a file can be torn any more.
+func (d *Disk) complete(n *inode) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.last.n == n {
+		d.last.n = nil
+	}
+}
+
+// clean forgets what is known of a file's data. n.mu is held.
 func (d *Disk) clean(n *inode) {
+	for _, b := range n.data.blocks {
+		d.undo.release(b.old)
+	}
 	n.data = data{}
+	d.complete(n)
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if d.dirty[n] {
 		delete(d.dirty, n)
 		d.drop(n, 1)
 	}
 }
 
-// failSync notes that a sync has failed: what has changed since the last one is lost.
-func (d *Disk) failSync(n *inode) {
+// wholeFile is the span of fsync.
+var wholeFile = span{0, math.MaxInt64}
+
+// failSync notes that a sync has failed: what has changed in its span since the last one is lost.
+func (d *Disk) failSync(n *inode, s span) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	a := &n.data
-	if !a.dirty {
-		return
-	}
-	var st unix.Stat_t
-	if unix.Fstat(n.fd, &st) == nil {
-		for i := (a.size + blockSize - 1) / blockSize; i*blockSize < st.Size; i++ {
-			if a.blocks[i] == nil {
-				a.blocks[i] = &block{}
-			}
+	for i, b := range n.data.blocks {
+		if s.off < (i+1)*blockSize && i*blockSize < s.end {
+			b.lost = true
+			n.data.blocks[i] = b
 		}
 	}
-	for _, b := range a.blocks {
-		b.lost = true
-	}
-	a.lost = len(a.blocks)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.last.n == n {
-		d.last.n = nil
-	}
+	d.complete(n)
 }
 
 // A lastWrite is the one that a power failure may interrupt.
@@ -201,6 +332,7 @@ func (d *Disk) revert(n *inode, w lastWrite, torn int64) (lost int64, err error)
 	size := st.Size
 	if a.dirty {
 		size = a.size
+		d.setReservation(n, a.reserved)
 	}
 	var piece []byte
 	if w.n == n && a.dirty && w.off <= a.size && torn > w.off {
@@ -211,25 +343,28 @@ func (d *Disk) revert(n *inode, w lastWrite, torn int64) (lost int64, err error)
 		}
 		piece = piece[:k]
 	}
-	zeros := make([]byte, blockSize)
-	for i, b := range a.blocks {
-		if !a.dirty && !b.lost {
-			continue
-		}
-		old := b.old
-		if old == nil {
-			old = zeros
-		}
-		if i*blockSize < size {
-			lost += min(blockSize, size-i*blockSize)
-		}
-		if err := pwrite(fd, old, i*blockSize); err != nil {
+	if size != st.Size {
+		if err := unix.Ftruncate(fd, size); err != nil {
 			return 0, err
 		}
 	}
-	lost += max(0, st.Size-size)
-	if err := unix.Ftruncate(fd, size); err != nil {
-		return 0, err
+	var old [blockSize]byte
+	for i, b := range a.blocks {
+		start := i * blockSize
+		end := size
+		if b.written {
+			end = max(size, st.Size)
+		}
+		lost += max(0, min(blockSize, end-start)-int64(b.intact))
+		if start >= size || b.hole && unix.Fallocate(fd, unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, start, blockSize) == nil {
+			continue
+		}
+		if err := d.undo.get(b.old, &old); err != nil {
+			return 0, err
+		}
+		if err := pwrite(fd, old[:min(blockSize, size-start)], start); err != nil {
+			return 0, err
+		}
 	}
 	if len(piece) > 0 {
 		lost = max(0, lost-int64(len(piece)))

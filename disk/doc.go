@@ -8,9 +8,9 @@
 //
 // # What is durable
 //
-//   - Data of a file: when that file was synced, by fsync, fdatasync, msync, or a write with
-//     O_SYNC or O_DSYNC. Until then the file has its old bytes and its old size; a new one is
-//     empty.
+//   - Data of a file: when that file was synced, by fsync, fdatasync or msync. Until then the file
+//     has its old bytes and its old size; a new one is empty. A write with O_SYNC or O_DSYNC syncs
+//     only the blocks of 4 KiB that it touches.
 //   - Names, modes, owners and extended attributes: when anything on the disk was synced. The
 //     journal of ext4 does the same: it keeps the order of these changes. A power failure undoes
 //     those after the last sync, the newest first.
@@ -20,8 +20,8 @@
 //     Linux does so: it takes the pages for written.
 //
 // sync(2) and syncfs(2) do not reach the server of a FUSE file system: they make nothing durable.
-// When more than 1 GiB is kept to go back, everything becomes durable, and so do names after 10,000
-// changes: a kernel writes back by itself after some time.
+// Nor does time or the amount of unsynced data. What is changed in the directory from outside counts
+// as synced.
 //
 // Nothing is written through to the machine's own disk for a sync, so syncs take microseconds.
 package disk

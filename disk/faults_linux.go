@@ -2,6 +2,7 @@ package disk
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -15,19 +16,35 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// SetFaults has the disk have these faults and no others.
+// A faultSet is the faults between two calls of SetFaults.
+type faultSet struct {
+	all      []volume.Fault
+	replaced chan struct{} // closed by the second
+}
+
+func (s *faultSet) list() []volume.Fault {
+	if s == nil {
+		return nil
+	}
+	return s.all
+}
+
+// SetFaults has the disk have these faults and no others. The new delays also apply to the
+// operations that are waiting.
 func (d *Disk) SetFaults(faults []volume.Fault) {
-	before := d.faults.Load()
+	before := d.faults.Load().list()
 	for _, f := range faults {
-		if before == nil || !slices.Contains(*before, f) {
+		if !slices.Contains(before, f) {
 			d.hits.Delete(f.ID) // an earlier test may have used the ID
 		}
 	}
-	if len(faults) == 0 {
-		d.faults.Store(nil)
-		return
+	var next *faultSet
+	if len(faults) > 0 {
+		next = &faultSet{faults, make(chan struct{})}
 	}
-	d.faults.Store(&faults)
+	if old := d.faults.Swap(next); old != nil {
+		close(old.replaced)
+	}
 }
 
 // counter returns the hits of a fault.
@@ -38,35 +55,43 @@ func (d *Disk) counter(id int) *atomic.Int64 {
 
 // A request is what the disk is asked for.
 type request struct {
-	op     volume.Op
-	header *fuse.InHeader
-	cancel <-chan struct{}
-	room   bool          // it needs room on the disk
-	name   func() string // of the file
+	op        volume.Op
+	header    *fuse.InHeader
+	cancel    <-chan struct{}
+	room      bool     // it needs room on the disk
+	writeback bool     // of mapped pages, which no signal interrupts
+	targets   []entry  // each a name in dir, or dir itself, which may be a file then
+	names     []string // of the targets, once they were needed
 }
 
-// fault has a request take longer, and returns the error that it is to fail with.
-func (d *Disk) fault(r request) error {
-	all := d.faults.Load()
-	if all == nil {
-		return nil
+// selects reports whether a fault applies to a request.
+func (d *Disk) selects(f volume.Fault, r *request) bool {
+	if f.Ops != 0 && f.Ops&r.op == 0 {
+		return false
 	}
-	var (
-		name  string
-		delay time.Duration
-		err   error
-	)
-	for _, f := range *all {
-		if f.Ops != 0 && f.Ops&r.op == 0 {
+	if f.Files == "" {
+		return true
+	}
+	if r.names == nil {
+		for _, e := range r.targets {
+			r.names = append(r.names, d.path(e.dir, e.name))
+		}
+	}
+	i := slices.IndexFunc(r.names, f.Matches)
+	if i >= 0 {
+		d.see(r.names[i])
+	}
+	return i >= 0
+}
+
+// inject has a request take longer, and returns the error that it is to fail with.
+func (c *connection) inject(r request) (err error) {
+	d, slow := c.d, false
+	for _, f := range d.faults.Load().list() {
+		if !d.selects(f, &r) {
 			continue
 		}
-		if f.Files != "" && name == "" {
-			name = r.name()
-		}
-		if !f.Matches(name) {
-			continue
-		}
-		delay = max(delay, f.Delay)
+		slow = slow || f.Delay > 0
 		switch {
 		case err == nil && f.Errno != 0:
 			err = f.Errno
@@ -77,7 +102,7 @@ func (d *Disk) fault(r request) error {
 		}
 		d.counter(f.ID).Add(1)
 	}
-	if delay > 0 && !wait(r, delay) {
+	if slow && !c.wait(&r) {
 		return errKilled
 	}
 	return err
@@ -89,42 +114,66 @@ const killedPause = 5 * time.Millisecond
 // errKilled is of a request that nobody waits for any more, and that has not begun.
 const errKilled = unix.EINTR
 
-// wait waits, but not for a process that has been killed, of which it returns false: it cannot end
-// before it has its answer. Other signals also interrupt a request, and the kernel says so only
-// once.
-func wait(r request, delay time.Duration) bool {
-	over := time.NewTimer(delay)
-	defer over.Stop()
-	select {
-	case <-over.C:
-		return true
-	case <-r.cancel:
-	}
-	look := time.NewTicker(killedPause)
-	defer look.Stop()
-	for !killed(r.header.Pid) {
-		select {
-		case <-over.C:
+// wait delays a request for as long as the current faults say. It returns false if the caller has
+// been killed: that cannot exit before it has its answer. Other signals also interrupt a request,
+// and the kernel says so only once.
+func (c *connection) wait(r *request) bool {
+	begin, cancel, interrupted := time.Now(), r.cancel, false
+	for {
+		exiting := c.exiting.Load()
+		if !r.writeback && (interrupted || exiting) && killed(r.header.Pid) {
+			return false
+		}
+		// An exiting process waits until its mapped pages are written, as it would not on a real disk.
+		if exiting && r.op != volume.Sync {
 			return true
-		case <-look.C:
+		}
+		faults, delay := c.d.faults.Load(), time.Duration(0)
+		for _, f := range faults.list() {
+			if f.Delay > delay && c.d.selects(f, r) {
+				delay = f.Delay
+			}
+		}
+		left := delay - time.Since(begin)
+		if left <= 0 {
+			return true
+		}
+		select {
+		case <-faults.replaced:
+		case <-cancel:
+			cancel, interrupted = nil, true
+		case <-time.After(min(left, killedPause)):
+			if (r.writeback || left > killedPause) && c.pid != 0 && allKilled(c.pid) {
+				c.exiting.Store(true)
+			}
 		}
 	}
-	return false
+}
+
+// allKilled reports whether all threads of a process have exited or are about to.
+func allKilled(pid int) bool {
+	if !killed(uint32(pid)) {
+		return false
+	}
+	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
+	return !slices.ContainsFunc(threads, func(e os.DirEntry) bool {
+		tid, _ := strconv.Atoi(e.Name())
+		return !killed(uint32(tid))
+	})
 }
 
 // killed reports whether a thread has ended or is about to.
 func killed(tid uint32) bool {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", tid))
 	if err != nil {
+		return !errors.Is(err, unix.EMFILE)
+	}
+	if !bytes.Contains(status, []byte("\nVmSize:")) { // it is releasing its memory, or has
 		return true
 	}
 	for line := range bytes.Lines(status) {
 		name, value, _ := bytes.Cut(line, []byte(":"))
 		switch string(name) {
-		case "State":
-			if bytes.ContainsAny(value, "ZX") {
-				return true
-			}
 		case "SigPnd", "ShdPnd":
 			set, _ := strconv.ParseUint(string(bytes.TrimSpace(value)), 16, 64)
 			if set&(1<<(unix.SIGKILL-1)) != 0 {

@@ -3,6 +3,7 @@ package disk
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"golang.org/x/sys/unix"
@@ -11,24 +12,34 @@ import (
 // A change is one of names, or of what else a journal has: modes, owners, extended
 // attributes.
 type change struct {
-	what  func() string // as "create a"; asked when all later changes have been undone
-	undo  func() error
-	uses  []*inode // that must stay open for that
-	grave string   // the name of what was removed; "" if nothing was
-	size  int64    // of that, in bytes
+	what    func() string // as "create a"; asked when all later changes have been undone
+	undo    func() error
+	uses    []*inode // that are pinned for that
+	grave   string   // the name of what was removed, which is uses[0]; "" if nothing was
+	entries []entry  // as the change has left them
+	creates *inode   // nil unless it is the first name of this
 }
 
-// keptNames is how many changes of names are kept to go back. More of them become durable, as when a
-// journal is written, which ext4 does every five seconds: each keeps an inode open.
-const keptNames = 10000
+// An entry is a name in a directory, and what it leads to.
+type entry struct {
+	dir  *inode
+	name string
+	n    *inode // nil: nothing
+}
 
-// begin is for whoever is going to change names, and to note it. It returns what ends that.
-func (d *Disk) begin() (end func()) {
+// begin is for whoever is going to change names in pinned directories, and to note it. It returns
+// what ends that.
+func (d *Disk) begin(dirs ...*inode) (end func()) {
 	d.naming.Lock()
-	if len(d.names) > keptNames {
-		d.commit()
+	for _, dir := range dirs {
+		d.reconcile(dir)
 	}
-	return d.naming.Unlock
+	return func() {
+		for _, dir := range dirs {
+			dir.restamp()
+		}
+		d.naming.Unlock()
+	}
 }
 
 // note has a change be undone by a power failure. d.naming is held.
@@ -45,16 +56,21 @@ func (d *Disk) note(c change) {
 func (d *Disk) forget(c change) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.kept -= c.size
+	if c.creates != nil {
+		c.creates.fresh = false
+	}
 	for _, n := range c.uses {
 		d.drop(n, 1)
 	}
 }
 
 // commit makes all changes of names durable. d.naming is held, or d.power for writing.
-func (d *Disk) commit() {
-	names := d.names
-	d.names = nil
+func (d *Disk) commit() { d.commitFirst(len(d.names)) }
+
+// commitFirst is commit for the oldest changes.
+func (d *Disk) commitFirst(count int) {
+	names := d.names[:count]
+	d.names = append([]change(nil), d.names[count:]...)
 	for _, c := range names {
 		if c.grave != "" {
 			d.exhume(c)
@@ -65,87 +81,122 @@ func (d *Disk) commit() {
 
 // exhume removes for good what has been removed.
 func (d *Disk) exhume(c change) {
-	if unix.Unlinkat(d.grave, c.grave, 0) != nil {
-		unix.Unlinkat(d.grave, c.grave, unix.AT_REMOVEDIR)
-	}
 	n := c.uses[0]
+	var st unix.Stat_t
+	last := n.isDir || unix.Fstatat(d.grave.fd, c.grave, &st, unix.AT_SYMLINK_NOFOLLOW) == nil && st.Nlink == 1
+	d.unlink(entry{d.grave, c.grave, n})
+	d.mu.Lock()
+	n.buried--
+	d.mu.Unlock()
+	if last {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.gone = true
+		d.clean(n)
+	}
+}
+
+// reclaim frees the space of a temporary file that the kernel has forgotten. Otherwise a node that
+// never syncs would fill the machine's disk with the files that it has removed.
+func (d *Disk) reclaim(n *inode) {
+	defer d.begin()()
+	var st unix.Stat_t
+	d.mu.Lock()
+	named := n.buried == 0 && d.locations[n.key] != nil
+	d.mu.Unlock()
+	if named || d.pin(n) != nil {
+		return
+	}
+	defer d.unpin(n)
+	if unix.Fstat(n.fd, &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG || int(st.Nlink) > n.buried {
+		return
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	n.buried--
-	var st unix.Stat_t
-	if unix.Fstat(n.fd, &st) == nil && st.Nlink == 0 {
-		n.gone = true
-		for _, b := range n.data.blocks {
-			d.kept -= int64(len(b.old))
-		}
+	if st.Nlink == 0 || n.fresh && unix.Truncate(n.link(), 0) == nil {
+		n.stamp = stampOf(n.fd)
 		d.clean(n)
+		d.setReservation(n, nil)
 	}
 }
 
 // path is the path of a name below the root.
 func (d *Disk) path(dir *inode, name string) string { return filepath.Join(d.name(dir), name) }
 
-// created notes a new name.
-func (d *Disk) created(what string, dir *inode, name string) {
-	d.note(change{
-		what: func() string { return what + " " + d.path(dir, name) },
-		undo: func() error {
-			err := unix.Unlinkat(dir.fd, name, 0)
-			if err == unix.EISDIR || err == unix.EPERM {
-				// What somebody else has put there goes with it.
-				return os.RemoveAll(filepath.Join(dir.link(), name))
-			}
-			if err == unix.ENOENT { // somebody else has removed it
-				return nil
-			}
-			return err
-		},
-		uses: []*inode{dir},
-	})
+// unlink removes an entry of a pinned directory.
+func (d *Disk) unlink(e entry) error {
+	d.mu.Lock()
+	d.vacate(e.n.key, location{e.dir.key, e.name})
+	d.mu.Unlock()
+	if e.n.isDir {
+		return unix.Unlinkat(e.dir.fd, e.name, unix.AT_REMOVEDIR)
+	}
+	return unix.Unlinkat(e.dir.fd, e.name, 0)
 }
 
-// bury moves a name to where it can come back from. to is the name that it had.
-func (d *Disk) bury(dir *inode, name string, toDir *inode, to string) error {
-	n, err := d.find(dir.fd, name)
-	if err != nil {
+// swap exchanges what two entries lead to, of which b may be vacant. All inodes are pinned.
+func (d *Disk) swap(a, b entry) error {
+	flags := uint(unix.RENAME_EXCHANGE)
+	if b.n == nil {
+		flags = 0
+	}
+	d.mu.Lock() // so that nobody reopens an inode by its old location
+	defer d.mu.Unlock()
+	if err := unix.Renameat2(a.dir.fd, a.name, b.dir.fd, b.name, flags); err != nil {
 		return err
 	}
-	defer d.release(n, 1)
+	from, to := location{a.dir.key, a.name}, location{b.dir.key, b.name}
+	d.vacate(a.n.key, from)
+	d.locate(a.n.key, to)
+	if b.n != nil {
+		d.vacate(b.n.key, to)
+		d.locate(b.n.key, from)
+	}
+	return nil
+}
+
+// holding returns the entry with another inode.
+func (e entry) holding(n *inode) entry { return entry{e.dir, e.name, n} }
+
+// bury moves an entry to where it can come back from, to the vacant entry home.
+func (d *Disk) bury(e, home entry) error {
+	n := e.n
 	d.buried++
-	grave := strconv.Itoa(d.buried)
-	if err := unix.Renameat(dir.fd, name, d.grave, grave); err != nil {
+	grave := entry{d.grave, strconv.Itoa(d.buried), nil}
+	if err := d.swap(e, grave); err != nil {
 		return err
 	}
-	var st unix.Stat_t
-	unix.Fstat(n.fd, &st)
 	d.mu.Lock()
 	n.buried++
-	d.kept += st.Size
 	d.mu.Unlock()
 	d.note(change{
-		what: func() string { return "remove " + d.path(toDir, to) },
+		what: func() string { return "remove " + d.path(home.dir, home.name) },
 		undo: func() error {
 			d.mu.Lock()
 			n.buried--
 			d.mu.Unlock()
-			return unix.Renameat(d.grave, grave, toDir.fd, to)
+			return d.swap(grave.holding(n), home)
 		},
-		uses: []*inode{n, toDir}, grave: grave, size: st.Size,
+		uses: []*inode{n, home.dir}, grave: grave.name, entries: []entry{home},
 	})
 	return nil
 }
 
 // remove removes a name. A directory must be empty.
 func (d *Disk) remove(dir *inode, name string, isDir bool) error {
-	defer d.begin()()
+	defer d.begin(dir)()
 	if isDir {
 		if err := mustBeEmpty(dir, name); err != nil {
 			return err
 		}
 	}
-	return d.bury(dir, name, dir, name)
+	n, err := d.find(dir, name)
+	if err != nil {
+		return err
+	}
+	defer d.unpin(n)
+	d.reconcile(n)
+	return d.bury(entry{dir, name, n}, entry{dir, name, nil})
 }
 
 func mustBeEmpty(dir *inode, name string) error {
@@ -161,67 +212,94 @@ func mustBeEmpty(dir *inode, name string) error {
 }
 
 // rename renames as renameat2 does.
-func (d *Disk) rename(from *inode, old string, to *inode, name string, flags uint) error {
-	defer d.begin()()
-	renamed := func(flags uint) {
-		d.note(change{
-			what: func() string { return "rename " + d.path(from, old) + " to " + d.path(to, name) },
-			undo: func() error { return unix.Renameat2(to.fd, name, from.fd, old, flags) },
-			uses: []*inode{from, to},
-		})
+func (d *Disk) rename(from *inode, old string, to *inode, name string, flags uint) (err error) {
+	if flags&^(unix.RENAME_EXCHANGE|unix.RENAME_NOREPLACE) != 0 {
+		return unix.EINVAL
 	}
-	if flags != 0 {
-		err := unix.Renameat2(from.fd, old, to.fd, name, flags)
-		if err == nil {
-			renamed(flags & unix.RENAME_EXCHANGE)
-		}
+	defer d.begin(from, to)()
+	exchange := flags&unix.RENAME_EXCHANGE != 0
+	a, b := entry{from, old, nil}, entry{to, name, nil}
+	if a.n, err = d.find(from, old); err != nil {
 		return err
 	}
-	var a, b unix.Stat_t
-	if err := unix.Fstatat(from.fd, old, &a, unix.AT_SYMLINK_NOFOLLOW); err != nil {
+	defer d.unpin(a.n)
+	d.reconcile(a.n)
+	if b.n, err = d.find(to, name); err == nil {
+		defer d.unpin(b.n)
+		d.reconcile(b.n)
+	} else if err != unix.ENOENT || exchange {
 		return err
 	}
-	switch err := unix.Fstatat(to.fd, name, &b, unix.AT_SYMLINK_NOFOLLOW); {
-	case err == unix.ENOENT:
-		if err := unix.Renameat(from.fd, old, to.fd, name); err != nil {
-			return err
-		}
-		renamed(0)
+	switch {
+	case b.n != nil && flags&unix.RENAME_NOREPLACE != 0:
+		return unix.EEXIST
+	case a.n == b.n: // two names of one file: both stay
 		return nil
-	case err != nil:
-		return err
-	case a.Dev == b.Dev && a.Ino == b.Ino: // two names of one file: both stay
-		return nil
-	}
-	if b.Mode&unix.S_IFMT == unix.S_IFDIR {
-		if a.Mode&unix.S_IFMT != unix.S_IFDIR {
-			return unix.EISDIR
-		}
+	case b.n == nil || exchange:
+	case b.n.isDir && !a.n.isDir:
+		return unix.EISDIR
+	case a.n.isDir && !b.n.isDir:
+		return unix.ENOTDIR
+	case b.n.isDir:
 		if err := mustBeEmpty(to, name); err != nil {
 			return err
 		}
-	} else if a.Mode&unix.S_IFMT == unix.S_IFDIR {
-		return unix.ENOTDIR
 	}
 	// At no time is there nothing by the new name, for whoever looks from outside.
-	if err := unix.Renameat2(from.fd, old, to.fd, name, unix.RENAME_EXCHANGE); err != nil {
+	if err := d.swap(a, b); err != nil {
 		return err
 	}
-	if err := d.bury(from, old, to, name); err != nil {
-		unix.Renameat2(from.fd, old, to.fd, name, unix.RENAME_EXCHANGE)
-		return err
+	a.n, b.n = b.n, a.n
+	if a.n != nil && !exchange {
+		if err := d.bury(a, b.holding(nil)); err != nil {
+			d.swap(b, a)
+			return err
+		}
+		a.n = nil
 	}
-	renamed(0)
+	d.note(change{
+		what:    func() string { return "rename " + d.path(from, old) + " to " + d.path(to, name) },
+		undo:    func() error { return d.swap(b, a) },
+		uses:    slices.DeleteFunc([]*inode{from, to, a.n, b.n}, func(n *inode) bool { return n == nil }),
+		entries: []entry{a, b},
+	})
+	for _, e := range []entry{a, b} {
+		if e.n != nil && e.n.isDir {
+			e.n.restamp() // its ".." has changed
+			d.survey(d.path(e.dir, e.name))
+		}
+	}
 	return nil
 }
 
-// make has f make a name, and notes it.
+// make has f make a name, and notes it. what is "create" or "link".
 func (d *Disk) make(what string, dir *inode, name string, f func() error) error {
-	defer d.begin()()
+	defer d.begin(dir)()
 	if err := f(); err != nil {
 		return err
 	}
-	d.created(what, dir, name)
+	n, err := d.find(dir, name)
+	if err != nil {
+		os.Remove(filepath.Join(dir.link(), name)) // or it would be durable
+		return err
+	}
+	defer d.unpin(n)
+	e := entry{dir, name, n}
+	c := change{
+		what: func() string { return what + " " + d.path(dir, name) },
+		undo: func() error {
+			if err := d.unlink(e); err != unix.ENOTEMPTY { // what somebody else has put there stays
+				return err
+			}
+			return nil
+		},
+		uses: []*inode{dir, n}, entries: []entry{e},
+	}
+	if what == "create" {
+		n.fresh, c.creates = true, n
+	}
+	d.reconcile(n)
+	d.note(c)
 	return nil
 }
 

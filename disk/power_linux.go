@@ -23,12 +23,19 @@ func (d *Disk) PowerOff(seed uint64) (volume.Lost, error) {
 		lost volume.Lost
 		errs []error
 	)
+	if err := d.followRoot(); errors.Is(err, unix.ENOENT) {
+		d.abandon()
+	} else if err != nil {
+		return lost, err
+	}
+	d.reconcileAll()
+	lost.Kept, d.kept = d.kept, nil
 	names := d.names
 	d.names = nil
 	for _, c := range slices.Backward(names) {
 		what := c.what()
 		lost.Names = append(lost.Names, what)
-		if err := c.undo(); err != nil {
+		if err := d.with(c.undo, c.uses...); err != nil && err != unix.ESTALE { // removed from outside
 			errs = append(errs, fmt.Errorf("undo %s: %w", what, err))
 		}
 	}
@@ -36,28 +43,34 @@ func (d *Disk) PowerOff(seed uint64) (volume.Lost, error) {
 	last := d.last
 	d.last = lastWrite{}
 	torn := last.tear(rand.New(rand.NewPCG(seed, 0)))
+	var resized []string
 	for _, n := range d.unsynced() {
-		var st unix.Stat_t
-		if unix.Fstat(n.fd, &st) == nil && st.Nlink > 0 {
-			bytes, err := d.revert(n, last, torn)
-			name := d.name(n)
-			if err != nil {
-				errs = append(errs, fmt.Errorf("undo what was written to %s: %w", name, err))
+		name := d.name(n)
+		err := d.with(func() error {
+			var st unix.Stat_t
+			if err := unix.Fstat(n.fd, &st); err != nil || st.Nlink == 0 || name == "" {
+				return err
 			}
+			bytes, err := d.revert(n, last, torn)
 			if bytes > 0 {
 				lost.Files = append(lost.Files, volume.LostFile{Name: name, Bytes: bytes})
+			} else if stampOf(n.fd).size != st.Size {
+				resized = append(resized, "size of "+name)
 			}
+			return err
+		}, n)
+		if err != nil && err != unix.ESTALE {
+			errs = append(errs, fmt.Errorf("undo what was written to %s: %w", name, err))
 		}
 		n.mu.Lock()
-		d.mu.Lock()
 		d.clean(n)
-		d.mu.Unlock()
 		n.mu.Unlock()
 	}
+	slices.Sort(resized)
+	lost.Names = append(lost.Names, resized...)
 	for _, c := range names {
 		d.forget(c)
 	}
-	d.kept = 0
 	slices.SortFunc(lost.Files, func(a, b volume.LostFile) int { return strings.Compare(a.Name, b.Name) })
 	return lost, errors.Join(errs...)
 }

@@ -59,7 +59,7 @@ func (s *server) answer(r volume.Request, fds []int) (a volume.Reply, err error)
 			passfd.CloseAll(fds)
 			return a, errors.New("there is no descriptor of /dev/fuse")
 		}
-		return a, s.mount(fds[0])
+		return a, s.mount(fds[0], r.PID)
 	case volume.OpAwait:
 		return a, s.await()
 	case volume.OpPowerOff:
@@ -67,6 +67,9 @@ func (s *server) answer(r volume.Request, fds []int) (a volume.Reply, err error)
 		return a, err
 	case volume.OpHits:
 		a.Hits = s.d.counter(r.Fault).Load()
+		return a, nil
+	case volume.OpMatch:
+		a.Matched, a.Names = s.d.match(r.Pattern)
 		return a, nil
 	case volume.OpFaults:
 		s.d.SetFaults(r.Faults)
@@ -78,13 +81,13 @@ func (s *server) answer(r volume.Request, fds []int) (a volume.Reply, err error)
 }
 
 // mount returns when a mount can be used.
-func (s *server) mount(fd int) error {
+func (s *server) mount(fd, pid int) error {
 	ended, ready := make(chan struct{}), make(chan error, 1)
 	s.mu.Lock()
 	s.mounts[ended] = true
 	s.mu.Unlock()
 	go func() {
-		ready <- s.d.Serve(fd, func() { ready <- nil })
+		ready <- s.d.serve(fd, pid, func() { ready <- nil })
 		s.mu.Lock()
 		delete(s.mounts, ended)
 		s.mu.Unlock()

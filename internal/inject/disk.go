@@ -5,6 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/distkit/dist/internal/fault"
@@ -16,14 +21,33 @@ import (
 type disks struct {
 	lease Lease
 
-	mu     sync.Mutex
-	faulty map[int]bool // by node
+	mu        sync.Mutex
+	faulty    map[int]bool     // by node
+	matched   map[string]bool  // patterns that have selected a file
+	unmatched map[string][]int // the others, with the nodes that they were used on
+}
+
+// relativePattern rewrites a pattern that starts with a node's directory, or stands for all of it.
+func relativePattern(pattern, dir string) string {
+	if path.IsAbs(pattern) {
+		resolved, _ := filepath.EvalSymlinks(dir) // as the node's getcwd has it
+		for _, prefix := range []string{dir, resolved} {
+			if rest, ok := strings.CutPrefix(path.Clean(pattern)+"/", prefix+"/"); ok && prefix != "" {
+				pattern = "./" + strings.TrimSuffix(rest, "/")
+				break
+			}
+		}
+	}
+	if path.Clean(pattern) == "." {
+		return ""
+	}
+	return pattern
 }
 
 // diskFault translates an active op for the file system.
-func diskFault(op fault.Op) volume.Fault {
+func diskFault(op fault.Op, dir string) volume.Fault {
 	a := op.Args
-	f := volume.Fault{ID: op.ID, Files: a.Files}
+	f := volume.Fault{ID: op.ID, Files: relativePattern(a.Files, dir)}
 	if a.Reads {
 		f.Ops |= volume.Read
 	}
@@ -46,9 +70,10 @@ func diskFault(op fault.Op) volume.Fault {
 
 func (d *disks) Execute(_ context.Context, c fault.Change) (r fault.Result, err error) {
 	node, id := c.Node(), c.Op.ID
+	dir := d.lease.Info().Nodes[node].Dir
 	var faults []volume.Fault
 	for _, op := range c.After.On(fault.Disk, node) {
-		faults = append(faults, diskFault(op))
+		faults = append(faults, diskFault(op, dir))
 	}
 	err = d.lease.onDisk(func(own *cluster.Hold) error {
 		r.Count = func() int64 { return own.DiskHits(node, id) }
@@ -62,10 +87,39 @@ func (d *disks) Execute(_ context.Context, c fault.Change) (r fault.Result, err 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.faulty == nil {
-		d.faulty = make(map[int]bool)
+		d.faulty, d.matched, d.unmatched = make(map[int]bool), make(map[string]bool), make(map[string][]int)
 	}
 	d.faulty[node] = faults != nil
+	if p := relativePattern(c.Op.Args.Files, dir); p != "" && !d.matched[p] {
+		if !slices.Contains(d.unmatched[p], node) {
+			d.unmatched[p] = append(d.unmatched[p], node)
+		}
+		d.checkPattern(p) // now, too: the test may remove the file before the node has looked at it
+	}
 	return r, nil
+}
+
+// checkPattern returns an error unless a pattern has matched a file so far. One of the nodes that it
+// was used on is enough: it is often chance which replica writes a snapshot. d.mu is held.
+func (d *disks) checkPattern(pattern string) error {
+	var found []string
+	for _, node := range d.unmatched[pattern] {
+		var names []string
+		name := d.lease.Info().Nodes[node].Name
+		err := d.lease.onDisk(func(own *cluster.Hold) (err error) {
+			d.matched[pattern], names, err = own.DiskMatch(node, pattern)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("check whether Files(%q) matched a file of %s: %w", pattern, name, err)
+		}
+		if d.matched[pattern] {
+			delete(d.unmatched, pattern)
+			return nil
+		}
+		found = append(found, name+" had "+cmp.Or(strings.Join(names, ", "), "no files"))
+	}
+	return fault.Ineffective(fmt.Errorf("Files(%q) matched no file at any time of the test, so its disk fault tested nothing: correct the pattern (one with a slash starts at the node's directory), or run until the file exists; %s", pattern, strings.Join(found, "; ")))
 }
 
 func (d *disks) Close() error {
@@ -79,6 +133,9 @@ func (d *disks) Close() error {
 		if err := d.lease.onDisk(func(own *cluster.Hold) error { return own.SetDiskFaults(node, nil) }); err != nil {
 			errs = append(errs, fmt.Errorf("the disk of %s has its faults still: %w", d.lease.Info().Nodes[node].Name, err))
 		}
+	}
+	for _, pattern := range slices.Sorted(maps.Keys(d.unmatched)) {
+		errs = append(errs, d.checkPattern(pattern))
 	}
 	return errors.Join(errs...)
 }

@@ -26,6 +26,12 @@ type launch struct {
 	User  *syscall.Credential
 }
 
+// mounted is what a process reports with its descriptor of /dev/fuse.
+type mounted struct {
+	Failed
+	PID int
+}
+
 // This runs before the code of any package that knows of us.
 func init() {
 	var l launch
@@ -56,7 +62,7 @@ func (l *launch) run(socket int) (op string, err error) {
 	if l.Path == "" {
 		return "", nil
 	}
-	if err := passfd.Send(socket, &Failed{}, fuse); err != nil {
+	if err := passfd.Send(socket, &mounted{PID: os.Getpid()}, fuse); err != nil {
 		return "pass on " + device, err
 	}
 	unix.Close(fuse)
@@ -143,7 +149,7 @@ func (s *Started) Cancel() {
 func (s *Started) Run() error {
 	defer unix.Close(s.ours)
 	s.theirs.Close()
-	var f Failed
+	var f mounted
 	fds, err := passfd.Receive(s.ours, &f)
 	defer passfd.CloseAll(fds)
 	if err == nil {
@@ -152,13 +158,13 @@ func (s *Started) Run() error {
 	if err != nil {
 		return failed(f.Op, err)
 	}
-	if _, err := s.v.ask(Request{Op: OpMount}, fds...); err != nil {
+	if _, err := s.v.ask(Request{Op: OpMount, PID: f.PID}, fds...); err != nil {
 		return err
 	}
 	if err := passfd.Send(s.ours, &struct{}{}); err != nil {
 		return failed("start a program on a disk of its own", err)
 	}
-	f = Failed{}
+	f = mounted{}
 	if _, err := passfd.Receive(s.ours, &f); err != nil {
 		return nil // the socket has ended with the exec; the process may have been killed, which others find out
 	}

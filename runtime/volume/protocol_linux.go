@@ -8,12 +8,14 @@ import (
 
 // A Request is what the server of a disk is asked for, one at a time.
 type Request struct {
-	Op     string
-	Dir    string  `json:",omitempty"` // OpOpen: the directory,
-	Grave  string  `json:",omitempty"` // and another one, for what was removed
-	Seed   uint64  `json:",omitempty"` // OpPowerOff
-	Faults []Fault `json:",omitempty"` // OpFaults: all that there are to be
-	Fault  int     `json:",omitempty"` // OpHits: its ID
+	Op      string
+	Dir     string  `json:",omitempty"` // OpOpen: the directory,
+	Grave   string  `json:",omitempty"` // and another one, for what was removed
+	Seed    uint64  `json:",omitempty"` // OpPowerOff
+	Faults  []Fault `json:",omitempty"` // OpFaults: all that there are to be
+	Fault   int     `json:",omitempty"` // OpHits: its ID
+	PID     int     `json:",omitempty"` // OpMount: the process that has mounted
+	Pattern string  `json:",omitempty"` // OpMatch
 }
 
 const (
@@ -23,13 +25,16 @@ const (
 	OpPowerOff = "power off"
 	OpFaults   = "faults"
 	OpHits     = "hits"
+	OpMatch    = "match"
 	OpClose    = "close"
 )
 
 // A Reply is the server's answer.
 type Reply struct {
-	Lost Lost
-	Hits int64 `json:",omitempty"`
+	Lost    Lost
+	Hits    int64    `json:",omitempty"`
+	Matched bool     `json:",omitempty"` // OpMatch
+	Names   []string `json:",omitempty"` // OpMatch
 	Failed
 }
 

@@ -21,7 +21,7 @@ const (
 type Fault struct {
 	// Files is a pattern as in [path.Match] for paths below the node's directory. It selects
 	// what is in a directory of that name, too. A pattern without a slash is for names in
-	// any directory. "" is all files.
+	// any directory. A trailing slash is ignored, and "./" anchors a name at the top. "" is all files.
 	Files string        `json:",omitempty"`
 	Ops   Op            `json:",omitempty"` // 0: all
 	Errno syscall.Errno `json:",omitempty"` // with which they fail; 0: they do not
@@ -35,12 +35,13 @@ func (f *Fault) Matches(name string) bool {
 	if f.Files == "" {
 		return true
 	}
+	pattern, anchored := path.Clean(f.Files), strings.Contains(strings.TrimRight(f.Files, "/"), "/")
 	for name != "." && name != "" && name != "/" {
 		part := name
-		if !strings.Contains(f.Files, "/") {
+		if !anchored {
 			part = path.Base(name)
 		}
-		if ok, _ := path.Match(f.Files, part); ok {
+		if ok, _ := path.Match(pattern, part); ok {
 			return true
 		}
 		name = path.Dir(name)
@@ -51,7 +52,11 @@ func (f *Fault) Matches(name string) bool {
 // Lost is what a power failure has undone.
 type Lost struct {
 	Files []LostFile `json:",omitempty"` // by name
-	Names []string   `json:",omitempty"` // changes of names, in the order in which they had been made: "create a", "rename a to b"
+	Names []string   `json:",omitempty"` // changes of names, in the order in which they had been made: "create a", "rename a to b"; then "size of a", if a has lost only that
+
+	// Kept is what the node had not synced and has survived, because the test changed the same files
+	// from outside, which counts as a sync: "data of a", "create a".
+	Kept []string `json:",omitempty"`
 }
 
 // A LostFile is one that was written and not synced.
@@ -65,10 +70,10 @@ const mostTold = 8
 
 // String says it in a line: "lost 4096 bytes of wal/1; undone: create wal/2".
 func (l Lost) String() string {
-	if len(l.Files)+len(l.Names) == 0 {
-		return "nothing was lost"
-	}
 	var parts []string
+	if len(l.Files)+len(l.Names) == 0 {
+		parts = append(parts, "nothing was lost")
+	}
 	if len(l.Files) > 0 {
 		var files []string
 		for _, f := range l.Files {
@@ -78,6 +83,9 @@ func (l Lost) String() string {
 	}
 	if len(l.Names) > 0 {
 		parts = append(parts, "undone: "+some(l.Names))
+	}
+	if len(l.Kept) > 0 {
+		parts = append(parts, "made durable by changes from outside the node: "+some(l.Kept))
 	}
 	return strings.Join(parts, "; ")
 }

@@ -150,11 +150,30 @@ func (v *Volume) Hits(id int) (int64, error) {
 	return a.Hits, err
 }
 
-// Close ends the server. The directory stays as it is.
+// Match reports whether a pattern as in [Fault.Files] selects a file that is on the disk or has
+// been since the server started. If not, it returns some of the names that have, for a message.
+// It fails if the server has died.
+func (v *Volume) Match(pattern string) (ok bool, names []string, err error) {
+	v.mu.Lock()
+	started, lost := v.server != nil, v.lost
+	v.mu.Unlock()
+	if !started {
+		if _, err := os.Stat(v.dir); err != nil || lost != nil {
+			return false, nil, lost
+		}
+		if err := v.open(); err != nil {
+			return false, nil, err
+		}
+	}
+	a, err := v.ask(Request{Op: OpMatch, Pattern: pattern})
+	return a.Matched, a.Names, err
+}
+
+// Close ends the server. The directory stays as it is, and a later server gets the faults.
 func (v *Volume) Close() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.faults, v.lost = nil, nil
+	v.lost = nil
 	var err error
 	if v.server != nil {
 		if _, err = v.askLocked(Request{Op: OpClose}); v.server != nil {

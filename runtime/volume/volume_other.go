@@ -28,12 +28,13 @@ func New(dir string) *Volume { return &Volume{} }
 // A Started is a process that is on its way to become a node's program.
 type Started struct{}
 
-func (*Volume) Prepare(*exec.Cmd) (*Started, error) { return nil, errNone }
-func (*Started) Run() error                         { return errNone }
-func (*Started) Cancel()                            {}
-func (*Volume) Abort()                              {}
-func (*Volume) Await() error                        { return errNone }
-func (*Volume) PowerOff(seed uint64) (Lost, error)  { return Lost{}, errNone }
-func (*Volume) SetFaults([]Fault) error             { return errNone }
-func (*Volume) Hits(int) (int64, error)             { return 0, errNone }
-func (*Volume) Close() error                        { return nil }
+func (*Volume) Prepare(*exec.Cmd) (*Started, error)  { return nil, errNone }
+func (*Started) Run() error                          { return errNone }
+func (*Started) Cancel()                             {}
+func (*Volume) Abort()                               {}
+func (*Volume) Await() error                         { return errNone }
+func (*Volume) PowerOff(seed uint64) (Lost, error)   { return Lost{}, errNone }
+func (*Volume) SetFaults([]Fault) error              { return errNone }
+func (*Volume) Hits(int) (int64, error)              { return 0, errNone }
+func (*Volume) Close() error                         { return nil }
+func (*Volume) Match(string) (bool, []string, error) { return false, nil, errNone }

@@ -1,0 +1,115 @@
+package disk
+
+import (
+	"cmp"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/runtime/volume"
+)
+
+// fileRequest is a request on the contents of an open file.
+func fileRequest(op volume.Op, cancel <-chan struct{}, h *fuse.InHeader, n *inode) request {
+	return request{op: op, header: h, cancel: cancel, targets: []entry{{dir: n}}}
+}
+
+// misaligned reports whether a block device refuses a transfer. FUSE leaves that to its server, and
+// does not tell it the address of the buffer.
+func misaligned(flags uint32, off uint64, size uint32) bool {
+	return flags&unix.O_DIRECT != 0 && (off%sectorSize != 0 || size%sectorSize != 0)
+}
+
+func (c *connection) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (fuse.ReadResult, fuse.Status) {
+	if misaligned(in.Flags, in.Offset, in.Size) {
+		return nil, fuse.EINVAL
+	}
+	n := c.file(in.Fh).n
+	if err := c.inject(fileRequest(volume.Read, cancel, &in.InHeader, n)); err != nil {
+		return nil, fuse.ToStatus(err)
+	}
+	return fuse.ReadResultFd(uintptr(n.fd), int64(in.Offset), len(buf)), fuse.OK
+}
+
+func (c *connection) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
+	f, s := c.file(in.Fh), span{int64(in.Offset), int64(in.Offset) + int64(len(data))}
+	r := fileRequest(volume.Write, cancel, &in.InHeader, f.n)
+	r.writeback = in.WriteFlags&fuse.WRITE_CACHE != 0
+	if !r.writeback && misaligned(in.Flags, in.Offset, in.Size) {
+		return 0, fuse.EINVAL
+	}
+	r.room = c.d.faults.Load() != nil && c.d.needsSpace(f.n, f.n.fd, s)
+	err := c.inject(r)
+	// A real disk refuses a store to a mapped hole at once, by SIGBUS. Here the store has succeeded
+	// already, so msync gets the error, but dropping the page would lose what no full disk loses.
+	if err == nil || err == unix.ENOSPC && r.writeback && r.room {
+		err = cmp.Or(c.d.change(c.epoch, func() error { return c.d.write(f.n, data, s.off) }), err)
+	}
+	if err != nil {
+		return 0, fuse.ToStatus(err)
+	}
+	if !r.writeback && in.Flags&(unix.O_SYNC|unix.O_DSYNC) != 0 {
+		f.expectSync(in.Pid, s)
+	}
+	return uint32(len(data)), fuse.OK
+}
+
+// expectSync notes a piece of a synchronous write. After the last piece the same thread sends a
+// request that looks like any fsync, since FUSE drops the range.
+func (f *file) expectSync(tid uint32, s span) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.syncing == nil {
+		f.syncing = make(map[uint32]span)
+	}
+	if before, ok := f.syncing[tid]; ok && before.end == s.off {
+		s.off = before.off
+	}
+	f.syncing[tid] = s
+}
+
+// takeSync returns the span that a thread's sync request is for.
+func (f *file) takeSync(tid uint32) span {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	defer delete(f.syncing, tid)
+	return cmp.Or(f.syncing[tid], wholeFile)
+}
+
+func (c *connection) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.Status {
+	if in.Mode&^(clearingModes|unix.FALLOC_FL_KEEP_SIZE) != 0 {
+		return fuse.Status(unix.EOPNOTSUPP)
+	}
+	n, s := c.file(in.Fh).n, span{int64(in.Offset), int64(in.Offset + in.Length)}
+	room := in.Mode&unix.FALLOC_FL_PUNCH_HOLE == 0 && c.d.needsSpace(n, n.fd, s)
+	return c.write(cancel, &in.InHeader, "", room, func(n *inode) error { return c.d.allocate(n, in.Mode, s) })
+}
+
+// Fsync makes a file durable, and all names. What lies below need not be written for that:
+// this machine is not going to lose its power.
+func (c *connection) Fsync(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
+	f := c.file(in.Fh)
+	s := f.takeSync(in.Pid)
+	failure := c.inject(fileRequest(volume.Sync, cancel, &in.InHeader, f.n))
+	if failure == errKilled {
+		return fuse.ToStatus(failure)
+	}
+	return fuse.ToStatus(c.d.change(c.epoch, func() error {
+		if failure != nil {
+			c.d.failSync(f.n, s)
+			return failure
+		}
+		if s == wholeFile {
+			c.d.syncData(f.n)
+		} else if err := c.d.syncSpan(f.n, s); err != nil {
+			return err
+		}
+		defer c.d.begin()()
+		c.d.commit()
+		return nil
+	}))
+}
+
+func (c *connection) FsyncDir(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
+	return c.Fsync(cancel, in)
+}
