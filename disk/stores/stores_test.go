@@ -151,9 +151,9 @@ func TestStoresThatForget(t *testing.T) {
 		if err := c.Node(i).Disk().Files("state*").Syncs().Slow(5 * time.Millisecond); err != nil {
 			t.Fatal(err)
 		}
-		err := failures(t, c.Node(i), store{wrong}, 10)
+		err := failures(t, c.Node(i), store{wrong}, 50) // on a busy machine most miss the moment
 		if err == nil {
-			t.Errorf("a store that %s lost nothing in 10 power failures", wrong)
+			t.Errorf("a store that %s lost nothing in 50 power failures", wrong)
 			continue
 		}
 		t.Logf("a store that %s: %v", wrong, err)
