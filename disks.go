@@ -23,6 +23,7 @@ import (
 //   - What the test itself has changed in the directory.
 //   - Names, when anything in the directory was synced, as on ext4. A file that was renamed and
 //     not synced before has its new name and is empty.
+//   - The size that ftruncate or fallocate gives a new file before any write or sync, with its name.
 //   - Of the very last write, perhaps the first sectors. The seed of the test decides, see DIST_SEED.
 //
 // sync(2) and syncfs(2) make nothing durable. The test's log says what was lost, and so does [Disk.Lost]. A node that was

@@ -423,7 +423,14 @@ func (c *connection) Create(cancel <-chan struct{}, in *fuse.CreateIn, name stri
 		if !made {
 			return c.opened(fd, access(in.Flags), location{dir.key, name}, out)
 		}
-		return c.opened(fd, unix.O_RDWR, location{dir.key, name}, out)
+		if err := c.opened(fd, unix.O_RDWR, location{dir.key, name}, out); err != nil {
+			return err
+		}
+		n := c.at(out.NodeId)
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.blank = true
+		return nil
 	})
 }
 

@@ -41,6 +41,7 @@ type block struct {
 // markDirty precedes any change of a file's data. n.mu is held, by [Disk.edit].
 func (d *Disk) markDirty(n *inode) {
 	a := &n.data
+	n.blank = false
 	if a.dirty || n.gone {
 		return
 	}
@@ -113,6 +114,9 @@ func (d *Disk) truncate(n *inode, fd int, size int64) error {
 		if cut.off == cut.end {
 			return nil
 		}
+		if n.blank && cut.end == 0 && fd == n.fd { // by ftruncate
+			defer d.clean(n)
+		}
 		d.markDirty(n)
 		if err := d.saveCleared(n, fd, cut); err != nil {
 			return err
@@ -136,6 +140,9 @@ const clearingModes = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_ZERO_RANGE
 // allocate is fallocate on an open file.
 func (d *Disk) allocate(n *inode, mode uint32, s span) error {
 	return d.edit(n, func() error {
+		if n.blank && n.stamp.size == 0 {
+			defer d.clean(n)
+		}
 		d.markDirty(n)
 		if mode&clearingModes != 0 {
 			if err := d.saveCleared(n, n.fd, s); err != nil {
@@ -167,6 +174,7 @@ func (d *Disk) syncData(n *inode) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	a := &n.data
+	n.blank = false
 	if !a.dirty {
 		return
 	}

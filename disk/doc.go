@@ -14,6 +14,7 @@
 //   - Names, modes, owners and extended attributes: when anything on the disk was synced. The
 //     journal of ext4 does the same: it keeps the order of these changes. A power failure undoes
 //     those after the last sync, the newest first.
+//   - The size that ftruncate or fallocate gives a new file before any write or sync, with its name.
 //   - Of the very last write, if it was not synced, whole sectors of 512 bytes from its beginning
 //     may be there. A seed chooses how many.
 //   - After a sync that has failed, what was to be synced is lost, even if the next sync succeeds.

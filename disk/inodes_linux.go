@@ -44,6 +44,11 @@ type inode struct {
 	gone  bool  // it has no name any more, and never will: nothing needs to be kept
 	stamp stamp // after the last change through the disk
 	data  data
+
+	// blank is set from a file's creation until it is changed or synced. A size that it gets then counts
+	// as part of its creation: stores such as Badger create a segment, size it and sync only the
+	// directory, after which ext4 never leaves them an empty file.
+	blank bool
 }
 
 // A location is a directory entry at which an inode was seen.

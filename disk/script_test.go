@@ -113,6 +113,7 @@ func TestDurability(t *testing.T) {
 		{"append", "write a 0 100 1; sync a; write a 100 7 2", "a 100×1", "lost 7 bytes of a"},
 		{"overwrite", "write a 0 5000 1; sync a; write a 1 1 2", "a 5000×1", "lost 4096 bytes of a"},
 		{"holes are no data", "write a 0 3 1; sync a; truncate a 0x80000000", "a 3×1", "undone: size of a"},
+		{"sized ahead", "truncate a 9000; write a 0 3 1; allocate b 0 50; write c 0 0 0; sync c; truncate c 9", "a 9000×0, b 50×0, c", "lost 4096 bytes of a; undone: size of c"},
 		{"O_DSYNC", "write a 0 8192 1; sync a; write a 0 9 2; dsync a 4096 4096 3", "a 4096×1 4096×3", "lost 4096 bytes of a"},
 		{"RWF_DSYNC", "write a 0 4096 1; rwf-dsync a 4096 5 2", "a 4096×0 5×2", "lost 4096 bytes of a"},
 		{"O_DIRECT|O_SYNC", "write a 0 4096 1; direct a 4096 512 2", "a 4096×0 512×2", "lost 4096 bytes of a"},
