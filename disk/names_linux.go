@@ -163,6 +163,7 @@ func (d *Disk) bury(e, home entry) error {
 	n := e.n
 	d.buried++
 	grave := entry{d.grave, strconv.Itoa(d.buried), nil}
+	defer n.restamp() // moving a directory may change its time
 	if err := d.swap(e, grave); err != nil {
 		return err
 	}
