@@ -72,11 +72,13 @@ func (b *bootstrapPass) checkBootstrap() {
 	at, digest := planDigest(written)
 	switch {
 	case !r.UsesDist && slices.ContainsFunc(b.ignored, func(f *file) bool { return f.generated }):
-		// Other builds need it.
+		b.checkConstrained() // other builds need the rest
 	case !r.UsesDist:
 		b.report(StaleBootstrap, at, nil, "stale bootstrap: nothing in package %s needs it any more: run go generate", b.pass.Pkg.Name())
 	case digest != r.Plan.Digest:
 		b.report(StaleBootstrap, at, nil, "stale bootstrap: the tests of package %s have changed since distgen wrote it: run go generate", b.pass.Pkg.Name())
+	default:
+		b.checkConstrained()
 	}
 }
 

@@ -288,7 +288,7 @@ var Findings = []Finding{
 	{
 		Code:  StaleBootstrap,
 		Title: "generated bootstrap that is out of date",
-		Text:  "Tests, directives or node functions have changed since. What the file says and what the source says are compared by a digest that does not depend on positions.",
+		Text:  "Tests, directives or node functions have changed since. What the file says and what the source says are compared by a digest that does not depend on positions. Tests and functions behind a build constraint are compared one by one, in the builds that have them: give distvet and distgen the same -tags as go test.",
 		Bad:   "$ go vet -vettool=\"$PWD/distvet\" ./raft\nraft/dist_gen_test.go:24:11: stale bootstrap: ...",
 		Good:  "$ go generate ./raft",
 	},
