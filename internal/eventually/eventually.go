@@ -19,7 +19,7 @@ const (
 // Run is what dist.Eventually does.
 func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	ctx, cancel := Context(t, limit)
 	defer cancel()
 	last := ""
 	for pause := firstPause; ; pause = min(2*pause, mostPause) {
@@ -31,7 +31,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 			select {
 			case <-try.over:
 			case <-time.After(mostPause): // it may be about to notice
-				t.Fatalf("not within %v: the last try has not returned%s", limit, before(last))
+				t.Fatalf("not within %v: the last try has not returned%s", context.Cause(ctx), before(last))
 			}
 		}
 		if try.panicked != nil {
@@ -50,7 +50,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			t.Fatalf("not within %v:\n%s", limit, last)
+			t.Fatalf("not within %v:\n%s", context.Cause(ctx), last)
 		}
 	}
 }

@@ -1,0 +1,46 @@
+package eventually
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+)
+
+// Context returns the context of a helper that waits up to limit. Unlike t.Context, it works during
+// cleanups, too. It expires sooner only if the limit cannot be reached: inside a try of Eventually
+// that has less time, or because of -timeout. Its cause then completes the words "not within".
+func Context(t testing.TB, limit time.Duration) (context.Context, context.CancelFunc) {
+	cause := errors.New(limit.String())
+	if left, ok := timeLeft(t); ok && left <= limit {
+		limit = usable(left)
+		cause = fmt.Errorf("%v (-timeout does not leave %v)", limit.Round(time.Millisecond), cause)
+	}
+	if d, ok := t.Context().Deadline(); ok && time.Until(d) < limit && t.Context().Err() != context.Canceled {
+		limit = max(time.Until(d), 0)
+		cause = fmt.Errorf("%v (the rest of an enclosing limit)", limit.Round(time.Millisecond))
+	}
+	return context.WithTimeoutCause(context.WithoutCancel(t.Context()), limit, cause)
+}
+
+// BeforeTimeout returns a channel that fires when a wait that begins now has to give up, so that
+// the test's cleanups run and its log is printed before -timeout. Without -timeout it is nil.
+func BeforeTimeout(t testing.TB) <-chan time.Time {
+	if left, ok := timeLeft(t); ok {
+		return time.After(usable(left))
+	}
+	return nil
+}
+
+// usable is how much of the time left may be spent waiting.
+func usable(left time.Duration) time.Duration { return left - min(left/5, 10*time.Second) }
+
+func timeLeft(t testing.TB) (left time.Duration, ok bool) {
+	defer func() { _ = recover() }() // Deadline panics in a synctest bubble, where waiting takes no time
+	if t, has := t.(interface{ Deadline() (time.Time, bool) }); has {
+		d, ok := t.Deadline()
+		return time.Until(d), ok
+	}
+	return 0, false
+}
