@@ -1,0 +1,181 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+)
+
+// A Model is the sequential specification of a store.
+type Model[S, In, Out comparable] struct {
+	Init S                    // the state of each key before all operations
+	Key  func(In) string      // splits a history into independent parts; nil for one part
+	Step func(S, In) (S, Out) // must be pure; called concurrently
+}
+
+// Searches start with firstBudget bytes, and are repeated with budgetGrowth times as much.
+const (
+	firstBudget  = 2 << 20
+	budgetGrowth = 8
+)
+
+// Linearizable checks that each operation could have taken effect at one instant between its call
+// and its answer (Herlihy and Wing, 1990). Checked counts keys.
+//
+// It gives up when ctx ends, or when one key needs more than about memory bytes. That limit also
+// holds for all concurrent searches together, and does not depend on the number of processors.
+func Linearizable[S, In, Out comparable](ctx context.Context, h History[In, Out], m Model[S, In, Out], memory int) Result[In, Out] {
+	keys, parts := h.split(m.Key)
+	open := make([]*problem[S, In, Out], len(keys))
+	for i, k := range keys {
+		slices.SortStableFunc(parts[k], func(a, b Op[In, Out]) int { return cmp.Compare(a.Call, b.Call) })
+		open[i] = &problem[S, In, Out]{Model: m, key: k, ops: parts[k]}
+	}
+
+	// All keys get a small budget first, so that a hard key cannot hide a violation in an easy one.
+	r := Result[In, Out]{Checked: len(keys)}
+	for budget := min(firstBudget, memory); len(open) > 0; budget = min(budget*budgetGrowth, memory) {
+		var wg sync.WaitGroup
+		slots := make(chan struct{}, max(1, min(runtime.GOMAXPROCS(0), memory/max(budget, 1))))
+		for _, p := range open {
+			slots <- struct{}{}
+			wg.Go(func() {
+				defer func() { <-slots }()
+				if p.verdict = p.solve(ctx, budget); p.verdict == Unknown && p.needsUnseen {
+					p.verdict = p.refuteLocally(ctx, budget)
+				}
+			})
+		}
+		wg.Wait()
+		for _, p := range open {
+			switch {
+			case p.verdict != Invalid:
+			case len(r.Witnesses) == maxWitnesses:
+				r.More++
+			default:
+				r.Verdict, r.Witnesses = Invalid, append(r.Witnesses, p.witness(ctx, budget, memory))
+			}
+		}
+		if r.Verdict == Invalid {
+			return r
+		}
+		open = slices.DeleteFunc(open, func(p *problem[S, In, Out]) bool { return p.verdict == Valid })
+		if len(open) > 0 && (budget == memory || ctx.Err() != nil) {
+			limit := fmt.Sprintf("with %d MiB of memory", memory>>20)
+			if ctx.Err() != nil {
+				limit = fmt.Sprint("within ", context.Cause(ctx))
+			}
+			if m.Key != nil {
+				limit += fmt.Sprintf(" (key %q; %d of %d keys are undecided)", open[0].key, len(open), len(keys))
+			}
+			r.Reason = fmt.Sprintf("an order of %d operations was neither found nor ruled out %s: use more keys, fewer clients, or fewer unanswered writes", len(open[0].ops), limit)
+			return r
+		}
+	}
+
+	var zero Out
+	switch c := h.Counts(); {
+	case c.Reads+c.Writes == 0:
+		r.Reason = nothing("no operation was answered")
+	case c.allReadsFailed():
+		r.Reason = nothing("every read failed")
+	case slices.ContainsFunc(keys, func(k string) bool { return m.observes(parts[k]) }):
+		r.Verdict = Valid
+	case c.allWritesFailed():
+		r.Reason = nothing("no write was acknowledged or observed")
+	case c.Writes == 0 && slices.ContainsFunc(h.Ops, func(o Op[In, Out]) bool { return o.Known && o.Out != zero }):
+		r.Verdict = Valid // a read-only test of data that the model knows
+	default:
+		r.Reason = nothing("no answer depends on a write")
+	}
+	return r
+}
+
+// observes reports whether any answer says something about a write. ops are in order of call.
+func (m Model[S, In, Out]) observes(ops []Op[In, Out]) bool {
+	written := slices.IndexFunc(ops, func(o Op[In, Out]) bool {
+		next, _ := m.Step(m.Init, o.In)
+		return o.Known && next != m.Init
+	})
+	return slices.ContainsFunc(ops, func(o Op[In, Out]) bool {
+		if !o.Known {
+			return false
+		}
+		if !o.Write && written >= 0 && o.Return >= ops[written].Call {
+			return true
+		}
+		// Acquiring a lock or a permit is answered as in the initial state, but would not be forever.
+		const repeats = 64
+		state := m.Init
+		for range repeats {
+			next, out := m.Step(state, o.In)
+			if out != o.Out || next == state {
+				return out != o.Out
+			}
+			state = next
+		}
+		return false
+	})
+}
+
+// A problem is the operations of one key, and what earlier searches found out about them.
+type problem[S, In, Out comparable] struct {
+	Model[S, In, Out]
+	key     string
+	ops     []Op[In, Out] // in order of call
+	verdict Verdict
+
+	needsUnseen bool  // there is no order without the unseen writes
+	tooFew      int   // nor with this many guesses
+	culprits    []int // answers that refuteLocally proved contradictory
+}
+
+// solve runs searches of at most budget bytes each. Two restricted searches find an order where
+// the full one gets lost among unanswered writes; that they find none proves nothing.
+func (p *problem[S, In, Out]) solve(ctx context.Context, budget int) Verdict {
+	if !p.needsUnseen {
+		if likely := p.withoutUnseen(ctx, p.ops); len(likely) < len(p.ops) {
+			v := p.search(ctx, likely, unlimited, budget)
+			if v == Valid {
+				return Valid
+			}
+			p.needsUnseen = v == Invalid
+		}
+	}
+	if v := p.search(ctx, p.ops, unlimited, budget); v != Unknown {
+		return v
+	}
+	for unanswered := (History[In, Out]{Ops: p.ops}).Counts().UnansweredWrites; p.tooFew+1 < unanswered; p.tooFew++ {
+		if v := p.search(ctx, p.ops, p.tooFew+1, budget); v != Invalid {
+			return v
+		}
+	}
+	return Unknown
+}
+
+// withoutUnseen leaves out the unanswered writes that probably never happened: no answer is what
+// that write alone would have made it.
+func (m Model[S, In, Out]) withoutUnseen(ctx context.Context, ops []Op[In, Out]) []Op[In, Out] {
+	var telling []Op[In, Out]
+	for _, o := range ops {
+		if _, initial := m.Step(m.Init, o.In); o.Known && o.Out != initial {
+			telling = append(telling, o)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(ops), func(w Op[In, Out]) bool {
+		if w.Known || ctx.Err() != nil {
+			return false
+		}
+		after, _ := m.Step(m.Init, w.In)
+		return !slices.ContainsFunc(telling, func(o Op[In, Out]) bool {
+			if o.Return < w.Call {
+				return false
+			}
+			_, out := m.Step(after, o.In)
+			return out == o.Out
+		})
+	})
+}
