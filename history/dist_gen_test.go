@@ -18,10 +18,15 @@ func init() {
 		Package: "github.com/distkit/dist/history",
 		Config:  "../distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestWaitInCleanup", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestAgree", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestAgreeBlames", Requirement: requirement.Requirement{Nodes: 3}},
+			{Name: "TestCrashSeenByClient", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "bdc28f22fb9fa9d9",
+		Digest: "bcb68a032d083068",
 	})
+	runtime.Func("github.com/distkit/dist/history.misbehave", misbehave)         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/history.waitInCleanup", waitInCleanup) // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

@@ -18,5 +18,8 @@
 // (Herlihy and Wing, Linearizability, 1990), by [github.com/anishathalye/porcupine]. [Kept],
 // [InOrder] and [Agree] look at properties that need no search.
 //
+// A check that runs out of time or memory, or has nothing to check, fails the test with "not
+// checked". One that passes logs what it checked.
+//
 // Only tests that import this package pay for it.
 package history

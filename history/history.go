@@ -4,26 +4,36 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime"
+	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/unattended"
 )
 
 // A History is what clients asked for, and what they were told. It is safe for concurrent use.
 type History[In, Out comparable] struct {
-	t     testing.TB
-	began time.Time
-	ctx   context.Context // of the clients
-	stop  context.CancelFunc
-	work  sync.WaitGroup
+	t      testing.TB
+	began  time.Time
+	owner  string          // the goroutine that called New
+	ctx    context.Context // ends with Stop
+	stop   context.CancelFunc
+	work   sync.WaitGroup
+	panics panics
+
+	logging sync.Mutex
+	over    bool // the History's cleanup has run
 
 	mu       sync.Mutex
-	clients  int
-	all      []Operation[In, Out]
+	clients  []*worker[In, Out]
+	late     bool // Clients was called in a cleanup
+	all      check.History[In, Out]
+	exported []Operation[In, Out] // a prefix of all, so that polling Operations is cheap
 	answered int
-	failed   error         // the last of an operation's
 	more     chan struct{} // closed at the next answer; nil if nobody waits
 }
 
@@ -48,68 +58,121 @@ func (o Operation[In, Out]) String() string {
 // New returns a History for a test. Its clients end with the test at the latest.
 func New[In, Out comparable](t testing.TB) *History[In, Out] {
 	h := &History[In, Out]{t: t, began: time.Now()}
-	h.ctx, h.stop = context.WithCancel(t.Context())
-	t.Cleanup(h.Stop)
+	t.Helper()
+	h.owner, _ = stack.Goroutine()
+	h.ctx, h.stop = context.WithCancel(context.WithoutCancel(t.Context()))
+	t.Cleanup(func() {
+		t.Helper()
+		h.logging.Lock()
+		h.over = true
+		h.logging.Unlock()
+		h.Stop()
+	})
 	return h
 }
 
-// Clients has n clients call do again and again, until the check or [History.Stop]. The context
-// ends then, too.
+// Clients has n clients call do again and again, until the check, [History.Stop], or the end of the
+// test function. The context ends then, too. Clients may also be called in a cleanup. After Stop, it
+// fails the test.
+//
+// The test does not see the errors of clients, so they excuse nothing: a node that crashes, or a
+// function that panics on a node, fails the test, whatever do makes of the error.
 func (h *History[In, Out]) Clients(n int, do func(context.Context, *Client[In, Out])) {
+	h.t.Helper()
 	h.mu.Lock()
-	first := h.clients
-	h.clients += n
-	h.mu.Unlock()
+	defer h.mu.Unlock()
+	if h.ctx.Err() != nil {
+		h.t.Errorf("history: Clients: the history has been stopped, so these clients would never run: start them before Stop and Linearizable, or use a new history")
+		return
+	}
+	first := len(h.clients)
 	for id := first; id < first+n; id++ {
-		h.work.Go(func() {
-			for c := (&Client[In, Out]{ID: id, h: h, rest: firstRest}); h.ctx.Err() == nil; c.N++ {
-				do(h.ctx, c)
+		w := &worker[In, Out]{id: id, do: do, idle: make(chan *Client[In, Out], 1)}
+		w.idle <- &Client[In, Out]{ID: id, h: h, w: w, rest: firstRest}
+		h.clients = append(h.clients, w)
+	}
+	h.late = h.t.Context().Err() != nil
+	h.run(h.clients[first:])
+}
+
+// A worker is the History's side of a Client.
+type worker[In, Out comparable] struct {
+	id      int
+	do      func(context.Context, *Client[In, Out])
+	idle    chan *Client[In, Out] // holds the client while no goroutine runs it
+	waiting atomic.Bool           // for an answer
+
+	// Guarded by History.mu.
+	failed   error
+	failedAt time.Duration
+}
+
+// run runs clients until Stop or pause. If the test function is still running, they end with it,
+// because its cleanups close what they use. h.mu must be held, but not for pause.
+func (h *History[In, Out]) run(clients []*worker[In, Out]) (pause func()) {
+	if h.ctx.Err() != nil {
+		return func() {}
+	}
+	parent := h.t.Context()
+	if parent.Err() != nil {
+		parent = h.ctx
+	}
+	ctx, cancel := context.WithCancel(parent)
+	context.AfterFunc(h.ctx, cancel)
+	var wg sync.WaitGroup
+	for _, w := range clients {
+		wg.Go(func() {
+			select {
+			case <-ctx.Done():
+			case c := <-w.idle:
+				defer func() { w.idle <- c }()
+				unattended.Do(ctx, h.panics.add, func(ctx context.Context) {
+					for c.ctx = ctx; ctx.Err() == nil && h.ctx.Err() == nil; c.N++ {
+						w.do(ctx, c)
+					}
+				})
 			}
 		})
 	}
+	h.work.Go(wg.Wait)
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
+
+// running reports whether clients may still begin operations.
+func (h *History[In, Out]) running() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.ctx.Err() == nil && (h.late || h.t.Context().Err() == nil)
 }
 
 // Stop ends the clients, and returns when they have ended.
 func (h *History[In, Out]) Stop() {
+	h.t.Helper()
+	h.mu.Lock()
 	h.stop()
+	h.mu.Unlock()
 	h.work.Wait()
-}
-
-// Await returns a function that waits until the clients have n more answers, or until its context
-// ends, which is an error: for [github.com/distkit/dist/nemesis.Options], whose faults then last until clients were
-// served in spite of them.
-func (h *History[In, Out]) Await(n int) func(context.Context) error {
-	return func(ctx context.Context) error {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		for begin := h.answered; h.answered < begin+n; {
-			if h.more == nil {
-				h.more = make(chan struct{})
-			}
-			more := h.more
-			h.mu.Unlock()
-			select {
-			case <-more:
-			case <-ctx.Done():
-			}
-			h.mu.Lock()
-			if err := ctx.Err(); err != nil {
-				last := ""
-				if h.failed != nil {
-					last = fmt.Sprintf(", and the last error was: %v", h.failed)
-				}
-				return fmt.Errorf("history: clients have had %d of %s%s: %w", h.answered-begin, count(n, "answer"), last, err)
-			}
-		}
-		return nil
-	}
+	h.panics.report(h.t)
 }
 
 // Operations returns what there is so far, in the order in which it ended.
 func (h *History[In, Out]) Operations() []Operation[In, Out] {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.all[:len(h.all):len(h.all)]
+	for _, o := range h.all.Ops[len(h.exported):] {
+		h.exported = append(h.exported, Operation[In, Out](o))
+	}
+	return slices.Clip(h.exported)
+}
+
+// snapshot returns what there is so far. The caller must not modify the operations.
+func (h *History[In, Out]) snapshot() check.History[In, Out] {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.all
 }
 
 // A Client is one of a History's, for one goroutine.
@@ -118,6 +181,8 @@ type Client[In, Out comparable] struct {
 	N  int // how often its function has been called before
 
 	h    *History[In, Out]
+	w    *worker[In, Out]
+	ctx  context.Context
 	rest time.Duration // after the next error
 }
 
@@ -142,14 +207,23 @@ func (c *Client[In, Out]) Write(in In, op func() (Out, error)) { c.do(in, op, tr
 func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {
 	h := c.h
 	o := Operation[In, Out]{Client: c.ID, In: in, Write: write, Call: time.Since(h.began)}
+	c.w.waiting.Store(true)
 	out, err := op()
+	c.w.waiting.Store(false)
 	o.Return = time.Since(h.began)
 	if err == nil {
 		o.Out, o.Known = out, true
 	}
 	if err != nil {
 		h.mu.Lock()
-		h.failed = err
+		if c.ctx.Err() == nil || c.w.failed == nil { // being stopped would hide the error that matters
+			c.w.failed, c.w.failedAt = err, o.Return
+		}
+		if !write {
+			h.all.FailedReads++
+		} else if errors.Is(err, ErrNotDone) {
+			h.all.RefusedWrites++
+		}
 		h.mu.Unlock()
 	}
 	if o.Known || write && !errors.Is(err, ErrNotDone) {
@@ -161,22 +235,15 @@ func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {
 	}
 	select {
 	case <-time.After(c.rest):
-	case <-h.ctx.Done():
+	case <-c.ctx.Done():
 	}
 	c.rest = min(2*c.rest, mostRest)
-}
-
-// record has the report show operations that cannot be explained.
-func (h *History[In, Out]) record(ops []Operation[In, Out]) {
-	for _, o := range ops[:min(len(ops), shownMost)] {
-		runtime.Operation(h.t.Name(), o.Client, h.began.Add(o.Call), o.Return-o.Call, fmt.Sprintf("%+v", o.In), fmt.Sprintf("%+v", o.Out))
-	}
 }
 
 func (h *History[In, Out]) add(o Operation[In, Out]) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.all = append(h.all, o)
+	h.all.Ops = append(h.all.Ops, check.Op[In, Out](o))
 	if !o.Known {
 		return
 	}

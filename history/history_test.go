@@ -65,13 +65,14 @@ func TestLinearizable(t *testing.T) {
 	}{
 		{"overlapping", []string{"0 x=1 10 30", "1 x:1 15 20", "2 x:1 21 25"}, nil},
 		{"stale read", []string{"0 x=1 10 20", "1 x=2 30 40", "0 x:1 50 60", "1 y: 50 60"}, []string{
-			"history: x: no single copy could have answered so:\n  client 0: {key:x write:} → 1, from 50ms to 60ms\n" +
-				"because it had 2 by then, of:\n  client 1: {key:x write:2} → , from 30ms to 40ms\n"}},
+			"history: x: the history is not linearizable: these 3 operations have no legal order, whatever the others did:\n" +
+				"  client 0: {key:x write:1} → , from 10ms to 20ms\n  client 1: {key:x write:2} → , from 30ms to 40ms\n" +
+				"  client 0: {key:x write:} → 1, from 50ms to 60ms\n"}},
 		{"back in time", []string{"0 x=1 10 100", "1 x:1 20 30", "2 x: 40 50"}, []string{"history: x: "}},
 		{"unknown and seen", []string{"0 x=1 10 0", "1 x: 20 30", "1 x:1 40 50"}, nil},
-		{"unknown and never seen", []string{"0 x=1 10 0", "1 x: 20 30"}, nil},
+		{"unknown and never seen", []string{"0 x=1 10 0", "1 x: 20 30", "1 x=2 40 50", "1 x:2 60 70"}, nil},
 		{"seen before it was written", []string{"1 x:1 10 20", "0 x=1 30 0"}, []string{"client 1: {key:x write:} → 1"}},
-		{"nothing answered", []string{"0 x=1 10 0"}, []string{"nobody has answered any of 1 operation"}},
+		{"nothing answered", []string{"0 x=1 10 0"}, []string{"no operation was answered"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			j := &judge{TB: t}
@@ -143,7 +144,7 @@ func TestClients(t *testing.T) {
 	writes := 0
 	j = &judge{TB: t}
 	run(j, &store{values: map[string]string{}, forget: func() bool { writes++; return writes%100 == 0 }})
-	compare(t, j, []string{"no single copy could have answered so"})
+	compare(t, j, []string{"the history is not linearizable"})
 }
 
 // TestErrors records what is known of operations that fail: nothing of a read, and of a write that
@@ -176,7 +177,7 @@ func TestErrors(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := h.Await(2)(ended); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "0 of 2 answers, and the last error was: refused") {
+	if err := h.Await(2)(ended); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "0 of 2 answers") || !strings.Contains(err.Error(), "ago: refused") {
 		t.Errorf("Await: %v", err)
 	}
 }
@@ -211,9 +212,9 @@ func TestInOrder(t *testing.T) {
 	}{
 		{"forwards", nil, []string{"0 a:1 10 20", "1 a:2 15 40", "0 a:1 30 50", "1 a:2 60 70"}, nil},
 		{"backwards", nil, []string{"0 a:2 10 20", "1 b:1 30 40"}, []string{"it went back in time, from 2 to 1:\n  client 0: {key:a write:} → 2, from 10ms to 20ms\n  client 1: {key:b"}},
-		{"apart", byKey, []string{"0 a:2 10 20", "1 b:1 30 40"}, nil},
+		{"apart", byKey, []string{"0 a:2 10 20", "1 b:1 30 40", "1 b:1 50 60"}, nil},
 		{"apart and backwards", byKey, []string{"0 a:2 10 20", "1 b:1 30 40", "1 a:1 50 60"}, []string{"history: a: it went back"}},
-		{"nothing", nil, []string{"0 a=1 10 0"}, []string{"nobody has answered"}},
+		{"nothing", nil, []string{"0 a=1 10 0"}, []string{"no operation was answered"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			j := &judge{TB: t}
@@ -260,7 +261,7 @@ func TestAgree(t *testing.T) {
 
 	j := &judge{TB: t}
 	Agree(j, 20*time.Millisecond, c.Nodes(), func(context.Context, *dist.Node) (int, int, error) { return 0, 0, errors.New("no answer") })
-	compare(t, j, []string{"nodes could not be compared within 20ms: node-1: no answer"})
+	compare(t, j, []string{"nodes could not be compared within 20ms:\n  node-1: no answer"})
 }
 
 // random is a history of n operations of 8 clients on keys, with one in a hundred unanswered.
@@ -308,7 +309,7 @@ func TestLimits(t *testing.T) {
 		{limits{time: time.Minute, memory: 8 << 20}, "not checked: an order of 41 operations was neither found nor ruled out with "},
 	} {
 		j := &judge{TB: t}
-		check(told(j, ops...), byKey, register, test.limits)
+		linearizable(told(j, ops...), byKey, register, test.limits)
 		compare(t, j, []string{test.want})
 	}
 }
@@ -321,7 +322,7 @@ func TestUnseen(t *testing.T) {
 		want []string
 	}{
 		{"1 x:500 2500 2600", nil},
-		{"1 x:other 2500 2600", []string{"no single copy could have answered so:\n  client 1: {key:x write:} → other", "1000 writes that nobody has answered"}},
+		{"1 x:other 2500 2600", []string{"no order of the other operations explains this answer:\n  client 1: {key:x write:} → other"}},
 	} {
 		ops := []string{"0 x=0 1 2"}
 		for i := range 1000 {
@@ -331,7 +332,7 @@ func TestUnseen(t *testing.T) {
 			}
 		}
 		j := &judge{TB: t}
-		check(told(j, append(ops, test.last)...), byKey, register, limits{time: 2 * time.Second, memory: 32 << 20})
+		linearizable(told(j, append(ops, test.last)...), byKey, register, limits{time: time.Minute, memory: 32 << 20})
 		compare(t, j, test.want)
 	}
 }

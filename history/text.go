@@ -3,19 +3,18 @@ package history
 import (
 	"fmt"
 	"strings"
+
+	"github.com/distkit/dist/internal/check"
 )
 
-// shownMost is how many parts, and how many operations of each, a failure shows.
+// shownMost is how many lost writes, or errors of clients, a failure shows.
 const shownMost = 5
 
-// list shows the first operations, a line each.
-func list[In, Out comparable](ops []Operation[In, Out]) string {
+// list shows operations, a line each.
+func list[In, Out comparable](ops []check.Op[In, Out]) string {
 	var b strings.Builder
-	for _, o := range ops[:min(len(ops), shownMost)] {
-		fmt.Fprintf(&b, "\n  %s", o)
-	}
-	if more := len(ops) - shownMost; more > 0 {
-		fmt.Fprintf(&b, "\n  and %d more", more)
+	for _, o := range ops {
+		fmt.Fprintf(&b, "\n  %s", Operation[In, Out](o))
 	}
 	return b.String()
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/unattended"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -106,7 +107,13 @@ func (l *Hold) Call(ctx context.Context, node int, op, method string, body []byt
 	<-guarded
 	if err != nil && errors.Is(err, wire.ErrClosed) {
 		result, err = nil, b.cut(ctx, p, op, err)
-		n.lives.Tell(p)
+		if errors.As(err, new(*LostError)) && unattended.Of(ctx) == nil {
+			n.lives.Tell(p)
+		}
+	} else if _, ok := errors.AsType[*wire.PanicError](err); ok {
+		if report := unattended.Of(ctx); report != nil {
+			report(fmt.Errorf("%s: %w", op, err))
+		}
 	}
 	b.done(call)
 	if step != nil {

@@ -1,0 +1,120 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/eventually"
+	"github.com/distkit/dist/internal/unattended"
+)
+
+// Agree fails the test unless all nodes come to the same state. look returns how far a node is, for
+// example the index of the last entry that it has applied, and a state or its hash. Nodes that are
+// equally far must have the same state. Agree waits up to limit for those that are behind, so
+// nobody should write meanwhile. It may be called in a cleanup.
+//
+// There is nothing to check, and the test fails, with fewer than two nodes, or if look returns only
+// zero values. For nodes that have no position, let At be struct{}: a zero state then counts.
+func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dist.Node, look func(context.Context, *dist.Node) (At, State, error)) {
+	t.Helper()
+	if !slices.ContainsFunc(nodes, func(n *dist.Node) bool { return n != nodes[0] }) {
+		t.Errorf("history: Agree: not checked: there is nothing to check with %s: pass at least two different nodes", count(min(len(nodes), 1), "node"))
+		return
+	}
+	began := time.Now()
+	ctx, cancel := eventually.Context(t, limit)
+	defer cancel()
+	var panicked panics
+	defer panicked.report(t)
+	ctx = unattended.With(ctx, panicked.add)
+
+	s := survey[At, State]{nodes: nodes, look: look, replicas: make([]check.Replica[At, State], len(nodes)), answered: make([]bool, len(nodes)), errs: make([]error, len(nodes))}
+	var suspect []check.Replica[At, State]
+	for {
+		fresh := s.poll(ctx, began)
+		verdict, reason := check.Converged(s.replicas)
+		if slices.ContainsFunc(s.errs, func(err error) bool { return err != nil }) || !fresh && verdict == check.Valid {
+			verdict, reason = check.Unknown, "nodes could not be compared"
+		}
+		switch {
+		case verdict == check.Valid:
+			note(t, began, count(len(nodes), "node")+" converged", fmt.Sprintf("at %v", s.replicas[0].At))
+			return
+		// A node may have gone on between its two answers, so one look proves nothing.
+		case verdict == check.Invalid && (slices.Equal(s.replicas, suspect) || ctx.Err() != nil):
+			t.Errorf("history: nodes that are equally far differ:%s", &s)
+			return
+		case ctx.Err() != nil:
+			t.Errorf("history: %s within %v:%s", reason, context.Cause(ctx), &s)
+			return
+		}
+		suspect = nil
+		if verdict == check.Invalid {
+			suspect = slices.Clone(s.replicas)
+		}
+		select {
+		case <-time.After(lookPause):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// lookPause is between two looks at the nodes.
+const lookPause = 10 * time.Millisecond
+
+// A survey is what each node said last.
+type survey[At, State comparable] struct {
+	nodes    []*dist.Node
+	look     func(context.Context, *dist.Node) (At, State, error)
+	replicas []check.Replica[At, State]
+	answered []bool  // ever
+	errs     []error // since the last answer
+}
+
+// poll asks the nodes one by one, and reports whether all answered. That the time runs out during a
+// look says nothing about that node, unless it has used a good part of the time since began.
+func (s *survey[At, State]) poll(ctx context.Context, began time.Time) (all bool) {
+	deadline, _ := ctx.Deadline()
+	all = true
+	for i, n := range s.nodes {
+		left := time.Until(deadline)
+		at, state, err := s.look(ctx, n)
+		all = all && err == nil
+		switch first := !s.answered[i] && s.errs[i] == nil; {
+		case err == nil:
+			s.replicas[i], s.answered[i], s.errs[i] = check.Replica[At, State]{At: at, State: state}, true, nil
+		case time.Now().Before(deadline):
+			s.errs[i] = err
+		case left > 0 && (first || left > deadline.Sub(began)/2):
+			s.errs[i] = fmt.Errorf("no answer for %v: %w", left.Round(time.Millisecond), err)
+		case first:
+			s.errs[i] = errNotAsked
+		}
+	}
+	return all
+}
+
+var errNotAsked = errors.New("no time was left to ask it")
+
+func (s *survey[At, State]) String() string {
+	var b strings.Builder
+	for i, n := range s.nodes {
+		b.WriteString("\n  " + n.Name())
+		separator := ": "
+		if s.answered[i] {
+			fmt.Fprintf(&b, " at %v: %+v", s.replicas[i].At, s.replicas[i].State)
+			separator = "; then: "
+		}
+		if s.errs[i] != nil {
+			b.WriteString(separator + s.errs[i].Error())
+		}
+	}
+	return b.String()
+}

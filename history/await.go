@@ -1,0 +1,90 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/distkit/dist/internal/eventually"
+	"github.com/distkit/dist/internal/stack"
+)
+
+// Await returns a function that waits until the clients have n more answers, or until its context
+// ends, which is an error: for [github.com/distkit/dist/nemesis.Options], whose faults then last until clients were
+// served in spite of them. The error lists the clients' last errors.
+//
+// The function has no timeout of its own. It fails the test, besides returning an error, if n is
+// not positive, if the test waits although no client runs, or if -timeout is about to end the test
+// binary. In a cleanup, it runs the clients again for as long as it waits, unless they were stopped.
+func (h *History[In, Out]) Await(n int) func(context.Context) error {
+	return func(ctx context.Context) error {
+		h.t.Helper()
+		began, before := time.Now(), h.snapshot()
+		caller, _ := stack.Goroutine()
+		var err error
+		switch {
+		case n < 1:
+			err = errors.New("nothing to wait for: pass Await a positive number")
+		case caller == h.owner && h.idle() && ctx.Err() == nil:
+			// A schedule in the background, by contrast, may begin before the clients and outlast them.
+			err = errors.New("no client is running: call Await after Clients, and before Stop and the checks")
+		default:
+			err = h.await(ctx, n)
+		}
+
+		since := h.snapshot()
+		since.Ops = since.Ops[len(before.Ops):]
+		since.FailedReads -= before.FailedReads
+		since.RefusedWrites -= before.RefusedWrites
+		c := since.Counts()
+		fails := err != nil && err != ctx.Err()
+		if err != nil {
+			err = fmt.Errorf("history: clients have had %d of %s: %w\n%v%s", c.Reads+c.Writes, count(n, "answer"), err, c, h.lastErrors())
+		}
+		h.logging.Lock()
+		defer h.logging.Unlock()
+		switch {
+		case h.over && caller != h.owner: // the test may have completed
+		case fails:
+			h.t.Errorf("%v", err)
+		case err == nil:
+			note(h.t, began, "awaited "+count(n, "answer"), c)
+		}
+		return err
+	}
+}
+
+// idle reports whether the clients have not been started, or have been stopped.
+func (h *History[In, Out]) idle() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.clients) == 0 || h.ctx.Err() != nil
+}
+
+func (h *History[In, Out]) await(ctx context.Context, n int) error {
+	h.mu.Lock()
+	goal := h.answered + n
+	if h.t.Context().Err() != nil && ctx.Err() == nil {
+		defer h.run(h.clients)()
+	}
+	h.mu.Unlock()
+	for {
+		h.mu.Lock()
+		if h.more == nil {
+			h.more = make(chan struct{})
+		}
+		more, done := h.more, h.answered >= goal
+		h.mu.Unlock()
+		if done {
+			return nil
+		}
+		select {
+		case <-more:
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-eventually.BeforeTimeout(h.t):
+			return errors.New("-timeout is about to end the test binary")
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package history
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/runtime"
+)
+
+// fail fails the test unless r is valid, and reports whether it did. explain words a witness, and
+// returns the operations that the report should show.
+func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain func(check.Witness[In, Out]) (string, []check.Op[In, Out])) bool {
+	h.t.Helper()
+	if r.Verdict == check.Unknown {
+		h.t.Errorf("history: %s: not checked: %s\n%v%s", checker, r.Reason, h.snapshot().Counts(), h.lastErrors())
+	}
+	for _, w := range r.Witnesses {
+		text, shown := explain(w)
+		for _, o := range shown {
+			runtime.Operation(h.t.Name(), o.Client, h.began.Add(o.Call), o.Return-o.Call, fmt.Sprintf("%+v", o.In), fmt.Sprintf("%+v", o.Out))
+		}
+		h.t.Errorf("history: %s%s", label(w.Key), text)
+	}
+	if r.More > 0 {
+		h.t.Errorf("history: and at least %s", count(r.More, "more key"))
+	}
+	return r.Verdict != check.Valid
+}
+
+// note logs what has passed, in the form of dist's other routine lines.
+func note(t testing.TB, began time.Time, what string, detail any) {
+	t.Helper()
+	capture.Notef(t, "dist: history: %s in %v (%v)", what, time.Since(began).Round(10*time.Microsecond), detail)
+}

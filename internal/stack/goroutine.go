@@ -1,0 +1,16 @@
+package stack
+
+import (
+	"runtime/debug"
+	"strings"
+)
+
+// Goroutine returns the id of the calling goroutine, and that of its creator, or "" if it has none.
+func Goroutine() (id, parent string) {
+	trace := string(debug.Stack())
+	id, _, _ = strings.Cut(strings.TrimPrefix(trace, "goroutine "), " ")
+	_, creator, _ := strings.Cut(trace, "\ncreated by ")
+	creator, _, _ = strings.Cut(creator, "\n")
+	_, parent, _ = strings.Cut(creator, " in goroutine ")
+	return id, parent
+}

@@ -1,0 +1,44 @@
+// Package unattended marks calls whose errors the test never sees, such as those of a history's
+// clients. Such an error does not excuse a node's crash, and a panic in it has to be reported.
+package unattended
+
+import (
+	"context"
+	"sync"
+
+	"github.com/distkit/dist/internal/stack"
+)
+
+// A Reporter is told of a function that panicked on a node. It must be safe for concurrent use.
+type Reporter func(error)
+
+type key struct{}
+
+var goroutines sync.Map // goroutine id → Reporter
+
+// Do runs f. Calls are unattended if they use f's context. Since a closure may well use the test's
+// context instead, so are all calls by this goroutine and by those that it starts directly.
+func Do(ctx context.Context, r Reporter, f func(context.Context)) {
+	id, _ := stack.Goroutine()
+	goroutines.Store(id, r)
+	defer goroutines.Delete(id)
+	f(With(ctx, r))
+}
+
+// With marks only the calls that use the returned context.
+func With(ctx context.Context, r Reporter) context.Context { return context.WithValue(ctx, key{}, r) }
+
+// Of returns the Reporter of a call by this goroutine, or nil if the test gets the call's error.
+// It may cost a stack trace, so ask only after a failure.
+func Of(ctx context.Context) Reporter {
+	if r, ok := ctx.Value(key{}).(Reporter); ok {
+		return r
+	}
+	id, parent := stack.Goroutine()
+	for _, g := range []string{id, parent} {
+		if r, ok := goroutines.Load(g); ok {
+			return r.(Reporter)
+		}
+	}
+	return nil
+}
