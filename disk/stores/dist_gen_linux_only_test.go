@@ -18,6 +18,7 @@ func init() {
 			{Name: "TestPatterns", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestMisspeltPattern", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestHealEndsStall", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestPauseDuringStall", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestKillDuringStall", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
 	})

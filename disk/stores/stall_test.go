@@ -41,6 +41,23 @@ func TestHealEndsStall(t *testing.T) {
 	}
 }
 
+//dist:nodes=1
+func TestPauseDuringStall(t *testing.T) {
+	c := dist.Require(t)
+	n, done := c.Node(0), stall(t, c)
+	n.Pause()
+	n.Disk().Heal()
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if _, err := dist.Call(ctx, n, put, "other"); err == nil || len(done) > 0 {
+		t.Error("the paused node answers")
+	}
+	n.Resume()
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+}
+
 var mapped []byte
 
 func mapTable(ctx context.Context, _ struct{}) (struct{}, error) {

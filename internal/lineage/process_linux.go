@@ -3,6 +3,7 @@ package lineage
 import (
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -62,6 +63,17 @@ func (p Process) Await(deadline time.Time) bool {
 		time.Sleep(pause)
 	}
 	return true
+}
+
+// stopThreads sends SIGSTOP to each thread. A signal for the process goes to one of
+// them, and if that one waits for a disk, the others run on.
+func (p Process) stopThreads() {
+	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", p.PID))
+	for _, t := range threads {
+		if tid, err := strconv.Atoi(t.Name()); err == nil {
+			unix.Tgkill(p.PID, tid, unix.SIGSTOP)
+		}
+	}
 }
 
 // states returns a letter for each thread, as in ps(1).

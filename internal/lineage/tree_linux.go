@@ -97,10 +97,25 @@ func (t *Tree) Pause() (paused bool, err error) {
 		if strings.Trim(p.states(), still) != "" && p.alive() {
 			paused = false
 			err = cmp.Or(err, p.Signal(unix.SIGSTOP)) // its parent may have continued it
+			p.stopThreads()
 		}
 	}
 	found, failed := t.stopNew()
 	return paused && !found, cmp.Or(err, failed)
+}
+
+// PauseFirst stops the threads of the first process, and reports whether each has
+// stopped or will when it wakes. wait(2) reports no stop while one waits for a disk.
+func (t *Tree) PauseFirst() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ended {
+		return false
+	}
+	first := Process{PID: t.first}
+	first.stopThreads()
+	states := first.states()
+	return strings.Contains(states, "D") && strings.Trim(states, "TtD") == ""
 }
 
 // Resume continues the processes that Pause has stopped.

@@ -14,3 +14,4 @@ func (*Tree) Resume() error                      { return nil }
 func (*Tree) Kill()                              {}
 func (*Tree) End(time.Duration) ([]Stray, error) { return nil, nil }
 func (*Tree) Blocked() bool                      { return false }
+func (*Tree) PauseFirst() bool                   { return false }

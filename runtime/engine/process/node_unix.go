@@ -417,6 +417,9 @@ func (n *node) awaitStop() error {
 		if err != nil {
 			return err
 		}
+		if !stopped && n.disk != nil && pause == time.Millisecond {
+			stopped = n.tree.PauseFirst()
+		}
 		if stopped { // only now, or it could react to the stop of a child
 			if all, err := n.tree.Pause(); err != nil || all {
 				return err
