@@ -16,7 +16,7 @@ import (
 var layers = []struct{ name, packages string }{
 	{"tools", "analyzer generator report report/kept report/internal/sample"},
 	{"schedules", "nemesis"},
-	{"checkers", "history"},
+	{"checkers", "history internal/check"},
 	{"API", "."},
 	{"runtime", "runtime"},
 	{"session", "internal/session"},
@@ -33,7 +33,7 @@ var layers = []struct{ name, packages string }{
 	{"services", `config runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/cause internal/goflags internal/nettrace internal/sockets
-		internal/launcher internal/lineage internal/spelling internal/stack internal/testflag internal/untracked
+		internal/launcher internal/lineage internal/spelling internal/stack internal/testflag internal/unattended internal/untracked
 		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/procfs runtime/procstat`},
 	{"faults", "internal/fault internal/nodeset internal/private"},
 }

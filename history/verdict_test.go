@@ -149,6 +149,7 @@ func TestCrashSeenByClient(t *testing.T) {
 		},
 		"dropped": func(_ context.Context, _ *client, nodes *dist.Cluster, how string) {
 			_, _ = dist.CallAll(t.Context(), nodes, misbehave, how)
+			_ = nodes.WaitHealthy(t.Context())
 		},
 	}
 	for name, do := range clients {

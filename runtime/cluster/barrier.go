@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/unattended"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/wire"
@@ -541,7 +542,7 @@ func (l *Hold) Barrier(ctx context.Context, group, name string) error {
 	if err == errBarriersOver {
 		return fmt.Errorf("%s: %w", op, l.overError())
 	}
-	if e, ok := errors.AsType[*BarrierError](err); ok {
+	if e, ok := errors.AsType[*BarrierError](err); ok && unattended.Of(ctx) == nil {
 		g.tell(e)
 	}
 	return err

@@ -111,7 +111,7 @@ func (l *Hold) Call(ctx context.Context, node int, op, method string, body []byt
 			n.lives.Tell(p)
 		}
 	} else if _, ok := errors.AsType[*wire.PanicError](err); ok {
-		if report := unattended.Of(ctx); report != nil {
+		if report := unattended.Of(ctx); report != nil && !n.excused(p) {
 			report(fmt.Errorf("%s: %w", op, err))
 		}
 	}

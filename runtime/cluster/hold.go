@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/unattended"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/network"
@@ -236,7 +237,7 @@ func (l *Hold) Health(ctx context.Context, nodes []int) ([]error, error) {
 	for i, node := range nodes {
 		wg.Go(func() {
 			n := l.nodes[node]
-			if errs[i] = n.health(ctx); isTold(errs[i]) {
+			if errs[i] = n.health(ctx); isTold(errs[i]) && unattended.Of(ctx) == nil {
 				errs[i] = n.told("ask "+n.name+" whether it is healthy", errs[i])
 			}
 		})
