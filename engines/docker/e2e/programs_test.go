@@ -211,6 +211,9 @@ func TestFilesStayAsTheyAre(t *testing.T) {
 		}
 		wants{"/file" + file: "of the program"}.check(t, n)
 	}
+	if text := get(t, n, "/file"+get(t, n, "/env/DIR")+"/two.conf"); !strings.Contains(text, n.Name()) {
+		t.Errorf("the file that only the new program has is %q", text)
+	}
 }
 
 //dist:nodes=1 program=plain
