@@ -19,7 +19,7 @@ func TestLifecycle(t *testing.T) {
 			`FAIL: \S+/crash,full `, `FAIL: \S+/full,crash `, `FAIL: \S+/slow,write,crash `, `FAIL: \S+/full,write,kill,restart,crash `,
 			`(?s)(DIST-NODE-EXIT-UNNOTICED\].*){4}`}},
 		{"CrashAtRelease", "", "DIST_CLUSTER_REUSE=never", 1, []string{`cannot stop node-1: .*segmentation fault`}},
-		{"CrashAtRelease", "", "", 0, []string{`warning: node-1 crashed when it was stopped after its test`}},
+		{"CrashAtRelease", "", "", 1, []string{`node-1 of cluster \S+ crashed when it was stopped`, `cannot stop node-1: .*segmentation fault`}},
 		{"FailsLater", "", "", 1, failedLater},
 		{"FailsLater", "", "DIST_CLUSTER_REUSE=always", 1, failedLater},
 		{"Successor", "", "", 0, nil},

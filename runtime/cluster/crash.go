@@ -46,7 +46,7 @@ func crashed(p engine.Node, mark int64, stopSignal string) bool {
 	return exit.Code == 2 && stopSignal != "SIGQUIT" && engine.LastPanic(p) != ""
 }
 
-// crashedAtStop fails the tests that have the node. Between tests it can only warn.
+// crashedAtStop fails the tests that have the node. Between tests it fails the run.
 func (n *node) crashedAtStop(p engine.Node) {
 	exit := p.Exit()
 	problem := n.diagnose(diagnostics.Failure{
@@ -61,9 +61,18 @@ func (n *node) crashedAtStop(p engine.Node) {
 	case n.last != nil:
 		*n.last = append(*n.last, problem)
 	default:
-		fmt.Fprintf(os.Stderr, "dist: warning: %s crashed when it was stopped after its test; call Node.Stop to make that a failure\n%v\n", n.name, problem.Diagnosis)
+		n.c.k.crash.CompareAndSwap(nil, &problem)
+		after := ""
+		if test := n.c.test.Load(); test != nil && *test != "" {
+			after = " after " + *test
+		}
+		fmt.Fprintf(os.Stderr, "dist: %s of cluster %s crashed when it was stopped%s\n", n.name, n.c.id, after)
 	}
 }
+
+// Crash returns the first crash of a program that was told to stop while no test had it, or nil.
+// Ask after Close, which stops the last of them.
+func (k *Keeper) Crash() *Problem { return k.crash.Load() }
 
 // giveBackWatching is giveBack. If that ends the cluster, it returns the crashes of its programs.
 func (l *Hold) giveBackWatching(ctx context.Context, keep bool) []Problem {

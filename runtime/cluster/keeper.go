@@ -39,6 +39,7 @@ type Keeper struct {
 	engine engine.Engine
 	pods   *Pods
 	seq    atomic.Int64
+	crash  atomic.Pointer[Problem]
 	settle time.Duration // see settleTime
 
 	guardOnce sync.Once

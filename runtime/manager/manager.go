@@ -141,6 +141,9 @@ func (m *Manager) count(l *Lease, retried int) {
 func (m *Manager) Close(ctx context.Context) []cluster.Problem {
 	problems := m.keeper.EndSpares(ctx)
 	m.keeper.Close(context.WithoutCancel(ctx)) // each node has the grace of its program
+	if crash := m.keeper.Crash(); crash != nil {
+		problems = append(problems, *crash)
+	}
 	m.finder.Close()
 	m.engine.Close()
 	if m.room != nil {

@@ -2,6 +2,7 @@ package distkit
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 type runOwner struct {
 	engine *process.Engine
 	room   *allowance.Allowance
+	keeper *cluster.Keeper
 	server *cluster.Server
 	stop   context.CancelFunc
 	served chan error
@@ -45,7 +47,7 @@ func ownClusters(packages []*generator.Package) (*runOwner, error) {
 	// Not under the context of the command: when that is asked to end, the tests
 	// still have to end their leases.
 	ctx, stop := context.WithCancel(context.Background())
-	o := &runOwner{engine: e, room: room, server: s, stop: stop, served: make(chan error, 1)}
+	o := &runOwner{engine: e, room: room, keeper: k, server: s, stop: stop, served: make(chan error, 1)}
 	go func() {
 		_, err := s.Serve(ctx)
 		o.served <- err
@@ -70,6 +72,9 @@ func (o *runOwner) end() error {
 	}
 	o.stop()
 	err := <-o.served
+	if crash := o.keeper.Crash(); crash != nil {
+		err = errors.Join(err, crash.Diagnosis)
+	}
 	o.room.Close()
 	if closeErr := o.engine.Close(); err == nil {
 		err = closeErr

@@ -365,6 +365,9 @@ func (r *testRun) test(ctx context.Context) error {
 	inspect.Tidy() // a test binary that only leased our clusters has no reaper to do it, if it ran into -timeout
 	if endErr := own.end(); endErr != nil {
 		fmt.Fprintf(r.err, "dist test: %v\n", endErr)
+		if own.keeper.Crash() != nil {
+			status = max(status, exitFailed)
+		}
 	}
 	if err != nil {
 		return err
