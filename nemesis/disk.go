@@ -23,34 +23,33 @@ func PowerOff(v Victims) Fault {
 }
 
 // DiskFull leaves no room on the disks of nodes. When it is undone, nodes that have ended are
-// restarted, followed by Options.Started.
+// restarted, followed by Options.Started. So are those that exit while Options.After runs.
 func DiskFull(v Victims) Fault {
-	return onDisk("fill the disk of", v, fault.DiskFull, fault.Args{}, func(n *dist.Node) bool { return !n.Running() })
+	return onDisk("fill the disk of", v, fault.DiskFull, fault.Args{})
 }
 
 // DiskFail has writes and syncs of nodes fail with an error such as syscall.EIO. When it is undone,
 // the nodes are restarted, followed by Options.Started: hardly any program goes on after that.
 func DiskFail(errno syscall.Errno, v Victims) Fault {
-	return onDisk(fmt.Sprintf("fail with %q the disk of", errno.Error()), v, fault.DiskFail, fault.Args{Errno: errno}, always)
+	return onDisk(fmt.Sprintf("fail with %q the disk of", errno.Error()), v, fault.DiskFail, fault.Args{Errno: errno})
 }
 
 // DiskFailSyncs is [DiskFail] for syncs alone. Writes succeed, so a program that ignores the error
 // of fsync acknowledges data that a later [PowerOff] loses.
 func DiskFailSyncs(errno syscall.Errno, v Victims) Fault {
-	return onDisk(fmt.Sprintf("fail with %q the syncs of", errno.Error()), v, fault.DiskFail, fault.Args{Errno: errno, Syncs: true}, always)
+	return onDisk(fmt.Sprintf("fail with %q the syncs of", errno.Error()), v, fault.DiskFail, fault.Args{Errno: errno, Syncs: true})
 }
 
 // DiskSlow has each read, write and sync of nodes take longer.
 func DiskSlow(delay time.Duration, v Victims) Fault {
-	return onDisk(fmt.Sprintf("slow down by %v the disk of", delay), v, fault.DiskSlow, fault.Args{Delay: delay}, func(*dist.Node) bool { return false })
+	return onDisk(fmt.Sprintf("slow down by %v the disk of", delay), v, fault.DiskSlow, fault.Args{Delay: delay})
 }
 
-func always(*dist.Node) bool { return true }
-
-// onDisk returns a fault of some nodes' disks. restarts says which nodes to restart after it.
-func onDisk(what string, v Victims, kind string, args fault.Args, restarts func(*dist.Node) bool) Fault {
+// onDisk returns a fault of some nodes' disks.
+func onDisk(what string, v Victims, kind string, args fault.Args) Fault {
 	return builtin(func(s *Scene) (Strike, error) {
 		var strikes sync.Map // by node
+		var mu sync.Mutex
 		return on(what, v,
 			func(ctx context.Context, s *Scene, n *dist.Node) error {
 				s.T.Helper()
@@ -64,10 +63,16 @@ func onDisk(what string, v Victims, kind string, args fault.Args, restarts func(
 				if !done {
 					return nil
 				}
-				if err := strike.(Strike).Undo(ctx); err != nil || !restarts(n) {
+				if err := strike.(Strike).Undo(ctx); err != nil || kind == fault.DiskSlow {
 					return err
 				}
-				return s.Restart(ctx, n)
+				if kind == fault.DiskFail || !n.Running() {
+					return s.Restart(ctx, n)
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				s.mayExit = append(s.mayExit, n)
+				return nil
 			}, fault.Op{Kind: kind, Args: args}).Plan(s)
 	})
 }

@@ -25,6 +25,9 @@ func Any(s *Scene) ([]*dist.Node, error) { return s.some(1) }
 func Minority(s *Scene) ([]*dist.Node, error) {
 	size := len(s.members())
 	most := (size-1)/2 - (size - len(s.Free()))
+	if size < 3 {
+		return nil, fmt.Errorf("cannot choose a minority: that takes 3 nodes, and %d have been started", size)
+	}
 	if most < 1 {
 		return nil, choiceError{fmt.Errorf("cannot choose a minority: %d of %d nodes are free in this round", len(s.Free()), size)}
 	}
@@ -36,7 +39,10 @@ func Minority(s *Scene) ([]*dist.Node, error) {
 func Majority(s *Scene) ([]*dist.Node, error) {
 	size := len(s.members())
 	least := size/2 + 1
-	if least >= size || len(s.Free()) < least {
+	if size < 3 {
+		return nil, fmt.Errorf("cannot choose a majority that is not all: that takes 3 nodes, and %d have been started", size)
+	}
+	if len(s.Free()) < least {
 		return nil, choiceError{fmt.Errorf("cannot choose a majority: %d of %d nodes are free in this round", len(s.Free()), size)}
 	}
 	return s.some(least + s.Rand.IntN(min(size-1, len(s.Free()))-least+1))

@@ -78,6 +78,7 @@ type Scene struct {
 	taken   map[string]bool // by name
 	seeds   *fault.Seeds    // of this round's ops; nil in a Scene that Run has not made
 	armed   func(fault.Op)  // is told of each failpoint that is set; nil likewise
+	mayExit []*dist.Node    // for a fault of this round, even after it has been undone
 	started []*dist.Node    // see members
 
 	trial bool         // the plan is only for the preflight check
@@ -99,7 +100,8 @@ func (s *Scene) members() []*dist.Node {
 	return s.started
 }
 
-// Free returns the nodes that no fault strikes yet in this round, by index.
+// Free returns the nodes that no fault strikes yet in this round, by index. Late nodes are
+// left out until they have been started.
 func (s *Scene) Free() (nodes []*dist.Node) {
 	for _, n := range s.members() {
 		if !s.taken[n.Name()] {
@@ -171,8 +173,8 @@ func (o *Options) check(faults []Fault) error {
 //
 // A fault that cannot be made or undone also fails the test, and so does a schedule that ends
 // before its first round. Run checks beforehand that the faults of this package can work on the
-// cluster. An error of During or After is for the test to judge, and fails it only if the test
-// never looks into the result, by errors.Is, errors.As or printing it.
+// cluster. An error of During or After is for the test to judge, unless its call discards
+// the result: then that fails the test, too.
 //
 // Whatever happens, Run undoes what it has done before it returns: after an
 // error, after t.Fatal, and when the context ends. If Run is called in a
@@ -200,7 +202,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	s := &schedule{t: t, c: c, o: o, faults: faults, seed: seed, run: run, armed: make(map[string][]arming)}
+	s := &schedule{t: t, c: c, o: o, faults: faults, seed: seed, run: run, site: callerOfRun(), armed: make(map[string][]arming)}
 	over := make(chan struct{})
 	stopAlarm := s.tellIfHung()
 	t.Cleanup(func() {
@@ -208,7 +210,9 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 		cancel()
 		<-over
 		stopAlarm()
-		s.conclude()
+		if t.Failed() || testinfo.Panics(t) {
+			capture.Notef(t, "%s", s.story())
+		}
 	})
 	defer close(over)
 	defer cancel()
@@ -234,14 +238,15 @@ func (s *schedule) tellIfHung() (stop func()) {
 
 // A schedule is one Run.
 type schedule struct {
-	t      testing.TB
-	c      *dist.Cluster
-	o      Options
-	faults []Fault
-	seed   uint64
-	run    uint64 // which one of its test; 0: it has a seed of its own
-
-	handed *handedError // what Run has returned, if that is for the test to judge
+	t       testing.TB
+	c       *dist.Cluster
+	o       Options
+	faults  []Fault
+	seed    uint64
+	run     uint64 // which one of its test; 0: it has a seed of its own
+	site    callSite
+	struck  bool  // a fault has been made
+	stalled error // of the During or After that the deadline has interrupted
 
 	mu      sync.Mutex
 	strikes []string
@@ -301,7 +306,7 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	chosen := s.faults[r.IntN(len(s.faults))]
 	seeds := fault.NewSeeds(s.seed, s.stream(round)) // not drawn from r: that would change released schedules
 	defer private.Get(s.c).SeedAll(seeds)()
-	_, strike, err := plan(chosen, Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: r, Restart: s.restart, seeds: seeds, armed: func(op fault.Op) {
+	scene, strike, err := plan(chosen, Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: r, Restart: s.restart, seeds: seeds, armed: func(op fault.Op) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.armed[op.Args.Name] = append(s.armed[op.Args.Name], arming{round, op.ID})
@@ -317,8 +322,9 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	if err := s.strike(ctx, strike, lasting); err != nil {
 		return fmt.Errorf("%s: %w", strike.Name, err)
 	}
+	defer s.revive(ctx, scene.mayExit)(&err)
 	if s.o.After != nil {
-		return s.o.After(ctx)
+		return s.call(ctx, s.o.After)
 	}
 	if err := s.c.WaitHealthy(ctx); err != nil {
 		return unlessEnded(ctx, err)
@@ -343,10 +349,46 @@ func (s *schedule) strike(ctx context.Context, strike Strike, lasting time.Durat
 	if err := strike.Do(ctx); err != nil {
 		return unlessEnded(ctx, err)
 	}
+	s.struck = true
 	if s.o.During != nil {
-		return s.o.During(ctx)
+		return s.call(ctx, s.o.During)
 	}
 	return sleep(ctx, lasting)
+}
+
+// revive restarts those of some nodes that exit by themselves, until stop is called. stop adds
+// any error to the one that it is given.
+func (s *schedule) revive(ctx context.Context, nodes []*dist.Node) (stop func(*error)) {
+	if len(nodes) == 0 {
+		return func(*error) {}
+	}
+	watching, cancel := context.WithCancel(ctx)
+	earlier := len(private.Get(s.c).Applied())
+	var wg sync.WaitGroup
+	errs := make([]error, len(nodes))
+	for i, n := range nodes {
+		wg.Go(func() {
+			// Not by Node.Wait, which would excuse any crash.
+			for n.Running() {
+				if sleep(watching, 10*time.Millisecond) != nil {
+					return
+				}
+			}
+			if private.Get(n).Touched(n.Name(), earlier) { // the test has ended it
+				return
+			}
+			ctx, cancel := toTheEnd(ctx, s.t)
+			defer cancel()
+			errs[i] = s.restart(ctx, n)
+		})
+	}
+	return func(err *error) {
+		cancel()
+		wg.Wait()
+		if failed := errors.Join(errs...); failed != nil {
+			*err = errors.Join(*err, faultError{failed})
+		}
+	}
 }
 
 func (s *schedule) restart(ctx context.Context, n *dist.Node) error {

@@ -8,12 +8,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/private"
-	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -37,18 +35,16 @@ func hasEnded(ctx context.Context) bool {
 	return ctx.Err() != nil || ok && !time.Now().Before(deadline)
 }
 
-// A handedError is an error of During or After. Tests also end a schedule by one on purpose, so
-// it fails the test only if nobody has looked at it.
-type handedError struct {
-	err  error
-	seen atomic.Bool
-}
-
-func (e *handedError) Error() string { return e.Unwrap().Error() }
-
-func (e *handedError) Unwrap() error {
-	e.seen.Store(true)
-	return e.err
+// call calls During or After. One that just holds the fault until the deadline returns nil or the
+// context's own error; any other error then says what it has waited for in vain.
+func (s *schedule) call(ctx context.Context, wait func(context.Context) error) error {
+	s.t.Helper()
+	err := wait(ctx)
+	if err != nil && err != ctx.Err() && ctx.Err() == context.DeadlineExceeded && s.o.Rounds == 0 {
+		s.stalled = err
+		capture.Notef(s.t, "nemesis: the deadline has interrupted a wait: %v", err)
+	}
+	return err
 }
 
 // judge fails the test if the schedule, which has ended with err, has not tested what it should.
@@ -58,11 +54,13 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 	switch {
 	case errors.As(err, new(faultError)):
 		return s.fail(err)
-	case len(s.strikes) == 0:
-		return s.fail(fmt.Errorf("nemesis: no fault was made, because the schedule's context ended before the first round: %w", cmp.Or(err, ctx.Err())))
-	case err != nil && !hasEnded(ctx):
-		s.handed = &handedError{err: err}
-		err = s.handed
+	case !s.struck:
+		return s.fail(fmt.Errorf("nemesis: no fault was made before the schedule's context ended: %w", cmp.Or(err, ctx.Err())))
+	case s.stalled != nil && len(s.strikes) == 1:
+		return s.fail(fmt.Errorf("nemesis: not even the first round was completed before the deadline: %w", s.stalled))
+	case err == nil, ctx.Err() == context.Canceled, hasEnded(ctx) && s.o.Rounds == 0: // it has ended as the test wanted
+	case s.site.dropsResult(): // otherwise the error is the test's to judge: some end a schedule by one
+		s.fail(err)
 	}
 	if unreached := s.unreached(); unreached != nil {
 		return errors.Join(err, s.fail(unreached))
@@ -78,17 +76,6 @@ func (s *schedule) fail(err error) error {
 	}
 	s.t.Errorf("%s", text)
 	return err
-}
-
-// conclude is the last word of a schedule, in a cleanup of its test.
-func (s *schedule) conclude() {
-	s.t.Helper()
-	if e := s.handed; e != nil && !e.seen.Load() && !s.t.Failed() {
-		s.t.Errorf("%v\nthe test has ignored this error of nemesis.Run: if it is expected, check it with errors.Is", e)
-	}
-	if s.t.Failed() || testinfo.Panics(s.t) {
-		capture.Notef(s.t, "%s", s.story())
-	}
 }
 
 // An arming is one failpoint op of a schedule.

@@ -72,6 +72,20 @@ func TestDroppedErrors(t *testing.T) {
 	nemesis.Run(mustFail(t, "no leader"), c, nemesis.Options{}, nemesis.Kill(noLeader))
 	nemesis.Run(mustFail(t, "no progress"), c, nemesis.Options{During: func(context.Context) error { return errors.New("no progress") }}, nemesis.Nothing())
 
+	if nemesis.Run(t, c, nemesis.Options{During: func(context.Context) error { return io.EOF }}, nemesis.Nothing()) == nil {
+		t.Error("an error that the test looks at is not returned")
+	}
+	stuck := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+	short, stop := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer stop()
+	nemesis.Run(mustFail(t, "deadline exceeded"), c, nemesis.Options{Context: short, Rounds: 2, During: stuck}, nemesis.Nothing())
+
+	short, stop = context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer stop()
+	nemesis.Run(mustFail(t, "deadline exceeded"), c, nemesis.Options{Context: short, During: func(ctx context.Context) error {
+		return fmt.Errorf("no answers: %w", stuck(ctx))
+	}}, nemesis.Nothing())
+
 	// A client that is cut off by the end of the schedule may return any error.
 	ctx, cancel := context.WithCancel(t.Context())
 	nemesis.Run(t, c, nemesis.Options{Context: ctx, During: func(context.Context) error { cancel(); return io.EOF }}, nemesis.Nothing())

@@ -24,6 +24,7 @@ func init() {
 			{Name: "TestFaultsOverlap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSeedOfTornWrites", Requirement: requirement.Requirement{Nodes: 3}, Disks: true},
 			{Name: "TestReadsFail", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestExitsAfterTheHeal", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestStoreThatSyncs", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestStoresThatForget", Requirement: requirement.Requirement{Nodes: 3}, Disks: true},
 			{Name: "TestFailedSync", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
@@ -32,8 +33,9 @@ func init() {
 			{Name: "TestEndsForItsDisk", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPartitionWithoutPower", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"any"}}, Faults: true, Disks: true},
 		},
-		Digest: "0978874b3ecf704a",
+		Digest: "1c027d5d89549865",
 	})
+	runtime.Func("github.com/distkit/dist/disk/stores.exit", exit)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/disk/stores.peek", peek)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/disk/stores.put", put)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/disk/stores.save", save)           // undefined? run: go generate

@@ -141,3 +141,30 @@ func TestReadsFail(t *testing.T) {
 		t.Error("a disk is full for reads")
 	}
 }
+
+func exit(context.Context, struct{}) (struct{}, error) {
+	os.Exit(1)
+	return struct{}{}, nil
+}
+
+// A server may take until after the heal to give up on a full disk.
+//
+//dist:nodes=2
+func TestExitsAfterTheHeal(t *testing.T) {
+	c := dist.Require(t)
+	started := make(chan *dist.Node, 2)
+	nemesis.Run(t, c, nemesis.Options{
+		Rounds:  1,
+		During:  func(ctx context.Context) error { dist.CallAll(ctx, c, put, "file"); return nil },
+		Started: func(_ context.Context, n *dist.Node) error { started <- n; return nil },
+		After: func(ctx context.Context) error {
+			c.Node(1).Kill()
+			dist.Call(ctx, c.Node(0), exit, struct{}{})
+			<-started
+			return nil
+		},
+	}, nemesis.DiskFull(nemesis.All))
+	if !c.Node(0).Running() || c.Node(1).Running() {
+		t.Errorf("only the node that has exited by itself should be back: %v", c.Faults())
+	}
+}

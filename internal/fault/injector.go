@@ -97,12 +97,22 @@ type attempt struct {
 	pid      int
 }
 
+func (a *attempt) lane() lane {
+	if a.kind.Layer == Network {
+		return lane{layer: Network}
+	}
+	return lane{a.kind.Layer, a.reach.targets[0].From}
+}
+
 // Check returns why an op cannot work on the cluster, as far as that is known without applying
 // it. It records and logs nothing.
 func (in *Injector) Check(ctx context.Context, op Op) error {
 	var a attempt
 	a.Op = op
-	return in.check(&a, func(a *attempt) error { return in.cluster.Probe(ctx, Entry{a.Op, a.kind, a.reach.targets}) })
+	return in.check(&a, func(a *attempt) error {
+		defer in.lock(a.lane())() // another schedule may be killing the node that is asked
+		return in.cluster.Probe(ctx, Entry{a.Op, a.kind, a.reach.targets})
+	})
 }
 
 // check refuses an op that cannot be applied, and passes any other on to next.
@@ -167,10 +177,7 @@ func (in *Injector) identify(a *attempt) (err error) {
 // execute hands an op to its executor, and enters it into the ledger and the recording.
 func (in *Injector) execute(ctx context.Context, a *attempt) {
 	c := Change{Entry: Entry{a.Op, a.kind, a.reach.targets}, Do: a.do}
-	at := lane{layer: a.kind.Layer}
-	if at.layer != Network {
-		at.node = c.Node()
-	}
+	at := a.lane()
 	defer in.lock(at)()
 	if a.Err = in.cluster.Allow(a.do); a.Err != nil { // the test has ended meanwhile
 		return
@@ -229,6 +236,13 @@ func (in *Injector) active() Ledger {
 // IsActive reports whether the op with an ID holds anywhere.
 func (in *Injector) IsActive(id int) bool {
 	return slices.ContainsFunc(in.active(), func(e Entry) bool { return e.Op.ID == id })
+}
+
+// Touched reports whether the process of a node has had an op since n ops had been applied. It
+// waits for one that is under way.
+func (in *Injector) Touched(node string, n int) bool {
+	in.lock(lane{Process, in.topology().index[node]})()
+	return slices.ContainsFunc(in.Applied()[n:], func(a Applied) bool { return Lookup(a.Op.Kind).Layer == Process && a.Op.Nodes[0] == node })
 }
 
 // count brings the hits of some ops up to date.
