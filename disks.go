@@ -57,6 +57,7 @@ func (n *Node) Disk() *Disk { return &Disk{n: n} }
 
 // Files selects files by a pattern as of [path.Match], relative to the node's directory, with what
 // is in directories that match. A pattern without a slash selects names in all directories.
+// Symbolic links are not followed, and a second call replaces the pattern.
 // A trailing slash is ignored, and the pattern may start with "./" or with [Node.Dir].
 //
 // If the pattern of a fault matches no file at any time of the test, on any node that it is used on,

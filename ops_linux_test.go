@@ -72,6 +72,7 @@ func TestHitsOfProcesses(t *testing.T) {
 	a.Kill()
 	a.Try().Pause()
 	b.Stop(t.Context())
+	c.Heal() // of a network that cannot have faults
 	wantFaults(t, c, "[{pause [node-1] 2} {kill [node-1] 2} {kill [node-1] 0} {stop [node-2] 1}]")
 }
 

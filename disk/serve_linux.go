@@ -96,8 +96,8 @@ func (s *server) mount(fd, pid int) error {
 	return <-ready
 }
 
-// awaitTime is how long the end of a mount may take after that of a node. Processes that have
-// left the node's group may still have it.
+// awaitTime is how long the end of a mount may take after that of a node. A process that is not
+// recognized as the node's may still have it.
 const awaitTime = 2 * time.Second
 
 // await returns when there are no mounts any more. The kernel has then written what processes

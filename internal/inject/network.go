@@ -56,6 +56,9 @@ func conditions(active fault.Ledger) map[network.Pair]network.Condition {
 
 func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error) {
 	net, err := l.lease.Network()
+	if err == l.lease.NoNetwork && c.Op.Kind == fault.Heal { // distgen prepares no cluster for that alone
+		return fault.Result{}, nil
+	}
 	if err != nil {
 		return fault.Result{}, failed(c, err)
 	}

@@ -1,8 +1,12 @@
 package cluster
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
 	"sync"
 
+	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
 	"github.com/distkit/dist/runtime/volume"
@@ -15,8 +19,13 @@ func (n *node) excused(p engine.Node) bool {
 
 // explainDisk records that the last process was expected to exit, if its disk has failed it.
 func (n *node) explainDisk() {
-	if p, running := n.lives.Now(); p != nil && !running && n.hurt.excuses(n.disk, p) {
+	if p, running := n.lives.Now(); p != nil && !running && n.lives.Asked() == "" && n.hurt.excuses(n.disk, p) {
 		n.lives.Explain(p, "ended after its disk had failed")
+		exit := p.Exit()
+		how := cmp.Or(diagnostics.Printable(engine.LastPanic(p)), exit.String())
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.notes = append(n.notes, fmt.Sprintf("%s (pid %d) exited after its disk had failed, which does not fail the test: %s", n.name, p.PID(), how))
 	}
 }
 
@@ -86,4 +95,12 @@ func (h *hurt) excuses(disk *volume.Volume, p engine.Node) bool {
 		h.poll(disk)
 	}
 	return h.failed
+}
+
+// takeNotes returns a line for each exit that was excused since the last call.
+func (n *node) takeNotes() (notes []string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	notes, n.notes = n.notes, nil
+	return slices.Compact(notes) // two goroutines may have noticed at once
 }

@@ -335,6 +335,7 @@ func (l *Hold) report(ctx context.Context, keep bool) Report {
 	wg.Wait()
 	for i, n := range l.nodes {
 		r.Problems = append(r.Problems, n.settle(l, l.marks[i])...)
+		r.Notes = append(r.Notes, n.takeNotes()...)
 	}
 	r.Left = l.c.sweep()
 	return r

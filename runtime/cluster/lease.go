@@ -131,6 +131,7 @@ func (a Action) past() string {
 type Report struct {
 	Problems []Problem
 	Left     []string  // processes that had left their process groups, now gone
+	Notes    []string  // for the test's log
 	Kept     int       // nodes of the test binary that stay for others
 	Replaced int       // nodes that were to be kept for others and could not be
 	Ended    []Process `json:"-" cbor:"-"` // those that nodes have had during the lease and that have ended since

@@ -43,6 +43,7 @@ type node struct {
 	coming   engine.Node         // the process that was started last, ready or not
 	had      []engine.Node       // since the last lease began
 	count    int                 // of its processes so far
+	notes    []string            // see takeNotes
 	problems map[*Hold][]Problem // of the leases that there are
 	last     *[]Problem          // of a lease whose release is ending the cluster; nil otherwise
 }

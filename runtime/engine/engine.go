@@ -43,8 +43,8 @@ type Engine interface {
 	// Root is the directory of this run, where logs and the nodes' directories
 	// are. It is there until Close.
 	Root() (string, error)
-	// Sweep ends what nodes have left behind outside their process groups, and
-	// says what it was, one process a line. All of the nodes must have ended.
+	// Sweep ends what nodes have left behind outside their process groups, if it has
+	// not ended with them, and says what it was, one process a line. All of the nodes must have ended.
 	Sweep(nodes []Node) []string
 	// Close gives back all that the engine holds. All nodes must have ended.
 	Close() error

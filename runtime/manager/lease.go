@@ -350,7 +350,7 @@ func (m *Manager) Release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 	if d, ok := errors.AsType[*diagnostics.Diagnosis](l.unasked); ok {
 		r.Problems = append(r.Problems, cluster.Problem{Diagnosis: d, Fails: true})
 	}
-	r.Notes = append(r.Notes, l.unprofiled(ended.Ended)...)
+	r.Notes = slices.Concat(r.Notes, ended.Notes, l.unprofiled(ended.Ended))
 	r.Kept, r.Replaced = ended.Kept, ended.Replaced
 	r.Lost = l.uncovered(ended.Ended)
 

@@ -295,7 +295,6 @@ func (a *agent) begin(id uint64, c *child, at where, start func() (engine.Node, 
 		delete(a.processes, id)
 		a.mu.Unlock()
 		a.tell(methodEnded, ended{id, n.Exit()})
-		a.engine.Sweep([]engine.Node{n})
 		os.Remove(n.LogFile())
 	}()
 	return nothing{}, nil
