@@ -13,7 +13,7 @@ import (
 // protocol is the version of what passes between a Client and a Server. They
 // may be of different versions of this module: whatever changes below, or in
 // the types that cross, makes another one (TestProtocol notices).
-const protocol = 7
+const protocol = 8
 
 // Before a wire.Conn begins, each side says one thing, see wire.Greet.
 type (
@@ -46,7 +46,7 @@ const (
 	methodHealth    = "health"
 	methodRestartAs = "restart as"
 	methodFailpoint = "failpoint"
-	methodHits      = "failpoint hits" // which earlier owners of this version refuse
+	methodHits      = "failpoint hits"
 	methodEnd       = "end"
 	methodRelease   = "release"
 	methodClusters  = "clusters"

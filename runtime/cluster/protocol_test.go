@@ -35,6 +35,7 @@ var protocols = map[int]string{
 	5: "aeaaf25ce83330d6", // clusters of several groups, and methodEnd
 	6: "822758cc7c2fea72", // failpoints
 	7: "d6657a2c8f94e0ca", // containers and pods
+	8: "9914d69f279e2a9e", // derived ports, and methodHits
 }
 
 func TestProtocol(t *testing.T) {
