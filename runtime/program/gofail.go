@@ -244,7 +244,7 @@ func (g *gofailBuild) runtime(ctx context.Context, packages []listed) (path stri
 const safeCount = "/hits"
 
 // patchRuntime copies a file of gofail's runtime, of gofailVersion, with changes: its counter can
-// be read without a data race, and the first hit is printed.
+// be read without a data race, and the first hit is printed unless GOFAIL_FAILPOINTS has set the terms.
 func patchRuntime(from, to string) error {
 	text, err := os.ReadFile(from)
 	if err != nil {
@@ -254,7 +254,7 @@ func patchRuntime(from, to string) error {
 		"terms.go": {
 			`"sync"`, `"sync"; "sync/atomic"`,
 			"counter int", "counter int32",
-			"t.counter++", fmt.Sprintf("if atomic.AddInt32(&t.counter, 1) == 1 && t.desc != `off` { fmt.Fprintln(os.Stderr, %q+t.fpath) }", fault.ReachedMark),
+			"t.counter++", fmt.Sprintf("if atomic.AddInt32(&t.counter, 1) == 1 && t.desc != `off` && t.desc != envTerms[t.fpath] { fmt.Fprintln(os.Stderr, %q+t.fpath) }", fault.ReachedMark),
 		},
 		"failpoint.go": {`"sync"`, `"sync"; "sync/atomic"`, "t.counter", "int(atomic.LoadInt32(&t.counter))"},
 		"http.go":      {"/count", safeCount},
