@@ -63,7 +63,7 @@ func TestPrograms(t *testing.T) {
 			want: []string{`kill node-1: other tests may have the node at the same time`}},
 		{name: "failpoints", args: []string{"-test.run=^TestFailpoint(s|Schedule|Left|Gone|Errors|Percent)$", "-test.v"},
 			want: []string{`failing-1 given failpoint beforeSet=1\*off->panic in`, `(?s)FailpointLeft.*: started.*FailpointGone.*: reused`}},
-		{name: "failpoints, namespaces", args: []string{"-test.run=^TestFailpoints$", "-test.v"}, env: "DIST_NETWORK_FAULTS=namespaces", want: []string{`network faults by namespaces`}},
+		{name: "failpoints, namespaces", args: []string{"-test.run=^TestFailpoints$", "-test.v"}, env: "DIST_NETWORK_FAULTS=namespaces DIST_NETWORK_ADDRESSES=auto", want: []string{`network faults by namespaces`}},
 		{name: "failpoints without effect", args: []string{"-test.run=^TestIneffective(Type|Schedule)$"}, status: 1, want: []string{
 			`DIST-FAULT-INEFFECTIVE.\n +cause: +failpoint setError of node-1 did nothing: it takes a value of type string, and the terms return true`,
 			`failpoint beforeSet was set in 2 rounds, and no node reached it`,
@@ -81,7 +81,7 @@ func TestPrograms(t *testing.T) {
 			want: []string{`restart node-1 as kv: the node runs the test binary`}},
 		{name: "groups", args: []string{"-test.run=^TestGroups$", "-test.count=2", "-test.v"},
 			want: []string{`started kv-1 \(pid \d+\), kv-2 .*, worker-1 .*, worker-2 .*, proxy-1 `, `kv-2 ↔ worker-1 cut in`}},
-		{name: "groups, namespaces", args: []string{"-test.run=^TestGroups$", "-test.v"}, env: "DIST_NETWORK_FAULTS=namespaces", want: []string{`network faults by namespaces`}},
+		{name: "groups, namespaces", args: []string{"-test.run=^TestGroups$", "-test.v"}, env: "DIST_NETWORK_FAULTS=namespaces DIST_NETWORK_ADDRESSES=auto", want: []string{`network faults by namespaces`}},
 		{name: "prepared", args: []string{"-test.run=^TestPrepared", "-test.v"}, want: []string{`(?s)Prepared1.*prepared-\S+: started.*Prepared2.*prepared-\S+: reused`}},
 		{name: "unprepared", args: []string{"-test.run=^TestUnprepared$"}, env: "DIST_FALLBACK_RETRIES=0", status: 1,
 			want: []string{`an init command of program unprepared failed +\[DIST-PROGRAM-INIT\]`, `command: ls no-such-file`, `No such file`}},
