@@ -1,7 +1,9 @@
 package volume
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -152,6 +154,9 @@ func (s *Started) Run() error {
 	var f mounted
 	fds, err := passfd.Receive(s.ours, &f)
 	defer passfd.CloseAll(fds)
+	if hasDied(err) {
+		return nil
+	}
 	if err == nil {
 		err = f.error()
 	}
@@ -161,7 +166,7 @@ func (s *Started) Run() error {
 	if _, err := s.v.ask(Request{Op: OpMount, PID: f.PID}, fds...); err != nil {
 		return err
 	}
-	if err := passfd.Send(s.ours, &struct{}{}); err != nil {
+	if err := passfd.Send(s.ours, &struct{}{}); err != nil && !hasDied(err) {
 		return failed("start a program on a disk of its own", err)
 	}
 	f = mounted{}
@@ -169,4 +174,10 @@ func (s *Started) Run() error {
 		return nil // the socket has ended with the exec; the process may have been killed, which others find out
 	}
 	return &os.PathError{Op: "fork/exec", Path: strings.TrimPrefix(f.Op, "fork/exec "), Err: f.error()}
+}
+
+// hasDied reports whether the process has gone before its exec. That says nothing of disks: its exit
+// status, which the caller gets, tells what has happened.
+func hasDied(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, unix.EPIPE) || errors.Is(err, unix.ECONNRESET)
 }
