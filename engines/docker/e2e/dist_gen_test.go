@@ -33,8 +33,9 @@ func init() {
 			{Name: "TestRestarts", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 			{Name: "TestFilesStayAsTheyAre", Requirement: requirement.Requirement{Nodes: 1, Program: "writer"}},
 			{Name: "TestExit", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
+			{Name: "TestEndsBesideOtherPorts", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "plain", Nodes: 1, Program: "plain"}, {Name: "app", Nodes: 1, Ports: []string{"api", "admin"}}}}},
 		},
-		Digest: "1b1f4a87d840b7af",
+		Digest: "17007cc3a99449e8",
 	})
 	runtime.Func("github.com/distkit/dist/engines/docker/e2e.serve", serve) // undefined? run: go generate
 }

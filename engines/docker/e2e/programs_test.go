@@ -226,3 +226,11 @@ func TestExit(t *testing.T) {
 	}
 	waitLog(t, n, "told to exit with 3")
 }
+
+// The cluster ends although its container lacks several ports of another group.
+//
+//dist:nodes=1 program=plain
+//dist:nodes=1 group=app ports=api,admin
+func TestEndsBesideOtherPorts(t *testing.T) {
+	wants{"/env/VERSION": "one"}.check(t, require(t).Group("plain").Node(0))
+}

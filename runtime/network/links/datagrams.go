@@ -3,10 +3,8 @@ package links
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"net/netip"
-	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -31,6 +29,7 @@ type mailbox struct {
 // network's mu.
 type datagrams struct {
 	boxes   map[netip.AddrPort]*mailbox // by what the node binds
+	all     []*mailbox                  // several may lead to one address, such as the ports that a container lacks
 	flows   map[flowKey]*flow
 	chances map[network.Pair]*chance
 	sockets int           // of flows
@@ -86,7 +85,7 @@ type flow struct {
 // post has a mailbox work. n.mu is held.
 func (n *Network) post(b *mailbox) {
 	b.marks = make(chan string, 1)
-	n.boxes[b.behind] = b
+	n.boxes[b.behind], n.all = b, append(n.all, b)
 	n.going.Go(func() {
 		buf := buffers.Get().(*[maxDatagram]byte)
 		defer buffers.Put(buf)
@@ -117,7 +116,7 @@ func (n *Network) post(b *mailbox) {
 func (n *Network) SendAs(from, to netip.AddrPort, payload []byte) bool {
 	n.mu.Lock()
 	var conn *net.UDPConn
-	for _, b := range n.boxes {
+	for _, b := range n.all {
 		if b.addr == from {
 			conn = b.conn
 			break
@@ -140,7 +139,7 @@ const drainPatience = time.Second
 // before anybody has looked at it.
 func (n *Network) drain() {
 	n.mu.Lock()
-	boxes := slices.Collect(maps.Values(n.boxes))
+	boxes := n.all
 	n.drained++
 	mark := strconv.Itoa(n.drained)
 	n.mu.Unlock()
@@ -229,7 +228,7 @@ func (n *Network) open(f *flow) error {
 	f.from = n.whence(f.box.node, udp, f.source, f.box.addr, n.look)
 	n.mu.Lock()
 	local := &net.UDPAddr{IP: n.sourceFor(f.source, f.box.behind)}
-	for _, b := range n.boxes {
+	for _, b := range n.all {
 		if b.node == f.from { // what it sends comes from its host
 			local = &net.UDPAddr{IP: b.addr.Addr().AsSlice()}
 		}
@@ -392,7 +391,7 @@ func (n *Network) Receives(others func(listen netip.AddrPort) bool) bool {
 
 // closeDatagrams ends all flows. n.mu is held.
 func (n *Network) closeDatagrams() {
-	for _, b := range n.boxes {
+	for _, b := range n.all {
 		b.conn.Close()
 	}
 	for _, f := range n.flows {
