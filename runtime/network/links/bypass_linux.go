@@ -18,19 +18,20 @@ import (
 
 // openBypass returns an error if two nodes in the scope of a fault are connected directly.
 func (n *Network) openBypass(faulty scope) error {
-	for _, p := range []protocol{tcp, udp} {
+	protocols := []protocol{tcp, udp}
+	direct := make(map[protocol][]sockets.Socket)
+	for _, p := range protocols {
 		all, err := n.finder.diag.List(uint8(p), sockets.Established|sockets.SynSent|sockets.FinWait|sockets.CloseWait, 0)
 		if err != nil && p == tcp { // not every kernel reports on UDP
 			return fmt.Errorf("see whether anything goes past the links: %w", err)
 		}
-		all = slices.DeleteFunc(all, func(s sockets.Socket) bool {
+		direct[p] = slices.DeleteFunc(all, func(s sockets.Socket) bool {
 			return s.Inode == 0 || n.isProxy(s.Local) || n.isProxy(s.Remote)
 		})
-		if len(all) == 0 {
-			continue
-		}
-		owner := n.ownerFunc()
-		for _, s := range all {
+	}
+	owner := n.ownerFunc()
+	for _, p := range protocols {
+		for _, s := range direct[p] {
 			from := owner(s.Inode)
 			if from < 0 {
 				continue

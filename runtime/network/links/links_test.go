@@ -618,6 +618,11 @@ func TestSources(t *testing.T) {
 // nodes are read. That is done once for all of them, when a fault needs it.
 func TestConnectionsCostNoLook(t *testing.T) {
 	w := newWorld(t, 2)
+	bystander, err := net.Dial("udp", listen(t).Addr().String()) // its owner is looked for, too
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer bystander.Close()
 	var looks atomic.Int32
 	pids := w.Network.pids
 	w.Network.pids = func() []int {
