@@ -90,18 +90,43 @@ func (l *Hold) SetDiskFaults(node int, faults []volume.Fault) error {
 	return n.hurt.setFaults(n.disk, faults)
 }
 
+// askDisk calls ask with the disk of a node, and keeps the lease from ending meanwhile.
+func (l *Hold) askDisk(node int, ask func(*volume.Volume) error) error {
+	release, err := l.hold(node)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if err := l.nodes[node].hasDisk(); err != nil {
+		return err
+	}
+	return ask(l.nodes[node].disk)
+}
+
+// CheckDisk returns why the disk of a node cannot have faults; nil if it can.
+func (l *Hold) CheckDisk(node int) error {
+	return l.askDisk(node, func(*volume.Volume) error { return nil })
+}
+
 // DiskHits returns how many file operations a fault of a node's disk has failed or delayed, by
 // the fault's ID; -1 if that is not known.
-func (l *Hold) DiskHits(node, id int) int64 {
-	release, err := l.hold(node)
+func (l *Hold) DiskHits(node, id int) (hits int64) {
+	err := l.askDisk(node, func(disk *volume.Volume) (err error) {
+		hits, err = disk.Hits(id)
+		return err
+	})
 	if err != nil {
 		return unknownHits
 	}
-	defer release()
-	if disk := l.nodes[node].disk; disk != nil {
-		if hits, err := disk.Hits(id); err == nil {
-			return hits
-		}
-	}
-	return unknownHits
+	return hits
+}
+
+// DiskMatch reports whether a pattern selects a file that a node's disk has or has had. If not, it
+// returns some of the names that it has had. It fails if the node has no disk of its own.
+func (l *Hold) DiskMatch(node int, pattern string) (ok bool, names []string, err error) {
+	err = l.askDisk(node, func(disk *volume.Volume) (err error) {
+		ok, names, err = disk.Match(pattern)
+		return err
+	})
+	return ok, names, err
 }
