@@ -21,11 +21,11 @@ var layers = []struct{ name, packages string }{
 	{"runtime", "runtime"},
 	{"session", "internal/session"},
 	{"test side", `internal/call internal/coverage internal/forecast internal/hang internal/inspector
-		internal/plans internal/recording internal/summary internal/tenant internal/testinfo`},
+		internal/plans internal/recording internal/summary internal/tenant`},
 	{"manager", "runtime/manager runtime/manager/keeper"},
 	{"executors of faults", "internal/inject"},
 	{"node side", "internal/node internal/leak"},
-	{"both sides", "internal/capture internal/eventually internal/functions internal/profile"},
+	{"both sides", "internal/capture internal/eventually internal/functions internal/profile internal/testinfo"},
 	{"clusters", "runtime/cluster internal/logwatch"},
 	{"engines", "runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/internal/testinfo"
 )
 
 // Context returns the context of a helper that waits up to limit. Unlike t.Context, it works during
@@ -38,9 +40,6 @@ func usable(left time.Duration) time.Duration { return left - min(left/5, 10*tim
 
 func timeLeft(t testing.TB) (left time.Duration, ok bool) {
 	defer func() { _ = recover() }() // Deadline panics in a synctest bubble, where waiting takes no time
-	if t, has := t.(interface{ Deadline() (time.Time, bool) }); has {
-		d, ok := t.Deadline()
-		return time.Until(d), ok
-	}
-	return 0, false
+	d, ok := testinfo.Deadline(t)
+	return time.Until(d), ok
 }
