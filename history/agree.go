@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/eventually"
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/unattended"
 )
 
@@ -25,7 +26,7 @@ import (
 func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dist.Node, look func(context.Context, *dist.Node) (At, State, error)) {
 	t.Helper()
 	if !slices.ContainsFunc(nodes, func(n *dist.Node) bool { return n != nodes[0] }) {
-		t.Errorf("history: Agree: not checked: there is nothing to check with %s: pass at least two different nodes", count(min(len(nodes), 1), "node"))
+		t.Errorf("history: Agree: not checked: there is nothing to check with %s: pass at least two different nodes", plural.Of(min(len(nodes), 1), "node"))
 		return
 	}
 	began := time.Now()
@@ -45,7 +46,7 @@ func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dis
 		}
 		switch {
 		case verdict == check.Valid:
-			note(t, began, count(len(nodes), "node")+" converged", fmt.Sprintf("at %v", s.replicas[0].At))
+			note(t, began, plural.Of(len(nodes), "node")+" converged", fmt.Sprintf("at %v", s.replicas[0].At))
 			return
 		// A node may have gone on between its two answers, so one look proves nothing.
 		case verdict == check.Invalid && (slices.Equal(s.replicas, suspect) || ctx.Err() != nil):

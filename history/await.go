@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/eventually"
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/stack"
 )
 
@@ -40,7 +41,7 @@ func (h *History[In, Out]) Await(n int) func(context.Context) error {
 		c := since.Counts()
 		fails := err != nil && err != ctx.Err()
 		if err != nil {
-			err = fmt.Errorf("history: clients have had %d of %s: %w\n%v%s", c.Reads+c.Writes, count(n, "answer"), err, c, h.lastErrors())
+			err = fmt.Errorf("history: clients have had %d of %s: %w\n%v%s", c.Reads+c.Writes, plural.Of(n, "answer"), err, c, h.lastErrors())
 		}
 		h.logging.Lock()
 		defer h.logging.Unlock()
@@ -49,7 +50,7 @@ func (h *History[In, Out]) Await(n int) func(context.Context) error {
 		case fails:
 			h.t.Errorf("%v", err)
 		case err == nil:
-			note(h.t, began, "awaited "+count(n, "answer"), c)
+			note(h.t, began, "awaited "+plural.Of(n, "answer"), c)
 		}
 		return err
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/internal/plural"
 )
 
 // lastErrors lists the last error of each client, the most recent first and equal ones once, and
@@ -30,7 +32,7 @@ func (h *History[In, Out]) lastErrors() string {
 		}
 	}
 	if waiting > 0 {
-		fmt.Fprintf(&b, "\n  waiting for an answer: %d of %s", waiting, count(len(h.clients), "client"))
+		fmt.Fprintf(&b, "\n  waiting for an answer: %d of %s", waiting, plural.Of(len(h.clients), "client"))
 	}
 	return b.String()
 }

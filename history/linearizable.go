@@ -6,6 +6,7 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/eventually"
+	"github.com/distkit/dist/internal/plural"
 )
 
 // Linearizable ends the clients, and fails the test unless one copy of the data could have
@@ -41,7 +42,7 @@ func linearizable[S, In, Out comparable](h *History[In, Out], key func(In) strin
 	began, all := time.Now(), h.withPending()
 	r := check.Linearizable(ctx, all, check.Model[S, In, Out]{Key: key, Step: step}, most.memory)
 	if !h.fail("Linearizable", r, explainOrder) {
-		note(h.t, began, fmt.Sprintf("linearizable: checked %s on %s", count(len(all.Ops), "operation"), count(r.Checked, "key")), all.Counts())
+		note(h.t, began, fmt.Sprintf("linearizable: checked %s on %s", plural.Of(len(all.Ops), "operation"), plural.Of(r.Checked, "key")), all.Counts())
 	}
 }
 
@@ -58,7 +59,7 @@ func explainOrder[In, Out comparable](w check.Witness[In, Out]) (string, []check
 	text += ":"
 	hidden := max(len(w.Ops)-witnessLines, 0)
 	if hidden > 0 {
-		text += fmt.Sprintf("\n  %s, then", count(hidden, "earlier operation"))
+		text += fmt.Sprintf("\n  %s, then", plural.Of(hidden, "earlier operation"))
 	}
 	return "the history is not linearizable: " + text + list(w.Ops[hidden:]), w.Ops[hidden:]
 }

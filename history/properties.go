@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/plural"
 )
 
 // Kept fails the test unless all writes that were acknowledged are there. It is for writes that no
@@ -21,14 +22,14 @@ func Kept[In, Out comparable](h *History[In, Out], there func(In) bool) {
 	r := check.Durable(all, there)
 	explain := func(w check.Witness[In, Out]) (string, []check.Op[In, Out]) {
 		shown := w.Ops[:min(len(w.Ops), shownMost)]
-		text := fmt.Sprintf("%d of %s that were acknowledged are lost:%s", len(w.Ops), count(r.Checked, "write"), list(shown))
+		text := fmt.Sprintf("%d of %s that were acknowledged are lost:%s", len(w.Ops), plural.Of(r.Checked, "write"), list(shown))
 		if more := len(w.Ops) - len(shown); more > 0 {
 			text += fmt.Sprintf("\n  and %d more", more)
 		}
 		return text, shown
 	}
 	if !h.fail("Kept", r, explain) {
-		note(h.t, began, "durable: checked "+count(r.Checked, "write"), all.Counts())
+		note(h.t, began, "durable: checked "+plural.Of(r.Checked, "write"), all.Counts())
 	}
 }
 
@@ -47,6 +48,6 @@ func InOrder[In, Out comparable, V cmp.Ordered](h *History[In, Out], key func(In
 		return fmt.Sprintf("it went back in time, from %v to %v:%s", version(w.Ops[0].Out), version(w.Ops[1].Out), list(w.Ops)), w.Ops
 	}
 	if !h.fail("InOrder", r, explain) {
-		note(h.t, began, "monotonic: checked "+count(r.Checked, "answer")+" against earlier ones", all.Counts())
+		note(h.t, began, "monotonic: checked "+plural.Of(r.Checked, "answer")+" against earlier ones", all.Counts())
 	}
 }

@@ -19,13 +19,6 @@ func list[In, Out comparable](ops []check.Op[In, Out]) string {
 	return b.String()
 }
 
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
-
 // label begins a failure of one part.
 func label(key string) string {
 	if key == "" {

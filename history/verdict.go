@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/runtime"
 )
 
@@ -38,7 +39,7 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 		h.t.Errorf("history: %s%s", label(w.Key), text)
 	}
 	if r.More > 0 {
-		h.t.Errorf("history: and at least %s", count(r.More, "more key"))
+		h.t.Errorf("history: and at least %s", plural.Of(r.More, "more key"))
 	}
 	return r.Verdict != check.Valid
 }

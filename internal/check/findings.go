@@ -106,14 +106,6 @@ func (o *origin) unfounded(l *oplog.Log, seen access, v oplog.Value, verb string
 
 const returnedBefore = "it returned before the next one began"
 
-// count returns "1 key" or "2 keys".
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
-}
-
 // ofKey returns " of key 3", or "" if the workload has one object.
 func ofKey(l *oplog.Log, key oplog.Value) string {
 	if key == oplog.Nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/plural"
 )
 
 // The anomalies of queues.
@@ -51,7 +52,7 @@ func Queue(ctx context.Context, l *oplog.Log) Conclusion {
 			acked, delivered = acked+len(m.acks), delivered+m.deliveries
 		}
 	}
-	c.Checked = fmt.Sprintf("%s, %s, %d delivered", count(len(l.Ops), "operation"), count(acked, "acknowledged message"), delivered)
+	c.Checked = fmt.Sprintf("%s, %s, %d delivered", plural.Of(len(l.Ops), "operation"), plural.Of(acked, "acknowledged message"), delivered)
 	if excused > 0 {
 		c.Checked += fmt.Sprintf(", %d missing that unanswered dequeues may have taken", excused)
 	}
@@ -181,7 +182,7 @@ func (q *queue) checkLoss(key oplog.Value) (excused int, reason string) {
 	case missing <= len(q.unanswered):
 		return missing, ""
 	case q.hasLost:
-		return 0, fmt.Sprintf("a drain%s got no answer, and may have taken the %s", ofKey(q.l, key), count(missing, "missing message"))
+		return 0, fmt.Sprintf("a drain%s got no answer, and may have taken the %s", ofKey(q.l, key), plural.Of(missing, "missing message"))
 	}
 	q.found.add(lostMessage, func() oplog.Anomaly {
 		summary := q.l.Show(example.first.Value) + " was enqueued and acknowledged, but never delivered"
@@ -256,7 +257,7 @@ func (q *queue) checkOrder() {
 					a.Why = append(a.Why, returnedBefore+", which was the first to receive "+early)
 				}
 				if used > 0 {
-					a.Summary += fmt.Sprintf("; more were overtaken than %s can explain", count(used, "unanswered dequeue"))
+					a.Summary += fmt.Sprintf("; more were overtaken than %s can explain", plural.Of(used, "unanswered dequeue"))
 				}
 				return a
 			})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/plural"
 )
 
 // The anomalies of registers.
@@ -57,7 +58,7 @@ func Register(ctx context.Context, l *oplog.Log, memory int) Conclusion {
 			}
 		}
 	}
-	c := Conclusion{Checked: fmt.Sprintf("%s on %s, %d of them successful", count(len(l.Ops), "operation"), count(len(keys), "key"), answered)}
+	c := Conclusion{Checked: fmt.Sprintf("%s on %s, %d of them successful", plural.Of(len(l.Ops), "operation"), plural.Of(len(keys), "key"), answered)}
 	if len(found) > 0 {
 		return found.conclude(c, neverWritten, refusedWrite, staleRead)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/plural"
 )
 
 // The anomalies of sets.
@@ -102,7 +103,7 @@ func Set(ctx context.Context, l *oplog.Log) Conclusion {
 				case due:
 					report(e, lostElement, func() oplog.Anomaly {
 						return oplog.Anomaly{
-							Summary: fmt.Sprintf("%s was added and acknowledged, but a final read of %s lacks it", l.Show(v), count(len(r.List), "element")),
+							Summary: fmt.Sprintf("%s was added and acknowledged, but a final read of %s lacks it", l.Show(v), plural.Of(len(r.List), "element")),
 							Ops:     []int{e.acked.index, r.index}, Why: []string{returnedBefore},
 						}
 					})
@@ -118,7 +119,7 @@ func Set(ctx context.Context, l *oplog.Log) Conclusion {
 			c.Reason = cmp.Or(c.Reason, fmt.Sprintf("no final read%s succeeded, so a loss would not have been seen", ofKey(l, steps[0].Key)))
 		}
 	}
-	c.Checked = fmt.Sprintf("%s, %s, %s", count(len(l.Ops), "operation"), count(adds, "acknowledged element"), count(finals, "final read"))
+	c.Checked = fmt.Sprintf("%s, %s, %s", plural.Of(len(l.Ops), "operation"), plural.Of(adds, "acknowledged element"), plural.Of(finals, "final read"))
 	if finals > 0 && required < adds {
 		c.Checked += fmt.Sprintf(" (too early for %d of them)", adds-required)
 	}

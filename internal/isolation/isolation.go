@@ -14,6 +14,7 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/plural"
 )
 
 // Models are the isolation levels that Check knows, the weakest first.
@@ -128,7 +129,7 @@ func Check(ctx context.Context, l *oplog.Log) check.Conclusion {
 			committed++
 		}
 	}
-	result := check.Conclusion{Checked: fmt.Sprintf("%s (%d committed) on %s", plural(len(l.Ops), "transaction"), committed, plural(keys, "key"))}
+	result := check.Conclusion{Checked: fmt.Sprintf("%s (%d committed) on %s", plural.Of(len(l.Ops), "transaction"), committed, plural.Of(keys, "key"))}
 	for k, a := range c.found {
 		if a.Count > 0 {
 			a.Name = kinds[k].name
@@ -180,11 +181,4 @@ func (c *checker) sprintf(format string, values ...oplog.Value) string {
 		args[i] = c.log.Show(v)
 	}
 	return fmt.Sprintf(format, args...)
-}
-
-func plural(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -121,16 +122,9 @@ func (c *cluster) inTheWay(l *Hold) string {
 	}
 	slices.Sort(who)
 	if n := slices.Index(c.queue, l); n > 0 {
-		who = append(who, fmt.Sprintf("%s before this one, first %s", count(n, "other test is", "other tests are"), c.queue[0].who))
+		who = append(who, fmt.Sprintf("%s before this one, first %s", plural.Either(n, "other test is", "other tests are"), c.queue[0].who))
 	}
 	return fmt.Sprintf("cluster %s is leased: %s", c.id, strings.Join(who, "; "))
-}
-
-func count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }
 
 // leave takes a lease out of the queue, or ends its hold. If that leaves the cluster idle, it is

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -122,7 +123,7 @@ func Decide(s Situation) Decision {
 	if c.Cluster.Mode == "manual" {
 		what := "no cluster of the test binary is ever up already"
 		if r.RunsPrograms() {
-			what = fmt.Sprintf("no cluster of %s with %s is up", programs(r), count(size, "node"))
+			what = fmt.Sprintf("no cluster of %s with %s is up", programs(r), plural.Of(size, "node"))
 		}
 		return s.unavailable("manual", diagnostics.ModeManual, Limit{},
 			"cluster.mode = manual, by "+c.Source("cluster.mode")+", and "+what)
@@ -130,13 +131,13 @@ func Decide(s Situation) Decision {
 	switch {
 	case !r.RunsPrograms() && reusable(r, c) && s.Clean >= size:
 		return Decision{Action: Reuse, Row: "reuse", Nodes: size,
-			Reason: count(s.Clean, "used node") + " at hand, provably clean"}
+			Reason: plural.Of(s.Clean, "used node") + " at hand, provably clean"}
 	case size < want:
 		return Decision{Action: Start, Row: "reduced", Nodes: size,
 			Reason: fmt.Sprintf("%d of %d nodes: %s allows no more, and the test bears %d", size, want, limit.Source, least)}
 	}
 	return Decision{Action: Start, Row: "start", Nodes: size,
-		Reason: count(size, "node") + ", by " + source}
+		Reason: plural.Of(size, "node") + ", by " + source}
 }
 
 // attached decides about a cluster that runs already, of has nodes.

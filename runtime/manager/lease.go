@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/teardown"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -220,7 +221,7 @@ func (l *Lease) Debug(ctx context.Context) error {
 	}
 	wg.Wait()
 	for _, name := range names {
-		tell(fmt.Sprintf("%s has no %s: its cluster has %s", l.request.Test, name, count(len(l.Nodes), "node")))
+		tell(fmt.Sprintf("%s has no %s: its cluster has %s", l.request.Test, name, plural.Of(len(l.Nodes), "node")))
 	}
 	return engine.Fold(errs, l.name)
 }

@@ -2,7 +2,6 @@ package manager
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -178,11 +177,4 @@ func (m *Manager) Close(ctx context.Context) (problems []cluster.Problem) {
 
 func problemOf(hang *teardown.Hang) cluster.Problem {
 	return cluster.Problem{Diagnosis: diagnostics.Diagnose(hang.Failure), Fails: true, Stacks: hang.Stacks}
-}
-
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }

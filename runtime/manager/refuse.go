@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
@@ -146,7 +147,7 @@ func (r *Request) unavailable(d Decision, f diagnostics.Failure) *Unavailable {
 	case r.Requirement.RunsPrograms():
 		f.Op = fmt.Sprintf("get a cluster of %s for %s", programs(r.Requirement), r.Test)
 	case d.Nodes > 0:
-		f.Op = fmt.Sprintf("start %s for %s", count(d.Nodes, "node"), r.Test)
+		f.Op = fmt.Sprintf("start %s for %s", plural.Of(d.Nodes, "node"), r.Test)
 	default:
 		f.Op = "get a cluster for " + r.Test
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/runtime"
 )
 
@@ -200,9 +201,9 @@ func (a *activity) String() string {
 			starting++
 		}
 	}
-	parts := []string{fmt.Sprintf("%d of %s done", len(a.ended), plural(a.total, "package"))}
+	parts := []string{fmt.Sprintf("%d of %s done", len(a.ended), plural.Of(a.total, "package"))}
 	if clusters > 0 {
-		parts = append(parts, fmt.Sprintf("%s up with %s", plural(clusters, "cluster"), plural(nodes, "node")))
+		parts = append(parts, fmt.Sprintf("%s up with %s", plural.Of(clusters, "cluster"), plural.Of(nodes, "node")))
 	}
 	if starting > 0 {
 		parts = append(parts, fmt.Sprintf("%d starting", starting))

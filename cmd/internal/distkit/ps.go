@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/runtime/manager/allowance"
 )
 
@@ -97,7 +98,7 @@ func (l *listing) print(w io.Writer, now time.Time) error {
 func printUser(w io.Writer, u allowance.User, now time.Time) error {
 	var parts []string
 	if u.Nodes > 0 {
-		parts = append(parts, fmt.Sprintf("%s for %v, %s", plural(u.Nodes, "node"), age(now.Sub(u.Since)), u.Test))
+		parts = append(parts, fmt.Sprintf("%s for %v, %s", plural.Of(u.Nodes, "node"), age(now.Sub(u.Since)), u.Test))
 	}
 	if u.Spare > 0 {
 		parts = append(parts, fmt.Sprintf("%d spare", u.Spare))
@@ -107,7 +108,7 @@ func printUser(w io.Writer, u allowance.User, now time.Time) error {
 		if u.Nodes == 0 {
 			who = ", " + u.Test
 		}
-		parts = append(parts, fmt.Sprintf("waits for room for %s%s", plural(u.Wants, "node"), who))
+		parts = append(parts, fmt.Sprintf("waits for room for %s%s", plural.Of(u.Wants, "node"), who))
 	}
 	_, err := fmt.Fprintf(w, "%s (pid %d): %s\n", u.Name, u.PID, strings.Join(parts, "; "))
 	return err
@@ -119,7 +120,7 @@ func (c *owned) print(w io.Writer, now time.Time) error {
 	if c.Owner.Kept {
 		kept = ", kept"
 	}
-	fmt.Fprintf(w, "%s: %s of %s, up for %v, by %s (pid %d%s)\n", c.ID, plural(len(c.Nodes), "node"), c.Program,
+	fmt.Fprintf(w, "%s: %s of %s, up for %v, by %s (pid %d%s)\n", c.ID, plural.Of(len(c.Nodes), "node"), c.Program,
 		age(now.Sub(c.Started)), c.Owner.Kind, c.Owner.PID, kept)
 	for _, l := range c.Leases {
 		how := ""

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/runtime"
 )
 
@@ -244,7 +245,7 @@ func (s *summary) String() string {
 	switch {
 	case s.Tests > 0:
 		fmt.Fprintf(&b, "%s on clusters: %s started, %d reused, %d replaced, ready in %gms (p50), %gms (p95)",
-			plural(s.Tests, "test"), plural(s.Started, "node"), s.Reused, s.Replaced, s.P50, s.P95)
+			plural.Of(s.Tests, "test"), plural.Of(s.Started, "node"), s.Reused, s.Replaced, s.P50, s.P95)
 	case len(s.Unfinished) > 0: // they tell of themselves at their end
 		b.WriteString("tests on clusters were not counted")
 	case s.onlyCached():
@@ -253,16 +254,16 @@ func (s *summary) String() string {
 		b.WriteString("no test ran on a cluster")
 	}
 	if s.Retried > 0 {
-		fmt.Fprintf(&b, "; %s tried again", plural(s.Retried, "start"))
+		fmt.Fprintf(&b, "; %s tried again", plural.Of(s.Retried, "start"))
 	}
 	if s.Reduced > 0 {
-		fmt.Fprintf(&b, "; %s smaller than asked for", plural(s.Reduced, "cluster"))
+		fmt.Fprintf(&b, "; %s smaller than asked for", plural.Of(s.Reduced, "cluster"))
 	}
 	if s.Waited > 0 {
-		fmt.Fprintf(&b, "; %s waited for room on this machine", plural(s.Waited, "test"))
+		fmt.Fprintf(&b, "; %s waited for room on this machine", plural.Of(s.Waited, "test"))
 	}
 	if s.Over > 0 {
-		fmt.Fprintf(&b, "; %s beyond what this machine may run at once", plural(s.Over, "cluster"))
+		fmt.Fprintf(&b, "; %s beyond what this machine may run at once", plural.Of(s.Over, "cluster"))
 	}
 	for _, r := range s.Skipped {
 		fmt.Fprintf(&b, "; %d skipped: %s", r.Tests, oneLine(r.Reason))
@@ -276,7 +277,7 @@ func (s *summary) String() string {
 		}
 	}
 	if n := len(s.Lost); n > 0 {
-		fmt.Fprintf(&b, "; coverage of %s is lost", plural(n, "process"))
+		fmt.Fprintf(&b, "; coverage of %s is lost", plural.Of(n, "process"))
 	}
 	list("cached", s.Cached)
 	list("ended early", s.Unfinished)
@@ -316,16 +317,6 @@ func (s *summary) lookAt() string {
 		b.WriteString(asCalled("dist: go tool distkit report draws it\n"))
 	}
 	return b.String()
-}
-
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	if strings.HasSuffix(what, "s") {
-		what += "e"
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }
 
 // oneLine is the first line of a text.

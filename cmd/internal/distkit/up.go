@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/process"
@@ -161,7 +162,7 @@ func (u *upping) run(ctx context.Context) error {
 	if err != nil || found {
 		return err
 	}
-	fmt.Fprintf(u.err, "dist up: starting %s of %s\n", plural(a.Size(), "node"), u.names())
+	fmt.Fprintf(u.err, "dist up: starting %s of %s\n", plural.Of(a.Size(), "node"), u.names())
 	return u.startOwner(ctx)
 }
 

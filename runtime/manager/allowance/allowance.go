@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/distkit/dist/internal/plural"
 )
 
 // An Allowance is a process's part in what all may have. It is safe for
@@ -90,7 +92,7 @@ func (e *Busy) Error() string {
 }
 
 func (e *Busy) text() string {
-	text := fmt.Sprintf("%s asked for, and %d of %d are in use", count(e.Nodes, "node", "nodes"), e.Used, e.Total)
+	text := fmt.Sprintf("%s asked for, and %d of %d are in use", plural.Of(e.Nodes, "node"), e.Used, e.Total)
 	if len(e.Holders) > 0 {
 		text += ": " + strings.Join(e.Holders, "; ")
 	}

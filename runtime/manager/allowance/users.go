@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/runtime/lockfile"
 )
 
@@ -75,7 +76,7 @@ func holders(users []User, before int, now time.Time) (lines []string) {
 		lines = append(lines, u.describe(now))
 	}
 	if before > 0 {
-		lines = append(lines, fmt.Sprintf("%s asked before", count(before, "other process", "other processes")))
+		lines = append(lines, fmt.Sprintf("%s asked before", plural.Of(before, "other process")))
 	}
 	return lines
 }
@@ -83,9 +84,9 @@ func holders(users []User, before int, now time.Time) (lines []string) {
 func (u *User) describe(now time.Time) string {
 	who := fmt.Sprintf("%s (pid %d)", u.Name, u.PID)
 	if u.Nodes+u.Kept == 0 {
-		return fmt.Sprintf("%s has %s", who, count(u.Spare, "spare node", "spare nodes"))
+		return fmt.Sprintf("%s has %s", who, plural.Of(u.Spare, "spare node"))
 	}
-	text := fmt.Sprintf("%s of %s has had %s", cmp.Or(u.Test, "a test"), who, count(u.Nodes+u.Kept, "node", "nodes"))
+	text := fmt.Sprintf("%s of %s has had %s", cmp.Or(u.Test, "a test"), who, plural.Of(u.Nodes+u.Kept, "node"))
 	if !u.Since.IsZero() {
 		text += fmt.Sprintf(" for %v", max(now.Sub(u.Since), 0).Round(100*time.Millisecond))
 	}
@@ -93,13 +94,6 @@ func (u *User) describe(now time.Time) string {
 		text += fmt.Sprintf(", and %d spare", u.Spare)
 	}
 	return text
-}
-
-func count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }
 
 // mostText is how much of a name is shown, in bytes.

@@ -1,0 +1,23 @@
+// Package plural puts a number before a noun, for messages.
+package plural
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Of returns "1 node", "2 nodes" or "2 processes".
+func Of(n int, noun string) string {
+	if strings.HasSuffix(noun, "s") {
+		return Either(n, noun, noun+"es")
+	}
+	return Either(n, noun, noun+"s")
+}
+
+// Either is [Of] for words that an ending does not make plural: "1 test is", "2 tests are".
+func Either(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return strconv.Itoa(n) + " " + many
+}
