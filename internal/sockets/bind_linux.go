@@ -24,3 +24,9 @@ func InUse(addr netip.AddrPort, reuse bool) bool {
 	}
 	return unix.Bind(s, &unix.SockaddrInet4{Port: int(addr.Port()), Addr: addr.Addr().As4()}) == unix.EADDRINUSE
 }
+
+// bindLate leaves the choice of a source port to connect, which can share one between
+// destinations. bind would use up a port for each connection until the end of its TIME_WAIT.
+func bindLate(_, _ string, c syscall.RawConn) error {
+	return c.Control(func(fd uintptr) { unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1) })
+}

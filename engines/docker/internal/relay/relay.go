@@ -290,15 +290,11 @@ func (e *End) dial(network string, route int, client netip.AddrPort) (net.Conn, 
 	if route < 0 || route >= len(e.there) {
 		return nil, syscall.EHOSTUNREACH
 	}
-	var d net.Dialer
+	var source netip.Addr
 	if e.outer {
-		source, ok := e.config.Sources[e.canonical(client).Addr()]
-		if !ok {
+		if source = e.config.Sources[e.canonical(client).Addr()]; !source.IsValid() {
 			return nil, syscall.EACCES
 		}
-		if d.LocalAddr = (&net.UDPAddr{IP: source.AsSlice()}); network == "tcp4" {
-			d.LocalAddr, d.Control = &net.TCPAddr{IP: source.AsSlice()}, bindLate
-		}
 	}
-	return d.Dial(network, e.there[route].To.String())
+	return sockets.DialFrom(context.Background(), network, source, e.there[route].To)
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -55,9 +54,4 @@ func interfaceOf(addr netip.Addr) (string, error) {
 		}
 	}
 	return "", fmt.Errorf("no network interface has the address %v", addr)
-}
-
-// bindLate leaves the choice of a source port to connect, which can share one among destinations.
-func bindLate(_, _ string, c syscall.RawConn) error {
-	return c.Control(func(fd uintptr) { unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1) })
 }

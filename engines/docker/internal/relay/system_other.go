@@ -5,7 +5,6 @@ package relay
 import (
 	"errors"
 	"net/netip"
-	"syscall"
 
 	"github.com/distkit/dist/internal/sockets"
 )
@@ -19,5 +18,3 @@ func openTaps(netip.Addr) []tap { return nil }
 func (tap) wait() {}
 
 func (tap) drain(func(sockets.Entry)) {}
-
-func bindLate(_, _ string, _ syscall.RawConn) error { return nil }
