@@ -14,6 +14,12 @@ func init() {
 		Package: "github.com/distkit/dist_test",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestClientLosesReplies", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "client", Nodes: 1, Ports: []string{"tcp"}}}}, Faults: true},
+			{Name: "TestClientLink", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
+			{Name: "TestClientDatagrams", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"udp"}}, Faults: true},
+			{Name: "TestClientAndPartition", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
+			{Name: "TestClientCommands", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
+			{Name: "TestClientReplay", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestFaultsOfManager", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestHitsOfProcesses", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestHitsOfConnections", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
@@ -22,6 +28,8 @@ func init() {
 			{Name: "TestReplay", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
 		},
 	})
+	runtime.Func("github.com/distkit/dist_test.echoDatagrams", echoDatagrams) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist_test.fireAndForget", fireAndForget) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.listDatagrams", listDatagrams) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.startChild", startChild)       // undefined? run: go generate
 }

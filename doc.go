@@ -38,8 +38,9 @@
 // fault did not happen. All faults end with the test.
 //
 // Network faults affect the traffic between nodes at the addresses that dist
-// gives them. Calls, and connections between the test and the nodes, are never
-// cut or delayed. Two backends can make network faults. They differ in details:
+// gives them. Connections between the test and the nodes have faults of their
+// own, by [Cluster.Client]. Calls are never cut or delayed. Two backends can make
+// network faults. They differ in details:
 // [github.com/distkit/dist/runtime/network/links] and
 // [github.com/distkit/dist/runtime/network/namespaces].
 //
@@ -47,8 +48,8 @@
 // Every byte between prepared nodes costs more, and dist can only prepare a
 // cluster before its nodes start and get their addresses. distgen finds the tests
 // that may make network faults. Such a test reaches [Cluster.Partition],
-// [Cluster.Isolate] or [Cluster.Link], also by way of other functions and
-// packages, or names a network fault of package nemesis. distgen cannot see
+// [Cluster.Isolate], [Cluster.Link] or [Cluster.Client], also by way of other
+// functions and packages, or names a network fault of package nemesis. distgen cannot see
 // through interfaces and function values. There, name a method in the test:
 //
 //	_ = (*dist.Cluster).Partition

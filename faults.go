@@ -11,7 +11,7 @@ import (
 // Partition splits the network into sides. From now on nodes reach only the
 // nodes of their own side. Nodes that are on no side form one more. Partition
 // replaces all earlier cuts, whoever made them. Delays, bandwidths and losses
-// stay.
+// stay, and so do the faults of [Cluster.Client].
 //
 // Connections between sides stay open, and nothing arrives on them until
 // [Cluster.Heal]. New connections wait. To lose what is sent meanwhile, use [Link.Sever].
@@ -39,9 +39,9 @@ func (c *Cluster) Isolate(n *Node) error {
 	return c.apply(fault.Op{Kind: fault.Isolate, Nodes: []string{n.Name()}, Peers: namesOf(c.nodes)})
 }
 
-// Heal ends all network faults. It returns when connections that were held up
+// Heal ends all network faults, those of [Cluster.Client] too. It returns when connections that were held up
 // go on; those of severed links are reset. Datagrams that were sent across a cut are lost. The Heal of a [Cluster.Group] ends
-// the faults of links among its nodes.
+// the faults of links among its nodes, and of the client's links to them.
 func (c *Cluster) Heal() error {
 	c.held.T().Helper()
 	return c.apply(fault.Op{Kind: fault.Heal, Nodes: namesOf(c.nodes)})
@@ -79,11 +79,11 @@ func (c *Cluster) owns(nodes ...*Node) error {
 	return nil
 }
 
-// A Link is the link between two nodes, in one direction or both. A fault of a
-// link holds for open connections and for new ones. Its method returns when the
+// A Link is the link between two nodes, or between the [Client] and a node, in one direction or
+// both. A fault of a link holds for open connections and for new ones. Its method returns when the
 // fault has taken effect. All faults of a link last until [Link.Heal],
 // [Cluster.Heal] or the end of the test. The next [Cluster.Partition] replaces
-// a cut as well.
+// a cut between nodes as well.
 type Link struct {
 	c    *Cluster
 	ends *fault.Op // nil with err
@@ -100,7 +100,7 @@ func (l *Link) Both() *Link {
 
 // Cut stops all traffic in the direction of the link. Traffic in the other
 // direction still arrives on open connections. A new connection waits, whoever
-// opens it, because it needs both directions.
+// opens it, because it needs both directions; but see [Link.Replies].
 func (l *Link) Cut() error {
 	l.c.held.T().Helper()
 	return l.apply(fault.Cut, fault.Args{})
@@ -122,9 +122,13 @@ func (l *Link) Sever() error {
 	return l.apply(fault.Sever, fault.Args{})
 }
 
-// Heal ends all faults of this link.
+// Heal ends all faults of this link. For that of [Client.Link], they include those of its
+// [Link.Replies].
 func (l *Link) Heal() error {
 	l.c.held.T().Helper()
+	if l.err == nil && l.ends.Nodes[0] == fault.ClientName {
+		l = l.Both()
+	}
 	return l.apply(fault.Heal, fault.Args{})
 }
 

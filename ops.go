@@ -14,6 +14,7 @@ type Fault struct {
 	// the hits of each are.
 	Kind string
 	// Nodes has the names of its targets. For a link, the senders come before the receivers.
+	// "client" stands for [Cluster.Client].
 	Nodes []string
 	// Hits is what the fault has touched so far, such as connections held or file operations
 	// failed. It is -1 where that cannot be counted.

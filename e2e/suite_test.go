@@ -72,6 +72,7 @@ func TestSuite(t *testing.T) {
 		{"mistakes", "", []string{"-test.run=Mistakes"}, 1, []string{`closure: .*DIST-USE-CLOSURE`, `method value: .*DIST-USE-METHOD-VALUE`, `unregistered: .*DIST-USE-UNREGISTERED`, `channel: .*DIST-USE-VALUE`, `Addrs\("nowhere"\)`, `Addr\("nowhere"\)`}},
 		{"mistakes about the network", "", []string{"-test.run=NetworkMistakes"}, 1, []string{
 			`partition node-1,node-2: all nodes are in one group`, `node-1 is in two groups`, `isolate: the node is nil`, `cut node-1 → node-1: a node has no link to itself`,
+			`only the links of c.Client\(\) have replies`, `link of the client: the node is nil`,
 			`lose packets of node-1 → node-2: packet loss is unsupported here: .* "links"`, `lose packets of node-1 → node-2: the fraction must be from 0 to 1, and is 1.5`, `delay node-1 → node-2: .* must not be negative`, `delay node-1 → node-2: .* the longest is 1h0m0s`, `slow down node-1 ↔ node-2: .* must not be negative`, `link: the node is nil`, `!no error`}},
 		{"past the links", "", []string{"-test.run=NetworkPast"}, 1, []string{`isolate node-1: node-1 has a connection to node-2 that goes past the links: .*ListenAddr`, `!no error`}},
 		{"another cluster's node", "", []string{"-test.run=NetworkForeign"}, 1, []string{`isolate: node-1 is a node of another cluster`}},

@@ -117,19 +117,24 @@ func around(what, name string, v Victims, op func(targets, all []string) fault.O
 		if _, err := s.shuffle(what, 2); err != nil { // released seeds draw an order here
 			return Strike{}, err
 		}
-		nodes, err := s.choose(v)
-		if err != nil {
-			return Strike{}, fmt.Errorf("%s: %w", what, err)
-		}
-		if s.trial && len(nodes) == 0 {
-			nodes = s.members()[:1] // all links are alike
-		}
-		var ops []fault.Op
-		if len(nodes) > 0 {
-			ops = append(ops, op(namesOf(nodes), namesOf(s.Cluster.Nodes())))
-		}
-		return s.overlay(strings.Replace(name, "%s", cmp.Or(names(nodes), "nobody"), 1), s.Cluster, ops...), nil
+		return s.links(what, name, v, namesOf(s.Cluster.Nodes()), op)
 	})
+}
+
+// links plans a fault of the links between the nodes that v chooses and some peers.
+func (s *Scene) links(what, name string, v Victims, peers []string, op func(targets, peers []string) fault.Op) (Strike, error) {
+	nodes, err := s.choose(v)
+	if err != nil {
+		return Strike{}, fmt.Errorf("%s: %w", what, err)
+	}
+	if s.trial && len(nodes) == 0 {
+		nodes = s.Cluster.Nodes()[:1] // all links are alike
+	}
+	var ops []fault.Op
+	if len(nodes) > 0 {
+		ops = append(ops, op(namesOf(nodes), peers))
+	}
+	return s.overlay(strings.Replace(name, "%s", cmp.Or(names(nodes), "nobody"), 1), s.Cluster, ops...), nil
 }
 
 // shuffle returns the indexes of the members in a random order.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -96,7 +97,7 @@ func (a *Analysis) place(all []Event) {
 	a.Lanes = []Lane{{}}
 	a.lane = make([]int, len(all))
 	add := func(l Lane) int {
-		if l.Node == "" {
+		if l.Node == "" || l.Node == fault.ClientName {
 			return 0
 		}
 		i, ok := index[l]

@@ -51,6 +51,20 @@ func TestBands(t *testing.T) {
 `, "disk [3] until disk-fail: file operations failed: 0", "disk [3]", "slow [1 2 3] until delay: hits not counted")
 }
 
+// The client has no lane of its own: it is the test process.
+func TestBandsOfClient(t *testing.T) {
+	const recording = `{"schema":"dist.events/1"}
+{"t":1,"kind":"lease","cluster":"c","dur":99,"nodes":["client-1"]}
+{"t":2,"kind":"fault","cluster":"c","id":1,"what":"delay","node":"client","peer":"client-1","op":{"id":1,"kind":"delay","nodes":["client"],"peers":["client-1"],"args":{"delay":5}}}
+{"t":3,"kind":"fault","cluster":"c","id":2,"what":"sever","node":"client-1","peer":"client","cuts":[["client-1","client"]],"op":{"id":2,"kind":"sever","nodes":["client-1"],"peers":["client"]}}
+`
+	wantBands(t, recording, "slow [0 1]")
+	run, _ := Read(strings.NewReader(recording))
+	if d := columns(run, Analyze(run), ""); len(d.Lanes) != 2 || fmt.Sprint(*d.More[2].Cuts) != "[[[1] [0]]]" {
+		t.Errorf("the lanes are %v, and the cuts %v", d.Lanes, *d.More[2].Cuts)
+	}
+}
+
 func TestBandsOfReleasedRecording(t *testing.T) {
 	recording, err := os.ReadFile("../testdata/released/f3e7fd5/events.jsonl")
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -173,7 +174,7 @@ func columns(r *Run, a *Analysis, dir string) *pageData {
 	}
 	lanes := make(map[Lane]int, len(a.Lanes))
 	for i, l := range a.Lanes {
-		lanes[l] = i
+		lanes[l], lanes[Lane{l.Cluster, fault.ClientName}] = i, 0 // the client is the test process
 	}
 	d.Faults = faultsOf(r.Events, lanes)
 	n := len(r.Events)

@@ -147,6 +147,12 @@ func (in *Injector) check(a *attempt, next func(*attempt) error) (err error) {
 
 func (in *Injector) checkPlaces(k *Kind, targets []Target) error {
 	for _, t := range targets {
+		if t.OfClient() {
+			if n := in.cluster.Nodes[max(t.From, t.To)]; n.Place == InPod {
+				return fmt.Errorf(`%s is a pod, and the test's connections to pods cannot have faults: set engine = "process" in [cluster]`, n.Name)
+			}
+			continue
+		}
 		n := in.cluster.Nodes[t.From]
 		if k.Places&n.Place != 0 {
 			continue

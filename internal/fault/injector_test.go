@@ -52,6 +52,10 @@ func TestRefused(t *testing.T) {
 		`"kind":"disk-fail","nodes":["a"]`:                      "0 is not an error number",
 		`"kind":"disk-full","nodes":["a"],"args":{"files":"["}`: `Files("[")`,
 		`"kind":"power-off","nodes":["b"]`:                      "give [program.db] a `package`",
+		`"kind":"kill","nodes":["client"]`:                      `no node "client"`,
+		`"kind":"isolate","nodes":["client"],"peers":["a"]`:     `no node "client"`,
+		`"kind":"partition","sides":[["client"]]`:               `no node "client"`,
+		`"kind":"sever","nodes":["c"],"peers":["client"]`:       "connections to pods cannot have faults",
 		`"kind":"disk-slow","nodes":["c"]`:                      `set engine = "process"`,
 	} {
 		in := newInjector(succeed)

@@ -59,7 +59,7 @@ type Args struct {
 const MaxDelay = time.Hour
 
 // selectors are the methods of package dist that return a type whose methods make faults.
-var selectors = map[string]string{"Cluster.Link": "Link", "Cluster.Links": "Link", "Node.Disk": "Disk"}
+var selectors = map[string]string{"Cluster.Link": "Link", "Cluster.Links": "Link", "Cluster.Client": "Link", "Node.Disk": "Disk"}
 
 // Kinds is the table of all kinds of op.
 var Kinds = []Kind{
@@ -175,17 +175,17 @@ var Kinds = []Kind{
 		cover: aroundNode, say: verb("isolate", "isolated"),
 	},
 	{
-		Name: Cut, Methods: []string{"Link.Cut"}, Nemesis: []string{"Bridge", "Ring", "CutInbound", "CutOutbound"},
+		Name: Cut, Methods: []string{"Link.Cut"}, Nemesis: []string{"Bridge", "Ring", "CutInbound", "CutOutbound", "CutClient"},
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held", Band: BandCut, Effect: Held,
 		cover: links, say: verb("cut", "cut"),
 	},
 	{
-		Name: Sever, Methods: []string{"Link.Sever"}, Nemesis: []string{"Sever", "SeverHalves"},
+		Name: Sever, Methods: []string{"Link.Sever"}, Nemesis: []string{"Sever", "SeverHalves", "LostReplies"},
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held or reset", Band: BandCut, Effect: Held | Broken,
 		cover: links, say: verb("sever", "severed"),
 	},
 	{
-		Name: Delay, Methods: []string{"Link.Delay"}, Nemesis: []string{"Slow"},
+		Name: Delay, Methods: []string{"Link.Delay"}, Nemesis: []string{"Slow", "SlowClient"},
 		Layer: Network, Needs: NeedNetwork | NeedShaping, Places: Anywhere, Hits: "connections and datagrams delayed", Band: BandSlow, Effect: Slowed,
 		cover: links, ends: only(Delay),
 		check: func(a Args) error {

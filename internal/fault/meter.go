@@ -42,8 +42,8 @@ func (m *Meter) Watch(active Ledger) {
 	m.links = links
 }
 
-// Hit counts an effect on a connection, or on a datagram if c is nil. A negative end of the
-// link stands for any node: the sender may be gone before it was identified.
+// Hit counts an effect on a connection, or on a datagram if c is nil. An end of the link
+// below Client stands for any node: the sender may be gone before it was identified.
 func (m *Meter) Hit(link Target, effect Effect, c *Counted) {
 	if c == nil {
 		c = new(Counted)
@@ -51,9 +51,9 @@ func (m *Meter) Hit(link Target, effect Effect, c *Counted) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	entries := m.links[link]
-	if link.From < 0 || link.To < 0 {
+	if link.From < Client || link.To < Client {
 		for t, more := range m.links {
-			if t.From == link.From || t.To == link.To {
+			if !t.OfClient() && (t.From == link.From || t.To == link.To) {
 				entries = append(entries, more...)
 			}
 		}

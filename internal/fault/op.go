@@ -15,7 +15,7 @@ type Op struct {
 	Kind string `json:"kind"`
 	// Nodes has the one node of a process or disk op, or the senders of a link op. For a
 	// partition, and a heal without Peers, it has the nodes whose links are concerned; empty
-	// means all.
+	// means all. In a link op, ClientName stands for the test, here and in Peers.
 	Nodes []string `json:"nodes,omitempty"`
 	// Peers are the receivers of a link op, or the nodes that an isolated node loses; there
 	// empty means all.

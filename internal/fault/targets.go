@@ -10,6 +10,16 @@ import (
 // the Target from it to it.
 type Target struct{ From, To int }
 
+// The test is one more end of links: Client in a Target, ClientName in an Op. No node has that
+// name, not even in a group "client": the names of nodes end in a number.
+const (
+	Client     = -1
+	ClientName = "client"
+)
+
+// OfClient reports whether the test is at one end of the link.
+func (t Target) OfClient() bool { return t.From == Client || t.To == Client }
+
 // A reach is where an op acts.
 type reach struct {
 	targets []Target          // that it is applied to
@@ -27,13 +37,15 @@ func newTopology(names []string) *topology {
 	for i, name := range names {
 		t.index[name] = i
 	}
+	t.index[ClientName] = Client
 	return t
 }
 
 // resolve checks the nodes of an op, finds where it acts, and writes it in its normal form.
 func (t *topology) resolve(k *Kind, op *Op) (reach, error) {
+	onLinks := k.Layer == Network && len(op.Peers) > 0 && op.Kind != Isolate && op.Kind != Partition
 	for _, name := range slices.Concat(op.Nodes, op.Peers, slices.Concat(op.Sides...)) {
-		if _, ok := t.index[name]; !ok {
+		if i, ok := t.index[name]; !ok || i == Client && !onLinks {
 			return reach{}, fmt.Errorf("the cluster has no node %q: it has %s", name, list(t.names, ", "))
 		}
 	}
@@ -52,17 +64,18 @@ func (t *topology) indexes(names []string) []int {
 }
 
 // among reports of a link whether both its ends are among some nodes. No names stand for all
-// nodes, and a list of all is emptied.
-func (t *topology) among(names *[]string) func(Target) bool {
+// nodes, and a list of all is emptied. The client is among any nodes, or never.
+func (t *topology) among(names *[]string, client bool) func(Target) bool {
 	in := make([]bool, len(t.names))
 	for _, i := range t.indexes(*names) {
 		in[i] = true
 	}
 	if len(*names) == 0 || !slices.Contains(in, false) {
 		*names = nil
-		return func(Target) bool { return true }
+		in = slices.Repeat([]bool{true}, len(in))
 	}
-	return func(l Target) bool { return in[l.From] && in[l.To] }
+	has := func(end int) bool { return end == Client && client || end != Client && in[end] }
+	return func(l Target) bool { return has(l.From) && has(l.To) }
 }
 
 func oneNode(op *Op, t *topology) (reach, error) {
@@ -114,19 +127,19 @@ func linksOrGroup(op *Op, t *topology) (reach, error) {
 	if len(op.Peers) > 0 {
 		return links(op, t)
 	}
-	return reach{scope: t.among(&op.Nodes)}, nil
+	return reach{scope: t.among(&op.Nodes, true)}, nil
 }
 
 func aroundNode(op *Op, t *topology) (reach, error) {
 	if _, err := oneNode(op, t); err != nil {
 		return reach{}, err
 	}
-	return t.across([][]string{op.Nodes}, t.among(&op.Peers))
+	return t.across([][]string{op.Nodes}, t.among(&op.Peers, false))
 }
 
 // betweenSides adds the nodes that are on no side to the op, as one more.
 func betweenSides(op *Op, t *topology) (reach, error) {
-	r, err := t.across(op.Sides, t.among(&op.Nodes))
+	r, err := t.across(op.Sides, t.among(&op.Nodes, false))
 	if err != nil {
 		return r, err
 	}

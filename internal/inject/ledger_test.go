@@ -24,7 +24,7 @@ type modelLink struct {
 
 func (m *modelLink) apply(op fault.Op) {
 	has := slices.Contains[[]string]
-	among := func(nodes []string) bool { return nodes == nil || has(nodes, m.from) && has(nodes, m.to) }
+	among := func(nodes []string) bool { return has(nodes, m.from) && has(nodes, m.to) }
 	selected := has(op.Nodes, m.from) && has(op.Peers, m.to) || op.Both && has(op.Nodes, m.to) && has(op.Peers, m.from)
 	switch {
 	case op.Undoes != 0:
@@ -33,7 +33,7 @@ func (m *modelLink) apply(op fault.Op) {
 		delete(m.delays, op.Undoes)
 		delete(m.rates, op.Undoes)
 		delete(m.losses, op.Undoes)
-	case op.Kind == fault.Heal && (selected || op.Peers == nil && among(op.Nodes)):
+	case op.Kind == fault.Heal && (selected || op.Peers == nil && among(append(slices.Clip(op.Nodes), fault.ClientName))):
 		*m = *newModelLink(m.from, m.to)
 	case op.Kind == fault.Partition && among(op.Nodes):
 		if !op.Overlay {
@@ -109,6 +109,10 @@ func randomOp(r *rand.Rand, id int) fault.Op {
 		op.Nodes, op.Peers = group[:1], group
 	case op.Kind == fault.Heal && r.IntN(2) == 0:
 		op.Nodes = group
+	case r.IntN(6) == 0:
+		op.Nodes, op.Peers, op.Both = []string{fault.ClientName}, group[1:], r.IntN(2) == 0
+	case r.IntN(5) == 0:
+		op.Nodes, op.Peers = group[1:], []string{fault.ClientName}
 	default:
 		op.Nodes, op.Peers, op.Both = some(1), group, r.IntN(2) == 0
 	}
@@ -136,6 +140,8 @@ func TestLedgerAgainstModel(t *testing.T) {
 		links, disks := make(map[fault.Target]*modelLink), make(map[string][]int)
 		for i, from := range names {
 			c.Nodes = append(c.Nodes, fault.Node{Name: from, Place: fault.InProcess})
+			links[fault.Target{From: fault.Client, To: i}] = newModelLink(fault.ClientName, from)
+			links[fault.Target{From: i, To: fault.Client}] = newModelLink(from, fault.ClientName)
 			for j, to := range names {
 				if i != j {
 					links[fault.Target{From: i, To: j}] = newModelLink(from, to)

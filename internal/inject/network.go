@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/backend"
+	"github.com/distkit/dist/runtime/network/namespaces"
 )
 
 // links executes the ops on the network.
@@ -69,9 +70,11 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 
 	var r fault.Result
 	meter := meterOf(net)
-	if id := c.Op.ID; meter != nil {
+	if meter != nil {
 		// Until the change is complete, traffic meets the old ops or the new one.
 		meter.Watch(append(slices.Clip(c.Before), c.Entry))
+	}
+	if id := c.Op.ID; meter != nil && !byKernel(net, c.Targets) {
 		r.Count = func() int64 { return meter.Hits(id) }
 	} else if c.Op.Lasts() {
 		r.Hits = fault.Unknown
@@ -131,6 +134,11 @@ func (l Lease) Network() (network.Faults, error) {
 		}
 	}
 	return nil, l.NoNetwork
+}
+
+// byKernel reports whether the kernel makes the faults of any of these links, and not a proxy.
+func byKernel(net network.Faults, targets []fault.Target) bool {
+	return net.Backend() == namespaces.Backend && slices.ContainsFunc(targets, func(t fault.Target) bool { return !t.OfClient() })
 }
 
 // meterOf returns nil for a backend that cannot count.

@@ -44,7 +44,7 @@ func (l Lease) probeNetwork(e fault.Entry) error {
 	if err != nil || e.Kind.Needs&fault.NeedShaping == 0 || e.Op.IsRepair() {
 		return err
 	}
-	if net.Backend() == namespaces.Backend {
+	if byKernel(net, e.Targets) {
 		return namespaces.TryShaping()
 	}
 	if chosen, ok := net.(*backend.Network); ok {

@@ -190,7 +190,7 @@ function lastOf(kind) {
 function nodesOf(lanes) {
   const numbers = new Map(); // by what is before the number
   for (const l of new Set(lanes)) {
-    const [, stem, n] = /^(.*?)(\d*)$/.exec(data.lanes[l].node);
+    const [, stem, n] = /^(.*?)(\d*)$/.exec(data.lanes[l].node || "the test");
     if (!numbers.has(stem)) numbers.set(stem, []);
     numbers.get(stem).push(Number(n));
   }

@@ -94,13 +94,21 @@ func (l *Lease) recordOp(f fault.Event) {
 	if k := fault.Lookup(op.Kind); k != nil && k.Layer == fault.Network {
 		e.Pairs = [][2]string{}
 		for t := range f.Active.Links(fault.Held) {
-			e.Pairs = append(e.Pairs, [2]string{l.name(t.From), l.name(t.To)})
+			e.Pairs = append(e.Pairs, [2]string{l.endName(t.From), l.endName(t.To)})
 		}
 		slices.SortFunc(e.Pairs, func(a, b [2]string) int { return slices.Compare(a[:], b[:]) })
 		e.Cuts = events.Cuts(e.Pairs)
 	}
 	l.recordError(e.Node, f.Err)
 	l.recordDone(e, f.Began, f.Err)
+}
+
+// endName returns the name of one end of a link.
+func (l *Lease) endName(end int) string {
+	if end == fault.Client {
+		return fault.ClientName
+	}
+	return l.name(end)
 }
 
 // Lost is what the last power failure of the node has undone.

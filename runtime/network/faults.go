@@ -8,7 +8,8 @@ import (
 )
 
 // A Pair is one direction of traffic between two nodes of a cluster, by index:
-// what From sends to To, whoever opened the connection.
+// what From sends to To, whoever opened the connection. The index -1 stands for
+// the test, and the commands that it has started.
 type Pair struct{ From, To int }
 
 // A Condition is what happens to the traffic of a Pair. The zero value is a

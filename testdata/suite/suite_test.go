@@ -779,6 +779,8 @@ func TestNetworkMistakes(t *testing.T) {
 		"no bandwidth":  c.Link(a, b).Both().Bandwidth(-1),
 		"link to nil":   c.Link(a, nil).Both().Cut(),
 		"heal yourself": c.Link(b, b).Heal(),
+		"replies":       c.Link(a, b).Replies().Sever(),
+		"client to nil": c.Client().Link(nil).Replies().Cut(),
 	} {
 		if err == nil {
 			t.Errorf("%s: no error", what)

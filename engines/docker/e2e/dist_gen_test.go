@@ -18,6 +18,7 @@ func init() {
 			{Name: "TestFaultsOfProcesses", Requirement: requirement.Requirement{Nodes: 2, Program: "plain"}},
 			{Name: "TestFaultsOfNetworks", Requirement: requirement.Requirement{Nodes: 3, Program: "plain"}, Faults: true},
 			{Name: "TestFaultsBetweenKinds", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "container", Nodes: 1, Program: "plain"}, {Name: "process", Nodes: 1, Program: "process"}, {Name: "test", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestFaultsOfClient", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}, Faults: true},
 			{Name: "TestFilesBelongToTheUser", Requirement: requirement.Requirement{Nodes: 1, Program: "seeded"}},
 			{Name: "TestDatabaseImage", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "db"}, {Name: "late", Nodes: 1, Program: "database", Late: true}}}},
 			{Name: "TestExec", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
@@ -47,7 +48,7 @@ func init() {
 			{Name: "TestExit", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 			{Name: "TestEndsBesideOtherPorts", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "plain", Nodes: 1, Program: "plain"}, {Name: "app", Nodes: 1, Ports: []string{"api", "admin"}}}}},
 		},
-		Digest: "c3b71a00ac2d7409",
+		Digest: "6faf31e998715956",
 	})
 	runtime.Func("github.com/distkit/dist/engines/docker/e2e.serve", serve) // undefined? run: go generate
 }

@@ -95,6 +95,36 @@ func TestFaultsBetweenKinds(t *testing.T) {
 	networkFaults(t, c)
 }
 
+// The test's own connections to a container have faults, and its probes have none.
+//
+//dist:nodes=1 program=plain
+func TestFaultsOfClient(t *testing.T) {
+	c, ctx := require(t), t.Context()
+	n := c.Node(0)
+	c.Client().Link(n).Cut()
+	if err := n.Restart(ctx); err != nil {
+		t.Fatal(err)
+	}
+	c.Heal()
+
+	c.Client().Link(n).Replies().Sever()
+	lost := make(chan error, 1)
+	go func() {
+		_, err := ask(ctx, http.MethodPut, n.Addr("http"), "/file/tmp/request", "arrived")
+		lost <- err
+	}()
+	dist.Eventually(t, time.Minute, func(t testing.TB) {
+		if text, err := n.ReadFile(ctx, "/tmp/request"); string(text) != "arrived" {
+			t.Errorf("the request has not arrived: %q, %v", text, err)
+		}
+	})
+	c.Heal()
+	if err := <-lost; err == nil {
+		t.Error("the reply has arrived")
+	}
+	wants{"/file/tmp/request": "arrived"}.check(t, n)
+}
+
 // serve has a node of the test binary do what the server does.
 func serve(ctx context.Context, _ struct{}) (struct{}, error) {
 	l, err := dist.Self(ctx).Listen("http")

@@ -81,11 +81,11 @@ func (n *Network) observe(from int, c nettrace.Call) {
 	n.mu.Lock()
 	conditions, matters := n.conditions, n.observed == nil && n.distinguishes(from)
 	n.mu.Unlock()
-	if !matters {
+	if !matters && !n.finder.commands.Load() {
 		return
 	}
 	for _, addr := range c.Destinations() {
-		if n.isProxy(addr) {
+		if n.noteDial(addr) || !matters {
 			continue
 		}
 		p := protocol(c.Protocol())

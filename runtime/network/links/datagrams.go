@@ -1,6 +1,7 @@
 package links
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -176,7 +177,7 @@ func (n *Network) flow(key flowKey) *flow {
 		f.used = now
 	}
 	sender := n.boxes[key.source]
-	matters := f != nil && f.conn != nil && n.distinguishes(key.box.node)
+	matters := f != nil && f.conn != nil && n.finder != nil && n.distinguishes(key.box.node)
 	n.mu.Unlock()
 	if known && matters {
 		if socket := n.finder.socket(udp, key.source, key.box.addr); socket != 0 && socket != f.socket {
@@ -224,17 +225,19 @@ func (n *Network) flow(key flowKey) *flow {
 
 // open finds out who sends in a flow, and gets it a socket.
 func (n *Network) open(f *flow) error {
-	f.socket = n.finder.socket(udp, f.source, f.box.addr)
-	f.from = n.whence(f.box.node, udp, f.source, f.box.addr, n.look)
+	if n.finder != nil {
+		f.socket = n.finder.socket(udp, f.source, f.box.addr)
+	}
+	f.from = n.sender(f.box.node, udp, f.source, f.box.addr, n.look)
 	n.mu.Lock()
-	local := &net.UDPAddr{IP: n.sourceFor(f.source, f.box.behind)}
+	local := n.sourceFor(f.source, f.box.behind)
 	for _, b := range n.all {
 		if b.node == f.from { // what it sends comes from its host
-			local = &net.UDPAddr{IP: b.addr.Addr().AsSlice()}
+			local = b.addr.Addr()
 		}
 	}
 	n.mu.Unlock()
-	conn, err := net.DialUDP("udp4", local, net.UDPAddrFromAddrPort(f.box.behind))
+	conn, err := n.dial(context.Background(), f.box.node, "udp", local, f.box.behind)
 	if outOfFiles(err) {
 		n.mu.Lock()
 		old := n.idlest()
@@ -243,7 +246,7 @@ func (n *Network) open(f *flow) error {
 		}
 		n.mu.Unlock()
 		if old != nil {
-			conn, err = net.DialUDP("udp4", local, net.UDPAddrFromAddrPort(f.box.behind))
+			conn, err = n.dial(context.Background(), f.box.node, "udp", local, f.box.behind)
 		}
 	}
 	if outOfFiles(err) {
@@ -252,8 +255,8 @@ func (n *Network) open(f *flow) error {
 	if err != nil {
 		return err
 	}
-	f.conn = conn
-	f.up = newRoute(conn, netip.AddrPort{})
+	f.conn = conn.(*net.UDPConn)
+	f.up = newRoute(f.conn, netip.AddrPort{})
 	f.down = newRoute(f.box.conn, f.source)
 	return nil
 }

@@ -16,14 +16,14 @@ type meter = private.Field[*fault.Meter]
 // A direction is what all traffic from one node to another shares besides its condition.
 type direction struct {
 	link   fault.Target
-	meter  *fault.Meter // nil if one end is not a node
+	meter  *fault.Meter // nil if one end is neither a node nor the client
 	chance *chance      // nil if nothing is left to chance
 }
 
 // direction returns that of a pair under a condition. n.mu is held.
 func (n *Network) direction(from, to int, c network.Condition) *direction {
 	d := &direction{link: fault.Target{From: from, To: to}}
-	if source := min(from, to); source >= 0 || source == unknown {
+	if source := min(from, to); source >= outside || source == unknown {
 		d.meter = private.Get(n)
 	}
 	if p := network.Pair(d.link); random(c) {
@@ -62,7 +62,7 @@ type chance struct {
 }
 
 func newChance(seed uint64, p network.Pair) *chance {
-	stream := uint64(p.From)<<32 | uint64(p.To)
+	stream := uint64(p.From)<<32 | uint64(uint32(p.To)) // the client is negative
 	return &chance{seed: seed, losses: rand.New(rand.NewPCG(seed, stream)), delays: rand.New(rand.NewPCG(seed, ^stream))}
 }
 

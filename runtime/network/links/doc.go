@@ -26,13 +26,16 @@
 //
 // Some connections are treated differently:
 //
-//   - Connections of the test itself, and of processes that the test has
-//     started, are never cut or delayed.
+//   - Connections of the test itself, and of processes that dist has not started,
+//     are the client's, and have only the faults of its links. A new one needs only
+//     the direction towards the node. Probes and the nodes of other clusters have
+//     no faults.
 //   - If /proc hides the descriptors of a node, as it does for a setuid program,
 //     a connection without a visible owner fails the test.
 //   - If the process has closed its connection before the proxy could look,
 //     nobody knows where the connection comes from. Such a connection is cut
 //     wherever any node is cut off from its destination, and is never delayed.
+//     Otherwise it counts as the client's, unless a node has just dialled there.
 //
 // A node that dials what another node binds, instead of its Addr, goes past the
 // proxy, whether or not the port is declared. If a fault applies to the two

@@ -18,8 +18,7 @@ import (
 type link struct {
 	from, to int // from outside, too; guarded by the network's mu
 	client   *net.TCPConn
-	up, down *half      // from the client to the node, and back
-	dialer   net.Dialer // reaches the node
+	up, down *half // from the client to the node, and back
 	shortage *shortage
 	counted  fault.Counted
 
@@ -83,9 +82,9 @@ func newLink(client *net.TCPConn, to int, s *shortage) *link {
 
 // work reaches the node and has bytes flow until both ends have closed. The error
 // is about what this process has too few of.
-func (l *link) work(to string) error {
+func (l *link) work(dial func(context.Context) (net.Conn, error)) error {
 	defer l.end(false)
-	server, err := l.reach(to)
+	server, err := l.reach(dial)
 	if err != nil {
 		l.end(true) // nobody listens there: a proxy cannot refuse any more
 		if scarce(err) {
@@ -109,13 +108,18 @@ func (l *link) work(to string) error {
 	return nil
 }
 
-// reach connects to the node as soon as neither direction is cut: a handshake
-// takes both.
-func (l *link) reach(to string) (*net.TCPConn, error) {
+// barred reports whether a cut keeps a new connection from the node. A handshake takes both
+// directions, but a client that loses only replies has to get its request through. l.mu is held.
+func (l *link) barred() bool {
+	return l.up.condition.Cut || l.down.condition.Cut && !l.down.direction.Load().link.OfClient()
+}
+
+// reach connects to the node as soon as the link is not barred.
+func (l *link) reach(dial func(context.Context) (net.Conn, error)) (*net.TCPConn, error) {
 	held := false
 	for {
 		l.mu.Lock()
-		for !l.ended && (l.up.condition.Cut || l.down.condition.Cut) {
+		for !l.ended && l.barred() {
 			l.holding, held = true, true
 			l.up.hit(fault.Held)
 			l.down.hit(fault.Held)
@@ -136,7 +140,7 @@ func (l *link) reach(to string) (*net.TCPConn, error) {
 		// Who has given up in the meantime had not been connected, on a network:
 		// what it wrote must not arrive now.
 		if raw, e := l.client.SyscallConn(); !held || e == nil && !hasLeft(raw) {
-			c, err = l.dialer.DialContext(ctx, "tcp4", to)
+			c, err = dial(ctx)
 		}
 		l.mu.Lock()
 		given := ctx.Err() != nil && !l.ended
@@ -208,7 +212,7 @@ func (l *link) set(up, down network.Condition) {
 	defer l.mu.Unlock()
 	l.up.set(up)
 	l.down.set(down)
-	if up.Cut || down.Cut {
+	if l.barred() {
 		l.hurry()
 	}
 	l.changed.Broadcast()
@@ -240,7 +244,7 @@ func (l *link) settle() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for !l.ended {
-		cut := l.up.condition.Cut || l.down.condition.Cut
+		cut := l.barred()
 		if !l.up.unsettled() && !l.down.unsettled() && !(cut && l.dialing != nil) && !(!cut && l.holding) {
 			return
 		}

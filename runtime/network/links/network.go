@@ -2,6 +2,7 @@ package links
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -26,7 +27,8 @@ const Backend = "links"
 type Network struct {
 	pids   func() []int       // of the nodes by index; 0 where there is none
 	hosts  map[netip.Addr]int // nodes that have addresses of their own, in a network beside that of this process
-	finder *finder
+	finder *finder            // nil if only the client dials the links
+	dial   dialFunc
 
 	relayed map[netip.AddrPort]netip.AddrPort // see Relayed
 	list    func(node int) []sockets.Entry
@@ -42,10 +44,11 @@ type Network struct {
 	conditions map[network.Pair]network.Condition
 	changing   bool // the conditions are about to change
 	listeners  []*net.TCPListener
-	behind     map[netip.AddrPort]int    // what nodes bind: the ends of the links
-	fronts     map[netip.AddrPort]bool   // what others dial
-	advertised map[netip.Addr]netip.Addr // the host of a node's Addr, by the one that it binds
-	observed   error                     // a bypass that the next Set reports
+	behind     map[netip.AddrPort]int       // what nodes bind: the ends of the links
+	fronts     map[netip.AddrPort]bool      // what others dial
+	advertised map[netip.Addr]netip.Addr    // the host of a node's Addr, by the one that it binds
+	dialled    map[netip.AddrPort]time.Time // when a node has last dialled a front; see sender
+	observed   error                        // a bypass that the next Set reports
 	links      map[*link]bool
 	closed     bool
 	done       chan struct{} // closed, too
@@ -74,15 +77,29 @@ func New(pids func() []int) (*Network, error) {
 	if err != nil {
 		return nil, &network.Unsupported{Fault: "a fault between nodes", Backend: Backend, Why: err.Error()}
 	}
+	n, err := newNetwork(func(ctx context.Context, _ int, network string, source netip.Addr, to netip.AddrPort) (net.Conn, error) {
+		return sockets.DialFrom(ctx, network+"4", source, to)
+	})
+	if err != nil {
+		f.close()
+		return nil, err
+	}
+	n.pids, n.finder = pids, f
+	return n, nil
+}
+
+// A dialFunc connects to what a node binds, by "tcp" or "udp". source is as sourceFor returns it.
+type dialFunc func(ctx context.Context, node int, network string, source netip.Addr, to netip.AddrPort) (net.Conn, error)
+
+func newNetwork(dial dialFunc) (*Network, error) {
 	n := &Network{
-		pids: pids, finder: f, meter: private.Wrap(new(fault.Meter)),
+		dial: dial, meter: private.Wrap(new(fault.Meter)), dialled: make(map[netip.AddrPort]time.Time),
 		conditions: make(map[network.Pair]network.Condition), links: make(map[*link]bool),
 		behind: make(map[netip.AddrPort]int), done: make(chan struct{}),
 		fronts: make(map[netip.AddrPort]bool), advertised: make(map[netip.Addr]netip.Addr),
 		datagrams: newDatagrams(),
 	}
 	if err := n.shortage.end(); err != nil {
-		f.close()
 		return nil, err
 	}
 	return n, nil
@@ -199,24 +216,22 @@ func (n *Network) Serve(node int, addr, to string) error {
 func (n *Network) connect(client *net.TCPConn, node int, to netip.AddrPort) {
 	l := newLink(client, node, &n.shortage)
 	n.mu.Lock()
-	for l.from == unasked && n.distinguishes(node) {
+	n.links[l] = true // already now, so that a Reset does not miss it
+	if n.distinguishes(node) {
 		n.mu.Unlock()
-		from := n.whence(node, tcp, addrPort(client.RemoteAddr()), addrPort(client.LocalAddr()), n.look)
+		from := n.sender(node, tcp, addrPort(client.RemoteAddr()), addrPort(client.LocalAddr()), n.look)
 		n.mu.Lock()
-		l.from = from
+		if l.from == unasked { // or a Set has looked meanwhile
+			l.from = from
+		}
 	}
 	if n.closed {
-		n.mu.Unlock()
 		l.end(true)
-		return
 	}
-	l.up.condition, l.down.condition = n.direct(l)
-	if source := n.sourceFor(addrPort(client.RemoteAddr()), to); source != nil {
-		l.dialer = net.Dialer{LocalAddr: &net.TCPAddr{IP: source}, Control: bindLate}
-	}
-	n.links[l] = true
+	l.set(n.direct(l))
+	source := n.sourceFor(addrPort(client.RemoteAddr()), to)
 	n.mu.Unlock()
-	err := l.work(to.String())
+	err := l.work(func(ctx context.Context) (net.Conn, error) { return n.dial(ctx, node, "tcp", source, to) })
 	n.mu.Lock()
 	delete(n.links, l)
 	n.mu.Unlock()
@@ -225,15 +240,15 @@ func (n *Network) connect(client *net.TCPConn, node int, to netip.AddrPort) {
 	}
 }
 
-// sourceFor returns the address from which the proxy passes on a client's traffic, or nil for the
+// sourceFor returns the address from which the proxy passes on a client's traffic, or zero for the
 // kernel's choice. Peers compare it with member lists and certificates, so it is the client's
 // own, with the host that a node binds replaced by the one that it advertises. n.mu is held.
-func (n *Network) sourceFor(client, to netip.AddrPort) net.IP {
+func (n *Network) sourceFor(client, to netip.AddrPort) netip.Addr {
 	source := client.Addr().Unmap()
 	if !source.IsLoopback() || !to.Addr().IsLoopback() || source == netip.AddrFrom4([4]byte{127, 0, 0, 1}) {
-		return nil
+		return netip.Addr{}
 	}
-	return cmp.Or(n.advertised[source], source).AsSlice()
+	return cmp.Or(n.advertised[source], source)
 }
 
 // A failure is what this process had too few descriptors for, mostly.
@@ -280,6 +295,9 @@ func (n *Network) lookOnce() func() *look { return sync.OnceValue(n.look) }
 // whence returns where a connection, or a datagram, to a node comes from: by its address, or as
 // the finder says.
 func (n *Network) whence(to int, p protocol, client, server netip.AddrPort, looked func() *look) int {
+	if n.finder == nil {
+		return outside
+	}
 	if i, ok := n.hosts[client.Addr()]; ok {
 		return i
 	}
@@ -288,8 +306,11 @@ func (n *Network) whence(to int, p protocol, client, server netip.AddrPort, look
 		return unknown
 	}
 	from := n.finder.findIn(looked, p, client, server)
-	if from == foreign {
+	if from == foreign || from == command {
 		n.checkHidden(p, client, server)
+	}
+	if from == command {
+		return outside
 	}
 	return from
 }
@@ -308,7 +329,7 @@ func (n *Network) identifyLinks() {
 	n.mu.Unlock()
 	looked := n.lookOnce()
 	for _, l := range links {
-		from := n.whence(l.to, tcp, addrPort(l.client.RemoteAddr()), addrPort(l.client.LocalAddr()), looked)
+		from := n.sender(l.to, tcp, addrPort(l.client.RemoteAddr()), addrPort(l.client.LocalAddr()), looked)
 		n.mu.Lock()
 		l.from = from
 		n.mu.Unlock()
@@ -322,8 +343,8 @@ func (n *Network) between(from, to int) (up, down network.Condition) {
 		return n.conditions[network.Pair{From: from, To: to}], n.conditions[network.Pair{From: to, To: from}]
 	}
 	for p, c := range n.conditions {
-		up.Cut = up.Cut || c.Cut && p.To == to
-		down.Cut = down.Cut || c.Cut && p.From == to
+		up.Cut = up.Cut || c.Cut && p.To == to && p.From != outside
+		down.Cut = down.Cut || c.Cut && p.From == to && p.To != outside
 	}
 	return up, down
 }
@@ -337,8 +358,11 @@ func (n *Network) Set(conditions map[network.Pair]network.Condition) error {
 		up, down network.Condition
 	}
 	var changes []change
-	if err := CheckLoss(conditions, func() bool { return n.Receives(nil) }); err != nil {
+	if err := CheckLoss(conditions, func() bool { return n.finder == nil || n.Receives(nil) }); err != nil {
 		return err
+	}
+	for p := range conditions {
+		n.expectClient(p)
 	}
 	// Connections that come from now on are asked about as they come.
 	n.change(true)
@@ -355,8 +379,10 @@ func (n *Network) Set(conditions map[network.Pair]network.Condition) error {
 	n.conditions = maps.Clone(conditions)
 	maps.DeleteFunc(n.chances, func(p network.Pair, _ *chance) bool { return !random(conditions[p]) })
 	for l := range n.links {
-		up, down := n.direct(l)
-		changes = append(changes, change{l, up, down})
+		if l.from != unasked { // or it is being identified, and then gets its conditions
+			up, down := n.direct(l)
+			changes = append(changes, change{l, up, down})
+		}
 	}
 	for _, f := range n.flows {
 		n.apply(f)
@@ -374,7 +400,7 @@ func (n *Network) Set(conditions map[network.Pair]network.Condition) error {
 	for _, c := range changes { // and then see that they have
 		c.settle()
 	}
-	if bypass == nil && len(before)+len(conditions) > 0 {
+	if bypass == nil && n.finder != nil && len(before)+len(conditions) > 0 {
 		bypass = n.openBypass(scopeOf(before, conditions))
 	}
 	return errors.Join(append(errs, bypass)...)
@@ -390,6 +416,9 @@ func (n *Network) change(changing bool) {
 func (n *Network) Reset(pairs []network.Pair) (int, error) {
 	n.setting.Lock()
 	defer n.setting.Unlock()
+	for _, p := range pairs {
+		n.expectClient(p)
+	}
 	n.identifyLinks()
 	n.mu.Lock()
 	if n.closed {
@@ -400,6 +429,7 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 	for l := range n.links {
 		for _, p := range pairs {
 			if p == (network.Pair{From: l.from, To: l.to}) || p == (network.Pair{From: l.to, To: l.from}) {
+				n.direct(l) // for its hits
 				links = append(links, l)
 				break
 			}
@@ -414,6 +444,9 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 			l.up.hit(fault.Broken)
 			l.down.hit(fault.Broken)
 		}
+	}
+	if n.finder == nil {
+		return count, nil
 	}
 	return count, n.openBypass(func(p protocol, a, b int) bool {
 		return p == tcp && !reported(p, a, b) && (slices.Contains(pairs, network.Pair{From: a, To: b}) || slices.Contains(pairs, network.Pair{From: b, To: a}))
@@ -438,6 +471,8 @@ func (n *Network) Close() error {
 	}
 	n.going.Wait()
 	n.shortage.lend()
-	n.finder.close()
+	if n.finder != nil {
+		n.finder.close()
+	}
 	return nil
 }

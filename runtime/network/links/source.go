@@ -1,6 +1,10 @@
 package links
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/distkit/dist/internal/fault"
+)
 
 // A protocol is how the kernel counts them.
 type protocol uint8
@@ -12,8 +16,8 @@ const (
 
 // Where a connection or a datagram comes from, besides the index of a node.
 const (
-	// outside is the test itself.
-	outside = -1
+	// outside is the test itself, the client.
+	outside = fault.Client
 	// unknown is a process that had closed the connection before it could be
 	// found. It may have been a node.
 	unknown = -2
@@ -22,6 +26,9 @@ const (
 	foreign = -3
 	// unasked is whoever it is: there is no fault that depends on that.
 	unasked = -4
+	// command is a foreign process that dist has not started. It is told from the others only
+	// once the client has had a fault, and then counts as the client.
+	command = -5
 )
 
 var errNoSources = errors.New("it cannot be found out here which process a connection comes from")

@@ -5,7 +5,7 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"syscall"
+	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 
@@ -17,7 +17,8 @@ import (
 
 // A finder finds the processes behind connections.
 type finder struct {
-	diag *sockets.Diag
+	diag     *sockets.Diag
+	commands atomic.Bool // are told from other foreign processes
 
 	looking sync.Mutex // one look after the other
 	asking  sync.Mutex
@@ -48,14 +49,15 @@ func (f *finder) findIn(looked func() *look, p protocol, client, server netip.Ad
 	if err != nil || inode == 0 {
 		return unknown
 	}
-	if i := looked().owner(inode); i != foreign {
+	i := looked().owner(inode)
+	if i != foreign && i != command {
 		return i
 	}
 	// Nobody's, or closed in the meantime by one that is not asked any more?
 	if again, err := f.inode(p, client, server); err != nil || again != inode {
 		return unknown
 	}
-	return foreign
+	return i
 }
 
 // bound reports whether somebody has a socket at an address, to which others can
@@ -72,6 +74,10 @@ type look struct {
 	nodes map[uint32]int  // by the inode of a socket: who has it, an index into pids
 	own   map[uint32]bool // those of this process
 	blind bool            // there was no descriptor to look with
+
+	// managed has the sockets of all else that dist has started: probes, Node.Exec, the nodes of
+	// other clusters. It is nil unless the finder tells commands from those.
+	managed map[uint32]bool
 
 	// descendants is the same for the nodes' other processes. Finding those takes a pass over
 	// all of /proc, so it waits until a socket turns up that is not known otherwise.
@@ -98,7 +104,7 @@ func (f *finder) look(pids func() []int) *look {
 		l.descendants = sync.OnceValue(func() *look {
 			f.looking.Lock()
 			defer f.looking.Unlock()
-			return lookBelow(firsts)
+			return lookBelow(firsts, f.commands.Load())
 		})
 	})
 	return l
@@ -115,17 +121,22 @@ func (l *look) at(pids []int) {
 }
 
 // lookBelow looks at the descendants of the nodes' first processes.
-func lookBelow(firsts []int) *look {
+func lookBelow(firsts []int, commands bool) *look {
 	all, err := host.PIDs()
 	l := &look{nodes: make(map[uint32]int), blind: outOfFiles(err)}
 	if i := slices.Index(firsts, os.Getpid()); i >= 0 { // all other nodes would be a part of this one
 		firsts = slices.Clone(firsts)
 		firsts[i] = 0
 	}
+	if commands {
+		l.managed = make(map[uint32]bool)
+	}
 	census := lineage.Of(firsts...)
 	for _, pid := range all {
 		if i, ok := census.Owner(pid); ok && pid != firsts[i] {
 			l.sockets(pid, func(inode uint32) { l.nodes[inode] = i })
+		} else if !ok && commands && lineage.Managed(pid) {
+			l.sockets(pid, func(inode uint32) { l.managed[inode] = true })
 		}
 	}
 	return l
@@ -145,6 +156,9 @@ func (l *look) owner(inode uint32) int {
 	}
 	if l.blind || below.blind {
 		return unknown
+	}
+	if below.managed != nil && !below.managed[inode] {
+		return command
 	}
 	return foreign
 }
@@ -196,12 +210,6 @@ func (f *finder) inode(p protocol, client, server netip.AddrPort) (uint32, error
 		return 0, nil // another socket, on the client's port
 	}
 	return s.Inode, err
-}
-
-// bindLate leaves the choice of a source port to connect, which can share one between
-// destinations. bind would use up a port for each connection until the end of its TIME_WAIT.
-func bindLate(_, _ string, c syscall.RawConn) error {
-	return c.Control(func(fd uintptr) { unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1) })
 }
 
 // hasLeft reports whether the other end of a connection has closed it, or its

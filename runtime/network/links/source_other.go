@@ -4,10 +4,10 @@ package links
 
 import (
 	"net/netip"
-	"syscall"
+	"sync/atomic"
 )
 
-type finder struct{}
+type finder struct{ commands atomic.Bool }
 
 func newFinder() (*finder, error) { return nil, errNoSources }
 
@@ -26,8 +26,6 @@ type look struct{}
 func (*look) dialler(uint32) int { return foreign }
 
 func (*finder) bound(protocol, netip.AddrPort) bool { return false }
-
-func bindLate(_, _ string, _ syscall.RawConn) error { return nil }
 
 func canLook() error { return nil }
 

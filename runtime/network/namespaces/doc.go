@@ -31,10 +31,10 @@
 // Every node has an interface eth0 with its address. The node binds the address
 // that others dial: Addr and ListenAddr are the same. Outside of these networks
 // the test's process listens at the same address, for TCP and UDP, and passes
-// on what comes. So the test reaches nodes at their Addr as well, and these
-// connections never have faults. The sockets at the far end are made by the
-// switch, which passes on their descriptors: a socket stays in the namespace
-// that it was made in.
+// on what comes. So the test reaches nodes at their Addr as well. That proxy is
+// one of package links, and makes the faults of the client as described there. The
+// sockets at the far end are made by the switch, which passes on their
+// descriptors: a socket stays in the namespace that it was made in.
 //
 // A cut is a rule in the routing of the receiver, which drops what the sender
 // sends. A fault sends probes in each direction that changes, and returns when

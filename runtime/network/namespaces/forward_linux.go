@@ -10,8 +10,7 @@ import (
 	"time"
 )
 
-// Forwarders are how this process, and all others that are not in a node's
-// network, reach the nodes: under the same addresses.
+// Forwarders are how nodes reach the host ports of this machine.
 type forwarders struct {
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -56,31 +55,9 @@ func (f *forwarders) close() {
 	f.going.Wait()
 }
 
-// dialTime bounds what comes to nothing: a node whose queue of connections is
+// dialTime bounds what comes to nothing: a service whose queue of connections is
 // full does not answer.
 const dialTime = time.Minute
-
-// forward has what comes to an address lead to the same of a node.
-func (f *forwarders) forward(h *Host, a netip.AddrPort) error {
-	l, err := net.ListenTCP("tcp4", net.TCPAddrFromAddrPort(a))
-	if err != nil {
-		return err
-	}
-	u, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(a))
-	if err != nil {
-		l.Close()
-		return err
-	}
-	f.hold(l)
-	f.hold(u)
-	f.accept(l, func(c *net.TCPConn) {
-		f.stream(c, func(ctx context.Context) (net.Conn, error) { return h.Dial(ctx, "tcp", a.String()) })
-	})
-	f.going.Go(func() {
-		f.datagrams(u, func() (net.Conn, error) { return h.Dial(f.ctx, "udp", a.String()) })
-	})
-	return nil
-}
 
 // accept has connections passed on, in the background.
 func (f *forwarders) accept(l *net.TCPListener, pass func(*net.TCPConn)) {

@@ -19,9 +19,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/runtime/network/links"
 	"github.com/distkit/dist/runtime/passfd"
 )
 
@@ -37,14 +40,19 @@ type Network struct {
 
 	setting    sync.Mutex // conditions change one after the other
 	conditions map[network.Pair]network.Condition
-	unsure     []network.Pair // which may have others, since a change of them has failed
-	since      time.Time      // the first of them
-	tried      bool           // whether anything can be shaped:
-	shapeless  error          // why it cannot
-	proofTime  time.Duration  // for what is to arrive after a change; 0: see proofTime
+	ofClient   map[network.Pair]network.Condition // which the front has
+	unsure     []network.Pair                     // which may have others, since a change of them has failed
+	since      time.Time                          // the first of them
+	tried      bool                               // whether anything can be shaped:
+	shapeless  error                              // why it cannot
+	proofTime  time.Duration                      // for what is to arrive after a change; 0: see proofTime
 
+	front *links.Network // how all that is not in a node's network reaches the nodes; nil in a trial
+	meter                // of the front
 	forwarders
 }
+
+type meter = private.Field[*fault.Meter]
 
 // A Host is what a node has for a network.
 type Host struct {
@@ -93,9 +101,17 @@ func Between(nodes int, ports []string, addr func(node int, port string) string,
 		}
 		return nil, unsupported(err.Error())
 	}
+	front, err := links.ForClient(func(ctx context.Context, node int, network, addr string) (net.Conn, error) {
+		return n.hosts[node].Dial(ctx, network, addr)
+	})
+	if err != nil {
+		n.Close()
+		return nil, err
+	}
+	n.front, n.meter = front, private.Wrap(private.Get(front))
 	for i, h := range n.hosts {
 		for _, a := range all[i] {
-			if err := n.forward(h, a); err != nil {
+			if err := front.Serve(i, a.String(), a.String()); err != nil {
 				n.Close()
 				return nil, fmt.Errorf("listen in front of node-%d: %w", i+1, err)
 			}
@@ -265,6 +281,24 @@ func (n *Network) unshapeable(c network.Condition) error {
 func (n *Network) Set(conditions map[network.Pair]network.Condition) error {
 	n.setting.Lock()
 	defer n.setting.Unlock()
+	between, ofClient := make(map[network.Pair]network.Condition), make(map[network.Pair]network.Condition)
+	for p, c := range conditions {
+		if fault.Target(p).OfClient() {
+			ofClient[p] = c
+		} else {
+			between[p] = c
+		}
+	}
+	err := n.setBetween(between)
+	if _, refused := errors.AsType[*network.Unsupported](err); refused || maps.Equal(ofClient, n.ofClient) {
+		return err
+	}
+	n.ofClient = ofClient
+	return errors.Join(err, n.front.Set(ofClient))
+}
+
+// setBetween is Set for the pairs of two nodes.
+func (n *Network) setBetween(conditions map[network.Pair]network.Condition) error {
 	before := n.conditions
 	after := make(map[network.Pair]network.Condition)
 	for p, c := range conditions {
@@ -418,18 +452,33 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 	n.setting.Lock()
 	defer n.setting.Unlock()
 	r := request{Op: opReset, Ports: n.ports}
+	var ofClient []network.Pair
 	for _, p := range pairs {
-		r.Changes = append(r.Changes, change{From: p.From, To: p.To})
+		if fault.Target(p).OfClient() {
+			ofClient = append(ofClient, p)
+		} else {
+			r.Changes = append(r.Changes, change{From: p.From, To: p.To})
+		}
+	}
+	count := 0
+	if ofClient != nil {
+		var err error
+		if count, err = n.front.Reset(ofClient); err != nil || r.Changes == nil {
+			return count, err
+		}
 	}
 	a, _, err := n.ask(r)
 	if errors.Is(err, unix.EOPNOTSUPP) {
 		err = &network.Unsupported{Fault: "a reset", Backend: Backend, Why: "this kernel does not end other people's connections (CONFIG_INET_DIAG_DESTROY)"}
 	}
-	return a.Count, err
+	return count + a.Count, err
 }
 
 // Close implements network.Faults.
 func (n *Network) Close() error {
+	if n.front != nil {
+		n.front.Close()
+	}
 	n.forwarders.close()
 	n.stop()
 	return nil

@@ -1,0 +1,18 @@
+package lineage
+
+import (
+	"os"
+
+	"github.com/distkit/dist/runtime/host"
+)
+
+// Managed reports whether dist has started a process or one of its ancestors, as a node or as a
+// command beside one. What the process has merely inherited from a run that encloses this one
+// does not count.
+func Managed(pid int) bool {
+	if mark := MarkOn(pid); mark != 0 && mark != MarkOn(0) {
+		return true
+	}
+	id, ok := host.Variable(pid, Env) // the mark may come a moment after the start
+	return ok && id != os.Getenv(Env)
+}

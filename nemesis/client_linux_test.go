@@ -1,0 +1,50 @@
+package nemesis_test
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/nemesis"
+)
+
+// The faults of the client work on a single node, and the test names nothing else that needs links.
+//
+//dist:nodes=1 ports=tcp
+func TestClientFaults(t *testing.T) {
+	c := dist.Require(t)
+	if _, err := dist.Call(t.Context(), c.Node(0), answer, struct{}{}); err != nil {
+		t.Fatal(err)
+	}
+	ask := func(patience time.Duration) error {
+		conn, err := net.Dial("tcp", c.Node(0).Addr("tcp"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { conn.Close() })
+		conn.SetDeadline(time.Now().Add(patience))
+		_, err = bufio.NewReader(conn).ReadString('\n')
+		return err
+	}
+	for i, fault := range []nemesis.Fault{nemesis.LostReplies(nemesis.Any), nemesis.CutClient(nemesis.All), nemesis.SlowClient(time.Hour, 0, nemesis.Any)} {
+		nemesis.Run(t, c, nemesis.Options{
+			Rounds: 1,
+			During: func(context.Context) error {
+				if ask(30*time.Millisecond) == nil {
+					return fmt.Errorf("fault %d has let an answer through", i)
+				}
+				dist.Eventually(t, time.Minute, func(t testing.TB) {
+					if f := c.Faults()[i]; f.Hits != 1 {
+						t.Errorf("%v: want one hit", f)
+					}
+				})
+				return nil
+			},
+			After: func(context.Context) error { return ask(time.Minute) },
+		}, fault)
+	}
+}
