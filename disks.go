@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -119,7 +120,63 @@ func (d *Disk) Slow(delay time.Duration) error {
 	return d.n.apply(context.Background(), fault.DiskSlow, args)
 }
 
-// Heal ends all faults of the node's disk, whatever is selected. Delayed operations go on at once.
+// Reorder lets power failures keep some of what was not synced, as ext4 may have written it
+// meanwhile: a prefix of the changes of names and sizes, a prefix of each file's appends, and any of
+// its overwritten blocks. The seed of the test chooses. One failure in three keeps all names and no
+// unsynced data, which loses a file that was replaced before its successor was synced.
+//
+// Reorder lasts until [Disk.Heal], and takes no selection. [Lost] says what was kept.
+func (d *Disk) Reorder() error {
+	d.n.held.T().Helper()
+	return d.n.apply(context.Background(), fault.DiskReorder, d.selected)
+}
+
+// At selects the moment just before the k-th of the selected file operations, counted from 1 and
+// from the call of the Trigger's method:
+//
+//	n.Disk().Files("*.snap").Syncs().At(2).PowerOff()
+//	… // make the node take snapshots
+//	n.Wait(ctx)
+//	n.Restart(ctx)
+//
+// Unless [Disk.Reads], [Disk.Writes] or [Disk.Syncs] say otherwise, writes and syncs count, of all
+// the node's threads and processes. A write with O_SYNC is one of each. A store to a mapped page is
+// no operation; its msync is.
+func (d *Disk) At(k int) *Trigger {
+	t := &Trigger{d.n, d.selected}
+	t.selected.At = int64(k)
+	return t
+}
+
+// A Trigger crashes a node at a file operation, once. That operation and all later ones have no
+// effect, and the node sees no result of them. The crash does not fail the test.
+//
+// Its methods return when it is armed. [Node.Wait] waits for the crash, and the test's log then names
+// the operation. A trigger stays armed through restarts, and can be armed while the node is down. If
+// it fires before the node is ready, [Node.Restart] returns a *[LostError] and does not fail the test.
+//
+// A trigger that has not fired when the test ends fails it, unless [Disk.Heal] has disarmed it. Its
+// hits in [Cluster.Faults] are 1 once it has fired.
+type Trigger struct {
+	n        *Node
+	selected fault.Args
+}
+
+// Kill arms the trigger to end the node as [Node.Kill] does. All that was written stays, also by
+// stores to mapped pages.
+func (t *Trigger) Kill() error {
+	t.n.held.T().Helper()
+	return t.n.apply(context.Background(), fault.KillAt, t.selected)
+}
+
+// PowerOff arms the trigger to end the node as [Node.PowerOff] does.
+func (t *Trigger) PowerOff() error {
+	t.n.held.T().Helper()
+	return t.n.apply(context.Background(), fault.PowerOffAt, t.selected)
+}
+
+// Heal ends all faults of the node's disk, whatever is selected. Delayed operations go on at once,
+// and triggers that have not fired are disarmed.
 func (d *Disk) Heal() error {
 	d.n.held.T().Helper()
 	return d.n.apply(context.Background(), fault.DiskHeal, fault.Args{})
@@ -128,6 +185,10 @@ func (d *Disk) Heal() error {
 // Lost is what a power failure has undone. String has it in a line.
 type Lost = volume.Lost
 
-// Lost returns what the last [Node.PowerOff] has undone. The zero Lost is nothing: a test that always
-// gets that has taken the power at moments when everything was synced.
-func (d *Disk) Lost() Lost { return d.n.node.Lost() }
+// Lost returns what the last [Node.PowerOff] or [Trigger.PowerOff] has undone. The zero Lost is nothing:
+// a test that always gets that has taken the power at moments when everything was synced.
+func (d *Disk) Lost() Lost {
+	d.n.held.T().Helper()
+	private.Get(d.n).Settle()
+	return d.n.node.Lost()
+}

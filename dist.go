@@ -419,8 +419,11 @@ func (e Exit) String() string { return (*diagnostics.Exit)(&e).String() }
 //
 // A process that ends by itself fails the test, because the test has not noticed. Wait is how
 // a test says that it expects the end. The process may then end while Wait waits, or before.
+// After [Trigger.PowerOff] it also waits until the disk has lost what was not synced.
 func (n *Node) Wait(ctx context.Context) (Exit, error) {
+	n.held.T().Helper()
 	e, err := n.node.Wait(ctx)
+	private.Get(n).Settle()
 	return Exit(e), err
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/lineage"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -24,8 +25,10 @@ type connection struct {
 	fuse.RawFileSystem // says of what is not here that there is no such thing
 	d                  *Disk
 	epoch              int
-	pid                int         // of the node's main process; 0 if unknown
-	exiting            atomic.Bool // that process is
+	pid                int             // of the node's main process; 0 if unknown
+	main               lineage.Process // that process
+	exiting            atomic.Bool     // that process is
+	crashed            atomic.Bool     // a trigger has fired: nothing may happen any more
 
 	mu       sync.RWMutex
 	nodes    map[uint64]*node
@@ -65,6 +68,7 @@ func (d *Disk) serve(fd, pid int, ready func()) error {
 		RawFileSystem: fuse.NewDefaultRawFileSystem(), d: d, epoch: d.epoch, pid: pid,
 		nodes: make(map[uint64]*node), ids: make(map[*inode]uint64), files: make(map[uint64]*file), nextID: fuse.FUSE_ROOT_ID,
 	}
+	c.main, _ = lineage.Find(pid)
 	c.know(d.root)
 	d.power.Unlock()
 	s, err := fuse.NewServer(c, "/dev/fd/"+strconv.Itoa(fd), &fuse.MountOptions{
@@ -231,7 +235,7 @@ func (c *connection) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fu
 
 func (c *connection) failsReads(n *inode) bool {
 	return slices.ContainsFunc(c.d.faults.Load().list(), func(f volume.Fault) bool {
-		return f.Errno != 0 && f.Ops&volume.Read != 0 && f.Matches(c.d.name(n))
+		return (f.Errno != 0 || f.At != 0) && f.Ops&volume.Read != 0 && f.Matches(c.d.name(n))
 	})
 }
 

@@ -24,6 +24,8 @@ type data struct {
 	// What a journal has, and so becomes durable when any part of the file is synced:
 	resized int64 // the size without appends
 	cleared spans // truncated, punched or zeroed
+
+	history history
 }
 
 // A block is one as the disk has it.
@@ -36,6 +38,9 @@ type block struct {
 	// written, so that the next sync succeeds without writing it. Only a new write
 	// to the page changes that.
 	lost bool
+
+	since tick // of its first write since it was cleared; 0 if there is none
+	kept  bool // by a reordering, as it is now
 }
 
 // markDirty precedes any change of a file's data. n.mu is held, by [Disk.edit].
@@ -46,6 +51,7 @@ func (d *Disk) markDirty(n *inode) {
 		return
 	}
 	a.dirty, a.size, a.resized, a.reserved = true, n.stamp.size, n.stamp.size, d.reservation(n)
+	a.history = history{}
 	if a.blocks == nil { // else the disk knows it already, for what is lost
 		a.blocks = make(map[int64]block)
 		d.mu.Lock()
@@ -78,6 +84,11 @@ func (d *Disk) save(n *inode, fd int, i, off int64, write bool) error {
 		b.intact = 0
 	}
 	b.lost, b.written = false, b.written || write
+	if !write {
+		b.since = 0
+	} else if b.since == 0 {
+		b.since = tick(d.clock.Load())
+	}
 	a.blocks[i] = b
 	return nil
 }
@@ -103,6 +114,9 @@ func (d *Disk) write(n *inode, b []byte, off int64) error {
 			}
 		}
 		d.wrote(lastWrite{n, s.off, s.end})
+		if s.end > n.stamp.size && !n.gone {
+			n.data.history.append(span{max(s.off, n.stamp.size), s.end}, tick(d.clock.Load()))
+		}
 		return pwrite(n.fd, b, off)
 	})
 }
@@ -126,6 +140,7 @@ func (d *Disk) truncate(n *inode, fd int, size int64) error {
 			return err
 		}
 		n.data.resized = size
+		n.data.history.resize(size, tick(d.clock.Add(1)))
 		if cut.off < cut.end {
 			n.data.cleared = n.data.cleared.with(cut)
 			d.setReservation(n, d.reservation(n).without(span{size, math.MaxInt64}))
@@ -159,6 +174,9 @@ func (d *Disk) allocate(n *inode, mode uint32, s span) error {
 		}
 		if mode&unix.FALLOC_FL_KEEP_SIZE == 0 {
 			a.resized = max(a.resized, s.end)
+		}
+		if size := stampOf(n.fd).size; size != n.stamp.size || mode&clearingModes != 0 {
+			a.history.resize(size, tick(d.clock.Add(1)))
 		}
 		if mode&unix.FALLOC_FL_PUNCH_HOLE != 0 {
 			d.setReservation(n, d.reservation(n).without(span{roundUp(s.off), roundDown(s.end)}))
@@ -212,6 +230,7 @@ func (d *Disk) syncSpan(n *inode, s span) error {
 	}
 	a.resized = max(a.resized, min(roundUp(s.end), n.stamp.size))
 	a.size, a.reserved = a.resized, d.reservation(n)
+	a.history.first = 0
 	d.complete(n)
 	if len(a.blocks) == 0 && a.size == n.stamp.size {
 		d.clean(n)
@@ -300,6 +319,9 @@ type lastWrite struct {
 func (d *Disk) wrote(w lastWrite) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.powerless {
+		return
+	}
 	if last := d.last; last.n == w.n && last.end == w.off && last.end%blockSize == 0 && w.end-last.off <= maxWrite {
 		w.off = last.off
 	}
@@ -364,7 +386,7 @@ func (d *Disk) revert(n *inode, w lastWrite, torn int64) (lost int64, err error)
 			end = max(size, st.Size)
 		}
 		lost += max(0, min(blockSize, end-start)-int64(b.intact))
-		if start >= size || b.hole && unix.Fallocate(fd, unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, start, blockSize) == nil {
+		if start >= size || b.kept || b.hole && unix.Fallocate(fd, unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, start, blockSize) == nil {
 			continue
 		}
 		if err := d.undo.get(b.old, &old); err != nil {

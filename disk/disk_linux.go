@@ -29,17 +29,24 @@ type Disk struct {
 	faults atomic.Pointer[faultSet] // nil if there are none
 	hits   sync.Map                 // from the ID of a fault to an *atomic.Int64
 
+	triggers triggers
+	// clock orders the entries of the journal, which are changes of names and of sizes.
+	clock atomic.Int64
+
 	// Whoever needs several of the locks takes power first, then naming, that of an
 	// inode, and mu.
 
-	naming sync.Mutex
-	names  []change // since the last sync of anything, in order
-	buried int      // so far: names in the grave
+	naming    sync.Mutex
+	names     []change // since the last sync of anything, in order
+	buried    int      // so far: names in the grave
+	now       tick     // of the changes that are being noted: a rename may be two
+	committed tick     // the last one that is durable
 
 	mu        sync.Mutex
 	inodes    map[key]*inode
 	dirty     map[*inode]bool // those with data that are not durable
 	last      lastWrite
+	powerless bool      // a trigger has taken the power: no later write is the last one
 	idle      list.List // of the inodes that are open and not pinned, least recently used first
 	locations map[key][]location
 	reserved  map[key]spans   // by fallocate
@@ -73,6 +80,7 @@ func New(dir, grave string) (*Disk, error) {
 		d.unpin(d.root)
 		return nil, err
 	}
+	d.clock.Store(1) // 0 stands for no tick
 	return d, nil
 }
 

@@ -24,5 +24,8 @@
 // Nor does time or the amount of unsynced data. What is changed in the directory from outside counts
 // as synced.
 //
+// A fault can have a power failure keep some of the rest (reorder_linux.go), or kill the node at a
+// file operation (trigger_linux.go).
+//
 // Nothing is written through to the machine's own disk for a sync, so syncs take microseconds.
 package disk

@@ -29,9 +29,15 @@ func (s *faultSet) list() []volume.Fault {
 	return s.all
 }
 
+func (s *faultSet) hasTrigger() bool {
+	return slices.ContainsFunc(s.list(), func(f volume.Fault) bool { return f.At != 0 })
+}
+
 // SetFaults has the disk have these faults and no others. The new delays also apply to the
 // operations that are waiting.
 func (d *Disk) SetFaults(faults []volume.Fault) {
+	d.triggers.mu.Lock()
+	defer d.triggers.mu.Unlock()
 	before := d.faults.Load().list()
 	for _, f := range faults {
 		if !slices.Contains(before, f) {
@@ -60,6 +66,7 @@ type request struct {
 	cancel    <-chan struct{}
 	room      bool     // it needs room on the disk
 	writeback bool     // of mapped pages, which no signal interrupts
+	written   span     // if it writes data
 	targets   []entry  // each a name in dir, or dir itself, which may be a file then
 	names     []string // of the targets, once they were needed
 }
@@ -102,7 +109,7 @@ func (c *connection) inject(r request) (err error) {
 		}
 		d.counter(f.ID).Add(1)
 	}
-	if slow && !c.wait(&r) {
+	if slow && !c.wait(&r) || !c.count(&r) {
 		return errKilled
 	}
 	return err

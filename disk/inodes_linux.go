@@ -38,7 +38,8 @@ type inode struct {
 	idle   *list.Element // in Disk.idle
 	buried int           // of its names are in the grave
 
-	fresh bool // its creation is not durable; under Disk.naming
+	fresh     bool // its creation is not durable; under Disk.naming
+	reclaimed bool // it was removed while fresh, and its data is gone; likewise
 
 	mu    sync.Mutex
 	gone  bool  // it has no name any more, and never will: nothing needs to be kept

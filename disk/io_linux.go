@@ -34,7 +34,7 @@ func (c *connection) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (
 func (c *connection) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
 	f, s := c.file(in.Fh), span{int64(in.Offset), int64(in.Offset) + int64(len(data))}
 	r := fileRequest(volume.Write, cancel, &in.InHeader, f.n)
-	r.writeback = in.WriteFlags&fuse.WRITE_CACHE != 0
+	r.written, r.writeback = s, in.WriteFlags&fuse.WRITE_CACHE != 0
 	if !r.writeback && misaligned(in.Flags, in.Offset, in.Size) {
 		return 0, fuse.EINVAL
 	}

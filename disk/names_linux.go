@@ -18,6 +18,7 @@ type change struct {
 	grave   string   // the name of what was removed, which is uses[0]; "" if nothing was
 	entries []entry  // as the change has left them
 	creates *inode   // nil unless it is the first name of this
+	at      tick
 }
 
 // An entry is a name in a directory, and what it leads to.
@@ -34,6 +35,7 @@ func (d *Disk) begin(dirs ...*inode) (end func()) {
 	for _, dir := range dirs {
 		d.reconcile(dir)
 	}
+	d.now = tick(d.clock.Add(1))
 	return func() {
 		for _, dir := range dirs {
 			dir.restamp()
@@ -49,6 +51,7 @@ func (d *Disk) note(c change) {
 		n.refs++
 	}
 	d.mu.Unlock()
+	c.at = d.now
 	d.names = append(d.names, c)
 }
 
@@ -71,6 +74,9 @@ func (d *Disk) commit() { d.commitFirst(len(d.names)) }
 func (d *Disk) commitFirst(count int) {
 	names := d.names[:count]
 	d.names = append([]change(nil), d.names[count:]...)
+	if d.committed = tick(d.clock.Load()); len(d.names) > 0 {
+		d.committed = d.names[0].at - 1
+	}
 	for _, c := range names {
 		if c.grave != "" {
 			d.exhume(c)
@@ -113,7 +119,9 @@ func (d *Disk) reclaim(n *inode) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if st.Nlink == 0 || n.fresh && unix.Truncate(n.link(), 0) == nil {
+	// A reordering may keep the file's creation and lose its removal.
+	if st.Nlink == 0 || n.fresh && d.reordering() == nil && unix.Truncate(n.link(), 0) == nil {
+		n.reclaimed = n.reclaimed || st.Size > 0
 		n.stamp = stampOf(n.fd)
 		d.clean(n)
 		d.setReservation(n, nil)

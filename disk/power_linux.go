@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -15,7 +16,10 @@ import (
 // PowerOff takes the directory back to what a disk would have after a power failure at
 // this moment. Connections that there are change nothing any more. Where there are
 // several things that a disk could have, the seed chooses.
-func (d *Disk) PowerOff(seed uint64) (volume.Lost, error) {
+func (d *Disk) PowerOff(seed uint64) (volume.Lost, error) { return d.powerOff(seed, d.reordering()) }
+
+// powerOff keeps a part of what was not synced if there are faults that reorder, given by their IDs.
+func (d *Disk) powerOff(seed uint64, reorder []int) (volume.Lost, error) {
 	d.power.Lock()
 	defer d.power.Unlock()
 	d.epoch++
@@ -30,8 +34,15 @@ func (d *Disk) PowerOff(seed uint64) (volume.Lost, error) {
 	}
 	d.reconcileAll()
 	lost.Kept, d.kept = d.kept, nil
-	names := d.names
-	d.names = nil
+	last, keep := d.last, 0
+	var order *reordering
+	if reorder != nil {
+		order, last = newReordering(seed, d.cuts()), lastWrite{}
+		keep, _ = slices.BinarySearchFunc(d.names, order.cut, func(c change, cut tick) int { return cmp.Compare(c.at, cut) })
+	}
+	d.last, d.powerless = lastWrite{}, false
+	names := d.names[keep:]
+	d.names = d.names[:keep]
 	for _, c := range slices.Backward(names) {
 		what := c.what()
 		lost.Names = append(lost.Names, what)
@@ -40,16 +51,27 @@ func (d *Disk) PowerOff(seed uint64) (volume.Lost, error) {
 		}
 	}
 	slices.Reverse(lost.Names)
-	last := d.last
-	d.last = lastWrite{}
+	for _, c := range d.names {
+		lost.Survived = append(lost.Survived, c.what())
+	}
+	d.commit()
 	torn := last.tear(rand.New(rand.NewPCG(seed, 0)))
-	var resized []string
+	var resized, survived []string
 	for _, n := range d.unsynced() {
 		name := d.name(n)
 		err := d.with(func() error {
 			var st unix.Stat_t
 			if err := unix.Fstat(n.fd, &st); err != nil || st.Nlink == 0 || name == "" {
 				return err
+			}
+			if order != nil {
+				kept, err := d.keepUnsynced(n, name, order)
+				if err != nil {
+					return err
+				}
+				if kept != "" {
+					survived = append(survived, kept)
+				}
 			}
 			bytes, err := d.revert(n, last, torn)
 			if bytes > 0 {
@@ -68,6 +90,13 @@ func (d *Disk) PowerOff(seed uint64) (volume.Lost, error) {
 	}
 	slices.Sort(resized)
 	lost.Names = append(lost.Names, resized...)
+	slices.Sort(survived)
+	lost.Survived = append(lost.Survived, survived...)
+	if len(lost.Files)+len(lost.Names)+len(lost.Survived) > 0 {
+		for _, id := range reorder {
+			d.counter(id).Add(1)
+		}
+	}
 	for _, c := range names {
 		d.forget(c)
 	}

@@ -34,7 +34,10 @@ func serve(requests int) {
 		}
 		var a volume.Reply
 		if err == nil {
+			// No request finds a crash without its rollback, or disarms a trigger without hearing of one.
+			crashes := s.settle()
 			a, err = s.answer(r, fds)
+			a.Crashes = append(crashes, s.settle()...)
 		} else {
 			passfd.CloseAll(fds)
 		}
@@ -68,6 +71,8 @@ func (s *server) answer(r volume.Request, fds []int) (a volume.Reply, err error)
 	case volume.OpHits:
 		a.Hits = s.d.counter(r.Fault).Load()
 		return a, nil
+	case volume.OpCrashes:
+		return a, nil
 	case volume.OpMatch:
 		a.Matched, a.Names = s.d.match(r.Pattern)
 		return a, nil
@@ -78,6 +83,13 @@ func (s *server) answer(r volume.Request, fds []int) (a volume.Reply, err error)
 		return a, s.d.Close()
 	}
 	return a, errors.New("the server of a disk does not know this")
+}
+
+func (s *server) settle() []volume.Crash {
+	if s.d == nil {
+		return nil
+	}
+	return s.d.settle(s.await)
 }
 
 // mount returns when a mount can be used.

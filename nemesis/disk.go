@@ -3,12 +3,14 @@ package nemesis
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/private"
 )
 
@@ -20,6 +22,80 @@ func PowerOff(v Victims) Fault {
 		_, err := private.Get(n).Seeded(s.seeds).Apply(ctx, fault.Op{Kind: fault.PowerOff, Nodes: []string{n.Name()}})
 		return err
 	}, restart, fault.Op{Kind: fault.PowerOff})
+}
+
+// KillAt kills nodes just before one of their next writes or syncs, which is drawn from the first
+// within. See [dist.Disk.At]. When it is undone, the nodes that have got there are restarted, followed
+// by Options.Started, and the others go on.
+//
+// If a schedule does that in several rounds, and no node ever gets there, the test fails.
+func KillAt(within int, v Victims) Fault { return at("kill", fault.KillAt, within, v) }
+
+// PowerOffAt is [KillAt] with a power failure.
+func PowerOffAt(within int, v Victims) Fault { return at("power off", fault.PowerOffAt, within, v) }
+
+func at(what, kind string, within int, v Victims) Fault {
+	return builtin(func(s *Scene) (Strike, error) {
+		if within < 1 {
+			return Strike{}, fmt.Errorf("%s within %d file operations: pass at least 1", what, within)
+		}
+		args := fault.Args{At: 1 + s.Rand.Int64N(int64(within))}
+		var armed sync.Map // by node
+		return on(fmt.Sprintf("at file operation %d %s", args.At, what), v,
+			func(ctx context.Context, s *Scene, n *dist.Node) error {
+				s.T.Helper()
+				a, err := private.Get(n).Seeded(s.seeds).Apply(ctx, fault.Op{Kind: kind, Nodes: []string{n.Name()}, Args: args, Overlay: true})
+				if err != nil {
+					return err
+				}
+				if armed.Store(n, a.Op); s.armed != nil {
+					s.armed(fmt.Sprintf("the trigger to %s within %s", what, plural.Of(within, "file operation")), a.Op)
+				}
+				return nil
+			},
+			func(ctx context.Context, s *Scene, n *dist.Node) error {
+				s.T.Helper()
+				stored, ok := armed.Load(n)
+				if !ok {
+					return nil
+				}
+				op, in := stored.(fault.Op), private.Get(n)
+				if _, err := in.Apply(ctx, op.Undo()); err != nil {
+					return err
+				}
+				if slices.ContainsFunc(in.Applied(), func(a fault.Applied) bool { return a.Op.ID == op.ID && a.Hits > 0 }) {
+					return s.Restart(ctx, n)
+				}
+				return nil
+			}, fault.Op{Kind: kind, Args: args}).Plan(s)
+	})
+}
+
+// Reorder lets the power failures of a fault keep some of what was not synced:
+// Reorder(PowerOff(Any)). It applies to the nodes that f takes, or to all if a fault of your own takes
+// none. See [dist.Disk.Reorder].
+func Reorder(f Fault) Fault {
+	return builtin(func(s *Scene) (Strike, error) {
+		_, ours := f.(builtin)
+		if s.trial && !ours {
+			return Strike{}, nil
+		}
+		free := s.Free()
+		strike, err := f.Plan(s)
+		if err != nil {
+			return strike, err
+		}
+		nodes := slices.DeleteFunc(slices.Clone(free), func(n *dist.Node) bool { return !s.taken[n.Name()] })
+		if len(nodes) == 0 && !ours {
+			nodes = free
+		}
+		var ops []fault.Op
+		for _, n := range nodes {
+			ops = append(ops, fault.Op{Kind: fault.DiskReorder, Nodes: []string{n.Name()}})
+		}
+		planned := func(strike Strike) Fault { return builtin(func(*Scene) (Strike, error) { return strike, nil }) }
+		return Together(planned(s.overlay("reorder writes", s.Cluster, ops...)), planned(strike)).Plan(s)
+	})
 }
 
 // DiskFull leaves no room on the disks of nodes. When it is undone, nodes that have ended are

@@ -157,7 +157,7 @@ func Failpoint(name, terms string, v Victims) Fault {
 			s.T.Helper()
 			a, err := private.Get(n).Apply(ctx, fault.Op{Kind: op.Kind, Nodes: []string{n.Name()}, Args: op.Args})
 			if err == nil && s.armed != nil && op.Lasts() {
-				s.armed(a.Op)
+				s.armed("failpoint "+name, a.Op)
 			}
 			return err
 		}, restart, op)

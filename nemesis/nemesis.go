@@ -75,11 +75,11 @@ type Scene struct {
 	// Restart restarts a node and calls Options.Started for it.
 	Restart func(ctx context.Context, n *dist.Node) error
 
-	taken   map[string]bool // by name
-	seeds   *fault.Seeds    // of this round's ops; nil in a Scene that Run has not made
-	armed   func(fault.Op)  // is told of each failpoint that is set; nil likewise
-	mayExit []*dist.Node    // for a fault of this round, even after it has been undone
-	started []*dist.Node    // see members
+	taken   map[string]bool                // by name
+	seeds   *fault.Seeds                   // of this round's ops; nil in a Scene that Run has not made
+	armed   func(what string, op fault.Op) // is told of each failpoint and trigger that is set; nil likewise
+	mayExit []*dist.Node                   // for a fault of this round, even after it has been undone
+	started []*dist.Node                   // see members
 
 	trial bool         // the plan is only for the preflight check
 	needs [][]fault.Op // one op of each list has to be possible
@@ -250,7 +250,7 @@ type schedule struct {
 
 	mu      sync.Mutex
 	strikes []string
-	armed   map[string][]arming // by failpoint
+	armed   map[string][]arming // by failpoint or trigger
 }
 
 // story is what a test that has failed says of its schedule.
@@ -306,10 +306,10 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	chosen := s.faults[r.IntN(len(s.faults))]
 	seeds := fault.NewSeeds(s.seed, s.stream(round)) // not drawn from r: that would change released schedules
 	defer private.Get(s.c).SeedAll(seeds)()
-	scene, strike, err := plan(chosen, Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: r, Restart: s.restart, seeds: seeds, armed: func(op fault.Op) {
+	scene, strike, err := plan(chosen, Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: r, Restart: s.restart, seeds: seeds, armed: func(what string, op fault.Op) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.armed[op.Args.Name] = append(s.armed[op.Args.Name], arming{round, op.ID})
+		s.armed[what] = append(s.armed[what], arming{round, op.ID})
 	}})
 	if err != nil {
 		return unlessEnded(ctx, err)

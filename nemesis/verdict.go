@@ -78,10 +78,10 @@ func (s *schedule) fail(err error) error {
 	return err
 }
 
-// An arming is one failpoint op of a schedule.
+// An arming is one failpoint or trigger of a schedule.
 type arming struct{ round, op int }
 
-// unreached returns an error for the failpoints that were set in several rounds, and reached
+// unreached returns an error for the failpoints and triggers that were set in several rounds, and reached
 // in none.
 func (s *schedule) unreached() error {
 	if len(s.armed) == 0 {
@@ -98,7 +98,7 @@ func (s *schedule) unreached() error {
 			rounds[a.round], reached = true, reached || hits[a.op] != 0
 		}
 		if len(rounds) > 1 && !reached {
-			errs = append(errs, fmt.Errorf("nemesis: failpoint %s was set in %d rounds, and no node reached it: let Options.During run a workload that gets there, or remove the fault", name, len(rounds)))
+			errs = append(errs, fmt.Errorf("nemesis: %s was set in %d rounds, and no node reached it: let Options.During run a workload that gets there, or remove the fault", name, len(rounds)))
 		}
 	}
 	return errors.Join(errs...)

@@ -15,6 +15,15 @@ func init() {
 		Package: "github.com/distkit/dist/disk/stores",
 		Config:  "../../distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestKillAtEachOperation", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestAtCountsAllThreadsAndProcesses", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestPowerOffAt", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestAtAndMappedPages", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
+			{Name: "TestReorderAndAt", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestAtRefuses", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestReplayAt", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
+			{Name: "TestScheduleOfTriggers", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestMisusedTriggers", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPatterns", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestMisspeltPattern", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestHealEndsStall", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
@@ -22,5 +31,9 @@ func init() {
 			{Name: "TestKillDuringStall", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
 	})
-	runtime.Func("github.com/distkit/dist/disk/stores.mapTable", mapTable) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/disk/stores.crowd", crowd)             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/disk/stores.everyKind", everyKind)     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/disk/stores.mapTable", mapTable)       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/disk/stores.sh", sh)                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/disk/stores.storeMapped", storeMapped) // undefined? run: go generate
 }

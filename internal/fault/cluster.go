@@ -69,6 +69,7 @@ type Result struct {
 	Hits    int64        // of an op that has all its hits at once
 	Count   func() int64 // returns the hits so far of any other op
 	Witness func() bool  // reports a hit that Count has missed, even after the op; may be nil
+	Trigger Trigger      // of an op that waits for one; nil otherwise
 	Detail  fmt.Stringer // what came of it, for the log; may be nil
 	PID     int          // of the node's process afterwards, for the log; 0 if there is none
 	Anyway  bool         // it has taken effect in spite of the error

@@ -15,6 +15,7 @@ func (in *Injector) Test() string { return in.cluster.Test }
 // works without links and disks, too. Errors have been logged as those of Apply are.
 func (in *Injector) Heal(ctx context.Context) error {
 	in.log.T.Helper()
+	in.insist()
 	var errs []error
 	for _, e := range in.active() {
 		repair := Op{Nodes: e.Op.Nodes}
@@ -55,12 +56,14 @@ func (in *Injector) Revive(ctx context.Context) (restarted int, err error) {
 		switch a.Op.Kind {
 		case Kill, Stop, DiskFull, DiskFail:
 			hit[a.Op.Nodes[0]] = hit[a.Op.Nodes[0]] || a.Hits != 0
+		case KillAt, PowerOffAt:
+			hit[a.Op.Nodes[0]] = hit[a.Op.Nodes[0]] || a.Hits != 0
 		case PowerOff, Failpoint: // their hits do not tell
 			hit[a.Op.Nodes[0]] = true
 		}
 	}
 	// This goroutine logs, so that the lines are attributed to the test's call.
-	lines := make(chan string, len(in.cluster.Nodes))
+	lines := make(chan string)
 	later := in.Logging(Log{T: noTest{}, Logf: func(format string, args ...any) { lines <- fmt.Sprintf(format, args...) }, Fail: func(error) {}})
 	var wg sync.WaitGroup
 	errs := make([]error, len(in.cluster.Nodes))
@@ -70,8 +73,10 @@ func (in *Injector) Revive(ctx context.Context) (restarted int, err error) {
 			wg.Go(func() { _, errs[i] = later.Apply(ctx, Op{Kind: Restart, Nodes: []string{n.Name}}) })
 		}
 	}
-	wg.Wait()
-	close(lines)
+	go func() {
+		wg.Wait()
+		close(lines)
+	}()
 	for line := range lines {
 		in.log.Logf("%s", line)
 	}

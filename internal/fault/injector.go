@@ -3,6 +3,7 @@ package fault
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,6 +31,10 @@ type state struct {
 	lastID  int
 	closed  bool
 
+	settling sync.Mutex // taken before mu
+	untold   []string   // what triggers have done, for the log
+	failures []error    // of triggers, for the end of the test
+
 	test      *Seeds // nil until an op needs it
 	numbered  uint64
 	schedules []*Seeds
@@ -46,6 +51,11 @@ type record struct {
 	Applied
 	count   func() int64 // nil if Hits is final
 	witness func() bool
+
+	trigger  Trigger
+	required bool   // the trigger fails the test unless it fires
+	fired    string // what it has done
+	testSeed uint64
 
 	began, done time.Time // of Apply
 	ended       time.Time // zero unless it has lasted, and is over
@@ -72,6 +82,8 @@ func (in *Injector) Logging(log Log) *Injector { return &Injector{in.state, log,
 // bypass is active all the same, and has to be undone.
 func (in *Injector) Apply(ctx context.Context, op Op) (Applied, error) {
 	in.log.T.Helper()
+	in.Settle()
+	defer in.Settle() // a trigger may fire while a node stops or starts
 	a := attempt{Event: Event{Applied: Applied{Op: op}, Began: time.Now()}, words: words{done: "given " + op.Kind}}
 	if a.Err = in.check(&a, in.identify); a.Err == nil {
 		in.execute(ctx, &a)
@@ -211,7 +223,7 @@ func (in *Injector) execute(ctx context.Context, a *attempt) {
 		in.ledger, ended = in.ledger.with(a.kind, a.Op, a.reach) // other lanes may have changed it
 		rec := &record{Applied: a.Applied, began: a.Began, done: time.Now()}
 		if a.Op.Lasts() {
-			rec.count, rec.witness = r.Count, r.Witness
+			rec.count, rec.witness, rec.trigger, rec.testSeed = r.Count, r.Witness, r.Trigger, a.testSeed
 		}
 		in.records[a.Op.ID], in.order = rec, append(in.order, rec)
 	}
@@ -280,12 +292,18 @@ func (in *Injector) end(ops []Op) {
 		r := in.records[op.ID]
 		r.count, r.ended = nil, time.Now()
 		in.mu.Unlock()
+		if r.trigger != nil {
+			in.conclude(r)
+		}
 		witnessed := r.Hits <= 0 && r.witness != nil && r.witness()
 		in.mu.Lock()
 		if witnessed {
 			r.Hits = 1
 		}
 		e := Event{Applied: r.Applied, Began: time.Now(), Ended: true}
+		if r.fired != "" {
+			e.Began, e.Text = r.ended, r.fired
+		}
 		in.mu.Unlock()
 		in.cluster.Record(e)
 	}
@@ -339,8 +357,8 @@ func (in *Injector) obstacle(op Op) string {
 	return ""
 }
 
-// Close ends the active ops, and returns what has gone wrong with that. Cluster.Allow must
-// refuse ops by then.
+// Close ends the active ops, and returns what has gone wrong with that, and what the log still
+// lacks. An error that is ErrIneffective fails the test. Cluster.Allow must refuse ops by then.
 func (in *Injector) Close() (errs []error) {
 	in.mu.Lock()
 	lanes := slices.Collect(maps.Keys(in.lanes))
@@ -350,6 +368,7 @@ func (in *Injector) Close() (errs []error) {
 			in.lock(at)()
 		}
 	}
+	in.insist()
 	for _, layer := range slices.Sorted(maps.Keys(in.cluster.Executors)) {
 		if err := in.cluster.Executors[layer].Close(); err != nil {
 			errs = append(errs, err)
@@ -361,5 +380,10 @@ func (in *Injector) Close() (errs []error) {
 	in.mu.Unlock()
 	in.count(ops)
 	in.end(ops)
-	return errs
+	for _, line := range in.settle() {
+		errs = append(errs, errors.New(line))
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return append(errs, in.failures...)
 }

@@ -26,6 +26,10 @@ const (
 	DiskSlow = "disk-slow"
 	DiskHeal = "disk-heal"
 
+	KillAt      = "kill-at"
+	PowerOffAt  = "power-off-at"
+	DiskReorder = "disk-reorder"
+
 	Partition = "partition"
 	Isolate   = "isolate"
 	Cut       = "cut"
@@ -48,6 +52,7 @@ type Args struct {
 	Writes bool          `json:"writes,omitempty"`
 	Syncs  bool          `json:"syncs,omitempty"`
 	Errno  syscall.Errno `json:"errno,omitempty"`
+	At     int64         `json:"at,omitempty"` // which of the selected file operations, from 1
 
 	Delay    time.Duration `json:"delay,omitempty"`
 	Jitter   time.Duration `json:"jitter,omitempty"`
@@ -156,6 +161,21 @@ var Kinds = []Kind{
 			return checkFiles(a)
 		},
 		say: func(op Op) words { return diskWords(op, "is slower by "+op.Args.Delay.String()) },
+	},
+	{
+		Name: DiskReorder, Methods: []string{"Disk.Reorder"}, Nemesis: []string{"Reorder"},
+		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "power failures with unsynced changes", Band: BandDisk,
+		check: checkReorder, say: verb("reorder the writes of", "disk reorders what is not synced"),
+	},
+	{
+		Name: KillAt, Methods: []string{"Trigger.Kill"}, Nemesis: []string{"KillAt"},
+		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "crashes", Band: BandDisk,
+		check: checkTrigger, say: triggerWords("kill", "killed"),
+	},
+	{
+		Name: PowerOffAt, Methods: []string{"Trigger.PowerOff"}, Nemesis: []string{"PowerOffAt"},
+		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "crashes", Band: BandDisk,
+		check: checkTrigger, random: func(Args) bool { return true }, say: triggerWords("take the power of", "powered off"),
 	},
 	{
 		Name: DiskHeal, Methods: []string{"Disk.Heal"},
@@ -280,6 +300,11 @@ func checkFiles(a Args) error {
 }
 
 func diskWords(op Op, state string) words {
+	return words{do: "have the disk of " + op.Subject() + " fail", done: "disk " + state + selection(op)}
+}
+
+// selection is ", for syncs, for wal/*", or "" if the op selects nothing.
+func selection(op Op) (text string) {
 	var selected []string
 	if op.Args.Reads {
 		selected = append(selected, "reads")
@@ -292,8 +317,8 @@ func diskWords(op Op, state string) words {
 	}
 	for _, what := range []string{strings.Join(selected, " and "), op.Args.Files} {
 		if what != "" {
-			state += ", for " + what
+			text += ", for " + what
 		}
 	}
-	return words{do: "have the disk of " + op.Subject() + " fail", done: "disk " + state}
+	return text
 }

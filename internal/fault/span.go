@@ -22,15 +22,20 @@ func (in *Injector) Spans() (spans []Span) {
 		switch op := r.Op; {
 		case op.IsRepair():
 			continue
+		case r.fired != "":
+			s, down[op.Nodes[0]] = Span{Text: r.fired, From: r.ended}, append(down[op.Nodes[0]], len(spans))
 		case op.Lasts():
 			s.To = r.ended
 		case op.Kind == Kill, op.Kind == Stop, op.Kind == PowerOff:
 			s.To, down[op.Nodes[0]] = time.Time{}, append(down[op.Nodes[0]], len(spans))
-		case (op.Kind == Restart || op.Kind == RestartAs) && down[op.Nodes[0]] != nil:
-			for _, i := range down[op.Nodes[0]] {
+		case (op.Kind == Restart || op.Kind == RestartAs) && len(down[op.Nodes[0]]) > 0:
+			down[op.Nodes[0]] = slices.DeleteFunc(down[op.Nodes[0]], func(i int) bool {
+				if spans[i].From.After(r.began) { // a trigger that has fired later
+					return false
+				}
 				spans[i].To = r.done
-			}
-			delete(down, op.Nodes[0])
+				return true
+			})
 			continue
 		}
 		spans = append(spans, s)

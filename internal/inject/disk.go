@@ -64,6 +64,11 @@ func diskFault(op fault.Op, dir string) volume.Fault {
 		f.Errno, f.Ops = a.Errno, cmp.Or(f.Ops, volume.Write|volume.Sync)
 	case fault.DiskSlow:
 		f.Delay = a.Delay
+	case fault.DiskReorder:
+		f.Reorder = true
+	case fault.KillAt, fault.PowerOffAt:
+		f.At, f.Ops = a.At, cmp.Or(f.Ops, volume.Write|volume.Sync)
+		f.PowerOff, f.Seed = op.Kind == fault.PowerOffAt, op.Seed
 	}
 	return f
 }
@@ -77,6 +82,10 @@ func (d *disks) Execute(_ context.Context, c fault.Change) (r fault.Result, err 
 	}
 	err = d.lease.onDisk(func(own *cluster.Hold) error {
 		r.Count = func() int64 { return own.DiskHits(node, id) }
+		if c.Op.Kind == fault.KillAt || c.Op.Kind == fault.PowerOffAt {
+			t := trigger{own, node, id}
+			r.Trigger, r.Count = t, t.hits
+		}
 		return own.SetDiskFaults(node, faults)
 	})
 	if err != nil {

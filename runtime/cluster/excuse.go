@@ -15,7 +15,8 @@ import (
 
 // excused reports whether a fault of the test accounts for the exit of a process.
 func (n *node) excused(p engine.Node) bool {
-	return n.hurt.excuses(n.disk, p) || n.group.Program != nil && program.EndedByFailpoint(p)
+	_, triggered := n.crashOf(p)
+	return triggered || n.hurt.excuses(n.disk, p) || n.group.Program != nil && program.EndedByFailpoint(p)
 }
 
 // explainDisk records that the last process was expected to exit, if its disk has failed it.

@@ -149,19 +149,28 @@ func (n *node) startLocked(ctx context.Context) error {
 		n.lives.Ended() // or each round of a schedule would list the children of a server as leaks
 	}
 	n.hurt.reset(n.disk, nil)
+	earlier := n.newest()
 	p, err := n.run.start(ctx)
 	if err != nil {
+		if crashed := n.crashedAtStart(earlier); crashed != nil {
+			return crashed
+		}
 		if e, ok := errors.AsType[*engine.Error](err); ok && e.Node == "" {
 			e.Node = n.name
 		}
 		return err
 	}
+	n.began(p)
+	return nil
+}
+
+// began makes a process the node's current one.
+func (n *node) began(p engine.Node) {
 	n.lives.Begin(p)
 	n.hurt.begin(p)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.had, n.count = append(n.had, p), n.count+1
-	return nil
 }
 
 // end is stop for the last time.
@@ -209,6 +218,9 @@ func (n *node) asked() string {
 // explain finds out whether the last process has ended by a failpoint, or may have ended for its
 // disk.
 func (n *node) explain() {
+	if p, running := n.lives.Now(); !running {
+		n.explainTrigger(p)
+	}
 	n.explainDisk()
 	if r, ok := n.run.(*runsProgram); ok {
 		r.explain()
@@ -401,6 +413,9 @@ func (n *node) info() NodeInfo {
 func (n *node) take(l *Hold) {
 	p, running := n.lives.Now()
 	n.hurt.reset(n.disk, p) // the faults of an earlier test excuse nothing
+	if n.disk != nil {
+		n.disk.ForgetCrashes()
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if len(n.problems) == 0 && !running {

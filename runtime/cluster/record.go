@@ -106,6 +106,7 @@ func (i *inbox) ended(p engine.Node) {
 }
 
 func (n *node) recordExit(p engine.Node) {
+	n.explainTrigger(p) // which may not count as gone yet
 	exit := p.Exit()
 	e := events.Event{Kind: events.Exit, Node: n.name, PID: p.PID(), Text: exit.String(), Outcome: events.Crashed, Reason: n.asked()}
 	switch {

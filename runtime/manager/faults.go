@@ -113,11 +113,11 @@ func (l *Lease) endName(end int) string {
 
 // Lost is what the last power failure of the node has undone.
 func (n *Node) Lost() volume.Lost {
-	for _, a := range slices.Backward(private.Get(n.lease).Applied()) {
-		if a.Op.Kind == fault.PowerOff && a.Op.Nodes[0] == n.Name() {
-			lost, _ := a.Detail.(volume.Lost)
-			return lost
-		}
+	switch last := private.Get(n.lease).LastDetail(n.Name(), fault.PowerOff, fault.PowerOffAt).(type) {
+	case volume.Lost:
+		return last
+	case volume.Crash:
+		return last.Lost
 	}
 	return volume.Lost{}
 }

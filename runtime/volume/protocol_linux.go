@@ -26,6 +26,7 @@ const (
 	OpFaults   = "faults"
 	OpHits     = "hits"
 	OpMatch    = "match"
+	OpCrashes  = "crashes" // nothing but what every reply has
 	OpClose    = "close"
 )
 
@@ -35,6 +36,7 @@ type Reply struct {
 	Hits    int64    `json:",omitempty"`
 	Matched bool     `json:",omitempty"` // OpMatch
 	Names   []string `json:",omitempty"` // OpMatch
+	Crashes []Crash  `json:",omitempty"` // since the last reply
 	Failed
 }
 

@@ -28,6 +28,41 @@ type Fault struct {
 	Full  bool          `json:",omitempty"` // there is no room for more: ENOSPC for whatever needs some
 	Delay time.Duration `json:",omitempty"` // by which they take longer
 	ID    int           `json:",omitempty"` // under which its hits are counted
+
+	// At makes the fault a trigger: the node is killed just before the At-th operation that it selects.
+	// Its hits are the operations so far.
+	At       int64  `json:",omitempty"`
+	PowerOff bool   `json:",omitempty"` // the trigger takes the power, too,
+	Seed     uint64 `json:",omitempty"` // with this seed
+
+	Reorder bool `json:",omitempty"` // a power failure keeps some of what was not synced
+}
+
+// A Crash is the end of a node by a trigger.
+type Crash struct {
+	Fault    int // the trigger's ID
+	PID      int // of the node's main process
+	Time     time.Time
+	Before   string // the operation that did not happen: "sync wal/1"
+	PowerOff bool
+	Lost     Lost
+	Err      string `json:",omitempty"` // why the rollback has failed
+}
+
+// Reason says why the node is gone.
+func (c Crash) Reason() string {
+	if c.PowerOff {
+		return fmt.Sprintf("powered off before %q", c.Before)
+	}
+	return fmt.Sprintf("killed before %q", c.Before)
+}
+
+// String is Reason, and what a power failure has undone.
+func (c Crash) String() string {
+	if c.PowerOff {
+		return c.Reason() + ": " + c.Lost.String()
+	}
+	return c.Reason()
 }
 
 // Matches reports whether the fault is one of a file, by its path below the node's directory.
@@ -57,6 +92,10 @@ type Lost struct {
 	// Kept is what the node had not synced and has survived, because the test changed the same files
 	// from outside, which counts as a sync: "data of a", "create a".
 	Kept []string `json:",omitempty"`
+
+	// Survived is what the node had not synced and a disk that reorders has kept: changes of names in
+	// their order, then "512 bytes of a" or "size of a".
+	Survived []string `json:",omitempty"`
 }
 
 // A LostFile is one that was written and not synced.
@@ -83,6 +122,9 @@ func (l Lost) String() string {
 	}
 	if len(l.Names) > 0 {
 		parts = append(parts, "undone: "+some(l.Names))
+	}
+	if len(l.Survived) > 0 {
+		parts = append(parts, "kept without a sync: "+some(l.Survived))
 	}
 	if len(l.Kept) > 0 {
 		parts = append(parts, "made durable by changes from outside the node: "+some(l.Kept))

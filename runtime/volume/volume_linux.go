@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -25,10 +26,11 @@ func Link(f func(requests int)) {
 type Volume struct {
 	dir string
 
-	mu     sync.Mutex
-	server *launcher.Server // nil: there is none
-	lost   error            // why nobody knows any more what was synced
-	faults []Fault
+	mu      sync.Mutex
+	server  *launcher.Server // nil: there is none
+	lost    error            // why nobody knows any more what was synced
+	faults  []Fault          // without the triggers that have fired: another server would arm them again
+	crashes []Crash
 }
 
 // New returns the disk that a directory is. No process is started before a node is.
@@ -81,6 +83,10 @@ func (v *Volume) askLocked(r Request, descriptors ...int) (a Reply, err error) {
 	}
 	server := v.server
 	if _, err = server.Call(&r, &a, descriptors...); err == nil {
+		if a.Crashes != nil {
+			v.crashes = append(v.crashes, a.Crashes...)
+			v.faults = v.unfired(v.faults)
+		}
 		return a, a.error()
 	}
 	if errors.Is(err, unix.EAGAIN) {
@@ -130,12 +136,36 @@ func (v *Volume) PowerOff(seed uint64) (Lost, error) {
 func (v *Volume) SetFaults(faults []Fault) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.faults = faults
+	v.faults = v.unfired(faults)
 	if v.server == nil {
 		return nil // it gets them when it starts
 	}
-	_, err := v.askLocked(Request{Op: OpFaults, Faults: faults})
+	_, err := v.askLocked(Request{Op: OpFaults, Faults: v.faults})
 	return err
+}
+
+func (v *Volume) unfired(faults []Fault) []Fault {
+	return slices.DeleteFunc(slices.Clone(faults), func(f Fault) bool {
+		return slices.ContainsFunc(v.crashes, func(c Crash) bool { return c.Fault == f.ID })
+	})
+}
+
+// Crashes returns what the triggers among the faults have done, in order. After a crash it waits
+// for the node's processes to end, and for the rollback.
+func (v *Volume) Crashes() []Crash {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if slices.ContainsFunc(v.faults, func(f Fault) bool { return f.At != 0 }) {
+		v.askLocked(Request{Op: OpCrashes}) // without a server nothing has fired
+	}
+	return slices.Clone(v.crashes)
+}
+
+// ForgetCrashes frees the IDs of the triggers that have fired, for the faults of another test.
+func (v *Volume) ForgetCrashes() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.crashes = nil
 }
 
 // Hits returns how many file operations a fault has failed or delayed, by its ID. The count

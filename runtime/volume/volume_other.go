@@ -38,3 +38,5 @@ func (*Volume) SetFaults([]Fault) error              { return errNone }
 func (*Volume) Hits(int) (int64, error)              { return 0, errNone }
 func (*Volume) Close() error                         { return nil }
 func (*Volume) Match(string) (bool, []string, error) { return false, nil, errNone }
+func (*Volume) Crashes() []Crash                     { return nil }
+func (*Volume) ForgetCrashes()                       {}

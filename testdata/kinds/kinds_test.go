@@ -77,6 +77,20 @@ var observations = map[string]func(s scene){
 			disk.Heal()
 		}
 	},
+	fault.DiskReorder: func(s scene) {
+		s.a.Disk().Reorder()
+		defer s.a.Disk().Heal()
+		for !s.Failed() { // in one of two cases at least
+			s.want(s.a, "write "+s.word, "ok")
+			s.a.PowerOff(s.Context())
+			s.a.Restart(s.Context())
+			if s.ask(s.a, "read "+s.word) != missing {
+				break
+			}
+		}
+	},
+	fault.KillAt:     func(s scene) { s.crashes((*dist.Trigger).Kill, "ok") },
+	fault.PowerOffAt: func(s scene) { s.crashes((*dist.Trigger).PowerOff, missing) },
 	fault.DiskSlow: func(s scene) {
 		s.a.Disk().Syncs().Slow(silence)
 		s.slow("sync file")
@@ -143,7 +157,7 @@ func TestKinds(t *testing.T) {
 
 // refused checks that an op fails where it cannot work.
 func (s scene) refused(k fault.Kind, want string) {
-	op := fault.Op{Kind: k.Name, Nodes: []string{s.a.Name()}, Peers: []string{s.b.Name()}, Args: fault.Args{Errno: syscall.EIO, Delay: silence, Rate: 1, Fraction: 1}}
+	op := fault.Op{Kind: k.Name, Nodes: []string{s.a.Name()}, Peers: []string{s.b.Name()}, Args: fault.Args{At: 1, Errno: syscall.EIO, Delay: silence, Rate: 1, Fraction: 1}}
 	faults := private.Get(s.a.Try())
 	_, applied := faults.Apply(s.Context(), op)
 	for _, err := range []error{faults.Check(s.Context(), op), applied} {
@@ -196,6 +210,20 @@ func (s scene) ends(do func(), farewell string) {
 		s.Error("it is still the same process")
 	}
 	s.want(s.a, "read stopped-"+old, farewell)
+}
+
+// crashes checks that a dies at its sync without an answer, and whether it has the file afterwards.
+func (s scene) crashes(arm func(*dist.Trigger) error, afterwards string) {
+	arm(s.a.Disk().Syncs().At(1))
+	c := s.dial(s.a)
+	defer c.Close()
+	fmt.Fprintln(c, "sync "+s.word)
+	if got, err := answer(c, time.Minute); err == nil {
+		s.Fatalf("the sync is answered with %q", got)
+	}
+	s.a.Wait(s.Context())
+	s.a.Restart(s.Context())
+	s.want(s.a, "read "+s.word, afterwards)
 }
 
 func pauses(s scene) {

@@ -1,0 +1,188 @@
+package disk
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+)
+
+// Before the power fails, ext4 (data=ordered) may have written more than was synced. Its journal
+// commits changes of names and of sizes in order, so a crash cuts them at one point. An append, or a
+// write into a hole, needs the journal, too, and can survive only if it came before that point.
+// Overwritten blocks reach the disk in any order. The model is that of Pillai et al., "All File
+// Systems Are Not Created Equal", 2014.
+//
+// A reordering picks such a state and makes it durable. The usual rollback then undoes the rest.
+
+// A tick is a position in the journal; see Disk.clock. Data has the tick of the last entry before it.
+type tick int64
+
+// A history is when the size of a dirty file has changed since its last sync.
+type history struct {
+	first, last tick  // of the truncations, extensions and punched holes; 0 if there is none
+	size        int64 // after the last of them
+	appends     []appended
+}
+
+// An appended is a write that has made its file longer.
+type appended struct {
+	span
+	at tick
+}
+
+// exactAppends is how many appends of a file are told apart. Later ones are merged by block.
+const exactAppends = 1024
+
+func (h *history) append(s span, at tick) {
+	if n := len(h.appends); n >= exactAppends && h.appends[n-1].end == s.off && roundDown(h.appends[n-1].off) == roundDown(s.off) {
+		h.appends[n-1] = appended{span{h.appends[n-1].off, s.end}, at}
+		return
+	}
+	h.appends = append(h.appends, appended{s, at})
+}
+
+// resize notes an entry of the journal that leaves the file with a size.
+func (h *history) resize(size int64, at tick) {
+	*h = history{first: cmp.Or(h.first, at), last: at, size: size}
+}
+
+// reordering returns the IDs of the faults that have a power failure keep unsynced changes.
+func (d *Disk) reordering() (ids []int) {
+	for _, f := range d.faults.Load().list() {
+		if f.Reorder {
+			ids = append(ids, f.ID)
+		}
+	}
+	return ids
+}
+
+// A share is how much of its unsynced data a file keeps.
+type share int
+
+const (
+	keepsNone share = iota
+	keepsAll
+	keepsSome
+)
+
+// A reordering is the choices of one power failure.
+type reordering struct {
+	seed   uint64
+	cut    tick    // the first entry of the journal that is lost
+	shares []share // of which each file draws one
+}
+
+// journalEnd is the cut that loses no entry.
+const journalEnd tick = math.MaxInt64
+
+// newReordering draws one of the cuts, which ascend and end with journalEnd.
+func newReordering(seed uint64, cuts []tick) *reordering {
+	r := rand.New(rand.NewPCG(seed, 1))
+	o := &reordering{seed, journalEnd, []share{keepsNone, keepsAll, keepsSome, keepsSome}}
+	switch r.IntN(6) {
+	case 0, 1: // all names and no data: the old file is gone, and the new one is empty
+		o.shares = []share{keepsNone}
+	case 2:
+	default:
+		o.cut = cuts[r.IntN(len(cuts))]
+	}
+	return o
+}
+
+// cuts returns where the journal can end. d.power is held for writing.
+func (d *Disk) cuts() []tick {
+	// Only the durable and the current contents of a file are known, so no cut lies within what
+	// has discarded those between: a series of truncations, or the life of a reclaimed file.
+	type interval struct{ first, last tick }
+	unknown := make(map[*inode]interval)
+	cuts := []tick{journalEnd}
+	for _, n := range d.unsynced() {
+		if h := n.data.history; n.data.dirty && h.first != 0 {
+			unknown[n], cuts = interval{h.first, h.last}, append(cuts, h.first)
+		}
+	}
+	for _, c := range d.names {
+		cuts = append(cuts, c.at)
+		if n := c.creates; n != nil && n.reclaimed {
+			unknown[n] = interval{c.at, c.at}
+		} else if c.grave != "" && c.uses[0].reclaimed && c.uses[0].fresh {
+			unknown[c.uses[0]] = interval{unknown[c.uses[0]].first, c.at}
+		}
+	}
+	slices.Sort(cuts)
+	intervals := slices.SortedFunc(maps.Values(unknown), func(a, b interval) int { return cmp.Compare(a.first, b.first) })
+	past := d.committed
+	return slices.DeleteFunc(slices.Compact(cuts), func(cut tick) bool {
+		for ; len(intervals) > 0 && intervals[0].first < cut; intervals = intervals[1:] {
+			past = max(past, intervals[0].last)
+		}
+		return cut <= past
+	})
+}
+
+// keepUnsynced makes a part of a file's unsynced changes durable, and says which; "" if none.
+func (d *Disk) keepUnsynced(n *inode, name string, o *reordering) (string, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	a, h := &n.data, n.data.history
+	if !a.dirty || h.first >= o.cut {
+		return "", nil
+	}
+	if h.first != 0 {
+		if err := d.syncCleared(a); err != nil {
+			return "", err
+		}
+		a.size, a.reserved = h.size, d.reservation(n)
+	}
+	// By name, so that the order in which files are visited decides nothing.
+	r := rand.New(rand.NewPCG(o.seed, 2+uint64(crc32.ChecksumIEEE([]byte(name)))))
+	share, base := o.shares[r.IntN(len(o.shares))], a.size
+	if sizes := a.sizes(o.cut); share == keepsAll {
+		a.size = sizes[len(sizes)-1]
+	} else if share == keepsSome {
+		a.size = sizes[r.IntN(len(sizes))]
+	}
+	var bytes int64
+	for _, i := range slices.Sorted(maps.Keys(a.blocks)) {
+		b, start := a.blocks[i], i*blockSize
+		inPlace := b.old != 0 && h.first == 0
+		if share == keepsNone || start >= a.size || b.lost || !inPlace && b.since >= o.cut {
+			continue
+		}
+		if isAppend := a.size > base && start+blockSize > base; isAppend || share == keepsAll || r.IntN(2) == 0 {
+			length := int32(min(blockSize, a.size-start))
+			bytes += int64(max(0, length-b.intact))
+			b.kept, b.intact = true, length
+			a.blocks[i] = b
+		}
+	}
+	switch {
+	case bytes > 0:
+		return fmt.Sprintf("%d bytes of %s", bytes, name), nil
+	case h.first != 0:
+		return "size of " + name, nil
+	}
+	return "", nil
+}
+
+// sizes returns the sizes that a file can have after its appends before a cut, in ascending order:
+// ext4 records the end of a write, or of a page that it has written back.
+func (a *data) sizes(cut tick) []int64 {
+	sizes := []int64{a.size}
+	for _, w := range a.history.appends {
+		if w.at >= cut {
+			break
+		}
+		for i := range (span{max(w.off, a.size), w.end}).blocks() {
+			if a.blocks[i].lost {
+				return sizes
+			}
+			sizes = append(sizes, min(w.end, (i+1)*blockSize))
+		}
+	}
+	return sizes
+}

@@ -1,0 +1,187 @@
+package disk
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strconv"
+	"sync"
+	"time"
+	"unsafe"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/runtime/volume"
+)
+
+// triggers is the state of the faults that crash a node at a file operation. Its lock puts the
+// operations of all threads in one order, and keeps a trigger from firing after it was disarmed.
+type triggers struct {
+	mu     sync.Mutex
+	fired  *firing          // whose rollback is due; nil if none is
+	pieces map[uint32]piece // by thread: its last write, if the kernel may have cut it
+}
+
+// A firing is a crash with what decides its rollback.
+type firing struct {
+	volume.Crash
+	trigger volume.Fault
+	reorder []int // see Disk.reordering
+}
+
+// A piece is a write request that ends at a page boundary.
+type piece struct {
+	n    *inode
+	end  int64
+	call int64 // see writeCalls
+}
+
+// count counts a request for the triggers that select it, or fires the one whose turn it is. It
+// returns false if the node has crashed. The caller has SIGKILL pending then, and sees no answer.
+func (c *connection) count(r *request) bool {
+	d, t := c.d, &c.d.triggers
+	// Stores to mapped pages have happened already: a kill keeps them, and a rollback reports them.
+	if r.writeback || !d.faults.Load().hasTrigger() && !c.crashed.Load() {
+		return true
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !c.crashed.Load() && !t.continues(r) {
+		var selecting []volume.Fault
+		for _, f := range d.faults.Load().list() {
+			if f.At == 0 || !d.selects(f, r) {
+				continue
+			}
+			if d.counter(f.ID).Load()+1 == f.At {
+				selecting = nil // the operation does not happen, so no other trigger counts it
+				c.fire(f, r)
+				break
+			}
+			selecting = append(selecting, f)
+		}
+		for _, f := range selecting {
+			d.counter(f.ID).Add(1)
+		}
+	}
+	if !c.crashed.Load() {
+		return true
+	}
+	// A descendant may have left the group. It waits for this answer, so its id is still its own.
+	if tid := int(r.header.Pid); tid > 0 {
+		unix.Kill(tid, unix.SIGKILL)
+	}
+	return false
+}
+
+// fire kills the node's process group. Its engine then ends the other descendants, as after any
+// exit. d.triggers.mu is held.
+func (c *connection) fire(f volume.Fault, r *request) {
+	// The end of a process that is exiting already must not be put down to the trigger.
+	if now, ok := lineage.Find(c.pid); !ok || now != c.main || allKilled(c.pid) {
+		return
+	}
+	d := c.d
+	d.counter(f.ID).Add(1)
+	d.triggers.fired = &firing{
+		Crash:   volume.Crash{Fault: f.ID, PID: c.pid, Time: time.Now(), Before: d.describe(r), PowerOff: f.PowerOff},
+		trigger: f, reorder: d.reordering(),
+	}
+	d.mu.Lock()
+	d.powerless = f.PowerOff
+	d.mu.Unlock()
+	c.crashed.Store(true)
+	c.exiting.Store(true)
+	unix.Kill(-c.pid, unix.SIGKILL)
+	c.main.Signal(unix.SIGKILL) // which may have left its group
+}
+
+// settle completes a crash, if there was one since the last call: once await has returned, the
+// disk loses what the crash loses.
+func (d *Disk) settle(await func() error) []volume.Crash {
+	d.triggers.mu.Lock()
+	f := d.triggers.fired
+	d.triggers.fired = nil
+	d.triggers.mu.Unlock()
+	if f == nil {
+		return nil
+	}
+	await() // a process that outlasts it can change nothing any more
+	if f.PowerOff {
+		var err error
+		if f.Lost, err = d.powerOff(f.trigger.Seed, f.reorder); err != nil {
+			f.Err = err.Error()
+		}
+	}
+	return []volume.Crash{f.Crash}
+}
+
+// largeWrite is less than any kernel's limit for one request, in bytes.
+const largeWrite = 64 << 10
+
+// continues reports whether a request is a further piece of one system call. The kernel cuts a
+// write that is large, or starts within a page that it has not cached. t.mu is held.
+func (t *triggers) continues(r *request) bool {
+	if r.written == (span{}) {
+		return false
+	}
+	tid, n, s := r.header.Pid, r.targets[0].dir, r.written
+	last, cut := t.pieces[tid]
+	delete(t.pieces, tid)
+	adjoins := cut && last.n == n && last.end == s.off
+	more := s.end%blockSize == 0 && (s.off%blockSize != 0 || s.end-s.off >= largeWrite)
+	if !adjoins && !more {
+		return false
+	}
+	call, ok := writeCalls(tid)
+	if ok && more {
+		if t.pieces == nil {
+			t.pieces = make(map[uint32]piece)
+		}
+		t.pieces[tid] = piece{n, s.end, call}
+	}
+	return ok && adjoins && call == last.call
+}
+
+// writeCalls returns how many write calls a thread has completed. It fails on a kernel without
+// CONFIG_TASK_IO_ACCOUNTING, where each piece of a write then counts.
+func writeCalls(tid uint32) (int64, bool) {
+	stats, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/io", tid))
+	_, rest, _ := bytes.Cut(stats, []byte("syscw: "))
+	count, _, _ := bytes.Cut(rest, []byte("\n"))
+	calls, err := strconv.ParseInt(string(count), 10, 64)
+	return calls, err == nil
+}
+
+// opSetAttr is the opcode of FUSE that a truncation has.
+const opSetAttr = 4
+
+// verbs names the requests that faults select, by their opcodes in linux/fuse.h.
+var verbs = map[uint32]string{
+	opSetAttr: "change attributes of", 6: "create", 8: "create", 9: "create", 10: "remove", 11: "remove", 12: "rename", 13: "link",
+	15: "read", 16: "write", 20: "sync", 21: "change attributes of", 24: "change attributes of", 30: "sync", 35: "create",
+	43: "allocate", 45: "rename", 51: "create a file in",
+}
+
+// describe names a request: "sync wal/1", "rename a to b".
+func (d *Disk) describe(r *request) string {
+	path := func(e entry) string {
+		if name := d.path(e.dir, e.name); name != "" {
+			return name
+		}
+		return "a removed file"
+	}
+	verb := verbs[r.header.Opcode]
+	if r.header.Opcode == opSetAttr && (*fuse.SetAttrIn)(unsafe.Pointer(r.header)).Valid&fuse.FATTR_SIZE != 0 { // it begins with its header
+		verb = "truncate"
+	}
+	text := verb + " " + path(r.targets[len(r.targets)-1])
+	switch {
+	case len(r.targets) > 1:
+		text += " to " + path(r.targets[0])
+	case r.written != span{}:
+		text += fmt.Sprintf(" at offset %d", r.written.off)
+	}
+	return text
+}

@@ -1,0 +1,144 @@
+package fault
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// A Trigger is an op that waits for something, ends its node then, and is over.
+type Trigger interface {
+	// Fired returns what has happened, once the node is down; false while the op waits.
+	Fired() (Firing, bool)
+	// Missed says what the op has seen instead, if it has ended without firing.
+	Missed() error
+}
+
+// A Firing is the end of a node by a Trigger.
+type Firing struct {
+	At     time.Time
+	PID    int
+	Detail fmt.Stringer // for the log, after the node's name
+	Err    error        // why the fault is incomplete; it fails the test
+}
+
+// Settle ends the triggers that have fired, and logs what they have done. Nothing tells the
+// injector of a firing, so whoever has seen a node end calls it.
+func (in *Injector) Settle() {
+	in.log.T.Helper()
+	for _, line := range in.settle() {
+		in.log.Logf("dist: %s", line)
+	}
+}
+
+// settle returns the lines that have not been logged yet.
+func (in *Injector) settle() (lines []string) {
+	in.settling.Lock() // nobody goes on before a firing that another has noticed is recorded
+	defer in.settling.Unlock()
+	for _, r := range in.triggers() {
+		if _, fired := r.trigger.Fired(); !fired {
+			continue
+		}
+		in.mu.Lock()
+		before := len(in.ledger)
+		in.ledger = slices.DeleteFunc(slices.Clone(in.ledger), func(e Entry) bool { return e.Op.ID == r.Op.ID })
+		ours := len(in.ledger) < before // else a heal has just ended it
+		in.mu.Unlock()
+		if ours {
+			in.end([]Op{r.Op})
+		}
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	lines, in.untold = in.untold, nil
+	return lines
+}
+
+// triggers returns the records of the triggers that are active.
+func (in *Injector) triggers() (active []*record) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for _, e := range in.ledger {
+		if r := in.records[e.Op.ID]; r.trigger != nil {
+			active = append(active, r)
+		}
+	}
+	return active
+}
+
+// insist has the active triggers fail the test unless they fire. It precedes the heals that the test
+// has not aimed at them. A schedule judges its own, which are overlays.
+func (in *Injector) insist() {
+	for _, r := range in.triggers() {
+		in.mu.Lock()
+		r.required = !r.Op.Overlay
+		in.mu.Unlock()
+	}
+}
+
+// conclude records how a trigger has ended.
+func (in *Injector) conclude(r *record) {
+	f, fired := r.trigger.Fired()
+	var missed error
+	if !fired {
+		missed = r.trigger.Missed()
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	switch {
+	case fired:
+		r.Hits, r.Detail, r.ended, r.fired = 1, f.Detail, f.At, r.Op.Subject()+" "+f.Detail.String()
+		line := r.fired
+		if r.testSeed != 0 {
+			line += fmt.Sprintf(", by DIST_SEED=%d", r.testSeed)
+		}
+		in.untold = append(in.untold, fmt.Sprintf("%s (pid %d)", line, f.PID))
+		if f.Err != nil {
+			in.failures = append(in.failures, Ineffective(f.Err))
+		}
+	case r.required:
+		in.failures = append(in.failures, Ineffective(fmt.Errorf("%s, and that never happened: wait for it with Node.Wait, correct the selection, or disarm it with Disk.Heal; %w", r.Text, missed)))
+	default:
+		in.untold = append(in.untold, fmt.Sprintf("%s, and was disarmed first; %v", r.Text, missed))
+	}
+}
+
+// LastDetail returns the Detail of the op of some kinds that has struck a node last; nil if none has.
+// A trigger strikes when it fires, which may be long after later ops.
+func (in *Injector) LastDetail(node string, kinds ...string) (detail fmt.Stringer) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	var last time.Time
+	for _, r := range in.order {
+		at := r.done
+		if r.trigger != nil {
+			at = r.ended
+		}
+		if slices.Contains(kinds, r.Op.Kind) && r.Op.Nodes[0] == node && (r.trigger == nil || r.fired != "") && !at.Before(last) {
+			detail, last = r.Detail, at
+		}
+	}
+	return detail
+}
+
+func checkTrigger(a Args) error {
+	if a.At < 1 {
+		return fmt.Errorf("At(%d): file operations are counted from 1", a.At)
+	}
+	return checkFiles(a)
+}
+
+func triggerWords(do, done string) func(Op) words {
+	return func(op Op) words {
+		at := fmt.Sprintf(" at file operation %d", op.Args.At)
+		return words{do: do + " " + op.Subject() + at, done: "set to be " + done + at + selection(op)}
+	}
+}
+
+func checkReorder(a Args) error {
+	if a.Files != "" || a.Reads || a.Writes || a.Syncs {
+		return errors.New("a disk has one journal for all files and operations: call Reorder without Files, Reads, Writes and Syncs")
+	}
+	return checkFiles(a)
+}

@@ -1,0 +1,44 @@
+package inject
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/runtime/cluster"
+)
+
+// A trigger is an op that crashes a node at a file operation. The disk's server does that by itself.
+type trigger struct {
+	own      *cluster.Hold
+	node, id int
+}
+
+func (t trigger) name() string { return t.own.Info().Nodes[t.node].Name }
+
+func (t trigger) Fired() (fault.Firing, bool) {
+	crash, fired := t.own.DiskCrash(t.node, t.id)
+	f := fault.Firing{At: crash.Time, PID: crash.PID, Detail: crash}
+	if crash.Err != "" {
+		f.Err = fmt.Errorf("undo what %s had not synced: %s", t.name(), crash.Err)
+	}
+	return f, fired
+}
+
+func (t trigger) hits() int64 {
+	if _, fired := t.Fired(); fired {
+		return 1
+	}
+	return 0
+}
+
+func (t trigger) Missed() error {
+	seen := t.own.DiskHits(t.node, t.id)
+	_, names, err := t.own.DiskMatch(t.node, "/") // which matches nothing
+	if err != nil {
+		return fmt.Errorf("count the file operations of %s: %w", t.name(), err)
+	}
+	return fmt.Errorf("%s made %s, and had %s", t.name(), plural.Of(int(seen), "such operation"), cmp.Or(strings.Join(names, ", "), "no files"))
+}
