@@ -35,12 +35,16 @@ func (p *planPass) readCalls(f *file) {
 			fn = p.byDecl[decl]
 		}
 		called := make(map[*ast.Ident]*ast.CallExpr)
+		diskless := make(map[*ast.Ident]bool)
 		ast.Inspect(decl, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.CallExpr:
 				id := calledIdent(n.Fun)
 				if id != nil {
 					called[id] = n
+				}
+				if disk := p.damagedDisk(n); disk != nil {
+					diskless[disk] = true
 				}
 				if name := p.distFunc(n); name != "" {
 					p.uses = append(p.uses, use{name, n, f, fn})
@@ -49,7 +53,9 @@ func (p *planPass) readCalls(f *file) {
 					}
 				}
 			case *ast.Ident:
-				p.readIdent(f, fn, n, called[n])
+				if !diskless[n] {
+					p.readIdent(f, fn, n, called[n])
+				}
 			}
 			return true
 		})

@@ -1,6 +1,7 @@
 package analyzer
 
 import (
+	"go/ast"
 	"go/types"
 	"slices"
 	"strings"
@@ -17,6 +18,26 @@ func isNetworkFault(fn *types.Func) bool { return needsOf(fn)&fault.NeedNetwork 
 // isDiskFault reports whether a test that names fn may take nodes' power, or have their disks
 // fail.
 func isDiskFault(fn *types.Func) bool { return needsOf(fn)&fault.NeedDisk != 0 }
+
+// damagedDisk returns the name Disk in a call such as n.Disk().Files("db").FlipBits(1), which needs no
+// disk of the node's own; otherwise nil.
+func (p *planPass) damagedDisk(call *ast.CallExpr) *ast.Ident {
+	for last := true; call != nil; last = false {
+		method, ok := call.Fun.(*ast.SelectorExpr)
+		if !ok || last && fault.NeedsOf("Disk."+method.Sel.Name)&fault.NeedDown == 0 {
+			return nil
+		}
+		fn, ok := p.pass.TypesInfo.Uses[method.Sel].(*types.Func)
+		if !ok || fn.Pkg() == nil || !isDistPath(fn.Pkg().Path()) {
+			return nil
+		}
+		if isDiskFault(fn) {
+			return method.Sel
+		}
+		call, _ = method.X.(*ast.CallExpr)
+	}
+	return nil
+}
 
 // needsOf finds a function of package nemesis, or a method of a cluster or a node, in the table of
 // faults. They are listed rather than looked into: distgen loads no source of dist's own module.

@@ -16,22 +16,31 @@ import (
 // [Scene.Free].
 type Victims func(s *Scene) ([]*dist.Node, error)
 
-// Any chooses one node.
-func Any(s *Scene) ([]*dist.Node, error) { return s.some(1) }
+// Any chooses one node. After damage it spares a majority: see [FlipBits].
+func Any(s *Scene) ([]*dist.Node, error) {
+	if nodes, limited := s.expendable(); limited && (len(nodes) > 0 || s.permanent) {
+		return s.among(nodes, 1)
+	}
+	return s.some(1)
+}
 
 // Minority chooses one node or more, but fewer than half of those that have been started.
-// Nodes that another fault of the same round strikes count as chosen. A cluster
-// needs three nodes to have a minority.
+// Nodes that another fault of the same round strikes count as chosen, and so do those
+// that have been damaged or replaced. A cluster needs three nodes to have a minority.
 func Minority(s *Scene) ([]*dist.Node, error) {
 	size := len(s.members())
 	most := (size-1)/2 - (size - len(s.Free()))
 	if size < 3 {
 		return nil, fmt.Errorf("cannot choose a minority: that takes 3 nodes, and %d have been started", size)
 	}
+	free := s.Free()
+	if nodes, limited := s.expendable(); limited {
+		free, most = nodes, len(nodes)
+	}
 	if most < 1 {
 		return nil, choiceError{fmt.Errorf("cannot choose a minority: %d of %d nodes are free in this round", len(s.Free()), size)}
 	}
-	return s.some(1 + s.Rand.IntN(most))
+	return s.among(free, 1+s.Rand.IntN(most))
 }
 
 // Majority chooses more than half of the nodes that have been started, but not all of them. A
@@ -73,8 +82,9 @@ func Who(f func(ctx context.Context) (*dist.Node, error)) Victims {
 }
 
 // some takes n free nodes, by chance, in the order of their indexes.
-func (s *Scene) some(n int) ([]*dist.Node, error) {
-	free := s.Free()
+func (s *Scene) some(n int) ([]*dist.Node, error) { return s.among(s.Free(), n) }
+
+func (s *Scene) among(free []*dist.Node, n int) ([]*dist.Node, error) {
 	if n < 1 || n > len(free) {
 		return nil, choiceError{fmt.Errorf("cannot choose nodes: %d wanted, %d of %d are free in this round", n, len(free), len(s.members()))}
 	}
@@ -201,12 +211,12 @@ func on(what string, v Victims, do, undo func(context.Context, *Scene, *dist.Nod
 				lasting, cancel := toTheEnd(ctx, s.T)
 				defer cancel()
 				if len(nodes) == 1 {
-					return act(lasting, s, nodes[0]) // by this goroutine: the log names the test's line
+					return fault.UnlessExcused(act(lasting, s, nodes[0])) // by this goroutine: the log names the test's line
 				}
 				errs := make([]error, len(nodes))
 				var wg sync.WaitGroup
 				for i, n := range nodes {
-					wg.Go(func() { errs[i] = act(lasting, s, n) })
+					wg.Go(func() { errs[i] = fault.UnlessExcused(act(lasting, s, n)) })
 				}
 				wg.Wait()
 				return errors.Join(errs...)

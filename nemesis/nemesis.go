@@ -81,6 +81,9 @@ type Scene struct {
 	mayExit []*dist.Node                   // for a fault of this round, even after it has been undone
 	started []*dist.Node                   // see members
 
+	schedule  *schedule // nil in a Scene that Run has not made
+	permanent bool      // the fault that is being planned cannot be undone
+
 	trial bool         // the plan is only for the preflight check
 	needs [][]fault.Op // one op of each list has to be possible
 }
@@ -202,7 +205,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	s := &schedule{t: t, c: c, o: o, faults: faults, seed: seed, run: run, site: callerOfRun(), armed: make(map[string][]arming)}
+	s := &schedule{t: t, c: c, o: o, faults: faults, seed: seed, run: run, site: callerOfRun(), armed: make(map[string][]arming), missed: make(map[string]error)}
 	over := make(chan struct{})
 	stopAlarm := s.tellIfHung()
 	t.Cleanup(func() {
@@ -251,6 +254,7 @@ type schedule struct {
 	mu      sync.Mutex
 	strikes []string
 	armed   map[string][]arming // by failpoint or trigger
+	missed  map[string]error    // by fault that damages files: why it has never found one; nil once it has
 }
 
 // story is what a test that has failed says of its schedule.
@@ -306,7 +310,7 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	chosen := s.faults[r.IntN(len(s.faults))]
 	seeds := fault.NewSeeds(s.seed, s.stream(round)) // not drawn from r: that would change released schedules
 	defer private.Get(s.c).SeedAll(seeds)()
-	scene, strike, err := plan(chosen, Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: r, Restart: s.restart, seeds: seeds, armed: func(what string, op fault.Op) {
+	scene, strike, err := plan(chosen, Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: r, Restart: s.restart, seeds: seeds, schedule: s, armed: func(what string, op fault.Op) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.armed[what] = append(s.armed[what], arming{round, op.ID})
@@ -326,7 +330,7 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	if s.o.After != nil {
 		return s.call(ctx, s.o.After)
 	}
-	if err := s.c.WaitHealthy(ctx); err != nil {
+	if err := s.waitHealthy(ctx); err != nil {
 		return unlessEnded(ctx, err)
 	}
 	return sleep(ctx, pause)
@@ -394,7 +398,7 @@ func (s *schedule) revive(ctx context.Context, nodes []*dist.Node) (stop func(*e
 func (s *schedule) restart(ctx context.Context, n *dist.Node) error {
 	s.t.Helper()
 	if err := n.Restart(ctx); err != nil {
-		return err
+		return fault.UnlessExcused(err)
 	}
 	return s.started(ctx, n)
 }
@@ -403,7 +407,10 @@ func (s *schedule) started(ctx context.Context, n *dist.Node) error {
 	if s.o.Started == nil {
 		return nil
 	}
-	if err := s.o.Started(ctx, n); err != nil {
+	switch err := s.o.Started(ctx, n); {
+	case err != nil && isDamaged(n):
+		capture.Notef(s.t, "nemesis: what ran on %s has not started, which does not fail the test since its files are damaged: %v", n.Name(), err)
+	case err != nil:
 		return fmt.Errorf("start what ran on %s: %w", n.Name(), err)
 	}
 	return nil

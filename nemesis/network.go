@@ -34,6 +34,7 @@ func halves(verb string, op func(a, b []string) fault.Op) Fault {
 		if err != nil {
 			return Strike{}, err
 		}
+		s.gather(order, 0)
 		a, b := s.nodes(order[:len(order)/2]), s.nodes(order[len(order)/2:])
 		return s.overlay(fmt.Sprintf("%s %s from %s", verb, names(a), names(b)), s.Cluster, op(namesOf(a), namesOf(b))), nil
 	})
@@ -75,6 +76,7 @@ func Bridge() Fault {
 		if err != nil {
 			return Strike{}, err
 		}
+		s.gather(order, 1)
 		a, b := s.nodes(order[1:1+len(order)/2]), s.nodes(order[1+len(order)/2:])
 		return s.cut(fmt.Sprintf("part %s from %s, but for the bridge %s", names(a), names(b), names(s.nodes(order[:1]))), bridge(order)), nil
 	})
@@ -89,6 +91,7 @@ func Ring() Fault {
 		if err != nil {
 			return Strike{}, err
 		}
+		s.gather(order, 0)
 		return s.cut("ring of "+names(ordered(s.members(), order)), ring(order)), nil
 	})
 }

@@ -62,7 +62,7 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 	case s.site.dropsResult(): // otherwise the error is the test's to judge: some end a schedule by one
 		s.fail(err)
 	}
-	if unreached := s.unreached(); unreached != nil {
+	if unreached := errors.Join(s.unreached(), s.undamaged()); unreached != nil {
 		return errors.Join(err, s.fail(unreached))
 	}
 	return err

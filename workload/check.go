@@ -42,6 +42,9 @@ const (
 //  4. The final read.
 //  5. The verdict on the history, even if a step before has failed.
 //
+// A node with damaged files may stay down, lag or answer with errors, but the answers that it gives are
+// checked. If half of the nodes or more are damaged, the system need not serve at all.
+//
 // An invalid history fails the test with the operations that prove it, and one that cannot be decided
 // with "not checked". A valid one logs what was checked.
 func (w *Workload) Check() {
@@ -77,7 +80,7 @@ func (w *Workload) Check() {
 	w.closeAll()
 	if !w.report() {
 		w.noteUnreached()
-		w.conclude(slices.DeleteFunc(append(problems, err, unansweredSwaps(&w.log)), func(err error) bool { return err == nil }))
+		w.conclude(slices.DeleteFunc(append(problems, w.excuse(err), unansweredSwaps(&w.log)), func(err error) bool { return err == nil }))
 	}
 }
 
@@ -102,13 +105,13 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 			break
 		}
 		ctx, cancel := eventually.Context(w.t, w.liveness)
-		err = w.faults.Ready(unattended.With(ctx, w.fail), namesOf(w.nodes))
+		err = w.faults.Ready(unattended.With(ctx, w.fail), namesOf(w.intact(w.nodes)))
 		if cancel(); err == nil {
 			break
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("liveness: nodes have not become ready after healing: %w", err)
+		return nil, unavailable{fmt.Errorf("liveness: nodes have not become ready after healing: %w", err)}
 	}
 	var down []string
 	for _, n := range w.nodes {
@@ -119,7 +122,7 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 		}
 	}
 	if up == nil {
-		return nil, errors.New("liveness: no node is running: restart them before Check")
+		return nil, unavailable{errors.New("liveness: no node is running: restart them before Check")}
 	}
 	if down != nil {
 		capture.Notef(w.t, "dist: workload: checking without %s (down)", strings.Join(down, ", "))
@@ -134,12 +137,15 @@ func (w *Workload) recover(ctx context.Context, up []*dist.Node) error {
 	limit, cancel := eventually.Context(w.t, w.liveness)
 	defer cancel()
 	var missing string
+	intact, damaged := w.intact(up), w.damaged(up)
 	live := w.until(limit, func() bool {
-		missing = w.unserved(up)
+		missing = w.unserved(intact)
 		return missing == ""
 	})
 	if live {
-		w.within(w.patience(), func() bool { return w.answers >= enough })
+		w.within(w.patience(), func() bool {
+			return w.answers >= enough && w.nodesThat(damaged, func(s *service) bool { return !s.read }) == nil
+		})
 	}
 	w.stop()
 	if live {
@@ -147,7 +153,7 @@ func (w *Workload) recover(ctx context.Context, up []*dist.Node) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return fmt.Errorf("liveness: %s within %v after healing (see workload.Liveness and Timeout)%s", missing, context.Cause(limit), w.lastErrors())
+	return unavailable{fmt.Errorf("liveness: %s within %v after healing (see workload.Liveness and Timeout)%s", missing, context.Cause(limit), w.lastErrors())}
 }
 
 // unserved says what is missing for liveness; "" if nothing is. w.mu is held.
@@ -185,7 +191,8 @@ func namesOf(nodes []*dist.Node) (names []string) {
 // converge compares the nodes' states, if the adapter has them.
 func (w *Workload) converge(up []*dist.Node) error {
 	w.t.Helper()
-	if len(up) < 2 || !w.replicas.Load() {
+	intact := w.intact(up)
+	if len(up) < 2 || len(intact) == 0 || !w.replicas.Load() {
 		return nil
 	}
 	type state struct {
@@ -193,7 +200,7 @@ func (w *Workload) converge(up []*dist.Node) error {
 		hash    string
 	}
 	t := &catcher{TB: w.t}
-	history.Agree(t, w.liveness, up, func(ctx context.Context, n *dist.Node) (uint64, string, error) {
+	history.Agree(t, w.liveness, append(intact, w.damaged(up)...), w.tolerating(func(ctx context.Context, n *dist.Node) (uint64, string, error) {
 		c := w.all[slices.Index(w.nodes, n)]
 		if err := c.connect(ctx); err != nil {
 			return 0, "", err
@@ -210,7 +217,7 @@ func (w *Workload) converge(up []*dist.Node) error {
 			c.disconnect()
 		}
 		return s.applied, s.hash, err
-	})
+	}))
 	return t.err
 }
 
@@ -250,7 +257,7 @@ func (w *Workload) readFinally(ctx context.Context, serving []string) error {
 	for i := range w.log.Ops { // what has not been read is not lost
 		w.log.Ops[i].Final = false
 	}
-	return fmt.Errorf("liveness: the final read has made no progress for %v%s", w.liveness, w.lastErrors())
+	return unavailable{fmt.Errorf("liveness: the final read has made no progress for %v%s", w.liveness, w.lastErrors())}
 }
 
 // noteUnreached logs the nodes that have never answered. They may be standbys, or be dialled wrongly.
@@ -302,6 +309,11 @@ func (w *Workload) conclude(problems []error) {
 	w.mu.Unlock()
 	if c.Verdict == check.Valid && len(problems) == 0 {
 		capture.Notef(w.t, "dist: workload: %s: valid: checked %s in %v (%s)", w.log.Workload, c.Checked, time.Since(began).Round(10*time.Microsecond), summarize(&w.log))
+		return
+	}
+	// What a system refuses to serve, it has not lost. These checkers need a final read for their verdict.
+	if c.Verdict == check.Unknown && len(problems) == 0 && w.excused && w.answers > 0 && ctx.Err() == nil && (w.log.Workload == "set" || w.log.Workload == "queue") {
+		capture.Notef(w.t, "dist: workload: %s: no wrong answer in %s, but %s", w.log.Workload, c.Checked, c.Reason)
 		return
 	}
 

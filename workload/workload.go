@@ -57,6 +57,7 @@ type Workload struct {
 	broken   error               // what makes the test's own code or setup unusable
 	reported bool                // broken has failed the test
 	checked  bool                // Check has been called
+	excused  bool                // the system does not serve, and damaged files excuse that
 	over     bool                // the test may have completed
 	result   *check.Conclusion
 }

@@ -45,17 +45,21 @@ type Executor interface {
 var ErrIneffective = errors.New("the fault was ineffective")
 
 // Ineffective marks an error as ErrIneffective, and keeps its text.
-func Ineffective(err error) error { return ineffective{err} }
+func Ineffective(err error) error { return marked{err, ErrIneffective} }
 
-type ineffective struct{ error }
+type marked struct {
+	error
+	mark error
+}
 
-func (e ineffective) Unwrap() []error { return []error{e.error, ErrIneffective} }
+func (e marked) Unwrap() []error { return []error{e.error, e.mark} }
 
 // A Change is an op that has been checked.
 type Change struct {
 	Entry
 	Do            string // names the op in errors: "kill node-1"
 	Before, After Ledger
+	Damaged       bool // the files of its node are
 }
 
 // Node returns the index of the node of a process or disk op.

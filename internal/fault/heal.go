@@ -33,7 +33,7 @@ func (in *Injector) Heal(ctx context.Context) error {
 		}
 		if in.obstacle(repair) == "" {
 			_, err := in.Apply(ctx, repair)
-			errs = append(errs, err)
+			errs = append(errs, UnlessExcused(err))
 		}
 	}
 	// A paused node cannot be told of failpoints, and one may be ending its process right now.
@@ -54,7 +54,7 @@ func (in *Injector) Revive(ctx context.Context) (restarted int, err error) {
 	hit := make(map[string]bool)
 	for _, a := range in.Applied() {
 		switch a.Op.Kind {
-		case Kill, Stop, DiskFull, DiskFail:
+		case Kill, Stop, FlipBits, Truncate, DiskFull, DiskFail:
 			hit[a.Op.Nodes[0]] = hit[a.Op.Nodes[0]] || a.Hits != 0
 		case KillAt, PowerOffAt:
 			hit[a.Op.Nodes[0]] = hit[a.Op.Nodes[0]] || a.Hits != 0
@@ -70,7 +70,10 @@ func (in *Injector) Revive(ctx context.Context) (restarted int, err error) {
 	for i, n := range in.cluster.Nodes {
 		if n.Program != "" && hit[n.Name] && !in.cluster.Running(i) {
 			restarted++
-			wg.Go(func() { _, errs[i] = later.Apply(ctx, Op{Kind: Restart, Nodes: []string{n.Name}}) })
+			wg.Go(func() {
+				_, err := later.Apply(ctx, Op{Kind: Restart, Nodes: []string{n.Name}})
+				errs[i] = UnlessExcused(err)
+			})
 		}
 	}
 	go func() {
@@ -90,9 +93,14 @@ func (in *Injector) Revive(ctx context.Context) (restarted int, err error) {
 
 // Ready waits until those of the named nodes that are running are ready.
 func (in *Injector) Ready(ctx context.Context, names []string) error {
+	return in.Healthy(ctx, slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !in.cluster.Running(in.topology().index[name]) }))
+}
+
+// Healthy waits until the named nodes are running and ready.
+func (in *Injector) Healthy(ctx context.Context, names []string) error {
 	var nodes []int
 	for i, n := range in.cluster.Nodes {
-		if slices.Contains(names, n.Name) && in.cluster.Running(i) {
+		if slices.Contains(names, n.Name) {
 			nodes = append(nodes, i)
 		}
 	}

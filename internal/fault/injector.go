@@ -30,6 +30,7 @@ type state struct {
 	order   []*record       // as they took effect
 	lastID  int
 	closed  bool
+	harms   map[string]Harm // by node
 
 	settling sync.Mutex // taken before mu
 	untold   []string   // what triggers have done, for the log
@@ -63,7 +64,7 @@ type record struct {
 
 // New returns an Injector that logs nothing.
 func New(c Cluster) *Injector {
-	s := &state{cluster: c, lanes: make(map[lane]*sync.Mutex), records: make(map[int]*record)}
+	s := &state{cluster: c, lanes: make(map[lane]*sync.Mutex), records: make(map[int]*record), harms: make(map[string]Harm)}
 	s.topology = sync.OnceValue(func() *topology {
 		names := make([]string, len(c.Nodes))
 		for i, n := range c.Nodes {
@@ -94,6 +95,8 @@ func (in *Injector) Apply(ctx context.Context, op Op) (Applied, error) {
 	switch {
 	case a.Err == nil:
 		in.log.Logf("dist: %s", a.line())
+	case errors.Is(a.Err, ErrExcused):
+		in.log.Logf("dist: %s was not %s, which does not fail the test since its files are damaged: %v", a.Op.Subject(), a.done, a.Err)
 	case in.log.Fail == nil:
 		in.log.Logf("dist: %s was not %s: %v", a.Op.Subject(), a.done, a.Err)
 	default:
@@ -209,6 +212,7 @@ func (in *Injector) execute(ctx context.Context, a *attempt) {
 	countsFirst := at.layer == Process
 	if countsFirst {
 		in.count(c.Before.On(Process, at.node))
+		c.Damaged = in.Harm(a.Op.Nodes[0]) == Damaged
 	}
 
 	r, err := in.cluster.Executors[at.layer].Execute(ctx, c)
@@ -226,6 +230,7 @@ func (in *Injector) execute(ctx context.Context, a *attempt) {
 			rec.count, rec.witness, rec.trigger, rec.testSeed = r.Count, r.Witness, r.Trigger, a.testSeed
 		}
 		in.records[a.Op.ID], in.order = rec, append(in.order, rec)
+		in.noteHarm(a.Op)
 	}
 	a.Active = in.ledger
 	in.mu.Unlock()
@@ -331,7 +336,7 @@ func (in *Injector) Replay(ctx context.Context, ops []Op) error {
 	for _, op := range ops {
 		if state := in.obstacle(op); state != "" {
 			in.log.Logf("dist: skipped op %d (%s): %s is %s", op.ID, op.Kind, op.Subject(), state)
-		} else if _, err := in.Apply(ctx, op); err != nil {
+		} else if _, err := in.Apply(ctx, op); UnlessExcused(err) != nil {
 			return err
 		}
 	}
@@ -340,7 +345,7 @@ func (in *Injector) Replay(ctx context.Context, ops []Op) error {
 
 func (in *Injector) obstacle(op Op) string {
 	k := Lookup(op.Kind)
-	if k == nil || k.Needs&NeedRunning == 0 {
+	if k == nil || k.Needs&(NeedRunning|NeedDown) == 0 {
 		return ""
 	}
 	r, err := in.topology().resolve(k, &op)
@@ -348,8 +353,10 @@ func (in *Injector) obstacle(op Op) string {
 		return "" // Apply says it
 	}
 	node := r.targets[0].From
-	switch {
-	case !in.cluster.Running(node):
+	switch running := in.cluster.Running(node); {
+	case k.Needs&NeedDown != 0 && running:
+		return "running"
+	case k.Needs&NeedRunning != 0 && !running:
 		return "down"
 	case k.Needs&NeedFailpoints != 0 && slices.ContainsFunc(in.active().On(Process, node), func(op Op) bool { return op.Kind == Pause }):
 		return "paused"

@@ -52,10 +52,11 @@ const (
 	NeedDisk            // a file system of the node's own
 	NeedFailpoints      // a program that was built with them
 	NeedRunning         // the node's process exists
+	NeedDown            // it does not
 )
 
 func (n Need) String() string {
-	return members(n, "network", "shaping", "disk", "failpoints", "a running node")
+	return members(n, "network", "shaping", "disk", "failpoints", "a running node", "a node that is down")
 }
 
 // A Place is a set of places where nodes run.

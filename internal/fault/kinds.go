@@ -21,6 +21,10 @@ const (
 	Failpoint = "failpoint"
 	PowerOff  = "power-off"
 
+	FlipBits = "flip-bits"
+	Truncate = "truncate"
+	Replace  = "replace"
+
 	DiskFull = "disk-full"
 	DiskFail = "disk-fail"
 	DiskSlow = "disk-slow"
@@ -53,6 +57,10 @@ type Args struct {
 	Syncs  bool          `json:"syncs,omitempty"`
 	Errno  syscall.Errno `json:"errno,omitempty"`
 	At     int64         `json:"at,omitempty"` // which of the selected file operations, from 1
+
+	Offset *int64 `json:"offset,omitempty"` // of damage in its file; nil: by seed, or at the end
+	Bits   int64  `json:"bits,omitempty"`   // to flip
+	Bytes  int64  `json:"bytes,omitempty"`  // to remove
 
 	Delay    time.Duration `json:"delay,omitempty"`
 	Jitter   time.Duration `json:"jitter,omitempty"`
@@ -126,6 +134,22 @@ var Kinds = []Kind{
 		Name: PowerOff, Methods: []string{"Node.PowerOff"}, Nemesis: []string{"PowerOff"},
 		Layer: Process, Needs: NeedDisk, Places: InProcess, Hits: "bytes lost",
 		ends: all, random: func(Args) bool { return true }, say: verb("take the power of", "powered off"),
+	},
+
+	{
+		Name: FlipBits, Methods: []string{"Disk.FlipBits"}, Nemesis: []string{"FlipBits"},
+		Layer: Process, Needs: NeedDown, Places: InProcess, Hits: "bits flipped",
+		check: checkFlipBits, random: func(Args) bool { return true }, say: flipWords,
+	},
+	{
+		Name: Truncate, Methods: []string{"Disk.Truncate"}, Nemesis: []string{"Truncate"},
+		Layer: Process, Needs: NeedDown, Places: InProcess, Hits: "bytes removed",
+		check: checkTruncate, random: func(Args) bool { return true }, say: truncateWords,
+	},
+	{
+		Name: Replace, Methods: []string{"Node.Replace"}, Nemesis: []string{"Replace"},
+		Layer: Process, Places: Anywhere, Hits: "nodes started",
+		ends: all, say: verb("replace", "replaced"),
 	},
 
 	{
@@ -293,6 +317,9 @@ func noTerms(a Args) bool {
 }
 
 func checkFiles(a Args) error {
+	if a.Offset != nil {
+		return errors.New("only FlipBits and Truncate take an offset: remove Offset")
+	}
 	if _, err := path.Match(a.Files, ""); err != nil {
 		return fmt.Errorf("Files(%q): %w", a.Files, err)
 	}

@@ -28,7 +28,7 @@ func (in *Injector) Spans() (spans []Span) {
 			s.To = r.ended
 		case op.Kind == Kill, op.Kind == Stop, op.Kind == PowerOff:
 			s.To, down[op.Nodes[0]] = time.Time{}, append(down[op.Nodes[0]], len(spans))
-		case (op.Kind == Restart || op.Kind == RestartAs) && len(down[op.Nodes[0]]) > 0:
+		case (op.Kind == Restart || op.Kind == RestartAs || op.Kind == Replace) && len(down[op.Nodes[0]]) > 0:
 			down[op.Nodes[0]] = slices.DeleteFunc(down[op.Nodes[0]], func(i int) bool {
 				if spans[i].From.After(r.began) { // a trigger that has fired later
 					return false
@@ -36,7 +36,9 @@ func (in *Injector) Spans() (spans []Span) {
 				spans[i].To = r.done
 				return true
 			})
-			continue
+			if op.Kind != Replace { // which is a fault itself
+				continue
+			}
 		}
 		spans = append(spans, s)
 	}

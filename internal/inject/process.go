@@ -46,6 +46,11 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 		err = p.Failpoint(ctx, node, args.Name, args.Terms)
 	case fault.PowerOff:
 		r, err = p.powerOff(ctx, c)
+	case fault.FlipBits, fault.Truncate:
+		return p.damage(ctx, c)
+	case fault.Replace:
+		r.Hits = 1
+		_, err = p.Act(ctx, node, cluster.Replace)
 	default:
 		return r, failed(c, errors.ErrUnsupported)
 	}
@@ -53,7 +58,9 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 	r.PID = after.PID
 	// A restart that fails has still ended the old process, and its faults.
 	r.Anyway = c.Kind.Needs&fault.NeedRunning == 0 && unknown == nil && before.Up && !after.Up
-	return r, err
+	// A new node that does not start has replaced the old one all the same.
+	r.Anyway = r.Anyway || c.Op.Kind == fault.Replace && unknown == nil && !after.Up
+	return r, excuse(c, err)
 }
 
 // Close leaves the nodes to their cluster, which repairs them before another test gets them.

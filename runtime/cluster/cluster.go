@@ -57,6 +57,7 @@ type cluster struct {
 
 	test     atomic.Pointer[string] // the last one that had it, for events
 	hung     atomic.Bool            // its teardown has been given up
+	damaged  atomic.Bool            // files of a node have been, and others may have copied them: no reset can be trusted
 	watching atomic.Bool            // somebody is going to look for long calls
 
 	// These are set by the start, and by the end, under both locks.
@@ -116,7 +117,7 @@ func (c *cluster) mend() {
 		s := n.state()
 		return !s.Up || s.Paused || s.As != "" || len(s.Failpoints) > 0
 	})
-	if !broken || c.retired || c.mending != nil {
+	if !broken || c.damaged.Load() || c.retired || c.mending != nil {
 		return
 	}
 	ctx, cancel := c.within(context.Background())
@@ -154,6 +155,11 @@ func (c *cluster) prepare(ctx context.Context, l *Hold, a *Ask) error {
 		return err
 	}
 	defer c.unlock()
+	if c.damaged.Swap(false) && c.nodes != nil {
+		if err := c.bounded(func() { c.stopAll(ctx); c.release() }); err != nil {
+			return err
+		}
+	}
 	l.reused = c.nodes != nil
 	if l.reused {
 		done := func() {}

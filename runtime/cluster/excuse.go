@@ -22,12 +22,13 @@ func (n *node) excused(p engine.Node) bool {
 // explainDisk records that the last process was expected to exit, if its disk has failed it.
 func (n *node) explainDisk() {
 	if p, running := n.lives.Now(); p != nil && !running && n.lives.Asked() == "" && n.hurt.excuses(n.disk, p) {
-		n.lives.Explain(p, "ended after its disk had failed")
+		why := n.hurt.cause()
+		n.lives.Explain(p, "ended after "+why)
 		exit := p.Exit()
 		how := cmp.Or(diagnostics.Printable(engine.LastPanic(p)), exit.String())
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		n.notes = append(n.notes, fmt.Sprintf("%s (pid %d) exited after its disk had failed, which does not fail the test: %s", n.name, p.PID(), how))
+		n.notes = append(n.notes, fmt.Sprintf("%s (pid %d) exited after %s, which does not fail the test: %s", n.name, p.PID(), why, how))
 	}
 }
 
@@ -39,6 +40,23 @@ type hurt struct {
 	process engine.Node   // nil while it starts
 	failed  bool
 	final   bool // the process has exited: later hits are not its own
+	damaged bool // the node's files are: each process that starts on them has failed already
+}
+
+func (h *hurt) setDamaged(damaged bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.damaged = damaged
+}
+
+// cause says what excuses an exit.
+func (h *hurt) cause() string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.damaged {
+		return "its files had been damaged"
+	}
+	return "its disk had failed"
 }
 
 // poll looks for new hits. h.mu is held.
@@ -84,7 +102,7 @@ func (h *hurt) reset(disk *volume.Volume, p engine.Node) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.poll(disk)
-	h.process, h.failed, h.final = p, false, false
+	h.process, h.failed, h.final = p, h.damaged, false
 }
 
 // begin notes the process that has started since reset.

@@ -117,6 +117,12 @@ const (
 	Restart Action = "restart" // stopped if it runs, then started with the same name, addresses and data
 	Pause   Action = "pause"   // SIGSTOP to all of its processes
 	Resume  Action = "resume"  // SIGCONT
+	Replace Action = "replace" // killed if it runs, then started with the same name and addresses, and the data of a new node
+
+	// Quiesce precedes damage to a node's files. It fails unless the node is down, and waits for its last writes.
+	Quiesce Action = "damage"
+	// MarkDamaged excuses the exits of the node's later processes, until Replace. The next lease gets a new cluster.
+	MarkDamaged Action = "mark as damaged"
 )
 
 // setFailpoint is no Action, but refused in the same words.
@@ -124,7 +130,7 @@ const setFailpoint Action = "set a failpoint of"
 
 // past is an Action as something that happened.
 func (a Action) past() string {
-	return map[Action]string{Kill: "killed", Stop: "stopped", Restart: "restarted", Pause: "paused", Resume: "resumed", setFailpoint: "fail", powerOff: "without power", failDisk: "fail"}[a]
+	return map[Action]string{Kill: "killed", Stop: "stopped", Restart: "restarted", Pause: "paused", Resume: "resumed", Replace: "replaced", Quiesce: "damaged", MarkDamaged: "damaged", setFailpoint: "fail", powerOff: "without power", failDisk: "fail"}[a]
 }
 
 // A Report is what there is to say at the end of a lease.

@@ -337,6 +337,13 @@ func (n *node) act(ctx context.Context, a Action) error {
 		return n.startLocked(ctx)
 	case Pause, Resume:
 		return n.hold(a)
+	case Replace:
+		return n.replace(ctx)
+	case Quiesce:
+		return n.quiesce()
+	case MarkDamaged:
+		n.markDamaged()
+		return nil
 	}
 	return fmt.Errorf("unknown action %q", a)
 }

@@ -16,7 +16,7 @@ import (
 // protocol is the version of what passes between a Client and a Server. They
 // may be of different versions of this module: whatever changes below, or in
 // the types that cross, makes another one (TestProtocol notices).
-const protocol = 9
+const protocol = 10
 
 // Before a wire.Conn begins, each side says one thing, see wire.Greet.
 type (

@@ -28,15 +28,16 @@ import (
 // last one does not agree any more, the protocol needs another version, and
 // this list another line.
 var protocols = map[int]string{
-	1: "33a57523015b5c6c",
-	2: "10790cbf350347dd",
-	3: "10790cbf350347dd", // a method to look at a node
-	4: "229d1bcc4153ef1c", // methodWait, and how a node has ended in faults
-	5: "aeaaf25ce83330d6", // clusters of several groups, and methodEnd
-	6: "822758cc7c2fea72", // failpoints
-	7: "d6657a2c8f94e0ca", // containers and pods
-	8: "9914d69f279e2a9e", // derived ports, and methodHits
-	9: "e07342b983eea3e8", // Exec, files, copy, the keys of containers, and why one has ended
+	1:  "33a57523015b5c6c",
+	2:  "10790cbf350347dd",
+	3:  "10790cbf350347dd", // a method to look at a node
+	4:  "229d1bcc4153ef1c", // methodWait, and how a node has ended in faults
+	5:  "aeaaf25ce83330d6", // clusters of several groups, and methodEnd
+	6:  "822758cc7c2fea72", // failpoints
+	7:  "d6657a2c8f94e0ca", // containers and pods
+	8:  "9914d69f279e2a9e", // derived ports, and methodHits
+	9:  "e07342b983eea3e8", // Exec, files, copy, the keys of containers, and why one has ended
+	10: "e07342b983eea3e8", // the actions of damage, and Replace
 }
 
 func TestProtocol(t *testing.T) {

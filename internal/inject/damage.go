@@ -1,0 +1,56 @@
+package inject
+
+import (
+	"context"
+	"errors"
+
+	"github.com/distkit/dist/internal/damage"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/volume"
+)
+
+// damage flips bits in a file of a node, or truncates one. It is an op of the node's process, so
+// that no restart happens meanwhile.
+func (p processes) damage(ctx context.Context, c fault.Change) (fault.Result, error) {
+	node, args := c.Node(), c.Op.Args
+	info := p.Info().Nodes[node]
+	if _, err := p.Act(ctx, node, cluster.Quiesce); err != nil {
+		return fault.Result{}, err
+	}
+	choose, amount := damage.FlipBits, args.Bits
+	if c.Op.Kind == fault.Truncate {
+		choose, amount = damage.Truncate, args.Bytes
+	}
+	selected := volume.Fault{Files: relativePattern(args.Files, info.Dir)}
+	dir, err := damage.Open(info.Dir, selected.Matches)
+	var plan damage.Plan
+	if err == nil {
+		defer dir.Close()
+		plan, err = choose(dir.Files, amount, args.Offset, c.Op.Seed)
+	}
+	if errors.Is(err, damage.ErrNoFile) {
+		err = fault.Ineffective(err)
+	}
+	if err == nil { // first: the owner of the cluster has to know, even if this process is killed
+		_, err = p.Act(ctx, node, cluster.MarkDamaged)
+	}
+	if err != nil {
+		return fault.Result{}, failed(c, err)
+	}
+	if err := dir.Apply(plan); err != nil {
+		return fault.Result{}, failed(c, err)
+	}
+	return fault.Result{Hits: plan.Hits(), Detail: plan}, nil
+}
+
+// excuse marks the error of an op if damaged files account for it: the node has exited, or has not
+// become ready.
+func excuse(c fault.Change, err error) error {
+	d, diagnosed := errors.AsType[*diagnostics.Diagnosis](err)
+	if c.Damaged && c.Op.Kind != fault.Replace && (errors.As(err, new(*cluster.LostError)) || diagnosed && d.Code == diagnostics.ProgramNotReady) {
+		return fault.Excused(err)
+	}
+	return err
+}

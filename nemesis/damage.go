@@ -1,0 +1,138 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/private"
+)
+
+// FlipBits kills nodes, flips n bits in a file of each that matches the pattern, and restarts them,
+// followed by Options.Started. See [dist.Disk.FlipBits]. The pattern "" matches all files.
+//
+// Damage is never undone. A damaged node may stay down or exit, and neither that nor an error of
+// Options.Started for it ends the schedule. It counts against the minority for the rest of the test:
+// [Any] and [Minority] choose so that a majority is neither damaged, nor replaced, nor their target,
+// and [Halves] puts it on the smaller side.
+//
+// A round in which no file matches only restarts the nodes. If that is so in all rounds, the test fails.
+func FlipBits(pattern string, n int, v Victims) Fault {
+	what := fmt.Sprintf("flip %s in %q of", plural.Of(n, "bit"), pattern)
+	return damage(what, v, fault.Op{Kind: fault.FlipBits, Args: fault.Args{Files: pattern, Bits: int64(n)}})
+}
+
+// Truncate is like [FlipBits], but removes the last n bytes of a file. See [dist.Disk.Truncate].
+//
+// Correct Raft can lose acknowledged writes when one member silently loses the tail of its log.
+func Truncate(pattern string, n int64, v Victims) Fault {
+	what := fmt.Sprintf("remove %s from %q of", plural.Of(int(n), "byte"), pattern)
+	return damage(what, v, fault.Op{Kind: fault.Truncate, Args: fault.Args{Files: pattern, Bytes: n}})
+}
+
+// Replace gives nodes an empty disk and starts them, followed by Options.Started. See
+// [dist.Node.Replace]. They have to start, and count against the minority as after [FlipBits].
+func Replace(v Victims) Fault {
+	return permanent(on("replace", v, func(ctx context.Context, s *Scene, n *dist.Node) error {
+		s.T.Helper()
+		if err := n.Replace(ctx); err != nil || s.schedule == nil {
+			return err
+		}
+		return s.schedule.started(ctx, n)
+	}, nil, fault.Op{Kind: fault.Replace}))
+}
+
+func damage(what string, v Victims, op fault.Op) Fault {
+	return permanent(on(what, v, func(ctx context.Context, s *Scene, n *dist.Node) error {
+		s.T.Helper()
+		if err := n.Kill(); err != nil {
+			return err
+		}
+		op := op
+		op.Nodes = []string{n.Name()}
+		_, err := private.Get(n.Try()).Seeded(s.seeds).Apply(ctx, op)
+		if s.schedule != nil {
+			err = s.schedule.noteDamage(what, err)
+		}
+		return errors.Join(err, s.Restart(ctx, n))
+	}, nil, op))
+}
+
+// permanent marks a fault as one that cannot be undone, for the choice of its targets.
+func permanent(f Fault) Fault {
+	return builtin(func(s *Scene) (Strike, error) {
+		s.permanent = true
+		defer func() { s.permanent = false }()
+		return f.Plan(s)
+	})
+}
+
+// noteDamage takes the result of a fault's op, and returns it unless it only says that no file matched.
+func (s *schedule) noteDamage(what string, err error) error {
+	if err != nil && !errors.Is(err, fault.ErrIneffective) {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if missed, tried := s.missed[what]; !tried || missed != nil {
+		s.missed[what] = err
+	}
+	return nil
+}
+
+// undamaged returns an error for the faults that have not found a file to damage in any round.
+func (s *schedule) undamaged() error {
+	var errs []error
+	for _, what := range slices.Sorted(maps.Keys(s.missed)) {
+		if err := s.missed[what]; err != nil {
+			errs = append(errs, fmt.Errorf("nemesis: a fault has damaged nothing in any round: %w", err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// waitHealthy waits for all nodes but those with damaged files, which may never be healthy again.
+func (s *schedule) waitHealthy(ctx context.Context) error {
+	intact := slices.DeleteFunc(s.c.Nodes(), isDamaged)
+	if len(intact) == s.c.Size() {
+		return s.c.WaitHealthy(ctx)
+	}
+	return private.Get(s.c).Healthy(ctx, namesOf(intact))
+}
+
+func isDamaged(n *dist.Node) bool { return private.Get(n).Harm(n.Name()) == fault.Damaged }
+
+// isHarmed reports whether a node has been damaged or replaced.
+func isHarmed(n *dist.Node) bool { return private.Get(n).Harm(n.Name()) != fault.Unharmed }
+
+// expendable returns the free nodes that can all be targets while a majority stays unharmed and free:
+// the harmed ones, and as many others, at random, as the minority has room for. limited is false if
+// harm has no bearing on the choice; nothing is drawn then, so released seeds keep their schedules.
+func (s *Scene) expendable() (nodes []*dist.Node, limited bool) {
+	size := len(s.members())
+	if size < 3 || !s.permanent && !slices.ContainsFunc(s.members(), isHarmed) {
+		return nil, false
+	}
+	intact := slices.DeleteFunc(s.Free(), isHarmed)
+	s.Rand.Shuffle(len(intact), func(i, j int) { intact[i], intact[j] = intact[j], intact[i] })
+	majority := intact[:min(size/2+1, len(intact))]
+	return slices.DeleteFunc(s.Free(), func(n *dist.Node) bool { return slices.Contains(majority, n) }), true
+}
+
+// gather moves the harmed nodes of an order next to each other, from a position on.
+func (s *Scene) gather(order []int, from int) {
+	var harmed, others []int
+	for _, i := range order {
+		if isHarmed(s.members()[i]) {
+			harmed = append(harmed, i)
+		} else {
+			others = append(others, i)
+		}
+	}
+	copy(order, slices.Insert(others, min(from, len(others)), harmed...))
+}

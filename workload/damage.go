@@ -1,0 +1,69 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/fault"
+)
+
+// A node with damaged files is asked like any other, and its answers are checked. It only need not answer.
+
+func (w *Workload) isDamaged(n *dist.Node) bool { return w.faults.Harm(n.Name()) == fault.Damaged }
+
+// intact returns those of the nodes whose files are not damaged.
+func (w *Workload) intact(nodes []*dist.Node) []*dist.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), w.isDamaged)
+}
+
+// damaged returns the others.
+func (w *Workload) damaged(nodes []*dist.Node) []*dist.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *dist.Node) bool { return !w.isDamaged(n) })
+}
+
+// An unavailable is the error of a system that does not serve.
+type unavailable struct{ error }
+
+// excuse drops the error of a system that does not serve, if it has no intact majority to serve with.
+func (w *Workload) excuse(err error) error {
+	w.t.Helper()
+	damaged := w.damaged(w.nodes)
+	if 2*len(damaged) < len(w.nodes) || !errors.As(err, new(unavailable)) {
+		return err
+	}
+	capture.Notef(w.t, "dist: workload: the system need not serve, since the files of %s are damaged: %v", strings.Join(namesOf(damaged), ", "), err)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.excused = true
+	return nil
+}
+
+// A stateFunc asks a node how far it is, and for the hash of its data.
+type stateFunc func(context.Context, *dist.Node) (applied uint64, hash string, err error)
+
+// tolerating returns look for a comparison in which an intact node is asked first. A damaged node has some
+// time to get as far as that. If it does not, or is down, it is taken to agree.
+func (w *Workload) tolerating(look stateFunc) stateFunc {
+	var intactApplied uint64
+	var intactHash string
+	grace := min(w.patience(), w.liveness/2)
+	deadline := time.Now().Add(grace)
+	return func(ctx context.Context, n *dist.Node) (applied uint64, hash string, err error) {
+		if !w.isDamaged(n) {
+			intactApplied, intactHash, err = look(ctx, n)
+			return intactApplied, intactHash, err
+		}
+		ctx, cancel := context.WithTimeout(ctx, grace/2)
+		defer cancel()
+		applied, hash, err = look(ctx, n)
+		if (err != nil || applied != intactApplied) && (time.Now().After(deadline) || !n.Running()) {
+			return intactApplied, intactHash, nil
+		}
+		return applied, hash, err
+	}
+}
