@@ -15,6 +15,7 @@ import (
 // and from those below. See docs/architecture.md.
 var layers = []struct{ name, packages string }{
 	{"tools", "analyzer generator report report/kept report/internal/sample"},
+	{"searches", "explore internal/crash/verifier"},
 	{"schedules and workloads", "nemesis workload"},
 	{"checkers", "history internal/check internal/historyfile internal/isolation internal/isolation/simulated internal/jepsen internal/verdict"},
 	{"API", "."},
@@ -28,7 +29,7 @@ var layers = []struct{ name, packages string }{
 	{"both sides", "internal/capture internal/eventually internal/functions internal/profile internal/testinfo"},
 	{"clusters", "runtime/cluster internal/logwatch"},
 	{"engines", "runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
-	{"networks and disks", `disk disk/stores runtime/volume
+	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
 		runtime/network runtime/network/backend runtime/network/links runtime/network/namespaces`},
 	{"services", `config internal/teardown runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},

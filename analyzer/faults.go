@@ -49,11 +49,23 @@ func needsOf(fn *types.Func) fault.Need {
 	if path, ok := strings.CutSuffix(fn.Pkg().Path(), "/nemesis"); ok && isDistPath(path) && recv == nil {
 		return fault.NeedsOf("nemesis." + fn.Name())
 	}
+	if isCrashes(fn) {
+		return fault.NeedDisk
+	}
 	if recv == nil || !isDistPath(fn.Pkg().Path()) || !isHeld(recv.Type()) {
 		return 0
 	}
 	receiver := types.TypeString(recv.Type(), types.RelativeTo(fn.Pkg()))
 	return fault.NeedsOf(strings.TrimPrefix(receiver, "*") + "." + fn.Name())
+}
+
+// isCrashes reports whether fn is explore.Crashes, which records a node's disk.
+func isCrashes(fn *types.Func) bool {
+	if fn.Pkg() == nil || fn.Name() != "Crashes" || fn.Signature().Recv() != nil {
+		return false
+	}
+	path, ok := strings.CutSuffix(fn.Pkg().Path(), "/explore")
+	return ok && isDistPath(path)
 }
 
 // parts reports whether fn gets to a network fault, whatever that depends on: a

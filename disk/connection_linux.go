@@ -71,7 +71,7 @@ func (d *Disk) serve(fd, pid int, ready func()) error {
 	c.main, _ = lineage.Find(pid)
 	c.know(d.root)
 	d.power.Unlock()
-	s, err := fuse.NewServer(c, "/dev/fd/"+strconv.Itoa(fd), &fuse.MountOptions{
+	s, err := fuse.NewServer(&recorder{connection: c}, "/dev/fd/"+strconv.Itoa(fd), &fuse.MountOptions{
 		MaxWrite: maxWrite, MaxBackground: 64, DisableReadDirPlus: true, Name: "dist",
 	})
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"github.com/distkit/dist/internal/node"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/engine/process"
 )
 
 var theSession session.Session
@@ -20,9 +19,7 @@ func Load(p requirement.Plan) { theSession.Load(p) }
 
 // Main is what dist.Main does.
 func Main(m interface{ Run() int }) int {
-	if c := process.Inherited(); c != nil {
-		node.Serve(c) // does not return
-	}
+	node.Divert()
 	theSession.Begin()
 	return theSession.End(m.Run())
 }

@@ -80,15 +80,21 @@ func (r Role) Serve(serve func(socket int)) {
 // dieWithParent makes the kernel kill this process, even while it is stopped, when
 // the lifeline closes. It returns false if the lifeline has closed already.
 func dieWithParent() bool {
-	_, err := unix.FcntlInt(lifelineFD, unix.F_SETOWN, os.Getpid())
-	if err == nil {
-		_, err = unix.FcntlInt(lifelineFD, unix.F_SETSIG, int(unix.SIGKILL))
-	}
-	if err == nil {
-		unix.FcntlInt(lifelineFD, unix.F_SETFL, unix.O_ASYNC|unix.O_NONBLOCK)
-	}
+	KillOnClose(lifelineFD, os.Getpid())
 	n, _ := unix.Poll([]unix.PollFd{{Fd: lifelineFD, Events: unix.POLLIN}}, 0)
 	return n <= 0
+}
+
+// KillOnClose makes the kernel kill a process, or the group -pid, when the other end of a pipe
+// is closed from now on.
+func KillOnClose(pipe uintptr, pid int) {
+	_, err := unix.FcntlInt(pipe, unix.F_SETOWN, pid)
+	if err == nil {
+		_, err = unix.FcntlInt(pipe, unix.F_SETSIG, int(unix.SIGKILL))
+	}
+	if err == nil {
+		unix.FcntlInt(pipe, unix.F_SETFL, unix.O_ASYNC|unix.O_NONBLOCK)
+	}
 }
 
 // Call sends a request with descriptors, decodes the reply, and returns the

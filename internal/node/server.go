@@ -22,10 +22,29 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
+// A Parent is the test side, as a process that it has started sees it. [process.Child] is one.
+type Parent interface {
+	Serve(h wire.Handler, ready func(*wire.Conn)) error
+	Abandoned()
+}
+
+// Adopted is set by an init function if this process is to serve calls although no engine has
+// started it.
+var Adopted Parent
+
+// Divert returns only if this process is to run the tests.
+func Divert() {
+	if c := process.Inherited(); c != nil {
+		Serve(c)
+	} else if Adopted != nil {
+		Serve(Adopted)
+	}
+}
+
 // Serve serves the test side until it lets go of this process, and
 // exits. It does not return: what follows dist.Main in a TestMain is for the
 // test side.
-func Serve(c *process.Child) {
+func Serve(c Parent) {
 	if !flag.Parsed() {
 		parseFlags(flag.CommandLine, os.Args[1:])
 	}

@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -48,6 +49,22 @@ func LeaseOf(test string) *Lease {
 
 // Faults returns the injector of the lease's cluster.
 func (l *Lease) Faults() *fault.Injector { return private.Get(l.tenant.Lease) }
+
+// Mkdir creates a directory among the artifacts. Its name is the test's, a suffix and a number.
+func (l *Lease) Mkdir(suffix string) (string, error) {
+	if _, err := l.r.open(); err != nil {
+		return "", err
+	}
+	// The store chooses a name that is safe and free.
+	name, err := l.r.store.Write(l.tenant.Test()+suffix, nil)
+	if err == nil {
+		err = os.Remove(name)
+	}
+	if err == nil {
+		err = os.Mkdir(name, 0o700)
+	}
+	return name, err
+}
 
 // A History is the contents of a history's file.
 type History struct {

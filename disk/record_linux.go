@@ -1,0 +1,246 @@
+package disk
+
+import (
+	"errors"
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/crash/record"
+)
+
+// A recorder stands in front of a connection. While the node has it record, it logs the requests
+// that [connection.inject] sees as writes and syncs, and lets one through at a time, so that the log
+// has the order of their effects.
+type recorder struct {
+	*connection
+	flusher atomic.Uint32 // the thread whose syncs only write back mapped pages; 0: none
+	on      atomic.Bool
+
+	order sync.Mutex
+	out   *os.File
+	log   *record.Writer // nil unless on
+}
+
+// GetXAttr executes the commands of package record.
+func (r *recorder) GetXAttr(cancel <-chan struct{}, h *fuse.InHeader, attr string, dest []byte) (uint32, fuse.Status) {
+	var err error
+	switch record.Command(attr) {
+	case record.Start:
+		err = r.start()
+	case record.Stop:
+		err = r.stop()
+	case record.Acknowledge:
+		r.mark(record.Ack)
+	case record.BeginFlush:
+		r.flusher.Store(h.Pid)
+		r.mark(record.Flushing)
+	case record.EndFlush:
+		r.flusher.Store(0)
+		r.mark(record.Flushed)
+	default:
+		return r.connection.GetXAttr(cancel, h, attr, dest)
+	}
+	if err != nil {
+		return uint32(copy(dest, err.Error())), fuse.OK
+	}
+	return 0, fuse.OK
+}
+
+func (r *recorder) start() (err error) {
+	r.order.Lock()
+	defer r.order.Unlock()
+	if r.log != nil {
+		return errors.New("the disk is being recorded already")
+	}
+	if r.out, err = os.OpenFile(record.Path(r.d.dir), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600); err != nil {
+		return err
+	}
+	r.on.Store(true)
+	r.d.Sync()
+	r.log = record.NewWriter(r.out)
+	r.snapshot()
+	return nil
+}
+
+func (r *recorder) stop() error {
+	r.order.Lock()
+	defer r.order.Unlock()
+	if r.log == nil {
+		return errors.New("the disk is not being recorded")
+	}
+	r.snapshot()
+	err := errors.Join(r.log.Flush(), r.out.Close())
+	r.log = nil
+	r.on.Store(false)
+	return err
+}
+
+func (r *recorder) snapshot() {
+	r.log.Fail(record.Snapshot(r.d.dir, r.log.Add))
+	r.log.Add(record.Op{Kind: record.End})
+}
+
+func (r *recorder) mark(kind record.Kind) {
+	r.do(func() fuse.Status { return fuse.OK }, func() { r.log.Add(record.Op{Kind: kind}) })
+}
+
+// do executes a request. While recording, it then calls log if the request has succeeded.
+func (r *recorder) do(request func() fuse.Status, log func()) fuse.Status {
+	if !r.on.Load() {
+		return request()
+	}
+	r.order.Lock()
+	defer r.order.Unlock()
+	status := request()
+	switch {
+	case r.log == nil:
+	case status.Ok():
+		log()
+	default:
+		r.log.Add(record.Op{Kind: record.Other})
+	}
+	return status
+}
+
+func (r *recorder) ino(id uint64) uint64 { return r.at(id).key.ino }
+
+// describe returns an op of a kind, with the present attributes of an inode.
+func (r *recorder) describe(kind record.Kind, id uint64) (op record.Op) {
+	n := r.at(id)
+	r.log.Fail(r.d.with(func() (err error) {
+		op, err = record.DescribeOpen(n.fd)
+		return err
+	}, n))
+	op.Kind = kind
+	return op
+}
+
+// named logs the new name of an inode.
+func (r *recorder) named(kind record.Kind, dir uint64, name string, out *fuse.EntryOut) {
+	op := r.describe(kind, out.NodeId)
+	op.Dir, op.Name = r.ino(dir), name
+	r.log.Add(op)
+}
+
+func (r *recorder) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, out *fuse.CreateOut) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.Create(cancel, in, name, out) },
+		func() { r.named(record.Create, in.NodeId, name, &out.EntryOut) })
+}
+
+func (r *recorder) Tmpfile(cancel <-chan struct{}, in *fuse.CreateIn, out *fuse.CreateOut) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.Tmpfile(cancel, in, out) },
+		func() { r.named(record.Create, in.NodeId, "", &out.EntryOut) })
+}
+
+func (r *recorder) Mknod(cancel <-chan struct{}, in *fuse.MknodIn, name string, out *fuse.EntryOut) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.Mknod(cancel, in, name, out) },
+		func() { r.named(record.Create, in.NodeId, name, out) })
+}
+
+func (r *recorder) Mkdir(cancel <-chan struct{}, in *fuse.MkdirIn, name string, out *fuse.EntryOut) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.Mkdir(cancel, in, name, out) },
+		func() { r.named(record.Create, in.NodeId, name, out) })
+}
+
+func (r *recorder) Symlink(cancel <-chan struct{}, h *fuse.InHeader, to, name string, out *fuse.EntryOut) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.Symlink(cancel, h, to, name, out) },
+		func() { r.named(record.Create, h.NodeId, name, out) })
+}
+
+func (r *recorder) Link(cancel <-chan struct{}, in *fuse.LinkIn, name string, out *fuse.EntryOut) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.Link(cancel, in, name, out) },
+		func() { r.named(record.Link, in.NodeId, name, out) })
+}
+
+func (r *recorder) Unlink(cancel <-chan struct{}, h *fuse.InHeader, name string) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.Unlink(cancel, h, name) },
+		func() { r.log.Add(record.Op{Kind: record.Remove, Dir: r.ino(h.NodeId), Name: name}) })
+}
+
+func (r *recorder) Rmdir(cancel <-chan struct{}, h *fuse.InHeader, name string) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.Rmdir(cancel, h, name) },
+		func() { r.log.Add(record.Op{Kind: record.Remove, Dir: r.ino(h.NodeId), Name: name}) })
+}
+
+func (r *recorder) Rename(cancel <-chan struct{}, in *fuse.RenameIn, old, name string) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.Rename(cancel, in, old, name) }, func() {
+		op := record.Op{Kind: record.Rename, Dir: r.ino(in.NodeId), Name: old, NewDir: r.ino(in.Newdir), NewName: name}
+		if in.Flags&unix.RENAME_EXCHANGE != 0 {
+			op.Kind = record.Exchange
+		}
+		r.log.Add(op)
+	})
+}
+
+func (r *recorder) SetXAttr(cancel <-chan struct{}, in *fuse.SetXAttrIn, attr string, data []byte) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.SetXAttr(cancel, in, attr, data) },
+		func() { r.log.Add(r.describe(record.SetMeta, in.NodeId)) })
+}
+
+func (r *recorder) RemoveXAttr(cancel <-chan struct{}, h *fuse.InHeader, attr string) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.RemoveXAttr(cancel, h, attr) },
+		func() { r.log.Add(r.describe(record.SetMeta, h.NodeId)) })
+}
+
+func (r *recorder) SetAttr(cancel <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.SetAttr(cancel, in, out) }, func() {
+		op := r.describe(record.Other, in.NodeId)
+		meta, resize := in.Valid&(fuse.FATTR_MODE|fuse.FATTR_UID|fuse.FATTR_GID) != 0, in.Valid&fuse.FATTR_SIZE != 0
+		if meta {
+			op.Kind = record.SetMeta
+		}
+		if meta || !resize {
+			r.log.Add(op)
+		}
+		if resize {
+			op.Kind, op.Joined, op.Open = record.Truncate, meta, in.Valid&fuse.FATTR_FH != 0
+			r.log.Add(op)
+		}
+	})
+}
+
+func (r *recorder) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (n uint32, status fuse.Status) {
+	status = r.do(func() (status fuse.Status) {
+		n, status = r.connection.Write(cancel, in, data)
+		return status
+	}, func() {
+		op := r.describe(record.Write, in.NodeId)
+		op.Off, op.Data, op.Mapped = int64(in.Offset), data, in.WriteFlags&fuse.WRITE_CACHE != 0
+		r.log.Add(op)
+	})
+	return n, status
+}
+
+func (r *recorder) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.Status {
+	return r.do(func() fuse.Status { return r.connection.Fallocate(cancel, in) }, func() {
+		op := r.describe(record.Allocate, in.NodeId)
+		op.Off, op.Size = int64(in.Offset), 0
+		if in.Mode&clearingModes != 0 {
+			op.Len = int64(in.Length)
+		}
+		if in.Mode&unix.FALLOC_FL_KEEP_SIZE == 0 {
+			op.Size = int64(in.Offset + in.Length)
+		}
+		r.log.Add(op)
+	})
+}
+
+func (r *recorder) Fsync(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
+	if flusher := r.flusher.Load(); flusher != 0 && flusher == in.Pid {
+		return fuse.OK
+	}
+	f := r.file(in.Fh)
+	f.mu.Lock()
+	s := f.syncing[in.Pid]
+	f.mu.Unlock()
+	return r.do(func() fuse.Status { return r.connection.Fsync(cancel, in) },
+		func() { r.log.Add(record.Op{Kind: record.Sync, File: f.n.key.ino, Off: s.off, Len: s.end - s.off}) })
+}
+
+func (r *recorder) FsyncDir(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
+	return r.Fsync(cancel, in)
+}

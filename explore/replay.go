@@ -1,0 +1,134 @@
+package explore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/distkit/dist/internal/crash"
+	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+// envCrash names a kept state, which is then verified in place of the sweep that it came from. The
+// directory is kept, rather than its place in the record, because few stores write the same bytes twice.
+const envCrash = "DIST_CRASH"
+
+// A keptState is what it takes, besides the directory, to verify a state again.
+type keptState struct {
+	Test  string
+	Call  int
+	Dir   string // where fill had it
+	Acked []string
+}
+
+func stateIn(kept string) string { return filepath.Join(kept, "dir") }
+func aboutIn(kept string) string { return filepath.Join(kept, "state.cbor") }
+
+// keep saves a state among the test's artifacts.
+func (s *sweep) keep(f failure, explanation string) (kept string, err error) {
+	lease := recording.LeaseOf(s.t.Name())
+	if lease == nil {
+		return "", errors.New(`keep is "never" in [artifacts]`)
+	}
+	if kept, err = lease.Mkdir(".crash"); err != nil {
+		return "", err
+	}
+	if kept, err = filepath.Abs(kept); err != nil {
+		return "", err
+	}
+	about, err := wire.Marshal(keptState{s.t.Name(), s.call, s.node.Identity.Dir, s.keys[:f.state.Acks]})
+	text := strings.Join([]string{f.Symptom, f.Detail, explanation, "output:", f.Output}, "\n")
+	return kept, cmp.Or(err,
+		s.timeline.Tree(f.state).Write(stateIn(kept)),
+		os.WriteFile(aboutIn(kept), about, 0o600),
+		os.WriteFile(filepath.Join(kept, "failure.txt"), []byte(text), 0o600))
+}
+
+// replay verifies the state that envCrash names, if that came from this call.
+func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
+	s.t.Helper()
+	kept := os.Getenv(envCrash)
+	if kept == "" {
+		return false, nil
+	}
+	var k keptState
+	about, err := os.ReadFile(aboutIn(kept))
+	if err == nil {
+		k, err = wire.Unmarshal[keptState](about)
+	}
+	if err != nil {
+		return false, fmt.Errorf("%s does not name a kept crash state: %w: copy the command from a failure, or unset it", envCrash, err)
+	}
+	if k.Test != s.t.Name() || k.Call != s.call {
+		return false, nil
+	}
+	tree, err := crash.Read(stateIn(kept))
+	if err != nil {
+		return false, fmt.Errorf("read the state of %s: %w", envCrash, err)
+	}
+	if tree.Mentions(k.Dir) {
+		s.t.Logf("explore: the state contains its former path, %s, and is now at %s: the store may behave differently", k.Dir, s.node.Identity.Dir)
+	}
+	s.timeout = firstTimeout
+	r, err := s.verifyTree(ctx, tree, k.Acked)
+	if err != nil {
+		return true, cmp.Or(context.Cause(ctx), err)
+	}
+	if r.Output != "" {
+		s.t.Logf("explore: output of %s:\n%s", s.name(), r.Output)
+	}
+	if r.Symptom != "" {
+		s.t.Errorf("explore: %s fails on the kept state, with %s: %s", s.name(), count(len(k.Acked), "Ack"), strings.TrimSpace(r.Symptom+"\n"+r.Detail))
+	} else {
+		s.t.Logf("explore: %s passes on the kept state; unset %s to verify the others", s.name(), envCrash)
+	}
+	return true, nil
+}
+
+// calls counts the calls of Crashes in each running test, by its name.
+var calls = struct {
+	sync.Mutex
+	of map[string]int
+}{of: make(map[string]int)}
+
+func countCall(t testing.TB) int {
+	calls.Lock()
+	defer calls.Unlock()
+	name := t.Name()
+	t.Cleanup(func() {
+		calls.Lock()
+		defer calls.Unlock()
+		delete(calls.of, name)
+	})
+	calls.of[name]++
+	return calls.of[name]
+}
+
+// goTest returns the command that runs only this test.
+func goTest(t testing.TB) string {
+	parts := strings.Split(t.Name(), "/")
+	for i, part := range parts {
+		parts[i] = "^" + regexp.QuoteMeta(part) + "$"
+	}
+	command, pkg := "go test -v", "."
+	if info, ok := debug.ReadBuildInfo(); ok {
+		pkg = cmp.Or(strings.TrimSuffix(info.Path, ".test"), pkg)
+		for _, setting := range info.Settings {
+			if setting.Key == "-tags" || setting.Key == "-race" {
+				command += " " + setting.Key + "=" + setting.Value
+			}
+		}
+	}
+	return command + " -run " + shellQuote(strings.Join(parts, "/")) + " " + pkg
+}
+
+func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }

@@ -1,0 +1,182 @@
+package explore
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+
+	"github.com/distkit/dist/internal/crash"
+	"github.com/distkit/dist/internal/crash/verifier"
+)
+
+// A failure is a state on which verify has failed.
+type failure struct {
+	index int // among the states: 0 is the intact directory, and simple models come first
+	state crash.State
+	verifier.Result
+}
+
+// A group is the failures with one symptom.
+type group struct {
+	example failure // the one with the lowest index
+	states  int
+	crashes map[crash.Crash]bool
+}
+
+type groups struct {
+	bySymptom map[string]*group
+	states    int
+}
+
+func (all *groups) add(symptom string, f failure) {
+	g := all.bySymptom[symptom]
+	if g == nil {
+		if g = (&group{example: f, crashes: make(map[crash.Crash]bool)}); all.bySymptom == nil {
+			all.bySymptom = make(map[string]*group)
+		}
+		all.bySymptom[symptom] = g
+	}
+	if f.index < g.example.index {
+		g.example = f
+	}
+	all.states++
+	g.states++
+	for _, c := range f.state.Crashes {
+		g.crashes[c] = true
+	}
+}
+
+var (
+	quoted   = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`"(\\.|[^"\\])*"|\[[^][]*\]`) })
+	repeated = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`_(\W+_)+`) })
+	word     = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[^\s,:;=(){}']+`) })
+)
+
+// normalize removes from a symptom what differs between states with the same bug: paths, numbers,
+// keys, quotations and lists. Of errors that were joined, the first counts.
+func (s *sweep) normalize(symptom string) string {
+	if s.isKey == nil {
+		s.isKey = make(map[string]bool)
+		for _, key := range s.keys {
+			s.isKey[key] = true
+		}
+	}
+	line, _, _ := strings.Cut(strings.ReplaceAll(symptom, s.node.Identity.Dir, "/"), "\n")
+	line = word().ReplaceAllStringFunc(quoted().ReplaceAllString(line, "_"), func(w string) string {
+		if s.isKey[w] || strings.ContainsFunc(w, func(r rune) bool { return r == '/' || unicode.IsDigit(r) }) {
+			return "_"
+		}
+		return w
+	})
+	return repeated().ReplaceAllString(line, "_")
+}
+
+// How much of the failures is shown.
+const (
+	maxGroups          = 10
+	maxOperationsShown = 8
+	maxLines           = 16
+	maxLine            = 300 // characters
+)
+
+// report fails the test for each symptom, and returns the number of failed states.
+func (s *sweep) report() int {
+	s.t.Helper()
+	all := slices.SortedFunc(maps.Values(s.groups.bySymptom), func(a, b *group) int { return cmp.Compare(a.example.index, b.example.index) })
+	for i, g := range all {
+		if i == maxGroups {
+			var rest []string
+			for _, g := range all[i:] {
+				rest = append(rest, s.headline(g))
+			}
+			s.t.Errorf("%s", excerpt(strings.Join(rest, "\n"), ""))
+			break
+		}
+		s.t.Errorf("%s\n%s", s.headline(g), s.explain(g.example))
+	}
+	return s.groups.states
+}
+
+// headline has a fixed form, which docs/crashes.md gives.
+func (s *sweep) headline(g *group) string {
+	points := make(map[int]bool)
+	var byModel [crash.Models]int
+	for c := range g.crashes {
+		points[c.Point] = true
+		byModel[c.Model]++
+	}
+	var models []string
+	for m, n := range byModel {
+		if n > 0 {
+			models = append(models, fmt.Sprintf("%v %d", crash.Model(m), n))
+		}
+	}
+	where := ""
+	if g.example.index == 0 {
+		where = "even without a crash, and "
+	}
+	symptom, _, _ := strings.Cut(g.example.Symptom, "\n")
+	return fmt.Sprintf("explore: %s fails %son %s at %d of %d crash points (%s): %s", s.name(), where,
+		count(g.states, "state"), len(points), s.timeline.Points(), strings.Join(models, ", "), excerpt(symptom, ""))
+}
+
+func (s *sweep) explain(f failure) string {
+	var b strings.Builder
+	if f.index == 0 {
+		b.WriteString("It fails on the directory as fill left it, with nothing lost. Either verify is wrong, or acknowledged writes never left the process.\n")
+	}
+	fmt.Fprintf(&b, "for example at point %d, with %s, by model %v: %s\n", f.state.Point, count(f.state.Acks, "Ack"), f.state.Model, f.state.Model.Explain())
+	before, next := s.timeline.Around(f.state, maxOperationsShown, s.keys)
+	for _, line := range before {
+		fmt.Fprintf(&b, "  %s\n", line)
+	}
+	b.WriteString("  ----  crash\n")
+	if next != "" {
+		fmt.Fprintf(&b, "  %s\n", next)
+	}
+	fmt.Fprintln(&b, s.timeline.Lost(f.state))
+	if text := details(f.Result); text != "" {
+		fmt.Fprintln(&b, text)
+	}
+	if kept, err := s.keep(f, b.String()); err != nil {
+		fmt.Fprintf(&b, "the directory was not kept: %v\nrun the sweep again: DIST_SEED=%d %s", err, s.seed, goTest(s.t))
+	} else {
+		fmt.Fprintf(&b, "kept: %s\nverify it again: %s=%s %s", stateIn(kept), envCrash, shellQuote(kept), goTest(s.t))
+	}
+	return b.String()
+}
+
+// details is what a result has beyond the first line of its symptom.
+func details(r verifier.Result) string {
+	_, more, _ := strings.Cut(r.Symptom, "\n")
+	return excerpt(strings.TrimSpace(more+"\n"+r.Detail), "  | ")
+}
+
+// excerpt cuts a text to what fits into a report, and indents it.
+func excerpt(text, indent string) string {
+	var lines []string
+	for line := range strings.Lines(text) {
+		if len(lines) == maxLines {
+			lines = append(lines, indent+"…")
+			break
+		}
+		line = strings.TrimSuffix(line, "\n")
+		if cut := fmt.Sprintf("%.*s", maxLine, line); cut != line {
+			line = cut + "…"
+		}
+		lines = append(lines, indent+line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

@@ -1,0 +1,166 @@
+package explore
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/crash"
+	"github.com/distkit/dist/internal/crash/verifier"
+)
+
+// A sweep is one call of Crashes.
+type sweep struct {
+	t      testing.TB
+	call   int    // which one of the test, from 1
+	verify string // its name in the table of functions
+	seed   uint64
+	began  time.Time
+
+	node     verifier.Node
+	keys     []string
+	timeline *crash.Timeline
+	scratch  string // the directory for the states that are being verified
+	dirs     atomic.Int64
+
+	mu       sync.Mutex
+	timeout  time.Duration // of verify
+	verified int
+	groups   groups
+	isKey    map[string]bool // made by the first failure
+}
+
+// The time that verify may compute and sleep. These are variables for tests.
+var (
+	firstTimeout = 30 * time.Second // for the intact directory
+	minTimeout   = 10 * time.Second // for the others, or slowdown times what that one took
+	hungTimeout  = time.Second      // in its place after a hang: the test has failed, and more are likely
+)
+
+const slowdown = 20
+
+// progressEvery is how often a sweep says how far it is.
+var progressEvery = 5 * time.Second
+
+// run verifies all states, and reports.
+func (s *sweep) run(ctx context.Context) error {
+	s.t.Helper()
+	states, err := s.timeline.States(ctx, s.seed)
+	if err != nil {
+		return fmt.Errorf("no state was verified: %w", context.Cause(ctx))
+	}
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		s.verifyAll(ctx, abort, states)
+	}()
+	s.showProgress(done, len(states))
+	failed := s.report()
+	summary := fmt.Sprintf("%d of %s at %s (%s, %s), in %v", s.verified, count(len(states), "state"), count(s.timeline.Points(), "crash point"),
+		count(s.timeline.Operations, "file operation"), count(s.timeline.Acks, "Ack"), time.Since(s.began).Round(time.Millisecond))
+	if s.verified < len(states) {
+		return fmt.Errorf("incomplete: verified only %s: %w", summary, context.Cause(ctx))
+	}
+	s.t.Logf("explore: verified %s; %d failed", summary, failed)
+	return nil
+}
+
+// verifyAll begins with the intact directory, which shows how long verify takes.
+func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash.State) {
+	s.timeout = firstTimeout
+	var usual time.Duration
+	try := func(i int) {
+		r, err := s.verifyTree(ctx, s.timeline.Tree(states[i]), s.keys[:states[i].Acks])
+		if err != nil {
+			abort(err)
+			return
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if i == 0 && !r.Hung {
+			usual = r.Took
+			s.timeout = max(minTimeout, slowdown*usual)
+		}
+		if r.Hung {
+			s.timeout = max(hungTimeout, slowdown*usual)
+		}
+		if s.verified++; r.Symptom != "" {
+			s.groups.add(s.normalize(r.Symptom), failure{i, states[i], r})
+		}
+	}
+	try(0)
+	var (
+		next atomic.Int64
+		wg   sync.WaitGroup
+	)
+	for range runtime.GOMAXPROCS(0) {
+		wg.Go(func() {
+			for i := int(next.Add(1)); i < len(states) && ctx.Err() == nil; i = int(next.Add(1)) {
+				try(i)
+			}
+		})
+	}
+	wg.Wait()
+}
+
+func (s *sweep) verifyTree(ctx context.Context, tree crash.Tree, acked []string) (verifier.Result, error) {
+	dir := filepath.Join(s.scratch, strconv.FormatInt(s.dirs.Add(1), 10))
+	defer removeAll(dir)
+	if err := tree.Write(dir); err != nil {
+		return verifier.Result{}, fmt.Errorf("build a crash state: %w", err)
+	}
+	s.mu.Lock()
+	job := verifier.Job{Node: &s.node, State: dir, Function: s.verify, Acked: acked, Timeout: s.timeout}
+	s.mu.Unlock()
+	return verifier.Run(ctx, job)
+}
+
+// showProgress returns when done is closed.
+func (s *sweep) showProgress(done <-chan struct{}, total int) {
+	s.t.Helper()
+	ticker, began := time.NewTicker(progressEvery), time.Now()
+	defer ticker.Stop()
+	for {
+		select {
+		case <-done:
+			return
+		case <-ticker.C:
+		}
+		s.mu.Lock()
+		text := fmt.Sprintf("explore: %s: %d of %d states verified, %d failed", s.t.Name(), s.verified, total, s.groups.states)
+		if s.verified > 0 {
+			left := time.Since(began) / time.Duration(s.verified) * time.Duration(total-s.verified)
+			text += fmt.Sprintf("; about %v to go", left.Round(time.Second))
+		}
+		s.mu.Unlock()
+		if testing.Verbose() {
+			s.t.Logf("%s", text)
+		} else { // the log would appear only in the end
+			fmt.Fprintln(os.Stderr, text)
+		}
+	}
+}
+
+// removeAll also removes directories that their owner may not write.
+func removeAll(dir string) {
+	if os.RemoveAll(dir) == nil {
+		return
+	}
+	filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.IsDir() {
+			os.Chmod(path, 0o700)
+		}
+		return nil
+	})
+	os.RemoveAll(dir)
+}

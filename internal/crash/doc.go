@@ -1,0 +1,9 @@
+// Package crash builds the directories that a crash can leave from a record of file operations, as
+// ALICE does (Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014).
+//
+// [New] replays the record once and keeps every version of each file and directory. After that any
+// state costs time in proportion to its size, not to the length of the record. All of it is pure,
+// apart from [Tree.Write] and [Read].
+//
+// What is durable follows the rules of package disk. A [Model] says what else survives.
+package crash

@@ -1,0 +1,82 @@
+package crash
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/distkit/dist/internal/crash/record"
+	"github.com/distkit/dist/runtime/volume"
+)
+
+// Around describes the last n file operations and acknowledgements before a state's crash, and the
+// file operation that would have come next ("" if none). Operations are numbered from 1. keys are
+// those of all acknowledgements.
+func (t *Timeline) Around(s State, n int, keys []string) (before []string, next string) {
+	pos := t.points[s.Point-1].pos
+	operations, acks := 0, 0
+	for i, step := range t.steps {
+		var line string
+		switch {
+		case step.Kind == record.Ack:
+			line = fmt.Sprintf("      Ack %.60q", keys[acks])
+			acks++
+		case step.Kind > record.Ack:
+			continue
+		default:
+			if !step.Joined {
+				operations++
+			}
+			if line = fmt.Sprintf("%4d  %s", operations, step.text); i >= pos {
+				return before, line
+			}
+		}
+		if i < pos {
+			before = append(before[max(0, len(before)-n+1):], line)
+		}
+	}
+	return before, ""
+}
+
+// Lost returns what a state lacks of the operations before its crash.
+func (t *Timeline) Lost(s State) (lost volume.Lost) {
+	tree, journal := t.tree(s)
+	pos := t.points[s.Point-1].pos
+	for _, i := range t.namesBetween(journal, pos) {
+		lost.Names = append(lost.Names, t.steps[i].text)
+	}
+	for _, e := range tree {
+		written := e.inode.versions.at(pos).current
+		if !e.is(record.TypeRegular) || e.link != "" || e.content.equal(written) {
+			continue
+		}
+		var n int64
+		for _, number := range diff(e.content, written) {
+			// What is still the same at the start of a block was only appended to.
+			has, want := e.content.block(number).bytes(), written.block(number).bytes()
+			start, end := number*blockSize, min((number+1)*blockSize, written.size)
+			if bytes.HasPrefix(want, has) && e.content.size < end {
+				start = max(start, e.content.size)
+			}
+			n += max(0, end-start)
+		}
+		if n > 0 {
+			lost.Files = append(lost.Files, volume.LostFile{Name: e.path, Bytes: n})
+		} else {
+			lost.Names = append(lost.Names, "size of "+e.path)
+		}
+	}
+	return lost
+}
+
+// Mentions reports whether a file or a symbolic link contains a text within one block.
+func (tree Tree) Mentions(text string) bool {
+	return slices.ContainsFunc(tree, func(e entry) bool {
+		for _, b := range e.content.blocks(0) {
+			if bytes.Contains(b.data, []byte(text)) {
+				return true
+			}
+		}
+		return bytes.Contains([]byte(e.inode.target), []byte(text))
+	})
+}

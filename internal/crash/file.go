@@ -1,0 +1,180 @@
+package crash
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/distkit/dist/internal/crash/record"
+)
+
+// A file is all versions of a regular file's data.
+type file struct {
+	versions history[version]
+	resizes  []resize // ascending
+	blank    bool     // it has been neither changed nor synced since it was created
+}
+
+// A version is a file after an op.
+type version struct {
+	current, durable content
+	synced           int // the index of the version that the last sync made
+}
+
+// A resize is a Truncate or an Allocate. A journal has these, so they are never reordered.
+type resize struct {
+	version int
+	op      *record.Op
+}
+
+func (r resize) apply(c content) content {
+	if r.op.Kind == record.Truncate {
+		return c.truncate(r.op.Size)
+	}
+	c.size = max(c.size, r.op.Size)
+	return c.zero(r.op.Off, r.op.Off+r.op.Len)
+}
+
+// keeps returns the offset below which it leaves the data alone.
+func (r resize) keeps() int64 {
+	switch {
+	case r.op.Kind == record.Truncate:
+		return r.op.Size
+	case r.op.Len > 0:
+		return r.op.Off
+	}
+	return math.MaxInt64
+}
+
+// resizesAfter returns those that made a version after the one with an index.
+func (f *file) resizesAfter(version int) []resize {
+	i, _ := slices.BinarySearchFunc(f.resizes, version+1, func(r resize, v int) int { return r.version - v })
+	return f.resizes[i:]
+}
+
+// apply adds the version that an op leaves, which is visible from pos on. At position 0, the
+// snapshot, everything is durable.
+func (f *file) apply(pos int, op *record.Op) {
+	v, next := f.versions.last(), len(f.versions)
+	durable := pos == 0
+	switch op.Kind {
+	case record.Write:
+		v.current = v.current.write(op.Off, op.Data)
+	case record.Truncate, record.Allocate:
+		if op.Kind == record.Truncate && op.Size == v.current.size {
+			return
+		}
+		r := resize{next, op}
+		v.current = r.apply(v.current)
+		if durable = durable || f.blank && (op.Open || op.Kind == record.Allocate); !durable {
+			f.resizes = append(f.resizes, r)
+		}
+	case record.Sync:
+		if durable = op.Len == 0; !durable {
+			v.durable, v.synced = f.syncSpan(v, op.Off, op.Off+op.Len), next
+		}
+	}
+	if op.Kind != record.Sync {
+		v.current.time = op.Time
+	}
+	if durable {
+		v.durable, v.synced = v.current, next
+	}
+	if pos == 0 {
+		v.synced = 0
+	}
+	f.blank = false
+	f.versions.set(pos, v)
+}
+
+// syncSpan returns what is durable after a write with O_SYNC: its blocks, the size that it takes to
+// read them, and earlier resizes.
+func (f *file) syncSpan(v version, off, end int64) content {
+	c := v.durable
+	for _, r := range f.resizesAfter(v.synced) {
+		c = r.apply(c)
+	}
+	var p patch
+	for number := off / blockSize; number*blockSize < end; number++ {
+		p = append(p, replacement{number, v.current.block(number)})
+		c.size = max(c.size, min((number+1)*blockSize, v.current.size))
+	}
+	c.time = v.current.time
+	return c.with(p)
+}
+
+// reorder draws what a disk may have of the file at a position. Appends and resizes go through the
+// journal, so a prefix of them survives, and none from the position journal on. Each overwritten
+// block is independent of that.
+func (f *file) reorder(pos, journal int, r *rand.Rand) content {
+	now := f.versions.index(pos)
+	v := f.versions[now].value
+	// The index before the last sync stands for what is durable. After fsync, that is the same.
+	oldest := v.synced - 1
+	if f.versions[v.synced].value.current.equal(v.durable) {
+		oldest++
+	}
+	if oldest == now {
+		return v.durable
+	}
+	at := func(i int) content {
+		if i < v.synced {
+			return v.durable
+		}
+		return f.versions[i].value.current
+	}
+	cut := between(r, oldest, max(oldest, f.versions.index(journal)))
+	newest := now
+	if later := f.resizesAfter(max(cut, v.synced)); len(later) > 0 {
+		newest = min(now, later[0].version-1)
+	}
+	old, fresh := between(r, oldest, cut), between(r, cut, newest)
+
+	c := at(cut)
+	size := c.size
+	stable := at(old).size // below it, there have only been overwrites between old and cut
+	appended := cut > v.synced
+	for _, z := range f.resizesAfter(max(min(old, cut-1), v.synced)) {
+		if z.version > cut {
+			break
+		}
+		if z.version > old {
+			stable = min(stable, z.keeps())
+		}
+		appended = appended && z.version != cut
+	}
+	if appended && r.IntN(2) == 0 {
+		if first, n := tears(at(cut-1).size, size); n > 0 {
+			size = first + r.Int64N(n)*sectorSize
+		}
+	}
+	mix := func(other content, below int64) {
+		var p patch
+		for _, number := range diff(at(cut), other) {
+			if min((number+1)*blockSize, size) <= below && r.IntN(2) == 0 {
+				p = append(p, replacement{number, other.block(number)})
+			}
+		}
+		c = c.with(p)
+	}
+	mix(at(old), stable)
+	mix(at(fresh), size)
+	return c.truncate(size)
+}
+
+// between draws a number from lo to hi. It favors the ends, which a long range would rarely give.
+func between(r *rand.Rand, lo, hi int) int {
+	switch r.IntN(4) {
+	case 0:
+		return lo
+	case 1:
+		return hi
+	}
+	return lo + r.IntN(hi-lo+1)
+}
+
+// tears returns the first of the n sector boundaries strictly between two offsets.
+func tears(off, end int64) (first, n int64) {
+	first = (off/sectorSize + 1) * sectorSize
+	return first, max(0, (end-1)/sectorSize-off/sectorSize)
+}

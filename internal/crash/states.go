@@ -1,0 +1,200 @@
+package crash
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/distkit/dist/internal/crash/record"
+)
+
+// A Model says what survives a crash. The later ones assume more about the disk.
+type Model int
+
+// The models.
+const (
+	Kill    Model = iota // everything
+	Power                // only what is durable
+	Names                // all changes of names, and only durable data
+	Torn                 // everything but the last sectors of the last write
+	Reorder              // by seed, what ext4 could have written meanwhile
+	Models               // how many there are
+)
+
+func (m Model) String() string { return [...]string{"kill", "power", "names", "torn", "reorder"}[m] }
+
+// Explain says what the crash is.
+func (m Model) Explain() string {
+	return [...]string{
+		"the process is killed, and all that it wrote survives",
+		"a power failure that loses everything unsynced",
+		"a power failure that keeps all names and no unsynced data",
+		"a power failure that tears the last write at a sector boundary",
+		"a power failure that keeps some of the unsynced names and data",
+	}[m]
+}
+
+// A Crash is a model at a point. Points count from 1: there is one before each file operation, one
+// after each acknowledgement, and one at the end.
+type Crash struct {
+	Point int
+	Model Model
+}
+
+// A State is a directory that crashes leave.
+type State struct {
+	Crash           // the one of Crashes with the first model
+	Acks    int     // the most acknowledgements that any crash with this directory has seen
+	Crashes []Crash // all that have seen so many, one for each point
+
+	keep int64  // Torn: the bytes of the write that survive
+	seed uint64 // Reorder; 0: everything survives
+}
+
+const (
+	reorders = 4  // new states that are drawn at each point
+	draws    = 32 // attempts to find them
+)
+
+// Points returns the number of crash points.
+func (t *Timeline) Points() int { return len(t.points) }
+
+// Final returns the state at the end, with nothing lost.
+func (t *Timeline) Final() State {
+	c := Crash{len(t.points), Kill}
+	return State{Crash: c, Acks: t.Acks, Crashes: []Crash{c}}
+}
+
+// States returns the distinct states of all points. The first has the directory of Final, and the
+// others follow by model and then by point. It fails only if ctx ends.
+func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
+	var states []State
+	known := make(map[uint64]int)
+	// add reports whether the directory is new.
+	add := func(s State) bool {
+		hash := t.Tree(s).hash()
+		i, ok := known[hash]
+		if !ok {
+			i, known[hash], states = len(states), len(states), append(states, s)
+		}
+		old := &states[i]
+		if s.Acks > old.Acks {
+			*old = s
+		}
+		if n := len(old.Crashes); n == 0 || old.Crashes[n-1].Point != s.Point {
+			old.Crashes = append(old.Crashes, s.Crash)
+		} else {
+			old.Crashes[n-1].Model = min(old.Crashes[n-1].Model, s.Model)
+		}
+		if s.Model < old.Model {
+			old.Crash, old.keep, old.seed = s.Crash, s.keep, s.seed
+		}
+		return !ok
+	}
+	for i, p := range t.points {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		state := func(m Model) State { return State{Crash: Crash{i + 1, m}, Acks: p.acks} }
+		if p.late {
+			add(state(Reorder)) // a power failure can leave what the record has, a kill cannot
+		} else {
+			add(state(Kill))
+		}
+		add(state(Power))
+		add(state(Names))
+		if !t.unsynced(p.pos) {
+			continue
+		}
+		r := rand.New(rand.NewPCG(seed, uint64(i)))
+		if w := t.lastWrite(p.pos); w != nil {
+			if first, n := tears(w.Off, w.Off+int64(len(w.Data))); n > 0 {
+				for _, sector := range []int64{0, n - 1, r.Int64N(n)} {
+					s := state(Torn)
+					s.keep = first + sector*sectorSize - w.Off
+					add(s)
+				}
+			}
+		}
+		for try, found := 0, 0; try < draws && found < reorders; try++ {
+			s := state(Reorder)
+			if s.seed = r.Uint64() | 1; add(s) {
+				found++
+			}
+		}
+	}
+	final := known[t.Tree(t.Final()).hash()]
+	states[0], states[final] = states[final], states[0]
+	for i := range states {
+		// Chance finds again, at other points, what a simpler model has found.
+		if s := &states[i]; s.Model != Reorder {
+			s.Crashes = slices.DeleteFunc(s.Crashes, func(c Crash) bool { return c.Model == Reorder })
+		}
+	}
+	slices.SortStableFunc(states[1:], func(a, b State) int { return cmp.Or(cmp.Compare(a.Model, b.Model), cmp.Compare(a.Point, b.Point)) })
+	return states, nil
+}
+
+// lastWrite returns the op just before a position, if that is a write.
+func (t *Timeline) lastWrite(pos int) *step {
+	if pos == 0 || t.steps[pos-1].Kind != record.Write {
+		return nil
+	}
+	return &t.steps[pos-1]
+}
+
+// namesBetween returns the indexes of the changes of names from one position up to another.
+func (t *Timeline) namesBetween(from, to int) []int {
+	i, _ := slices.BinarySearch(t.names, from)
+	j, _ := slices.BinarySearch(t.names, to)
+	return t.names[i:j]
+}
+
+// unsynced reports whether a power failure has anything to choose at a position.
+func (t *Timeline) unsynced(pos int) bool {
+	dirty := len(t.namesBetween(t.commits.at(pos), pos)) > 0
+	t.build(pos, func(n *inode) content {
+		i := n.versions.index(pos)
+		v := n.versions[i].value
+		dirty = dirty || v.synced != i || !v.current.equal(v.durable)
+		return v.current
+	})
+	return dirty
+}
+
+// Tree builds the directory of a state.
+func (t *Timeline) Tree(s State) Tree {
+	tree, _ := t.tree(s)
+	return tree
+}
+
+// tree also returns the position up to which changes of names have survived.
+func (t *Timeline) tree(s State) (_ Tree, journal int) {
+	pos := t.points[s.Point-1].pos
+	journal = pos
+	data := func(n *inode) content { return n.versions.at(pos).current }
+	switch {
+	case s.Model == Power:
+		journal = t.commits.at(pos)
+		fallthrough
+	case s.Model == Names:
+		data = func(n *inode) content { return n.versions.at(pos).durable }
+	case s.Model == Torn:
+		w, others := t.lastWrite(pos), data
+		data = func(n *inode) content {
+			if n != w.inode {
+				return others(n)
+			}
+			return n.versions.at(pos-1).current.write(w.Off, w.Data[:s.keep])
+		}
+	case s.seed != 0:
+		r := rand.New(rand.NewPCG(s.seed, 0))
+		pending := t.namesBetween(t.commits.at(pos), pos)
+		if kept := between(r, 0, len(pending)); kept < len(pending) {
+			journal = pending[kept]
+		}
+		data = func(n *inode) content { return n.reorder(pos, journal, r) }
+	}
+	return t.build(journal, data), journal
+}

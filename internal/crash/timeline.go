@@ -1,0 +1,281 @@
+package crash
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/distkit/dist/internal/crash/record"
+)
+
+// A history is the values of something by position. Position p is the moment at which the first p
+// ops of the record have happened.
+type history[T any] []struct {
+	from  int
+	value T
+}
+
+// set replaces a value of the same position.
+func (h *history[T]) set(pos int, value T) {
+	if n := len(*h); n == 0 || (*h)[n-1].from != pos {
+		*h = append(*h, make(history[T], 1)...)
+	}
+	last := &(*h)[len(*h)-1]
+	last.from, last.value = pos, value
+}
+
+// index returns that of the value at a position. The first value also stands for all time before.
+func (h history[T]) index(pos int) int {
+	return max(0, sort.Search(len(h), func(i int) bool { return h[i].from > pos })-1)
+}
+
+func (h history[T]) at(pos int) T { return h[h.index(pos)].value }
+func (h history[T]) last() T      { return h[len(h)-1].value }
+
+// An inode is a file of any type.
+type inode struct {
+	meta    history[record.Meta]
+	entries history[[]*dirent] // of a directory, sorted by name
+	file                       // of a regular file
+	target  string             // of a symbolic link
+
+	// Its latest name, while the record is replayed.
+	parent *inode
+	name   string
+}
+
+type dirent struct {
+	name  string
+	inode *inode
+}
+
+func (n *inode) path() string {
+	if n.parent == nil {
+		return n.name
+	}
+	return path.Join(n.parent.path(), n.name)
+}
+
+func (n *inode) search(name string) (int, bool) {
+	return slices.BinarySearchFunc(n.entries.last(), name, func(e *dirent, name string) int { return strings.Compare(e.name, name) })
+}
+
+// lookup returns nil if there is no such entry.
+func (n *inode) lookup(name string) *inode {
+	if i, ok := n.search(name); ok {
+		return n.entries.last()[i].inode
+	}
+	return nil
+}
+
+// bind has a name in a directory lead to an inode, or removes it if that is nil.
+func (n *inode) bind(pos int, name string, to *inode) {
+	entries := n.entries.last()
+	i, ok := n.search(name)
+	rest := entries[i:]
+	if ok {
+		rest = rest[1:]
+	}
+	var entry []*dirent
+	if to != nil {
+		entry, to.parent, to.name = []*dirent{{name, to}}, n, name
+	}
+	n.entries.set(pos, slices.Concat(entries[:i], entry, rest))
+}
+
+// A Timeline is a directory at every moment of a record. It is safe for concurrent use.
+type Timeline struct {
+	// Operations and Acks count the file operations and the acknowledgements.
+	Operations, Acks int
+
+	root    *inode
+	inodes  map[uint64]*inode // by number, while the record is replayed
+	steps   []step            // one for each op
+	names   []int             // the indexes of the ops that change names or metadata
+	commits history[int]      // the position up to which those are durable
+	points  []point
+}
+
+// A step is an op with what only the replay knows of it.
+type step struct {
+	*record.Op
+	inode *inode
+	text  string
+}
+
+// A point is a moment at which crashes are tried.
+type point struct {
+	pos  int
+	acks int
+	// late is set if the process may have stored to mapped pages that reached the record only
+	// later. A kill would have kept those.
+	late bool
+}
+
+var errOutside = errors.New("the directory was changed from outside the node during the recording")
+
+// New replays a record. It fails if the ops do not lead from the first snapshot to the second.
+func New(r record.Record) (*Timeline, error) {
+	t, err := replay(r.Before, r.Ops)
+	if err != nil {
+		return nil, err
+	}
+	after, err := replay(r.After, nil)
+	if err != nil {
+		return nil, err
+	}
+	if name, differ := firstDifference(t.Tree(t.Final()), after.Tree(after.Final())); differ {
+		return nil, fmt.Errorf("%w: the file operations do not explain %s", errOutside, name)
+	}
+	return t, nil
+}
+
+func replay(snapshot, ops []record.Op) (*Timeline, error) {
+	t := &Timeline{inodes: make(map[uint64]*inode)}
+	t.commits.set(0, 0)
+	for i := range snapshot {
+		if _, err := t.apply(0, &snapshot[i]); err != nil {
+			return nil, err
+		}
+	}
+	if t.root == nil {
+		return nil, errors.New("the record has no snapshot")
+	}
+	t.names = nil
+	for i := range ops {
+		op := &ops[i]
+		s, err := t.apply(i+1, op)
+		if err != nil {
+			return nil, err
+		}
+		t.steps = append(t.steps, s)
+		switch {
+		case op.Kind == record.Ack:
+			t.Acks++
+			t.points = append(t.points, point{pos: i + 1, acks: t.Acks})
+		case op.Kind < record.Ack && !op.Joined:
+			t.Operations++
+			t.points = append(t.points, point{pos: i, acks: t.Acks})
+		}
+	}
+	t.points = append(t.points, point{pos: len(ops), acks: t.Acks})
+	t.markLate()
+	return t, nil
+}
+
+// markLate finds the points at which a mapped page may have been dirty. Such a page is written back
+// after the point, and at the latest by the first flush that begins after it.
+func (t *Timeline) markLate() {
+	late := make([]bool, len(t.steps)+1)
+	flushed := false // a page is written back between here and the next Flushed
+	for i, s := range slices.Backward(t.steps) {
+		flushed = s.Mapped || flushed && s.Kind != record.Flushed
+		if late[i] = s.Mapped || late[i+1]; s.Kind == record.Flushing {
+			late[i] = flushed
+		}
+	}
+	for i, p := range t.points {
+		t.points[i].late = late[p.pos]
+	}
+}
+
+func newInode(op *record.Op) *inode {
+	n := &inode{target: op.Target, name: "a file without a name"}
+	n.meta.set(0, op.Meta)
+	n.entries.set(0, nil)
+	n.versions.set(0, version{current: content{time: op.Time}, durable: content{time: op.Time}})
+	return n
+}
+
+// apply executes an op, whose effect is visible from pos on.
+func (t *Timeline) apply(pos int, op *record.Op) (step, error) {
+	switch n := t.inodes[op.File]; {
+	case op.Kind == record.Root:
+		t.root = newInode(op)
+		t.root.name, t.inodes[op.File] = ".", t.root
+	case op.Kind == record.Create:
+		t.inodes[op.File] = newInode(op) // the number may have been used before
+		t.inodes[op.File].blank = pos > 0 && op.Name != ""
+	case n == nil && op.File != 0:
+		t.inodes[op.File] = newInode(op) // it is open, and lost its name before the snapshot
+	}
+	s := step{Op: op, inode: t.inodes[op.File]}
+	n := s.inode
+	switch op.Kind {
+	case record.Create, record.Link, record.Remove, record.Rename, record.Exchange:
+		if op.Name == "" {
+			s.text = "create " + n.path()
+			break
+		}
+		var err error
+		if s.text, err = t.changeNames(pos, op, n); err != nil {
+			return s, err
+		}
+		t.names = append(t.names, pos-1)
+	case record.SetMeta:
+		n.meta.set(pos, op.Meta)
+		t.names = append(t.names, pos-1)
+		s.text = "change the attributes of " + n.path()
+	case record.Write:
+		n.file.apply(pos, op)
+		s.text = fmt.Sprintf("write %d bytes to %s at %d", len(op.Data), n.path(), op.Off)
+		if op.Mapped {
+			s.text += " (mmap)"
+		}
+	case record.Truncate:
+		n.file.apply(pos, op)
+		s.text = fmt.Sprintf("truncate %s to %d bytes", n.path(), op.Size)
+	case record.Allocate:
+		n.file.apply(pos, op)
+		s.text = "fallocate " + n.path()
+	case record.Sync:
+		n.file.apply(pos, op)
+		t.commits.set(pos, pos)
+		if s.text = "sync " + n.path(); op.Len > 0 {
+			s.text += " (O_SYNC)"
+		}
+	case record.Other:
+		if s.text = "an operation that failed"; n != nil {
+			s.text = "set the times of " + n.path()
+		}
+	}
+	return s, nil
+}
+
+// changeNames executes an op on directory entries, and describes it.
+func (t *Timeline) changeNames(pos int, op *record.Op, n *inode) (string, error) {
+	dir := t.inodes[op.Dir]
+	if dir == nil {
+		return "", fmt.Errorf("%w: the directory of %s is unknown", errOutside, op.Name)
+	}
+	name, old := path.Join(dir.path(), op.Name), dir.lookup(op.Name)
+	switch {
+	case op.Kind == record.Create:
+		dir.bind(pos, op.Name, n)
+		return "create " + name, nil
+	case op.Kind == record.Link:
+		text := "link " + name + " to " + n.path()
+		dir.bind(pos, op.Name, n)
+		return text, nil
+	case old == nil:
+		return "", fmt.Errorf("%w: %s is unknown", errOutside, name)
+	case op.Kind == record.Remove:
+		dir.bind(pos, op.Name, nil)
+		return "remove " + name, nil
+	}
+	to := t.inodes[op.NewDir]
+	if to == nil {
+		return "", fmt.Errorf("%w: the directory of %s is unknown", errOutside, op.NewName)
+	}
+	newName, other := path.Join(to.path(), op.NewName), to.lookup(op.NewName)
+	text := "exchange " + name + " and " + newName
+	if op.Kind == record.Rename && other != old { // two names of one file both stay
+		text, other = "rename "+name+" to "+newName, nil
+	}
+	dir.bind(pos, op.Name, other)
+	to.bind(pos, op.NewName, old)
+	return text, nil
+}

@@ -1,0 +1,79 @@
+package crash
+
+import (
+	"hash/maphash"
+	"path"
+
+	"github.com/distkit/dist/internal/crash/record"
+)
+
+// A Tree is a directory with everything in it: first itself, and each directory before its entries.
+type Tree []entry
+
+type entry struct {
+	path    string
+	meta    record.Meta
+	link    string // the first path of the same inode, if this is another
+	content content
+	inode   *inode
+}
+
+func (e *entry) is(fileType uint32) bool { return e.meta.Mode&record.TypeMask == fileType }
+
+// build returns the tree with the names of a position. It calls data once for each regular file.
+func (t *Timeline) build(pos int, data func(*inode) content) (tree Tree) {
+	first := make(map[*inode]string)
+	var walk func(string, *inode)
+	walk = func(name string, n *inode) {
+		e := entry{path: name, meta: n.meta.at(pos), link: first[n], inode: n}
+		if e.link == "" {
+			if first[n] = name; e.is(record.TypeRegular) {
+				e.content = data(n)
+			}
+		}
+		tree = append(tree, e)
+		for _, child := range n.entries.at(pos) {
+			walk(path.Join(name, child.name), child.inode)
+		}
+	}
+	walk(".", t.root)
+	return tree
+}
+
+// hash leaves out the time. With 64 bits, a million states collide once in 30 million sweeps.
+func (e *entry) hash() uint64 {
+	type identity struct {
+		path, link, target string
+		mode, uid, gid     uint32
+		size               int64
+		data, attrs        uint64
+	}
+	id := identity{e.path, e.link, e.inode.target, e.meta.Mode, e.meta.UID, e.meta.GID, e.content.size, e.content.sum, 0}
+	for _, a := range e.meta.Attrs {
+		id.attrs += maphash.Comparable(hashSeed, a)
+	}
+	return maphash.Comparable(hashSeed, id)
+}
+
+func (tree Tree) hash() (sum uint64) {
+	for i := range tree {
+		sum += tree[i].hash()
+	}
+	return sum
+}
+
+// firstDifference returns a path that only one of two trees has, or that differs between them.
+func firstDifference(a, b Tree) (name string, differ bool) {
+	for _, pair := range [][2]Tree{{a, b}, {b, a}} {
+		has := make(map[uint64]bool)
+		for _, e := range pair[0] {
+			has[e.hash()] = true
+		}
+		for _, e := range pair[1] {
+			if !has[e.hash()] {
+				return e.path, true
+			}
+		}
+	}
+	return "", false
+}

@@ -1,0 +1,61 @@
+package verifier
+
+import (
+	"fmt"
+	"net"
+	"os"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/internal/node"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+var role = launcher.Role{Env: "DIST_VERIFIER", Purpose: "to verify a crash state"}
+
+// lifelineFD is the read end of a pipe that closes when the test process exits.
+const lifelineFD = 3
+
+// A bind is the mount that a new process makes.
+type bind struct{ From, To, WorkDir string }
+
+func init() {
+	var b bind
+	socket, ok := role.Assume(&b)
+	if !ok {
+		return
+	}
+	if err := b.enter(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(launcher.ExitLost)
+	}
+	node.Adopted = parent{os.NewFile(uintptr(socket), "control")}
+}
+
+func (b *bind) enter() error {
+	unix.CloseOnExec(lifelineFD)
+	launcher.KillOnClose(lifelineFD, -os.Getpid()) // if it has closed already, so has the socket
+	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
+		return fmt.Errorf("make the mounts of a namespace private: %w", err)
+	}
+	if err := unix.Mount(b.From, b.To, "", unix.MS_BIND, ""); err != nil {
+		return fmt.Errorf("mount %s over %s: %w", b.From, b.To, err)
+	}
+	return os.Chdir(b.WorkDir) // only now: it may be below the mount
+}
+
+type parent struct{ control *os.File }
+
+func (p parent) Serve(h wire.Handler, ready func(*wire.Conn)) error {
+	stream, err := net.FileConn(p.control)
+	if err != nil {
+		return err
+	}
+	p.control.Close()
+	conn := wire.New(stream, h)
+	ready(conn)
+	return conn.Serve()
+}
+
+func (parent) Abandoned() { unix.Kill(0, unix.SIGKILL) }

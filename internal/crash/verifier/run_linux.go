@@ -1,0 +1,224 @@
+package verifier
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/forkexec"
+	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+// A process is a running verifier.
+type process struct {
+	cmd      *exec.Cmd
+	conn     *wire.Conn
+	lifeline *os.File
+	exited   chan struct{} // it is a zombie, so its id is still its own
+	output   output
+
+	mu       sync.Mutex
+	failures []string // by dist.T
+}
+
+// Run executes a job. An error is no verdict on the state: the function could not be called, or
+// ctx has ended.
+func Run(ctx context.Context, j Job) (r Result, err error) {
+	begin := time.Now()
+	var p *process
+	for _, namespaces := range launcher.Candidates(unix.CLONE_NEWNS, unix.CAP_SYS_ADMIN) {
+		if p, err = start(j, namespaces); !errors.Is(err, unix.EPERM) {
+			break
+		}
+	}
+	if err != nil {
+		return r, fmt.Errorf("start a process in a mount namespace: %w", err)
+	}
+	hung := make(chan bool, 1)
+	go func() { hung <- p.watch(ctx, j.Timeout) }()
+	started, failure := p.call(j)
+	r.Hung = <-hung
+	exit := p.reap()
+	r.Output, r.Took = p.output.String(), time.Since(begin)
+	switch {
+	case ctx.Err() != nil:
+		return r, ctx.Err()
+	case !started:
+		return r, fmt.Errorf("a new process of the test binary did not get to TestMain (%v): %s", exit, strings.TrimSpace(r.Output))
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	panicked, isPanic := errors.AsType[*wire.PanicError](failure)
+	switch {
+	case len(p.failures) > 0:
+		r.Symptom, r.Detail = capture.Plain(p.failures[0]), strings.Join(p.failures[1:], "\n")
+	case isPanic:
+		r.Symptom, r.Detail = "panic: "+panicked.Value, panicked.Stack
+	case failure != nil && !errors.Is(failure, wire.ErrClosed):
+		r.Symptom = cmp.Or(strings.TrimSpace(failure.Error()), "an error without text")
+	case r.Hung:
+		r.Symptom, r.Detail = fmt.Sprintf("hang: it did not finish in %v", j.Timeout.Round(100*time.Millisecond)), goroutineIn(r.Output, "internal/functions.Run")
+	case failure != nil || !exit.Success():
+		r.Symptom, r.Detail = lastWords(exit.String(), r.Output)
+	}
+	return r, nil
+}
+
+func start(j Job, namespaces launcher.Namespaces) (*process, error) {
+	read, write, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer read.Close()
+	p := &process{lifeline: write, exited: make(chan struct{})}
+	p.cmd = &exec.Cmd{
+		Args: os.Args, Env: j.Node.Env, Stdout: &p.output, Stderr: &p.output, ExtraFiles: []*os.File{read},
+		SysProcAttr: &syscall.SysProcAttr{Setpgid: true},
+		WaitDelay:   100 * time.Millisecond, // a daemon may keep the output open
+	}
+	namespaces.Apply(p.cmd.SysProcAttr)
+	socket, theirs, err := role.Prepare(p.cmd, bind{From: j.State, To: j.Node.Identity.Dir, WorkDir: j.Node.WorkDir})
+	if err != nil {
+		write.Close()
+		return nil, err
+	}
+	defer theirs.Close()
+	ours := os.NewFile(uintptr(socket), "control")
+	defer ours.Close()
+	stream, err := net.FileConn(ours)
+	if err == nil {
+		if err = forkexec.Start(p.cmd); err != nil {
+			stream.Close()
+		}
+	}
+	if err != nil {
+		write.Close()
+		return nil, err
+	}
+	p.conn = wire.New(stream, p.handle)
+	go p.conn.Serve()
+	go func() {
+		for unix.Waitid(unix.P_PID, p.cmd.Process.Pid, nil, unix.WEXITED|unix.WNOWAIT, nil) == unix.EINTR {
+		}
+		p.signal(unix.SIGKILL) // a child that it was starting has the socket open
+		close(p.exited)
+	}()
+	return p, nil
+}
+
+func (p *process) signal(sig unix.Signal) { unix.Kill(-p.cmd.Process.Pid, sig) }
+
+// call runs the function and its cleanups, after which the process exits. started is false if it
+// never answered.
+func (p *process) call(j Job) (started bool, failure error) {
+	ctx := context.Background() // watch ends the process
+	id, err := wire.Marshal(j.Node.Identity)
+	if err == nil {
+		err = p.conn.Tell(cluster.MethodAssign, id)
+	}
+	if err == nil {
+		_, err = p.conn.Call(ctx, cluster.MethodPing, nil)
+	}
+	if err != nil {
+		return false, err
+	}
+	_, failure = wire.Ask[struct{}](ctx, p.conn, cluster.MethodFunc+j.Function, j.Acked)
+	report, err := wire.Ask[cluster.EndReport](ctx, p.conn, cluster.MethodStop, struct{}{})
+	if len(report.Errors) > 0 {
+		err = errors.New(report.Errors[0])
+	}
+	return true, cmp.Or(failure, err)
+}
+
+// handle answers what the function asks of the test.
+func (p *process) handle(_ context.Context, method string, body []byte) ([]byte, error) {
+	if method != cluster.MethodSay {
+		return nil, errors.New("verify runs outside the cluster, so it has no barriers and cannot emit: return an error, or use dist.T")
+	}
+	words, err := wire.Unmarshal[cluster.Words](body)
+	fmt.Fprintln(&p.output, words.Text)
+	if words.Fails {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.failures = append(p.failures, words.Text)
+	}
+	return nil, err
+}
+
+// reap follows the exit, and releases everything.
+func (p *process) reap() *os.ProcessState {
+	p.cmd.Wait()
+	p.conn.Close()
+	p.lifeline.Close()
+	return p.cmd.ProcessState
+}
+
+const (
+	tick     = 100 * time.Millisecond
+	quitTime = 2 * time.Second // for a process that hangs to print its goroutines
+)
+
+// watch returns when the process has exited. It kills it when ctx ends, or when it hangs: when it
+// has computed and slept for longer than the timeout. Waiting for a busy machine is neither.
+func (p *process) watch(ctx context.Context, timeout time.Duration) (hung bool) {
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
+	var slept, computed time.Duration
+	for slept+computed < timeout && ctx.Err() == nil {
+		select {
+		case <-p.exited:
+			return false
+		case <-ctx.Done():
+		case <-ticker.C:
+			cpu, asleep := sample(p.cmd.Process.Pid)
+			if computed = max(computed, cpu); asleep {
+				slept += tick
+			}
+		}
+	}
+	if hung = ctx.Err() == nil; hung {
+		p.cmd.Process.Signal(unix.SIGQUIT)
+		select {
+		case <-p.exited:
+		case <-time.After(quitTime):
+		}
+	}
+	p.signal(unix.SIGKILL)
+	<-p.exited
+	return hung
+}
+
+// sample returns the most processor time that a thread of a process or of its descendants has used,
+// and whether none of them wants a processor or a disk.
+func sample(pid int) (cpu time.Duration, asleep bool) {
+	asleep = true
+	tasks := "/proc/" + strconv.Itoa(pid) + "/task/"
+	threads, _ := os.ReadDir(tasks)
+	for _, thread := range threads {
+		line, _ := host.Read(tasks + thread.Name() + "/stat")
+		stat, _ := procfs.ParseStat(line)
+		cpu, asleep = max(cpu, stat.CPU), asleep && stat.State != "R" && stat.State != "D"
+	}
+	for _, child := range host.Children(pid) {
+		childCPU, childAsleep := sample(child)
+		cpu, asleep = max(cpu, childCPU), asleep && childAsleep
+	}
+	return cpu, asleep
+}

@@ -1,0 +1,33 @@
+package verifier
+
+import (
+	"time"
+
+	"github.com/distkit/dist/runtime/cluster"
+)
+
+// A Node is what a verifier has in common with the node that it stands in for.
+type Node struct {
+	Identity cluster.Identity
+	Env      []string
+	WorkDir  string
+}
+
+// A Job is one call in one process.
+type Job struct {
+	Node     *Node
+	State    string // the directory that the process sees as the node's
+	Function string // its name in the table of functions
+	Acked    []string
+	// Timeout does not count the time in which the process waits for a processor or a disk.
+	Timeout time.Duration
+}
+
+// A Result is how a job went.
+type Result struct {
+	Symptom string // what went wrong, in a line or a few; "": nothing
+	Detail  string // a stack, or further failures
+	Output  string // all that the process has printed and logged, without the middle if it is long
+	Hung    bool
+	Took    time.Duration
+}
