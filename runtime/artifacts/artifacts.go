@@ -92,6 +92,9 @@ func (s *Store) write(name string, write func(io.Writer) error) (string, error) 
 	}
 	name = fileName(name)
 	ext := filepath.Ext(name)
+	if ext == ".gz" { // the number goes before both, so that the unpacked file has its extension
+		ext = filepath.Ext(strings.TrimSuffix(name, ext)) + ext
+	}
 	for n := 1; ; n++ {
 		file := filepath.Join(s.dir, name)
 		if n > 1 {

@@ -38,6 +38,11 @@ func TestStore(t *testing.T) {
 			t.Errorf("%s: %q, %v", name, b, err)
 		}
 	}
+	for _, want := range []string{"history.jsonl.gz", "history-2.jsonl.gz"} {
+		if name, err := s.Write("history.jsonl.gz", nil); err != nil || filepath.Base(name) != want {
+			t.Errorf("%q, %v; want %s", name, err, want)
+		}
+	}
 	if dir := filepath.Base(filepath.Dir(names[0])); !strings.Contains(dir, "example.com_raft") {
 		t.Errorf("directory %q", dir)
 	}
