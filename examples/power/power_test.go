@@ -65,6 +65,9 @@ func outlast(t *testing.T, n *dist.Node, d database) {
 		if err := n.Disk().Syncs().Slow(time.Millisecond); err != nil {
 			t.Fatal(err)
 		}
+		if round%2 == 0 { // the disk may also have written more than it was told to
+			n.Disk().Reorder()
+		}
 		var total atomic.Int64
 		enough, limit := make(chan struct{}), 1+rand.Int64N(60)
 		load, stop := context.WithCancel(ctx)
