@@ -215,12 +215,13 @@ func runWithFixes(t *testing.T, packages ...string) []*analysistest.Result {
 }
 
 func TestPlan(t *testing.T) {
-	found := results(t, "plan", "helpers", "external", "clustertest")
+	found := results(t, "plan", "helpers", "external", "clustertest", "crashes")
 	for _, test := range []struct{ pkg, golden string }{
 		{"plan", "plan/plan.golden"},
 		{"helpers", "helpers/plan.golden"},
 		{"external_test", "external/plan.golden"},
 		{"clustertest", "clustertest/plan.golden"},
+		{"crashes", "crashes/plan.golden"},
 	} {
 		r := found[test.pkg]
 		if r == nil {

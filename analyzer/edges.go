@@ -5,12 +5,21 @@ import (
 	"go/types"
 )
 
-// A use is a call of a function of package dist.
+// A use is a call of a function of package dist, or one node function in a call of explore.Crashes.
 type use struct {
 	name string // "Call", "Register", ...
 	call *ast.CallExpr
 	file *file
 	fn   *function // around it; nil in a variable's initializer
+	arg  ast.Expr  // for Crashes: fill or verify
+}
+
+// callee names the function, for findings.
+func (u *use) callee() string {
+	if u.arg != nil {
+		return "explore." + u.name
+	}
+	return "dist." + u.name
 }
 
 // calls reports whether u has nodes run a function, its third argument.
@@ -46,8 +55,11 @@ func (p *planPass) readCalls(f *file) {
 				if disk := p.damagedDisk(n); disk != nil {
 					diskless[disk] = true
 				}
+				if callee := p.plainFunc(n.Fun); callee != nil && isCrashes(callee) && len(n.Args) == 4 {
+					p.uses = append(p.uses, use{"Crashes", n, f, fn, n.Args[2]}, use{"Crashes", n, f, fn, n.Args[3]})
+				}
 				if name := p.distFunc(n); name != "" {
-					p.uses = append(p.uses, use{name, n, f, fn})
+					p.uses = append(p.uses, use{name, n, f, fn, nil})
 					if name == "Require" && fn != nil {
 						fn.edges = append(fn.edges, edge{span: span{n.Pos(), n.End()}, call: n, need: p.readNeed(fn, n)})
 					}

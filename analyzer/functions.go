@@ -33,9 +33,9 @@ func (p *planPass) findFunctions() {
 	called := make(map[string]bool) // given to Call and the like
 	for _, u := range p.uses {
 		switch {
-		case u.calls():
+		case u.calls() || u.arg != nil:
 			// In test files, values has it.
-			if v, ok := p.exprValue(u.call.Args[2]); ok {
+			if v, ok := p.exprValue(u.nodeFunc()); ok {
 				f := Function{Object: v.obj, TypeArgs: v.typeArgs}
 				called[f.key()] = true
 				if !u.file.test {

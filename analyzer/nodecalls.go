@@ -33,7 +33,7 @@ func (c *callsPass) checkNodeCalls() {
 			fixes = c.registerFix(u, fn)
 			fixed[k] = true
 		}
-		c.report(Unregistered, fn, fixes, "%s is given to dist.%s outside a test file: register it, or the tests that get here cannot call it", types.ExprString(fn), u.name)
+		c.report(Unregistered, fn, fixes, "%s is given to %s outside a test file: register it, or the tests that get here cannot call it", types.ExprString(fn), u.callee())
 	}
 }
 
@@ -103,7 +103,7 @@ func (c *callsPass) fromInit(fn *function) bool {
 // reports a finding if it is not.
 func (c *callsPass) checkPlain(u use, fn ast.Expr) bool {
 	bad := func(what string) bool {
-		c.report(NotPlain, fn, nil, "%s given to dist.%s: a node can only look up package-level functions", what, u.name)
+		c.report(NotPlain, fn, nil, "%s given to %s: a node can only look up package-level functions", what, u.callee())
 		return false
 	}
 	fn = ast.Unparen(fn)

@@ -42,7 +42,7 @@ func (u *use) nodeFunc() ast.Expr {
 	case u.calls():
 		return u.call.Args[2]
 	}
-	return nil
+	return u.arg
 }
 
 // checkNodeFunctions checks what functions do that run on nodes.

@@ -10,19 +10,21 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/crash/record"
+	"github.com/distkit/dist/runtime/volume"
 )
 
 // A recorder stands in front of a connection. While the node has it record, it logs the requests
-// that [connection.inject] sees as writes and syncs, and lets one through at a time, so that the log
+// that a trigger counts as writes and syncs, and lets one through at a time, so that the log
 // has the order of their effects.
 type recorder struct {
 	*connection
 	flusher atomic.Uint32 // the thread whose syncs only write back mapped pages; 0: none
 	on      atomic.Bool
 
-	order sync.Mutex
-	out   *os.File
-	log   *record.Writer // nil unless on
+	order  sync.Mutex
+	out    *os.File
+	log    *record.Writer // nil unless on
+	writes triggers       // only to tell the pieces of a write from the next one
 }
 
 // GetXAttr executes the commands of package record.
@@ -210,6 +212,9 @@ func (r *recorder) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) 
 	}, func() {
 		op := r.describe(record.Write, in.NodeId)
 		op.Off, op.Data, op.Mapped = int64(in.Offset), data, in.WriteFlags&fuse.WRITE_CACHE != 0
+		piece := fileRequest(volume.Write, cancel, &in.InHeader, r.file(in.Fh).n)
+		piece.written = span{op.Off, op.Off + int64(len(data))}
+		op.Joined = op.Mapped || r.writes.continues(&piece)
 		r.log.Add(op)
 	})
 	return n, status

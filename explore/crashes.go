@@ -50,7 +50,12 @@ import (
 // is that of ALICE (Pillai et al., OSDI 2014).
 func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (struct{}, error), verify func(ctx context.Context, acked []string) (struct{}, error)) {
 	t.Helper()
-	if err := crashes(t, n, fill, verify); err != nil {
+	ctx, cancel := beforeTimeout(t)
+	defer cancel()
+	if err := crashes(ctx, t, n, fill, verify); err != nil {
+		if context.Cause(ctx) == errNoTime && !errors.Is(err, errNoTime) {
+			err = fmt.Errorf("%w: %w", err, errNoTime)
+		}
 		t.Errorf("explore.Crashes: %v", err)
 	}
 }
@@ -61,7 +66,7 @@ const maxOperations = 100_000
 var errNoTime = errors.New("-timeout is too near: raise it, or shorten fill")
 
 // crashes reports the failures of verify itself, and returns all others.
-func crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (struct{}, error), verify func(context.Context, []string) (struct{}, error)) error {
+func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (struct{}, error), verify func(context.Context, []string) (struct{}, error)) error {
 	t.Helper()
 	switch {
 	case n == nil:
@@ -78,8 +83,6 @@ func crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 		return err
 	}
 	s := &sweep{t: t, verify: f.Name, seed: cmp.Or(seed, 1), began: time.Now(), call: countCall(t)}
-	ctx, cancel := beforeTimeout(t)
-	defer cancel()
 	if err := private.Get(n).Check(ctx, fault.Op{Kind: fault.PowerOff, Nodes: []string{n.Name()}}); err != nil {
 		return fmt.Errorf("record the disk of %s: %w", n.Name(), cmp.Or(errors.Unwrap(err), err))
 	}
@@ -89,16 +92,13 @@ func crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 	isolate(&s.node)
 	dir := s.node.Identity.Dir
 	defer os.Remove(record.Path(dir))
-	_, filled := dist.Call(ctx, n, fill, struct{}{})
-	if filled != nil && context.Cause(ctx) == errNoTime {
-		filled = fmt.Errorf("%w: %w", filled, errNoTime)
+	if _, err := dist.Call(ctx, n, fill, struct{}{}); err != nil {
+		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second) // the node may be stuck
+		defer cancel()
+		dist.Call(stop, n, stopRecording, struct{}{})
+		return fmt.Errorf("fill failed without any crash: %w", err)
 	}
-	stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
-	defer cancel()
-	s.keys, err = dist.Call(stop, n, stopRecording, struct{}{})
-	if filled != nil {
-		return fmt.Errorf("fill failed without any crash: %w", filled)
-	} else if err != nil {
+	if s.keys, err = dist.Call(ctx, n, stopRecording, struct{}{}); err != nil {
 		return err
 	}
 
@@ -115,7 +115,7 @@ func crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 	}
 	defer release()
 	switch s.timeline = timeline; {
-	case timeline.Operations == 0:
+	case !timeline.Active:
 		return fmt.Errorf("fill made no file operation in the directory of %s, so there is nothing to crash: put the store into dist.Self(ctx).Dir()", n.Name())
 	case timeline.Acks == 0:
 		return errors.New("fill acknowledged nothing, so verify has nothing to look for: call explore.Ack(ctx, key) after each durable write")

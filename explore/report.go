@@ -12,6 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/plural"
 )
 
 // A failure is a state on which verify has failed.
@@ -122,7 +123,7 @@ func (s *sweep) headline(g *group) string {
 	}
 	symptom, _, _ := strings.Cut(g.example.Symptom, "\n")
 	return fmt.Sprintf("explore: %s fails %son %s at %d of %d crash points (%s): %s", s.name(), where,
-		count(g.states, "state"), len(points), s.timeline.Points(), strings.Join(models, ", "), excerpt(symptom, ""))
+		plural.Of(g.states, "state"), len(points), s.timeline.Points(), strings.Join(models, ", "), excerpt(symptom, ""))
 }
 
 func (s *sweep) explain(f failure) string {
@@ -130,7 +131,7 @@ func (s *sweep) explain(f failure) string {
 	if f.index == 0 {
 		b.WriteString("It fails on the directory as fill left it, with nothing lost. Either verify is wrong, or acknowledged writes never left the process.\n")
 	}
-	fmt.Fprintf(&b, "for example at point %d, with %s, by model %v: %s\n", f.state.Point, count(f.state.Acks, "Ack"), f.state.Model, f.state.Model.Explain())
+	fmt.Fprintf(&b, "for example at point %d, with %s, by model %v: %s\n", f.state.Point, plural.Of(f.state.Acks, "Ack"), f.state.Model, f.state.Model.Explain())
 	before, next := s.timeline.Around(f.state, maxOperationsShown, s.keys)
 	for _, line := range before {
 		fmt.Fprintf(&b, "  %s\n", line)
@@ -172,11 +173,4 @@ func excerpt(text, indent string) string {
 		lines = append(lines, indent+line)
 	}
 	return strings.Join(lines, "\n")
-}
-
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

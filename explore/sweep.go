@@ -15,6 +15,7 @@ import (
 
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/plural"
 )
 
 // A sweep is one call of Crashes.
@@ -43,9 +44,8 @@ var (
 	firstTimeout = 30 * time.Second // for the intact directory
 	minTimeout   = 10 * time.Second // for the others, or slowdown times what that one took
 	hungTimeout  = time.Second      // in its place after a hang: the test has failed, and more are likely
+	slowdown     = time.Duration(20)
 )
-
-const slowdown = 20
 
 // progressEvery is how often a sweep says how far it is.
 var progressEvery = 5 * time.Second
@@ -66,8 +66,8 @@ func (s *sweep) run(ctx context.Context) error {
 	}()
 	s.showProgress(done, len(states))
 	failed := s.report()
-	summary := fmt.Sprintf("%d of %s at %s (%s, %s), in %v", s.verified, count(len(states), "state"), count(s.timeline.Points(), "crash point"),
-		count(s.timeline.Operations, "file operation"), count(s.timeline.Acks, "Ack"), time.Since(s.began).Round(time.Millisecond))
+	summary := fmt.Sprintf("%d of %s at %s (%s, %s), in %v", s.verified, plural.Of(len(states), "state"), plural.Of(s.timeline.Points(), "crash point"),
+		plural.Of(s.timeline.Operations, "file operation"), plural.Of(s.timeline.Acks, "Ack"), time.Since(s.began).Round(time.Millisecond))
 	if s.verified < len(states) {
 		return fmt.Errorf("incomplete: verified only %s: %w", summary, context.Cause(ctx))
 	}

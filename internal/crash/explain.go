@@ -23,10 +23,10 @@ func (t *Timeline) Around(s State, n int, keys []string) (before []string, next 
 			acks++
 		case step.Kind > record.Ack:
 			continue
+		case step.Joined:
+			line = "      " + step.text
 		default:
-			if !step.Joined {
-				operations++
-			}
+			operations++
 			if line = fmt.Sprintf("%4d  %s", operations, step.text); i >= pos {
 				return before, line
 			}

@@ -123,7 +123,8 @@ func (f *file) reorder(pos, journal int, r *rand.Rand) content {
 		}
 		return f.versions[i].value.current
 	}
-	cut := between(r, oldest, max(oldest, f.versions.index(journal)))
+	journaled := max(oldest, f.versions.index(journal))
+	cut := between(r, oldest, journaled)
 	newest := now
 	if later := f.resizesAfter(max(cut, v.synced)); len(later) > 0 {
 		newest = min(now, later[0].version-1)
@@ -144,21 +145,22 @@ func (f *file) reorder(pos, journal int, r *rand.Rand) content {
 		appended = appended && z.version != cut
 	}
 	if appended && r.IntN(2) == 0 {
-		if first, n := tears(at(cut-1).size, size); n > 0 {
+		if first, n := boundaries(at(cut-1).size, size); n > 0 {
 			size = first + r.Int64N(n)*sectorSize
 		}
 	}
-	mix := func(other content, below int64) {
+	mix := func(other content, may func(number int64) bool) {
 		var p patch
 		for _, number := range diff(at(cut), other) {
-			if min((number+1)*blockSize, size) <= below && r.IntN(2) == 0 {
+			if may(number) && r.IntN(2) == 0 {
 				p = append(p, replacement{number, other.block(number)})
 			}
 		}
 		c = c.with(p)
 	}
-	mix(at(old), stable)
-	mix(at(fresh), size)
+	mix(at(old), func(number int64) bool { return min((number+1)*blockSize, size) <= stable })
+	// A write into a hole needs the journal, too. A block of zeros may be a hole.
+	mix(at(fresh), func(number int64) bool { return fresh <= journaled || at(cut).block(number) != nil })
 	return c.truncate(size)
 }
 
@@ -173,8 +175,8 @@ func between(r *rand.Rand, lo, hi int) int {
 	return lo + r.IntN(hi-lo+1)
 }
 
-// tears returns the first of the n sector boundaries strictly between two offsets.
-func tears(off, end int64) (first, n int64) {
+// boundaries returns the first of the n sector boundaries strictly between two offsets.
+func boundaries(off, end int64) (first, n int64) {
 	first = (off/sectorSize + 1) * sectorSize
 	return first, max(0, (end-1)/sectorSize-off/sectorSize)
 }

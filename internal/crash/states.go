@@ -48,8 +48,14 @@ type State struct {
 	Acks    int     // the most acknowledgements that any crash with this directory has seen
 	Crashes []Crash // all that have seen so many, one for each point
 
-	keep int64  // Torn: the bytes of the write that survive
+	tear tear   // Torn
 	seed uint64 // Reorder; 0: everything survives
+}
+
+// A tear is where a write ends early.
+type tear struct {
+	step int
+	keep int64 // bytes of its data
 }
 
 const (
@@ -88,7 +94,7 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 			old.Crashes[n-1].Model = min(old.Crashes[n-1].Model, s.Model)
 		}
 		if s.Model < old.Model {
-			old.Crash, old.keep, old.seed = s.Crash, s.keep, s.seed
+			old.Crash, old.tear, old.seed = s.Crash, s.tear, s.seed
 		}
 		return !ok
 	}
@@ -108,14 +114,10 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 			continue
 		}
 		r := rand.New(rand.NewPCG(seed, uint64(i)))
-		if w := t.lastWrite(p.pos); w != nil {
-			if first, n := tears(w.Off, w.Off+int64(len(w.Data))); n > 0 {
-				for _, sector := range []int64{0, n - 1, r.Int64N(n)} {
-					s := state(Torn)
-					s.keep = first + sector*sectorSize - w.Off
-					add(s)
-				}
-			}
+		for _, at := range t.tears(p.pos, r) {
+			s := state(Torn)
+			s.tear = at
+			add(s)
 		}
 		for try, found := 0, 0; try < draws && found < reorders; try++ {
 			s := state(Reorder)
@@ -136,12 +138,31 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 	return states, nil
 }
 
-// lastWrite returns the op just before a position, if that is a write.
-func (t *Timeline) lastWrite(pos int) *step {
+// tears returns where to tear the write just before a position, if there is one: at its first
+// sector boundary, at its last, and at one by chance.
+func (t *Timeline) tears(pos int, r *rand.Rand) (all []tear) {
 	if pos == 0 || t.steps[pos-1].Kind != record.Write {
 		return nil
 	}
-	return &t.steps[pos-1]
+	end := func(s step) int64 { return s.Off + int64(len(s.Data)) }
+	from := pos - 1 // its first piece
+	for ; from > 0 && t.steps[from].Joined; from-- {
+		if s, before := t.steps[from], t.steps[from-1]; before.Kind != record.Write || before.inode != s.inode || end(before) != s.Off {
+			break
+		}
+	}
+	first, n := boundaries(t.steps[from].Off, end(t.steps[pos-1]))
+	if n == 0 {
+		return nil
+	}
+	for _, sector := range []int64{0, n - 1, r.Int64N(n)} {
+		off, i := first+sector*sectorSize, from
+		for end(t.steps[i]) < off {
+			i++
+		}
+		all = append(all, tear{i, off - t.steps[i].Off})
+	}
+	return all
 }
 
 // namesBetween returns the indexes of the changes of names from one position up to another.
@@ -181,12 +202,12 @@ func (t *Timeline) tree(s State) (_ Tree, journal int) {
 	case s.Model == Names:
 		data = func(n *inode) content { return n.versions.at(pos).durable }
 	case s.Model == Torn:
-		w, others := t.lastWrite(pos), data
+		w, others := t.steps[s.tear.step], data
 		data = func(n *inode) content {
 			if n != w.inode {
 				return others(n)
 			}
-			return n.versions.at(pos-1).current.write(w.Off, w.Data[:s.keep])
+			return n.versions.at(s.tear.step).current.write(w.Off, w.Data[:s.tear.keep])
 		}
 	case s.seed != 0:
 		r := rand.New(rand.NewPCG(s.seed, 0))

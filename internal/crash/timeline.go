@@ -90,6 +90,8 @@ func (n *inode) bind(pos int, name string, to *inode) {
 type Timeline struct {
 	// Operations and Acks count the file operations and the acknowledgements.
 	Operations, Acks int
+	// Active is set if an operation has succeeded, or a mapped page was written.
+	Active bool
 
 	root    *inode
 	inodes  map[uint64]*inode // by number, while the record is replayed
@@ -152,6 +154,7 @@ func replay(snapshot, ops []record.Op) (*Timeline, error) {
 			return nil, err
 		}
 		t.steps = append(t.steps, s)
+		t.Active = t.Active || op.Kind != record.Other && op.Kind < record.Ack
 		switch {
 		case op.Kind == record.Ack:
 			t.Acks++

@@ -68,7 +68,7 @@ type Op struct {
 
 	Open   bool // Truncate: by ftruncate
 	Mapped bool // Write: the kernel wrote back a mapped page, some time after the store
-	Joined bool // part of the same request as the op before
+	Joined bool // no operation of its own: Mapped, or a further part of one system call
 
 	Data []byte `cbor:"-"`
 }

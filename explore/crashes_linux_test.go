@@ -1,0 +1,353 @@
+package explore_test
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/runtime/volume"
+)
+
+// A result is a test that keeps what Crashes says.
+type result struct {
+	testing.TB
+	errors, logs []string
+	deadline     time.Time
+}
+
+func (r *result) Errorf(format string, args ...any) {
+	r.errors = append(r.errors, fmt.Sprintf(format, args...))
+}
+func (r *result) Logf(format string, args ...any) {
+	r.logs = append(r.logs, fmt.Sprintf(format, args...))
+}
+func (r *result) Deadline() (time.Time, bool) { return r.deadline, !r.deadline.IsZero() }
+func (r *result) String() string              { return strings.Join(r.errors, "\n") }
+
+// headline is the form that docs/crashes.md promises.
+var headline = regexp.MustCompile(`^explore: \S+ fails (?:even without a crash, and )?on \d+ states? at \d+ of \d+ crash points \(([^)]+)\): `)
+
+// points returns at how many points a model has found something.
+func (r *result) points(model string) (n int) {
+	for _, text := range r.errors {
+		if m := headline.FindStringSubmatch(text); m != nil {
+			for part := range strings.SplitSeq(m[1], ", ") {
+				if points, ok := strings.CutPrefix(part, model+" "); ok {
+					n += must(strconv.Atoi(points))
+				}
+			}
+		}
+	}
+	return n
+}
+
+// want fails the test unless there is one error for each pattern, in this order.
+func (r *result) want(patterns ...string) {
+	r.Helper()
+	if len(r.errors) != len(patterns) {
+		r.Fatalf("%d errors, want %d:\n%s", len(r.errors), len(patterns), r)
+	}
+	for i, pattern := range patterns {
+		if !regexp.MustCompile("(?s)" + pattern).MatchString(r.errors[i]) {
+			r.TB.Errorf("error %d does not match %s:\n%s", i, pattern, r.errors[i])
+		}
+	}
+}
+
+func nodeWith(t *testing.T, store string) *dist.Node {
+	if err := volume.Try(); err != nil {
+		t.Skip(err)
+	}
+	n := dist.Require(t).Node(0)
+	write(filepath.Join(n.Dir(), "store"), []byte(store))
+	return n
+}
+
+func sweep(t *testing.T, store string) *result {
+	r := &result{TB: t}
+	explore.Crashes(r, nodeWith(t, store), fill, verify)
+	return r
+}
+
+// appends leaves a log with each number of lines up to n.
+func appends(n int) func(context.Context, func(int)) {
+	return func(_ context.Context, ack func(int)) {
+		for i := range n {
+			appendLine(i, os.O_SYNC)
+			ack(i)
+		}
+	}
+}
+
+func lines() int {
+	data, _ := os.ReadFile("log")
+	return strings.Count(string(data), "\n")
+}
+
+const envChild = "EXPLORE_TEST_CHILD" // a directory in which verifiers leave their process ids
+
+var misbehaving = []store{
+	{name: "symptoms", fill: appends(10), verify: func(ctx context.Context, _ []string) error {
+		switch n := lines(); n {
+		case 1, 2:
+			return fmt.Errorf("%s/%d.log: bad checksum %#x of key %q", dist.Self(ctx).Dir(), n, n*0xabc, string(rune('a'+n)))
+		case 3:
+			_ = make([]int, n)[n]
+		case 4:
+			go func() { panic("in the background") }()
+			select {}
+		case 5:
+			log.Fatal("cannot open")
+		case 6:
+			os.Exit(0)
+		case 7:
+			syscall.Kill(os.Getpid(), syscall.SIGKILL)
+			select {}
+		case 8:
+			dist.T(ctx).Errorf("said by T")
+		case 9:
+			dist.Self(ctx).Cleanup(func() { panic("in Close") })
+		}
+		return nil
+	}},
+	{name: "hangs", fill: appends(3), verify: func(context.Context, []string) error {
+		for lines() == 1 {
+			runtime.Gosched()
+		}
+		if lines() == 2 {
+			select {}
+		}
+		return nil
+	}},
+	{name: "buffers", verify: logged, fill: func(_ context.Context, ack func(int)) {
+		fmt.Fprintln(bufio.NewWriter(open("log", 0)), 1)
+		ack(1)
+	}},
+	{name: "no Ack", fill: func(context.Context, func(int)) { appendLine(1, 0) }},
+	{name: "no operation", fill: func(_ context.Context, ack func(int)) { ack(1) }},
+	{name: "fill fails", fill: func(ctx context.Context, _ func(int)) { panic("full") }},
+	{name: "changed from outside", fill: func(ctx context.Context, ack func(int)) {
+		appends(1)(ctx, ack)
+		check(dist.Self(ctx).Barrier(ctx, "written"))
+		check(dist.Self(ctx).Barrier(ctx, "changed"))
+	}},
+	{name: "adds", fill: twice(func(int) { appendLine(lines()+1, os.O_SYNC) }), verify: func(_ context.Context, acked []string) error {
+		if first, _ := os.ReadFile("first"); lines() < len(first)+len(acked) {
+			return errors.New("lost")
+		}
+		return nil
+	}},
+	{name: "stays", fill: appends(4), verify: func(context.Context, []string) error {
+		if lines() == 4 {
+			return nil
+		}
+		daemon := exec.Command("sleep", "600")
+		daemon.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+		check(daemon.Start())
+		if dir := os.Getenv(envChild); dir != "" {
+			write(filepath.Join(dir, fmt.Sprint(os.Getpid(), " ", daemon.Process.Pid)), nil)
+		}
+		select {}
+	}},
+}
+
+//dist:nodes=1
+func TestSymptoms(t *testing.T) {
+	t.Parallel()
+	sweep(t, "symptoms").want(
+		`on 2 states at .*1.log: bad checksum`,
+		`on 1 state .*: panic: runtime error: index out of range.*crashes_linux_test.go`,
+		`: exit status 2: panic: in the background`,
+		`: exit status 1: [^\n]*cannot open`,
+		`: exit status 0\n`,
+		`: signal: killed\n`,
+		`: crashes_linux_test.go:\d+: said by T\n`,
+		`: a cleanup panicked: in Close`)
+}
+
+//dist:nodes=1
+func TestHangs(t *testing.T) {
+	explore.Hurry(t, 500*time.Millisecond, time.Hour)
+	sweep(t, "hangs").want(`on 2 states [^\n]*: hang: `)
+}
+
+//dist:nodes=1
+func TestUnusable(t *testing.T) {
+	for store, want := range map[string]string{
+		"buffers":      `fails even without a crash, and on 2 states .*Either verify is wrong`,
+		"no Ack":       `^explore.Crashes: fill acknowledged nothing`,
+		"no operation": `^explore.Crashes: fill made no file operation`,
+		"fill fails":   `^explore.Crashes: fill failed without any crash: .*panic: full`,
+	} {
+		t.Run(store, func(t *testing.T) {
+			t.Parallel()
+			sweep(t, store).want(want)
+		})
+	}
+	t.Run("changed from outside", func(t *testing.T) {
+		t.Parallel()
+		n, c, r := nodeWith(t, "changed from outside"), dist.Require(t), &result{TB: t}
+		check(c.Join("written", "changed"))
+		go func() {
+			c.Barrier(t.Context(), "written")
+			write(filepath.Join(n.Dir(), "log"), nil)
+			c.Barrier(t.Context(), "changed")
+		}()
+		explore.Crashes(r, n, fill, verify)
+		r.want(`changed from outside the node .* do not explain log`)
+	})
+}
+
+// What a failure says, and that its command verifies that state and no other.
+//
+//dist:nodes=1
+func TestReport(t *testing.T) {
+	r := sweep(t, "renames before it syncs")
+	r.want(`^explore: explore_test.verify fails on \d states? at 1 of 11 crash points \(names 1(, reorder 1)?\): /.*/state is damaged or stale: 0 bytes after 1 writes
+for example at point 9, with 1 Ack, by model names: a power failure that keeps all names and no unsynced data
+     1  create new
+     2  write 600 bytes to new at 0
+     3  rename new to state
+     4  sync state
+        Ack "1"
+     5  create new
+     6  write 600 bytes to new at 0
+     7  rename new to state
+  ----  crash
+     8  sync state
+lost 600 bytes of state
+kept: [^\n]*/dir
+verify it again: DIST_CRASH='[^\n]*' go test -v[^\n]* -run '\^TestReport\$' github.com/distkit/dist/explore$`)
+	kept := regexp.MustCompile(`DIST_CRASH='(.*?)'`).FindStringSubmatch(r.String())[1]
+	if data, err := os.ReadFile(filepath.Join(kept, "dir", "state")); err != nil || len(data) > 0 {
+		t.Errorf("the kept state has %q, %v", data, err)
+	}
+	cmd := exec.Command(os.Args[0], "-test.run=^TestReport$")
+	cmd.Env = append(os.Environ(), "DIST_CRASH="+kept, "DIST_ARTIFACTS_DIR="+t.TempDir())
+	out, _ := cmd.CombinedOutput() // it fails, since the error is not the one above
+	if !regexp.MustCompile(`fails on the kept state, with 1 Ack: .* 0 bytes after 1 writes`).Match(out) {
+		t.Errorf("the replay says:\n%s", out)
+	}
+	t.Setenv("DIST_CRASH", t.TempDir())
+	sweep(t, "appends with O_SYNC").want(`DIST_CRASH does not name a kept crash state`)
+}
+
+// What an earlier call has left is durable, synced or not, and the node goes on with what fill left.
+//
+//dist:nodes=1
+func TestInitialState(t *testing.T) {
+	t.Parallel()
+	n := nodeWith(t, "appends without fsync")
+	must(dist.Call(t.Context(), n, fill, struct{}{})) // in which Ack does nothing
+	write(filepath.Join(n.Dir(), "store"), []byte("adds"))
+	for _, before := range []int{2, 4} {
+		write(filepath.Join(n.Dir(), "first"), make([]byte, before))
+		explore.Crashes(t, n, fill, verify)
+	}
+	if got := string(must(n.ReadFile(t.Context(), "log"))); got != "1\n2\n3\n4\n5\n6\n" {
+		t.Errorf("the node has %q", got)
+	}
+}
+
+//dist:nodes=1
+func TestTimeout(t *testing.T) {
+	t.Parallel()
+	n := nodeWith(t, "stays")
+	r := &result{TB: t, deadline: time.Now().Add(2 * time.Second)}
+	explore.Crashes(r, n, fill, verify)
+	r.want(`^explore.Crashes: .*-timeout is too near`)
+}
+
+// child returns the command that runs some of these tests in a directory of their own.
+func child(t *testing.T, run string) (cmd *exec.Cmd, dir string) {
+	if err := volume.Try(); err != nil {
+		t.Skip(err)
+	}
+	dir = must(os.MkdirTemp("", "with spaces")) // t.TempDir is for this user alone
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	cmd = exec.Command(must(os.Executable()), "-test.run="+run)
+	cmd.Env = append(os.Environ(), "TMPDIR="+dir, "HOME="+dir, "XDG_CACHE_HOME=", "DIST_ARTIFACTS_DIR=", "GOCOVERDIR="+dir)
+	return cmd, dir
+}
+
+//dist:nodes=1
+func TestVictim(t *testing.T) {
+	if os.Getenv(envChild) == "" {
+		t.Skip("run by TestKilled")
+	}
+	explore.Hurry(t, time.Hour, 10*time.Millisecond)
+	sweep(t, "stays")
+}
+
+// A sweep shows its progress, uses all cores, and leaves nothing if it is killed.
+func TestKilled(t *testing.T) {
+	t.Parallel()
+	const cores = 3
+	cmd, dir := child(t, "^TestVictim$")
+	marks := t.TempDir()
+	cmd.Env = append(cmd.Env, envChild+"="+marks, fmt.Sprint("GOMAXPROCS=", cores))
+	stderr := bufio.NewScanner(must(cmd.StderrPipe()))
+	check(cmd.Start())
+	defer cmd.Process.Kill()
+	var verifiers []os.DirEntry
+	for progress := ""; len(verifiers) < cores || !strings.HasPrefix(progress, "explore: TestVictim: 1 of 6 states verified, 0 failed; about "); {
+		if !stderr.Scan() {
+			t.Fatalf("the sweep has ended after %q", progress)
+		}
+		progress, verifiers = stderr.Text(), must(os.ReadDir(marks))
+	}
+	cmd.Process.Kill()
+	cmd.Wait()
+	dist.Eventually(t, time.Minute, func(t testing.TB) {
+		for _, v := range verifiers {
+			for pid := range strings.FieldsSeq(v.Name()) {
+				if p, ok := host.Stat(must(strconv.Atoi(pid))); ok && !p.Zombie() {
+					t.Errorf("process %s (%s) is left", pid, p.Comm)
+				}
+			}
+		}
+		if left := must(filepath.Glob(dir + "/dist-*")); left != nil {
+			t.Errorf("%s is left", left)
+		}
+	})
+}
+
+func TestOrdinaryUser(t *testing.T) {
+	t.Parallel()
+	cmd, dir := child(t, "^TestStores$/(all_kinds|sync_a_mapping)")
+	if os.Geteuid() == 0 {
+		const nobody = 65534
+		binary := must(os.ReadFile(cmd.Path))
+		cmd.Path, cmd.Dir = filepath.Join(dir, "explore.test"), dir
+		syscall.ForkLock.Lock() // a child with the file open for writing would keep it from being executed
+		check(os.WriteFile(cmd.Path, binary, 0o755))
+		syscall.ForkLock.Unlock()
+		check(os.WriteFile(filepath.Join(dir, "distributed.toml"), nil, 0o644))
+		check(os.Chown(dir, nobody, nobody))
+		cmd.Env = append(cmd.Env, "DIST_CONFIG="+filepath.Join(dir, "distributed.toml"))
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+	}
+	cmd.Args = append(cmd.Args, "-test.v")
+	out, err := cmd.CombinedOutput()
+	if strings.Contains(string(out), "--- SKIP") {
+		t.Skipf("%s", out)
+	}
+	if err != nil || strings.Count(string(out), "--- PASS") != 3 {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}

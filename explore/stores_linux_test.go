@@ -1,0 +1,302 @@
+package explore_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+)
+
+//go:generate go run github.com/distkit/dist/cmd/distgen
+
+// A store is a toy that works in the current directory. It panics on errors that it does not expect.
+type store struct {
+	name   string
+	fill   func(ctx context.Context, ack func(int))
+	verify func(ctx context.Context, acked []string) error
+	fails  string // the models that must find it out, and no others but reorder; "": none at all
+}
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func must[T any](v T, err error) T {
+	check(err)
+	return v
+}
+
+func open(name string, flags int) *os.File {
+	return must(os.OpenFile(name, os.O_RDWR|os.O_CREATE|flags, 0o600))
+}
+
+func fsync(name string) {
+	f := must(os.Open(name))
+	check(errors.Join(f.Sync(), f.Close()))
+}
+
+func write(name string, data []byte) { check(os.WriteFile(name, data, 0o600)) }
+
+// value is n bytes that say which write they are from.
+func value(i, n int) []byte { return bytes.Repeat([]byte{byte('0' + i)}, n) }
+
+// twice fills a store with two writes.
+func twice(put func(i int)) func(context.Context, func(int)) {
+	return func(_ context.Context, ack func(int)) {
+		for i := 1; i <= 2; i++ {
+			put(i)
+			ack(i)
+		}
+	}
+}
+
+// holds verifies that the first of some files that exists has a whole value, and no stale one.
+func holds(size int, names ...string) func(context.Context, []string) error {
+	return func(_ context.Context, acked []string) error {
+		for _, name := range names {
+			data, err := os.ReadFile(name)
+			switch {
+			case errors.Is(err, os.ErrNotExist):
+			case len(acked) == 0 || bytes.Equal(data, value(len(acked), size)) || bytes.Equal(data, value(len(acked)+1, size)):
+				return nil
+			default:
+				return fmt.Errorf("%s is damaged or stale: %d bytes after %d writes", must(filepath.Abs(name)), len(data), len(acked))
+			}
+		}
+		if len(acked) > 0 {
+			return errors.New("there is no file")
+		}
+		return nil
+	}
+}
+
+// logged verifies that the log has a line for each key.
+func logged(_ context.Context, acked []string) error {
+	data, _ := os.ReadFile("log")
+	for _, key := range acked {
+		if !slices.Contains(strings.Split(string(data), "\n"), key) {
+			return fmt.Errorf("key %s is lost", key)
+		}
+	}
+	return nil
+}
+
+func appendLine(i, flags int) {
+	f := open("log", os.O_APPEND|flags)
+	must(fmt.Fprintln(f, i))
+	check(f.Close())
+}
+
+// mapped maps a new file, whose name and size are durable.
+func mapped(name string, size int) []byte {
+	f := open(name, 0)
+	defer f.Close()
+	check(f.Truncate(int64(size)))
+	fsync(".")
+	return must(unix.Mmap(int(f.Fd()), 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED))
+}
+
+// marked verifies that byte i*stride of the table is set for each key i.
+func marked(stride int64) func(context.Context, []string) error {
+	return func(_ context.Context, acked []string) error {
+		for _, key := range acked {
+			b := []byte{0}
+			if open("table", 0).ReadAt(b, int64(must(strconv.Atoi(key)))*stride); b[0] == 0 {
+				return fmt.Errorf("key %s is lost", key)
+			}
+		}
+		return nil
+	}
+}
+
+var stores = []store{
+	{name: "replaces atomically", verify: holds(600, "state"), fill: twice(func(i int) {
+		write("new", value(i, 600))
+		fsync("new")
+		check(os.Rename("new", "state"))
+		fsync(".")
+	})},
+	{name: "does not sync the rename", fails: "power", verify: holds(600, "state"), fill: twice(func(i int) {
+		write("new", value(i, 600))
+		fsync("new")
+		check(os.Rename("new", "state"))
+	})},
+	{name: "renames before it syncs", fails: "names", verify: holds(600, "state"), fill: twice(func(i int) {
+		write("new", value(i, 600))
+		check(os.Rename("new", "state"))
+		fsync("state")
+	})},
+	{name: "unlinks before it syncs", fails: "names", verify: holds(600, "1", "2"), fill: twice(func(i int) {
+		write(strconv.Itoa(i), value(i, 600))
+		os.Remove(strconv.Itoa(i - 1))
+		fsync(strconv.Itoa(i))
+	})},
+	{name: "truncates and rewrites", fails: "kill torn", verify: holds(600, "state"), fill: twice(func(i int) {
+		write("state", value(i, 600))
+		fsync("state")
+	})},
+	{name: "overwrites one sector", verify: holds(512, "state"), fill: twice(func(i int) {
+		must(open("state", 0).Write(value(i, 512)))
+		fsync("state")
+	})},
+	{name: "overwrites two blocks", fails: "torn", verify: holds(8192, "state"), fill: twice(func(i int) {
+		must(open("state", 0).Write(value(i, 8192)))
+		fsync("state")
+	})},
+	{name: "commits without a barrier", fails: "reorder", fill: twice(func(i int) {
+		f := open("state", 0)
+		must(f.WriteAt(value(i, 1), 0))
+		must(f.WriteAt(value(i, 1), 4096))
+		check(f.Sync())
+	}), verify: func(context.Context, []string) error {
+		if data, _ := os.ReadFile("state"); len(data) > 4096 && data[4096] > data[0] {
+			return errors.New("the commit is there without its data")
+		}
+		return nil
+	}},
+	{name: "trusts that an append is atomic", fails: "torn", fill: twice(func(i int) {
+		must(open("log", os.O_APPEND).Write(value(i, 300)))
+		fsync("log")
+	}), verify: func(context.Context, []string) error {
+		if data, _ := os.ReadFile("log"); len(data)%300 != 0 {
+			return errors.New("half a record")
+		}
+		return nil
+	}},
+	{name: "appends without fsync", fails: "power names", verify: logged, fill: twice(func(i int) { appendLine(i, 0) })},
+	{name: "appends with O_SYNC", verify: logged, fill: twice(func(i int) { appendLine(i, os.O_SYNC) })},
+	{name: "appends from goroutines", verify: logged, fill: func(_ context.Context, ack func(int)) {
+		var wg sync.WaitGroup
+		for i := range 4 {
+			wg.Go(func() {
+				appendLine(i, 0)
+				fsync("log")
+				ack(i)
+			})
+		}
+		wg.Wait()
+	}},
+	{name: "syncs a sparse mapping of 1 GiB", verify: marked(1 << 28), fill: func(_ context.Context, ack func(int)) {
+		table := mapped("table", 1<<30)
+		for i := range 3 {
+			table[i<<28] = 1
+			check(unix.Msync(table, unix.MS_SYNC))
+			ack(i)
+		}
+	}},
+	{name: "does not sync a mapping", fails: "power", verify: marked(4096), fill: func(_ context.Context, ack func(int)) {
+		table := mapped("table", 3*4096)
+		for i := range 3 {
+			table[i*4096] = 1
+			ack(i)
+		}
+	}},
+	// The disk sees the log's entry before the store that it points to. A kill never would.
+	{name: "points to a mapping that is not synced", fails: "power", fill: func(_ context.Context, ack func(int)) {
+		table := mapped("table", 3*4096)
+		for i := range 2 {
+			table[i*4096] = 1
+			appendLine(i, 0)
+			fsync("log")
+			ack(i)
+		}
+	}, verify: func(ctx context.Context, _ []string) error {
+		data, _ := os.ReadFile("log")
+		return marked(4096)(ctx, strings.Fields(string(data)))
+	}},
+	{name: "writes 3 MB at once", verify: holds(3_200_000, "state"), fill: func(_ context.Context, ack func(int)) {
+		write("new", value(1, 3_200_000))
+		fsync("new")
+		check(os.Rename("new", "state"))
+		fsync(".")
+		ack(1)
+	}},
+	{name: "uses all kinds of names", fill: func(_ context.Context, ack func(int)) {
+		check(os.Mkdir("new", 0o750))
+		temporary := must(unix.Open("new", unix.O_TMPFILE|unix.O_RDWR, 0o640))
+		must(unix.Write(temporary, []byte("data")))
+		check(unix.Fsync(temporary))
+		check(unix.Linkat(unix.AT_FDCWD, fmt.Sprint("/proc/self/fd/", temporary), unix.AT_FDCWD, "new/a\xff", unix.AT_SYMLINK_FOLLOW))
+		check(os.Link("new/a\xff", "new/b"))
+		check(os.Symlink(must(filepath.Abs("dir/b")), "link")) // needs the same path in verify
+		check(unix.Mkfifo("new/fifo", 0o600))
+		check(os.Rename("new", "dir"))
+		check(os.Chmod("dir", 0o500))
+		fsync(".")
+		ack(1)
+		check(os.Chmod("dir", 0o700))
+	}, verify: func(_ context.Context, acked []string) error {
+		if len(acked) == 0 {
+			return nil
+		}
+		a, b, fifo := must(os.Stat("dir/a\xff")), must(os.Stat("link")), must(os.Stat("dir/fifo"))
+		if !os.SameFile(a, b) || a.Mode() != 0o640 || string(must(os.ReadFile("link"))) != "data" || fifo.Mode()&os.ModeNamedPipe == 0 {
+			return fmt.Errorf("a: %v, b: %v, fifo: %v", a, b, fifo)
+		}
+		return nil
+	}},
+}
+
+// chosen enters the node's directory, and returns the store that the test has named there. That
+// file is in every state, as all that was there before Crashes must be.
+func chosen(ctx context.Context) store {
+	check(os.Chdir(dist.Self(ctx).Dir()))
+	name := string(must(os.ReadFile("store")))
+	all := slices.Concat(stores, misbehaving)
+	return all[slices.IndexFunc(all, func(s store) bool { return s.name == name })]
+}
+
+func fill(ctx context.Context, _ struct{}) (struct{}, error) {
+	syscall.Umask(0o022)
+	chosen(ctx).fill(ctx, func(i int) { explore.Ack(ctx, strconv.Itoa(i)) })
+	return struct{}{}, nil
+}
+
+var verified bool // by this process
+
+func verify(ctx context.Context, acked []string) (struct{}, error) {
+	if verified {
+		return struct{}{}, errors.New("the process is not new")
+	}
+	verified = true
+	s := chosen(ctx)
+	check(open("verified", os.O_EXCL).Close()) // nor is the directory, if this fails
+	return struct{}{}, s.verify(ctx, acked)
+}
+
+//dist:nodes=1
+func TestStores(t *testing.T) {
+	for _, s := range stores {
+		t.Run(s.name, func(t *testing.T) {
+			t.Parallel()
+			r := sweep(t, s.name)
+			var models []string
+			for _, m := range []string{"kill", "power", "names", "torn", "reorder"} {
+				if r.points(m) > 0 && (m != "reorder" || models == nil) {
+					models = append(models, m)
+				}
+			}
+			if got := strings.Join(models, " "); got != s.fails || s.fails == "" && len(r.errors) > 0 {
+				t.Errorf("found by %q, want %q:\n%s", got, s.fails, r)
+			}
+			if text := r.String(); strings.Contains(text, "panic") || strings.Contains(text, "even without") || strings.Contains(text, "explore.Crashes:") {
+				t.Errorf("another failure than the store's bug:\n%s", r)
+			}
+		})
+	}
+}

@@ -1,0 +1,24 @@
+package crashes
+
+import (
+	"context"
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+)
+
+func fill(context.Context, struct{}) (struct{}, error) { return struct{}{}, nil }
+
+func verify(context.Context, []string) (struct{}, error) { return struct{}{}, nil }
+
+//dist:nodes=1
+func TestCrashes(t *testing.T) { explore.Crashes(t, dist.Require(t).Node(0), fill, verify) }
+
+//dist:nodes=1
+func TestByHelper(t *testing.T) { sweep(t, dist.Require(t).Node(0), fill) }
+
+//dist:nodes=1
+func TestLiteral(t *testing.T) {
+	explore.Crashes(t, dist.Require(t).Node(0), fill, func(context.Context, []string) (struct{}, error) { return struct{}{}, nil }) // want `function literal given to explore.Crashes`
+}
