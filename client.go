@@ -12,7 +12,8 @@ import (
 // UDP. Calls, readiness probes and [Node.Exec] are no part of it.
 //
 // [Cluster.Partition] and [Cluster.Isolate] neither cut nor heal the client's links.
-// [Cluster.Heal] ends their faults. Links to pods are refused.
+// [Cluster.Heal] ends their faults. They behave as with the backend "links", whichever is in use.
+// Links to pods are refused.
 type Client struct{ c *Cluster }
 
 // Client returns the test's own end of the network:

@@ -170,6 +170,22 @@ func TestClientLink(t *testing.T) {
 	wantFaults(t, c, "[{cut [client node-1] 2} {reset [client node-1] 2} {sever [client node-1] 1} {delay [client node-1] 1} {bandwidth [node-1 client] 1}]")
 }
 
+// A connection counts as open once its dial has returned, whether or not the proxy has seen it.
+//
+//dist:nodes=1 ports=tcp
+func TestClientResetAtOnce(t *testing.T) {
+	c := dist.Require(t)
+	n := c.Node(0)
+	call(t, n, startMesh, struct{}{})
+	for range 20 {
+		c.Client().Link(n).Sever()
+		s := open(t, "tcp", n.Addr("tcp")).say("lost")
+		c.Heal()
+		s.isReset()
+	}
+	wantNoArrival(t, n, "lost")
+}
+
 func echoDatagrams(ctx context.Context, _ struct{}) (struct{}, error) {
 	theMesh = &mesh{got: make(map[string]bool), heard: make(chan struct{})}
 	conn, err := dist.Self(ctx).ListenPacket("udp")

@@ -16,6 +16,7 @@ func init() {
 		Tests: []requirement.Test{
 			{Name: "TestClientLosesReplies", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "client", Nodes: 1, Ports: []string{"tcp"}}}}, Faults: true},
 			{Name: "TestClientLink", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
+			{Name: "TestClientResetAtOnce", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestClientDatagrams", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"udp"}}, Faults: true},
 			{Name: "TestClientAndPartition", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestClientCommands", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},

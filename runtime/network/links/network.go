@@ -43,7 +43,7 @@ type Network struct {
 	mu         sync.Mutex
 	conditions map[network.Pair]network.Condition
 	changing   bool // the conditions are about to change
-	listeners  []*net.TCPListener
+	listeners  []*listener
 	behind     map[netip.AddrPort]int       // what nodes bind: the ends of the links
 	fronts     map[netip.AddrPort]bool      // what others dial
 	advertised map[netip.Addr]netip.Addr    // the host of a node's Addr, by the one that it binds
@@ -187,36 +187,21 @@ func (n *Network) Serve(node int, addr, to string) error {
 		u.Close()
 		return net.ErrClosed
 	}
-	n.listeners = append(n.listeners, l)
+	entrance := &listener{TCPListener: l, node: node, flushed: make(chan struct{}, 1)}
+	n.listeners = append(n.listeners, entrance)
 	n.behind[end], n.fronts[a] = node, true
 	if a.Addr().IsLoopback() {
 		n.advertised[end.Addr()] = a.Addr()
 	}
 	n.post(&mailbox{node: node, conn: u, addr: a, behind: end})
-	n.going.Go(func() {
-		for {
-			c, err := l.AcceptTCP()
-			switch {
-			case err == nil:
-				n.going.Go(func() { n.connect(c, node, end) })
-				continue
-			case errors.Is(err, net.ErrClosed):
-				return
-			case scarce(err) && n.shortage.lasts() && !n.shortage.lend():
-				n.fail(fmt.Sprintf("connections to node-%d had to wait", node+1), err)
-			}
-			time.Sleep(scarcePause) // out of descriptors, for the moment
-		}
-	})
+	n.going.Go(func() { n.accept(entrance, end) })
 	return nil
 }
 
-// connect makes a link of a connection that has come in, and works on it until
-// it has ended.
-func (n *Network) connect(client *net.TCPConn, node int, to netip.AddrPort) {
-	l := newLink(client, node, &n.shortage)
+// connect gives a new link its conditions, and works on it until it has ended.
+func (n *Network) connect(l *link, to netip.AddrPort) {
+	client, node := l.client, l.to
 	n.mu.Lock()
-	n.links[l] = true // already now, so that a Reset does not miss it
 	if n.distinguishes(node) {
 		n.mu.Unlock()
 		from := n.sender(node, tcp, addrPort(client.RemoteAddr()), addrPort(client.LocalAddr()), n.look)
@@ -419,6 +404,7 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 	for _, p := range pairs {
 		n.expectClient(p)
 	}
+	n.flush(pairs)
 	n.identifyLinks()
 	n.mu.Lock()
 	if n.closed {

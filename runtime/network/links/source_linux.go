@@ -1,6 +1,7 @@
 package links
 
 import (
+	"net"
 	"net/netip"
 	"os"
 	"slices"
@@ -210,6 +211,18 @@ func (f *finder) inode(p protocol, client, server netip.AddrPort) (uint32, error
 		return 0, nil // another socket, on the client's port
 	}
 	return s.Inode, err
+}
+
+// backlog returns how many connections wait to be accepted.
+func backlog(l *net.TCPListener) (waiting int) {
+	if raw, err := l.SyscallConn(); err == nil {
+		raw.Control(func(fd uintptr) {
+			if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+				waiting = int(info.Unacked) // which means this for a listener
+			}
+		})
+	}
+	return waiting
 }
 
 // hasLeft reports whether the other end of a connection has closed it, or its

@@ -3,6 +3,7 @@
 package links
 
 import (
+	"net"
 	"net/netip"
 	"sync/atomic"
 )
@@ -26,6 +27,8 @@ type look struct{}
 func (*look) dialler(uint32) int { return foreign }
 
 func (*finder) bound(protocol, netip.AddrPort) bool { return false }
+
+func backlog(*net.TCPListener) int { return 0 }
 
 func canLook() error { return nil }
 
