@@ -34,6 +34,7 @@ var layers = []struct{ name, packages string }{
 	{"services", `config internal/teardown runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/cause internal/damage internal/goflags internal/mux internal/nettrace internal/sockets
+		internal/clock internal/clock/realtime internal/clock/vdso
 		internal/launcher internal/lineage internal/nodefiles internal/spelling internal/stack internal/stamp internal/testflag internal/unattended internal/untracked
 		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/procfs runtime/procstat`},
 	{"faults", "internal/oplog internal/fault internal/nodeset internal/plural internal/private"},

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/testinfo"
 )
 
@@ -19,11 +20,11 @@ func Context(t testing.TB, limit time.Duration) (context.Context, context.Cancel
 		limit = usable(left)
 		cause = fmt.Errorf("%v (-timeout does not leave %v)", limit.Round(time.Millisecond), cause)
 	}
-	if d, ok := t.Context().Deadline(); ok && time.Until(d) < limit && t.Context().Err() != context.Canceled {
-		limit = max(time.Until(d), 0)
+	if d, ok := t.Context().Deadline(); ok && realtime.Until(d) < limit && t.Context().Err() != context.Canceled {
+		limit = max(realtime.Until(d), 0)
 		cause = fmt.Errorf("%v (the rest of an enclosing limit)", limit.Round(time.Millisecond))
 	}
-	return context.WithTimeoutCause(context.WithoutCancel(t.Context()), limit, cause)
+	return context.WithTimeoutCause(context.WithoutCancel(t.Context()), realtime.Local(limit), cause)
 }
 
 // BeforeTimeout returns a channel that fires when a wait that begins now has to give up, so that

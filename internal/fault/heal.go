@@ -26,6 +26,8 @@ func (in *Injector) Heal(ctx context.Context) error {
 			repair = Op{Kind: Heal}
 		case e.Kind.Layer == Disk:
 			repair.Kind = DiskHeal
+		case e.Kind.Layer == Clock:
+			repair.Kind = ClockHeal
 		case e.Op.Kind == Pause:
 			repair.Kind = Resume
 		default:

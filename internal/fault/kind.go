@@ -40,6 +40,7 @@ const (
 	Process Layer = iota
 	Network
 	Disk
+	Clock
 )
 
 // A Need is a set of things that an op depends on.
@@ -53,10 +54,11 @@ const (
 	NeedFailpoints      // a program that was built with them
 	NeedRunning         // the node's process exists
 	NeedDown            // it does not
+	NeedClock           // the permission to trace the node
 )
 
 func (n Need) String() string {
-	return members(n, "network", "shaping", "disk", "failpoints", "a running node", "a node that is down")
+	return members(n, "network", "shaping", "disk", "failpoints", "a running node", "a node that is down", "clock")
 }
 
 // A Place is a set of places where nodes run.
@@ -91,6 +93,7 @@ const (
 	BandPause Band = "pause"
 	BandSlow  Band = "slow" // the node works on, impaired
 	BandDisk  Band = "disk"
+	BandClock Band = "clock"
 )
 
 // Lookup returns the row of a kind, or nil.

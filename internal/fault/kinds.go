@@ -34,6 +34,10 @@ const (
 	PowerOffAt  = "power-off-at"
 	DiskReorder = "disk-reorder"
 
+	ClockStep = "clock-step"
+	ClockRate = "clock-rate"
+	ClockHeal = "clock-heal"
+
 	Partition = "partition"
 	Isolate   = "isolate"
 	Cut       = "cut"
@@ -62,6 +66,9 @@ type Args struct {
 	Bits   int64  `json:"bits,omitempty"`   // to flip
 	Bytes  int64  `json:"bytes,omitempty"`  // to remove
 
+	Step   time.Duration `json:"step,omitempty"`   // of a wall clock
+	Factor float64       `json:"factor,omitempty"` // the rate of a clock
+
 	Delay    time.Duration `json:"delay,omitempty"`
 	Jitter   time.Duration `json:"jitter,omitempty"`
 	Rate     int64         `json:"rate,omitempty"`     // bytes per second
@@ -72,7 +79,7 @@ type Args struct {
 const MaxDelay = time.Hour
 
 // selectors are the methods of package dist that return a type whose methods make faults.
-var selectors = map[string]string{"Cluster.Link": "Link", "Cluster.Links": "Link", "Cluster.Client": "Link", "Node.Disk": "Disk"}
+var selectors = map[string]string{"Cluster.Link": "Link", "Cluster.Links": "Link", "Cluster.Client": "Link", "Node.Disk": "Disk", "Node.Clock": "Clock", "Cluster.Clock": "Clock"}
 
 // Kinds is the table of all kinds of op.
 var Kinds = []Kind{
@@ -205,6 +212,27 @@ var Kinds = []Kind{
 		Name: DiskHeal, Methods: []string{"Disk.Heal"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess,
 		ends: all, say: verb("heal the disk of", "has a disk without faults"),
+	},
+
+	{
+		Name: ClockStep, Methods: []string{"Clock.Step"}, Nemesis: []string{"ClockStep"},
+		Layer: Clock, Needs: NeedClock, Places: InProcess, Hits: "processes on the changed clock", Band: BandClock,
+		say: func(op Op) words {
+			return words{do: "step the clock of " + op.Subject() + " by " + signed(op.Args.Step), done: "clock stepped by " + signed(op.Args.Step)}
+		},
+	},
+	{
+		Name: ClockRate, Methods: []string{"Clock.Rate"}, Nemesis: []string{"ClockRate"},
+		Layer: Clock, Needs: NeedClock, Places: InProcess, Hits: "processes on the changed clock", Band: BandClock,
+		ends: only(ClockRate), check: func(a Args) error { return CheckClockRate(a.Factor) },
+		say: func(op Op) words {
+			return words{do: "set the clock rate of " + op.Subject(), done: fmt.Sprintf("clock set to rate %v", op.Args.Factor)}
+		},
+	},
+	{
+		Name: ClockHeal, Methods: []string{"Clock.Heal"},
+		Layer: Clock, Needs: NeedClock, Places: InProcess,
+		ends: all, say: verb("heal the clock of", "clock healed"),
 	},
 
 	{

@@ -33,10 +33,13 @@ type Op struct {
 	Undoes int `json:"undoes,omitempty"`
 }
 
-// Undo returns the op that ends an applied network or disk fault, and no other.
+// Undo returns the op that ends an applied network, disk or clock fault, and no other.
 func (op Op) Undo() Op {
-	if Lookup(op.Kind).Layer == Disk {
+	switch Lookup(op.Kind).Layer {
+	case Disk:
 		return Op{Kind: DiskHeal, Nodes: op.Nodes, Undoes: op.ID}
+	case Clock:
+		return Op{Kind: ClockHeal, Nodes: op.Nodes, Undoes: op.ID}
 	}
 	return Op{Kind: Heal, Undoes: op.ID}
 }

@@ -28,6 +28,7 @@ func Executors(l Lease) map[fault.Layer]fault.Executor {
 	return map[fault.Layer]fault.Executor{
 		fault.Process: &failpoints{processes: processes{l}, since: make(map[int]int64)},
 		fault.Network: &links{lease: l},
+		fault.Clock:   &clocks{lease: l, touched: make(map[int]bool)},
 		fault.Disk:    &disks{lease: l},
 	}
 }

@@ -25,6 +25,8 @@ func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 	switch {
 	case e.Kind.Needs&fault.NeedDisk != 0:
 		return l.onDisk(func(own *cluster.Hold) error { return own.CheckDisk(node) })
+	case e.Kind.Needs&fault.NeedClock != 0:
+		return l.probeClock(ctx, e)
 	case e.Kind.Needs&fault.NeedFailpoints != 0:
 		// Only the process knows its names. Switching off one that is off changes nothing.
 		if s, err := l.state(node); err == nil && s.Up && !s.Paused && len(s.Failpoints) == 0 {

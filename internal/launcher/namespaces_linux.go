@@ -55,3 +55,18 @@ func WithholdCapabilities() error {
 	}
 	return err
 }
+
+// Become makes this process that of another user, for the program that it is about to execute.
+func Become(user *syscall.Credential) error {
+	groups := make([]int, len(user.Groups))
+	for i, g := range user.Groups {
+		groups[i] = int(g)
+	}
+	if err := syscall.Setgroups(groups); err != nil {
+		return err
+	}
+	if err := syscall.Setgid(int(user.Gid)); err != nil {
+		return err
+	}
+	return syscall.Setuid(int(user.Uid))
+}

@@ -9,13 +9,15 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/launcher"
 )
 
 // Available returns why processes cannot be traced here, or nil.
 func Available() error { return available() }
 
 var available = sync.OnceValue(func() (err error) {
-	onDisposableThread(func() {
+	launcher.OnDisposableThread(func() {
 		var fd int
 		if fd, err = install(); err != nil {
 			return
@@ -37,7 +39,7 @@ func Start(start func(), observe func(Call), done <-chan struct{}) (err error) {
 	if err := Available(); err != nil {
 		return err
 	}
-	onDisposableThread(func() {
+	launcher.OnDisposableThread(func() {
 		var fd int
 		if fd, err = install(); err == nil {
 			go serve(fd, observe, done)
@@ -45,23 +47,6 @@ func Start(start func(), observe func(Call), done <-chan struct{}) (err error) {
 		}
 	})
 	return err
-}
-
-// onDisposableThread runs f on a thread that exits afterwards, since a filter cannot be removed.
-// The Go runtime never clones new threads from a locked one.
-func onDisposableThread(f func()) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		runtime.LockOSThread()
-		if unix.Gettid() != os.Getpid() {
-			f()
-			return
-		}
-		onDisposableThread(f) // the main thread would stay; while it is locked, another one is used
-		runtime.UnlockOSThread()
-	}()
-	<-done
 }
 
 // install puts the filter on the calling thread, and returns the descriptor for notifications.

@@ -333,6 +333,7 @@ const MARKS = [
   ["◆ ◇", "a fault; what undoes one"],
   ["▨", "cut off from other nodes, or paused"],
   ["▥", "the disk is full, failing or slow"],
+  ["▧", "the clock is stepped, or runs fast or slow"],
   ["▲", "a diagnosis"],
   ["━━", "a call, below the arrow from its caller; striped: it had not returned"],
   ["──|", "waiting at a barrier, up to its release"],

@@ -109,13 +109,13 @@ func (c *cluster) lock(ctx context.Context) error {
 func (c *cluster) unlock() { <-c.acting }
 
 // mend has nodes run again, in the background, that a lease has left paused or
-// ended, running another program, or with failpoints. The next lease would do so, too, and would have to wait for it.
+// ended, running another program, or with failpoints or a changed clock. The next lease would do so, too, and would have to wait for it.
 func (c *cluster) mend() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	broken := slices.ContainsFunc(c.nodes, func(n *node) bool {
 		s := n.state()
-		return !s.Up || s.Paused || s.As != "" || len(s.Failpoints) > 0
+		return !s.Up || s.Paused || s.As != "" || len(s.Failpoints) > 0 || n.clock.Load() != nil
 	})
 	if !broken || c.damaged.Load() || c.retired || c.mending != nil {
 		return

@@ -130,7 +130,7 @@ const setFailpoint Action = "set a failpoint of"
 
 // past is an Action as something that happened.
 func (a Action) past() string {
-	return map[Action]string{Kill: "killed", Stop: "stopped", Restart: "restarted", Pause: "paused", Resume: "resumed", Replace: "replaced", Quiesce: "damaged", MarkDamaged: "damaged", setFailpoint: "fail", powerOff: "without power", failDisk: "fail"}[a]
+	return map[Action]string{Kill: "killed", Stop: "stopped", Restart: "restarted", Pause: "paused", Resume: "resumed", Replace: "replaced", Quiesce: "damaged", MarkDamaged: "damaged", setFailpoint: "fail", changeClock: "run on changed clocks", powerOff: "without power", failDisk: "fail"}[a]
 }
 
 // A Report is what there is to say at the end of a lease.

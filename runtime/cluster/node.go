@@ -8,8 +8,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/volume"
@@ -30,6 +32,7 @@ type node struct {
 	run   kind
 	disk  *volume.Volume // nil if it has none of its own
 	hurt  hurt
+	clock atomic.Pointer[clock.Clock] // nil until the lease changes it
 
 	// acting serialises what changes the process.
 	acting  sync.Mutex
@@ -73,7 +76,7 @@ type kind interface {
 
 // location is where the node is, if that is its own.
 func (n *node) location() location {
-	at := location{host: n.c.place.network.Host(n.place), disk: n.disk}
+	at := location{host: n.c.place.network.Host(n.place), disk: n.disk, clock: n.clock.Load()}
 	if link := n.c.attachment(n.place); link.traced {
 		at.link = link
 	}
@@ -161,7 +164,7 @@ func (n *node) startLocked(ctx context.Context) error {
 		return err
 	}
 	n.began(p)
-	return nil
+	return n.checkClock(p)
 }
 
 // began makes a process the node's current one.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
@@ -91,7 +92,7 @@ func (r *runsProgram) start(ctx context.Context) (engine.Node, error) {
 	spec := r.spec()
 	spec.Spawned = r.n.spawned
 	began := time.Now()
-	p, err := program.Start(ctx, r.engine, spec)
+	p, err := program.Start(clock.With(ctx, r.n.clock.Load()), r.engine, spec)
 	r.n.recordStart(p, began, time.Since(began), err)
 	if err == nil && r.n.c.k.Events != nil {
 		go func() {
@@ -187,6 +188,7 @@ func (n *node) begin(ctx context.Context) error {
 	n.acting.Lock()
 	defer n.acting.Unlock()
 	n.run.(*runsProgram).prepared = nil
+	n.clock.Store(nil)
 	if err := os.Truncate(n.log, 0); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return prepareError("empty the log of "+n.name, n.log, err)
 	}
@@ -256,6 +258,11 @@ func (n *node) restore(ctx context.Context) error {
 	n.acting.Lock()
 	defer n.acting.Unlock()
 	r := n.run.(*runsProgram)
+	if n.clock.Swap(nil) != nil {
+		if err := n.stopLocked(ctx, "stopped: a test had changed its clock"); err != nil {
+			return err
+		}
+	}
 	if r.other() != "" {
 		if err := n.stopLocked(ctx, "stopped: its cluster runs "+r.own.Program.Name); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -50,6 +51,7 @@ const (
 	methodRestartAs = "restart as"
 	methodFailpoint = "failpoint"
 	methodHits      = "failpoint hits"
+	methodClock     = "clock"
 	methodExec      = "exec"
 	methodReadFile  = "read file"
 	methodWriteFile = "write file"
@@ -86,6 +88,10 @@ type (
 		Lease       uint64
 		Node        int
 		Name, Terms string
+	}
+	clockRequest struct {
+		Lease   uint64
+		Request clock.Request
 	}
 	execRequest struct {
 		Lease uint64
@@ -126,6 +132,10 @@ type (
 	restartAnswer struct {
 		State  State
 		Inputs []string
+		Fault  *fault
+	}
+	clockAnswer struct {
+		Status clock.Status
 		Fault  *fault
 	}
 	execAnswer struct {

@@ -37,7 +37,7 @@ var protocols = map[int]string{
 	7:  "d6657a2c8f94e0ca", // containers and pods
 	8:  "9914d69f279e2a9e", // derived ports, and methodHits
 	9:  "e07342b983eea3e8", // Exec, files, copy, the keys of containers, and why one has ended
-	10: "e07342b983eea3e8", // the actions of damage, and Replace
+	10: "41eb1978764c1737", // the actions of damage, Replace, and clocks
 }
 
 func TestProtocol(t *testing.T) {
@@ -45,7 +45,7 @@ func TestProtocol(t *testing.T) {
 	for _, v := range []any{
 		leaseRequest{}, nodeRequest{}, healthRequest{}, restartRequest{}, failpointRequest{}, downRequest{}, waiting{},
 		leaseAnswer{}, stateAnswer{}, waitAnswer{}, restartAnswer{}, healthAnswer{}, reportAnswer{}, downAnswer{}, []offer{},
-		execRequest{}, execAnswer{}, fileRequest{},
+		execRequest{}, execAnswer{}, fileRequest{}, clockRequest{}, clockAnswer{},
 		hello{}, welcome{}, diagnostics.Diagnosis{},
 	} {
 		describe(&b, reflect.TypeOf(v), make(map[reflect.Type]bool))

@@ -327,6 +327,15 @@ func (p *peer) handle(ctx context.Context, method string, body []byte) ([]byte, 
 			}
 			return l.FailpointHits(ctx, r.Node, r.Name)
 		})
+	case methodClock:
+		return reply(body, func(r clockRequest) (a clockAnswer) {
+			l, err := p.held(r.Lease)
+			if err == nil {
+				a.Status, err = l.Clock(ctx, r.Request)
+			}
+			a.Fault = faultOf(err)
+			return a
+		})
 	case methodExec:
 		return reply(body, func(r execRequest) (a execAnswer) {
 			l, err := p.held(r.Lease)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/manager/allowance"
 	"github.com/distkit/dist/runtime/network/namespaces"
@@ -105,7 +106,7 @@ func (p *Spares) start(env []string, print uint64, timeout time.Duration, at loc
 	p.going.Go(func() {
 		defer cancel()
 		defer close(s.settled)
-		n, err := p.engine.Start(at.link.prepare(ctx), engine.Spec{Env: env, Host: host, Disk: disk, Away: at.away, Log: log, Handler: s.inbox.handle, Ended: s.inbox.ended, Spawned: func(n engine.Node) {
+		n, err := p.engine.Start(clock.With(at.link.prepare(ctx), at.clock), engine.Spec{Env: env, Host: host, Disk: disk, Away: at.away, Log: log, Handler: s.inbox.handle, Ended: s.inbox.ended, Spawned: func(n engine.Node) {
 			s.process = n
 			close(s.spawned)
 		}})
@@ -125,10 +126,11 @@ func (p *Spares) start(env []string, print uint64, timeout time.Duration, at loc
 
 // A location is where one node is, and no other: the zero location is everywhere on this machine.
 type location struct {
-	host *namespaces.Host // whose network it is in
-	disk *volume.Volume
-	away *engine.Away // it is not on this machine
-	link attachment   // it is traced
+	host  *namespaces.Host // whose network it is in
+	disk  *volume.Volume
+	away  *engine.Away // it is not on this machine
+	link  attachment   // it is traced
+	clock *clock.Clock
 }
 
 // replace starts a process for one node, where that is, and with its log.

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"
@@ -192,6 +193,7 @@ func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
 		}
 		return nil, s.timedOut(err, s.slow("starting"))
 	}
+	ctx = clock.With(ctx, nil) // readiness commands are not the node's processes
 	st.spawn, st.begin = time.Since(st.begin), time.Now()
 	if s.Spawned != nil {
 		s.Spawned(node)

@@ -85,17 +85,7 @@ func (l *launch) run(socket int) (op string, err error) {
 // dropRights has the program have no more rights than it would have without a disk.
 func dropRights(user *syscall.Credential) error {
 	if user != nil {
-		groups := make([]int, len(user.Groups))
-		for i, g := range user.Groups {
-			groups[i] = int(g)
-		}
-		if err := syscall.Setgroups(groups); err != nil {
-			return err
-		}
-		if err := syscall.Setgid(int(user.Gid)); err != nil {
-			return err
-		}
-		return syscall.Setuid(int(user.Uid))
+		return launcher.Become(user)
 	}
 	if os.Geteuid() == 0 {
 		return nil

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/runtime/wire/ring"
 )
 
@@ -202,7 +203,7 @@ func (c *Conn) CallLate(ctx context.Context, method string, body []byte, late ti
 	}
 	var timeout uint64
 	if deadline, ok := ctx.Deadline(); ok {
-		timeout = uint64(max(time.Until(deadline), 1))
+		timeout = uint64(max(realtime.Until(deadline), 1))
 	}
 	id := c.nextID.Add(1)
 	answer := make(chan reply, 1)
@@ -380,7 +381,7 @@ func (c *Conn) request(id uint64, frame []byte) (*request, error) {
 	ctx, cancel := context.WithCancelCause(c.closed)
 	stop := func() {}
 	if timeout > 0 && timeout < uint64(1<<62) {
-		ctx, stop = context.WithTimeout(ctx, time.Duration(timeout))
+		ctx, stop = realtime.WithTimeout(ctx, time.Duration(timeout))
 	}
 	c.mu.Lock()
 	twice := c.serving[id] != nil

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/network/namespaces"
@@ -97,6 +98,18 @@ var observations = map[string]func(s scene){
 		s.a.Disk().Heal()
 	},
 
+	fault.ClockStep: steps,
+	fault.ClockHeal: steps,
+	fault.ClockRate: func(s scene) {
+		s.a.Clock().Rate(1000)
+		dist.Eventually(s, time.Minute, func(t testing.TB) {
+			if s.skew(s.a) < time.Minute {
+				t.Error("the clock does not gain")
+			}
+		})
+		s.a.Clock().Heal()
+	},
+
 	fault.Partition: func(s scene) { s.c.Partition(s.c.Nodes()[:1]); s.held("ok") },
 	fault.Isolate:   func(s scene) { s.c.Isolate(s.b); s.held("ok") },
 	fault.Cut:       func(s scene) { s.ab.Cut(); s.held("ok") },
@@ -140,6 +153,8 @@ func TestKinds(t *testing.T) {
 			case k.Needs&fault.NeedDisk != 0 && volume.Try() != nil:
 				s.refused(k, "cannot have disks")
 				t.Skip(volume.Try())
+			case k.Needs&fault.NeedClock != 0 && clock.Check(clock.Setting{Rate: 2}, 0) != nil:
+				t.Skip(clock.Check(clock.Setting{Rate: 2}, 0))
 			}
 			c.Heal()
 			s.want(s.a, "dial "+s.b.Addr("rpc"), "ok")
@@ -157,7 +172,7 @@ func TestKinds(t *testing.T) {
 
 // refused checks that an op fails where it cannot work.
 func (s scene) refused(k fault.Kind, want string) {
-	op := fault.Op{Kind: k.Name, Nodes: []string{s.a.Name()}, Peers: []string{s.b.Name()}, Args: fault.Args{At: 1, Errno: syscall.EIO, Delay: silence, Rate: 1, Fraction: 1}}
+	op := fault.Op{Kind: k.Name, Nodes: []string{s.a.Name()}, Peers: []string{s.b.Name()}, Args: fault.Args{At: 1, Errno: syscall.EIO, Delay: silence, Rate: 1, Fraction: 1, Factor: 1}}
 	faults := private.Get(s.a.Try())
 	_, applied := faults.Apply(s.Context(), op)
 	for _, err := range []error{faults.Check(s.Context(), op), applied} {
@@ -239,6 +254,26 @@ func pauses(s scene) {
 	if got, err := answer(c, time.Minute); got != same {
 		s.Errorf("after the pause: %q, %v", got, err)
 	}
+}
+
+func steps(s scene) {
+	s.a.Clock().Step(time.Hour)
+	if a, b := s.skew(s.a), s.skew(s.b); a != time.Hour || b != 0 {
+		s.Errorf("the clocks are ahead by %v and %v, want 1h and 0", a, b)
+	}
+	s.a.Clock().Heal()
+	if a := s.skew(s.a); a != 0 {
+		s.Errorf("the healed clock is ahead by %v", a)
+	}
+}
+
+// skew is how far the clock of a node is ahead, in whole minutes.
+func (s scene) skew(n *dist.Node) time.Duration {
+	now, err := time.Parse(time.RFC3339Nano, s.ask(n, "now"))
+	if err != nil {
+		s.Fatal(err)
+	}
+	return time.Until(now).Round(time.Minute)
 }
 
 func fills(s scene) {

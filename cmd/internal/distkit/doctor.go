@@ -136,6 +136,7 @@ func examine(ctx context.Context, fix bool) *examination {
 	add("processes", checkProc)
 	add("network faults", func(c *check) *check { return checkFaults(c, cfg) })
 	add("disks", checkDisks)
+	add("clocks", checkClocks)
 	add("containers", daemon.check)
 	add("host", func(c *check) *check { return checkHost(ctx, c) })
 	return e

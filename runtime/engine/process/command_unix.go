@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -31,11 +32,11 @@ func (e *Engine) Run(ctx context.Context, c engine.Command) (engine.Node, error)
 	// does not know, nothing but the reaper knows of it.
 	r.enter()
 	e.Guard()
-	return nettrace.Launch(ctx, c.Path, func() (*node, error) { return e.command(r, e.seq.Add(1), c) })
+	return nettrace.Launch(ctx, c.Path, func() (*node, error) { return e.command(r, e.seq.Add(1), c, clock.From(ctx)) })
 }
 
 // command starts the process.
-func (e *Engine) command(r *run, seq int64, c engine.Command) (_ *node, err error) {
+func (e *Engine) command(r *run, seq int64, c engine.Command, own *clock.Clock) (_ *node, err error) {
 	failed := func(phase diagnostics.Phase, op, path string, err error) error {
 		return &engine.Error{Failure: diagnostics.Failure{Phase: phase, Op: op, Path: path, Dir: c.Dir, Err: err}}
 	}
@@ -78,7 +79,7 @@ func (e *Engine) command(r *run, seq int64, c engine.Command) (_ *node, err erro
 		n.cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(c.User.UID), Gid: uint32(c.User.GID)}
 	}
 	keepForeign()
-	err = n.begin(func() (err error) {
+	err = n.begin(own, func() (err error) {
 		if c.Host != nil {
 			if err = c.Host.Start(n.cmd); err == nil {
 				setMark(n.cmd.Process.Pid, n.id, n.cmd.SysProcAttr.Credential)

@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/lineage"
 	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -56,7 +57,8 @@ type node struct {
 	strays   []lineage.Stray // that Sweep has not reported yet
 	survivor error           // why a descendant may still run; valid after done
 
-	stopped atomic.Bool // by Pause
+	stopped atomic.Bool                 // by Pause
+	clock   atomic.Pointer[clock.Clock] // that traces it; nil if it has the machine's
 }
 
 // Start implements engine.Engine.
@@ -68,7 +70,7 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 	begin := time.Now()
 	seq := e.seq.Add(1)
 	hello := make(chan struct{})
-	n, err := nettrace.Launch(ctx, "", func() (*node, error) { return e.spawn(r, seq, s, hello) })
+	n, err := nettrace.Launch(ctx, "", func() (*node, error) { return e.spawn(r, seq, s, clock.From(ctx), hello) })
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +132,7 @@ func (n *node) question(f *diagnostics.Failure) {
 }
 
 // spawn starts the process. It has not said anything when spawn returns.
-func (e *Engine) spawn(r *run, seq int64, s engine.Spec, hello chan<- struct{}) (_ *node, err error) {
+func (e *Engine) spawn(r *run, seq int64, s engine.Spec, c *clock.Clock, hello chan<- struct{}) (_ *node, err error) {
 	var closers []*os.File
 	defer func() {
 		for _, f := range closers {
@@ -196,7 +198,7 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, hello chan<- struct{}) 
 	}
 	pidfd := -1
 	n.cmd.SysProcAttr = sysProcAttr(&pidfd)
-	if err := n.begin(func() error { return begin(n.cmd, s.Host) }); err != nil {
+	if err := n.begin(c, func() error { return begin(n.cmd, s.Host) }); err != nil {
 		return nil, failed(diagnostics.PhaseExec, "start the test binary as a node", path, err)
 	}
 	n.watch(pidfd)
@@ -215,13 +217,24 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, hello chan<- struct{}) 
 	return n, nil
 }
 
+// A launch is a process that waits to become a node's program.
+type launch interface {
+	Run() error
+	Cancel()
+}
+
 // begin has start start the process, and returns when that is on its way to the node's program,
-// on a disk of its own if it is to have one.
-func (n *node) begin(start func() error) error {
-	if n.disk == nil {
+// on a disk of its own if it is to have one, and with the clock c unless that is nil.
+func (n *node) begin(c *clock.Clock, start func() error) (err error) {
+	var launch launch
+	switch {
+	case n.disk != nil:
+		launch, err = n.disk.Prepare(n.cmd)
+	case c != nil:
+		launch, err = clock.NewGate(n.cmd)
+	default:
 		return start()
 	}
-	launch, err := n.disk.Prepare(n.cmd)
 	if err != nil {
 		return err
 	}
@@ -229,12 +242,34 @@ func (n *node) begin(start func() error) error {
 		launch.Cancel()
 		return err
 	}
-	if err := launch.Run(); err != nil {
+	if c != nil {
+		err = n.UseClock(c)
+	}
+	if err == nil {
+		err = launch.Run()
+	} else {
+		launch.Cancel()
+	}
+	if err != nil {
 		unix.Kill(-n.cmd.Process.Pid, unix.SIGKILL)
 		n.cmd.Wait()
-		return err
 	}
-	return nil
+	return err
+}
+
+// UseClock gives all processes of the node a clock, until they exit.
+func (n *node) UseClock(c *clock.Clock) error {
+	n.mu.Lock() // keeps the process from being reaped
+	defer n.mu.Unlock()
+	if n.exited {
+		return os.ErrProcessDone
+	}
+	before := n.clock.Swap(c)
+	err := c.Follow(n.PID())
+	if err != nil {
+		n.clock.Store(before)
+	}
+	return err
 }
 
 // begin starts a process, in the network of a host if that is not nil. It is a
@@ -416,6 +451,9 @@ func (n *node) awaitStop() error {
 		stopped, err := hasStopped(n.cmd.Process.Pid)
 		if err != nil {
 			return err
+		}
+		if c := n.clock.Load(); c != nil {
+			stopped = c.Paused()
 		}
 		if !stopped && n.disk != nil && pause == time.Millisecond {
 			stopped = n.tree.PauseFirst()

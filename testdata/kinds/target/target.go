@@ -82,6 +82,8 @@ func (s *server) do(command, arg string) any {
 	switch command {
 	case "incarnation":
 		return s.incarnation
+	case "now":
+		return time.Now().Format(time.RFC3339Nano)
 	case "version":
 		return s.version
 	case "failpoint":

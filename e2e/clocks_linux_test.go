@@ -1,0 +1,86 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/launcher"
+)
+
+var clocks = Tests("testdata/clocks")
+
+func TestClocks(t *testing.T) {
+	t.Parallel()
+	if err := clock.Check(clock.Setting{Rate: 2}, 0); err != nil {
+		t.Skip(err)
+	}
+	t.Run("ordinary user", func(t *testing.T) {
+		t.Parallel()
+		asOrdinaryUser(t, NewRun(t, clocks, "", "-test.v")).Check(t, 0, `PASS: TestStep`, `PASS: TestNotDumpable`)
+		asOrdinaryUser(t, NewRun(t, clocks, "BYPASS=1", "-test.run=Bypassed")).Check(t, 1,
+			`DIST-FAULT-INEFFECTIVE`, `a process of node-1 has bypassed its clock fault: process \d+ \(date\)`, `dumpable`)
+	})
+	t.Run("root", func(t *testing.T) {
+		t.Parallel()
+		if os.Geteuid() != 0 {
+			t.Skip("this takes root")
+		}
+		open := NewRun(t, clocks, "", "-test.v", "-test.run=Nobody|PowerOff")
+		os.Chmod(filepath.Dir(open.Tmp), 0o755) // for the node's user
+		open.Check(t, 0, `PASS: TestRestartAsNobody`)
+
+		// Root in a container lacks this capability.
+		r := NewRun(t, clocks, "", "-test.v", "-test.run=Nobody")
+		launcher.OnDisposableThread(func() {
+			unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_SYS_PTRACE, 0, 0, 0)
+			r.Cmd.Run()
+		})
+		r.CheckEnded(t, 0, `PASS: TestRestartAsNobody`)
+	})
+	t.Run("namespaces", func(t *testing.T) {
+		t.Parallel()
+		needNamespaces(t)
+		NewRun(t, clocks, "DIST_NETWORK_FAULTS=namespaces", "-test.v", "-test.run=WithNetwork").Check(t, 0, `network faults by namespaces`, `clock stepped`)
+	})
+	t.Run("distkit up", func(t *testing.T) {
+		t.Parallel()
+		up := NewRun(t, Distkit, "", "up", "kept", "-nodes=1")
+		up.Cmd.Dir = clocks.Dir()
+		beside := func(b *Binary, args ...string) *Run {
+			r := NewRun(t, b, "", args...)
+			r.Cmd.Dir, r.Cmd.Env = clocks.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp)
+			return r
+		}
+		defer func() { beside(Distkit, "down", "-all").Check(t, 0, `ended kept-`) }()
+		if err := up.Cmd.Run(); err != nil {
+			t.Fatalf("%v\n%s", err, up.Out.String())
+		}
+		beside(clocks, "-test.v", "-test.run=ReuseProgram").Check(t, 0, `is up, of dist up`, `!: started`)
+	})
+}
+
+// asOrdinaryUser has nobody do a run that root would do. Root's own files may be out of reach then.
+func asOrdinaryUser(t *testing.T, r *Run) *Run {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		return r
+	}
+	const nobody = 65534
+	dir := t.TempDir()
+	for _, err := range []error{
+		os.CopyFS(dir, os.DirFS(r.Cmd.Dir)), os.Chmod(filepath.Dir(dir), 0o755), os.RemoveAll(filepath.Join(r.Cache, "dist")),
+		os.Chown(dir, nobody, nobody), os.Chown(r.Cache, nobody, nobody), os.Chown(r.Tmp, nobody, nobody),
+	} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.Cmd.Dir, r.Cmd.Env = dir, append(r.Cmd.Env, "HOME="+dir)
+	r.Cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+	return r
+}

@@ -1,0 +1,253 @@
+package clock
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/runtime/host"
+)
+
+// attach seizes all threads of the node, and patches its processes for the first time. No thread
+// may be in the middle of the kernel's clock_gettime then: it would run into the jump that
+// overwrites its next instruction, or return the machine's time after the node's has fallen behind.
+func (t *tracer) attach() error {
+	// Without pidfds the engine waits by waitid, and would take a ptrace stop for an exit.
+	fd, err := unix.PidfdOpen(t.first, 0)
+	if err != nil {
+		return fmt.Errorf("%w: clocks need Linux 5.3, and a seccomp profile that allows the call", os.NewSyscallError("pidfd_open", err))
+	}
+	unix.Close(fd)
+	if err := t.seizeAll(); err != nil {
+		return err
+	}
+	if err := t.stopOutsideHandlers(); err != nil {
+		return err
+	}
+	for _, th := range t.threads {
+		t.leaveVDSO(th)
+	}
+	if err := t.stop(); err != nil {
+		return err
+	}
+	return t.release()
+}
+
+// stopOutsideHandlers is stop, at a moment when no signal handler has interrupted the kernel's code.
+// It gives up on threads that do not get on: for one that sleeps, the sign is a stale value on its
+// stack, and one that is paused must not run.
+func (t *tracer) stopOutsideHandlers() error {
+	stuck := make(map[*thread]bool)
+	for pause := time.Millisecond; ; pause *= 2 {
+		if err := t.stop(); err != nil {
+			return err
+		}
+		var suspects []*thread
+		for _, th := range t.threads {
+			if th.held && !stuck[th] && th.handlesSignalInVDSO() {
+				suspects = append(suspects, th)
+			}
+		}
+		if suspects == nil || pause > time.Second {
+			return nil
+		}
+		for _, th := range suspects { // the others stay, so that this ends
+			th.resume()
+		}
+		time.Sleep(pause)
+		for _, th := range suspects {
+			stuck[th] = th.listening || stateOf(th.id) == "S"
+		}
+	}
+}
+
+// seizeAll goes on until it finds nothing new. What a seized thread starts is traced from birth.
+func (t *tracer) seizeAll() error {
+	var seized sync.Map
+	defer reapWhileBlocked(&seized)()
+	for found := true; found; {
+		found = false
+		pids, err := lineage.Processes(t.first)
+		if err != nil {
+			return fmt.Errorf("list the node's processes: %w", err)
+		}
+		for _, pid := range pids {
+			for _, id := range threadsOf(pid) {
+				if t.threads[id] != nil {
+					continue
+				}
+				ok, err := seize(id)
+				if err != nil {
+					return fmt.Errorf("%s: %w", describe(pid), err)
+				}
+				if !ok {
+					continue
+				}
+				p := t.thread(id).process
+				if _, ours := lineage.Of(t.first).Owner(p.pid); !ours { // it has not been stopped, let alone patched
+					return fmt.Errorf("%s has left the node, or has the id of a process that has just exited: try again", describe(p.pid))
+				}
+				if found = true; id != p.pid {
+					seized.Store(id, true)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// reapWhileBlocked breaks a deadlock in the kernel. A process that execs waits until its other
+// threads are reaped, which is up to their tracer, and PTRACE_SEIZE waits for that exec.
+func reapWhileBlocked(threads *sync.Map) (stop func()) {
+	done := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for {
+			select {
+			case <-done:
+				return
+			case <-time.After(50 * time.Millisecond):
+			}
+			for id := range threads.Range {
+				if s, ok := host.Stat(id.(int)); ok && s.Zombie() {
+					waitid(unix.P_PID, id.(int), unix.WEXITED|unix.WNOHANG|unix.WALL)
+				}
+			}
+		}
+	})
+	return func() { close(done); wg.Wait() }
+}
+
+// seize starts to trace a thread, without stopping it. It reports false if that has exited.
+func seize(id int) (bool, error) {
+	const options = unix.PTRACE_O_TRACECLONE | unix.PTRACE_O_TRACEFORK | unix.PTRACE_O_TRACEVFORK | unix.PTRACE_O_TRACEEXEC
+	err := asOwner(id, func() error { return ptrace(unix.PTRACE_SEIZE, id, 0, options) })
+	tracer := 0
+	if err != nil {
+		tracer = statusOf(id, "TracerPid:")
+	}
+	switch {
+	case err == nil || tracer == unix.Gettid():
+		return true, nil
+	case stateOf(id) == "Z":
+		return false, nil
+	}
+	scope, _ := host.Read("/proc/sys/kernel/yama/ptrace_scope")
+	var owner unix.Stat_t // of the files of a process that is not dumpable: root
+	unix.Stat(fmt.Sprintf("/proc/%d/mem", id), &owner)
+	return false, fmt.Errorf("ptrace(PTRACE_SEIZE): %w: %s", err, whyRefused(tracer, strings.TrimSpace(scope), statusOf(id, "Uid:"), int(owner.Uid), os.Geteuid()))
+}
+
+// whyRefused names the likeliest reason why a user cannot trace a process that runs as uid.
+func whyRefused(tracer int, yamaScope string, uid, filesOwner, user int) string {
+	switch {
+	case tracer != 0:
+		return fmt.Sprintf("process %d traces it already: run the test without the debugger or strace -f", tracer)
+	case yamaScope == "2" || yamaScope == "3":
+		return "kernel.yama.ptrace_scope is " + yamaScope + ": set it to 1"
+	case uid != user && user != 0:
+		return fmt.Sprintf("it runs as user %d: run it as the user of the test", uid)
+	case uid != filesOwner:
+		return "it is not dumpable, because it is setuid, has changed its user or has called prctl(PR_SET_DUMPABLE): run the test with CAP_SYS_PTRACE"
+	case yamaScope == "1":
+		return "with kernel.yama.ptrace_scope = 1 only descendants can be traced, which a daemon is not: keep it in the foreground, or set the clock before the node starts"
+	}
+	return "a seccomp profile or a security module forbids it: allow ptrace, in Docker by --cap-add=SYS_PTRACE"
+}
+
+// asOwner makes a call that needs the permission to trace a thread. In a container, root usually
+// lacks that for other users' processes, but may assume their real ids. The calling goroutine must
+// be locked to its thread, whose ids alone change.
+func asOwner(id int, call func() error) error {
+	err := call()
+	if err != unix.EPERM || os.Geteuid() != 0 {
+		return err
+	}
+	const keep = ^uintptr(0)
+	become := func(uid, gid int) {
+		unix.RawSyscall(unix.SYS_SETRESGID, uintptr(gid), keep, keep)
+		unix.RawSyscall(unix.SYS_SETRESUID, uintptr(uid), keep, keep)
+	}
+	defer become(os.Getuid(), os.Getgid())
+	become(statusOf(id, "Uid:"), statusOf(id, "Gid:"))
+	return call()
+}
+
+// leaveVDSO single-steps a thread that is held in the kernel's code until it has returned. That
+// runs nothing of the program, so it is fine for a paused one.
+func (t *tracer) leaveVDSO(th *thread) {
+	var mask uint64
+	if !th.held || !th.inVDSO() || th.signalMask(unix.PTRACE_GETSIGMASK, &mask) != nil {
+		return
+	}
+	// No handler may run. A signal that was about to be delivered is queued again.
+	allButTrap := ^uint64(1 << (unix.SIGTRAP - 1))
+	th.signalMask(unix.PTRACE_SETSIGMASK, &allButTrap)
+	// The kernel's code starts over at each timer tick, so slow steps might never get through.
+	const maxSteps = 20_000
+	for steps, stepped := 0, false; !stepped || th.inVDSO() && steps < maxSteps; steps++ {
+		pending := uintptr(0)
+		if th.event == 0 && !stepped {
+			pending = uintptr(th.signal)
+		}
+		ptrace(unix.PTRACE_SINGLESTEP, th.id, 0, pending)
+		for th.held = false; !th.held; {
+			if t.threads[th.id] != th || !t.next(0) {
+				return
+			}
+		}
+		if th.event == unix.PTRACE_EVENT_EXEC { // another thread has taken its place
+			return
+		}
+		stepped = th.event == 0 && th.signal == unix.SIGTRAP
+	}
+	th.signalMask(unix.PTRACE_SETSIGMASK, &mask)
+	// It stops again at once, and that stop tells whether its process is paused.
+	unix.PtraceInterrupt(th.id)
+	th.signal = 0
+	th.resume()
+}
+
+func (th *thread) signalMask(request int, mask *uint64) error {
+	if _, _, errno := unix.Syscall6(unix.SYS_PTRACE, uintptr(request), uintptr(th.id), 8, uintptr(unsafe.Pointer(mask)), 0, 0); errno != 0 {
+		return errno
+	}
+	return nil
+}
+
+func (th *thread) inVDSO() bool {
+	pc, _ := registers(th.id)
+	return th.process.inKernelCode(pc)
+}
+
+// handlesSignalInVDSO reports whether the thread may be in a signal handler that returns into the
+// kernel's code. A handler blocks signals, and the address is in the signal frame above it.
+func (th *thread) handlesSignalInVDSO() bool {
+	var mask uint64
+	if th.signalMask(unix.PTRACE_GETSIGMASK, &mask) != nil || mask == 0 {
+		return false
+	}
+	_, sp := registers(th.id)
+	stack, _ := readMemory(th.id, sp&^7, 16<<10) // it may end sooner
+	for word := range slices.Chunk(stack[:len(stack)&^7], 8) {
+		if th.process.inKernelCode(binary.NativeEndian.Uint64(word)) {
+			return true
+		}
+	}
+	return false
+}
+
+// describe names a process in errors.
+func describe(pid int) string {
+	s, _ := host.Stat(pid)
+	return fmt.Sprintf("process %d (%s)", pid, cmp.Or(s.Comm, "exited"))
+}

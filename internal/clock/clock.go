@@ -1,0 +1,145 @@
+package clock
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/distkit/dist/internal/clock/vdso"
+)
+
+// A Clock is that of one node, through all its restarts. It is safe for concurrent use.
+type Clock struct {
+	acting sync.Mutex // one Follow or Set at a time
+
+	mu       sync.Mutex
+	timeline timeline
+	tracer   *tracer // of the last process; nil before the first
+	status   Status
+}
+
+// A Status says what has come of a clock.
+type Status struct {
+	Started  int64  // processes that have had the clock
+	Exited   int64  // those of them that are gone
+	Bypassed string // why some process has run on the machine's clock; "" if none has
+}
+
+// New returns a clock that shows the machine's time.
+func New() *Clock { return &Clock{timeline: newTimeline()} }
+
+// A Request is what a test asks of the owner of a cluster. Without a setting it asks for the status.
+type Request struct {
+	Node  int
+	Set   *Setting
+	Check *Setting // see [Check]
+}
+
+// ErrRange is the error of steps that lead too far.
+var ErrRange = errors.New("the wall clock must stay within the years 1970 to 2149")
+
+// Check returns why a node cannot have a setting, as far as that is known without touching it.
+// first is its first process, or 0 if it is down.
+func Check(s Setting, first int) error {
+	now := readMachine()
+	if err := Try(); err != nil {
+		return err
+	}
+	if !newTimeline().with(s, now).inRange(now) {
+		return ErrRange
+	}
+	return checkRate(s.Rate, first)
+}
+
+func readMachine() (now vdso.Readings) {
+	for _, id := range vdso.Sources {
+		now[id] = vdso.Machine(id)
+	}
+	return now
+}
+
+// Follow gives the clock to a running node, by its first process: a child of this process that
+// is not reaped meanwhile. Paused processes stay paused. Following it again does nothing.
+func (c *Clock) Follow(first int) error {
+	c.acting.Lock()
+	defer c.acting.Unlock()
+	if c.current().follows(first) {
+		return nil
+	}
+	t, err := trace(c, first)
+	if err == nil {
+		c.mu.Lock()
+		c.tracer = t
+		c.mu.Unlock()
+	}
+	return err
+}
+
+// Set changes the clock, and returns when no process of the node can read the old time any more.
+func (c *Clock) Set(s Setting) error {
+	c.acting.Lock()
+	defer c.acting.Unlock()
+	return c.current().whileStopped(s.Rate, func() error {
+		now := readMachine()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		next := c.timeline.with(s, now)
+		if !next.inRange(now) {
+			return ErrRange
+		}
+		c.timeline = next
+		return nil
+	})
+}
+
+// Setting returns the present setting.
+func (c *Clock) Setting() Setting { return c.now().Setting }
+
+// Paused reports whether a signal has stopped the node's first process. wait(2) cannot tell that
+// from the tracer's brief stops.
+func (c *Clock) Paused() bool { return c.current().paused() }
+
+// Status returns the status so far; the zero Status for a nil Clock.
+func (c *Clock) Status() Status {
+	if c == nil {
+		return Status{}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.status
+}
+
+func (c *Clock) note(change func(*Status)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	change(&c.status)
+}
+
+func (c *Clock) current() *tracer {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.tracer
+}
+
+func (c *Clock) now() timeline {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.timeline
+}
+
+type contextKey struct{}
+
+// With returns a context under which an engine starts processes with c, or with the machine's clock
+// if c is nil. A context gets through the engine's interface, which cannot grow.
+func With(ctx context.Context, c *Clock) context.Context {
+	if c == From(ctx) {
+		return ctx
+	}
+	return context.WithValue(ctx, contextKey{}, c)
+}
+
+// From returns the clock of [With], or nil.
+func From(ctx context.Context) *Clock {
+	c, _ := ctx.Value(contextKey{}).(*Clock)
+	return c
+}

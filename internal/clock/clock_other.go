@@ -1,0 +1,30 @@
+//go:build !linux
+
+package clock
+
+import (
+	"fmt"
+	"os/exec"
+	"runtime"
+)
+
+// Try returns why nodes cannot have clocks of their own.
+func Try() error {
+	return fmt.Errorf("clocks need Linux on amd64 or arm64, and this is %s/%s", runtime.GOOS, runtime.GOARCH)
+}
+
+// A Gate does not exist on this system.
+type Gate struct{}
+
+func NewGate(*exec.Cmd) (*Gate, error) { return nil, Try() }
+func (*Gate) Run() error               { return Try() }
+func (*Gate) Cancel()                  {}
+
+type tracer struct{}
+
+func trace(*Clock, int) (*tracer, error)                 { return nil, Try() }
+func (*tracer) follows(int) bool                         { return false }
+func (*tracer) whileStopped(float64, func() error) error { return Try() }
+func (*tracer) paused() bool                             { return false }
+
+func checkRate(float64, int) error { return Try() }

@@ -1,0 +1,14 @@
+// Package clock gives the processes of one node a clock of their own, without privileges and
+// without their help.
+//
+//   - A timeline says what time it is on the node (timeline.go). It is pure.
+//   - Package vdso turns that into a patch for one process.
+//   - A tracer writes the patch (tracer_linux.go, attach_linux.go, process_linux.go). It stays
+//     attached with ptrace(2) until the node exits, because an exec drops the patch. It sees
+//     signals, forks and execs, but no system calls.
+//   - A gate holds a new process until the tracer has it (gate_linux.go).
+//   - A waker makes Go's timers keep up with a fast clock (waker_linux.go).
+//
+// Two rules keep monotonic time from going back. The timeline changes only while no thread of the
+// node is in user mode, and no thread resumes before its process has the current timeline.
+package clock

@@ -1,0 +1,104 @@
+package clock
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"sync"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/runtime/passfd"
+)
+
+// gatekeeper waits until it is traced, and then becomes another program.
+var gatekeeper = launcher.Role{Env: "DIST_CLOCK_LAUNCH", Purpose: "to wait for a node's clock"}
+
+type launch struct {
+	Path string
+	User *syscall.Credential
+}
+
+// This runs before the code of any package that knows of us.
+func init() {
+	var l launch
+	socket, ok := gatekeeper.Assume(&l)
+	if !ok {
+		return
+	}
+	if _, err := passfd.Receive(socket, &struct{}{}); err == nil {
+		if l.User != nil {
+			err = launcher.Become(l.User)
+		}
+		if err == nil {
+			err = syscall.Exec(l.Path, os.Args, os.Environ())
+		}
+		errno, _ := errors.AsType[syscall.Errno](err)
+		passfd.Send(socket, errno)
+	}
+	os.Exit(launcher.ExitLost)
+}
+
+// A Gate holds a new process before its program, so that [Clock.Follow] comes before the program's
+// first instruction, whoever has forked the process.
+type Gate struct {
+	path   string
+	ours   int // a socket
+	theirs *os.File
+}
+
+// NewGate changes a command so that its process waits. Call either Run or Cancel afterwards.
+func NewGate(cmd *exec.Cmd) (g *Gate, err error) {
+	l := launch{Path: cmd.Path}
+	if attr := cmd.SysProcAttr; attr != nil { // that user may not be allowed to run this binary
+		l.User, attr.Credential = attr.Credential, nil
+	}
+	g = &Gate{path: cmd.Path}
+	g.ours, g.theirs, err = gatekeeper.Prepare(cmd, l)
+	return g, err
+}
+
+// Cancel gives up the start.
+func (g *Gate) Cancel() {
+	g.theirs.Close()
+	unix.Close(g.ours)
+}
+
+// Run returns when the process runs its program or has been killed, or with the error of the exec.
+func (g *Gate) Run() error {
+	defer unix.Close(g.ours)
+	g.theirs.Close()
+	passfd.Send(g.ours, &struct{}{})
+	var errno syscall.Errno
+	if _, err := passfd.Receive(g.ours, &errno); err != nil {
+		return nil // the exec has closed the socket
+	}
+	return &os.PathError{Op: "fork/exec", Path: g.path, Err: errno}
+}
+
+// Try returns why nodes cannot have clocks of their own here, or nil. It finds out once, by
+// patching a child that it starts for that.
+func Try() error { return try() }
+
+var try = sync.OnceValue(func() error {
+	cmd := &exec.Cmd{Args: os.Args[:1], SysProcAttr: &syscall.SysProcAttr{Setpgid: true}}
+	g, err := NewGate(cmd)
+	if err != nil {
+		return err
+	}
+	defer g.Cancel()
+	if err := cmd.Start(); err != nil {
+		return fmt.Errorf("start a process to try clocks on: %w", err)
+	}
+	c := New()
+	err = c.Follow(cmd.Process.Pid)
+	cmd.Process.Kill()
+	if err == nil {
+		<-c.current().done // or Wait might take a ptrace stop for the exit
+	}
+	cmd.Wait()
+	return err
+})

@@ -1,0 +1,153 @@
+package clock
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"strings"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/clock/vdso"
+	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/runtime/host"
+)
+
+// A process is the program that some tracees run.
+type process struct {
+	pid     int
+	isGo    bool
+	address uint64      // of its vDSO
+	image   *vdso.Image // nil with err
+	err     error       // why it cannot be patched
+	version uint64      // of the timeline that it has; 0 if it has none
+	waker   *waker      // nil unless its clock runs fast
+}
+
+// load looks at a process that is new, or has a new program, through one of its threads.
+func (p *process) load(thread int) {
+	p.waker.stop()
+	*p = process{pid: p.pid, isGo: runsGo(thread)}
+	p.address, p.image, p.err = readVDSO(thread)
+}
+
+func (p *process) inKernelCode(address uint64) bool {
+	return p.image != nil && p.image.InKernelCode(address-p.address)
+}
+
+// update gives the process a timeline, through a thread that is held. Errors that come later go to
+// failed. One that has been killed is no error.
+func (p *process) update(th *thread, l timeline, failed func(error)) error {
+	params := l.params(p.isGo)
+	if p.version == params.Version {
+		return nil
+	}
+	err := p.err
+	if err == nil {
+		err = p.write(th, p.image.Patch(params))
+	}
+	if err != nil && !th.isHeld() {
+		return nil
+	}
+	p.version = params.Version
+	p.waker.stop()
+	p.waker = nil
+	if err != nil {
+		return fmt.Errorf("%s: %w", describe(p.pid), err)
+	}
+	if p.isGo && l.Rate > 1 {
+		p.waker = wake(p.pid, l.Rate, failed)
+	}
+	return nil
+}
+
+func (p *process) write(th *thread, patch []vdso.Write) error {
+	for _, w := range patch {
+		if _, err := unix.PtracePokeData(th.id, uintptr(p.address)+uintptr(w.Offset), w.Data); err != nil {
+			return fmt.Errorf("ptrace(PTRACE_POKEDATA) on the vDSO: %w: the process may not be dumpable", err)
+		}
+	}
+	return nil
+}
+
+// isHeld asks the kernel: SIGKILL ends a stop.
+func (th *thread) isHeld() bool {
+	_, err := unix.PtraceGetEventMsg(th.id)
+	return err != unix.ESRCH
+}
+
+func readVDSO(thread int) (address uint64, image *vdso.Image, err error) {
+	var maps string
+	procfs.AsOwner(thread, func() { maps, err = host.Read(fmt.Sprintf("/proc/%d/maps", thread)) })
+	if err != nil {
+		return 0, nil, fmt.Errorf("%w: the process may not be dumpable", err)
+	}
+	for line := range strings.Lines(maps) {
+		var end uint64
+		if !strings.HasSuffix(line, " [vdso]\n") {
+			continue
+		}
+		fmt.Sscanf(line, "%x-%x", &address, &end)
+		mapping, err := readMemory(thread, address, int(end-address))
+		if err == nil {
+			image, err = vdso.Parse(mapping)
+		}
+		return address, image, err
+	}
+	return 0, nil, errors.New("it has no vDSO: boot the kernel without vdso=0")
+}
+
+// open opens a file in the /proc directory of a thread.
+func open(thread int, name string, flag int) (f *os.File, err error) {
+	procfs.AsOwner(thread, func() { f, err = os.OpenFile(fmt.Sprintf("/proc/%d/%s", thread, name), flag, 0) })
+	return f, err
+}
+
+// readMemory returns as much as it could read, also with an error.
+func readMemory(thread int, address uint64, size int) ([]byte, error) {
+	mem, err := open(thread, "mem", os.O_RDONLY)
+	if err != nil {
+		return nil, err
+	}
+	defer mem.Close()
+	b := make([]byte, size)
+	n, err := mem.ReadAt(b, int64(address))
+	return b[:n], err
+}
+
+// runsGo reports whether a thread's executable has the section that Go's linker writes, and that
+// strip keeps.
+func runsGo(thread int) bool {
+	exe, err := open(thread, "exe", os.O_RDONLY)
+	if err != nil {
+		return false
+	}
+	defer exe.Close()
+	read := func(offset, size uint64) []byte { // zeros where there is nothing
+		b := make([]byte, min(size, 1<<16))
+		io.ReadFull(io.NewSectionReader(exe, int64(offset), int64(len(b))), b)
+		return b
+	}
+	const headerSize = 64 // of an ELF file, and of a section
+	e := binary.NativeEndian
+	file := read(0, headerSize)
+	names := read(e.Uint64(file[40:])+uint64(e.Uint16(file[62:]))*headerSize, headerSize)
+	return bytes.Contains(read(e.Uint64(names[24:]), e.Uint64(names[32:])), []byte(".go.buildinfo\x00"))
+}
+
+// registers returns the program counter and the stack pointer of a thread that is held, or zeros.
+func registers(thread int) (pc, sp uint64) {
+	var all [34]uint64 // user_regs_struct
+	v := unix.Iovec{Base: (*byte)(unsafe.Pointer(&all))}
+	v.SetLen(int(unsafe.Sizeof(all)))
+	unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GETREGSET, uintptr(thread), unix.NT_PRSTATUS, uintptr(unsafe.Pointer(&v)), 0, 0)
+	if runtime.GOARCH == "arm64" {
+		return all[32], all[31]
+	}
+	return all[16], all[19]
+}

@@ -1,0 +1,334 @@
+package clock
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/runtime/host"
+)
+
+// A tracer follows the processes of a node until its first one exits. Linux ties tracees to one
+// thread, so the work is done on a thread of its own, whose exit detaches whatever is left. The
+// methods that a Clock calls work on a nil or finished tracer, which stands for a node that is down.
+type tracer struct {
+	clock    *Clock
+	first    int
+	requests chan func()
+	done     chan struct{}
+
+	// Only the tracer's thread uses these.
+	sigchld   chan os.Signal
+	threads   map[int]*thread
+	processes map[int]*process
+	ended     bool
+}
+
+// A thread is a tracee.
+type thread struct {
+	id      int
+	process *process
+
+	held      bool // it is in a ptrace stop, and waits for the tracer
+	event     int  // PTRACE_EVENT_* of that stop; 0 if a signal is about to be delivered
+	signal    unix.Signal
+	listening bool // it was left in a stop by SIGSTOP or the like
+}
+
+// trace attaches to a node, and returns when its processes have the clock.
+func trace(c *Clock, first int) (*tracer, error) {
+	t := &tracer{
+		clock: c, first: first, requests: make(chan func()), done: make(chan struct{}),
+		sigchld: make(chan os.Signal, 1), threads: make(map[int]*thread), processes: make(map[int]*process),
+	}
+	attached := make(chan error)
+	go launcher.OnDisposableThread(func() {
+		signal.Notify(t.sigchld, unix.SIGCHLD)
+		defer signal.Stop(t.sigchld)
+		defer close(t.done)
+		err := t.attach()
+		attached <- err
+		if err == nil {
+			t.serve()
+		}
+		for _, p := range t.processes {
+			t.forget(p)
+		}
+	})
+	return t, <-attached
+}
+
+func (t *tracer) serve() {
+	// In case the test takes SIGCHLD away by signal.Reset.
+	fallback := time.NewTicker(100 * time.Millisecond)
+	defer fallback.Stop()
+	for !t.ended {
+		select {
+		case f := <-t.requests:
+			f()
+		case <-t.sigchld:
+		case <-fallback.C:
+		}
+		t.catchUp()
+	}
+}
+
+// catchUp lets all tracees go on that wait for the tracer. A failure concerns no caller, so it is
+// kept for the end of the test.
+func (t *tracer) catchUp() {
+	t.collect()
+	if err := t.release(); err != nil {
+		t.bypassed(err)
+	}
+}
+
+func (t *tracer) bypassed(err error) {
+	t.clock.note(func(s *Status) { s.Bypassed = cmp.Or(s.Bypassed, err.Error()) })
+}
+
+// do runs f on the tracer's thread, and reports false if the node is down.
+func (t *tracer) do(f func()) bool {
+	if t == nil {
+		return false
+	}
+	finished := make(chan struct{})
+	select {
+	case t.requests <- func() { defer close(finished); t.catchUp(); f() }:
+		<-finished
+		return true
+	case <-t.done:
+		return false
+	}
+}
+
+func (t *tracer) follows(first int) (ok bool) {
+	t.do(func() { ok = t.first == first && !t.ended })
+	return ok
+}
+
+// whileStopped calls change, which moves the timeline to a rate, while no thread is in user mode.
+func (t *tracer) whileStopped(rate float64, change func() error) (err error) {
+	up := t.do(func() {
+		anyGo := t.ended
+		for _, p := range t.processes {
+			anyGo = anyGo || p.isGo
+		}
+		if err = admits(rate, anyGo); err != nil {
+			return
+		}
+		if err = t.stop(); err == nil {
+			err = change()
+		}
+		err = cmp.Or(err, t.release())
+	})
+	if up {
+		return err
+	}
+	if err := admits(rate, true); err != nil {
+		return err
+	}
+	return change()
+}
+
+func (t *tracer) paused() (paused bool) {
+	t.do(func() {
+		// A thread that SIGCONT has just woken is either not in state t, or has a stop to collect.
+		ids := threadsOf(t.first)
+		states := make(map[int]string)
+		for _, id := range ids {
+			states[id] = stateOf(id)
+		}
+		t.catchUp()
+		paused = len(ids) > 0
+		for id, state := range states {
+			if th := t.threads[id]; state != "Z" && (state != "t" || th == nil || !th.listening) {
+				paused = false
+			}
+		}
+	})
+	return paused
+}
+
+func threadsOf(pid int) (ids []int) {
+	entries, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
+	for _, e := range entries {
+		id, _ := strconv.Atoi(e.Name())
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// stateOf returns the letter that ps(1) shows for a thread; "Z" also if it is gone.
+func stateOf(id int) string {
+	if s, ok := host.Stat(id); ok && !s.Zombie() {
+		return s.State
+	}
+	return "Z"
+}
+
+// stopTime bounds the wait for threads to get a processor, which they need in order to stop.
+const stopTime = 30 * time.Second
+
+// stop returns when no thread is in user mode, or can get there before release. A thread that
+// sleeps in the kernel, in vfork or on a slow disk, is not waited for: it stops on its way out.
+func (t *tracer) stop() error {
+	t.collect() // a thread that has stopped already would stop once more
+	for _, th := range t.threads {
+		if !th.held {
+			unix.PtraceInterrupt(th.id) // fails if it has exited, which is collected
+		}
+	}
+	look := time.NewTicker(time.Millisecond)
+	defer look.Stop()
+	for begin, looking := time.Now(), false; ; {
+		t.collect()
+		running := 0
+		for _, th := range t.threads {
+			if !th.held && (!looking || strings.Contains("Rt", stateOf(th.id))) {
+				running = th.id
+				break
+			}
+		}
+		if running == 0 || t.ended {
+			t.collect()
+			return nil
+		}
+		if time.Since(begin) > stopTime {
+			return fmt.Errorf("thread %d has not stopped %v after ptrace(PTRACE_INTERRUPT)", running, stopTime)
+		}
+		select {
+		case <-t.sigchld:
+			looking = false
+		case <-look.C:
+			looking = true
+		}
+	}
+}
+
+// release resumes the threads that are held, each after its process has got the current timeline.
+func (t *tracer) release() (err error) {
+	now := t.clock.now()
+	for _, th := range t.threads {
+		if th.held {
+			err = cmp.Or(err, th.process.update(th, now, t.bypassed))
+			th.resume()
+		}
+	}
+	return err
+}
+
+// resume lets a thread do what it would do without a tracer, if it is held. The calls fail only
+// for one that was killed.
+func (th *thread) resume() {
+	switch {
+	case !th.held:
+	case th.event == unix.PTRACE_EVENT_STOP && th.signal != unix.SIGTRAP:
+		th.listening = ptrace(unix.PTRACE_LISTEN, th.id, 0, 0) == nil
+	case th.event == 0:
+		unix.PtraceCont(th.id, int(th.signal))
+	default:
+		unix.PtraceCont(th.id, 0)
+	}
+	th.held = false
+}
+
+// A childInfo is the siginfo_t that waitid fills in, on 64-bit systems.
+type childInfo struct {
+	_, _, code, _  int32
+	pid, _, status int32
+	_              [25]int32
+}
+
+const cldTrapped = 4 // si_code of a ptrace stop
+
+func waitid(idType, id, options int) (info childInfo, err error) {
+	for err = unix.EINTR; err == unix.EINTR; {
+		err = unix.Waitid(idType, id, (*unix.Siginfo)(unsafe.Pointer(&info)), options, nil)
+	}
+	return info, err
+}
+
+// collect takes note of all that has happened to tracees. It resumes none.
+func (t *tracer) collect() {
+	for t.next(unix.WNOHANG) {
+	}
+}
+
+// next takes note of one event, and reports whether there was one.
+func (t *tracer) next(options int) bool {
+	if t.ended {
+		return false
+	}
+	// These two flags leave out all other children of this process, and other threads' tracees.
+	info, err := waitid(unix.P_ALL, 0, options|unix.WEXITED|unix.WSTOPPED|unix.WNOWAIT|unix.WCLONE|unix.WNOTHREAD)
+	id := int(info.pid)
+	switch {
+	case err != nil, id == t.first && info.code != cldTrapped: // reaping that one is up to its engine
+		t.ended = true
+		return false
+	case id == 0:
+		return false
+	case info.code != cldTrapped:
+		waitid(unix.P_PID, id, unix.WEXITED|unix.WNOHANG|unix.WALL) // which hands it to its parent
+		delete(t.threads, id)
+		if p := t.processes[id]; p != nil {
+			t.forget(p)
+		}
+		return true
+	}
+	if info, _ = waitid(unix.P_PID, id, unix.WSTOPPED|unix.WNOHANG|unix.WALL); info.pid == 0 {
+		return true // it was killed just now
+	}
+	th := t.thread(id)
+	th.held, th.listening, th.event, th.signal = true, false, int(info.status>>8), unix.Signal(info.status&0xff)
+	if th.event == unix.PTRACE_EVENT_EXEC {
+		maps.DeleteFunc(t.threads, func(_ int, other *thread) bool { return other != th && other.process == th.process })
+		th.process.load(id)
+	}
+	return true
+}
+
+// thread returns the tracee with an id. A new one has not run yet, unless it was just seized.
+func (t *tracer) thread(id int) *thread {
+	if th := t.threads[id]; th != nil {
+		return th
+	}
+	pid := statusOf(id, "Tgid:")
+	p := t.processes[pid]
+	if p == nil {
+		p = &process{pid: pid}
+		p.load(id)
+		t.processes[pid] = p
+		t.clock.note(func(s *Status) { s.Started++ })
+	}
+	t.threads[id] = &thread{id: id, process: p}
+	return t.threads[id]
+}
+
+func (t *tracer) forget(p *process) {
+	p.waker.stop()
+	delete(t.processes, p.pid)
+	t.clock.note(func(s *Status) { s.Exited++ })
+}
+
+// statusOf returns a number of /proc/ID/status, or 0.
+func statusOf(id int, key string) int {
+	n, _ := host.Field(fmt.Sprintf("/proc/%d/status", id), key)
+	return int(n)
+}
+
+func ptrace(request, id int, addr, data uintptr) error {
+	if _, _, errno := unix.Syscall6(unix.SYS_PTRACE, uintptr(request), uintptr(id), addr, data, 0, 0); errno != 0 {
+		return errno
+	}
+	return nil
+}

@@ -1,0 +1,12 @@
+TEXT ·call(SB), 0, $4096-32
+	MOVQ	function+0(FP), AX
+	MOVQ	a+8(FP), DI
+	MOVQ	b+16(FP), SI
+	MOVQ	SP, BX
+	LEAQ	4080(SP), CX
+	ANDQ	$~15, CX
+	MOVQ	CX, SP
+	CALL	AX
+	MOVQ	BX, SP
+	MOVQ	AX, ret+24(FP)
+	RET

@@ -1,0 +1,11 @@
+TEXT ·call(SB), 0, $4096-32
+	MOVD	function+0(FP), R2
+	MOVD	a+8(FP), R0
+	MOVD	b+16(FP), R1
+	MOVD	RSP, R19
+	ADD	$4080, R19, R3
+	MOVD	R3, RSP
+	CALL	(R2)
+	MOVD	R19, RSP
+	MOVD	R0, ret+24(FP)
+	RET
