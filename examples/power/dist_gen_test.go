@@ -19,6 +19,8 @@ func init() {
 		Package: "github.com/distkit/dist/examples/power",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestEtcdDamaged", Requirement: requirement.Requirement{Nodes: 1, Program: "etcd"}},
+			{Name: "TestPostgreSQLDamaged", Requirement: requirement.Requirement{Nodes: 1, Program: "postgres"}},
 			{Name: "TestJetStreamSurvivesKills", Requirement: requirement.Requirement{Nodes: 3, Program: "nats"}},
 			{Name: "TestJetStreamForgets", Requirement: requirement.Requirement{Nodes: 3, Program: "nats"}, Disks: true},
 			{Name: "TestJetStreamThatSyncsAlways", Requirement: requirement.Requirement{Nodes: 3, Program: "nats-always"}, Disks: true},
@@ -29,7 +31,7 @@ func init() {
 			{Name: "TestEtcd", Requirement: requirement.Requirement{Nodes: 1, Program: "etcd"}, Disks: true},
 			{Name: "TestPostgreSQL", Requirement: requirement.Requirement{Nodes: 1, Program: "postgres"}, Disks: true},
 		},
-		Digest: "82234595f74ecf88",
+		Digest: "7102b222568fbccb",
 	})
 	runtime.Func("github.com/distkit/dist/examples/power.last", last) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/power.open", open) // undefined? run: go generate
