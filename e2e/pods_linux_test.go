@@ -40,6 +40,7 @@ func TestPods(t *testing.T) {
 		{"programs", Programs, "", "Call|Args|Again|Prepared1|UpgradeTakenBack|Mixed|Waits", []string{`PASS: TestPrepared1`, `PASS: TestMixed`}},
 		{"faults of networks", Programs, "", "Network(Cut|OneWay|Reset|Sever|Data)|Datagrams", []string{`PASS: TestNetworkCut`, `PASS: TestDatagrams`}},
 		{"several nodes in a pod", Programs, "DIST_KUBERNETES_PODS=2", "Network(Cut|Reset)", []string{`PASS: TestNetworkCut`}},
+		{"Replace", Tests("e2e/damage"), "", "Replace", []string{`PASS: TestReplace`}},
 		{"failpoints", Programs, "", "Failpoint(s|Schedule|Left)", []string{`PASS: TestFailpoints`}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -89,7 +90,9 @@ func (s *schedule) unreached() error {
 	}
 	hits := make(map[int]int64)
 	for _, a := range private.Get(s.c).Applied() {
-		hits[a.Op.ID] = a.Hits
+		if hits[a.Op.ID] = a.Hits; len(a.Op.Nodes) == 1 && private.Get(s.c).Harm(a.Op.Nodes[0]) == fault.Damaged {
+			hits[a.Op.ID] = fault.Unknown // it may have been down, as it is allowed to be
+		}
 	}
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(s.armed)) {

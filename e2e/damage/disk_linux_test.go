@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -41,4 +42,18 @@ func TestWithDisk(t *testing.T) {
 	n.PowerOff(ctx) // brings back nothing of the old disk
 	n.Restart(ctx)
 	wantValues(t, n, "")
+}
+
+// A node that refuses to start reaches no trigger, and does not have to.
+//
+//dist:nodes=1 program=store
+func TestTriggersOfDamagedNode(t *testing.T) {
+	if err := volume.Try(); err != nil {
+		t.Skip(err)
+	}
+	c := dist.Require(t)
+	add(t, c.Node(0), "value")
+	c.Node(0).Kill()
+	c.Node(0).Disk().Files("data").FlipBits(1)
+	nemesis.Run(t, c, nemesis.Options{Rounds: 2, Lasting: brief}, nemesis.KillAt(1, nemesis.Any))
 }

@@ -16,6 +16,7 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestWithDisk", Requirement: requirement.Requirement{Nodes: 1, Program: "store"}, Disks: true},
+			{Name: "TestTriggersOfDamagedNode", Requirement: requirement.Requirement{Nodes: 1, Program: "store"}, Disks: true},
 		},
 	})
 }

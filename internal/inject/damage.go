@@ -49,7 +49,9 @@ func (p processes) damage(ctx context.Context, c fault.Change) (fault.Result, er
 // become ready.
 func excuse(c fault.Change, err error) error {
 	d, diagnosed := errors.AsType[*diagnostics.Diagnosis](err)
-	if c.Damaged && c.Op.Kind != fault.Replace && (errors.As(err, new(*cluster.LostError)) || diagnosed && d.Code == diagnostics.ProgramNotReady) {
+	notReady := diagnosed && d.Code == diagnostics.ProgramNotReady ||
+		c.Op.Kind == fault.Restart && errors.Is(err, context.DeadlineExceeded) // all that arrives from an owner in another process
+	if c.Damaged && c.Op.Kind != fault.Replace && (notReady || errors.As(err, new(*cluster.LostError))) {
 		return fault.Excused(err)
 	}
 	return err

@@ -47,8 +47,9 @@ func init() {
 			{Name: "TestFilesStayAsTheyAre", Requirement: requirement.Requirement{Nodes: 1, Program: "writer"}},
 			{Name: "TestExit", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 			{Name: "TestEndsBesideOtherPorts", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "plain", Nodes: 1, Program: "plain"}, {Name: "app", Nodes: 1, Ports: []string{"api", "admin"}}}}},
+			{Name: "TestReplace", Requirement: requirement.Requirement{Nodes: 1, Program: "full"}},
 		},
-		Digest: "6faf31e998715956",
+		Digest: "1e0dc23dad396fb0",
 	})
 	runtime.Func("github.com/distkit/dist/engines/docker/e2e.serve", serve) // undefined? run: go generate
 }
