@@ -156,6 +156,40 @@ func TestPowerOffAt(t *testing.T) {
 	}
 }
 
+// The second cluster may be the first one again, with ops of the same IDs.
+//
+//dist:nodes=1 program=recovering
+func TestCrashOfRecovery(t *testing.T) {
+	for range 2 {
+		t.Run("", func(t *testing.T) {
+			c, ctx := dist.Require(t), t.Context()
+			n := c.Node(0)
+			n.Kill()
+			n.Disk().At(3).Kill()
+			n.Disk().Files("state").At(1).PowerOff()
+			for _, want := range []string{`killed before "rename state.new to state"; state:5 state.new:5`, `powered off before "rename state.new to state"; `} {
+				lost, ok := errors.AsType[*dist.LostError](n.Restart(ctx))
+				if !ok {
+					t.Fatal("the node has recovered")
+				}
+				if got := lost.Reason + "; " + listing(t, n); got != want {
+					t.Errorf("%s, want %s", got, want)
+				}
+				if exit, err := n.Wait(ctx); exit.Signal != "killed" || err != nil || n.Running() {
+					t.Errorf("Wait: %v, %v", exit, err)
+				}
+			}
+			n.Restart(ctx)
+			n.Disk().Files("stopped").At(1).Kill()
+			n.Stop(ctx)
+			want := "[{kill-at [node-1] 1} {power-off-at [node-1] 1} " + strings.Repeat("{restart [node-1] 1} ", 3) + "{kill-at [node-1] 1} {stop [node-1] 1}]"
+			if got := fmt.Sprint(c.Faults()[1:]); got != want || listing(t, n) != "state:5" {
+				t.Errorf("the faults are %s, and the files %s", got, listing(t, n))
+			}
+		})
+	}
+}
+
 // storeMapped stores 1 and syncs it, stores 2, and then creates a file.
 func storeMapped(ctx context.Context, _ struct{}) (struct{}, error) {
 	f, err := os.Create(filepath.Join(dist.Self(ctx).Dir(), "mapped"))
@@ -220,6 +254,7 @@ func TestAtRefuses(t *testing.T) {
 	for want, err := range map[string]error{
 		"At(0): file operations are counted from 1": disk.At(0).Kill(),
 		"At(-1)":               disk.At(-1).PowerOff(),
+		"remove Offset":        disk.Offset(1).At(1).Kill(),
 		"syntax error":         disk.Files("[").At(1).Kill(),
 		"call Reorder without": disk.Syncs().Reorder(),
 	} {

@@ -13,11 +13,12 @@ import (
 func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/disk/stores",
-		Config:  "../../distributed.toml",
+		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestKillAtEachOperation", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestAtCountsAllThreadsAndProcesses", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPowerOffAt", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestCrashOfRecovery", Requirement: requirement.Requirement{Nodes: 1, Program: "recovering"}, Disks: true},
 			{Name: "TestAtAndMappedPages", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestReorderAndAt", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestAtRefuses", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},

@@ -17,7 +17,7 @@ import (
 func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/disk/stores",
-		Config:  "../../distributed.toml",
+		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestVictim", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestKillWithoutDisk", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},

@@ -11,8 +11,8 @@ import (
 const MaxBits = 1 << 20
 
 // ErrExcused marks the error of an op whose node has damaged files, and has refused to start or has
-// exited. It may do that, so the error does not fail the test.
-var ErrExcused = errors.New("the node has damaged files")
+// exited; or of a start that a trigger has cut short. The error does not fail the test.
+var ErrExcused = errors.New("a fault accounts for the error")
 
 // Excused marks an error as ErrExcused, and keeps its text.
 func Excused(err error) error { return marked{err, ErrExcused} }

@@ -96,7 +96,7 @@ func (in *Injector) Apply(ctx context.Context, op Op) (Applied, error) {
 	case a.Err == nil:
 		in.log.Logf("dist: %s", a.line())
 	case errors.Is(a.Err, ErrExcused):
-		in.log.Logf("dist: %s was not %s, which does not fail the test since its files are damaged: %v", a.Op.Subject(), a.done, a.Err)
+		in.log.Logf("dist: %s was not %s, which does not fail the test since %s: %v", a.Op.Subject(), a.done, in.excuse(a.Op), a.Err)
 	case in.log.Fail == nil:
 		in.log.Logf("dist: %s was not %s: %v", a.Op.Subject(), a.done, a.Err)
 	default:

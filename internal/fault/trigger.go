@@ -122,6 +122,14 @@ func (in *Injector) LastDetail(node string, kinds ...string) (detail fmt.Stringe
 	return detail
 }
 
+// excuse says what accounts for an error that is ErrExcused.
+func (in *Injector) excuse(op Op) string {
+	if in.Harm(op.Nodes[0]) == Damaged {
+		return "its files are damaged"
+	}
+	return "a trigger has fired"
+}
+
 func checkTrigger(a Args) error {
 	if a.At < 1 {
 		return fmt.Errorf("At(%d): file operations are counted from 1", a.At)

@@ -60,6 +60,10 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 	r.Anyway = c.Kind.Needs&fault.NeedRunning == 0 && unknown == nil && before.Up && !after.Up
 	// A new node that does not start has replaced the old one all the same.
 	r.Anyway = r.Anyway || c.Op.Kind == fault.Replace && unknown == nil && !after.Up
+	if crashedAtStart(c, err) {
+		r.Anyway = true
+		return r, fault.Excused(err)
+	}
 	return r, excuse(c, err)
 }
 

@@ -2,6 +2,7 @@ package inject
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -41,4 +42,11 @@ func (t trigger) Missed() error {
 		return fmt.Errorf("count the file operations of %s: %w", t.name(), err)
 	}
 	return fmt.Errorf("%s made %s, and had %s", t.name(), plural.Of(int(seen), "such operation"), cmp.Or(strings.Join(names, ", "), "no files"))
+}
+
+// crashedAtStart reports whether a trigger has ended the process that an op has started. Any other
+// exit at that time has a diagnosis.
+func crashedAtStart(c fault.Change, err error) bool {
+	lost, ok := errors.AsType[*cluster.LostError](err)
+	return ok && lost.Diagnosis == nil && (c.Op.Kind == fault.Restart || c.Op.Kind == fault.RestartAs || c.Op.Kind == fault.Replace)
 }
