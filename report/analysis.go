@@ -607,6 +607,9 @@ func Describe(e *Event) string {
 		}
 		return firstLine(e.Text)
 	case "fault.done":
+		if isFiring(e) {
+			return firstLine(e.Text)
+		}
 		return fmt.Sprintf("over: %s (%s)", firstLine(e.Text), hitsOf(e))
 	case "leak":
 		return why(subject + " leaked")

@@ -49,7 +49,7 @@ func faultsOf(all []Event, lanes map[Lane]int) map[int]*pageFault {
 				return fault.Lookup(op.Kind).Layer == fault.Process && slices.Contains(op.Nodes, e.Node)
 			})
 		case events.FaultDone:
-			faults[i] = &pageFault{Text: Describe(e), Repair: true, Hits: hitsOf(e)}
+			faults[i] = &pageFault{Text: Describe(e), Repair: !isFiring(e), Hits: hitsOf(e)}
 			end(func(op fault.Op) bool { return op.ID == int(e.ID) })
 			if at := slices.IndexFunc(active[e.Cluster], func(f lasting) bool { return f.op.ID == int(e.ID) }); at >= 0 {
 				active[e.Cluster][at].Hits = hitsOf(e)
@@ -83,6 +83,11 @@ func faultsOf(all []Event, lanes map[Lane]int) map[int]*pageFault {
 		}
 	}
 	return faults
+}
+
+// isFiring reports whether the end of a fault is a crash: that of a trigger which has fired.
+func isFiring(e *Event) bool {
+	return (e.What == fault.KillAt || e.What == fault.PowerOffAt) && e.Hits != nil && *e.Hits > 0
 }
 
 // hitsOf says what a fault has touched: "file operations failed: 3". It is "" if the event does

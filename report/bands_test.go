@@ -51,6 +51,21 @@ func TestBands(t *testing.T) {
 `, "disk [3] until disk-fail: file operations failed: 0", "disk [3]", "slow [1 2 3] until delay: hits not counted")
 }
 
+// A trigger has a band while it is armed, and a mark where it fires.
+func TestBandsOfTriggers(t *testing.T) {
+	const recording = `{"schema":"dist.events/1"}
+{"t":1,"kind":"lease","dur":99,"nodes":["a"]}
+{"t":2,"kind":"fault","id":1,"what":"disk-reorder","node":"a","op":{"id":1,"kind":"disk-reorder","nodes":["a"]}}
+{"t":3,"kind":"fault","id":2,"what":"kill-at","node":"a","op":{"id":2,"kind":"kill-at","nodes":["a"],"args":{"at":1}}}
+{"t":4,"kind":"fault.done","id":2,"what":"kill-at","node":"a","text":"a killed before \"sync x\"","hits":1}
+`
+	wantBands(t, recording, "disk [1]", "disk [1] until kill-at: crashes: 1")
+	run, _ := Read(strings.NewReader(recording))
+	if f := faultsOf(run.Events, nil)[len(run.Events)-1]; f.Repair || f.Text != `a killed before "sync x"` {
+		t.Errorf("the crash is shown as %+v", f)
+	}
+}
+
 // The client has no lane of its own: it is the test process.
 func TestBandsOfClient(t *testing.T) {
 	const recording = `{"schema":"dist.events/1"}
