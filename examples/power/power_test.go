@@ -94,8 +94,15 @@ func outlast(t *testing.T, n *dist.Node, d database) {
 		case <-time.After(time.Minute):
 			t.Errorf("round %d: %d writes in a minute", round, total.Load())
 		}
-		time.Sleep(rand.N(3 * time.Millisecond)) // the power fails at any moment, not when a client has its answer
-		err := n.PowerOff(ctx)
+		var err error
+		if round%3 == 0 { // at one of the next file operations
+			if err = n.Disk().At(1 + rand.N(20)).PowerOff(); err == nil {
+				_, err = n.Wait(ctx)
+			}
+		} else {
+			time.Sleep(rand.N(3 * time.Millisecond)) // at any moment, not when a client has its answer
+			err = n.PowerOff(ctx)
+		}
 		stop()
 		busy.Wait()
 		if err != nil || t.Failed() {
