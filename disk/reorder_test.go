@@ -162,6 +162,9 @@ func TestReorderStates(t *testing.T) {
 		{"overwrites", "write a 0 8192 1", "write a 0 8192 2", "a 8192×1 | a 4096×2 4096×1 | a 4096×1 4096×2 | a 8192×2"},
 		{"truncated, then renamed", "write a 0 3 1", "truncate a 0; mv a b", "a 3×1 | a | b"},
 		{"renamed, then appended", "write a 0 3 1", "mv a b; write b 3 1 2", "a 3×1 | b 3×1 | b 3×1 1×2"},
+		{"into a hole", "truncate a 4096", "mv a b; write b 0 4096 2", "a 4096×0 | b 4096×0 | b 4096×2"},
+		{"punched", "write a 0 8192 1", "punch a 0 4096; write a 0 5 2", "a 8192×1 | a 4096×0 4096×1 | a 5×2 4091×0 4096×1"},
+		{"around O_DSYNC", "", "write a 0 4096 1; dsync a 4096 5 2; write a 4101 1 3", "a 4096×0 5×2 | a 4096×1 5×2 | a 4096×0 5×2 1×3 | a 4096×1 5×2 1×3"},
 		{"truncated, then another file synced", "write a 0 3 1", "truncate a 1; sync .", "a 1×1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -196,7 +196,7 @@ var Kinds = []Kind{
 	{
 		Name: DiskReorder, Methods: []string{"Disk.Reorder"}, Nemesis: []string{"Reorder"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "power failures with unsynced changes", Band: BandDisk,
-		check: checkReorder, say: verb("reorder the writes of", "disk reorders what is not synced"),
+		check: checkReorder, say: verb("reorder the writes of", "given a disk that reorders writes"),
 	},
 	{
 		Name: KillAt, Methods: []string{"Trigger.Kill"}, Nemesis: []string{"KillAt"},

@@ -88,6 +88,9 @@ func (n *node) recordStart(p engine.Node, began time.Time, took time.Duration, e
 			f = e.Failure
 		}
 		e.Outcome, e.Error = events.Error, diagnostics.Diagnose(f).Line("")
+		if c, ok := n.crashOf(n.newest()); ok && f.Exit != nil {
+			e.Error = c.Reason()
+		}
 	}
 	for _, port := range n.group.Ports {
 		e.Addrs = append(e.Addrs, port+"="+n.addr(port))
