@@ -141,6 +141,21 @@ var lines = slices.Concat([]line{
 		floor:   "the same on the machine's own disk",
 		measure: onDisk(suite.Job{Kind: suite.DiskSync, Nodes: 1, Size: 4 << 10, Calls: 50}),
 	},
+	crashState("crash_state", "64 KiB", 64<<10), crashState("crash_state_4mib", "4 MiB", 4<<20),
+	{
+		name:  "crash_10x",
+		doc:   "explore.Crashes of 1,000 synced and acknowledged writes to a store of 64 KiB",
+		floor: "the same of 100",
+		measure: func(ctx context.Context, p *place, round int) (sample, error) {
+			many, err := onDisk(suite.Job{Kind: suite.CrashSweep, Nodes: 1, Size: 64 << 10, Calls: 1000})(ctx, p, round)
+			if err != nil {
+				return many, err
+			}
+			few, err := onDisk(suite.Job{Kind: suite.CrashSweep, Nodes: 1, Size: 64 << 10, Calls: 100})(ctx, p, round)
+			return sample{ours: many.ours, floor: few.ours}, err
+		},
+		rounds: 3,
+	},
 	{
 		name:    "stop_3",
 		doc:     "the end of a lease of 3 nodes, from the end of its test",
@@ -237,6 +252,16 @@ func connected(by string, n int) line {
 		doc:     fmt.Sprintf("from the test process's TestMain until %d nodes in a network that can have faults, by %s, have answered a call", n, by),
 		floor:   "the same without the network",
 		measure: against(by, suite.Job{Kind: suite.Start, Nodes: n}),
+	}
+}
+
+func crashState(name, sizeText string, size int) line {
+	return line{
+		name:    name,
+		doc:     "explore.Crashes of 200 writes to a store of " + sizeText + ", recording included, per state",
+		floor:   "a bare process that reads the store and exits, with all cores busy",
+		measure: onDisk(suite.Job{Kind: suite.CrashState, Nodes: 1, Size: size, Calls: 200}),
+		rounds:  5,
 	}
 }
 

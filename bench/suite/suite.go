@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/node"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/engine/process"
@@ -29,6 +30,8 @@ func init() {
 	dist.Register(echo)
 	dist.Register(parent)
 	dist.Register(write)
+	dist.Register(fillTable)
+	dist.Register(verifyTable)
 }
 
 // parent starts a child that lasts.
@@ -56,7 +59,7 @@ func Init() {
 		fmt.Fprintf(os.Stderr, "%s=%s: %v\n", Env, value, err)
 		os.Exit(2)
 	}
-	if process.Inherited() != nil {
+	if process.Inherited() != nil || node.Adopted != nil {
 		if job.Kind == Diagnose {
 			os.Exit(exitStatus)
 		}
@@ -73,6 +76,8 @@ func Init() {
 			}
 			return err
 		})
+	case Verify:
+		lead(func() error { return readTable(job.Dir, 0) })
 	case Bare:
 		bare() // does not return
 	case Frames:
@@ -111,7 +116,7 @@ func Init() {
 		Name:        Test,
 		Requirement: r,
 		Faults:      job.Faults != "" || slices.Contains([]string{Link, Stream, Datagram, Cut, Heal}, job.Kind),
-		Disks:       job.Kind == DiskWrite || job.Kind == DiskSync,
+		Disks:       slices.Contains([]string{DiskWrite, DiskSync, CrashState, CrashSweep}, job.Kind),
 	}}})
 }
 
@@ -154,6 +159,8 @@ func Run(t *testing.T) {
 		spoken(t)
 	case DiskWrite, DiskSync:
 		disks(t)
+	case CrashState, CrashSweep:
+		crashes(t)
 	case Cut, Heal:
 		faults(t)
 	case Events:

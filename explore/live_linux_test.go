@@ -1,0 +1,122 @@
+package explore_test
+
+import (
+	"context"
+	"crypto/sha256"
+	"flag"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/crash"
+	"github.com/distkit/dist/internal/crash/record"
+)
+
+var scripts = flag.Int("scripts", 1, "how many random workloads TestAgainstLive crashes at each operation")
+
+// A script is a random workload in a directory of the node.
+type script struct {
+	Seed   uint64
+	Dir    string
+	Record bool
+}
+
+// runScript ignores errors: operations that fail count, too. No write crosses or ends at a sector
+// boundary unless a small one follows, since a live power failure may keep sectors of the last.
+func runScript(ctx context.Context, s script) (struct{}, error) {
+	root := dist.Self(ctx).Dir()
+	check(os.Chdir(filepath.Join(root, s.Dir)))
+	if s.Record {
+		check(record.Start.Send(root))
+		defer func() { check(record.Stop.Send(root)) }()
+	}
+	r := rand.New(rand.NewPCG(s.Seed, 0))
+	name := func() string { return []string{"a", "b", "d/c"}[r.IntN(3)] }
+	for i := range 20 {
+		switch choice := r.IntN(14); choice {
+		case 0:
+			unix.Mkdir("d", 0o700)
+		case 1:
+			unix.Rename(name(), name())
+		case 2:
+			unix.Link(name(), name())
+		case 3:
+			unix.Unlink(name())
+		case 4:
+			unix.Chmod(name(), 0o600|uint32(r.IntN(0o100)))
+		default:
+			fd, _ := unix.Open(name(), unix.O_RDWR|unix.O_CREAT|[]int{0, 0, unix.O_DSYNC}[r.IntN(3)], 0o600)
+			switch off, n := r.Int64N(9000), 2+r.Int64N(6000); choice {
+			case 5:
+				unix.Ftruncate(fd, off)
+			case 6:
+				unix.Fallocate(fd, []uint32{0, unix.FALLOC_FL_KEEP_SIZE, unix.FALLOC_FL_KEEP_SIZE | unix.FALLOC_FL_PUNCH_HOLE}[r.IntN(3)], off, n)
+			case 7, 8:
+				unix.Fsync(fd)
+			default:
+				unix.Pwrite(fd, value(i, int(n)), off)
+				unix.Pwrite(fd, []byte{1}, 7)
+			}
+			unix.Close(fd)
+		}
+	}
+	return struct{}{}, nil
+}
+
+func listing(dir string) (text string) {
+	check(fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+		data, _ := os.ReadFile(filepath.Join(dir, name))
+		text += fmt.Sprintf("%s %v %d %.4x\n", name, must(d.Info()).Mode(), len(data), sha256.Sum256(data))
+		return err
+	}))
+	return text
+}
+
+// The states of the models power and kill at point k are what At(k) leaves.
+//
+//dist:nodes=1
+func TestAgainstLive(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(*scripts) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			n, ctx := nodeWith(t, ""), t.Context()
+			check(os.Mkdir(filepath.Join(n.Dir(), "model"), 0o700))
+			must(dist.Call(ctx, n, runScript, script{seed, "model", true}))
+			timeline, release, err := crash.Load(record.Path(n.Dir()))
+			check(err)
+			defer release()
+			var operations []record.Op
+			for _, op := range must(record.Parse(must(os.ReadFile(record.Path(n.Dir()))))).Ops {
+				if !op.Joined {
+					operations = append(operations, op)
+				} else {
+					operations[len(operations)-1].Data = make([]byte, 2)
+				}
+			}
+			for k := 1; k <= timeline.Operations; k++ {
+				model, arm := crash.Power, n.Disk().At(k).PowerOff
+				if k > 1 && len(operations[k-2].Data) > 1 {
+					model, arm = crash.Kill, n.Disk().At(k).Kill
+				}
+				live, built := fmt.Sprint("live", k), filepath.Join(t.TempDir(), "built")
+				check(os.Mkdir(filepath.Join(n.Dir(), live), 0o700))
+				check(arm())
+				if _, err := dist.Call(ctx, n, runScript, script{seed, live, false}); err == nil {
+					t.Fatalf("the record has %d operations, and the node has outlived number %d", timeline.Operations, k)
+				}
+				must(n.Wait(ctx))
+				check(timeline.Tree(crash.State{Crash: crash.Crash{Point: k, Model: model}}).Write(built))
+				if got, want := listing(filepath.Join(built, "model")), listing(filepath.Join(n.Dir(), live)); got != want {
+					t.Errorf("model %v at operation %d has\n%sand the node has\n%s", model, k, got, want)
+				}
+				check(n.Restart(ctx))
+			}
+		})
+	}
+}
