@@ -27,5 +27,7 @@
 // A fault can have a power failure keep some of the rest (reorder_linux.go), or kill the node at a
 // file operation (trigger_linux.go).
 //
+// For explore.Crashes, the node can have its file operations recorded (record_linux.go).
+//
 // Nothing is written through to the machine's own disk for a sync, so syncs take microseconds.
 package disk

@@ -19,12 +19,15 @@ import (
 type recorder struct {
 	*connection
 	flusher atomic.Uint32 // the thread whose syncs only write back mapped pages; 0: none
-	on      atomic.Bool
+
+	// gate is held for writing while a recording starts or stops, so that each request is either in
+	// a snapshot or in the log.
+	gate sync.RWMutex
+	out  *os.File
+	log  *record.Writer // nil unless it is recording
 
 	order  sync.Mutex
-	out    *os.File
-	log    *record.Writer // nil unless on
-	writes triggers       // only to tell the pieces of a write from the next one
+	writes triggers // only to tell the pieces of a write from the next one
 }
 
 // GetXAttr executes the commands of package record.
@@ -53,15 +56,14 @@ func (r *recorder) GetXAttr(cancel <-chan struct{}, h *fuse.InHeader, attr strin
 }
 
 func (r *recorder) start() (err error) {
-	r.order.Lock()
-	defer r.order.Unlock()
+	r.gate.Lock()
+	defer r.gate.Unlock()
 	if r.log != nil {
 		return errors.New("the disk is being recorded already")
 	}
 	if r.out, err = os.OpenFile(record.Path(r.d.dir), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600); err != nil {
 		return err
 	}
-	r.on.Store(true)
 	r.d.Sync()
 	r.log = record.NewWriter(r.out)
 	r.snapshot()
@@ -69,15 +71,14 @@ func (r *recorder) start() (err error) {
 }
 
 func (r *recorder) stop() error {
-	r.order.Lock()
-	defer r.order.Unlock()
+	r.gate.Lock()
+	defer r.gate.Unlock()
 	if r.log == nil {
 		return errors.New("the disk is not being recorded")
 	}
 	r.snapshot()
 	err := errors.Join(r.log.Flush(), r.out.Close())
 	r.log = nil
-	r.on.Store(false)
 	return err
 }
 
@@ -92,17 +93,17 @@ func (r *recorder) mark(kind record.Kind) {
 
 // do executes a request. While recording, it then calls log if the request has succeeded.
 func (r *recorder) do(request func() fuse.Status, log func()) fuse.Status {
-	if !r.on.Load() {
+	r.gate.RLock()
+	defer r.gate.RUnlock()
+	if r.log == nil {
 		return request()
 	}
 	r.order.Lock()
 	defer r.order.Unlock()
 	status := request()
-	switch {
-	case r.log == nil:
-	case status.Ok():
+	if status.Ok() {
 		log()
-	default:
+	} else {
 		r.log.Add(record.Op{Kind: record.Other})
 	}
 	return status

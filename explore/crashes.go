@@ -39,7 +39,7 @@ import (
 // verify runs on each distinct directory, in a new process, at the same path, with the keys that had
 // been acknowledged by then, in order. It opens the store and returns an error if something is
 // wrong. A write that was under way may or may not be there. A panic, an exit, a failure of
-// [dist.T] and a hang count as errors. As many run at once as GOMAXPROCS says.
+// [dist.T] and a hang count as errors. Twice GOMAXPROCS of them run at once.
 //
 // Crashes goes on after a failure. It calls t.Errorf once for each symptom, with the operations
 // before the crash, what was lost, and the command that verifies that state again. It also fails the
@@ -59,9 +59,6 @@ func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 		t.Errorf("explore.Crashes: %v", err)
 	}
 }
-
-// maxOperations bounds the memory of a timeline. A sweep of so many would take hours.
-const maxOperations = 100_000
 
 var errNoTime = errors.New("-timeout is too near: raise it, or shorten fill")
 
@@ -119,8 +116,6 @@ func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.
 		return fmt.Errorf("fill made no file operation in the directory of %s, so there is nothing to crash: put the store into dist.Self(ctx).Dir()", n.Name())
 	case timeline.Acks == 0:
 		return errors.New("fill acknowledged nothing, so verify has nothing to look for: call explore.Ack(ctx, key) after each durable write")
-	case timeline.Operations > maxOperations:
-		return fmt.Errorf("fill made %d file operations, and the limit is %d: shorten it", timeline.Operations, maxOperations)
 	}
 	return s.run(ctx)
 }

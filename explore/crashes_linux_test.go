@@ -297,7 +297,7 @@ func TestVictim(t *testing.T) {
 // A sweep shows its progress, uses all cores, and leaves nothing if it is killed.
 func TestKilled(t *testing.T) {
 	t.Parallel()
-	const cores = 3
+	const cores = 2
 	cmd, dir := child(t, "^TestVictim$")
 	marks := t.TempDir()
 	cmd.Env = append(cmd.Env, envChild+"="+marks, fmt.Sprint("GOMAXPROCS=", cores))
@@ -305,7 +305,7 @@ func TestKilled(t *testing.T) {
 	check(cmd.Start())
 	defer cmd.Process.Kill()
 	var verifiers []os.DirEntry
-	for progress := ""; len(verifiers) < cores || !strings.HasPrefix(progress, "explore: TestVictim: 1 of 6 states verified, 0 failed; about "); {
+	for progress := ""; len(verifiers) < 2*cores || !strings.HasPrefix(progress, "explore: TestVictim: 1 of 6 states verified, 0 failed; about "); {
 		if !stderr.Scan() {
 			t.Fatalf("the sweep has ended after %q", progress)
 		}

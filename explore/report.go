@@ -79,10 +79,10 @@ func (s *sweep) normalize(symptom string) string {
 
 // How much of the failures is shown.
 const (
-	maxGroups          = 10
-	maxOperationsShown = 8
-	maxLines           = 16
-	maxLine            = 300 // characters
+	maxGroups     = 10
+	maxOperations = 8
+	maxLines      = 16
+	maxLine       = 300 // characters
 )
 
 // report fails the test for each symptom, and returns the number of failed states.
@@ -132,7 +132,7 @@ func (s *sweep) explain(f failure) string {
 		b.WriteString("It fails on the directory as fill left it, with nothing lost. Either verify is wrong, or acknowledged writes never left the process.\n")
 	}
 	fmt.Fprintf(&b, "for example at point %d, with %s, by model %v: %s\n", f.state.Point, plural.Of(f.state.Acks, "Ack"), f.state.Model, f.state.Model.Explain())
-	before, next := s.timeline.Around(f.state, maxOperationsShown, s.keys)
+	before, next := s.timeline.Around(f.state, maxOperations, s.keys)
 	for _, line := range before {
 		fmt.Fprintf(&b, "  %s\n", line)
 	}

@@ -103,7 +103,7 @@ func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash
 		next atomic.Int64
 		wg   sync.WaitGroup
 	)
-	for range runtime.GOMAXPROCS(0) {
+	for range 2 * runtime.GOMAXPROCS(0) { // each also waits, for its syncs and for the kernel to drop its mounts
 		wg.Go(func() {
 			for i := int(next.Add(1)); i < len(states) && ctx.Err() == nil; i = int(next.Add(1)) {
 				try(i)

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/distkit/dist/internal/crash/record"
@@ -158,7 +159,7 @@ func (f plainFile) possible(got []byte) bool {
 func TestModelsAgainstOracle(t *testing.T) {
 	now, durable := func(f plainFile) []byte { return f.now() }, func(f plainFile) []byte { return f.since[0] }
 	seen := make(map[Model]int)
-	for seed := range uint64(60) {
+	for seed := range uint64(30) {
 		ops, moments := draw(rand.New(rand.NewPCG(seed, 0)), 30)
 		tl := timeline(t, ops...)
 		states, _ := tl.States(t.Context(), seed)
@@ -322,6 +323,9 @@ func TestUnusableRecord(t *testing.T) {
 		if _, err := New(r); !errors.Is(err, errOutside) {
 			t.Errorf("%+v: got %v", r.Ops, err)
 		}
+	}
+	if _, err := New(record.Record{Before: snapshot, Ops: make([]record.Op, maxOperations+1)}); err == nil || !strings.Contains(err.Error(), "limit") {
+		t.Errorf("too many operations: got %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

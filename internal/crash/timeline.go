@@ -74,16 +74,17 @@ func (n *inode) lookup(name string) *inode {
 // bind has a name in a directory lead to an inode, or removes it if that is nil.
 func (n *inode) bind(pos int, name string, to *inode) {
 	entries := n.entries.last()
+	if pos > 0 {
+		entries = slices.Clone(entries)
+	}
 	i, ok := n.search(name)
-	rest := entries[i:]
 	if ok {
-		rest = rest[1:]
+		entries = slices.Delete(entries, i, i+1)
 	}
-	var entry []*dirent
 	if to != nil {
-		entry, to.parent, to.name = []*dirent{{name, to}}, n, name
+		entries, to.parent, to.name = slices.Insert(entries, i, &dirent{name, to}), n, name
 	}
-	n.entries.set(pos, slices.Concat(entries[:i], entry, rest))
+	n.entries.set(pos, entries)
 }
 
 // A Timeline is a directory at every moment of a record. It is safe for concurrent use.
@@ -119,7 +120,14 @@ type point struct {
 
 var errOutside = errors.New("the directory was changed from outside the node during the recording")
 
-// New replays a record. It fails if the ops do not lead from the first snapshot to the second.
+// The limits bound the memory of a timeline. A sweep beyond them would take hours.
+const (
+	maxOperations = 100_000
+	maxCopied     = 50_000_000 // each version of a directory or file copies the list of its entries or chunks
+)
+
+// New replays a record. It fails if the ops do not lead from the first snapshot to the second, and
+// if they are too many.
 func New(r record.Record) (*Timeline, error) {
 	t, err := replay(r.Before, r.Ops)
 	if err != nil {
@@ -147,11 +155,20 @@ func replay(snapshot, ops []record.Op) (*Timeline, error) {
 		return nil, errors.New("the record has no snapshot")
 	}
 	t.names = nil
+	copied := 0
 	for i := range ops {
 		op := &ops[i]
 		s, err := t.apply(i+1, op)
 		if err != nil {
 			return nil, err
+		}
+		if dir := t.inodes[op.Dir]; dir != nil {
+			copied += len(dir.entries.last())
+		} else if op.Kind == record.Write {
+			copied += len(s.inode.versions.last().current.chunks)
+		}
+		if copied > maxCopied {
+			return nil, fmt.Errorf("the workload has too many operations for files or directories of this size, after %d: make either smaller", t.Operations)
 		}
 		t.steps = append(t.steps, s)
 		t.Active = t.Active || op.Kind != record.Other && op.Kind < record.Ack
@@ -160,7 +177,9 @@ func replay(snapshot, ops []record.Op) (*Timeline, error) {
 			t.Acks++
 			t.points = append(t.points, point{pos: i + 1, acks: t.Acks})
 		case op.Kind < record.Ack && !op.Joined:
-			t.Operations++
+			if t.Operations++; t.Operations > maxOperations {
+				return nil, fmt.Errorf("the workload has more than %d file operations, which is the limit: shorten it", maxOperations)
+			}
 			t.points = append(t.points, point{pos: i, acks: t.Acks})
 		}
 	}
