@@ -55,7 +55,7 @@ func plan(seed uint64, round int, only string) schedule {
 	if only != "" {
 		s.Adversity = only
 	}
-	s.Run = pick(r, ".", ".", "Parallel|Shared", "Reuse", "Program|Shared", "One|Three|Five|Optional", "Three|Parallel2|Reuse2")
+	s.Run = pick(r, ".", ".", "Parallel|Shared", "Reuse", "Program|Shared", "One|Three|Five|Optional|Disks", "Three|Parallel2|Reuse2")
 	if r.IntN(5) == 0 {
 		s.Package, s.Run = "ownmain", "."
 	}

@@ -2,6 +2,7 @@ package mix
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -32,15 +33,12 @@ func save(ctx context.Context, text string) (string, error) {
 	return string(before), f.Sync()
 }
 
-// RunDisks has nodes whose disks fail, and that lose their power. What they have saved is there.
+// RunDisks has nodes whose disks fail, that lose their power, and that crash at file operations. What they
+// have saved is there until they are replaced.
 func RunDisks(t *testing.T, c *dist.Cluster) {
 	m := &mixer{t, c, Rand(t)}
 	has := make([]string, c.Size())
-	must := func(err error) {
-		if err != nil {
-			t.FailNow() // a fault has said why
-		}
-	}
+	must := m.must
 	for range steps() {
 		n := c.Node(m.r.IntN(c.Size()))
 		text := time.Duration(m.r.Uint64()).String()
@@ -49,8 +47,11 @@ func RunDisks(t *testing.T, c *dist.Cluster) {
 		}
 		has[n.Index()] = text
 		ctx, cancel := within(t)
-		switch m.r.IntN(4) {
+		switch m.r.IntN(6) {
 		case 0:
+			if m.r.IntN(2) == 0 {
+				must(n.Disk().Reorder())
+			}
 			must(n.PowerOff(ctx))
 			must(n.Restart(ctx))
 		case 1:
@@ -66,6 +67,19 @@ func RunDisks(t *testing.T, c *dist.Cluster) {
 				m.wrong("%s keeps something on a disk that fails", n.Name())
 			}
 			must(n.Disk().Heal())
+		case 4:
+			at := n.Disk().Files("kept").At(1 + m.r.IntN(2)) // its creation or truncation, and its write
+			must([]func() error{at.Kill, at.PowerOff}[m.r.IntN(2)]())
+			_, err := dist.Call(ctx, n, keep, text)
+			if err == nil {
+				m.wrong("%s has survived a trigger", n.Name())
+			} else if lost, ok := errors.AsType[*dist.LostError](err); !ok || lost.Diagnosis != nil {
+				m.Fatal(err)
+			}
+			must(n.Restart(ctx))
+		case 5:
+			m.replaced(n)
+			has[n.Index()] = ""
 		}
 		cancel()
 	}

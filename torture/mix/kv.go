@@ -77,6 +77,11 @@ func RunKV(t *testing.T, c *dist.Cluster, shared bool) {
 			if n.Pause() != nil || n.Resume() != nil {
 				t.FailNow()
 			}
+		}, func(n *dist.Node) {
+			m.replaced(n)
+			has[n.Index()] = "none"
+		}, func(n *dist.Node) {
+			m.must(n.Clock().Step(time.Hour)) // and never healed: the cluster has to do that
 		})
 	}
 	for range steps() {

@@ -190,10 +190,10 @@ func Run(t *testing.T, c *dist.Cluster, ports bool) {
 	m := &mixer{t, c, Rand(t)}
 	all := []func(*dist.Node){
 		m.sum, m.sum, m.reverse, m.everywhere, m.many, m.canceled, m.failing, m.panicking,
-		m.killed, m.killedInCall, m.stopped, m.paused, m.barrier, m.strayed, m.kept,
+		m.killed, m.killedInCall, m.stopped, m.paused, m.barrier, m.strayed, m.kept, m.replaced, m.skewed,
 	}
 	if ports && c.Size() > 1 {
-		all = append(all, m.parted, m.parted)
+		all = append(all, m.parted, m.parted, m.unanswered)
 	}
 	for range steps() {
 		all[m.r.IntN(len(all))](c.Node(m.r.IntN(c.Size())))
