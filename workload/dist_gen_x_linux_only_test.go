@@ -15,6 +15,7 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestLostReplies", Requirement: requirement.Requirement{Nodes: 1, Program: "kv"}, Faults: true},
+			{Name: "TestLostReplyInHistory", Requirement: requirement.Requirement{Nodes: 1, Program: "kv"}, Faults: true},
 		},
 	})
 }
