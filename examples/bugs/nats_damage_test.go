@@ -22,18 +22,17 @@ import (
 //dist:nodes=3 program=nats-2_12_1
 //dist:nodes=3 program=nats-2_12_1 group=nats-2_12_1-undamaged
 func TestNATS7549(t *testing.T) {
-	reproduce(t, 3, func(t *testing.T, c *dist.Cluster) symptom {
+	reproduce(t, 1, func(t *testing.T, c *dist.Cluster) symptom {
 		n, js := c.Node(0), dialJetStream(t, c.Node(1))
-		name := fmt.Sprint("orders", len(c.Faults())) // a new one for each try
-		fillStream(t, js, name, 100)
+		fillStream(t, js, "orders", 100)
 		n.Stop(t.Context())
 		if !strings.Contains(n.Name(), "undamaged") {
-			n.Disk().Files("jetstream/$G/streams/" + name + "/msgs/1.blk").FlipBits(1)
+			n.Disk().Files("jetstream/$G/streams/orders/msgs/1.blk").Offset(440).FlipBits(1) // in the body of a message
 		}
-		if n.Restart(t.Context()) != nil {
-			return "" // it may refuse
+		if err := n.Restart(t.Context()); err != nil {
+			t.Fatal(err)
 		}
-		stream, missing := leadStream(t, js, name, n), 0
+		stream, missing := leadStream(t, js, "orders", n), 0
 		for seq := range uint64(100) {
 			retry(t, func(ctx context.Context) error {
 				_, err := stream.GetMsg(ctx, seq+1)
