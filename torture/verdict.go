@@ -16,7 +16,7 @@ import (
 var explanations = map[string]*regexp.Regexp{
 	"disk":        regexp.MustCompile(`DIST-DIR-FULL|no space left on device`),
 	"descriptors": regexp.MustCompile(`DIST-LIMIT-FILES|DIST-SIZE-MACHINE|too many open files`),
-	"processes":   regexp.MustCompile(`DIST-LIMIT-PROCESSES|DIST-SIZE-MACHINE|[Rr]esource temporarily unavailable|open /dev/fuse: permission denied`), // the limit needs a user that is not root
+	"processes":   regexp.MustCompile(`DIST-LIMIT-PROCESSES|serves the disk .* has ended|DIST-SIZE-MACHINE|[Rr]esource temporarily unavailable|open /dev/fuse: permission denied`), // the limit needs a user that is not root
 }
 
 // What a test may say whose node, program or owner was killed by a stranger.
@@ -102,10 +102,12 @@ func judge(s schedule, o outcome, stderr string, ended map[string]bool) (wrong [
 	return wrong
 }
 
-// excused is for the Go runtime itself, which cannot live without threads.
+// excused is for the Go runtime itself, which cannot live without threads, and for go-fuse,
+// which makes a pipe when it is initialized.
 func excused(s schedule, text string) bool {
 	return s.Adversity == "processes" && strings.Contains(text, "runtime: failed to create new OS thread") ||
-		s.Adversity == "processes" && strings.Contains(text, "pthread_create failed")
+		s.Adversity == "processes" && strings.Contains(text, "pthread_create failed") ||
+		s.Adversity == "descriptors" && strings.Contains(text, "go-fuse/v2/splice.init")
 }
 
 // unbacked says which tests have passed more often than they had a cluster.

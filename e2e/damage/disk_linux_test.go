@@ -1,11 +1,17 @@
 package damage
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/nemesis"
+	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -56,4 +62,30 @@ func TestTriggersOfDamagedNode(t *testing.T) {
 	c.Node(0).Kill()
 	c.Node(0).Disk().Files("data").FlipBits(1)
 	nemesis.Run(t, c, nemesis.Options{Rounds: 2, Lasting: brief}, nemesis.KillAt(1, nemesis.Any))
+}
+
+//dist:nodes=1 program=store
+func TestDeadDiskIsLogged(t *testing.T) {
+	if err := volume.Try(); err != nil {
+		t.Skip(err)
+	}
+	j := judged(t, "")
+	t.Cleanup(func() {
+		if !strings.Contains(j.logs, "the process that serves the disk") {
+			t.Error("the log does not say why the node's files have failed")
+		}
+	})
+	n := dist.Require(j, dist.Env("TEST="+t.Name())).Node(0) // a cluster that no other test gets
+	n.Disk().Heal()
+	dir, _ := filepath.EvalSymlinks(n.Dir())
+	pids, _ := host.PIDs()
+	for _, pid := range pids {
+		if p, ok := host.Stat(pid); !ok || p.PPID != os.Getpid() || pid == n.PID() {
+			continue
+		}
+		fds, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
+		if slices.ContainsFunc(fds, func(fd string) bool { target, _ := os.Readlink(fd); return target == dir }) {
+			syscall.Kill(pid, syscall.SIGKILL)
+		}
+	}
 }

@@ -17,6 +17,7 @@ func init() {
 		Tests: []requirement.Test{
 			{Name: "TestWithDisk", Requirement: requirement.Requirement{Nodes: 1, Program: "store"}, Disks: true},
 			{Name: "TestTriggersOfDamagedNode", Requirement: requirement.Requirement{Nodes: 1, Program: "store"}, Disks: true},
+			{Name: "TestDeadDiskIsLogged", Requirement: requirement.Requirement{Nodes: 1, Program: "store"}, Disks: true},
 		},
 	})
 }

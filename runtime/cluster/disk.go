@@ -36,6 +36,14 @@ func (n *node) removeDisk() {
 	}
 }
 
+// diskLost returns why the server of the node's disk has died; nil if it has not.
+func (n *node) diskLost() (err error) {
+	if n.disk != nil {
+		_, err = n.disk.Hits(0) // any request finds out
+	}
+	return err
+}
+
 // hasDisk says why the node's disk cannot fail; nil if it can.
 func (n *node) hasDisk() error {
 	switch {

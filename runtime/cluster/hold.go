@@ -335,6 +335,9 @@ func (l *Hold) report(ctx context.Context, keep bool) Report {
 	for i, n := range l.nodes {
 		r.Problems = append(r.Problems, n.settle(l, l.marks[i])...)
 		r.Notes = append(r.Notes, n.takeNotes()...)
+		if err := n.diskLost(); err != nil { // the node itself has only seen errors such as ECONNABORTED
+			r.Notes = append(r.Notes, n.name+": "+err.Error())
+		}
 	}
 	r.Left = l.c.sweep()
 	return r
