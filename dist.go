@@ -470,6 +470,7 @@ func (n *Node) Stop(ctx context.Context) error {
 // that is still running is stopped first. Restart returns when the node
 // answers, or when the program is ready. On a node of the test binary, functions
 // that ran before the restart do not start again by themselves: call them again.
+// A node with damaged files may refuse to start, which does not fail the test: see [Disk.FlipBits].
 func (n *Node) Restart(ctx context.Context) error {
 	n.held.T().Helper()
 	return n.apply(ctx, fault.Restart, fault.Args{})
