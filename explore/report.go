@@ -140,7 +140,10 @@ func (s *sweep) explain(f failure) string {
 	if next != "" {
 		fmt.Fprintf(&b, "  %s\n", next)
 	}
-	fmt.Fprintln(&b, s.timeline.Lost(f.state))
+	if fmt.Fprint(&b, s.timeline.Lost(f.state)); s.timeline.Late(f.state) {
+		b.WriteString("; stores to mapped pages that were not yet written back are missing")
+	}
+	b.WriteString("\n")
 	if text := details(f.Result); text != "" {
 		fmt.Fprintln(&b, text)
 	}

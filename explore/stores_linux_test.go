@@ -3,16 +3,20 @@ package explore_test
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -219,6 +223,30 @@ var stores = []store{
 		data, _ := os.ReadFile("log")
 		return marked(4096)(ctx, strings.Fields(string(data)))
 	}},
+	{name: "stores to a mapping from a goroutine", fails: "reorder", fill: func(_ context.Context, ack func(int)) {
+		table := mapped("table", 2*4096)
+		first, second := (*atomic.Int64)(unsafe.Pointer(&table[0])), (*atomic.Int64)(unsafe.Pointer(&table[4096]))
+		var stop atomic.Bool
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		defer stop.Store(true)
+		wg.Go(func() {
+			for !stop.Load() {
+				second.Store(first.Add(1))
+			}
+		})
+		for i := range 3 {
+			for n := first.Load(); first.Load() < n+2; {
+				runtime.Gosched()
+			}
+			ack(i)
+		}
+	}, verify: func(context.Context, []string) error { // the pages of one flush are not of one moment
+		if data, _ := os.ReadFile("table"); len(data) > 0 && binary.NativeEndian.Uint64(data)-binary.NativeEndian.Uint64(data[4096:]) > 1 {
+			return errors.New("the counters are apart")
+		}
+		return nil
+	}},
 	{name: "writes 3 MB at once", verify: holds(3_200_000, "state"), fill: func(_ context.Context, ack func(int)) {
 		write("new", value(1, 3_200_000))
 		fsync("new")
@@ -235,6 +263,10 @@ var stores = []store{
 		check(os.Link("new/a\xff", "new/b"))
 		check(os.Symlink(must(filepath.Abs("dir/b")), "link")) // needs the same path in verify
 		check(unix.Mkfifo("new/fifo", 0o600))
+		unix.Setxattr("new/b", "user.version", []byte("2"), 0) // not on every file system
+		if _, err := unix.Getxattr("new/b", "user.version", nil); err == nil {
+			write("has attributes", nil)
+		}
 		check(os.Rename("new", "dir"))
 		check(os.Chmod("dir", 0o500))
 		fsync(".")
@@ -247,6 +279,9 @@ var stores = []store{
 		a, b, fifo := must(os.Stat("dir/a\xff")), must(os.Stat("link")), must(os.Stat("dir/fifo"))
 		if !os.SameFile(a, b) || a.Mode() != 0o640 || string(must(os.ReadFile("link"))) != "data" || fifo.Mode()&os.ModeNamedPipe == 0 {
 			return fmt.Errorf("a: %v, b: %v, fifo: %v", a, b, fifo)
+		}
+		if _, err := os.Stat("has attributes"); err == nil {
+			must(unix.Getxattr("link", "user.version", nil))
 		}
 		return nil
 	}},

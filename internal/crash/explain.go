@@ -69,6 +69,10 @@ func (t *Timeline) Lost(s State) (lost volume.Lost) {
 	return lost
 }
 
+// Late reports whether stores to mapped pages may have come before a state's crash and reached the
+// record after it. Lost cannot know of those.
+func (t *Timeline) Late(s State) bool { return t.points[s.Point-1].late }
+
 // Mentions reports whether a file or a symbolic link contains a text within one block.
 func (tree Tree) Mentions(text string) bool {
 	return slices.ContainsFunc(tree, func(e entry) bool {
