@@ -213,15 +213,26 @@ var stores = []store{
 	// The disk sees the log's entry before the store that it points to. A kill never would.
 	{name: "points to a mapping that is not synced", fails: "power", fill: func(_ context.Context, ack func(int)) {
 		table := mapped("table", 3*4096)
+		ack(0) // a later one would hand the directories to the model power
 		for i := range 2 {
 			table[i*4096] = 1
 			appendLine(i, 0)
 			fsync("log")
-			ack(i)
 		}
 	}, verify: func(ctx context.Context, _ []string) error {
 		data, _ := os.ReadFile("log")
 		return marked(4096)(ctx, strings.Fields(string(data)))
+	}},
+	{name: "has a bad byte in a mapping at an Ack", fails: "kill", fill: func(_ context.Context, ack func(int)) {
+		table := mapped("table", 4096)
+		table[0] = 1
+		ack(0)
+		table[0] = 0
+	}, verify: func(context.Context, []string) error {
+		if data, _ := os.ReadFile("table"); bytes.Contains(data, []byte{1}) {
+			return errors.New("the bad byte")
+		}
+		return nil
 	}},
 	{name: "stores to a mapping from a goroutine", fails: "reorder", fill: func(_ context.Context, ack func(int)) {
 		table := mapped("table", 2*4096)
