@@ -94,7 +94,9 @@ func TestStrikes(t *testing.T) {
 				need |= reached(callee, seen)
 			}
 			if c, ok := obj.(*types.Const); ok && c.Val().Kind() == constant.String && c.Pkg().Name() == "fault" {
-				need |= fault.Lookup(constant.StringVal(c.Val())).Needs
+				if k := fault.Lookup(constant.StringVal(c.Val())); k != nil { // not ClientName
+					need |= k.Needs
+				}
 			}
 		}
 		return need
