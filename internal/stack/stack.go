@@ -15,7 +15,16 @@ func All() []byte {
 	}
 }
 
-// ShortName is a function's name without the path of its package.
+// ShortName is a function's name without the path of its package, or those of its type arguments.
 func ShortName(symbol string) string {
-	return symbol[strings.LastIndexByte(symbol, '/')+1:]
+	var b strings.Builder
+	for symbol != "" {
+		end := strings.IndexAny(symbol, "[], *(") + 1
+		if end == 0 {
+			end = len(symbol)
+		}
+		b.WriteString(symbol[strings.LastIndexByte(symbol[:end], '/')+1 : end])
+		symbol = symbol[end:]
+	}
+	return b.String()
 }
