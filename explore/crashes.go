@@ -45,6 +45,9 @@ import (
 // before the crash, what was lost, and the command that verifies that state again. It also fails the
 // test if fill fails, acknowledges nothing or changes no file, and if -timeout is too near to finish.
 //
+// A write that is torn while a store is created in an empty directory, before the first sync and
+// the first Ack, puts no data at stake: a failure there is only logged.
+//
 // fill and verify are node functions, as for [dist.Call]. What the directory holds before the call is
 // durable; afterwards it is as fill left it. Crashes needs what [dist.Node.PowerOff] needs. The method
 // is that of ALICE (Pillai et al., OSDI 2014).

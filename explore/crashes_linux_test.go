@@ -351,3 +351,35 @@ func TestOrdinaryUser(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 }
+
+// create writes a header of several sectors at once, as bbolt does.
+func create(ctx context.Context, _ struct{}) (struct{}, error) {
+	name := filepath.Join(dist.Self(ctx).Dir(), "db")
+	write(name, value(1, 2048))
+	fsync(name)
+	explore.Ack(ctx, "created")
+	return struct{}{}, nil
+}
+
+func wholeHeader(ctx context.Context, _ []string) (struct{}, error) {
+	if data, _ := os.ReadFile(filepath.Join(dist.Self(ctx).Dir(), "db")); len(data)%2048 != 0 {
+		return struct{}{}, errors.New("short header")
+	}
+	return struct{}{}, nil
+}
+
+//dist:nodes=2
+func TestTornAtCreation(t *testing.T) {
+	c := dist.Require(t)
+	empty := &result{TB: t}
+	explore.Crashes(empty, c.Node(0), create, wholeHeader)
+	if logs := strings.Join(empty.logs, "\n"); len(empty.errors) > 0 || !strings.Contains(logs, "short header\nThis does not fail the test") {
+		t.Errorf("in an empty directory: errors %q, log:\n%s", empty.errors, logs)
+	}
+	write(filepath.Join(c.Node(1).Dir(), "data"), nil)
+	used := &result{TB: t}
+	explore.Crashes(used, c.Node(1), create, wholeHeader)
+	if used.points("torn") != 1 {
+		t.Errorf("beside other data: errors %q", used.errors)
+	}
+}

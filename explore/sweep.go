@@ -36,6 +36,7 @@ type sweep struct {
 	timeout  time.Duration // of verify
 	verified int
 	groups   groups
+	creation groups          // one, of the states that were torn at creation
 	isKey    map[string]bool // made by the first failure
 }
 
@@ -94,7 +95,11 @@ func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash
 		if r.Hung {
 			s.timeout = max(hungTimeout, slowdown*usual)
 		}
-		if s.verified++; r.Symptom != "" {
+		switch s.verified++; {
+		case r.Symptom == "":
+		case s.timeline.TornAtCreation(states[i]):
+			s.creation.add("", failure{i, states[i], r})
+		default:
 			s.groups.add(s.normalize(r.Symptom), failure{i, states[i], r})
 		}
 	}

@@ -138,6 +138,12 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 	return states, nil
 }
 
+// TornAtCreation reports whether a state has only a part of the first writes to an empty directory,
+// before anything was synced or acknowledged.
+func (t *Timeline) TornAtCreation(s State) bool {
+	return s.Model >= Torn && s.Acks == 0 && t.commits.at(t.points[s.Point-1].pos) == 0 && len(t.root.entries.at(0)) == 0
+}
+
 // tears returns where to tear the write just before a position, if there is one: at its first
 // sector boundary, at its last, and at one by chance.
 func (t *Timeline) tears(pos int, r *rand.Rand) (all []tear) {
