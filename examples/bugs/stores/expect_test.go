@@ -1,0 +1,80 @@
+package stores
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A finding is a symptom, and a model of a crash that leads to it.
+type finding struct {
+	model, symptom string
+	in             releases
+}
+
+// releases says whose a finding is: that of the release in go.mod, in other.work, or both.
+type releases int
+
+const (
+	both releases = iota
+	pinned
+	other
+)
+
+var otherBuild = flag.Bool("other", false, "the test was built with GOWORK=other.work")
+
+// headline matches the first line of a failure that Crashes reports.
+var headline = regexp.MustCompile(`\Aexplore: .* crash points? \((.*?)\): (.*)`)
+
+// expect returns a testing.TB that logs what Crashes finds, and fails the test if a finding is
+// missing, or is there in the wrong release. A test of your own store passes t to Crashes.
+func expect(t *testing.T, want ...finding) testing.TB {
+	c := &catcher{TB: t}
+	t.Cleanup(func() {
+		for _, w := range want {
+			found := slices.ContainsFunc(c.found, func(f finding) bool {
+				return strings.Contains(f.model, w.model) && strings.Contains(f.symptom, w.symptom)
+			})
+			if expected := w.in == both || (w.in == other) == *otherBuild; found != expected {
+				t.Errorf("%q after a crash of model %s: found %v, want %v", w.symptom, w.model, found, expected)
+			}
+		}
+	})
+	return c
+}
+
+type catcher struct {
+	testing.TB
+	found []finding
+}
+
+func (c *catcher) Errorf(format string, args ...any) {
+	c.Helper()
+	text := fmt.Sprintf(format, args...)
+	if m := headline.FindStringSubmatch(text); m != nil {
+		c.found = append(c.found, finding{model: m[1], symptom: m[2]})
+		c.Log(text)
+	} else {
+		c.TB.Error(text)
+	}
+}
+
+// A binary can have only one release of a module, so the others need a build of their own.
+func TestOtherReleases(t *testing.T) {
+	work, err := filepath.Abs("other.work")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-v", "-run=Badger1847|Buntdb|Goleveldb", "-other")
+	cmd.Env = append(os.Environ(), "GOWORK="+work)
+	out, err := cmd.CombinedOutput()
+	if t.Logf("%s", out); err != nil {
+		t.Fatal(err)
+	}
+}
