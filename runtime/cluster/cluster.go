@@ -133,7 +133,7 @@ func (c *cluster) mend() {
 			return
 		}
 		defer c.unlock()
-		if c.nodes != nil {
+		if c.nodes != nil && !c.busy() { // or this would undo the faults of a lease that has come first
 			c.ill = c.restore(ctx) // the next lease tries again, unless it would wait in vain
 		}
 	}()
