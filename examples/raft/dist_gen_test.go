@@ -5,17 +5,19 @@
 package raft
 
 import (
+	"os"
+	"testing"
+
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
-	"os"
-	"testing"
 )
 
 func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/examples/raft",
 		Tests: []requirement.Test{
+			{Name: "TestFastClocks", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestLeaderCrash", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestLeaderHangs", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}, Faults: true},
@@ -23,14 +25,15 @@ func init() {
 			{Name: "TestSnapshot", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestAllCrash", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 		},
-		Digest: "dd33400537b2950c",
+		Digest: "affffb7a656caf62",
 	})
-	runtime.Func("github.com/distkit/dist/examples/raft.compact", compact) // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.follow", follow)   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.lead", lead)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.put", put)         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.start", start)     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.values", values)   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.compact", compact)           // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.follow", follow)             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.lead", lead)                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.put", put)                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.start", start)               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.startDefault", startDefault) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.values", values)             // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

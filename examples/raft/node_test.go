@@ -22,6 +22,10 @@ const heartbeat = 100 * time.Millisecond
 // start starts the node's server, with what an earlier one has left in the
 // node's directory.
 func start(ctx context.Context, _ struct{}) (struct{}, error) {
+	return struct{}{}, startWith(ctx, heartbeat)
+}
+
+func startWith(ctx context.Context, heartbeat time.Duration) error {
 	self := dist.Self(ctx)
 	var peers []raft.Server
 	for i, addr := range self.Addrs("raft") {
@@ -37,7 +41,7 @@ func start(ctx context.Context, _ struct{}) (struct{}, error) {
 		Log:       os.Stderr, // shown with a test that fails
 	})
 	if err != nil {
-		return struct{}{}, err
+		return err
 	}
 	self.Cleanup(func() {
 		if err := s.Close(); err != nil {
@@ -45,7 +49,7 @@ func start(ctx context.Context, _ struct{}) (struct{}, error) {
 		}
 	})
 	store = s
-	return struct{}{}, nil
+	return nil
 }
 
 // put returns the index of the log entry.
