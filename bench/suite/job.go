@@ -46,6 +46,7 @@ const (
 	CrashState = "crash-state" // a state of explore.Crashes, and a process that does Verify
 	CrashSweep = "crash-sweep" // all of explore.Crashes
 	Verify     = "verify"      // read a store, and exit
+	Clocks     = "clocks"      // time.Now on a node with a clock fault, and on another
 	Stops      = "stops"       // the end of a lease, and of as many bare processes
 	Diagnose   = "diagnose"    // from package initialisation until it is told that the nodes, which exit, do not start
 	ExitBare   = "exit-bare"   // until as many bare processes, which exit, are reaped

@@ -32,6 +32,7 @@ func init() {
 	dist.Register(write)
 	dist.Register(fillTable)
 	dist.Register(verifyTable)
+	dist.Register(readClock)
 }
 
 // parent starts a child that lasts.
@@ -161,6 +162,8 @@ func Run(t *testing.T) {
 		disks(t)
 	case CrashState, CrashSweep:
 		crashes(t)
+	case Clocks:
+		clocks(t)
 	case Cut, Heal:
 		faults(t)
 	case Events:
