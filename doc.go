@@ -30,7 +30,7 @@
 // # Faults
 //
 // A test can kill, stop, pause and restart a [Node], take its power, have its disk or its program
-// fail, and cut, delay and slow down the network of a [Cluster]. Package [github.com/distkit/dist/nemesis]
+// fail, change its [Clock], and cut, delay and slow down the network of a [Cluster]. Package [github.com/distkit/dist/nemesis]
 // makes such faults by a schedule.
 //
 // A fault returns when it has taken effect. If a fault fails, it returns the

@@ -45,7 +45,7 @@ func TestClocks(t *testing.T) {
 	t.Run("namespaces", func(t *testing.T) {
 		t.Parallel()
 		needNamespaces(t)
-		NewRun(t, clocks, "DIST_NETWORK_FAULTS=namespaces", "-test.v", "-test.run=WithNetwork").Check(t, 0, `network faults by namespaces`, `clock stepped`)
+		NewRun(t, clocks, "DIST_NETWORK_FAULTS=namespaces", "-test.v", "-test.run=WithNetwork").Check(t, 0, `network faults by namespaces`, `given a clock step`)
 	})
 	t.Run("distkit up", func(t *testing.T) {
 		t.Parallel()

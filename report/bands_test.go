@@ -87,3 +87,13 @@ func TestBandsOfReleasedRecording(t *testing.T) {
 	}
 	wantBands(t, string(recording), "slow [1 2] until delay", "disk [3] until disk-heal", "slow [2 1] until heal", "pause [2] until power-off", "disk [3]")
 }
+
+// A clock keeps its offset through a restart.
+func TestBandsOfClock(t *testing.T) {
+	wantBands(t, `{"schema":"dist.events/1"}
+{"t":1,"kind":"lease","dur":99,"nodes":["a"]}
+{"t":2,"kind":"fault","id":1,"what":"clock-step","node":"a","op":{"id":1,"kind":"clock-step","nodes":["a"],"args":{"step":5}}}
+{"t":3,"kind":"exit","node":"a"}
+{"t":4,"kind":"fault.done","id":1,"what":"clock-step","node":"a","hits":2}
+`, "clock [1] until clock-step: processes on the changed clock: 2")
+}

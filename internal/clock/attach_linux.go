@@ -2,14 +2,11 @@ package clock
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -17,9 +14,7 @@ import (
 	"github.com/distkit/dist/runtime/host"
 )
 
-// attach seizes all threads of the node, and patches its processes for the first time. No thread
-// may be in the middle of the kernel's clock_gettime then: it would run into the jump that
-// overwrites its next instruction, or return the machine's time after the node's has fallen behind.
+// attach seizes all threads of the node, and patches its processes for the first time.
 func (t *tracer) attach() error {
 	// Without pidfds the engine waits by waitid, and would take a ptrace stop for an exit.
 	fd, err := unix.PidfdOpen(t.first, 0)
@@ -30,44 +25,18 @@ func (t *tracer) attach() error {
 	if err := t.seizeAll(); err != nil {
 		return err
 	}
-	if err := t.stopOutsideHandlers(); err != nil {
+	if err := t.stop(); err != nil {
 		return err
 	}
 	for _, th := range t.threads {
-		t.leaveVDSO(th)
+		if err := t.leaveVDSO(th); err != nil {
+			return err
+		}
 	}
 	if err := t.stop(); err != nil {
 		return err
 	}
 	return t.release()
-}
-
-// stopOutsideHandlers is stop, at a moment when no signal handler has interrupted the kernel's code.
-// It gives up on threads that do not get on: for one that sleeps, the sign is a stale value on its
-// stack, and one that is paused must not run.
-func (t *tracer) stopOutsideHandlers() error {
-	stuck := make(map[*thread]bool)
-	for pause := time.Millisecond; ; pause *= 2 {
-		if err := t.stop(); err != nil {
-			return err
-		}
-		var suspects []*thread
-		for _, th := range t.threads {
-			if th.held && !stuck[th] && th.handlesSignalInVDSO() {
-				suspects = append(suspects, th)
-			}
-		}
-		if suspects == nil || pause > time.Second {
-			return nil
-		}
-		for _, th := range suspects { // the others stay, so that this ends
-			th.resume()
-		}
-		time.Sleep(pause)
-		for _, th := range suspects {
-			stuck[th] = th.listening || stateOf(th.id) == "S"
-		}
-	}
 }
 
 // seizeAll goes on until it finds nothing new. What a seized thread starts is traced from birth.
@@ -180,70 +149,6 @@ func asOwner(id int, call func() error) error {
 	defer become(os.Getuid(), os.Getgid())
 	become(statusOf(id, "Uid:"), statusOf(id, "Gid:"))
 	return call()
-}
-
-// leaveVDSO single-steps a thread that is held in the kernel's code until it has returned. That
-// runs nothing of the program, so it is fine for a paused one.
-func (t *tracer) leaveVDSO(th *thread) {
-	var mask uint64
-	if !th.held || !th.inVDSO() || th.signalMask(unix.PTRACE_GETSIGMASK, &mask) != nil {
-		return
-	}
-	// No handler may run. A signal that was about to be delivered is queued again.
-	allButTrap := ^uint64(1 << (unix.SIGTRAP - 1))
-	th.signalMask(unix.PTRACE_SETSIGMASK, &allButTrap)
-	// The kernel's code starts over at each timer tick, so slow steps might never get through.
-	const maxSteps = 20_000
-	for steps, stepped := 0, false; !stepped || th.inVDSO() && steps < maxSteps; steps++ {
-		pending := uintptr(0)
-		if th.event == 0 && !stepped {
-			pending = uintptr(th.signal)
-		}
-		ptrace(unix.PTRACE_SINGLESTEP, th.id, 0, pending)
-		for th.held = false; !th.held; {
-			if t.threads[th.id] != th || !t.next(0) {
-				return
-			}
-		}
-		if th.event == unix.PTRACE_EVENT_EXEC { // another thread has taken its place
-			return
-		}
-		stepped = th.event == 0 && th.signal == unix.SIGTRAP
-	}
-	th.signalMask(unix.PTRACE_SETSIGMASK, &mask)
-	// It stops again at once, and that stop tells whether its process is paused.
-	unix.PtraceInterrupt(th.id)
-	th.signal = 0
-	th.resume()
-}
-
-func (th *thread) signalMask(request int, mask *uint64) error {
-	if _, _, errno := unix.Syscall6(unix.SYS_PTRACE, uintptr(request), uintptr(th.id), 8, uintptr(unsafe.Pointer(mask)), 0, 0); errno != 0 {
-		return errno
-	}
-	return nil
-}
-
-func (th *thread) inVDSO() bool {
-	pc, _ := registers(th.id)
-	return th.process.inKernelCode(pc)
-}
-
-// handlesSignalInVDSO reports whether the thread may be in a signal handler that returns into the
-// kernel's code. A handler blocks signals, and the address is in the signal frame above it.
-func (th *thread) handlesSignalInVDSO() bool {
-	var mask uint64
-	if th.signalMask(unix.PTRACE_GETSIGMASK, &mask) != nil || mask == 0 {
-		return false
-	}
-	_, sp := registers(th.id)
-	stack, _ := readMemory(th.id, sp&^7, 16<<10) // it may end sooner
-	for word := range slices.Chunk(stack[:len(stack)&^7], 8) {
-		if th.process.inKernelCode(binary.NativeEndian.Uint64(word)) {
-			return true
-		}
-	}
-	return false
 }
 
 // describe names a process in errors.

@@ -3,7 +3,8 @@
 //
 //   - A timeline says what time it is on the node (timeline.go). It is pure.
 //   - Package vdso turns that into a patch for one process.
-//   - A tracer writes the patch (tracer_linux.go, attach_linux.go, process_linux.go). It stays
+//   - A tracer writes the patch (tracer_linux.go, attach_linux.go, inflight_linux.go,
+//     process_linux.go). It stays
 //     attached with ptrace(2) until the node exits, because an exec drops the patch. It sees
 //     signals, forks and execs, but no system calls.
 //   - A gate holds a new process until the tracer has it (gate_linux.go).

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -79,11 +79,15 @@ func (g *Gate) Run() error {
 	return &os.PathError{Op: "fork/exec", Path: g.path, Err: errno}
 }
 
-// Try returns why nodes cannot have clocks of their own here, or nil. It finds out once, by
-// patching a child that it starts for that.
-func Try() error { return try() }
+// works is set once Try has succeeded. A failure may pass, as a shortage of descriptors does.
+var works atomic.Bool
 
-var try = sync.OnceValue(func() error {
+// Try returns why nodes cannot have clocks of their own here, or nil. It finds out by patching a
+// child that it starts for that.
+func Try() error {
+	if works.Load() {
+		return nil
+	}
 	cmd := &exec.Cmd{Args: os.Args[:1], SysProcAttr: &syscall.SysProcAttr{Setpgid: true}}
 	g, err := NewGate(cmd)
 	if err != nil {
@@ -100,5 +104,9 @@ var try = sync.OnceValue(func() error {
 		<-c.current().done // or Wait might take a ptrace stop for the exit
 	}
 	cmd.Wait()
-	return err
-})
+	if err != nil {
+		return fmt.Errorf("try clocks on a child of this process: %w", err)
+	}
+	works.Store(true)
+	return nil
+}

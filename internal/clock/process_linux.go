@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
 	"strings"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -43,10 +41,13 @@ func (p *process) inKernelCode(address uint64) bool {
 // update gives the process a timeline, through a thread that is held. Errors that come later go to
 // failed. One that has been killed is no error.
 func (p *process) update(th *thread, l timeline, failed func(error)) error {
-	params := l.params(p.isGo)
-	if p.version == params.Version {
+	if p.version == l.scaled.Version {
 		return nil
 	}
+	if p.err != nil { // it may have been looked at through a thread that was exiting
+		p.load(th.id)
+	}
+	params := l.params(p.isGo)
 	err := p.err
 	if err == nil {
 		err = p.write(th, p.image.Patch(params))
@@ -81,23 +82,39 @@ func (th *thread) isHeld() bool {
 	return err != unix.ESRCH
 }
 
-func readVDSO(thread int) (address uint64, image *vdso.Image, err error) {
+// A mapping is a range of a process's addresses.
+type mapping struct {
+	begin, end uint64
+	vdso       bool
+}
+
+// readCode returns the executable mappings.
+func readCode(thread int) (code []mapping, err error) {
 	var maps string
 	procfs.AsOwner(thread, func() { maps, err = host.Read(fmt.Sprintf("/proc/%d/maps", thread)) })
+	for line := range strings.Lines(maps) {
+		if _, rest, _ := strings.Cut(line, " "); len(rest) > 2 && rest[2] == 'x' {
+			m := mapping{vdso: strings.HasSuffix(line, " [vdso]\n")}
+			fmt.Sscanf(line, "%x-%x", &m.begin, &m.end)
+			code = append(code, m)
+		}
+	}
+	return code, err
+}
+
+func readVDSO(thread int) (address uint64, image *vdso.Image, err error) {
+	code, err := readCode(thread)
 	if err != nil {
 		return 0, nil, fmt.Errorf("%w: the process may not be dumpable", err)
 	}
-	for line := range strings.Lines(maps) {
-		var end uint64
-		if !strings.HasSuffix(line, " [vdso]\n") {
-			continue
+	for _, m := range code {
+		if m.vdso {
+			b, err := readMemory(thread, m.begin, int(m.end-m.begin))
+			if err == nil {
+				image, err = vdso.Parse(b)
+			}
+			return m.begin, image, err
 		}
-		fmt.Sscanf(line, "%x-%x", &address, &end)
-		mapping, err := readMemory(thread, address, int(end-address))
-		if err == nil {
-			image, err = vdso.Parse(mapping)
-		}
-		return address, image, err
 	}
 	return 0, nil, errors.New("it has no vDSO: boot the kernel without vdso=0")
 }
@@ -138,16 +155,4 @@ func runsGo(thread int) bool {
 	file := read(0, headerSize)
 	names := read(e.Uint64(file[40:])+uint64(e.Uint16(file[62:]))*headerSize, headerSize)
 	return bytes.Contains(read(e.Uint64(names[24:]), e.Uint64(names[32:])), []byte(".go.buildinfo\x00"))
-}
-
-// registers returns the program counter and the stack pointer of a thread that is held, or zeros.
-func registers(thread int) (pc, sp uint64) {
-	var all [34]uint64 // user_regs_struct
-	v := unix.Iovec{Base: (*byte)(unsafe.Pointer(&all))}
-	v.SetLen(int(unsafe.Sizeof(all)))
-	unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GETREGSET, uintptr(thread), unix.NT_PRSTATUS, uintptr(unsafe.Pointer(&v)), 0, 0)
-	if runtime.GOARCH == "arm64" {
-		return all[32], all[31]
-	}
-	return all[16], all[19]
 }

@@ -60,9 +60,7 @@ func trace(c *Clock, first int) (*tracer, error) {
 		if err == nil {
 			t.serve()
 		}
-		for _, p := range t.processes {
-			t.forget(p)
-		}
+		t.end()
 	})
 	return t, <-attached
 }
@@ -259,21 +257,21 @@ func waitid(idType, id, options int) (info childInfo, err error) {
 
 // collect takes note of all that has happened to tracees. It resumes none.
 func (t *tracer) collect() {
-	for t.next(unix.WNOHANG) {
+	for t.next() {
 	}
 }
 
 // next takes note of one event, and reports whether there was one.
-func (t *tracer) next(options int) bool {
+func (t *tracer) next() bool {
 	if t.ended {
 		return false
 	}
 	// These two flags leave out all other children of this process, and other threads' tracees.
-	info, err := waitid(unix.P_ALL, 0, options|unix.WEXITED|unix.WSTOPPED|unix.WNOWAIT|unix.WCLONE|unix.WNOTHREAD)
+	info, err := waitid(unix.P_ALL, 0, unix.WNOHANG|unix.WEXITED|unix.WSTOPPED|unix.WNOWAIT|unix.WCLONE|unix.WNOTHREAD)
 	id := int(info.pid)
 	switch {
 	case err != nil, id == t.first && info.code != cldTrapped: // reaping that one is up to its engine
-		t.ended = true
+		t.end()
 		return false
 	case id == 0:
 		return false
@@ -312,6 +310,14 @@ func (t *tracer) thread(id int) *thread {
 	}
 	t.threads[id] = &thread{id: id, process: p}
 	return t.threads[id]
+}
+
+func (t *tracer) end() {
+	t.ended = true
+	clear(t.threads)
+	for _, p := range t.processes {
+		t.forget(p)
+	}
 }
 
 func (t *tracer) forget(p *process) {

@@ -146,7 +146,7 @@ func checkRate(rate float64, first int) error {
 }
 
 // canWake returns why no waker can work here.
-var canWake = sync.OnceValue(func() error {
+func canWake() error {
 	pidfd, err := unix.PidfdOpen(os.Getpid(), 0)
 	if err != nil {
 		return os.NewSyscallError("pidfd_open", err)
@@ -157,4 +157,4 @@ var canWake = sync.OnceValue(func() error {
 		return fmt.Errorf("%w: a rate above 1 needs Linux 5.6, and in Docker --cap-add=SYS_PTRACE", os.NewSyscallError("pidfd_getfd", err))
 	}
 	return unix.Close(fd)
-})
+}

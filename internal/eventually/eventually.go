@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/internal/clock/realtime"
 )
 
 // Pauses between two tries of Eventually.
@@ -30,7 +32,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 		case <-ctx.Done():
 			select {
 			case <-try.over:
-			case <-time.After(mostPause): // it may be about to notice
+			case <-time.After(realtime.Local(mostPause)): // it may be about to notice
 				t.Fatalf("not within %v: the last try has not returned%s", context.Cause(ctx), before(last))
 			}
 		}
@@ -48,7 +50,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 			last = said
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(realtime.Local(pause)):
 		case <-ctx.Done():
 			t.Fatalf("not within %v:\n%s", context.Cause(ctx), last)
 		}

@@ -218,7 +218,7 @@ var Kinds = []Kind{
 		Name: ClockStep, Methods: []string{"Clock.Step"}, Nemesis: []string{"ClockStep"},
 		Layer: Clock, Needs: NeedClock, Places: InProcess, Hits: "processes on the changed clock", Band: BandClock,
 		say: func(op Op) words {
-			return words{do: "step the clock of " + op.Subject() + " by " + signed(op.Args.Step), done: "clock stepped by " + signed(op.Args.Step)}
+			return words{do: "step the clock of " + op.Subject() + " by " + signed(op.Args.Step), done: "given a clock step of " + signed(op.Args.Step)}
 		},
 	},
 	{
@@ -226,13 +226,13 @@ var Kinds = []Kind{
 		Layer: Clock, Needs: NeedClock, Places: InProcess, Hits: "processes on the changed clock", Band: BandClock,
 		ends: only(ClockRate), check: func(a Args) error { return CheckClockRate(a.Factor) },
 		say: func(op Op) words {
-			return words{do: "set the clock rate of " + op.Subject(), done: fmt.Sprintf("clock set to rate %v", op.Args.Factor)}
+			return words{do: "set the clock rate of " + op.Subject(), done: fmt.Sprintf("given a clock rate of %v", op.Args.Factor)}
 		},
 	},
 	{
 		Name: ClockHeal, Methods: []string{"Clock.Heal"},
 		Layer: Clock, Needs: NeedClock, Places: InProcess,
-		ends: all, say: verb("heal the clock of", "clock healed"),
+		ends: all, say: verb("heal the clock of", "rid of its clock faults"),
 	},
 
 	{

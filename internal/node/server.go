@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/functions"
 	"github.com/distkit/dist/internal/leak"
 	"github.com/distkit/dist/internal/profile"
@@ -221,7 +222,7 @@ func (n *nodeSide) end() cluster.EndReport {
 	defer profiler.Finish()
 	report := cluster.EndReport{Errors: l.end()}
 	for pause := 10 * time.Microsecond; l.running() > 0 && pause < 50*time.Millisecond; pause *= 2 {
-		time.Sleep(pause)
+		time.Sleep(realtime.Local(pause))
 	}
 	report.Calls = l.running()
 	return report

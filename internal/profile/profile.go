@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/testflag"
 	"github.com/distkit/dist/runtime/cluster"
 )
@@ -182,7 +183,7 @@ func Record(ctx context.Context, r cluster.ProfileRequest) ([]byte, error) {
 	var b bytes.Buffer
 	wait := func() {
 		select {
-		case <-time.After(r.For):
+		case <-time.After(realtime.Local(r.For)):
 		case <-ctx.Done():
 		}
 	}

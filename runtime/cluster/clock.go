@@ -40,24 +40,24 @@ func (r *remote) Clock(ctx context.Context, request clock.Request) (clock.Status
 	return a.Status, a.Fault.err()
 }
 
+// setClock is called for one change at a time. A first one that fails leaves the node as it was.
 func (n *node) setClock(s clock.Setting) error {
-	if n.clock.Load() == nil { // a refusal must not keep the node from restarting
+	c := n.clock.Load()
+	first := c == nil
+	if first {
 		if err := clock.Check(s, n.pid()); err != nil {
 			return err
 		}
+		c = clock.New()
+		n.clock.Store(c) // before the look at the process: see checkClock
 	}
-	c := clock.New()
-	first := n.clock.CompareAndSwap(nil, c)
-	n.mu.Lock()
-	p := n.coming
-	n.mu.Unlock()
-	if err := n.follow(p); err != nil {
+	if err := n.follow(n.newest()); err != nil {
 		if first && c.Status().Started == 0 {
 			n.clock.Store(nil)
 		}
 		return err
 	}
-	return n.clock.Load().Set(s)
+	return c.Set(s)
 }
 
 // follow gives a process the node's clock, if the node has one of its own.

@@ -1300,7 +1300,7 @@ var table = sync.OnceValue(func() []*row {
 			code:     FaultIneffective,
 			title:    "a fault did not take effect",
 			causes:   []string{"{err}", "nodes have bypassed the fault, or it has selected nothing"},
-			explain:  "The test asked for a fault that cannot have happened: nodes talked past the links that were cut, a pattern matched no file, or a failpoint was given a value of the wrong type. A test must not pass on that. A fault that merely met no traffic is only logged.",
+			explain:  "The test asked for a fault that cannot have happened: nodes talked past the links that were cut, a process ran on the machine's clock, a pattern matched no file, or a failpoint was given a value of the wrong type. A test must not pass on that. A fault that merely met no traffic is only logged.",
 			evidence: "further faults of this sort",
 			remedies: always("correct the fault as the cause says, or remove it from the test"),
 		},

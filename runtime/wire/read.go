@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/distkit/dist/internal/clock/realtime"
 )
 
 // A reader takes frames off the stream. To read is a role that one goroutine has at a time:
@@ -98,9 +100,9 @@ func (r *reader) serve() error {
 
 // rest leaves reading to others. It returns with the role, or false if the connection has ended.
 func (r *reader) rest() bool {
-	timer := time.NewTimer(restTime)
+	timer := time.NewTimer(realtime.Local(restTime))
 	defer timer.Stop()
-	for turns := r.turns.Load(); ; timer.Reset(restTime) {
+	for turns := r.turns.Load(); ; timer.Reset(realtime.Local(restTime)) {
 		select {
 		case <-r.wanted:
 			select {
@@ -201,7 +203,7 @@ func (r *reader) end(after time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ending = true
-	r.conn.rw.SetReadDeadline(time.Now().Add(after))
+	r.conn.rw.SetReadDeadline(time.Now().Add(realtime.Local(after)))
 }
 
 func (r *reader) deadline(t time.Time) {

@@ -111,7 +111,7 @@ func TestRate(t *testing.T) {
 		outer := time.Now()
 		first := must(dist.Call(ctx, n, read, none{}))
 		inner := time.Now()
-		must(dist.Call(ctx, n, sleep, time.Duration(rate*float64(100*time.Millisecond)))) // at 1000, longer than ctx allows
+		must(dist.Call(ctx, n, sleep, time.Duration(rate*float64(100*time.Millisecond))))
 		least := time.Since(inner)
 		second := must(dist.Call(ctx, n, read, none{}))
 		most := time.Since(outer)
@@ -138,33 +138,39 @@ func TestRate(t *testing.T) {
 //dist:nodes=1
 func TestDeadlinesAreReal(t *testing.T) {
 	n := dist.Require(t).Node(0)
-	for _, tt := range []struct{ before, during float64 }{{0, 1000}, {1000, 0}, {0.001, 0}} {
-		if tt.before != 0 {
-			n.Clock().Rate(tt.before)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	ended := make(chan error)
+	go func() {
+		_, err := dist.Call(ctx, n, outlast, 61*time.Second)
+		ended <- err
+	}()
+	for range dist.Events[bool](ctx, n) {
+		break
+	}
+	n.Clock().Rate(1000) // during the call
+	if err := <-ended; err != nil {
+		t.Error(err)
+	}
+	for _, rate := range []float64{1000, 0.001} {
+		n.Clock().Rate(rate)
+		left := must(dist.Call(ctx, n, timeLeft, none{})).Seconds() / rate
+		if least := must(timeLeft(ctx, none{})).Seconds(); left < least || left > 120 {
+			t.Errorf("at rate %v the node has %v s of real time left, and the test %v s", rate, left, least)
 		}
-		const limit = 200 * time.Millisecond
+		const limit = 50 * time.Millisecond
 		begin := time.Now()
-		ctx, cancel := context.WithTimeout(t.Context(), limit)
-		ended := make(chan error)
-		go func() {
-			_, err := dist.Call(ctx, n, expire, none{})
-			ended <- err
-		}()
-		for range dist.Events[bool](ctx, n) {
-			break
-		}
-		if tt.during != 0 {
-			n.Clock().Rate(tt.during)
-		}
-		if err := <-ended; time.Since(begin) < limit || !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("%+v: the call ended after %v: %v", tt, time.Since(begin), err)
+		short, cancel := context.WithTimeout(ctx, limit)
+		if _, err := dist.Call(short, n, expire, none{}); time.Since(begin) < limit || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("at rate %v the call ended after %v: %v", rate, time.Since(begin), err)
 		}
 		cancel()
 	}
+	must(dist.Call(ctx, n, eventually, 200*time.Millisecond))
 	n.Stop(t.Context()) // at rate 0.001
 	n.Clock().Rate(1000)
 	n.Restart(t.Context())
-	must(dist.Call(t.Context(), n, eventually, 50*time.Millisecond))
+	must(dist.Call(ctx, n, eventually, 50*time.Millisecond))
 }
 
 // Threads that are inside clock_gettime get the first patch, and then many changes.
@@ -178,7 +184,7 @@ func TestUnderLoad(t *testing.T) {
 
 func underLoad(t *testing.T, n *dist.Node, paused bool) {
 	ctx := t.Context()
-	must(dist.Call(ctx, n, spin, !paused))
+	must(dist.Call(ctx, n, spin, none{}))
 	address := must(dist.Call(ctx, n, spinsAddress, none{}))
 	mem := must(os.Open(fmt.Sprintf("/proc/%d/mem", n.PID())))
 	defer mem.Close()

@@ -41,6 +41,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/clocks.expire", expire)                     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.findFunctions", findFunctions)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.forbidTracing", forbidTracing)       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/clocks.outlast", outlast)                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.read", read)                         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.readAtInit", readAtInit)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.runUnreadable", runUnreadable)       // undefined? run: go generate
@@ -48,4 +49,5 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/clocks.spin", spin)                         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.spinsAddress", spinsAddress)         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.stopSpinning", stopSpinning)         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/clocks.timeLeft", timeLeft)                 // undefined? run: go generate
 }

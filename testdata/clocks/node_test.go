@@ -54,13 +54,28 @@ func sleep(_ context.Context, d time.Duration) (none, error) {
 	return none{}, nil
 }
 
-// expire says that it waits, and then waits for its deadline and for one that derives from it.
+// outlast says that it has begun, and then sleeps within the deadline of its call.
+func outlast(ctx context.Context, d time.Duration) (none, error) {
+	dist.Emit(ctx, true)
+	time.Sleep(d)
+	if left := must(timeLeft(ctx, none{})); left < 0 {
+		return none{}, fmt.Errorf("the deadline was %v ago", -left)
+	}
+	return none{}, ctx.Err()
+}
+
+// timeLeft is by the clock of the node.
+func timeLeft(ctx context.Context, _ none) (time.Duration, error) {
+	deadline, _ := ctx.Deadline()
+	return time.Until(deadline), nil
+}
+
+// expire says how a context ends that derives from that of its call.
 func expire(ctx context.Context, _ none) (none, error) {
 	child, cancel := context.WithCancel(ctx)
 	defer cancel()
-	dist.Emit(ctx, true)
 	<-child.Done()
-	return none{}, fmt.Errorf("on the node: %w", child.Err())
+	return none{}, child.Err()
 }
 
 // eventually needs the given time of the machine to succeed.
@@ -87,12 +102,12 @@ var (
 	wrong    atomic.Pointer[string]
 )
 
-// spin has threads read the clocks without a break, perhaps under a hail of signals.
-func spin(_ context.Context, hail bool) (none, error) {
+// spin has threads read the clocks without a break, under a hail of signals.
+func spin(context.Context, none) (none, error) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, unix.SIGUSR1)
 	spinners.Go(func() {
-		for hail && !enough.Load() {
+		for !enough.Load() {
 			unix.Kill(os.Getpid(), unix.SIGUSR1)
 			<-signals // none may get lost
 		}
