@@ -36,7 +36,7 @@ import (
 //   - reorder: a few between, by seed: a prefix of the changes of names, a prefix of each file's
 //     appends, and any of its overwritten blocks (4 KiB). The seed is fixed unless DIST_SEED is set.
 //
-// verify runs on each distinct directory, in a new process, at the same path, with the keys that had
+// verify runs on each of these, in a new process, at the same path, with the keys that had
 // been acknowledged by then, in order. It opens the store and returns an error if something is
 // wrong. A write that was under way may or may not be there. A panic, an exit, a failure of
 // [dist.T] and a hang count as errors. Twice GOMAXPROCS of them run at once.
@@ -87,7 +87,7 @@ func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.
 		return fmt.Errorf("record the disk of %s: %w", n.Name(), cmp.Or(errors.Unwrap(err), err))
 	}
 	if s.node, err = dist.Call(ctx, n, startRecording, struct{}{}); err != nil {
-		return err
+		return fmt.Errorf("start recording on %s, which has to be running: %w", n.Name(), err)
 	}
 	isolate(&s.node)
 	dir := s.node.Identity.Dir

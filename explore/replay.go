@@ -61,6 +61,9 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 	if kept == "" {
 		return false, nil
 	}
+	if stateIn(filepath.Dir(kept)) == kept { // the other path in the failure
+		kept = filepath.Dir(kept)
+	}
 	var k keptState
 	about, err := os.ReadFile(aboutIn(kept))
 	if err == nil {
@@ -70,6 +73,7 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 		return false, fmt.Errorf("%s does not name a kept crash state: %w: copy the command from a failure, or unset it", envCrash, err)
 	}
 	if k.Test != s.t.Name() || k.Call != s.call {
+		s.t.Logf("explore: %s is for call %d of Crashes in %s, so this sweep runs in full", envCrash, k.Call, k.Test)
 		return false, nil
 	}
 	tree, err := crash.Read(stateIn(kept))

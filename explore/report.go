@@ -64,7 +64,9 @@ func (s *sweep) normalize(symptom string) string {
 	if s.isKey == nil {
 		s.isKey = make(map[string]bool)
 		for _, key := range s.keys {
-			s.isKey[key] = true
+			for _, w := range word().FindAllString(key, -1) {
+				s.isKey[w] = true
+			}
 		}
 	}
 	line, _, _ := strings.Cut(strings.ReplaceAll(symptom, s.node.Identity.Dir, "/"), "\n")

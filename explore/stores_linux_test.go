@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -135,6 +136,30 @@ var stores = []store{
 		check(os.Rename("new", "state"))
 		fsync(".")
 	})},
+	{name: "sets a time", fill: twice(func(i int) {
+		write("new", value(i, 600))
+		check(os.Chtimes("new", time.Time{}, time.Unix(1e9, 0)))
+		fsync("new")
+		check(os.Rename("new", "state"))
+		fsync(".")
+	}), verify: func(context.Context, []string) error {
+		if info, err := os.Stat("state"); err == nil && info.ModTime().Unix() != 1e9 {
+			return fmt.Errorf("modified at %v", info.ModTime())
+		}
+		return nil
+	}},
+	{name: "rewrites in place, and is emptied in the end", fails: "kill", fill: func(ctx context.Context, ack func(int)) {
+		for i, size := range []int{100, 100, 0} {
+			write("state", value(i+1, size))
+			fsync("state")
+			ack(i + 1)
+		}
+	}, verify: func(ctx context.Context, acked []string) error {
+		if len(acked) >= 2 { // it may be empty
+			return nil
+		}
+		return holds(100, "state")(ctx, acked)
+	}},
 	{name: "does not sync the rename", fails: "power", verify: holds(600, "state"), fill: twice(func(i int) {
 		write("new", value(i, 600))
 		fsync("new")

@@ -8,8 +8,10 @@ import (
 	"path/filepath"
 	"runtime"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -122,12 +124,24 @@ func (s *sweep) verifyTree(ctx context.Context, tree crash.Tree, acked []string)
 	dir := filepath.Join(s.scratch, strconv.FormatInt(s.dirs.Add(1), 10))
 	defer removeAll(dir)
 	if err := tree.Write(dir); err != nil {
-		return verifier.Result{}, fmt.Errorf("build a crash state: %w", err)
+		return verifier.Result{}, fmt.Errorf("build a crash state: %w%s", err, fullDisk(err.Error()))
 	}
 	s.mu.Lock()
 	job := verifier.Job{Node: &s.node, State: dir, Function: s.verify, Acked: acked, Timeout: s.timeout}
 	s.mu.Unlock()
-	return verifier.Run(ctx, job)
+	r, err := verifier.Run(ctx, job)
+	if remedy := fullDisk(r.Symptom); remedy != "" { // no fault of the store's
+		return r, fmt.Errorf("%s: %s%s", s.name(), r.Symptom, remedy)
+	}
+	return r, err
+}
+
+// fullDisk returns the remedy for the text of an error that says that the disk is full, or "".
+func fullDisk(text string) string {
+	if !strings.Contains(text, syscall.ENOSPC.Error()) {
+		return ""
+	}
+	return ": free some space in " + os.TempDir() + ", or set TMPDIR"
 }
 
 // showProgress returns when done is closed.

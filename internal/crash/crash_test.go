@@ -166,14 +166,18 @@ func TestModelsAgainstOracle(t *testing.T) {
 		if again, _ := timeline(t, ops...).States(t.Context(), seed); !reflect.DeepEqual(states, again) {
 			t.Fatalf("seed %d: the states differ between two runs", seed)
 		}
-		byHash := make(map[uint64]State)
+		type key struct {
+			dir  uint64
+			acks int
+		}
+		tried := make(map[key]State)
 		for _, s := range states {
 			seen[s.Model]++
 			tree, m := tl.Tree(s), moments[tl.points[s.Point-1].pos]
-			if _, twice := byHash[tree.hash()]; twice {
+			if _, twice := tried[key{tree.hash(), s.Acks}]; twice {
 				t.Fatalf("seed %d: %+v is tried twice", seed, s)
 			}
-			byHash[tree.hash()] = s
+			tried[key{tree.hash(), s.Acks}] = s
 			got := tree.flat()
 			if !slices.ContainsFunc(m.names, func(names map[string]uint64) bool {
 				return maps.EqualFunc(names, got, func(id uint64, data string) bool { return m.files[id].possible([]byte(data)) })
@@ -189,7 +193,11 @@ func TestModelsAgainstOracle(t *testing.T) {
 				if !maps.Equal(tree.flat(), want) {
 					t.Fatalf("seed %d: model %v at point %d differs from the oracle", seed, model, i+1)
 				}
-				if s, ok := byHash[tree.hash()]; !ok || s.Acks < p.acks || !maps.Equal(tl.Tree(s).flat(), want) {
+				s, ok := tried[key{tree.hash(), p.acks}]
+				if !ok { // then it is there when the next Ack returns
+					s, ok = tried[key{tree.hash(), p.acks + 1}]
+				}
+				if !ok || !maps.Equal(tl.Tree(s).flat(), want) {
 					t.Fatalf("seed %d: model %v at point %d, with %d Acks, is not covered by %+v", seed, model, i+1, p.acks, s)
 				}
 			}

@@ -42,11 +42,13 @@ type Crash struct {
 	Model Model
 }
 
-// A State is a directory that crashes leave.
+// A State is a directory that crashes leave after some acknowledgements.
 type State struct {
 	Crash           // the one of Crashes with the first model
-	Acks    int     // the most acknowledgements that any crash with this directory has seen
-	Crashes []Crash // all that have seen so many, one for each point
+	Acks    int     // the acknowledgements before it
+	Crashes []Crash // all that leave this directory after so many, one for each point
+
+	fresh bool // no crash left this directory before the last acknowledgement
 
 	tear tear   // Torn
 	seed uint64 // Reorder; 0: everything survives
@@ -74,20 +76,32 @@ func (t *Timeline) Final() State {
 
 // States returns the distinct states of all points. The first has the directory of Final, and the
 // others follow by model and then by point. It fails only if ctx ends.
+//
+// A directory that recurs after more acknowledgements is another state. The longest list does not
+// demand the most: a file that a bug has emptied is fine once the workload has deleted its keys.
 func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 	var states []State
-	known := make(map[uint64]int)
-	// add reports whether the directory is new.
+	type key struct {
+		dir  uint64
+		acks int
+	}
+	known := make(map[key]int)
+	// add reports whether the state is new.
 	add := func(s State) bool {
-		hash := t.Tree(s).hash()
-		i, ok := known[hash]
+		k := key{t.Tree(s).hash(), s.Acks}
+		i, ok := known[k]
 		if !ok {
-			i, known[hash], states = len(states), len(states), append(states, s)
+			before, seen := known[key{k.dir, k.acks - 1}]
+			if seen && states[before].fresh && t.points[s.Point-2].acks < s.Acks {
+				// The write that made the directory is now acknowledged: that does demand more.
+				i, states[before] = before, s
+			} else {
+				s.fresh = !seen
+				i, states = len(states), append(states, s)
+			}
+			known[k] = i
 		}
 		old := &states[i]
-		if s.Acks > old.Acks {
-			*old = s
-		}
 		if n := len(old.Crashes); n == 0 || old.Crashes[n-1].Point != s.Point {
 			old.Crashes = append(old.Crashes, s.Crash)
 		} else {
@@ -126,7 +140,7 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 			}
 		}
 	}
-	final := known[t.Tree(t.Final()).hash()]
+	final := known[key{t.Tree(t.Final()).hash(), t.Acks}]
 	states[0], states[final] = states[final], states[0]
 	for i := range states {
 		// Chance finds again, at other points, what a simpler model has found.

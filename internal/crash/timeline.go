@@ -262,6 +262,9 @@ func (t *Timeline) apply(pos int, op *record.Op) (step, error) {
 	case record.Other:
 		if s.text = "an operation that failed"; n != nil {
 			s.text = "set the times of " + n.path()
+			v := n.versions.last()
+			v.current.time = op.Time
+			n.versions.set(pos, v)
 		}
 	}
 	return s, nil

@@ -37,7 +37,7 @@ type Kind uint8
 
 // The kinds. Those before Ack are file operations.
 const (
-	Other    Kind = iota // changes nothing that is modelled: it failed, or set a time
+	Other    Kind = iota // it failed, or only set the times of File
 	Create               // Name in Dir, for the new File of any type; without a Name, O_TMPFILE
 	Link                 // Name in Dir, for File
 	Remove               // Name in Dir
