@@ -15,11 +15,11 @@ import (
 func readClock(_ context.Context, calls int) ([]float64, error) {
 	times := make([]float64, 20)
 	for i := range times {
-		begin := time.Now()
+		begin, end := time.Now(), time.Time{}
 		for range calls {
-			time.Now()
+			end = time.Now()
 		}
-		times[i] = since(begin) / float64(calls)
+		times[i] = float64(end.Sub(begin)) / float64(calls)
 	}
 	return times, nil
 }

@@ -3,15 +3,13 @@
 package clock
 
 import (
-	"fmt"
 	"os/exec"
-	"runtime"
+
+	"github.com/distkit/dist/internal/clock/vdso"
 )
 
 // Try returns why nodes cannot have clocks of their own.
-func Try() error {
-	return fmt.Errorf("clocks need Linux on amd64 or arm64, and this is %s/%s", runtime.GOOS, runtime.GOARCH)
-}
+func Try() error { return vdso.Supported() }
 
 // A Gate does not exist on this system.
 type Gate struct{}

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/clock/vdso"
 	"github.com/distkit/dist/internal/launcher"
 	"github.com/distkit/dist/runtime/passfd"
 )
@@ -85,8 +86,8 @@ var works atomic.Bool
 // Try returns why nodes cannot have clocks of their own here, or nil. It finds out by patching a
 // child that it starts for that.
 func Try() error {
-	if works.Load() {
-		return nil
+	if err := vdso.Supported(); err != nil || works.Load() {
+		return err
 	}
 	cmd := &exec.Cmd{Args: os.Args[:1], SysProcAttr: &syscall.SysProcAttr{Setpgid: true}}
 	g, err := NewGate(cmd)

@@ -248,9 +248,9 @@ type childInfo struct {
 
 const cldTrapped = 4 // si_code of a ptrace stop
 
-func waitid(idType, id, options int) (info childInfo, err error) {
+func waitid(idType, id int, options uint32) (info childInfo, err error) {
 	for err = unix.EINTR; err == unix.EINTR; {
-		err = unix.Waitid(idType, id, (*unix.Siginfo)(unsafe.Pointer(&info)), options, nil)
+		err = unix.Waitid(idType, id, (*unix.Siginfo)(unsafe.Pointer(&info)), int(options), nil)
 	}
 	return info, err
 }

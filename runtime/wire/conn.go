@@ -378,10 +378,12 @@ func (c *Conn) request(id uint64, frame []byte) (*request, error) {
 	if c.asked.Load() >= c.crowd {
 		return nil, fmt.Errorf("%w: more than %d requests that are not answered yet", ErrProtocol, c.crowd)
 	}
-	ctx, cancel := context.WithCancelCause(c.closed)
-	stop := func() {}
+	var ctx context.Context
+	var cancel context.CancelCauseFunc
 	if timeout > 0 && timeout < uint64(1<<62) {
-		ctx, stop = realtime.WithTimeout(ctx, time.Duration(timeout))
+		ctx, cancel = realtime.WithTimeout(c.closed, time.Duration(timeout))
+	} else {
+		ctx, cancel = context.WithCancelCause(c.closed)
 	}
 	c.mu.Lock()
 	twice := c.serving[id] != nil
@@ -390,15 +392,11 @@ func (c *Conn) request(id uint64, frame []byte) (*request, error) {
 	}
 	c.mu.Unlock()
 	if twice { // two answers by one number, and nobody could tell them apart
-		stop()
 		cancel(nil)
 		return nil, fmt.Errorf("%w: request %d comes twice", ErrProtocol, id)
 	}
 	c.asked.Add(1)
-	return &request{ctx: serving{Context: ctx}, id: id, method: method, body: body, release: func() {
-		stop()
-		cancel(nil)
-	}}, nil
+	return &request{ctx: serving{Context: ctx}, id: id, method: method, body: body, release: func() { cancel(nil) }}, nil
 }
 
 // serveAll answers a request, and then those that follow at once.

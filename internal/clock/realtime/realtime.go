@@ -33,21 +33,21 @@ func scale(d time.Duration, by float64) time.Duration {
 
 // WithTimeout is [context.WithTimeout] for a real duration, and a parent without a deadline. It
 // never expires early, even if the rate changes meanwhile; Deadline moves then. It expires late
-// only if the clock slows down after the call.
-func WithTimeout(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+// only if the clock slows down after the call. The end of the parent arrives asynchronously.
+func WithTimeout(parent context.Context, d time.Duration) (context.Context, context.CancelCauseFunc) {
 	e := &expiry{Context: parent, end: vdso.Machine(vdso.Monotonic) + int64(d), done: make(chan struct{})}
 	e.rate, _ = vdso.OwnRate()
 	d = scale(d, e.rate)
 	e.deadline = time.Now().Add(d)
 	// Callers get a context of the standard library, which cancels its children without goroutines.
-	ctx, cancel := context.WithCancel(e)
+	ctx, cancel := context.WithCancelCause(e)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.timer = time.AfterFunc(d, e.check)
 	unlink := context.AfterFunc(parent, func() { e.expire(parent.Err()) })
-	return ctx, func() {
+	return ctx, func(cause error) {
 		unlink()
-		cancel()
+		cancel(cause)
 		e.expire(context.Canceled)
 	}
 }

@@ -25,8 +25,16 @@ type Write struct {
 	Data   []byte
 }
 
-// Parse reads the whole mapping of a vDSO. It fails if that cannot be patched. Package debug/elf
-// would make every test binary heavier.
+// Supported returns an error unless there is a stub for this system.
+func Supported() error {
+	if native == nil {
+		return fmt.Errorf("clocks need Linux on amd64 or arm64, and this is %s/%s", runtime.GOOS, runtime.GOARCH)
+	}
+	return nil
+}
+
+// Parse reads the whole mapping of a vDSO, on a system that is [Supported]. It fails if that cannot
+// be patched. Package debug/elf would make every test binary heavier.
 func Parse(mapping []byte) (m *Image, err error) {
 	defer func() {
 		if recover() != nil { // an offset beyond the mapping
@@ -36,8 +44,6 @@ func Parse(mapping []byte) (m *Image, err error) {
 	m = &Image{arch: native, bytes: slices.Clip(mapping)}
 	b := m.bytes
 	switch {
-	case native == nil:
-		return nil, fmt.Errorf("clocks need Linux on amd64 or arm64, and this is %s/%s", runtime.GOOS, runtime.GOARCH)
 	case !bytes.HasPrefix(b, []byte("\x7fELF\x02")) || le.Uint16(b[18:]) != native.machine:
 		return nil, fmt.Errorf("it is not a 64-bit program for %s", runtime.GOARCH)
 	case le.Uint32(b[markAt:]) != 0:
