@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/private"
 )
 
@@ -31,7 +32,7 @@ func Minority(s *Scene) ([]*dist.Node, error) {
 	size := len(s.members())
 	most := (size-1)/2 - (size - len(s.Free()))
 	if size < 3 {
-		return nil, fmt.Errorf("cannot choose a minority: that takes 3 nodes, and %d have been started", size)
+		return nil, fmt.Errorf("cannot choose a minority: that takes 3 nodes, and %s been started", plural.Either(size, "has", "have"))
 	}
 	free := s.Free()
 	if nodes, limited := s.expendable(); limited {
@@ -49,7 +50,7 @@ func Majority(s *Scene) ([]*dist.Node, error) {
 	size := len(s.members())
 	least := size/2 + 1
 	if size < 3 {
-		return nil, fmt.Errorf("cannot choose a majority that is not all: that takes 3 nodes, and %d have been started", size)
+		return nil, fmt.Errorf("cannot choose a majority that is not all: that takes 3 nodes, and %s been started", plural.Either(size, "has", "have"))
 	}
 	if len(s.Free()) < least {
 		return nil, choiceError{fmt.Errorf("cannot choose a majority: %d of %d nodes are free in this round", len(s.Free()), size)}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/plural"
 )
 
 // The network faults need what those of dist.Cluster and dist.Link need: nodes that talk over
@@ -146,7 +147,7 @@ func (s *Scene) shuffle(what string, least int) ([]int, error) {
 		return nil, fmt.Errorf("%s: this fault needs %d nodes, the cluster has %d", what, least, size)
 	}
 	if started := len(s.members()); started < least {
-		return nil, fmt.Errorf("%s: this fault needs %d nodes, and only %d have been started: start late nodes first, by Node.Restart", what, least, started)
+		return nil, fmt.Errorf("%s: this fault needs %d nodes, and only %s been started: start late nodes first, by Node.Restart", what, least, plural.Either(started, "has", "have"))
 	}
 	// Of all nodes: released seeds draw as much.
 	return slices.DeleteFunc(s.Rand.Perm(s.Cluster.Size()), func(i int) bool { return i >= len(s.members()) }), nil

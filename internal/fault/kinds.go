@@ -272,12 +272,11 @@ var Kinds = []Kind{
 		off:    func(a Args) bool { return a.Delay == 0 && a.Jitter == 0 },
 		random: func(a Args) bool { return a.Jitter > 0 },
 		say: func(op Op) words {
-			span := fmt.Sprintf("%v to %v", op.Args.Delay, op.Args.Delay+op.Args.Jitter)
-			w := words{do: "delay " + op.Subject(), done: "delayed by " + span, amount: span}
-			if op.Args.Jitter == 0 {
-				w.amount = op.Args.Delay.String()
+			span := op.Args.Delay.String()
+			if op.Args.Jitter != 0 {
+				span += " to " + (op.Args.Delay + op.Args.Jitter).String()
 			}
-			return w
+			return words{do: "delay " + op.Subject(), done: "delayed by " + span, amount: span}
 		},
 	},
 	{
