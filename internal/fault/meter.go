@@ -22,12 +22,31 @@ const (
 type Meter struct {
 	mu    sync.Mutex
 	links map[Target][]*Entry
-	hits  map[int]int64 // by op
+	hits  map[int]*int64 // by op
 }
 
-// Counted holds the ops that have counted a connection, so that each counts it once. It is
+// Counted holds the counters that include a connection, so that each counts it once. It is
 // guarded by the Meter.
-type Counted struct{ ops []int }
+type Counted struct{ by []*int64 }
+
+// Clear forgets all ops. A network and its connections outlive a test, and the next test uses the
+// same IDs.
+func (m *Meter) Clear() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.links, m.hits = nil, nil
+}
+
+// counter returns that of an op. m.mu is held.
+func (m *Meter) counter(op int) *int64 {
+	if m.hits == nil {
+		m.hits = make(map[int]*int64)
+	}
+	if m.hits[op] == nil {
+		m.hits[op] = new(int64)
+	}
+	return m.hits[op]
+}
 
 // Watch sets the ops that get hits from now on.
 func (m *Meter) Watch(active Ledger) {
@@ -59,12 +78,9 @@ func (m *Meter) Hit(link Target, effect Effect, c *Counted) {
 		}
 	}
 	for _, e := range entries {
-		if id := e.Op.ID; e.Kind.Effect&effect != 0 && !slices.Contains(c.ops, id) {
-			if m.hits == nil {
-				m.hits = make(map[int]int64)
-			}
-			m.hits[id]++
-			c.ops = append(c.ops, id)
+		if hits := m.counter(e.Op.ID); e.Kind.Effect&effect != 0 && !slices.Contains(c.by, hits) {
+			*hits++
+			c.by = append(c.by, hits)
 		}
 	}
 }
@@ -73,5 +89,5 @@ func (m *Meter) Hit(link Target, effect Effect, c *Counted) {
 func (m *Meter) Hits(op int) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.hits[op]
+	return *m.counter(op)
 }

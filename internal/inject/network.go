@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/network"
@@ -26,6 +27,7 @@ type links struct {
 	// severed are the links whose connections are reset when they are no longer cut. A cut can
 	// outlast the op that has severed them, and nothing crosses it, not even a reset.
 	severed map[fault.Target]bool
+	cleared sync.Once // the meter, of an earlier test's hits
 }
 
 // conditions computes the state of each link from the active ops. Ops that overlap act like
@@ -71,6 +73,7 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	var r fault.Result
 	meter := meterOf(net)
 	if meter != nil {
+		l.cleared.Do(meter.Clear)
 		// Until the change is complete, traffic meets the old ops or the new one.
 		meter.Watch(append(slices.Clip(c.Before), c.Entry))
 	}
@@ -162,7 +165,7 @@ func pairs(targets []fault.Target) []network.Pair {
 
 type connections int
 
-func (n connections) String() string { return fmt.Sprintf("%d connections", int(n)) }
+func (n connections) String() string { return plural.Of(int(n), "connection") }
 
 var placeName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\bnode-[0-9]+\b`) })
 

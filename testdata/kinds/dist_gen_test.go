@@ -20,8 +20,9 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestKinds", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true, Disks: true},
+			{Name: "TestHitsAreNotInherited", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 		},
-		Digest: "80f6f8802947a961",
+		Digest: "10fcf297c36d3b92",
 	})
 }
 

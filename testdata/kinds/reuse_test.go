@@ -1,0 +1,36 @@
+package kinds
+
+import (
+	"net"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+)
+
+// Each subtest gets the cluster of the one before, and its op has the same ID.
+//
+//dist:nodes=2 program=target
+func TestHitsAreNotInherited(t *testing.T) {
+	if *place != "process" {
+		return
+	}
+	for _, hits := range []int64{2, 0, 1} {
+		t.Run("", func(t *testing.T) {
+			c := dist.Require(t)
+			c.Client().Link(c.Node(0)).Cut()
+			for range hits {
+				conn, err := net.Dial("tcp", c.Node(0).Addr("rpc"))
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer conn.Close()
+			}
+			dist.Eventually(t, time.Minute, func(t testing.TB) {
+				if f := c.Faults()[0]; f.Hits != hits {
+					t.Errorf("got %v, want %d hits", f, hits)
+				}
+			})
+		})
+	}
+}
