@@ -246,6 +246,46 @@ func TestClientDatagrams(t *testing.T) {
 	wantNoArrival(t, n, "dropped", "cut", "forgotten")
 }
 
+// askOnce has a line echoed on a connection of its own.
+func askOnce(_ context.Context, addr string) (string, error) {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	fmt.Fprintln(conn, "of a node")
+	return bufio.NewReader(conn).ReadString('\n')
+}
+
+// A node that dials the same address does not open the link for sockets that are closed at once.
+//
+//dist:nodes=2 ports=tcp
+func TestClientClosesAtOnce(t *testing.T) {
+	c := dist.Require(t)
+	n := c.Node(0)
+	call(t, n, startMesh, struct{}{})
+	c.Client().Link(n).Sever()
+	call(t, c.Node(1), askOnce, n.Addr("tcp"))
+	for range 50 {
+		open(t, "tcp", n.Addr("tcp")).say("lost").Close()
+	}
+	wantFaults(t, c, "[{sever [client node-1] 50}]")
+	c.Heal()
+	wantNoArrival(t, n, "lost")
+}
+
+//dist:nodes=1 ports=tcp
+func TestClientIdleLosesNoReply(t *testing.T) {
+	c := dist.Require(t)
+	n := c.Node(0)
+	call(t, n, startMesh, struct{}{})
+	idle := open(t, "tcp", n.Addr("tcp")).echoes("before")
+	c.Client().Link(n).Replies().Sever()
+	c.Heal()
+	idle.isReset()
+	wantFaults(t, c, "[{sever [node-1 client] 0}]")
+}
+
 // Faults between nodes and faults of the client neither reach nor end each other.
 //
 //dist:nodes=3 ports=tcp

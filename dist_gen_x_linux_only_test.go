@@ -18,6 +18,8 @@ func init() {
 			{Name: "TestClientLink", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestClientResetAtOnce", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestClientDatagrams", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"udp"}}, Faults: true},
+			{Name: "TestClientClosesAtOnce", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}}, Faults: true},
+			{Name: "TestClientIdleLosesNoReply", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestClientAndPartition", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestClientCommands", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestClientReplay", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
@@ -29,6 +31,7 @@ func init() {
 			{Name: "TestReplay", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
 		},
 	})
+	runtime.Func("github.com/distkit/dist_test.askOnce", askOnce)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.echoDatagrams", echoDatagrams) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.fireAndForget", fireAndForget) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.listDatagrams", listDatagrams) // undefined? run: go generate

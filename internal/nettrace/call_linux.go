@@ -29,7 +29,7 @@ func (c Call) Connects() bool { return c.number == unix.SYS_CONNECT }
 func (c Call) Protocol() uint8 {
 	name := make([]byte, 32)
 	procfs.AsOwner(int(c.thread), func() {
-		unix.Getxattr(fmt.Sprintf("/proc/%d/fd/%d", c.thread, int32(c.args[0])), "system.sockprotoname", name)
+		unix.Getxattr(c.descriptor(), "system.sockprotoname", name)
 	})
 	switch {
 	case bytes.Contains(name, []byte("TCP")): // also TCPv6 and MPTCP
@@ -39,6 +39,16 @@ func (c Call) Protocol() uint8 {
 	}
 	return 0
 }
+
+// Socket returns the inode of what the call's descriptor refers to now, or 0. It may also be used
+// after the call, to see whether the socket is still open.
+func (c Call) Socket() uint32 {
+	var s unix.Stat_t
+	procfs.AsOwner(int(c.thread), func() { unix.Stat(c.descriptor(), &s) })
+	return uint32(s.Ino)
+}
+
+func (c Call) descriptor() string { return fmt.Sprintf("/proc/%d/fd/%d", c.thread, int32(c.args[0])) }
 
 // Destinations returns the IP addresses that the call names, unmapped.
 func (c Call) Destinations() (all []netip.AddrPort) {

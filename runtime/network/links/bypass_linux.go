@@ -85,7 +85,12 @@ func (n *Network) observe(from int, c nettrace.Call) {
 		return
 	}
 	for _, addr := range c.Destinations() {
-		if n.noteDial(addr) || !matters {
+		proxy := n.isProxy(addr)
+		if proxy && n.finder.commands.Load() {
+			inode := c.Socket()
+			n.noteDial(addr, inode, &dial{protocol: protocol(c.Protocol()), node: from, open: func() bool { return c.Socket() == inode }})
+		}
+		if proxy || !matters {
 			continue
 		}
 		p := protocol(c.Protocol())

@@ -22,6 +22,9 @@ type link struct {
 	shortage *shortage
 	counted  fault.Counted
 
+	identifying sync.Mutex  // also held to change from
+	unanswered  atomic.Bool // the last bytes that were passed on went to the node
+
 	ctx    context.Context // until the link has ended
 	cancel context.CancelFunc
 
@@ -405,6 +408,7 @@ func (h *half) write(p parcel) error {
 		var err error
 		switch p.what {
 		case data:
+			h.unanswered.Store(h == h.up)
 			n, err = h.dst.Write(p.bytes)
 		case fin:
 			err = h.dst.CloseWrite()

@@ -11,7 +11,6 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
@@ -44,11 +43,11 @@ type Network struct {
 	conditions map[network.Pair]network.Condition
 	changing   bool // the conditions are about to change
 	listeners  []*listener
-	behind     map[netip.AddrPort]int       // what nodes bind: the ends of the links
-	fronts     map[netip.AddrPort]bool      // what others dial
-	advertised map[netip.Addr]netip.Addr    // the host of a node's Addr, by the one that it binds
-	dialled    map[netip.AddrPort]time.Time // when a node has last dialled a front; see sender
-	observed   error                        // a bypass that the next Set reports
+	behind     map[netip.AddrPort]int    // what nodes bind: the ends of the links
+	fronts     map[netip.AddrPort]bool   // what others dial
+	advertised map[netip.Addr]netip.Addr // the host of a node's Addr, by the one that it binds
+	dialled    map[netip.AddrPort]dials  // by front; see sender
+	observed   error                     // a bypass that the next Set reports
 	links      map[*link]bool
 	closed     bool
 	done       chan struct{} // closed, too
@@ -93,7 +92,7 @@ type dialFunc func(ctx context.Context, node int, network string, source netip.A
 
 func newNetwork(dial dialFunc) (*Network, error) {
 	n := &Network{
-		dial: dial, meter: private.Wrap(new(fault.Meter)), dialled: make(map[netip.AddrPort]time.Time),
+		dial: dial, meter: private.Wrap(new(fault.Meter)), dialled: make(map[netip.AddrPort]dials),
 		conditions: make(map[network.Pair]network.Condition), links: make(map[*link]bool),
 		behind: make(map[netip.AddrPort]int), done: make(chan struct{}),
 		fronts: make(map[netip.AddrPort]bool), advertised: make(map[netip.Addr]netip.Addr),
@@ -202,13 +201,10 @@ func (n *Network) Serve(node int, addr, to string) error {
 func (n *Network) connect(l *link, to netip.AddrPort) {
 	client, node := l.client, l.to
 	n.mu.Lock()
-	if n.distinguishes(node) {
+	if n.distinguishes(node) || len(n.dialled[addrPort(client.LocalAddr())]) > 0 { // no dial may be left over
 		n.mu.Unlock()
-		from := n.sender(node, tcp, addrPort(client.RemoteAddr()), addrPort(client.LocalAddr()), n.look)
+		n.identifyLink(l, n.look)
 		n.mu.Lock()
-		if l.from == unasked { // or a Set has looked meanwhile
-			l.from = from
-		}
 	}
 	if n.closed {
 		l.end(true)
@@ -314,11 +310,21 @@ func (n *Network) identifyLinks() {
 	n.mu.Unlock()
 	looked := n.lookOnce()
 	for _, l := range links {
-		from := n.sender(l.to, tcp, addrPort(l.client.RemoteAddr()), addrPort(l.client.LocalAddr()), looked)
-		n.mu.Lock()
-		l.from = from
-		n.mu.Unlock()
+		n.identifyLink(l, looked)
 	}
+}
+
+// identifyLink does that for one link, unless it was done meanwhile: a second answer could differ.
+func (n *Network) identifyLink(l *link, looked func() *look) {
+	l.identifying.Lock()
+	defer l.identifying.Unlock()
+	if l.from != foreign && l.from != unasked {
+		return
+	}
+	from := n.sender(l.to, tcp, addrPort(l.client.RemoteAddr()), addrPort(l.client.LocalAddr()), looked)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	l.from = from
 }
 
 // between returns the conditions of both directions of a connection. What comes
@@ -428,7 +434,9 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 		if l.end(true) {
 			count++
 			l.up.hit(fault.Broken)
-			l.down.hit(fault.Broken)
+			if l.down.direction.Load().link.To != outside || l.unanswered.Load() { // an idle client has lost no reply
+				l.down.hit(fault.Broken)
+			}
 		}
 	}
 	if n.finder == nil {
