@@ -52,6 +52,13 @@ var observations = map[string]func(s scene){
 		s.a.RestartAs(s.Context(), "next")
 		s.want(s.a, "version", "2")
 	},
+	fault.FlipBits: func(s scene) { s.damages(func(d *dist.Disk) { d.Offset(0).FlipBits(8) }, "\x99lip-bits") },
+	fault.Truncate: func(s scene) { s.damages(func(d *dist.Disk) { d.Truncate(3) }, "trunc") },
+	fault.Replace: func(s scene) {
+		s.want(s.a, "sync "+s.word, "ok")
+		s.ends(func() { s.a.Replace(s.Context()) }, missing)
+		s.want(s.a, "read "+s.word, missing)
+	},
 	fault.Pause:  pauses,
 	fault.Resume: pauses,
 	fault.Failpoint: func(s scene) {
@@ -173,6 +180,9 @@ func TestKinds(t *testing.T) {
 // refused checks that an op fails where it cannot work.
 func (s scene) refused(k fault.Kind, want string) {
 	op := fault.Op{Kind: k.Name, Nodes: []string{s.a.Name()}, Peers: []string{s.b.Name()}, Args: fault.Args{At: 1, Errno: syscall.EIO, Delay: silence, Rate: 1, Fraction: 1, Factor: 1}}
+	if k.Needs&fault.NeedDown != 0 { // damage takes no other arguments
+		op.Args = fault.Args{Bits: 1, Bytes: 1}
+	}
 	faults := private.Get(s.a.Try())
 	_, applied := faults.Apply(s.Context(), op)
 	for _, err := range []error{faults.Check(s.Context(), op), applied} {
@@ -239,6 +249,15 @@ func (s scene) crashes(arm func(*dist.Trigger) error, afterwards string) {
 	s.a.Wait(s.Context())
 	s.a.Restart(s.Context())
 	s.want(s.a, "read "+s.word, afterwards)
+}
+
+// damages checks what a reads from a file that held its own name before the damage.
+func (s scene) damages(do func(*dist.Disk), want string) {
+	s.want(s.a, "sync "+s.word, "ok")
+	s.a.Kill()
+	do(s.a.Disk().Files(s.word))
+	s.a.Restart(s.Context())
+	s.want(s.a, "show "+s.word, want)
 }
 
 func pauses(s scene) {

@@ -101,6 +101,9 @@ func (s *server) do(command, arg string) any {
 	case "read":
 		_, err := os.ReadFile(filepath.Join(s.dir, arg))
 		return err
+	case "show":
+		data, _ := os.ReadFile(filepath.Join(s.dir, arg))
+		return string(data)
 	case "time":
 		begin := time.Now()
 		command, arg, _ = strings.Cut(arg, " ")
