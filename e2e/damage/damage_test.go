@@ -251,3 +251,22 @@ func TestReplaceLeavesLinkedFiles(t *testing.T) {
 		t.Errorf("the file outside has %q, %v", data, err)
 	}
 }
+
+// Permissions do not stop root, so only an ordinary user's run shows this.
+//
+//dist:nodes=1
+func TestReplaceReadOnlyDirectories(t *testing.T) {
+	n, outside := dist.Require(t).Node(0), t.TempDir()
+	write(t, n, "snap/hidden/file", "data")
+	snap := filepath.Join(n.Dir(), "snap")
+	if err := errors.Join(os.Symlink(outside, snap+"/link"), os.Chmod(outside, 0o500), os.Chmod(snap+"/hidden", 0), os.Chmod(snap, 0o500)); err != nil {
+		t.Fatal(err)
+	}
+	n.Replace(t.Context())
+	if _, err := os.Lstat(snap); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the directory is still there: %v", err)
+	}
+	if info, err := os.Stat(outside); err != nil || info.Mode().Perm() != 0o500 {
+		t.Errorf("the directory outside has changed: %v, %v", info, err)
+	}
+}

@@ -3,9 +3,9 @@ package cluster
 import (
 	"context"
 	"io/fs"
-	"os"
 	"path/filepath"
 
+	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/runtime/program"
 )
 
@@ -61,7 +61,7 @@ func (r *runsProgram) prepareSeeded(ctx context.Context, spec program.Spec) erro
 	if err != nil {
 		filepath.WalkDir(r.n.dir, func(path string, _ fs.DirEntry, _ error) error {
 			if !seeded[path] {
-				os.RemoveAll(path)
+				nodefiles.RemoveAll(path)
 			}
 			return nil
 		})

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/internal/nodefiles"
 )
 
 var diskServer = launcher.Role{Env: "DIST_DISK_SERVER", Purpose: "to serve a node's disk"}
@@ -213,5 +214,5 @@ func (v *Volume) Close() error {
 		}
 		v.lost = nil
 	}
-	return errors.Join(err, os.RemoveAll(v.grave()))
+	return errors.Join(err, nodefiles.RemoveAll(v.grave()))
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/inspect"
@@ -126,7 +127,7 @@ func deadTests() []*leftover {
 				return errInUse
 			}
 			defer release()
-			return os.RemoveAll(dir)
+			return nodefiles.RemoveAll(dir)
 		}})
 	}
 	return found

@@ -16,6 +16,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/inspect"
 	"github.com/distkit/dist/runtime/lockfile"
@@ -132,7 +133,7 @@ func (r *testRun) start(ctx context.Context) error {
 		return fmt.Errorf("make a directory for this run: %w", err)
 	}
 	defer lock.Remove()
-	defer os.RemoveAll(r.tmp)
+	defer nodefiles.RemoveAll(r.tmp)
 	if os.Getenv(runtime.EnvDebug) != "" && r.runsTests() {
 		if err := r.prepareDebugging(); err != nil {
 			return err

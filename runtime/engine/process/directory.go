@@ -14,7 +14,7 @@ import (
 // Prepare implements engine.Engine.
 func (e *Engine) Prepare(ctx context.Context, d engine.Directory) error {
 	if !d.Keep {
-		if err := os.RemoveAll(d.Path); err != nil {
+		if err := nodefiles.RemoveAll(d.Path); err != nil {
 			return prepareError("empty a directory", d.Path, err)
 		}
 	}
@@ -86,7 +86,7 @@ func handOver(dir string, u *engine.User, root string) error {
 // still write.
 func (e *Engine) Discard(dir string) {
 	for range 5 {
-		if os.RemoveAll(dir) == nil {
+		if nodefiles.RemoveAll(dir) == nil {
 			return
 		}
 	}

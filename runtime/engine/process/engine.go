@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"
@@ -201,7 +202,7 @@ func (e *Engine) open() (*run, error) {
 
 func (r *run) close() error {
 	close(r.closing)
-	err := os.RemoveAll(r.dir)
+	err := nodefiles.RemoveAll(r.dir)
 	r.own.Remove()
 	r.enterOnce.Do(func() { close(r.entered) }) // no node was ever started
 	<-r.entered

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/lockfile"
 )
@@ -168,7 +169,7 @@ func cleanUp(run, dir string) {
 	if filepath.IsAbs(dir) && filepath.Base(dir) == dirPrefix+run {
 		removeEmpty(dir)
 		for range 5 { // a process that is just dying may still write
-			if os.RemoveAll(dir) == nil {
+			if nodefiles.RemoveAll(dir) == nil {
 				break
 			}
 		}
