@@ -68,6 +68,21 @@ func TestData(t *testing.T) {
 	}
 }
 
+// Less than a block of zeros may be the end of a record, so it counts as data.
+func TestTruncateZeros(t *testing.T) {
+	dir := t.TempDir()
+	must(t, os.WriteFile(dir+"/f", append(text(5000), make([]byte, 3192)...), 0o600))
+	for n, want := range map[int64]string{
+		100:  "f at offset 8092 (100 bytes removed, only zeros: they may be padding, which starts at offset 5000)",
+		3192: "f at offset 5000 (3192 bytes removed, only zeros: they may be padding, which starts at offset 5000)",
+		3193: "f at offset 4999 (3193 bytes removed)",
+	} {
+		if p, err := Truncate(open(t, dir).Files, n, nil, 1); err != nil || p.String() != want {
+			t.Errorf("got %v, %v; want %s", p, err, want)
+		}
+	}
+}
+
 func TestFlipBitsChooses(t *testing.T) {
 	files := []File{{Name: "empty"}, {Name: "sparse", Size: 1 << 40, Data: []Extent{{0, 1}, {1 << 30, 1<<30 + 2}}}, full("plain", 3), full("zeros", 100)}
 	files[3].Blank = true

@@ -183,6 +183,9 @@ func (d *Dir) read(e entry) (File, error) {
 	} else if !trim(file.Size) {
 		file.Data[len(file.Data)-1].To = file.Size
 	}
+	if len(file.Data) > 0 {
+		file.Zeros = file.Data[len(file.Data)-1].To - used
+	}
 	return file, nil
 }
 

@@ -25,6 +25,7 @@ type File struct {
 	Data []Extent // in order, without holes and preallocated space
 	// Blank says that the file has only zeros. Data is then all that is not a hole.
 	Blank bool
+	Zeros int64 // how many bytes at the end of Data are zero
 }
 
 // An Extent is the bytes of a file from the offset From up to, but without, To.
@@ -36,6 +37,7 @@ type Plan struct {
 	Bits    []int64 // ascending; 8*offset + bit, where bit 0 is the least significant
 	Size    int64   // after the truncation
 	Removed int64   // bytes, without the preallocated space at the end
+	Zeros   int64   // if only zeros are removed: how many the data ended in
 }
 
 // Hits returns the bits that the plan flips, or the bytes that it removes.
@@ -44,7 +46,11 @@ func (p Plan) Hits() int64 { return int64(len(p.Bits)) + p.Removed }
 // String names the file and the offsets: "db at offset 17 (xor 0x08)".
 func (p Plan) String() string {
 	if len(p.Bits) == 0 {
-		return fmt.Sprintf("%s at offset %d (%s removed)", p.File, p.Size, plural.Of(int(p.Removed), "byte"))
+		removed := plural.Of(int(p.Removed), "byte") + " removed"
+		if p.Zeros > 0 {
+			removed += fmt.Sprintf(", only zeros: they may be padding, which starts at offset %d", p.Size+p.Removed-p.Zeros)
+		}
+		return fmt.Sprintf("%s at offset %d (%s)", p.File, p.Size, removed)
 	}
 	var places []string
 	for offset, mask := range p.masks() {
@@ -113,7 +119,11 @@ func Truncate(files []File, n int64, offset *int64, seed uint64) (Plan, error) {
 	cut := func(f *File) Plan {
 		end := f.Data[len(f.Data)-1].To
 		size := max(*cmp.Or(offset, &end)-n, 0)
-		return Plan{File: f.Name, Size: size, Removed: end - size}
+		p := Plan{File: f.Name, Size: size, Removed: end - size}
+		if p.Removed <= f.Zeros {
+			p.Zeros = f.Zeros
+		}
+		return p
 	}
 	fit, err := choices(files, want, func(f *File) bool { return len(f.Data) > 0 && cut(f).Removed > 0 })
 	if err != nil {
