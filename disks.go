@@ -2,6 +2,7 @@ package dist
 
 import (
 	"context"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -143,8 +144,9 @@ func (d *Disk) Reorder() error {
 // the node's threads and processes. A write with O_SYNC is one of each. A store to a mapped page is
 // no operation; its msync is.
 func (d *Disk) At(k int) *Trigger {
-	t := &Trigger{d.n, d.selected}
-	t.selected.At = int64(k)
+	t := &Trigger{n: d.n, op: fault.Op{Nodes: []string{d.n.Name()}, Args: d.selected}}
+	t.op.Args.At = int64(k)
+	t.arming = private.Get(d.n).Announce(t.op)
 	return t
 }
 
@@ -155,24 +157,44 @@ func (d *Disk) At(k int) *Trigger {
 // the operation. A trigger stays armed through restarts, and can be armed while the node is down. If
 // it fires before the node is ready, [Node.Restart] returns a *[LostError] and does not fail the test.
 //
-// A trigger that has not fired when the test ends fails it, unless [Disk.Heal] has disarmed it. Its
-// hits in [Cluster.Faults] are 1 once it has fired.
+// A trigger that has not fired when the test ends fails it, unless [Disk.Heal] or [Node.Replace] has
+// disarmed it. A test that calls [Disk.At] also fails if none of its triggers ever fires.
 type Trigger struct {
-	n        *Node
-	selected fault.Args
+	n      *Node
+	op     fault.Op // without its kind
+	arming func()
+	id     atomic.Int64 // of the op that has armed it last
 }
 
 // Kill arms the trigger to end the node as [Node.Kill] does. All that was written stays, also by
 // stores to mapped pages.
 func (t *Trigger) Kill() error {
 	t.n.held.T().Helper()
-	return t.n.apply(context.Background(), fault.KillAt, t.selected)
+	return t.arm(fault.KillAt)
 }
 
 // PowerOff arms the trigger to end the node as [Node.PowerOff] does.
 func (t *Trigger) PowerOff() error {
 	t.n.held.T().Helper()
-	return t.n.apply(context.Background(), fault.PowerOffAt, t.selected)
+	return t.arm(fault.PowerOffAt)
+}
+
+func (t *Trigger) arm(kind string) error {
+	t.n.held.T().Helper()
+	t.arming()
+	op := t.op
+	op.Kind = kind
+	a, err := private.Get(t.n).Apply(context.Background(), op)
+	t.id.Store(int64(a.Op.ID))
+	return err
+}
+
+// Fired reports whether the trigger has crashed the node since it was last armed. A client may notice
+// the crash a moment earlier, so ask after [Disk.Heal] or [Node.Wait].
+func (t *Trigger) Fired() bool {
+	t.n.held.T().Helper()
+	_, fired := private.Get(t.n).Progress(int(t.id.Load()))
+	return fired
 }
 
 // Heal ends all faults of the node's disk, whatever is selected. Delayed operations go on at once,

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/private"
@@ -20,6 +21,9 @@ import (
 // Options.Started for it ends the schedule. It counts against the minority for the rest of the test:
 // [Any] and [Minority] choose so that a majority is neither damaged, nor replaced, nor their target,
 // and [Halves] puts it on the smaller side.
+//
+// Other faults prefer nodes that are alive. One that never finds any fails the test, unless the
+// schedule's own damage is the reason.
 //
 // A round in which no file matches only restarts the nodes. If that is so in all rounds, the test fails.
 func FlipBits(pattern string, n int, v Victims) Fault {
@@ -63,11 +67,10 @@ func damage(what string, v Victims, op fault.Op) Fault {
 	}, nil, op))
 }
 
-// permanent marks a fault as one that cannot be undone, for the choice of its targets.
+// permanent marks a fault as one that cannot be undone, for the choice of targets in its round.
 func permanent(f Fault) Fault {
 	return builtin(func(s *Scene) (Strike, error) {
 		s.permanent = true
-		defer func() { s.permanent = false }()
 		return f.Plan(s)
 	})
 }
@@ -96,6 +99,39 @@ func (s *schedule) undamaged() error {
 	return errors.Join(errs...)
 }
 
+// targets are the nodes that a fault of some kind has chosen.
+type targets struct {
+	kind  string
+	nodes []*dist.Node
+}
+
+func (s *schedule) noteLive(round []targets) {
+	for _, t := range round {
+		for _, n := range t.nodes {
+			s.live[t.kind] = s.live[t.kind] || !isDead(n)
+		}
+	}
+}
+
+// wasted returns an error for the kinds of fault that have found only dead nodes. If the schedule has
+// damaged a live node itself, the order of its draws has decided that, and it is only logged.
+func (s *schedule) wasted() error {
+	s.t.Helper()
+	var errs []error
+	for _, kind := range slices.Sorted(maps.Keys(s.live)) {
+		if s.live[kind] {
+			continue
+		}
+		err := fmt.Errorf("nemesis: no %s fault has struck a live node: all targets were damaged and down, and Any and Minority spare a majority: use more nodes, or choose the targets with Who", kind)
+		if s.live[fault.FlipBits] || s.live[fault.Truncate] {
+			capture.Notef(s.t, "%v", err)
+		} else {
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
+}
+
 // waitHealthy waits for all nodes but those with damaged files, which may never be healthy again.
 func (s *schedule) waitHealthy(ctx context.Context) error {
 	intact := slices.DeleteFunc(s.c.Nodes(), isDamaged)
@@ -107,12 +143,16 @@ func (s *schedule) waitHealthy(ctx context.Context) error {
 
 func isDamaged(n *dist.Node) bool { return private.Get(n).Harm(n.Name()) == fault.Damaged }
 
+// isDead reports whether a node is damaged and down.
+func isDead(n *dist.Node) bool { return isDamaged(n) && !n.Running() }
+
 // isHarmed reports whether a node has been damaged or replaced.
 func isHarmed(n *dist.Node) bool { return private.Get(n).Harm(n.Name()) != fault.Unharmed }
 
 // expendable returns the free nodes that can all be targets while a majority stays unharmed and free:
-// the harmed ones, and as many others, at random, as the minority has room for. limited is false if
-// harm has no bearing on the choice; nothing is drawn then, so released seeds keep their schedules.
+// the harmed ones, and as many others, at random, as the minority has room for. A round without damage
+// gets dead ones only for lack of others. limited is false if harm has no bearing on the choice;
+// nothing is drawn then, so released seeds keep their schedules.
 func (s *Scene) expendable() (nodes []*dist.Node, limited bool) {
 	size := len(s.members())
 	if size < 3 || !s.permanent && !slices.ContainsFunc(s.members(), isHarmed) {
@@ -121,7 +161,11 @@ func (s *Scene) expendable() (nodes []*dist.Node, limited bool) {
 	intact := slices.DeleteFunc(s.Free(), isHarmed)
 	s.Rand.Shuffle(len(intact), func(i, j int) { intact[i], intact[j] = intact[j], intact[i] })
 	majority := intact[:min(size/2+1, len(intact))]
-	return slices.DeleteFunc(s.Free(), func(n *dist.Node) bool { return slices.Contains(majority, n) }), true
+	nodes = slices.DeleteFunc(s.Free(), func(n *dist.Node) bool { return slices.Contains(majority, n) })
+	if alive := slices.DeleteFunc(slices.Clone(nodes), isDead); len(alive) > 0 && !s.permanent {
+		return alive, true
+	}
+	return nodes, true
 }
 
 // gather moves the harmed nodes of an order next to each other, from a position on.

@@ -2,8 +2,10 @@ package nemesis
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -25,16 +27,18 @@ func PowerOff(v Victims) Fault {
 }
 
 // KillAt kills nodes just before one of their next writes or syncs, which is drawn from the first
-// within. See [dist.Disk.At]. When it is undone, the nodes that have got there are restarted, followed
-// by Options.Started, and the others go on.
+// within. See [dist.Disk.At]. A node that does not get there is killed at the end of the round instead.
+// A restart undoes it, followed by Options.Started.
 //
-// If a schedule does that in several rounds, and no node ever gets there, the test fails.
-func KillAt(within int, v Victims) Fault { return at("kill", fault.KillAt, within, v) }
+// The test fails if no node ever gets there, and none makes even a tenth of within operations in a round.
+func KillAt(within int, v Victims) Fault { return at("kill", fault.KillAt, fault.Kill, within, v) }
 
 // PowerOffAt is [KillAt] with a power failure.
-func PowerOffAt(within int, v Victims) Fault { return at("power off", fault.PowerOffAt, within, v) }
+func PowerOffAt(within int, v Victims) Fault {
+	return at("power off", fault.PowerOffAt, fault.PowerOff, within, v)
+}
 
-func at(what, kind string, within int, v Victims) Fault {
+func at(what, kind, instead string, within int, v Victims) Fault {
 	return builtin(func(s *Scene) (Strike, error) {
 		if within < 1 {
 			return Strike{}, fmt.Errorf("%s within %d file operations: pass at least 1", what, within)
@@ -45,13 +49,10 @@ func at(what, kind string, within int, v Victims) Fault {
 			func(ctx context.Context, s *Scene, n *dist.Node) error {
 				s.T.Helper()
 				a, err := private.Get(n).Seeded(s.seeds).Apply(ctx, fault.Op{Kind: kind, Nodes: []string{n.Name()}, Args: args, Overlay: true})
-				if err != nil {
-					return err
+				if err == nil {
+					armed.Store(n, a.Op)
 				}
-				if armed.Store(n, a.Op); s.armed != nil {
-					s.armed(fmt.Sprintf("the trigger to %s within %s", what, plural.Of(within, "file operation")), a.Op)
-				}
-				return nil
+				return err
 			},
 			func(ctx context.Context, s *Scene, n *dist.Node) error {
 				s.T.Helper()
@@ -59,31 +60,73 @@ func at(what, kind string, within int, v Victims) Fault {
 				if !ok {
 					return nil
 				}
-				op, in := stored.(fault.Op), private.Get(n)
+				op, in := stored.(fault.Op), private.Get(n).Seeded(s.seeds)
 				if _, err := in.Apply(ctx, op.Undo()); err != nil {
 					return err
 				}
-				if slices.ContainsFunc(in.Applied(), func(a fault.Applied) bool { return a.Op.ID == op.ID && a.Hits > 0 }) {
-					return s.Restart(ctx, n)
+				seen, fired := in.Progress(op.ID)
+				switch {
+				case fired:
+					seen = int64(within)
+				case !n.Running() || hasEnded(s.Context): // it has not had a whole round
+					return nil
+				default:
+					in.Logf(n.Name(), "%s has not reached file operation %d in this round: %s it now instead", n.Name(), args.At, what)
+					if _, err := in.Apply(ctx, fault.Op{Kind: instead, Nodes: op.Nodes}); err != nil {
+						return err
+					}
 				}
-				return nil
+				if s.schedule != nil {
+					s.schedule.noteReach(reach{what, within}, seen)
+				}
+				return s.Restart(ctx, n)
 			}, fault.Op{Kind: kind, Args: args}).Plan(s)
 	})
 }
 
+// A reach is a KillAt or PowerOffAt with its argument.
+type reach struct {
+	what   string
+	within int
+}
+
+func (s *schedule) noteReach(r reach, seen int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reaches[r] = max(s.reaches[r], seen)
+}
+
+// outOfReach returns an error for the triggers that have never fired, and that hardly any draw would have
+// let fire. Bad luck alone must not fail a test.
+func (s *schedule) outOfReach() error {
+	var errs []error
+	for r, most := range s.reaches {
+		if 10*most < int64(r.within) {
+			errs = append(errs, fmt.Errorf("nemesis: the trigger to %s within %s has never fired, and no node made more than %d in a round: lower within, or let Options.During run a workload that writes more",
+				r.what, plural.Of(r.within, "file operation"), most))
+		}
+	}
+	slices.SortFunc(errs, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
+	return errors.Join(errs...)
+}
+
 // Reorder lets the power failures of a fault keep some of what was not synced:
 // Reorder(PowerOff(Any)). It applies to the nodes that f takes, or to all if a fault of your own takes
-// none. See [dist.Disk.Reorder].
+// none. A fault of this package without a power failure is refused. See [dist.Disk.Reorder].
 func Reorder(f Fault) Fault {
 	return builtin(func(s *Scene) (Strike, error) {
-		_, ours := f.(builtin)
-		if s.trial && !ours {
+		if s.skips(f) {
 			return Strike{}, nil
 		}
-		free := s.Free()
+		_, ours := f.(builtin)
+		free, earlier := s.Free(), len(s.needs)
 		strike, err := f.Plan(s)
 		if err != nil {
 			return strike, err
+		}
+		losesPower := func(op fault.Op) bool { return op.Kind == fault.PowerOff || op.Kind == fault.PowerOffAt }
+		if s.trial && !s.blind && !slices.ContainsFunc(slices.Concat(s.needs[earlier:]...), losesPower) {
+			return Strike{}, errors.New("reorder writes: that has no effect without a power failure: pass PowerOff or PowerOffAt to Reorder")
 		}
 		nodes := slices.DeleteFunc(slices.Clone(free), func(n *dist.Node) bool { return !s.taken[n.Name()] })
 		if len(nodes) == 0 && !ours {

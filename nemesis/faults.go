@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
@@ -17,9 +16,12 @@ import (
 // [Scene.Free].
 type Victims func(s *Scene) ([]*dist.Node, error)
 
-// Any chooses one node. After damage it spares a majority: see [FlipBits].
+// Any chooses one node. Where there is damage it spares a majority: see [FlipBits].
 func Any(s *Scene) ([]*dist.Node, error) {
-	if nodes, limited := s.expendable(); limited && (len(nodes) > 0 || s.permanent) {
+	if nodes, limited := s.expendable(); limited {
+		if len(nodes) == 0 {
+			return nil, choiceError{fmt.Errorf("cannot choose another node: with damage, a majority of the %d nodes has to be spared: use more nodes, or fewer faults in a round", len(s.members()))}
+		}
 		return s.among(nodes, 1)
 	}
 	return s.some(1)
@@ -212,14 +214,10 @@ func on(what string, v Victims, do, undo func(context.Context, *Scene, *dist.Nod
 				lasting, cancel := toTheEnd(ctx, s.T)
 				defer cancel()
 				if len(nodes) == 1 {
-					return fault.UnlessExcused(act(lasting, s, nodes[0])) // by this goroutine: the log names the test's line
+					return fault.UnlessExcused(act(lasting, s, nodes[0])) // by this goroutine: failures name the test's line, too
 				}
 				errs := make([]error, len(nodes))
-				var wg sync.WaitGroup
-				for i, n := range nodes {
-					wg.Go(func() { errs[i] = fault.UnlessExcused(act(lasting, s, n)) })
-				}
-				wg.Wait()
+				private.Get(s.Cluster).Concurrently(namesOf(nodes), func(i int) { errs[i] = fault.UnlessExcused(act(lasting, s, nodes[i])) })
 				return errors.Join(errs...)
 			}
 		}
@@ -234,7 +232,7 @@ func Together(faults ...Fault) Fault {
 		var names []string
 		var strikes []Strike
 		for _, f := range faults {
-			if _, ours := f.(builtin); s.trial && !ours {
+			if s.skips(f) {
 				continue
 			}
 			strike, err := f.Plan(s)

@@ -77,15 +77,17 @@ type Scene struct {
 
 	taken   map[string]bool                // by name
 	seeds   *fault.Seeds                   // of this round's ops; nil in a Scene that Run has not made
-	armed   func(what string, op fault.Op) // is told of each failpoint and trigger that is set; nil likewise
+	armed   func(what string, op fault.Op) // is told of each failpoint that is set; nil likewise
 	mayExit []*dist.Node                   // for a fault of this round, even after it has been undone
 	started []*dist.Node                   // see members
 
 	schedule  *schedule // nil in a Scene that Run has not made
-	permanent bool      // the fault that is being planned cannot be undone
+	permanent bool      // a fault of this round, as far as it has been planned, cannot be undone
+	targets   []targets // of this round
 
 	trial bool         // the plan is only for the preflight check
 	needs [][]fault.Op // one op of each list has to be possible
+	blind bool         // the trial has left out a fault of the test's
 }
 
 // members returns the nodes that have been started, even if they are down now. Late nodes have no
@@ -205,7 +207,8 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	s := &schedule{t: t, c: c, o: o, faults: faults, seed: seed, run: run, site: callerOfRun(), armed: make(map[string][]arming), missed: make(map[string]error)}
+	s := &schedule{t: t, c: c, o: o, faults: faults, seed: seed, run: run, site: callerOfRun(), armed: make(map[string][]arming), missed: make(map[string]error),
+		live: make(map[string]bool), reaches: make(map[reach]int64)}
 	over := make(chan struct{})
 	stopAlarm := s.tellIfHung()
 	t.Cleanup(func() {
@@ -253,8 +256,10 @@ type schedule struct {
 
 	mu      sync.Mutex
 	strikes []string
-	armed   map[string][]arming // by failpoint or trigger
+	armed   map[string][]arming // by failpoint
 	missed  map[string]error    // by fault that damages files: why it has never found one; nil once it has
+	live    map[string]bool     // by kind of fault: whether any of its targets was alive
+	reaches map[reach]int64     // the most operations that a trigger has counted in a round; within once one has fired
 }
 
 // story is what a test that has failed says of its schedule.
@@ -323,7 +328,7 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	s.mu.Unlock()
 	capture.Notef(s.t, "nemesis: round %d: %s", round, strike.Name)
 	runtime.Schedule(s.t.Name(), s.seed, fmt.Sprintf("round %d: %s", round, strike.Name))
-	if err := s.strike(ctx, strike, lasting); err != nil {
+	if err := s.strike(ctx, strike, scene.targets, lasting); err != nil {
 		return fmt.Errorf("%s: %w", strike.Name, err)
 	}
 	defer s.revive(ctx, scene.mayExit)(&err)
@@ -337,7 +342,7 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 }
 
 // strike does a fault, lets it last, and undoes it in any case.
-func (s *schedule) strike(ctx context.Context, strike Strike, lasting time.Duration) (err error) {
+func (s *schedule) strike(ctx context.Context, strike Strike, targets []targets, lasting time.Duration) (err error) {
 	s.t.Helper()
 	if strike.Undo != nil {
 		defer func() {
@@ -350,9 +355,11 @@ func (s *schedule) strike(ctx context.Context, strike Strike, lasting time.Durat
 			}
 		}()
 	}
+	s.noteLive(targets)
 	if err := strike.Do(ctx); err != nil {
 		return unlessEnded(ctx, err)
 	}
+	s.noteLive(targets) // the fault may have started them
 	s.struck = true
 	if s.o.During != nil {
 		return s.call(ctx, s.o.During)

@@ -43,6 +43,12 @@ func plan(f Fault, empty Scene) (s *Scene, strike Strike, err error) {
 func (s *schedule) preflight(ctx context.Context) error {
 	trial := Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: rand.New(rand.NewPCG(0, 0)), trial: true}
 	trial.members()
+	for _, f := range s.faults { // any round may come after one with damage
+		if _, ours := f.(builtin); ours && !trial.permanent {
+			scene, _, _ := plan(f, trial)
+			trial.permanent = scene.permanent
+		}
+	}
 	for _, f := range s.faults {
 		if _, ours := f.(builtin); !ours {
 			continue
@@ -65,11 +71,24 @@ func (s *schedule) preflight(ctx context.Context) error {
 	return nil
 }
 
+// skips reports whether the plan is a trial that has to leave out a fault, which is the test's own.
+func (s *Scene) skips(f Fault) bool {
+	_, ours := f.(builtin)
+	s.blind = s.blind || s.trial && !ours
+	return s.trial && !ours
+}
+
 // choose calls v. A trial calls no function of the test's, and chooses nobody in its place.
 // ops are what is going to be done to each of the nodes.
 func (s *Scene) choose(v Victims, ops ...fault.Op) ([]*dist.Node, error) {
 	if !s.trial {
-		return v(s)
+		nodes, err := v(s)
+		kind := "network"
+		if len(ops) > 0 {
+			kind = ops[0].Kind
+		}
+		s.targets = append(s.targets, targets{kind, nodes})
+		return nodes, err
 	}
 	random := slices.ContainsFunc([]Victims{Any, Minority, Majority, All}, func(ours Victims) bool {
 		return reflect.ValueOf(ours).Pointer() == reflect.ValueOf(v).Pointer()

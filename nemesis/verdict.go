@@ -63,7 +63,7 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 	case s.site.dropsResult(): // otherwise the error is the test's to judge: some end a schedule by one
 		s.fail(err)
 	}
-	if unreached := errors.Join(s.unreached(), s.undamaged()); unreached != nil {
+	if unreached := errors.Join(s.unreached(), s.outOfReach(), s.undamaged(), s.wasted()); unreached != nil {
 		return errors.Join(err, s.fail(unreached))
 	}
 	return err
@@ -79,10 +79,10 @@ func (s *schedule) fail(err error) error {
 	return err
 }
 
-// An arming is one failpoint or trigger of a schedule.
+// An arming is one failpoint of a schedule.
 type arming struct{ round, op int }
 
-// unreached returns an error for the failpoints and triggers that were set in several rounds, and reached
+// unreached returns an error for the failpoints that were set in several rounds, and reached
 // in none.
 func (s *schedule) unreached() error {
 	if len(s.armed) == 0 {

@@ -79,9 +79,13 @@ func TestKillAtEachOperation(t *testing.T) {
 	n := c.Node(0)
 	var got []string
 	for k := 1; ; k++ {
-		n.Disk().At(k).Kill()
-		if _, err := dist.Call(t.Context(), n, everyKind, struct{}{}); err == nil {
-			n.Disk().Heal()
+		trigger := n.Disk().At(k)
+		trigger.Kill()
+		_, err := dist.Call(t.Context(), n, everyKind, struct{}{})
+		if n.Disk().Heal(); trigger.Fired() != (err != nil) {
+			t.Errorf("Fired is %t after a call that has returned %v", trigger.Fired(), err)
+		}
+		if err == nil {
 			break
 		} else if lost, ok := errors.AsType[*dist.LostError](err); ok {
 			got = append(got, lost.Reason+" leaves "+listing(t, n))
@@ -325,6 +329,25 @@ func TestScheduleOfTriggers(t *testing.T) {
 	}
 }
 
+// twoOperations is one round in which the first node creates and writes a file.
+func twoOperations(c *dist.Cluster) nemesis.Options {
+	return nemesis.Options{Seed: 1, Rounds: 1, Lasting: [2]time.Duration{1, 1}, During: func(ctx context.Context) error {
+		_, err := dist.Call(ctx, c.Node(0), sh, "echo >a")
+		return err
+	}}
+}
+
+// A draw beyond what the node does is bad luck: the node crashes all the same, and the test passes.
+//
+//dist:nodes=1
+func TestUnluckyTrigger(t *testing.T) {
+	c := dist.Require(t)
+	nemesis.Run(t, c, twoOperations(c), nemesis.PowerOffAt(20, nemesis.Any))
+	if got, want := fmt.Sprint(c.Faults()), "[{power-off-at [node-1] 0} {power-off [node-1] 1} {restart [node-1] 1}]"; got != want || listing(t, c.Node(0)) != "" {
+		t.Errorf("the faults are %s, want %s; the files are %s", got, want, listing(t, c.Node(0)))
+	}
+}
+
 //dist:nodes=1
 func TestMisusedTriggers(t *testing.T) {
 	if os.Getenv(envVictim) == "" {
@@ -341,6 +364,22 @@ func TestMisusedTriggers(t *testing.T) {
 		},
 		"idle schedule": func(t *testing.T, c *dist.Cluster, _ *dist.Node) {
 			nemesis.Run(t, c, nemesis.Options{Rounds: 2, Lasting: [2]time.Duration{1, 1}}, nemesis.KillAt(3, nemesis.Any))
+		},
+		"healed": func(t *testing.T, _ *dist.Cluster, n *dist.Node) {
+			n.Disk().Syncs().At(1).PowerOff()
+			dist.Call(t.Context(), n, sh, "echo >a")
+			n.Disk().Heal()
+		},
+		"replaced": func(t *testing.T, _ *dist.Cluster, n *dist.Node) {
+			n.Disk().At(1).Kill()
+			n.Replace(t.Context())
+		},
+		"unarmed": func(_ *testing.T, _ *dist.Cluster, n *dist.Node) { n.Disk().At(7) },
+		"out of reach": func(t *testing.T, c *dist.Cluster, _ *dist.Node) {
+			nemesis.Run(t, c, twoOperations(c), nemesis.KillAt(100000, nemesis.Any))
+		},
+		"reordered kill": func(t *testing.T, c *dist.Cluster, _ *dist.Node) {
+			nemesis.Run(t, c, twoOperations(c), nemesis.Reorder(nemesis.Kill(nemesis.Any)))
 		},
 		"own exit": func(t *testing.T, _ *dist.Cluster, n *dist.Node) {
 			n.Disk().At(1).Kill()
@@ -373,7 +412,12 @@ func TestTriggersThatFailTheTest(t *testing.T) {
 	for _, want := range []string{
 		"FAIL: TestMisusedTriggers/forgotten", "node-1 made 2 such operations, and had state, state.new",
 		"FAIL: TestMisusedTriggers/healed_in_passing",
-		"FAIL: TestMisusedTriggers/idle_schedule", "was set in 2 rounds, and no node reached it",
+		"FAIL: TestMisusedTriggers/idle_schedule", "no node made more than 0 in a round",
+		"FAIL: TestMisusedTriggers/healed ", "no trigger of the test has fired",
+		"FAIL: TestMisusedTriggers/replaced",
+		"FAIL: TestMisusedTriggers/unarmed", "At(7) of node-1 was never armed",
+		"FAIL: TestMisusedTriggers/out_of_reach", "no node made more than 2 in a round: lower within",
+		"FAIL: TestMisusedTriggers/reordered_kill", "no effect without a power failure",
 		"FAIL: TestMisusedTriggers/own_exit",
 		"PASS: TestMisusedTriggers/unwatched", `node-1 powered off before "write a at offset 0": undone: create a, by DIST_SEED=`,
 	} {

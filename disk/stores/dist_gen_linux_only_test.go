@@ -24,6 +24,7 @@ func init() {
 			{Name: "TestAtRefuses", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestReplayAt", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestScheduleOfTriggers", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestUnluckyTrigger", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestMisusedTriggers", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPatterns", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestMisspeltPattern", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},

@@ -50,7 +50,7 @@ func TestWithDisk(t *testing.T) {
 	wantValues(t, n, "")
 }
 
-// A node that refuses to start reaches no trigger, and does not have to.
+// A node that refuses to start reaches no trigger, so the schedule has tested nothing.
 //
 //dist:nodes=1 program=store
 func TestTriggersOfDamagedNode(t *testing.T) {
@@ -61,7 +61,7 @@ func TestTriggersOfDamagedNode(t *testing.T) {
 	add(t, c.Node(0), "value")
 	c.Node(0).Kill()
 	c.Node(0).Disk().Files("data").FlipBits(1)
-	nemesis.Run(t, c, nemesis.Options{Rounds: 2, Lasting: brief}, nemesis.KillAt(1, nemesis.Any))
+	nemesis.Run(judged(t, "no kill-at fault has struck a live node"), c, nemesis.Options{Rounds: 2, Lasting: brief}, nemesis.KillAt(1, nemesis.Any))
 }
 
 //dist:nodes=1 program=store

@@ -6,6 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -41,9 +44,13 @@ func TestWorkload(t *testing.T) {
 			n.Kill()
 			n.Disk().Files("data").Offset(10).FlipBits(8)
 			if test.nodes > 1 { // each waits for answers, which takes both intact nodes
-				nemesis.Run(j, c, nemesis.Options{Rounds: 8, Lasting: brief, During: w.Await(5)},
+				s := &judge{T: t}
+				nemesis.Run(s, c, nemesis.Options{Rounds: 8, Lasting: brief, During: w.Await(5)},
 					nemesis.Kill(nemesis.Any), nemesis.Crash(nemesis.Minority))
-				nemesis.Run(j, c, nemesis.Options{Rounds: 1, Lasting: brief}, nemesis.Pause(nemesis.Any)) // perhaps of a node that is down
+				nemesis.Run(s, c, nemesis.Options{Rounds: 1, Lasting: brief}, nemesis.Pause(nemesis.Any)) // perhaps of a node that is down
+				if strings.Count(s.failures, "\n") != strings.Count(s.failures, "has struck a live node") {
+					t.Error(s.failures)
+				}
 			}
 			w.Check()
 		})
@@ -136,6 +143,67 @@ func TestMinority(t *testing.T) {
 		nemesis.Kill(nemesis.Minority), nemesis.Pause(nemesis.Any), nemesis.Halves())
 	if len(harmed) != 2 || len(kinds) != 7 {
 		t.Errorf("%v were harmed, by %v", harmed, kinds)
+	}
+}
+
+//dist:nodes=5
+func TestScheduleWithDeadNode(t *testing.T) {
+	o := nemesis.Options{Rounds: 3, Lasting: brief}
+	for nodes, failure := range map[int]string{3: "no kill fault has struck a live node", 5: ""} {
+		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+			j := judged(t, failure)
+			c := dist.Require(j, dist.Nodes(nodes), dist.Program("store"))
+			n := c.Node(0)
+			add(t, n, "value")
+			n.Kill()
+			n.Disk().Files("data").FlipBits(1)
+			n.Restart(t.Context())
+			nemesis.Run(j, c, o, nemesis.Kill(nemesis.Any))
+			if nodes == 5 && slices.ContainsFunc(c.Faults(), func(f dist.Fault) bool { return f.Kind == "kill" && f.Hits == 0 }) {
+				t.Errorf("a round went to the dead node: %v", c.Faults())
+			}
+			if !strings.Contains(j.logs, "since its files are damaged") || strings.Contains(j.logs, "remedy") {
+				t.Errorf("a refusal is not logged in short:\n%s", j.logs)
+			}
+		})
+	}
+}
+
+// Whether a kill comes before the damage is up to the seed, and must not decide the verdict.
+//
+//dist:nodes=1 program=store
+func TestScheduleKillsItsOwnDead(t *testing.T) {
+	c, j := dist.Require(t), judged(t, "")
+	add(t, c.Node(0), "value")
+	next := nemesis.FlipBits("data", 1, nemesis.Any)
+	nemesis.Run(j, c, nemesis.Options{Rounds: 2, Lasting: brief}, nemesis.FaultFunc(func(s *nemesis.Scene) (nemesis.Strike, error) {
+		defer func() { next = nemesis.Kill(nemesis.Any) }()
+		return next.Plan(s)
+	}))
+	if !strings.Contains(j.logs, "no kill fault has struck a live node") {
+		t.Errorf("the log is silent:\n%s", j.logs)
+	}
+}
+
+//dist:nodes=3
+func TestAnySparesMajority(t *testing.T) {
+	c := dist.Require(t)
+	flip, kill := nemesis.FlipBits("", 1, nemesis.Any), nemesis.Kill(nemesis.Any)
+	for _, faults := range [][]nemesis.Fault{{nemesis.Together(flip, kill)}, {nemesis.Together(kill, flip)}, {nemesis.Together(kill, kill), flip}} {
+		wantError(t, nemesis.Run(judged(t, "before the first round"), c, nemesis.Options{Rounds: 1}, faults...), "has to be spared")
+	}
+	nemesis.Run(t, c, nemesis.Options{Rounds: 1, Lasting: brief}, nemesis.Together(kill, kill))
+}
+
+//dist:nodes=2
+func TestCrashOfAll(t *testing.T) {
+	nemesis.Run(t, dist.Require(t), nemesis.Options{Rounds: 1, Lasting: brief}, nemesis.Crash(nemesis.All))
+}
+
+func TestLogNamesTheTest(t *testing.T) {
+	out, err := exec.Command(os.Args[0], "-test.run=^TestCrashOfAll$", "-test.v").CombinedOutput()
+	if lines := regexp.MustCompile(`schedule_test.go:\d+: dist: node-. (killed|restarted)`).FindAll(out, -1); err != nil || len(lines) != 4 {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
 

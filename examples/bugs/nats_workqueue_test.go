@@ -30,10 +30,11 @@ func TestNATS6600(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			n.Disk().Files(name).At(k).Kill()
+			trigger := n.Disk().Files(name).At(k)
+			trigger.Kill()
 			acked := workOff(connected, js, name, worker)
 			n.Disk().Heal()
-			if faults := c.Faults(); faults[len(faults)-1].Hits == 0 {
+			if !trigger.Fired() {
 				if acked != jobs {
 					t.Fatalf("%d of %d jobs were published without a crash", acked, jobs)
 				}

@@ -25,6 +25,15 @@ func UnlessExcused(err error) error {
 	return err
 }
 
+// brief shortens a diagnosis to its cause: an error that is excused needs no remedy.
+func brief(err error) string {
+	var d interface{ Line(what string) string }
+	if errors.As(err, &d) {
+		return d.Line("")
+	}
+	return err.Error()
+}
+
 // A Harm is what faults have done to a node's data for good.
 type Harm int
 

@@ -3,9 +3,7 @@ package fault
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"sync"
 )
 
 // Test returns the name of the test that has the cluster.
@@ -64,33 +62,24 @@ func (in *Injector) Revive(ctx context.Context) (restarted int, err error) {
 			hit[a.Op.Nodes[0]] = true
 		}
 	}
-	// This goroutine logs, so that the lines are attributed to the test's call.
-	lines := make(chan string)
-	later := in.Logging(Log{T: noTest{}, Logf: func(format string, args ...any) { lines <- fmt.Sprintf(format, args...) }, Fail: func(error) {}})
-	var wg sync.WaitGroup
-	errs := make([]error, len(in.cluster.Nodes))
+	var down []string
 	for i, n := range in.cluster.Nodes {
 		if n.Program != "" && hit[n.Name] && !in.cluster.Running(i) {
-			restarted++
-			wg.Go(func() {
-				_, err := later.Apply(ctx, Op{Kind: Restart, Nodes: []string{n.Name}})
-				errs[i] = UnlessExcused(err)
-			})
+			down = append(down, n.Name)
 		}
 	}
-	go func() {
-		wg.Wait()
-		close(lines)
-	}()
-	for line := range lines {
-		in.log.Logf("%s", line)
-	}
+	later := in.Logging(Log{T: noTest{}, Logf: in.log.Logf, Fail: func(error) {}})
+	errs := make([]error, len(down))
+	in.Concurrently(down, func(i int) {
+		_, err := later.Apply(ctx, Op{Kind: Restart, Nodes: []string{down[i]}})
+		errs[i] = UnlessExcused(err)
+	})
 	for _, err := range errs {
 		if err != nil && in.log.Fail != nil {
 			in.log.Fail(err)
 		}
 	}
-	return restarted, errors.Join(errs...)
+	return len(down), errors.Join(errs...)
 }
 
 // Ready waits until those of the named nodes that are running are ready.

@@ -35,6 +35,9 @@ type state struct {
 	settling sync.Mutex // taken before mu
 	untold   []string   // what triggers have done, for the log
 	failures []error    // of triggers, for the end of the test
+	unarmed  []*Op      // see Announce
+
+	relays sync.Map // *relay by node
 
 	test      *Seeds // nil until an op needs it
 	numbered  uint64
@@ -56,6 +59,8 @@ type record struct {
 	trigger  Trigger
 	required bool   // the trigger fails the test unless it fires
 	fired    string // what it has done
+	seen     int64  // how many operations it has counted, if it has ended without firing
+	missed   error  // the same in words
 	testSeed uint64
 
 	began, done time.Time // of Apply
@@ -83,8 +88,8 @@ func (in *Injector) Logging(log Log) *Injector { return &Injector{in.state, log,
 // bypass is active all the same, and has to be undone.
 func (in *Injector) Apply(ctx context.Context, op Op) (Applied, error) {
 	in.log.T.Helper()
-	in.Settle()
-	defer in.Settle() // a trigger may fire while a node stops or starts
+	in.settleFor(op.Subject())
+	defer in.settleFor(op.Subject()) // a trigger may fire while a node stops or starts
 	a := attempt{Event: Event{Applied: Applied{Op: op}, Began: time.Now()}, words: words{done: "given " + op.Kind}}
 	if a.Err = in.check(&a, in.identify); a.Err == nil {
 		in.execute(ctx, &a)
@@ -94,11 +99,11 @@ func (in *Injector) Apply(ctx context.Context, op Op) (Applied, error) {
 	}
 	switch {
 	case a.Err == nil:
-		in.log.Logf("dist: %s", a.line())
+		in.Logf(a.Op.Subject(), "%s", a.line())
 	case errors.Is(a.Err, ErrExcused):
-		in.log.Logf("dist: %s was not %s, which does not fail the test since %s: %v", a.Op.Subject(), a.done, in.excuse(a.Op), a.Err)
+		in.Logf(a.Op.Subject(), "%s was not %s, which does not fail the test since %s: %v", a.Op.Subject(), a.done, in.excuse(a.Op), brief(a.Err))
 	case in.log.Fail == nil:
-		in.log.Logf("dist: %s was not %s: %v", a.Op.Subject(), a.done, a.Err)
+		in.Logf(a.Op.Subject(), "%s was not %s: %v", a.Op.Subject(), a.done, a.Err)
 	default:
 		in.log.Fail(a.Err)
 	}
@@ -387,6 +392,7 @@ func (in *Injector) Close() (errs []error) {
 	in.mu.Unlock()
 	in.count(ops)
 	in.end(ops)
+	in.judgeTriggers()
 	for _, line := range in.settle() {
 		errs = append(errs, errors.New(line))
 	}

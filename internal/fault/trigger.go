@@ -11,8 +11,9 @@ import (
 type Trigger interface {
 	// Fired returns what has happened, once the node is down; false while the op waits.
 	Fired() (Firing, bool)
-	// Missed says what the op has seen instead, if it has ended without firing.
-	Missed() error
+	// Missed says how many operations the op has counted and what it has seen, if it has ended
+	// without firing.
+	Missed() (int64, error)
 }
 
 // A Firing is the end of a node by a Trigger.
@@ -27,8 +28,63 @@ type Firing struct {
 // injector of a firing, so whoever has seen a node end calls it.
 func (in *Injector) Settle() {
 	in.log.T.Helper()
+	in.settleFor("")
+}
+
+func (in *Injector) settleFor(subject string) {
+	in.log.T.Helper()
 	for _, line := range in.settle() {
-		in.log.Logf("dist: %s", line)
+		in.Logf(subject, "%s", line)
+	}
+}
+
+// Progress reports whether the trigger with an ID has fired. If it was disarmed first, seen is the
+// number of operations that it had counted.
+func (in *Injector) Progress(id int) (seen int64, fired bool) {
+	in.log.T.Helper()
+	in.Settle()
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if r := in.records[id]; r != nil {
+		return r.seen, r.fired != ""
+	}
+	return 0, false
+}
+
+// Announce notes that the test has selected a moment for a trigger. Unless it calls arming, it has
+// forgotten to say what happens then.
+func (in *Injector) Announce(op Op) (arming func()) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.unarmed = append(in.unarmed, &op)
+	return func() {
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		in.unarmed = slices.DeleteFunc(in.unarmed, func(other *Op) bool { return other == &op })
+	}
+}
+
+// judgeTriggers fails a test that has had triggers of its own, all of which are over, if none has fired.
+func (in *Injector) judgeTriggers() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	var vain error
+	fired := false
+	for _, r := range in.order {
+		if r.trigger != nil && !r.Op.Overlay {
+			fired = fired || r.fired != ""
+			vain = fmt.Errorf("no trigger of the test has fired, so no crash was tested: correct the selection, or run a workload that gets there; %s, and was disarmed first; %w", r.Text, r.missed)
+		}
+	}
+	if len(in.unarmed) > 0 {
+		op := in.unarmed[0]
+		vain = fmt.Errorf("At(%d) of %s was never armed: call Kill or PowerOff on its result", op.Args.At, op.Subject())
+		if fired {
+			in.untold = append(in.untold, vain.Error())
+		}
+	}
+	if vain != nil && !fired && in.failures == nil {
+		in.failures = append(in.failures, Ineffective(vain))
 	}
 }
 
@@ -80,12 +136,14 @@ func (in *Injector) insist() {
 // conclude records how a trigger has ended.
 func (in *Injector) conclude(r *record) {
 	f, fired := r.trigger.Fired()
+	var seen int64
 	var missed error
 	if !fired {
-		missed = r.trigger.Missed()
+		seen, missed = r.trigger.Missed()
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	r.seen, r.missed = seen, missed
 	switch {
 	case fired:
 		r.Hits, r.Detail, r.ended, r.fired = 1, f.Detail, f.At, r.Op.Subject()+" "+f.Detail.String()
@@ -98,7 +156,7 @@ func (in *Injector) conclude(r *record) {
 			in.failures = append(in.failures, Ineffective(f.Err))
 		}
 	case r.required:
-		in.failures = append(in.failures, Ineffective(fmt.Errorf("%s, and that never happened: wait for it with Node.Wait, correct the selection, or disarm it with Disk.Heal; %w", r.Text, missed)))
+		in.failures = append(in.failures, Ineffective(fmt.Errorf("%s, and that never happened: wait for it with Node.Wait, correct the selection, or, at the end of a sweep, disarm it with Disk.Heal; %w", r.Text, missed)))
 	default:
 		in.untold = append(in.untold, fmt.Sprintf("%s, and was disarmed first; %v", r.Text, missed))
 	}

@@ -35,13 +35,13 @@ func (t trigger) hits() int64 {
 	return 0
 }
 
-func (t trigger) Missed() error {
+func (t trigger) Missed() (int64, error) {
 	seen := t.own.DiskHits(t.node, t.id)
 	_, names, err := t.own.DiskMatch(t.node, "/") // which matches nothing
 	if err != nil {
-		return fmt.Errorf("count the file operations of %s: %w", t.name(), err)
+		return seen, fmt.Errorf("count the file operations of %s: %w", t.name(), err)
 	}
-	return fmt.Errorf("%s made %s, and had %s", t.name(), plural.Of(int(seen), "such operation"), cmp.Or(strings.Join(names, ", "), "no files"))
+	return seen, fmt.Errorf("%s made %s, and had %s", t.name(), plural.Of(int(seen), "such operation"), cmp.Or(strings.Join(names, ", "), "no files"))
 }
 
 // crashedAtStart reports whether a trigger has ended the process that an op has started. Any other
