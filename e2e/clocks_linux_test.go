@@ -21,7 +21,8 @@ func TestClocks(t *testing.T) {
 	}
 	t.Run("ordinary user", func(t *testing.T) {
 		t.Parallel()
-		asOrdinaryUser(t, NewRun(t, clocks, "", "-test.v")).Check(t, 0, `PASS: TestStep`, `PASS: TestNotDumpable`)
+		asOrdinaryUser(t, NewRun(t, clocks, "", "-test.v")).Check(t, 0, `PASS: TestStep`, `PASS: TestNotDumpable`,
+			`rate of 2: only Go programs get it, not process \d+ \(sleep\)`)
 		asOrdinaryUser(t, NewRun(t, clocks, "BYPASS=1", "-test.run=Bypassed")).Check(t, 1,
 			`DIST-FAULT-INEFFECTIVE`, `a process of node-1 has bypassed its clock fault: process \d+ \(date\)`, `dumpable`)
 	})

@@ -23,6 +23,10 @@ type Status struct {
 	Started  int64  // processes that have had the clock
 	Exited   int64  // those of them that are gone
 	Bypassed string // why some process has run on the machine's clock; "" if none has
+
+	// Only Go programs get a rate.
+	GoRunning, GoExited int64
+	NotGo               []string // the other processes that run now, as "process 7 (sh)"
 }
 
 // New returns a clock that shows the machine's time.
@@ -66,6 +70,9 @@ func (c *Clock) Follow(first int) error {
 	if c.current().follows(first) {
 		return nil
 	}
+	c.mu.Lock()
+	c.timeline = c.timeline.restarted(readMachine())
+	c.mu.Unlock()
 	t, err := trace(c, first)
 	if err == nil {
 		c.mu.Lock()
@@ -95,18 +102,30 @@ func (c *Clock) Set(s Setting) error {
 // Setting returns the present setting.
 func (c *Clock) Setting() Setting { return c.now().Setting }
 
+// ForStart returns the clock for a new process of the node: nil if c is nil or healed, because
+// such a process need not be traced.
+func (c *Clock) ForStart() *Clock {
+	if c == nil || c.Setting() == (Setting{}) {
+		return nil
+	}
+	return c
+}
+
 // Paused reports whether a signal has stopped the node's first process. wait(2) cannot tell that
 // from the tracer's brief stops.
 func (c *Clock) Paused() bool { return c.current().paused() }
 
 // Status returns the status so far; the zero Status for a nil Clock.
-func (c *Clock) Status() Status {
+func (c *Clock) Status() (s Status) {
 	if c == nil {
-		return Status{}
+		return s
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.status
+	read := func(status *Status) { s = *status }
+	t := c.current()
+	if !t.do(func() { c.note(read); s.GoRunning, s.NotGo = t.census() }) {
+		c.note(read)
+	}
+	return s
 }
 
 func (c *Clock) note(change func(*Status)) {

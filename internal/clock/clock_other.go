@@ -23,6 +23,8 @@ type tracer struct{}
 func trace(*Clock, int) (*tracer, error)                 { return nil, Try() }
 func (*tracer) follows(int) bool                         { return false }
 func (*tracer) whileStopped(float64, func() error) error { return Try() }
+func (*tracer) do(func()) bool                           { return false }
+func (*tracer) census() (int64, []string)                { return 0, nil }
 func (*tracer) paused() bool                             { return false }
 
 func checkRate(float64, int) error { return Try() }

@@ -43,6 +43,15 @@ func (l timeline) with(s Setting, now vdso.Readings) timeline {
 	return timeline{s, p}
 }
 
+// restarted returns the timeline for a new process. That has no past to continue, so unless a rate
+// is active it gets the machine's monotonic clocks, on which the kernel keeps absolute deadlines.
+func (l timeline) restarted(now vdso.Readings) timeline {
+	if l.Rate != 0 {
+		return l
+	}
+	return newTimeline().with(l.Setting, now)
+}
+
 // params returns the patch for a process. Other programs than Go's get the steps alone: they pass
 // absolute monotonic deadlines to the kernel, whose clock has not moved.
 func (l timeline) params(isGo bool) vdso.Params {

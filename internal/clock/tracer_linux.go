@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -323,7 +324,24 @@ func (t *tracer) end() {
 func (t *tracer) forget(p *process) {
 	p.waker.stop()
 	delete(t.processes, p.pid)
-	t.clock.note(func(s *Status) { s.Exited++ })
+	t.clock.note(func(s *Status) {
+		s.Exited++
+		if p.isGo {
+			s.GoExited++
+		}
+	})
+}
+
+// census counts the Go programs, and describes the other processes. It runs on the tracer's thread.
+func (t *tracer) census() (goPrograms int64, others []string) {
+	for _, pid := range slices.Sorted(maps.Keys(t.processes)) {
+		if t.processes[pid].isGo {
+			goPrograms++
+		} else {
+			others = append(others, describe(pid))
+		}
+	}
+	return goPrograms, others
 }
 
 // statusOf returns a number of /proc/ID/status, or 0.

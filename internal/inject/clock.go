@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/distkit/dist/internal/clock"
@@ -66,11 +67,29 @@ func (k *clocks) Execute(ctx context.Context, c fault.Change) (r fault.Result, e
 		if err != nil {
 			return fault.Unknown
 		}
+		if c.Op.Kind == fault.ClockRate {
+			return now.GoRunning + now.GoExited - before.GoExited
+		}
 		return now.Started - before.Exited
+	}
+	if c.Op.Kind == fault.ClockRate && !c.Op.IsRepair() && before.NotGo != nil {
+		r.Detail = withoutRate(before.NotGo)
 	}
 	state, _ := k.lease.state(node)
 	r.PID = state.PID
 	return r, nil
+}
+
+// withoutRate are the processes of a node that a rate does not apply to.
+type withoutRate []string
+
+func (w withoutRate) String() string {
+	const most = 5
+	names := strings.Join(w[:min(len(w), most)], ", ")
+	if len(w) > most {
+		names += fmt.Sprintf(" and %d more", len(w)-most)
+	}
+	return "only Go programs get it, not " + names
 }
 
 // Close heals the clocks, so that the nodes shut down in real time.

@@ -49,7 +49,10 @@ func (n *node) setClock(s clock.Setting) error {
 			return err
 		}
 		c = clock.New()
-		n.clock.Store(c) // before the look at the process: see checkClock
+		n.clock.Store(c)
+	}
+	if s == (clock.Setting{}) { // a process that is not traced has the machine's time already
+		return c.Set(s)
 	}
 	if err := n.follow(n.newest()); err != nil {
 		if first && c.Status().Started == 0 {
@@ -57,7 +60,10 @@ func (n *node) setClock(s clock.Setting) error {
 		}
 		return err
 	}
-	return c.Set(s)
+	if err := c.Set(s); err != nil {
+		return err
+	}
+	return n.follow(n.newest()) // one that has started meanwhile, while the clock looked healed
 }
 
 // follow gives a process the node's clock, if the node has one of its own.
@@ -77,9 +83,9 @@ func (n *node) follow(p engine.Node) error {
 }
 
 // checkClock returns why a process that has just become ready cannot run on the node's clock. It
-// lacks the clock only if that was first set during its start.
+// lacks the clock only if that was set during its start.
 func (n *node) checkClock(p engine.Node) error {
-	c := n.clock.Load()
+	c := n.clock.Load().ForStart()
 	if c == nil {
 		return nil
 	}

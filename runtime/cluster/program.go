@@ -92,7 +92,7 @@ func (r *runsProgram) start(ctx context.Context) (engine.Node, error) {
 	spec := r.spec()
 	spec.Spawned = r.n.spawned
 	began := time.Now()
-	p, err := program.Start(clock.With(ctx, r.n.clock.Load()), r.engine, spec)
+	p, err := program.Start(clock.With(ctx, r.n.clock.Load().ForStart()), r.engine, spec)
 	r.n.recordStart(p, began, time.Since(began), err)
 	if err == nil && r.n.c.k.Events != nil {
 		go func() {

@@ -106,7 +106,7 @@ func (p *Spares) start(env []string, print uint64, timeout time.Duration, at loc
 	p.going.Go(func() {
 		defer cancel()
 		defer close(s.settled)
-		n, err := p.engine.Start(clock.With(at.link.prepare(ctx), at.clock), engine.Spec{Env: env, Host: host, Disk: disk, Away: at.away, Log: log, Handler: s.inbox.handle, Ended: s.inbox.ended, Spawned: func(n engine.Node) {
+		n, err := p.engine.Start(clock.With(at.link.prepare(ctx), at.clock.ForStart()), engine.Spec{Env: env, Host: host, Disk: disk, Away: at.away, Log: log, Handler: s.inbox.handle, Ended: s.inbox.ended, Spawned: func(n engine.Node) {
 			s.process = n
 			close(s.spawned)
 		}})

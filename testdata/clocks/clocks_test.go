@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
@@ -126,13 +127,36 @@ func TestRate(t *testing.T) {
 		t.Error("Rate(1) has set the wall clock back")
 	}
 	n.Clock().Heal()
-	n.Restart(ctx)
 	if now := must(dist.Call(ctx, n, read, none{})); now.Monotonic < gained.Monotonic || now.Wall > time.Now().UnixNano() {
-		t.Errorf("after Heal and Restart the clocks read %+v, and before %+v", now, gained)
+		t.Errorf("after Heal the clocks read %+v, and before %+v", now, gained)
 	}
+	n.Restart(ctx)
+	n.Clock().Heal()
+	wantUntraced(t, n)
+	wantSkew(t, n, 0)
+	n.Clock().Step(day) // does not bring back what the old process had gained
+	wantSkew(t, n, day)
 	n.Clock().Rate(1000)
 	n.Restart(ctx)
 	must(dist.Call(ctx, n, sleep, 100*time.Second))
+}
+
+// Package e2e checks that the log names the child.
+//
+//dist:nodes=1
+func TestRateBesideOthers(t *testing.T) {
+	c := dist.Require(t)
+	n := c.Node(0)
+	must(dist.Call(t.Context(), n, startSleep, none{}))
+	n.Clock().Rate(2)
+	n.Restart(t.Context())
+	if f := c.Faults()[0]; f.Hits != 2 {
+		t.Errorf("got %v, want the two Go processes as its hits", f)
+	}
+}
+
+func startSleep(context.Context, none) (none, error) {
+	return none{}, exec.Command("sleep", "1000").Start()
 }
 
 //dist:nodes=1

@@ -18,6 +18,7 @@ func init() {
 			{Name: "TestStep", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestAllFunctionsAgree", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestRate", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestRateBesideOthers", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestDeadlinesAreReal", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestUnderLoad", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestRestart", Requirement: requirement.Requirement{Nodes: 1}},
@@ -48,6 +49,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/clocks.sleep", sleep)                       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.spin", spin)                         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.spinsAddress", spinsAddress)         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/clocks.startSleep", startSleep)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.stopSpinning", stopSpinning)         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.timeLeft", timeLeft)                 // undefined? run: go generate
 }
