@@ -90,7 +90,7 @@ const (
 // report fails the test for each symptom, and returns the number of failed states.
 func (s *sweep) report() int {
 	s.t.Helper()
-	// No data is at stake there, and even bbolt lists it as a known issue. Every store built on it would fail.
+	// No data is at stake there, and bbolt documents that it fails then. Every store built on it would fail.
 	for _, g := range s.creation.bySymptom {
 		s.t.Logf("%s\nThis does not fail the test: the write was torn while the store was being created, before its first sync and Ack.", s.headline(g))
 	}
