@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/functions"
+	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/testinfo"
@@ -105,7 +106,7 @@ func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.
 	if s.scratch, err = os.MkdirTemp(filepath.Dir(dir), "crashes-"); err != nil {
 		return err
 	}
-	defer removeAll(s.scratch)
+	defer nodefiles.RemoveAll(s.scratch)
 	if replayed, err := s.replay(ctx); replayed || err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package explore
 import (
 	"context"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/internal/plural"
 )
 
@@ -122,7 +122,7 @@ func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash
 
 func (s *sweep) verifyTree(ctx context.Context, tree crash.Tree, acked []string) (verifier.Result, error) {
 	dir := filepath.Join(s.scratch, strconv.FormatInt(s.dirs.Add(1), 10))
-	defer removeAll(dir)
+	defer nodefiles.RemoveAll(dir)
 	if err := tree.Write(dir); err != nil {
 		return verifier.Result{}, fmt.Errorf("build a crash state: %w%s", err, fullDisk(err.Error()))
 	}
@@ -168,18 +168,4 @@ func (s *sweep) showProgress(done <-chan struct{}, total int) {
 			fmt.Fprintln(os.Stderr, text)
 		}
 	}
-}
-
-// removeAll also removes directories that their owner may not write.
-func removeAll(dir string) {
-	if os.RemoveAll(dir) == nil {
-		return
-	}
-	filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() {
-			os.Chmod(path, 0o700)
-		}
-		return nil
-	})
-	os.RemoveAll(dir)
 }
