@@ -22,7 +22,7 @@ import (
 
 // The table of faults names methods that exist.
 func TestMethodsOfKinds(t *testing.T) {
-	types := map[string]any{"Cluster": new(dist.Cluster), "Node": new(dist.Node), "Link": new(dist.Link), "Disk": new(dist.Disk), "Trigger": new(dist.Trigger)}
+	types := map[string]any{"Cluster": new(dist.Cluster), "Node": new(dist.Node), "Link": new(dist.Link), "Disk": new(dist.Disk), "Trigger": new(dist.Trigger), "Clock": new(dist.Clock)}
 	for _, k := range fault.Kinds {
 		for _, method := range k.Methods {
 			receiver, name, _ := strings.Cut(method, ".")

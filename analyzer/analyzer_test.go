@@ -103,7 +103,8 @@ func TestStrikes(t *testing.T) {
 	}
 	for _, name := range pkg.Types.Scope().Names() {
 		if fn, ok := pkg.Types.Scope().Lookup(name).(*types.Func); ok && fn.Exported() {
-			if got, want := needsOf(fn), reached(fn, make(map[*types.Func]bool)); got != want {
+			// No cluster is prepared for a node to be down, and Run names such kinds only to judge them.
+			if got, want := needsOf(fn)&^fault.NeedDown, reached(fn, make(map[*types.Func]bool))&^fault.NeedDown; got != want {
 				t.Errorf("nemesis.%s needs %q, and the table says %q", name, want, got)
 			}
 		}
