@@ -1,0 +1,120 @@
+package faultplan
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// A Target stands for some nodes. It is resolved when its step is triggered:
+//
+//	node-2          that node
+//	all             all nodes
+//	leader          the holder of a role that the test has defined
+//	former leader   the holder before that one; the same if there was none
+//	leader+1        the node after it in its group, in a circle
+//	not leader      all other nodes
+//
+// The last two also take a node's name, or a former holder.
+type Target string
+
+// All is the Target of all nodes.
+const All Target = "all"
+
+// A reference is a parsed Target.
+type reference struct {
+	not, former bool
+	name        string
+	offset      int
+}
+
+var targetSyntax = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(not )?(former )?([^\s+]+)(?:\+([1-9]\d{0,3}))?$`)
+})
+
+func (t Target) parse() (reference, error) {
+	m := targetSyntax().FindStringSubmatch(string(t))
+	if m == nil || m[3] == string(All) && t != All {
+		return reference{}, fmt.Errorf(`%q is not a target: write a node's name, "all", or a role, as in "leader", "former leader", "leader+1" and "not leader"`, t)
+	}
+	offset, _ := strconv.Atoi(m[4])
+	return reference{m[1] != "", m[2] != "", m[3], offset}, nil
+}
+
+func join(targets []Target) string {
+	texts := make([]string, len(targets))
+	for i, t := range targets {
+		texts[i] = string(t)
+	}
+	return strings.Join(texts, ", ")
+}
+
+// A Cluster is what steps can refer to.
+type Cluster struct {
+	Nodes []string
+	Roles []string
+}
+
+// CheckRole refuses a name that would make targets ambiguous.
+func (c Cluster) CheckRole(name string) error {
+	if r, err := Target(name).parse(); err != nil || r.name != name || Target(name) == All {
+		return fmt.Errorf(`a role cannot be called %q: use one word, such as "leader"`, name)
+	}
+	if slices.Contains(c.Nodes, name) || slices.Contains(c.Roles, name) {
+		return fmt.Errorf("there is a node or role %q already: choose another name", name)
+	}
+	return nil
+}
+
+// Fits returns an error if a valid step names a node or role that the cluster lacks.
+func (c Cluster) Fits(s Step) error {
+	for _, t := range slices.Concat(s.Nodes, s.Peers) {
+		r, _ := t.parse()
+		if t != All && !slices.Contains(c.Roles, r.name) && (r.former || !slices.Contains(c.Nodes, r.name)) {
+			return fmt.Errorf("the test has no node or role %q: it has %s", t, strings.Join(slices.Concat(c.Nodes, c.Roles), ", "))
+		}
+	}
+	for _, role := range []string{s.On.New, s.Until.New} {
+		if role != "" && !slices.Contains(c.Roles, role) {
+			return fmt.Errorf("the test has no role %q: pass explore.Role to Faults", role)
+		}
+	}
+	return nil
+}
+
+// Resolve returns the nodes that some targets stand for, in the cluster's order. The targets must
+// fit. holder returns "" if a role has none, and such a target stands for no node.
+func (c Cluster) Resolve(targets []Target, holder func(role string, former bool) string) []string {
+	chosen := make(map[string]bool)
+	for _, t := range targets {
+		if t == All {
+			return slices.Clone(c.Nodes)
+		}
+		r, _ := t.parse()
+		node := r.name
+		if slices.Contains(c.Roles, r.name) {
+			node = holder(r.name, r.former)
+		}
+		group := c.group(node)
+		i := slices.Index(group, node)
+		if i < 0 {
+			continue
+		}
+		node = group[(i+r.offset)%len(group)]
+		for _, n := range c.Nodes {
+			chosen[n] = chosen[n] || (n == node) != r.not
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n string) bool { return !chosen[n] })
+}
+
+// group returns the nodes whose names differ from node's only in their number.
+func (c Cluster) group(node string) []string {
+	const digits = "0123456789"
+	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n string) bool {
+		return strings.TrimRight(n, digits) != strings.TrimRight(node, digits)
+	})
+}
