@@ -37,7 +37,7 @@ var layers = []struct{ name, packages string }{
 		internal/clock internal/clock/realtime internal/clock/vdso
 		internal/launcher internal/lineage internal/nodefiles internal/spelling internal/stack internal/stamp internal/testflag internal/unattended internal/untracked
 		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/procfs runtime/procstat`},
-	{"faults", "internal/oplog internal/fault internal/nodeset internal/plural internal/private"},
+	{"faults", "internal/oplog internal/fault internal/faultplan internal/nodeset internal/plural internal/private"},
 }
 
 // notLibrary are the trees of commands and test suites, which may import anything.
