@@ -31,7 +31,7 @@ var layers = []struct{ name, packages string }{
 	{"engines", "runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
 		runtime/network runtime/network/backend runtime/network/links runtime/network/namespaces`},
-	{"services", `config internal/teardown runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
+	{"services", `config internal/teardown internal/trial runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/cause internal/damage internal/goflags internal/mux internal/nettrace internal/sockets
 		internal/clock internal/clock/realtime internal/clock/vdso

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -48,7 +49,7 @@ func Require(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
 	r, err := required(opts)
 	if err != nil {
-		t.Fatalf("dist.Require: %v", err)
+		t.Fatalf("dist.Require: %v", trial.Mark(err, trial.Unusable, ""))
 	}
 	h := runtime.Require(t, r)
 	faults := private.Wrap(private.Get(h.Lease).Logging(fault.Log{T: h.T(), Logf: h.Logf, Fail: h.Fail}))

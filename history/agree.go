@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/eventually"
 	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/internal/unattended"
 )
 
@@ -26,7 +27,7 @@ import (
 func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dist.Node, look func(context.Context, *dist.Node) (At, State, error)) {
 	t.Helper()
 	if !slices.ContainsFunc(nodes, func(n *dist.Node) bool { return n != nodes[0] }) {
-		t.Errorf("history: Agree: not checked: there is nothing to check with %s: pass at least two different nodes", plural.Of(min(len(nodes), 1), "node"))
+		failf(t, mistake, "history: Agree: not checked: there is nothing to check with %s: pass at least two different nodes", plural.Of(min(len(nodes), 1), "node"))
 		return
 	}
 	began := time.Now()
@@ -50,10 +51,10 @@ func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dis
 			return
 		// A node may have gone on between its two answers, so one look proves nothing.
 		case verdict == check.Invalid && (slices.Equal(s.replicas, suspect) || ctx.Err() != nil):
-			t.Errorf("history: nodes that are equally far differ:%s", &s)
+			failf(t, trial.Finding{Kind: trial.Violation, Signature: "convergence: replicas differ"}, "history: nodes that are equally far differ:%s", &s)
 			return
 		case ctx.Err() != nil:
-			t.Errorf("history: %s within %v:%s", reason, context.Cause(ctx), &s)
+			failf(t, trial.Finding{Kind: trial.Timeout, Signature: "convergence: timeout"}, "history: %s within %v:%s", reason, context.Cause(ctx), &s)
 			return
 		}
 		suspect = nil

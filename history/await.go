@@ -2,13 +2,13 @@ package history
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/distkit/dist/internal/eventually"
 	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/trial"
 )
 
 // Await returns a function that waits until the clients have n more answers, or until its context
@@ -26,10 +26,10 @@ func (h *History[In, Out]) Await(n int) func(context.Context) error {
 		var err error
 		switch {
 		case n < 1:
-			err = errors.New("nothing to wait for: pass Await a positive number")
+			err = mistake.Text("nothing to wait for: pass Await a positive number")
 		case caller == h.owner && h.idle() && ctx.Err() == nil:
 			// A schedule in the background, by contrast, may begin before the clients and outlast them.
-			err = errors.New("no client is running: call Await after Clients, and before Stop and the checks")
+			err = mistake.Text("no client is running: call Await after Clients, and before Stop and the checks")
 		default:
 			err = h.await(ctx, n)
 		}
@@ -85,7 +85,7 @@ func (h *History[In, Out]) await(ctx context.Context, n int) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-eventually.BeforeTimeout(h.t):
-			return errors.New("-timeout is about to end the test binary")
+			return trial.Finding{Kind: trial.Timeout}.Text("-timeout is about to end the test binary")
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 func Kept[In, Out comparable](h *History[In, Out], there func(In) bool) {
 	h.t.Helper()
 	if h.running() {
-		h.t.Errorf("history: Kept: clients still write: call Stop before you read what is there")
+		failf(h.t, mistake, "history: Kept: clients still write: call Stop before you read what is there")
 		return
 	}
 	began, all := time.Now(), h.snapshot()

@@ -9,6 +9,7 @@ import (
 	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime"
 )
 
@@ -25,7 +26,7 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 	}
 	h.mu.Unlock()
 	if r.Verdict == check.Unknown {
-		h.t.Errorf("history: %s: not checked: %s\n%v%s", checker, r.Reason, h.snapshot().Counts(), h.lastErrors())
+		failf(h.t, trial.Finding{Kind: trial.Unknown, Signature: checker + ": not checked"}, "history: %s: not checked: %s\n%v%s", checker, r.Reason, h.snapshot().Counts(), h.lastErrors())
 	}
 	for _, w := range r.Witnesses {
 		text, shown := explain(w)
@@ -36,12 +37,21 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 		for _, o := range shown {
 			runtime.Operation(h.t.Name(), o.Client, h.began.Add(o.Call), o.Return-o.Call, fmt.Sprintf("%+v", o.In), fmt.Sprintf("%+v", o.Out))
 		}
-		h.t.Errorf("history: %s%s", label(w.Key), text)
+		failf(h.t, trial.Finding{Kind: trial.Violation, Signature: checker + ": " + anomalies[checker]}, "history: %s%s", label(w.Key), text)
 	}
 	if r.More > 0 {
 		h.t.Errorf("history: and at least %s", plural.Of(r.More, "more key"))
 	}
 	return r.Verdict != check.Valid
+}
+
+// mistake is the meaning of a failure that is the test's own.
+var mistake = trial.Finding{Kind: trial.Unusable}
+
+// failf is t.Errorf that tells a trial of explore.Run what the failure means.
+func failf(t testing.TB, f trial.Finding, format string, args ...any) {
+	t.Helper()
+	t.Errorf("%v", f.Text(fmt.Sprintf(format, args...)))
 }
 
 // note logs what has passed, in the form of dist's other routine lines.

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/testinfo"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/network"
@@ -33,6 +34,11 @@ const reportTime = time.Second
 // toTheEnd returns a context for what has to be finished even if ctx ends. A recovery may take as
 // long as the configuration allows, so only -timeout ends it.
 func toTheEnd(ctx context.Context, t testing.TB) (context.Context, context.CancelFunc) {
+	if tr := trial.Named(t.Name()); tr != nil {
+		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+		stop := context.AfterFunc(tr.Aborted, cancel)
+		return ctx, func() { stop(); cancel() }
+	}
 	if deadline, ok := testinfo.Deadline(t); ok {
 		return context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(-reportTime))
 	}
@@ -188,7 +194,7 @@ func (o *Options) check(faults []Fault) error {
 func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 	t.Helper()
 	if err := o.check(faults); err != nil {
-		t.Errorf("nemesis.Run: %v", err)
+		t.Errorf("nemesis.Run: %v", trial.Mark(err, trial.Unusable, ""))
 		return fmt.Errorf("nemesis.Run: %w", err)
 	}
 	if err := manager.InBubble("make faults by a schedule"); err != nil {
@@ -197,7 +203,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 	}
 	seed, run, err := seedFor(t, o.Seed)
 	if err != nil {
-		t.Errorf("nemesis.Run: %v", err)
+		t.Errorf("nemesis.Run: %v", trial.Mark(err, trial.Unusable, ""))
 		return fmt.Errorf("nemesis.Run: %w", err)
 	}
 	ctx := o.Context
@@ -226,7 +232,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 		capture.Notef(t, "nemesis: %s=%d", EnvSeed, seed)
 	}
 	if err := s.preflight(context.WithoutCancel(ctx)); err != nil {
-		return s.fail(fmt.Errorf("nemesis: before the first round: %w", err))
+		return s.fail(fmt.Errorf("nemesis: before the first round: %w", trial.Mark(err, trial.Unusable, "")))
 	}
 	return s.judge(ctx, s.rounds(ctx))
 }
@@ -235,7 +241,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 // test's log.
 func (s *schedule) tellIfHung() (stop func()) {
 	deadline, ok := testinfo.Deadline(s.t)
-	if !ok {
+	if !ok || trial.Named(s.t.Name()) != nil { // whose log is not lost
 		return func() {}
 	}
 	alarm := time.AfterFunc(time.Until(deadline)-reportTime/2, func() { fmt.Fprintf(os.Stderr, "%s: %s\n", s.t.Name(), s.story()) })
@@ -471,5 +477,8 @@ func seedFor(t testing.TB, chosen uint64) (seed, run uint64, err error) {
 	}
 	// Subtests may run at the same time, in any order. The checksum of none is 0.
 	_, sub, _ := strings.Cut(test, "/")
+	if trial.Named(test) != nil { // its replay has another name
+		sub = ""
+	}
 	return seed, uint64(crc32.ChecksumIEEE([]byte(sub)) + runs.of[test]), nil
 }

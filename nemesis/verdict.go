@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -63,7 +64,9 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 	case s.site.dropsResult(): // otherwise the error is the test's to judge: some end a schedule by one
 		s.fail(err)
 	}
-	if unreached := errors.Join(s.unreached(), s.outOfReach(), s.undamaged(), s.wasted()); unreached != nil {
+	if unreached := errors.Join(s.unreached(), s.outOfReach(), s.undamaged(), s.wasted()); unreached != nil && trial.Named(s.t.Name()) != nil {
+		s.t.Log(unreached) // a search counts what has never hit
+	} else if unreached != nil {
 		return errors.Join(err, s.fail(unreached))
 	}
 	return err
@@ -75,7 +78,7 @@ func (s *schedule) fail(err error) error {
 	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && s.t.Failed() { // the fault has printed all of it
 		text = strings.Replace(text, d.Error(), d.Line(""), 1)
 	}
-	s.t.Errorf("%s", text)
+	s.t.Errorf("%v", trial.Classify(trial.Assertion, err).Text(text))
 	return err
 }
 

@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/call"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -35,14 +37,14 @@ type Held struct {
 // holders has the *Held of each test that has a cluster, by the test's name.
 var holders sync.Map
 
-// holder finds the lease of a test, or of a test it is a part of.
+// holder finds the lease of a test, or of a test it is a part of. A trial shares none.
 func holder(test string) *Held {
 	for {
 		if h, ok := holders.Load(test); ok {
 			return h.(*Held)
 		}
 		i := strings.LastIndexByte(test, '/')
-		if i < 0 {
+		if i < 0 || trial.Named(test) != nil {
 			return nil
 		}
 		test = test[:i]
@@ -76,18 +78,28 @@ func (h *Held) NoPort(method, port string, n *manager.Node) {
 // may be called from a goroutine that outlives the test.
 func (h *Held) Errorf(format string, args ...any) {
 	h.t.Helper()
+	h.fail(trial.Classify(trial.Unusable, args...), fmt.Sprintf(format, args...))
+}
+
+func (h *Held) fail(f trial.Finding, text string) {
+	h.t.Helper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.over {
-		theSession.Recording().Print(h.Test(), fmt.Sprintf(format, args...))
-		h.t.Errorf(format, args...)
+		theSession.Recording(h.Test()).Print(h.Test(), text)
+		h.t.Errorf("%v", f.Text(text))
 	}
 }
 
 // Fail is Errorf with an error, of which a diagnosis says itself who tells it.
 func (h *Held) Fail(err error) {
 	h.t.Helper()
-	h.Errorf("dist: %s", strings.TrimPrefix(err.Error(), "dist: "))
+	text := "dist: " + strings.TrimPrefix(err.Error(), "dist: ")
+	if h.request.Trial != nil && errors.Is(err, fault.ErrMissed) {
+		h.Logf("%s", text)
+		return
+	}
+	h.fail(trial.Classify(trial.Unusable, err), text)
 }
 
 // Logf writes to the test's log, with the same care.
@@ -96,7 +108,7 @@ func (h *Held) Logf(format string, args ...any) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.over {
-		theSession.Recording().Print(h.Test(), fmt.Sprintf(format, args...))
+		theSession.Recording(h.Test()).Print(h.Test(), fmt.Sprintf(format, args...))
 		h.t.Logf(format, args...)
 	}
 }
@@ -140,7 +152,11 @@ func (h *Held) say(node string, w cluster.Words) error {
 	if h.over {
 		return errors.New("the test has ended")
 	}
-	theSession.Recording().Print(h.Test(), text)
+	theSession.Recording(h.Test()).Print(h.Test(), text)
+	if w.Fails && h.request.Trial != nil {
+		h.t.Error(trial.Said(w.Text).Text(text))
+		return nil
+	}
 	fmt.Fprintln(h.t.Output(), text) // Log would name a line of ours
 	if w.Fails {
 		h.t.Fail()

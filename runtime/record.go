@@ -4,10 +4,10 @@ import "time"
 
 // Schedule notes what determines a schedule of faults, and what it was.
 func Schedule(test string, seed uint64, text string) {
-	theSession.Recording().Schedule(test, seed, text)
+	theSession.Recording(test).Schedule(test, seed, text)
 }
 
 // Operation notes an operation of a client that no single copy of the data could have answered so.
 func Operation(test string, client int, began time.Time, took time.Duration, in, out string) {
-	theSession.Recording().Operation(test, client, began, took, in, out)
+	theSession.Recording(test).Operation(test, client, began, took, in, out)
 }

@@ -13,6 +13,7 @@ import (
 func (h *Held) release() {
 	t := h.t
 	t.Helper()
+	defer h.request.Trial.Pause()()
 	if !h.parallel && testinfo.IsParallel(t) {
 		t.Error(h.request.LateParallel().Error())
 	}
@@ -36,7 +37,7 @@ func (h *Held) release() {
 		case m.Fails && testinfo.IsForeign(t):
 			defer t.Errorf("%s", m.Text) // last: it may end the goroutine
 		case m.Fails:
-			t.Errorf("%s", m.Text)
+			t.Errorf("%v", m.Cause)
 		default:
 			t.Logf("%s", m.Text)
 		}
@@ -49,9 +50,9 @@ func (h *Held) release() {
 	} else if t.Skipped() {
 		outcome = events.Skipped
 	}
-	if kept := theSession.Finish(h.tenant, outcome, failed && !t.Failed()); kept && (failed || !isQuiet(t)) {
-		attribute(t, attrArtifacts, theSession.Recording().Dir())
-		t.Log(theSession.Recording().Note())
+	if kept := theSession.Finish(h.tenant, outcome, failed && !t.Failed()); kept && (failed || !isQuiet(t)) && h.request.Trial == nil {
+		attribute(t, attrArtifacts, theSession.Recording(h.Test()).Dir())
+		t.Log(theSession.Recording(h.Test()).Note())
 	}
 	h.mu.Lock()
 	h.over = true

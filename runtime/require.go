@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/testinfo"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/engine/process"
@@ -50,6 +51,9 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 		return h
 	}
 
+	// The wait for a cluster has limits of its own.
+	defer r.Trial.Pause()()
+
 	// Merge the plan, the options and the configuration.
 	need, err := s.Resolve(t.Context(), r)
 	for _, w := range need.Warnings {
@@ -85,7 +89,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	})
 	context.AfterFunc(t.Context(), h.Mark) // the context ends with the test function
 	deadline, ok := testinfo.Deadline(t)
-	if ok && !h.Debugged() {
+	if ok && !h.Debugged() && r.Trial == nil { // a trial that hangs fails, and is released
 		h.alarm = s.Watch(leased, deadline, h.isOver, h.logHang)
 	}
 
@@ -108,16 +112,16 @@ func refuse(t testing.TB, err error) *Held {
 	if skip {
 		t.Skip(text)
 	}
-	attribute(t, attrArtifacts, theSession.Recording().Dir())
-	t.Fatal(text)
+	attribute(t, attrArtifacts, theSession.Recording(t.Name()).Dir())
+	t.Fatal(trial.Refusal(err).Text(text))
 	return nil
 }
 
 // announce tells what a test waits for, now: without -v a test's log is shown
 // only when it has ended, and failed.
 func announce(t testing.TB, reason string) {
-	fmt.Fprintf(t.Output(), "dist: waiting: %s\n", reason) // Logf would name a line of ours
-	if !testing.Verbose() {
+	fmt.Fprintf(t.Output(), "dist: waiting: %s\n", reason)  // Logf would name a line of ours
+	if !testing.Verbose() && trial.Named(t.Name()) == nil { // trials wait for each other all the time
 		fmt.Fprintf(os.Stderr, "dist: %s waits: %s\n", t.Name(), reason)
 	}
 }
@@ -130,7 +134,7 @@ func logLease(t testing.TB, l *manager.Lease, advice string) {
 	}
 	text := fmt.Sprintf("dist: cluster %s: %s in %v (%s)", l.ID, describeNodes(l), l.Wait.Round(10*time.Microsecond), l.Decision.Reason)
 	t.Log(text)
-	theSession.Recording().Print(l.Test(), text)
+	theSession.Recording(l.Test()).Print(l.Test(), text)
 	if advice != "" {
 		t.Log(advice)
 	}
@@ -160,8 +164,12 @@ func describeNodes(l *manager.Lease) string {
 // deadlineMargin is what is kept of a test's time for telling why it failed.
 const deadlineMargin = time.Second
 
-// beforeDeadline returns a context that ends margin before -timeout ends the test.
+// beforeDeadline returns a context that ends margin before -timeout ends the test, or when the
+// trial is aborted.
 func beforeDeadline(ctx context.Context, t testing.TB, margin time.Duration) (context.Context, context.CancelFunc) {
+	if tr := trial.Named(t.Name()); tr != nil {
+		return tr.Aborted, func() {}
+	}
 	if d, ok := testinfo.Deadline(t); ok {
 		return context.WithDeadline(ctx, d.Add(-margin))
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/historyfile"
 	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/internal/unattended"
 	"github.com/distkit/dist/internal/verdict"
 )
@@ -228,7 +229,7 @@ type catcher struct {
 }
 
 func (c *catcher) Errorf(format string, args ...any) {
-	c.err = errors.New("convergence: " + strings.TrimPrefix(fmt.Sprintf(format, args...), "history: "))
+	c.err = trial.Classify(trial.Assertion, args...).Text("convergence: " + strings.TrimPrefix(fmt.Sprintf(format, args...), "history: "))
 }
 
 // readFinally runs the final read for as long as it makes progress.
@@ -291,7 +292,7 @@ func unansweredSwaps(l *oplog.Log) error {
 	if min(swaps, puts) < 20 {
 		return nil
 	}
-	return fmt.Errorf("not checked: all %d calls of CompareAndSwap have returned an error: repair or remove that method: %s", swaps, failure)
+	return trial.Mark(fmt.Errorf("not checked: all %d calls of CompareAndSwap have returned an error: repair or remove that method: %s", swaps, failure), trial.Unusable, "")
 }
 
 // conclude checks the history, and reports that together with the problems of the recovery.
@@ -340,7 +341,25 @@ func (w *Workload) conclude(problems []error) {
 	if c.Verdict != check.Invalid { // an explanation names the workload itself
 		parts[0] = w.log.Workload + ": " + parts[0]
 	}
-	w.t.Errorf("workload: %s", fit(parts, maxLines))
+	w.t.Errorf("workload: %v", meaning(w.log.Workload, c, problems).Text(fit(parts, maxLines)))
+}
+
+// meaning says what a failed Check means to a trial of explore.Run.
+func meaning(workload string, c check.Conclusion, problems []error) trial.Finding {
+	if c.Verdict == check.Invalid {
+		return trial.Finding{Kind: trial.Violation, Signature: workload + ": " + c.Anomalies[0].Name}
+	}
+	worst := trial.Finding{Kind: trial.Unknown, Signature: workload + ": not checked"}
+	for _, err := range problems {
+		f := trial.Classify(trial.Unknown, err)
+		if f.Kind != trial.Violation && errors.As(err, new(unavailable)) {
+			f = trial.Finding{Kind: trial.Timeout, Signature: "liveness"}
+		}
+		if f.Kind.Outranks(worst.Kind) {
+			worst = f
+		}
+	}
+	return worst
 }
 
 // saved saves the history, and returns a line that says how to check it again.

@@ -228,6 +228,7 @@ func (c *client) end(op *oplog.Op, store func(*oplog.Op, *oplog.Symbols), err er
 		c.id = w.nextID
 		w.nextID++
 	}
+	w.trial.Operation(op.Outcome == oplog.OK)
 	w.log.Ops = append(w.log.Ops, *op)
 	w.steps += len(op.Steps)
 	w.gen.done(&w.log, &w.log.Ops[len(w.log.Ops)-1])

@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/testinfo"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/internal/verdict"
 	"github.com/distkit/dist/runtime/network"
 )
@@ -31,6 +32,7 @@ import (
 type Workload struct {
 	options
 	t      testing.TB
+	trial  *trial.Trial // nil in an ordinary test
 	nodes  []*dist.Node
 	faults *fault.Injector
 	dial   func(*dist.Node) (any, error)
@@ -123,7 +125,7 @@ func newPrefix() string { return fmt.Sprintf("w%08x-", rand.Uint32()) }
 // start returns a running workload, or one that does nothing if it has failed the test.
 func start[C any](t testing.TB, c *dist.Cluster, name, model string, dial func(*dist.Node) (C, error), opts []Option, gen func(*options) generator) *Workload {
 	t.Helper()
-	w := &Workload{t: t, ctx: t.Context(), began: time.Now(), stop: func() {}, log: oplog.Log{Workload: name, Model: model, Initial: oplog.Nil}}
+	w := &Workload{t: t, trial: trial.Named(t.Name()), ctx: t.Context(), began: time.Now(), stop: func() {}, log: oplog.Log{Workload: name, Model: model, Initial: oplog.Nil}}
 	w.options = options{timeout: time.Second, liveness: 30 * time.Second}
 	for _, opt := range opts {
 		if w.require(opt != nil, "an option is nil"); opt != nil {
@@ -208,7 +210,7 @@ func (w *Workload) Await(n int) func(context.Context) error {
 		defer cancel(nil)
 		ended := errors.New("the clients have ended with the test function")
 		defer context.AfterFunc(w.ctx, func() { cancel(ended) })()
-		late := errors.New("-timeout is about to end the test binary")
+		late := trial.Finding{Kind: trial.Timeout}.Text("-timeout is about to end the test binary")
 		go func(timeout <-chan time.Time) {
 			select {
 			case <-timeout:
@@ -243,7 +245,7 @@ func (w *Workload) Await(n int) func(context.Context) error {
 		}
 		err = fmt.Errorf("workload: %s: clients have had %d of %d answers: %w%s", w.log.Workload, w.answers-before, n, err, w.lastErrors())
 		if fails && !w.over {
-			w.t.Errorf("%v", err)
+			w.t.Errorf("%v", trial.Mark(err, trial.Unusable, ""))
 		}
 		return err
 	}
@@ -326,9 +328,10 @@ func (w *Workload) report() bool {
 	return err != nil
 }
 
+// errorf fails the test for a mistake of its own, unless an error among args says otherwise.
 func (w *Workload) errorf(format string, args ...any) {
 	w.t.Helper()
-	w.t.Errorf("workload: %s: %s", w.log.Workload, fmt.Sprintf(format, args...))
+	w.t.Errorf("workload: %s: %v", w.log.Workload, trial.Classify(trial.Unusable, args...).Text(fmt.Sprintf(format, args...)))
 }
 
 func (w *Workload) encode() recording.History {

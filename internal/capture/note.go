@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/distkit/dist/internal/trial"
 )
 
 // notes holds the first line of each message of Notef. Further lines do not identify a message:
@@ -16,8 +18,10 @@ var notes sync.Map
 func Notef(t testing.TB, format string, args ...any) {
 	t.Helper()
 	text := fmt.Sprintf(format, args...)
-	first, _, _ := strings.Cut(text, "\n")
-	notes.Store(first, true)
+	if trial.Named(t.Name()) == nil { // the notes of a search would never end
+		first, _, _ := strings.Cut(text, "\n")
+		notes.Store(first, true)
+	}
 	t.Logf("%s", text)
 }
 

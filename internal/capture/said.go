@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/internal/untracked"
 	"github.com/distkit/dist/runtime/events"
 )
@@ -18,6 +19,9 @@ import (
 // Package testing does not tell; its field is only read, and where it is not there in a later Go
 // nobody knows. With -v the field is empty, and the listener has what was said.
 func Output(t testing.TB) []byte {
+	if tr := trial.Named(t.Name()); tr != nil {
+		return tr.Output()
+	}
 	tt, ok := t.(*testing.T)
 	if !ok {
 		return nil

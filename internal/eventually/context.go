@@ -9,14 +9,18 @@ import (
 
 	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/testinfo"
+	"github.com/distkit/dist/internal/trial"
 )
 
 // Context returns the context of a helper that waits up to limit. Unlike t.Context, it works during
 // cleanups, too. It expires sooner only if the limit cannot be reached: inside a try of Eventually
 // that has less time, or because of -timeout. Its cause then completes the words "not within".
+// In a trial of explore.Run, it also ends when that is aborted.
 func Context(t testing.TB, limit time.Duration) (context.Context, context.CancelFunc) {
-	cause := errors.New(limit.String())
-	if left, ok := timeLeft(t); ok && left <= limit {
+	cause, parent := errors.New(limit.String()), context.WithoutCancel(t.Context())
+	if tr := trial.Named(t.Name()); tr != nil {
+		parent = tr.Aborted
+	} else if left, ok := timeLeft(t); ok && left <= limit {
 		limit = usable(left)
 		cause = fmt.Errorf("%v (-timeout does not leave %v)", limit.Round(time.Millisecond), cause)
 	}
@@ -24,7 +28,7 @@ func Context(t testing.TB, limit time.Duration) (context.Context, context.Cancel
 		limit = max(realtime.Until(d), 0)
 		cause = fmt.Errorf("%v (the rest of an enclosing limit)", limit.Round(time.Millisecond))
 	}
-	return context.WithTimeoutCause(context.WithoutCancel(t.Context()), realtime.Local(limit), cause)
+	return context.WithTimeoutCause(parent, realtime.Local(limit), cause)
 }
 
 // BeforeTimeout returns a channel that fires when a wait that begins now has to give up, so that

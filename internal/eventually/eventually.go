@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/trial"
 )
 
 // Pauses between two tries of Eventually.
@@ -23,9 +24,9 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	t.Helper()
 	ctx, cancel := Context(t, limit)
 	defer cancel()
-	last := ""
+	last, late := "", trial.Finding{Kind: trial.Timeout}
 	for pause := firstPause; ; pause = min(2*pause, mostPause) {
-		try := &trial{TB: t, ctx: ctx, over: make(chan struct{})}
+		try := &attempt{TB: t, ctx: ctx, over: make(chan struct{})}
 		go try.run(f)
 		select {
 		case <-try.over:
@@ -33,7 +34,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 			select {
 			case <-try.over:
 			case <-time.After(realtime.Local(mostPause)): // it may be about to notice
-				t.Fatalf("not within %v: the last try has not returned%s", context.Cause(ctx), before(last))
+				t.Fatalf("%v", late.Text(fmt.Sprintf("not within %v: the last try has not returned%s", context.Cause(ctx), before(last))))
 			}
 		}
 		if try.panicked != nil {
@@ -52,7 +53,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 		select {
 		case <-time.After(realtime.Local(pause)):
 		case <-ctx.Done():
-			t.Fatalf("not within %v:\n%s", context.Cause(ctx), last)
+			t.Fatalf("%v", late.Text(fmt.Sprintf("not within %v:\n%s", context.Cause(ctx), last)))
 		}
 	}
 }
@@ -64,9 +65,9 @@ func before(last string) string {
 	return "; the one before:\n" + last
 }
 
-// A trial is the testing.TB of one try. It keeps what is said until it is known whether that
+// An attempt is the testing.TB of one try. It keeps what is said until it is known whether that
 // matters.
-type trial struct {
+type attempt struct {
 	testing.TB
 	ctx      context.Context
 	over     chan struct{} // closed when the try has returned
@@ -77,7 +78,7 @@ type trial struct {
 	failed bool
 }
 
-func (t *trial) run(f func(testing.TB)) {
+func (t *attempt) run(f func(testing.TB)) {
 	defer close(t.over)
 	returned := false
 	defer func() {
@@ -91,49 +92,49 @@ func (t *trial) run(f func(testing.TB)) {
 	returned = true
 }
 
-func (t *trial) said() string {
+func (t *attempt) said() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return strings.TrimSpace(t.text.String())
 }
 
-func (t *trial) say(text string, fails bool) {
+func (t *attempt) say(text string, fails bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.text.WriteString(strings.TrimSuffix(text, "\n") + "\n")
 	t.failed = t.failed || fails
 }
 
-func (t *trial) Context() context.Context { return t.ctx }
+func (t *attempt) Context() context.Context { return t.ctx }
 
-func (t *trial) Fail() {
+func (t *attempt) Fail() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.failed = true
 }
 
-func (t *trial) Failed() bool {
+func (t *attempt) Failed() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.failed
 }
 
-func (t *trial) FailNow() {
+func (t *attempt) FailNow() {
 	t.Fail()
 	goruntime.Goexit()
 }
 
-func (t *trial) Log(args ...any)                   { t.say(fmt.Sprintln(args...), false) }
-func (t *trial) Logf(format string, args ...any)   { t.say(fmt.Sprintf(format, args...), false) }
-func (t *trial) Error(args ...any)                 { t.say(fmt.Sprintln(args...), true) }
-func (t *trial) Errorf(format string, args ...any) { t.say(fmt.Sprintf(format, args...), true) }
+func (t *attempt) Log(args ...any)                   { t.say(fmt.Sprintln(args...), false) }
+func (t *attempt) Logf(format string, args ...any)   { t.say(fmt.Sprintf(format, args...), false) }
+func (t *attempt) Error(args ...any)                 { t.say(fmt.Sprintln(args...), true) }
+func (t *attempt) Errorf(format string, args ...any) { t.say(fmt.Sprintf(format, args...), true) }
 
-func (t *trial) Fatal(args ...any) {
+func (t *attempt) Fatal(args ...any) {
 	t.say(fmt.Sprintln(args...), true)
 	goruntime.Goexit()
 }
 
-func (t *trial) Fatalf(format string, args ...any) {
+func (t *attempt) Fatalf(format string, args ...any) {
 	t.say(fmt.Sprintf(format, args...), true)
 	goruntime.Goexit()
 }

@@ -47,6 +47,13 @@ var ErrIneffective = errors.New("the fault was ineffective")
 // Ineffective marks an error as ErrIneffective, and keeps its text.
 func Ineffective(err error) error { return marked{err, ErrIneffective} }
 
+// ErrMissed marks those errors of ErrIneffective that chance may explain: a fault has selected no file, or
+// its trigger has never fired. They do not fail a trial of explore.Run, which counts the hits.
+var ErrMissed = errors.New("the fault has missed")
+
+// Missed marks an error as ErrMissed and as ErrIneffective, and keeps its text.
+func Missed(err error) error { return marked{Ineffective(err), ErrMissed} }
+
 type marked struct {
 	error
 	mark error

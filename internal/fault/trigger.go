@@ -156,7 +156,7 @@ func (in *Injector) conclude(r *record) {
 			in.failures = append(in.failures, Ineffective(f.Err))
 		}
 	case r.required:
-		in.failures = append(in.failures, Ineffective(fmt.Errorf("%s, and that never happened: wait for it with Node.Wait, correct the selection, or, at the end of a sweep, disarm it with Disk.Heal; %w", r.Text, missed)))
+		in.failures = append(in.failures, Missed(fmt.Errorf("%s, and that never happened: wait for it with Node.Wait, correct the selection, or, at the end of a sweep, disarm it with Disk.Heal; %w", r.Text, missed)))
 	default:
 		in.untold = append(in.untold, fmt.Sprintf("%s, and was disarmed first; %v", r.Text, missed))
 	}

@@ -31,7 +31,7 @@ func (p processes) damage(ctx context.Context, c fault.Change) (fault.Result, er
 		plan, err = choose(dir.Files, amount, args.Offset, c.Op.Seed)
 	}
 	if errors.Is(err, damage.ErrNoFile) {
-		err = fault.Ineffective(err)
+		err = fault.Missed(err)
 	}
 	if err == nil { // first: the owner of the cluster has to know, even if this process is killed
 		_, err = p.Act(ctx, node, cluster.MarkDamaged)

@@ -128,7 +128,7 @@ func (d *disks) checkPattern(pattern string) error {
 		}
 		found = append(found, name+" had "+cmp.Or(strings.Join(names, ", "), "no files"))
 	}
-	return fault.Ineffective(fmt.Errorf("Files(%q) matched no file at any time of the test, so its disk fault tested nothing: correct the pattern (one with a slash starts at the node's directory), or run until the file exists; %s", pattern, strings.Join(found, "; ")))
+	return fault.Missed(fmt.Errorf("Files(%q) matched no file at any time of the test, so its disk fault tested nothing: correct the pattern (one with a slash starts at the node's directory), or run until the file exists; %s", pattern, strings.Join(found, "; ")))
 }
 
 func (d *disks) Close() error {

@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -40,7 +41,7 @@ func LeaseOf(test string) *Lease {
 			return l.(*Lease)
 		}
 		i := strings.LastIndexByte(test, '/')
-		if i < 0 {
+		if i < 0 || trial.Named(test) != nil {
 			return nil
 		}
 		test = test[:i]

@@ -3,15 +3,26 @@ package session
 import (
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/artifacts"
 )
+
+// Recording returns the recording of a test: the session's, or a trial's own. It is nil if nothing is recorded.
+func (s *Session) Recording(test string) *recording.Recording {
+	if trial.Named(test) == nil {
+		return s.recording
+	}
+	r, _ := s.trials.recordings.Load(test)
+	own, _ := r.(*recording.Recording)
+	return own
+}
 
 // recordingOf returns the recording, or nil if the test's configuration keeps nothing.
 func (s *Session) recordingOf(h *tenant.Tenant) *recording.Recording {
 	if h.Config.Artifacts.Keep == "never" {
 		return nil
 	}
-	return s.recording
+	return s.Recording(h.Test())
 }
 
 // keep writes a file for people to read, if the configuration lets it, and

@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -23,13 +24,20 @@ func (s *Session) CheckBubble(test string) error {
 // Refuse records that a test gets no cluster. It returns the message for the test, and whether
 // the test is skipped rather than failed.
 func (s *Session) Refuse(test string, err error) (text string, skip bool) {
-	s.recording.Refused(test, err)
-	if u, ok := errors.AsType[*manager.Unavailable](err); ok && u.Skip() {
-		s.report.Skipped(test, u)
-		return s.told.text(test, true, err), true
+	s.Recording(test).Refused(test, err)
+	u, ok := errors.AsType[*manager.Unavailable](err)
+	skip = ok && u.Skip()
+	if skip {
+		s.reportOf(test).Skipped(test, u)
+	} else {
+		s.reportOf(test).Refused(test, err)
 	}
-	s.report.Refused(test, err)
-	text = s.told.text(test, false, err)
+	if trial.Named(test) != nil { // whose log may never be shown, so no other can refer to it
+		return err.Error(), skip
+	}
+	if text = s.told.text(test, skip, err); skip {
+		return text, true
+	}
 	if s.recording != nil && text == err.Error() { // those that refer to it need not say it again
 		text += "\n" + s.recording.Note()
 	}

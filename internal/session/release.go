@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -19,7 +20,7 @@ import (
 // functions are that still run on the test's nodes.
 func (s *Session) Failing(h *tenant.Tenant, output []byte) (running []string) {
 	words := capture.Parse(h.Test(), output, s.dir)
-	s.report.Fails(h.Test(), words)
+	s.reportOf(h.Test()).Fails(h.Test(), words)
 	if rec := s.recordingOf(h); rec != nil {
 		return rec.Failing(h, words)
 	}
@@ -30,6 +31,7 @@ func (s *Session) Failing(h *tenant.Tenant, output []byte) (running []string) {
 type Message struct {
 	Text  string
 	Fails bool
+	Cause error // of one that fails; it has that text
 }
 
 // Release ends a lease, and returns what the test has to log. failing says that Failing was
@@ -37,6 +39,7 @@ type Message struct {
 func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, failed func() bool) (log []Message) {
 	logf := func(format string, args ...any) { log = append(log, Message{Text: fmt.Sprintf(format, args...)}) }
 	s.inspector.Remove(h)
+	report, tr := s.reportOf(h.Test()), trial.Named(h.Test())
 	// Coverage is written when a node exits, and counts if that is before the
 	// tests end.
 	reuse := testing.CoverMode() == ""
@@ -50,6 +53,9 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 		}
 		return bad
 	})
+	if tr != nil {
+		s.releasedByTrial(tr, h)
+	}
 	if errs := uncollected.Load(); errs != nil {
 		for _, err := range *errs {
 			logf("dist: %v", err)
@@ -59,10 +65,12 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	for _, p := range foldProblems(r.Problems) {
 		if p.Fails && !reported {
 			reported = true
-			s.report.Fails(h.Test(), []events.Event{{Text: p.Diagnosis.Line(p.Node), Outcome: events.Failed}})
+			report.Fails(h.Test(), []events.Event{{Text: p.Diagnosis.Line(p.Node), Outcome: events.Failed}})
 		}
-		log = append(log, Message{fmt.Sprint(p.Diagnosis), p.Fails})
-		if p.Stacks != "" {
+		log = append(log, Message{fmt.Sprint(p.Diagnosis), p.Fails, p.Diagnosis})
+		if p.Stacks != "" && tr != nil { // whose log is among its artifacts
+			logf("dist: %s", p.Stacks)
+		} else if p.Stacks != "" {
 			what := cmp.Or(p.Node, "cluster")
 			logf("dist: %s did not stop:\n%s", what, s.keep(h.Test()+"."+what+".stacks.txt", keep, []byte(p.Stacks)))
 		}
@@ -72,17 +80,17 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	}
 	if idle := fault.Idle(private.Get(h.Lease).Applied()); idle != "" {
 		r.Notes = append(r.Notes, idle)
-		s.report.Idle(h.Test(), idle)
+		report.Idle(h.Test(), idle)
 	}
 	lost := append(s.cover.Notes(), r.Lost...)
 	for _, note := range append(r.Notes, lost...) {
 		logf("dist: %s", note)
 	}
-	s.report.Lost(h.Test(), lost)
+	report.Lost(h.Test(), lost)
 	for _, said := range r.Logs {
 		logf("%s's last log lines:\n%s", said.Node, prefixed(said.Node, said.Lines))
 	}
-	s.report.Released(h.Test())
+	report.Released(h.Test())
 	return log
 }
 

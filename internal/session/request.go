@@ -112,7 +112,10 @@ func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
 	if len(n.Debugged) > 0 {
 		n.config, n.merged.Timeout = patient(n.config), 0
 	}
-	return n, nil
+	if r.Trial != nil {
+		err = s.adaptToTrial(&n)
+	}
+	return n, err
 }
 
 // configured is the configuration for a test. s.mu is held.
@@ -134,7 +137,11 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	name := n.request.Path
 	began := time.Now()
 	s.inspector.ListenSoon(s.plans.Package())
-	s.report.Wants(name)
+	report, stalled := s.reportOf(name), watchStall()
+	if n.request.Trial != nil {
+		stalled = s.trials.stalled
+	}
+	report.Wants(name)
 	flags := program.OwnFlags
 	if n.merged.Programs() != nil {
 		flags = program.TestFlags
@@ -143,13 +150,16 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 		Test: name, Package: s.plans.Package(), Requirement: n.merged, Faults: n.faults, Disks: n.disks, Config: n.config, Short: testing.Short(), OwnTestMain: s.plans.OwnMain(),
 		Flags: flags(testing.CoverMode()), CoverDir: s.cover.Nodes, ProgramCoverDir: s.cover.Programs, Profiled: profile.Requested(),
 		Debug: cluster.Debug{Nodes: n.Debugged, Tell: tell},
-		Say:   say, Stalled: watchStall(),
+		Say:   say, Stalled: stalled,
 		Announce: func(reason string) {
-			s.report.Waits(name, reason)
-			s.recording.Print(name, "dist: waiting: "+reason)
+			report.Waits(name, reason)
+			s.Recording(name).Print(name, "dist: waiting: "+reason)
 			announce(reason)
 		},
 	})
+	if err == nil && n.request.Trial != nil {
+		s.trials.leases.Add(1)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.forecast.Asked(name)
@@ -162,7 +172,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	s.place(n.config.Artifacts.Dir)
 	s.recordingOf(h).Began(h)
 	s.recordingOf(h).OpenSoon()
-	s.report.Leased(lease)
+	report.Leased(lease)
 	return h, nil
 }
 

@@ -41,6 +41,7 @@ type Session struct {
 	cover     coverage.Dirs
 	artifacts artifacts.Store
 	recording *recording.Recording
+	trials    trials
 	told      told
 	inspector inspector.Inspector
 
@@ -58,9 +59,6 @@ func (s *Session) Load(p requirement.Plan) {
 	defer s.mu.Unlock()
 	s.plans.Add(p)
 }
-
-// Recording returns the session's recording; nil if nothing is recorded.
-func (s *Session) Recording() *recording.Recording { return s.recording }
 
 // Begin makes the manager, and starts the first cluster in the background if a
 // test is going to need one.

@@ -37,6 +37,7 @@ func stalled(stacks string) bool {
 		header, frames, _ := strings.Cut(goroutine, "\n")
 		test := strings.Contains(frames, "\ncreated by testing.(*T).Run ")
 		switch asks := strings.Contains(frames, "/internal/session.(*Session).Acquire("); {
+		case asks && strings.Contains(frames, "/dist/explore.(*T)."): // its test counts as running
 		case asks && !test:
 			return true
 		case asks: // the first is the caller; one that builds or starts waits for a WaitGroup, or under a bound

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/trial"
 )
 
 // An ID identifies a test to code that has no access to its testing.TB.
@@ -14,13 +15,15 @@ type ID struct {
 	Path      string // "TestX/sub", the key of its lease; differs from Name only for a foreign TB
 	Top       string // the top-level test; "" if unknown
 	FuzzInput bool   // it runs inside f.Fuzz
+
+	Trial *trial.Trial // nil unless it is a trial of explore.Run
 }
 
 // Identify returns the ID of t. For a foreign TB that costs a dump of all goroutines.
 func Identify(t testing.TB) ID {
 	path, top := nameOf(t)
 	_, isT := t.(*testing.T)
-	return ID{Name: t.Name(), Path: path, Top: top, FuzzInput: isT && path != top && strings.HasPrefix(top, "Fuzz")}
+	return ID{Name: t.Name(), Path: path, Top: top, FuzzInput: isT && path != top && strings.HasPrefix(top, "Fuzz"), Trial: trial.Named(path)}
 }
 
 // nameOf returns the name of whoever asks for a cluster, and of the top-level test it
@@ -44,14 +47,14 @@ func nameOf(t testing.TB) (name, top string) {
 	return strings.TrimSuffix(tests[0]+"/"+spec, "/"), tests[0]
 }
 
-// IsForeign reports whether t is not of package testing. The Errorf of such a t may end the
-// goroutine, as that of ginkgo does.
+// IsForeign reports whether t is neither of package testing nor a trial. The Errorf of such a t may
+// end the goroutine, as that of ginkgo does.
 func IsForeign(t testing.TB) bool {
 	switch t.(type) {
 	case *testing.T, *testing.B, *testing.F:
 		return false
 	}
-	return true
+	return trial.Named(t.Name()) == nil
 }
 
 // runningTests returns the top-level tests that run, by the stacks of all goroutines: what

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/nettrace"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/backend"
 	"github.com/distkit/dist/runtime/program"
@@ -87,7 +88,7 @@ func (a *Ask) Spares() int {
 
 // single reports whether the cluster is always that of one lease.
 func (a *Ask) single() bool {
-	return a.Binary != nil || slices.ContainsFunc(a.Groups, func(g Group) bool { return g.Late })
+	return a.Binary != nil || trial.Named(a.Test) != nil || slices.ContainsFunc(a.Groups, func(g Group) bool { return g.Late })
 }
 
 // linked reports whether the cluster is to have a network that can have faults.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/manager/allowance"
 	"github.com/distkit/dist/runtime/program"
 )
@@ -34,6 +35,9 @@ type cluster struct {
 	ask  Ask    // what it was made for: what all who share it agree on
 	dir  string // of its nodes' directories, and the logs of programs
 	made time.Time
+
+	events *events.Recorder // the Keeper's, or those of the trial that it was made for
+	logs   *events.Logs
 
 	ctx    context.Context // ends when the cluster is to end, and with it all that is done to its nodes
 	cancel context.CancelFunc

@@ -66,7 +66,7 @@ func (l *Hold) begin() {
 		l.marks = append(l.marks, mark)
 		if !l.idle { // which is no lease, and never released
 			n.take(l)
-			c.k.Logs.Follow(n.logFile(), l.test, n.name)
+			c.logs.Follow(n.logFile(), l.test, n.name)
 		}
 	}
 }

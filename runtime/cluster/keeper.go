@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/events"
@@ -198,7 +199,11 @@ func (k *Keeper) join(a *Ask, idle bool) (*Hold, error) {
 	}
 	c := &cluster{ // its directory has a short name, for sockets in there
 		k: k, id: id, key: key, ask: *a, dir: filepath.Join(root, seq), made: time.Now(),
-		holders: make(map[*Hold]bool), acting: make(chan struct{}, 1),
+		holders: make(map[*Hold]bool), acting: make(chan struct{}, 1), events: k.Events, logs: k.Logs,
+	}
+	if tr := trial.Named(a.Test); tr != nil {
+		r := tr.Recording()
+		c.events, c.logs = r.Events, r.Logs
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.ask.Announce, c.ask.Stuck = nil, nil
@@ -339,7 +344,7 @@ func (k *Keeper) EndSpares(ctx context.Context) (problems []Problem) {
 		wg.Go(func() {
 			l := &Hold{who: strings.Join(s.served, ", ")}
 			n := &node{name: "a reused node", log: s.process.LogFile(), problems: map[*Hold][]Problem{l: nil}, group: &group{}}
-			n.c = &cluster{k: k, ask: Ask{Test: l.who, Binary: &Binary{}}}
+			n.c = &cluster{k: k, events: k.Events, logs: k.Logs, ask: Ask{Test: l.who, Binary: &Binary{}}}
 			n.run = &runsBinary{n: n, from: s}
 			n.lives.Begin(s.process)
 			n.end(ctx)

@@ -111,7 +111,7 @@ func (n *node) spawned(p engine.Node) {
 	n.coming, n.log = p, p.LogFile()
 	n.mu.Unlock()
 	if test := n.c.test.Load(); test != nil {
-		n.c.k.Logs.Follow(p.LogFile(), *test, n.name)
+		n.c.logs.Follow(p.LogFile(), *test, n.name)
 	}
 }
 

@@ -94,7 +94,7 @@ func (r *runsProgram) start(ctx context.Context) (engine.Node, error) {
 	began := time.Now()
 	p, err := program.Start(clock.With(ctx, r.n.clock.Load().ForStart()), r.engine, spec)
 	r.n.recordStart(p, began, time.Since(began), err)
-	if err == nil && r.n.c.k.Events != nil {
+	if err == nil && r.n.c.events != nil {
 		go func() {
 			<-p.Done()
 			r.n.recordExit(p)

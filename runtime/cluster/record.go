@@ -18,12 +18,12 @@ func (c *cluster) record(e events.Event) {
 	if test := c.test.Load(); test != nil {
 		e.Test = *test
 	}
-	c.k.Events.Add(e)
+	c.events.Add(e)
 }
 
 // recordDone is record for what has come to an end, with an error or without.
 func (c *cluster) recordDone(e events.Event, began time.Time, err error) {
-	c.record(Done(c.k.Events, e, began, err))
+	c.record(Done(c.events, e, began, err))
 }
 
 // Done completes the event of what has come to an end, with an error or without.
@@ -72,10 +72,10 @@ func (b *runsBinary) recordStart(s *spare, err error) {
 
 // recordStart tells of a process that has become the node, or that was to.
 func (n *node) recordStart(p engine.Node, began time.Time, took time.Duration, err error) {
-	if n.c.k.Events == nil {
+	if n.c.events == nil {
 		return
 	}
-	e := events.Event{Kind: events.Start, At: n.c.k.Events.Since(began), Dur: took, Node: n.name, Outcome: events.OK}
+	e := events.Event{Kind: events.Start, At: n.c.events.Since(began), Dur: took, Node: n.name, Outcome: events.OK}
 	if n.group.Program != nil {
 		e.What = n.group.Program.Name
 	}
@@ -127,7 +127,7 @@ const longCall = 100 * time.Millisecond
 // watchCalls sees to it that long calls are told of. While none is made nothing
 // happens.
 func (c *cluster) watchCalls() {
-	if c.k.Events != nil && !c.watching.Load() && c.watching.CompareAndSwap(false, true) {
+	if c.events != nil && !c.watching.Load() && c.watching.CompareAndSwap(false, true) {
 		time.AfterFunc(longCall, func() {
 			c.watching.Store(false)
 			if c.recordPending(longCall) {
@@ -143,7 +143,7 @@ func (c *cluster) recordPending(least time.Duration) (others bool) {
 	c.mu.Lock()
 	nodes := c.nodes
 	c.mu.Unlock()
-	r := c.k.Events
+	r := c.events
 	for _, n := range nodes {
 		b, ok := n.run.(*runsBinary)
 		if !ok {
@@ -172,7 +172,7 @@ func (l *Hold) RecordPending() { l.c.recordPending(0) }
 
 // recordCall tells of a call that has returned.
 func (b *runsBinary) recordCall(p *Pending, result []byte, err error) {
-	if p.method == "" || b.n.c.k.Events == nil {
+	if p.method == "" || b.n.c.events == nil {
 		return
 	}
 	e := events.Event{Kind: events.CallDone, Node: b.n.name, What: shortName(p.method), Bytes: len(p.body) + len(result)}

@@ -16,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/distkit/dist/internal/private"
 )
 
 // Diagnose says what f means. It reads nothing but f: call Gather before, if
@@ -70,6 +72,9 @@ func Diagnose(f Failure) *Diagnosis {
 		Skip:       r.skip,
 		Phase:      f.Phase,
 		Err:        f.Err,
+	}
+	if f.Exit != nil {
+		d.exitMessage = private.Wrap(cmp.Or(log.panic, log.race, log.last, f.Exit.String()))
 	}
 	typed := commandWords(known)
 	for _, rem := range r.remedies {

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"time"
+
+	"github.com/distkit/dist/internal/private"
 )
 
 // A Code names one diagnosis for good: it is what people search for. The codes
@@ -26,7 +28,12 @@ type Diagnosis struct {
 	Reduce     bool          `json:"reduce"`             // fewer nodes may do
 	Skip       bool          `json:"skip"`               // asked for: the test is to be skipped, nothing went wrong
 	Err        error         `json:"-"`                  // what the system said, for errors.Is
+
+	exitMessage
 }
+
+// exitMessage holds the panic or last message of a node that has exited; "" for any other diagnosis.
+type exitMessage = private.Field[string]
 
 // Unwrap returns what the system, or the layer below, said.
 func (d *Diagnosis) Unwrap() error { return d.Err }

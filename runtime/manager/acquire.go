@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/logwatch"
 	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -50,6 +51,8 @@ type Request struct {
 	Stalled func() bool
 
 	events *events.Recorder
+	logs   *events.Logs
+	trial  *trial.Trial // nil for an ordinary test
 }
 
 // Decide is the decision that Acquire would take now.
@@ -128,7 +131,11 @@ func spares(t requirement.Test, c *config.Config, short bool, machine Limit) int
 // for a long time.
 func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	begin := time.Now()
-	r.events = m.keeper.Events
+	r.events, r.logs, r.trial = m.keeper.Events, m.keeper.Logs, trial.Named(r.Test)
+	if r.trial != nil {
+		own := r.trial.Recording()
+		r.events, r.logs = own.Events, own.Logs
+	}
 	d, found, err := m.decide(ctx, r)
 	r.recordDecision(d)
 	if d.Row == "manual" && found.Err != nil { // that owner may have had a cluster
@@ -213,7 +220,7 @@ func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found cl
 		l.Nodes = append(l.Nodes, &Node{lease: l, place: i, info: n})
 		l.Nodes[i].logSource = private.Wrap[logwatch.Source](logOf{l.Nodes[i]})
 		if l.own == nil { // of its own clusters the Keeper follows the logs
-			m.keeper.Logs.Follow(n.Log, r.Test, n.Name)
+			r.logs.Follow(n.Log, r.Test, n.Name)
 		}
 	}
 	l.prepareFaults(info)

@@ -349,7 +349,7 @@ func (m *Manager) release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 		seen = len(found.Problems)
 		r.Problems, r.Left = append(found.Problems, r.Problems...), found.Left
 		for _, n := range l.Nodes {
-			m.keeper.Logs.Finish(n.Log())
+			l.request.logs.Finish(n.Log())
 		}
 		if wantLogs(slices.ContainsFunc(r.Problems, func(p cluster.Problem) bool { return p.Fails })) {
 			r.Logs = l.lastLines()

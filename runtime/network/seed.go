@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/distkit/dist/internal/trial"
 )
 
 // EnvSeed is the variable with the seed of all that is left to chance: of
@@ -42,6 +44,9 @@ type testSeed struct {
 // gives or, where that gives none, one by chance, and another one when the test
 // runs again.
 func SeedOf(test string) (uint64, error) {
+	if tr := trial.Named(test); tr != nil {
+		return tr.Seed, nil
+	}
 	if seed, err := Seed(); seed != 0 || err != nil {
 		return seed, err
 	}
@@ -66,7 +71,7 @@ func SeedOver(test string) {
 	top, sub, _ := strings.Cut(test, "/")
 	seeds.Lock()
 	defer seeds.Unlock()
-	if s := seeds.of[top]; s != nil {
+	if s := seeds.of[top]; s != nil && trial.Named(test) == nil {
 		s.over[sub] = true
 	}
 }

@@ -1,0 +1,453 @@
+package explore
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/trial"
+)
+
+// A T is the [testing.TB] of one trial. Pass it wherever a test would pass its *testing.T. A failure, or
+// a panic of the trial's function, fails the trial; [Run] decides what becomes of the test.
+//
+// Trials run concurrently, so Setenv and Chdir are refused.
+type T struct {
+	parent // only for the unexported method of testing.TB
+
+	spec   spec
+	rand   *rand.Rand // seeded by the plan, for Faults; not safe for concurrent use
+	trial  *trial.Trial
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	helpers sync.Map // the names of functions that have called Helper
+
+	mu          sync.Mutex
+	out         outcome
+	worst       trial.Finding // of the failure in out
+	log         []byte
+	chosen      int // calls of Choose
+	cleanups    []cleanup
+	cleaning    []uintptr // where the running cleanup was registered
+	goroutine   string    // that runs the body or the cleanups
+	runners     int       // such goroutines; more than one if some were abandoned
+	tempDir     string
+	failed      bool
+	skipped     bool
+	exiting     bool // FailNow or SkipNow has been called
+	interrupted bool // it was aborted before its end
+	over        bool
+}
+
+type parent = testing.TB
+
+type cleanup struct {
+	f  func()
+	at []uintptr
+}
+
+// start runs body, unless it is nil, and then the cleanups, on a new goroutine.
+func (t *T) start(body func(*T)) (done <-chan struct{}) {
+	ended := make(chan struct{})
+	t.mu.Lock()
+	t.runners++
+	t.mu.Unlock()
+	go func() {
+		id, _ := stack.Goroutine()
+		t.mu.Lock()
+		t.goroutine = id
+		t.mu.Unlock()
+		defer close(ended)
+		defer t.exit()
+		defer t.cleanUp(id)
+		defer t.cancel()
+		if body != nil {
+			t.guard(func() { body(t) })
+		}
+	}()
+	return ended
+}
+
+// cleanUp runs the cleanups, the last first. A goroutine that was abandoned leaves them to its successor
+// until the trial is over.
+func (t *T) cleanUp(goroutine string) {
+	t.mu.Lock()
+	n := len(t.cleanups)
+	t.interrupted = t.interrupted || t.trial.Aborted.Err() != nil
+	if n == 0 || goroutine != t.goroutine && !t.over {
+		t.mu.Unlock()
+		return
+	}
+	c := t.cleanups[n-1]
+	t.cleanups, t.cleaning = t.cleanups[:n-1], c.at
+	t.mu.Unlock()
+	defer t.cleanUp(goroutine) // also after FailNow
+	t.guard(c.f)
+}
+
+func (t *T) exit() {
+	t.mu.Lock()
+	t.runners--
+	t.mu.Unlock()
+	t.leave()
+}
+
+// leave frees the trial's name and temporary directory when nothing of the trial runs any more. Until
+// then, an abandoned body must not be mistaken for an ordinary test or for another trial.
+func (t *T) leave() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.over && t.tempDir != "" {
+		removeAll(t.tempDir)
+	}
+	if t.over && t.runners == 0 {
+		t.trial.End()
+	}
+}
+
+// guard calls f, and makes a failure of a panic.
+func (t *T) guard(f func()) {
+	returned := false
+	defer func() {
+		v := recover()
+		t.mu.Lock()
+		expected := returned || t.exiting
+		t.mu.Unlock()
+		switch {
+		case v != nil:
+			at := panicSite()
+			t.record(at, fmt.Sprintf("panic: %v\n%s", v, debug.Stack()), trial.Finding{Kind: trial.Assertion, Signature: "panic at " + at})
+		case !expected:
+			t.record("", "the trial's goroutine has exited, probably by Fatal or Skip of the enclosing test: use the *explore.T in a trial", trial.Finding{Kind: trial.Unusable})
+		}
+	}()
+	f()
+	returned = true
+}
+
+// failHung fails a trial whose time is over.
+func (t *T) failHung() {
+	t.mu.Lock()
+	header := "goroutine " + strings.TrimPrefix(t.goroutine, "goroutine ") + " ["
+	t.mu.Unlock()
+	text := fmt.Sprintf("the trial has not ended within %v", t.spec.limit)
+	for g := range strings.SplitSeq(string(stack.All()), "\n\n") {
+		if strings.HasPrefix(g, header) {
+			text += "\n" + g
+		}
+	}
+	t.record("", text, trial.Finding{Kind: trial.Timeout, Signature: "the trial hangs"})
+}
+
+// maxLog is about how many bytes of a trial's log are kept: the last.
+const maxLog = 1 << 20
+
+// record logs a message. It fails the trial, unless f is zero. at is "file:line", or "".
+func (t *T) record(at, text string, f trial.Finding) {
+	text = strings.TrimSuffix(text, "\n")
+	if at != "" {
+		text = at + ": " + text
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.over {
+		return
+	}
+	t.write("    " + strings.ReplaceAll(text, "\n", "\n        ") + "\n")
+	if f.Kind == 0 {
+		return
+	}
+	t.failed = true
+	if t.trial.Aborted.Err() != nil { // which may be the cause
+		t.interrupted = true
+	} else if f.Kind.Outranks(t.worst.Kind) {
+		f.Signature = cmp.Or(f.Signature, at)
+		t.worst, t.out.failure = f, text
+	}
+}
+
+// write appends to the log. t.mu is held.
+func (t *T) write(text string) {
+	if len(t.log) > 2*maxLog {
+		_, rest, _ := bytes.Cut(t.log[len(t.log)-maxLog:], []byte("\n"))
+		t.log = append([]byte("    …\n"), rest...)
+	}
+	t.log = append(t.log, text...)
+}
+
+func (t *T) output() []byte {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return bytes.Clone(t.log)
+}
+
+// callers returns the stack from the caller of the function that calls it.
+func callers() []uintptr {
+	pcs := make([]uintptr, 50)
+	return pcs[:runtime.Callers(3, pcs)]
+}
+
+const methodOfT = "github.com/distkit/dist/explore.(*T)."
+
+// site returns the "file:line" of the first caller that is no helper. As in package testing, the callers
+// of a cleanup are those that registered it.
+func (t *T) site() string {
+	t.mu.Lock()
+	registered := t.cleaning
+	t.mu.Unlock()
+	var last runtime.Frame
+	for _, pcs := range [][]uintptr{callers(), registered} {
+		for frames, more := runtime.CallersFrames(pcs), len(pcs) > 0; more; {
+			var f runtime.Frame
+			f, more = frames.Next()
+			if f.Function == methodOfT+"guard" {
+				break
+			}
+			if strings.HasPrefix(f.Function, methodOfT) || strings.HasPrefix(f.Function, "runtime.") {
+				continue
+			}
+			if _, helper := t.helpers.Load(f.Function); !helper {
+				return place(f)
+			}
+			last = f
+		}
+	}
+	return place(last)
+}
+
+// panicSite returns the "file:line" of a panic, to the deferred function that recovers it.
+func panicSite() string {
+	frames := runtime.CallersFrames(callers())
+	for {
+		if f, more := frames.Next(); !more || !strings.HasPrefix(f.Function, "runtime.") && !strings.HasPrefix(f.Function, "internal/") {
+			return place(f)
+		}
+	}
+}
+
+func place(f runtime.Frame) string {
+	if f.File == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s:%d", filepath.Base(f.File), f.Line)
+}
+
+// Name returns the name of the test, a slash, and the name of the trial.
+func (t *T) Name() string { return t.trial.Name }
+
+// Context returns a context that is canceled just before the cleanups run, or when the trial is aborted:
+// at its deadline, at the end of the search, or by ^C.
+func (t *T) Context() context.Context { return t.ctx }
+
+// Deadline returns the time at which the trial fails as hung: five minutes after its start, not counting
+// the wait for its cluster. ok is always true.
+func (t *T) Deadline() (deadline time.Time, ok bool) {
+	deadline, _ = t.trial.Deadline()
+	return deadline, true
+}
+
+// Cleanup registers a function to be called when the trial ends, the last first.
+func (t *T) Cleanup(f func()) {
+	at := callers()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.cleanups = append(t.cleanups, cleanup{f, at})
+}
+
+// Helper marks the calling function as a helper, whose lines are skipped when a message gets its place.
+func (t *T) Helper() {
+	var pc [1]uintptr
+	runtime.Callers(2, pc[:])
+	f, _ := runtime.CallersFrames(pc[:]).Next()
+	t.helpers.Store(f.Function, true)
+}
+
+// Log adds to the trial's log, which is kept only if the trial fails.
+func (t *T) Log(args ...any) { t.record(t.site(), fmt.Sprintln(args...), trial.Finding{}) }
+
+// Logf is Log with a format.
+func (t *T) Logf(format string, args ...any) {
+	t.record(t.site(), fmt.Sprintf(format, args...), trial.Finding{})
+}
+
+// Output returns a writer to the trial's log that adds no file and line.
+func (t *T) Output() io.Writer { return logWriter{t} }
+
+type logWriter struct{ t *T }
+
+func (w logWriter) Write(p []byte) (int, error) {
+	t := w.t
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for line := range strings.Lines(string(p)) {
+		if len(t.log) == 0 || t.log[len(t.log)-1] == '\n' {
+			line = "    " + line
+		}
+		t.write(line)
+	}
+	return len(p), nil
+}
+
+// Attr writes an attribute to the trial's log. Those of thousands of trials would flood go test -json.
+func (t *T) Attr(key, value string) {
+	if !strings.HasPrefix(key, "dist.") { // the log has these already
+		t.record("", "=== ATTR  "+key+" "+value, trial.Finding{})
+	}
+}
+
+// Fail marks the trial as failed.
+func (t *T) Fail() { t.record(t.site(), "failed", trial.Finding{Kind: trial.Assertion}) }
+
+// Failed reports whether the trial has failed.
+func (t *T) Failed() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.failed
+}
+
+// FailNow marks the trial as failed, and ends it by [runtime.Goexit]. Call it on the trial's goroutine.
+func (t *T) FailNow() {
+	if !t.Failed() {
+		t.Fail()
+	}
+	t.goexit()
+}
+
+func (t *T) goexit() {
+	t.mu.Lock()
+	t.exiting = true
+	t.mu.Unlock()
+	runtime.Goexit()
+}
+
+// Error is Log followed by Fail.
+func (t *T) Error(args ...any) {
+	t.record(t.site(), fmt.Sprintln(args...), trial.Classify(trial.Assertion, args...))
+}
+
+// Errorf is Logf followed by Fail.
+func (t *T) Errorf(format string, args ...any) {
+	t.record(t.site(), fmt.Sprintf(format, args...), trial.Classify(trial.Assertion, args...))
+}
+
+// Fatal is Log followed by FailNow.
+func (t *T) Fatal(args ...any) {
+	t.Error(args...)
+	t.goexit()
+}
+
+// Fatalf is Logf followed by FailNow.
+func (t *T) Fatalf(format string, args ...any) {
+	t.Errorf(format, args...)
+	t.goexit()
+}
+
+// Skip is Log followed by SkipNow.
+func (t *T) Skip(args ...any) { t.skip(fmt.Sprintln(args...)) }
+
+// Skipf is Logf followed by SkipNow.
+func (t *T) Skipf(format string, args ...any) { t.skip(fmt.Sprintf(format, args...)) }
+
+// SkipNow ends the trial by [runtime.Goexit]. Unless it has failed, it counts as skipped.
+func (t *T) SkipNow() { t.skip("skipped") }
+
+func (t *T) skip(reason string) {
+	at := t.site()
+	t.record(at, reason, trial.Finding{})
+	t.mu.Lock()
+	if t.skipped = true; !t.failed {
+		t.out.failure = at + ": " + strings.TrimSuffix(reason, "\n")
+	}
+	t.mu.Unlock()
+	t.goexit()
+}
+
+// Skipped reports whether the trial was skipped.
+func (t *T) Skipped() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.skipped
+}
+
+// Setenv is refused, because trials share one process. Use [dist.Env] for the nodes.
+func (t *T) Setenv(key, value string) {
+	t.refuse("explore: Setenv(%q): trials run concurrently in one process: set the variable before explore.Run, or give it to the nodes with dist.Env", key)
+}
+
+// Chdir is refused, because trials share one process.
+func (t *T) Chdir(dir string) {
+	t.refuse("explore: Chdir(%q): trials run concurrently in one process: use absolute paths", dir)
+}
+
+// TempDir returns a new directory, which is removed when the trial's nodes have exited and its cleanups have run.
+func (t *T) TempDir() string {
+	dir, err := os.MkdirTemp(t.ownDir(), "")
+	if err != nil {
+		t.refuse("explore: TempDir: %v", err)
+	}
+	return dir
+}
+
+// ArtifactDir returns a directory for the trial's own files, the same at each call. It is kept with the
+// artifacts of a failed trial that had a cluster, and removed otherwise.
+func (t *T) ArtifactDir() string {
+	dir := filepath.Join(t.ownDir(), ownArtifacts)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.refuse("explore: ArtifactDir: %v", err)
+	}
+	return dir
+}
+
+// Names among a trial's artifacts.
+const (
+	ownArtifacts = "files"
+	logArtifact  = "trial.log"
+)
+
+// ownDir returns the directory that holds those of TempDir and ArtifactDir.
+func (t *T) ownDir() string {
+	var err error
+	t.mu.Lock()
+	if t.tempDir == "" {
+		t.tempDir, err = os.MkdirTemp("", "dist-trial-")
+	}
+	dir := t.tempDir
+	t.mu.Unlock()
+	if err != nil {
+		t.refuse("explore: create the trial's directory: %v", err)
+	}
+	return dir
+}
+
+// closeArtifacts ends the trial's recording, and returns its directory if that is kept.
+func (t *T) closeArtifacts(keep bool) (dir string) {
+	if r := t.trial.Recording(); r.Close != nil {
+		dir = r.Close(keep)
+	}
+	if dir == "" {
+		return ""
+	}
+	// As with all artifacts, an error here must not change the verdict.
+	os.WriteFile(filepath.Join(dir, logArtifact), t.output(), 0o600)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if own := filepath.Join(t.tempDir, ownArtifacts); t.tempDir != "" {
+		if _, err := os.Stat(own); err == nil {
+			os.CopyFS(filepath.Join(dir, ownArtifacts), os.DirFS(own))
+		}
+	}
+	return dir
+}
