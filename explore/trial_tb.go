@@ -13,6 +13,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,7 +34,8 @@ type T struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	helpers sync.Map // the names of functions that have called Helper
+	helpers sync.Map    // the names of functions that have called Helper
+	faulted atomic.Bool // Faults has been called
 
 	mu          sync.Mutex
 	out         outcome

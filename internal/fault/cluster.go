@@ -17,6 +17,8 @@ type Cluster struct {
 	// Probe returns why the cluster lacks something that an op needs, for Check.
 	Probe   func(context.Context, Entry) error
 	Running func(node int) bool
+	// Inventory returns what a node has that ops can select.
+	Inventory func(ctx context.Context, node int) Inventory
 	// Ready waits until some nodes answer, or are ready if they run a program.
 	Ready  func(ctx context.Context, nodes []int) error
 	Seed   func() (uint64, error) // of the test

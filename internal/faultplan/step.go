@@ -15,11 +15,12 @@ import (
 // A Step is one fault: when it is injected, what it is, and when it is undone. No step refers to
 // another by name or number, so a plan stays valid when any of them is deleted.
 type Step struct {
-	// The trigger is these four, one after the other.
-	At    Duration `json:"at,omitempty"`    // since the faults began
-	Then  bool     `json:"then,omitempty"`  // the step before this one has taken effect, or was skipped
-	On    Event    `json:"on,omitzero"`     // the step is skipped if it does not happen
-	After Duration `json:"after,omitempty"` // a further wait
+	// The trigger is these five, one after the other.
+	At     Duration `json:"at,omitempty"`     // since the faults began
+	Then   bool     `json:"then,omitempty"`   // the step before this one has taken effect, or was skipped
+	Healed bool     `json:"healed,omitempty"` // all steps before this one have been undone
+	On     Event    `json:"on,omitzero"`
+	After  Duration `json:"after,omitempty"` // a further wait
 
 	// Kind is a name in [fault.Kinds]. Those that crash a node at a file operation or a failpoint are
 	// armed at the trigger, and take effect when the node gets there.
@@ -35,16 +36,18 @@ type Step struct {
 	For   Duration `json:"for,omitempty"`
 }
 
-// An Event is something that a step waits for, for at most [Patience]. With both fields, the role
-// comes first.
+// An Event is something that a step waits for. With both fields, the role comes first. The step goes
+// on without it after [Patience].
 type Event struct {
 	New     string `json:"new,omitempty"`     // this role gets a new holder
 	Answers int    `json:"answers,omitempty"` // clients get this many more answers
 }
 
 const (
-	// Patience is how long a step waits for an Event, a file operation or a failpoint.
-	Patience = 1500 * time.Millisecond
+	// Patience is how long a step waits for each part of an Event. It covers an election of etcd.
+	Patience = 2 * time.Second
+	// ArmedFor is how long a step waits for a file operation or a failpoint.
+	ArmedFor = time.Second
 	// MaxTime is the limit of each time in a step.
 	MaxTime = Duration(10 * time.Minute)
 )
@@ -133,9 +136,14 @@ func (s Step) Validate() error {
 
 // String describes the step in one line: "at 300ms: sever leader ↔ all, for 200ms".
 func (s Step) String() string {
-	when := []string{"at " + s.At.String()}
-	if s.Then {
-		when = []string{"then"}
+	var when []string
+	if s.At > 0 || !s.Then && !s.Healed {
+		when = append(when, "at "+s.At.String())
+	}
+	if s.Healed {
+		when = append(when, "once healed")
+	} else if s.Then {
+		when = append(when, "then")
 	}
 	if s.On != (Event{}) {
 		when = append(when, "on "+s.On.String())
@@ -219,6 +227,7 @@ func (s Step) Simpler() (steps []Step) {
 	for i := range s.Nodes {
 		try(len(s.Nodes) > 1, func(s *Step) { s.Nodes = slices.Delete(slices.Clone(s.Nodes), i, i+1) })
 	}
+	try(s.After > short, func(s *Step) { s.After = half(s.After) })
 	try(s.At > 2*short, func(s *Step) { s.At = half(s.At) })
 	try(s.For > 2*short, func(s *Step) { s.For = half(s.For) })
 	return steps

@@ -99,7 +99,7 @@ func (d *disks) Execute(_ context.Context, c fault.Change) (r fault.Result, err 
 		d.faulty, d.matched, d.unmatched = make(map[int]bool), make(map[string]bool), make(map[string][]int)
 	}
 	d.faulty[node] = faults != nil
-	if p := relativePattern(c.Op.Args.Files, dir); p != "" && !d.matched[p] {
+	if p := relativePattern(c.Op.Args.Files, dir); p != "" && !d.matched[p] && !c.Op.Overlay { // a schedule judges its own
 		if !slices.Contains(d.unmatched[p], node) {
 			d.unmatched[p] = append(d.unmatched[p], node)
 		}
@@ -156,7 +156,7 @@ func (l Lease) onDisk(f func(*cluster.Hold) error) error {
 		err = f(own)
 	}
 	if errors.Is(err, cluster.ErrNoDisks) {
-		return fmt.Errorf("%w: run go generate; if that does not help, distgen cannot see the call, because it goes through an interface or a function value: name the method in the test: _ = (*dist.Node).PowerOff", err)
+		return fault.Unprepared(fmt.Errorf("%w: run go generate; if that does not help, distgen cannot see the call, because it goes through an interface or a function value: name the method in the test: _ = (*dist.Node).PowerOff", err))
 	}
 	return err
 }

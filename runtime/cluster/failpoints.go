@@ -212,3 +212,23 @@ func (l *Hold) FailpointHits(ctx context.Context, node int, name string) int64 {
 	}
 	return unknownHits
 }
+
+// FailpointNames returns the failpoints of a node's program; nil if it has none, or cannot be asked now.
+func (l *Hold) FailpointNames(ctx context.Context, node int) []string {
+	release, err := l.hold(node)
+	if err != nil {
+		return nil
+	}
+	defer release()
+	n := l.nodes[node]
+	r, ok := n.run.(*runsProgram)
+	if !ok || !n.acting.TryLock() {
+		return nil
+	}
+	defer n.acting.Unlock()
+	spec := r.spec()
+	if _, running := n.lives.Now(); r.points.names == nil && spec.Program.Failpoints && running && !n.lives.Paused() {
+		r.points.names, _ = spec.Failpoints(ctx)
+	}
+	return slices.Clone(r.points.names)
+}

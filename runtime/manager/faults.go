@@ -29,6 +29,7 @@ func (l *Lease) prepareFaults(info cluster.Info) {
 		Executors: inject.Executors(l.target()),
 		Allow:     l.allowFault,
 		Probe:     l.target().Probe,
+		Inventory: l.target().Inventory,
 		Running:   func(node int) bool { return l.Nodes[node].Running() },
 		Seed:      func() (uint64, error) { return network.SeedOf(l.Test()) },
 		Record:    l.recordOp,
@@ -52,7 +53,7 @@ func (r *Request) unprepared() error {
 	if r.Faults {
 		return errors.New("the nodes have no ports: name the ports over which they talk, by ports= in the directive or by dist.Ports")
 	}
-	return errors.New("the cluster was not prepared for network faults: run go generate; if that does not help, distgen cannot see the call, because it goes through an interface or a function value: name the method in the test: _ = (*dist.Cluster).Partition")
+	return fault.Unprepared(errors.New("the cluster was not prepared for network faults: run go generate; if that does not help, distgen cannot see the call, because it goes through an interface or a function value: name the method in the test: _ = (*dist.Cluster).Partition"))
 }
 
 // endFaults heals the network and the disks, which the nodes' cleanups may need.

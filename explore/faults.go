@@ -1,0 +1,260 @@
+package explore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/private"
+)
+
+// An Option changes what [T.Faults] does. An invalid one ends the search.
+type Option func(*options)
+
+type options struct {
+	started func(context.Context, *dist.Node) error
+	roles   []*role
+	only    []string
+	also    []string
+	err     error
+}
+
+// Started has f called after each restart of a node, to start again what ran there. Nodes of the test
+// binary require it. f returns when the node serves; it is called for several nodes at once.
+//
+// An error fails the trial. If other faults were active during the call, the node first gets one more
+// restart, after they have healed.
+func Started(f func(ctx context.Context, n *dist.Node) error) Option {
+	return func(o *options) {
+		if o.started = f; f == nil {
+			o.err = errors.New("the function given to Started is nil")
+		}
+	}
+}
+
+// Role lets faults aim at the node that f returns, such as the leader, and at the moment when that
+// changes. The name is one word, and stands for the node in plans.
+//
+// f is called when a step is triggered, and every few milliseconds while one waits for a new holder.
+// It returns nil or an error if there is no holder now; steps then take the last one. Its context ends
+// after a quarter of a second, and a call that goes on is abandoned.
+func Role(name string, f func(ctx context.Context) (*dist.Node, error)) Option {
+	return func(o *options) {
+		if o.roles = append(o.roles, &role{name: name, find: f}); f == nil {
+			o.err = fmt.Errorf("the function of role %q is nil", name)
+		}
+	}
+}
+
+// Only replaces the default kinds of fault. Kinds have the names of [dist.Fault]: "kill", "pause",
+// "cut" and so on. docs/explore-faults.md lists them.
+func Only(kinds ...string) Option {
+	return func(o *options) {
+		if o.only = append(o.only, kinds...); len(kinds) == 0 {
+			o.err = errors.New("Only names no kind of fault: name some, or do not call Faults")
+		}
+	}
+}
+
+// Also adds kinds of fault to the default ones, or to those of [Only]: "disk-fail", "clock-step",
+// "flip-bits", "replace" and so on. Name only what the system promises to survive.
+func Also(kinds ...string) Option {
+	return func(o *options) { o.also = append(o.also, kinds...) }
+}
+
+// defaultKinds are what any replicated store should survive.
+var defaultKinds = []string{
+	fault.Kill, fault.Pause, fault.Cut, fault.Sever, fault.Delay,
+	fault.PowerOff, fault.KillAt, fault.PowerOffAt, fault.DiskReorder,
+}
+
+// Faults injects a few seconds of faults into the running nodes of c, which may be a group. It returns
+// when they have all been undone, and the nodes that they ended have restarted. A node that does not come
+// back ends the trial as failed, unless its files were damaged. Call it once in a trial, on the trial's
+// goroutine, while clients run.
+//
+// A search draws the faults from the trial's seed; a replay takes them from its plan. By default they are
+// kills, pauses, cut, severed and slow links, and power failures: also at file operations, also of all
+// nodes at once. Kinds that the machine or the cluster cannot have are left out, and the search's summary
+// says so.
+func (t *T) Faults(c *dist.Cluster, opts ...Option) {
+	t.Helper()
+	x, err := newExecutor(t, c, opts)
+	if err != nil {
+		t.refuse("explore: Faults: %v", err)
+	}
+	steps := t.spec.plan.Steps
+	if t.spec.replay {
+		for i, s := range steps {
+			if err := x.admit(s); errors.Is(err, fault.ErrUnprepared) {
+				t.refuse("explore: Faults: %v", err)
+			} else if err != nil {
+				t.misfit("step %d (%v) cannot be executed: %v", i+1, s, err)
+			}
+		}
+	} else {
+		space, err := x.space()
+		if err != nil {
+			t.refuse("explore: Faults: %v", err)
+		}
+		steps = faultplan.Draw(t.spec.plan.Seed, space)
+	}
+	t.addSteps(x.run(steps)...)
+	x.conclude()
+}
+
+// check returns what is wrong with the options on any cluster.
+func (o *options) check() error {
+	known := append(faultplan.Kinds(), fault.DiskReorder)
+	for _, kind := range slices.Concat(o.only, o.also) {
+		if !slices.Contains(known, kind) {
+			return fmt.Errorf("there is no kind of fault %q to draw: use %s", kind, strings.Join(known, ", "))
+		}
+	}
+	if kinds := o.kinds(); slices.Contains(kinds, fault.DiskReorder) && !slices.Contains(kinds, fault.PowerOff) && !slices.Contains(kinds, fault.PowerOffAt) {
+		return fmt.Errorf("%q only changes power failures: also name %q or %q", fault.DiskReorder, fault.PowerOff, fault.PowerOffAt)
+	}
+	return o.err
+}
+
+func (o *options) kinds() []string {
+	if o.only == nil {
+		return slices.Concat(defaultKinds, o.also)
+	}
+	return slices.Concat(o.only, o.also)
+}
+
+func newExecutor(t *T, c *dist.Cluster, opts []Option) (*executor, error) {
+	if c == nil {
+		return nil, errors.New("the cluster is nil: pass the result of dist.Require")
+	}
+	if t.faulted.Swap(true) {
+		return nil, errors.New("it was called twice in one trial, and a plan has one list of steps: call it once, with all nodes")
+	}
+	x := &executor{t: t, nodes: make(map[string]*member), able: make(map[string][]string)}
+	for _, opt := range opts {
+		if opt == nil {
+			return nil, errors.New("an option is nil")
+		}
+		opt(&x.options)
+	}
+	if err := x.check(); err != nil {
+		return nil, err
+	}
+	x.strict = private.Get(c).Seeded(fault.NewSeeds(t.spec.plan.Seed, 1))
+	x.in = x.strict.Logging(fault.Log{T: t, Logf: t.Logf})
+	for _, n := range c.Nodes() {
+		if x.started == nil && x.in.Program(n.Name()) == "" {
+			return nil, fmt.Errorf("%s runs the test binary, and would do nothing after a restart: pass explore.Started with a function that starts what runs there", n.Name())
+		}
+		if n.Running() {
+			x.cluster.Nodes = append(x.cluster.Nodes, n.Name())
+			x.nodes[n.Name()] = &member{Node: n, turn: make(chan struct{}, 1)}
+		}
+	}
+	if x.cluster.Nodes == nil {
+		return nil, errors.New("no node is running: start some first")
+	}
+	for _, r := range x.roles {
+		if err := x.cluster.CheckRole(r.name); err != nil {
+			return nil, err
+		}
+		x.cluster.Roles = append(x.cluster.Roles, r.name)
+	}
+	return x, nil
+}
+
+// space returns what can be drawn, and records what is left out.
+func (x *executor) space() (faultplan.Space, error) {
+	s := faultplan.Space{Cluster: x.cluster, Kinds: make(map[string][]string), Clients: x.t.answers() > 0}
+	if slices.Contains(x.kinds(), fault.Failpoint) {
+		s.Failpoints = x.inventory(x.cluster.Nodes).Failpoints
+	}
+	leftOut := make(map[string][]string) // kinds, by reason
+	for _, kind := range slices.Compact(slices.Sorted(slices.Values(x.kinds()))) {
+		err := x.probe(kind, faultplan.Example(kind, s.Failpoints))
+		switch {
+		case errors.Is(err, fault.ErrUnprepared):
+			return s, err
+		case kind == fault.Failpoint && s.Failpoints == nil:
+			err = errors.New("no node has failpoints: add failpoints = true to the program's section")
+		case err == nil && faultplan.Harms(kind) && !slices.ContainsFunc(x.able[kind], func(n string) bool { return x.cluster.Minority(n) > 0 }):
+			err = errors.New("only a minority may lose data, and that takes a group of three nodes")
+		}
+		if err == nil {
+			s.Kinds[kind] = x.able[kind]
+			continue
+		}
+		// Without the op's name, kinds that fail for one reason share a line.
+		reason, _, _ := strings.Cut(cmp.Or(errors.Unwrap(err), err).Error(), "\n")
+		leftOut[reason] = append(leftOut[reason], kind)
+	}
+	var lines []string
+	for _, reason := range slices.Sorted(maps.Keys(leftOut)) {
+		lines = append(lines, strings.Join(leftOut[reason], ", ")+": "+reason)
+		x.t.leaveOut(lines[len(lines)-1])
+	}
+	if !slices.ContainsFunc(faultplan.Kinds(), func(kind string) bool { return s.Kinds[kind] != nil }) {
+		return s, fmt.Errorf("none of the faults can be injected, so the trials would test nothing:\n%s", strings.Join(lines, "\n"))
+	}
+	return s, nil
+}
+
+// probe finds the nodes on which a fault works. It returns an error if there is none.
+func (x *executor) probe(kind string, args fault.Args) (err error) {
+	if fault.Lookup(kind).Layer == fault.Network && len(x.cluster.Nodes) < 2 {
+		return errors.New("a single node has no links")
+	}
+	var able []string
+	for _, node := range x.cluster.Nodes {
+		op := x.ops(faultplan.Step{Kind: kind, Args: args}, []string{node}, x.cluster.Nodes)[0]
+		if refused := x.in.Check(x.t.Context(), op); refused == nil {
+			able = append(able, node)
+		} else if err == nil {
+			err = refused
+		}
+	}
+	if able == nil {
+		return err
+	}
+	x.able[kind] = slices.Compact(slices.Sorted(slices.Values(append(able, x.able[kind]...))))
+	return nil
+}
+
+// admit returns why a step of a plan cannot be executed.
+func (x *executor) admit(s faultplan.Step) error {
+	if err := cmp.Or(s.Validate(), x.cluster.Fits(s)); err != nil {
+		return err
+	}
+	if s.Reorder {
+		if err := x.probe(fault.DiskReorder, fault.Args{}); err != nil {
+			return err
+		}
+	}
+	if err := x.probe(s.Kind, s.Args); err != nil {
+		return err
+	}
+	for _, target := range s.Nodes {
+		if node := string(target); x.nodes[node] != nil && !slices.Contains(x.able[s.Kind], node) {
+			return x.in.Check(x.t.Context(), x.ops(s, []string{node}, x.cluster.Nodes)[0])
+		}
+	}
+	return nil
+}
+
+// inventory returns the file patterns and the failpoints of some nodes.
+func (x *executor) inventory(nodes []string) (all fault.Inventory) {
+	for _, node := range nodes {
+		own := x.in.Inventory(x.t.Context(), node)
+		all.Files, all.Failpoints = append(all.Files, own.Files...), append(all.Failpoints, own.Failpoints...)
+	}
+	slices.Sort(all.Failpoints)
+	return fault.Inventory{Files: faultplan.Patterns(all.Files), Failpoints: slices.Compact(all.Failpoints)}
+}

@@ -1,0 +1,217 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/trial"
+)
+
+const (
+	// turnTimeout is how long a step waits for a node that is restarting, before it spares that node.
+	turnTimeout = 500 * time.Millisecond
+	// startedTimeout limits a call of the function of Started.
+	startedTimeout = 30 * time.Second
+	// damagedTimeout limits the start of a node with damaged files, which may never become ready.
+	damagedTimeout = 5 * time.Second
+)
+
+// A member is a node that steps act on. Steps overlap, so a node restarts only when the last one that
+// keeps it down has been undone.
+type member struct {
+	*dist.Node
+	turn chan struct{} // a lock for the node's process and for the fields below, which can be given up on
+
+	holds     int  // steps that keep it from restarting
+	stale     bool // it has to restart even if it runs
+	unstarted bool // the function of Started has failed, which other faults may explain
+}
+
+func (m *member) lock()   { m.turn <- struct{}{} }
+func (m *member) unlock() { <-m.turn }
+
+// inject applies one op of a step, waits for it if it is armed, and reports whether it has taken effect.
+func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) {
+	nothing := func() {}
+	if fault.Lookup(op.Kind).Layer == fault.Network {
+		op, ok := x.apply(op)
+		return func() { x.undo(op) }, ok
+	}
+	m := x.nodes[op.Nodes[0]]
+	select {
+	case m.turn <- struct{}{}:
+	case <-time.After(turnTimeout):
+		x.t.Logf("explore: %s is spared %s, since it is still starting", m.Name(), op.Kind)
+		return nothing, false
+	}
+	unlock := sync.OnceFunc(m.unlock)
+	defer unlock()
+	if reorder {
+		mode, _ := x.apply(fault.Op{Kind: fault.DiskReorder, Nodes: op.Nodes, Overlay: true})
+		defer x.undo(mode)
+	}
+	release := func(stale bool) {
+		m.lock()
+		defer m.unlock()
+		m.holds, m.stale = m.holds-1, m.stale || stale
+		x.restart(m)
+	}
+
+	switch op.Kind {
+	case fault.Pause:
+		op, ok := x.try(m, op)
+		return func() { x.resume(m, op) }, ok
+
+	case fault.Kill, fault.Stop, fault.PowerOff:
+		m.holds++
+		_, ok := x.apply(op)
+		return func() { release(false) }, ok
+
+	case fault.FlipBits, fault.Truncate:
+		m.holds++
+		x.apply(fault.Op{Kind: fault.Kill, Nodes: op.Nodes})
+		x.in.Apply(x.t.Context(), op) // it may find no file to damage
+		return func() { release(false) }, true
+
+	case fault.Replace:
+		if m.holds > 0 { // it would start before its time, or on a failing disk
+			return nothing, false
+		}
+		x.start(m, op.Kind)
+		return nothing, true
+
+	case fault.DiskFail, fault.DiskFull: // a node that starts on such a disk may well exit
+		m.holds++
+		op, ok := x.apply(op)
+		// Few programs go on after an error of their disk, and some exit only much later.
+		return func() { x.undo(op); release(x.hasHit(op)) }, ok
+
+	case fault.KillAt, fault.PowerOffAt:
+		op, _ := x.apply(op)
+		unlock()
+		x.poll(faultplan.ArmedFor, func() bool {
+			x.in.Settle()
+			return !x.in.IsActive(op.ID)
+		})
+		if x.undo(op); !x.hasHit(op) {
+			return nothing, false
+		}
+		m.lock()
+		defer m.unlock()
+		m.holds++
+		return func() { release(false) }, true
+
+	case fault.Failpoint:
+		if _, ok := x.try(m, op); !ok {
+			return nothing, false
+		}
+		m.holds++
+		unlock()
+		x.poll(faultplan.ArmedFor, func() bool { return !m.Running() })
+		// Only a restart is sure to end it: the panic may be under way.
+		return func() { release(true) }, !m.Running()
+	}
+	op, ok := x.apply(op)
+	return func() { x.undo(op) }, ok
+}
+
+// try applies an op that needs a running node. Another step may end the node at any moment, and the
+// runtime reports any other exit.
+func (x *executor) try(m *member, op fault.Op) (fault.Op, bool) {
+	if !m.Running() {
+		return op, false
+	}
+	a, err := x.in.Apply(x.t.Context(), op)
+	return a.Op, err == nil
+}
+
+// undo ends a fault of a link, a disk or a clock.
+func (x *executor) undo(op fault.Op) {
+	if x.in.IsActive(op.ID) {
+		x.apply(op.Undo())
+	}
+}
+
+// resume ends a pause, unless a crash or a later pause has taken its place.
+func (x *executor) resume(m *member, pause fault.Op) {
+	m.lock()
+	defer m.unlock()
+	if x.in.IsActive(pause.ID) {
+		x.try(m, fault.Op{Kind: fault.Resume, Nodes: pause.Nodes})
+	}
+}
+
+func (x *executor) hasHit(op fault.Op) bool {
+	return slices.ContainsFunc(x.in.Applied(), func(a fault.Applied) bool { return a.Op.ID == op.ID && a.Hits != 0 })
+}
+
+// restart brings a node back if no step keeps it down. m is locked.
+func (x *executor) restart(m *member) {
+	if m.holds == 0 && (m.stale || !m.Running()) && x.ctx.Err() == nil {
+		x.start(m, fault.Restart)
+	}
+}
+
+// start restarts or replaces a node, and then what ran on it. m is locked.
+func (x *executor) start(m *member, kind string) {
+	ctx := x.t.Context()
+	damaged := kind == fault.Restart && x.in.Harm(m.Name()) == fault.Damaged
+	if damaged {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, damagedTimeout)
+		defer cancel()
+	}
+	m.stale, m.unstarted = false, false
+	if _, err := x.strict.Apply(ctx, fault.Op{Kind: kind, Nodes: []string{m.Name()}}); err != nil {
+		if !errors.Is(err, fault.ErrExcused) {
+			x.stop()
+		}
+		return
+	}
+	if x.started == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, startedTimeout)
+	defer cancel()
+	defer x.guard("the function of Started")
+	active, begun := x.active.Load(), x.begun.Load()
+	switch err := x.started(ctx, m.Node); {
+	case err == nil:
+	case damaged:
+		x.t.Logf("explore: what ran on %s has not started, which does not fail the trial since its files are damaged: %v", m.Name(), err)
+	case active > 1 || x.begun.Load() > begun:
+		m.unstarted = true
+		x.t.Logf("explore: what ran on %s has not started during other faults, and gets another try after them: %v", m.Name(), err)
+	default:
+		f := trial.Finding{Kind: trial.Violation, Signature: "a node does not start again"}
+		if ctx.Err() != nil {
+			f.Kind = trial.Timeout
+		}
+		x.t.Error(f.Text(fmt.Sprintf("explore: start what ran on %s: %v", m.Name(), err)))
+		x.stop()
+	}
+}
+
+// revive restarts the nodes that are still down when all steps have been undone, all at once: none may
+// become ready without the others. A damaged node has had its try.
+func (x *executor) revive() {
+	var wg sync.WaitGroup
+	for _, m := range x.nodes {
+		if x.in.Harm(m.Name()) != fault.Damaged {
+			wg.Go(func() {
+				m.lock()
+				defer m.unlock()
+				m.stale = m.unstarted
+				x.restart(m)
+			})
+		}
+	}
+	wg.Wait()
+}

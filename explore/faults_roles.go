@@ -1,0 +1,92 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/unattended"
+)
+
+const (
+	// roleTimeout limits a call of a role's function, which may be asking a paused node.
+	roleTimeout = 250 * time.Millisecond
+	// pollInterval is the time between two looks at a role or at an armed fault. A new leader's first
+	// round trips take hardly longer.
+	pollInterval = 5 * time.Millisecond
+)
+
+// A role follows who holds it. It looks only when a step asks.
+type role struct {
+	name string
+	find func(context.Context) (*dist.Node, error)
+
+	mu     sync.Mutex // held during a call of find
+	seen   holders
+	looked time.Time
+}
+
+// holders is what has been seen of a role.
+type holders struct {
+	last, former string // "" before the first holder
+	handovers    int    // a holder after a vacancy counts, even if it is the same node
+	vacancy      error  // why there is no holder now; nil if there is one
+}
+
+// look returns what is known of the role, no older than pollInterval.
+func (r *role) look(x *executor) holders {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.looked) < pollInterval {
+		return r.seen
+	}
+	name, err := r.ask(x)
+	r.looked = time.Now()
+	h := &r.seen
+	if err == nil && (name != h.last || h.vacancy != nil) {
+		h.handovers++
+	}
+	if err == nil && name != h.last {
+		if h.former, h.last = h.last, name; h.former == "" {
+			h.former = name
+		}
+	}
+	h.vacancy = err
+	return *h
+}
+
+// ask calls the role's function.
+func (r *role) ask(x *executor) (holder string, err error) {
+	ctx, cancel := context.WithTimeout(x.ctx, roleTimeout)
+	defer cancel()
+	type answer struct {
+		node *dist.Node
+		err  error
+	}
+	answered := make(chan answer, 1)
+	go func() {
+		defer x.guard("the function of role " + r.name)
+		// The test never sees these errors, so they must not excuse a crash.
+		unattended.Do(ctx, func(err error) { x.t.Error(err) }, func(ctx context.Context) {
+			n, err := r.find(ctx)
+			answered <- answer{n, err}
+		})
+	}()
+	select {
+	case <-ctx.Done():
+		return "", fmt.Errorf("its function has not returned within %v", roleTimeout)
+	case a := <-answered:
+		switch {
+		case a.err != nil:
+			return "", a.err
+		case a.node == nil:
+			return "", errors.New("its function has returned no node")
+		case x.nodes[a.node.Name()] == nil:
+			return "", fmt.Errorf("%s was not among the running nodes that Faults was given", a.node.Name())
+		}
+		return a.node.Name(), nil
+	}
+}

@@ -1,0 +1,232 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/trial"
+)
+
+// An executor carries out the steps of one trial, each on a goroutine of its own. Every wait of a step
+// has a limit, so all faults end whatever the system does.
+type executor struct {
+	options
+	t       *T
+	strict  *fault.Injector // its errors fail the trial
+	in      *fault.Injector // its errors are only logged
+	cluster faultplan.Cluster
+	nodes   map[string]*member
+	able    map[string][]string // by kind: the nodes that it works on
+
+	ctx  context.Context // ends the waits of all steps, once the trial has its verdict
+	stop context.CancelFunc
+
+	active atomic.Int64 // steps that have been triggered, and whose nodes are not back yet
+	begun  atomic.Int64 // steps that have been triggered
+}
+
+// A progress tells later steps how far one is.
+type progress struct {
+	injected, healed context.Context
+	inject, heal     context.CancelFunc
+}
+
+// run executes steps, and returns them with the file patterns that they were given.
+func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
+	x.ctx, x.stop = context.WithCancel(x.t.Context())
+	defer x.stop()
+	steps = slices.Clone(steps)
+	all := make([]progress, len(steps))
+	began := time.Now()
+	var wg sync.WaitGroup
+	for i := range steps {
+		s, p := &steps[i], &all[i]
+		p.healed, p.heal = context.WithCancel(x.ctx)
+		p.injected, p.inject = context.WithCancel(p.healed)
+		wg.Go(func() {
+			defer p.heal()
+			x.sleep(time.Duration(s.At) - time.Since(began))
+			if s.Then && i > 0 {
+				<-all[i-1].injected.Done()
+			}
+			if s.Healed {
+				for _, earlier := range all[:i] {
+					<-earlier.healed.Done()
+				}
+			}
+			x.expect(s.On)()
+			x.sleep(time.Duration(s.After))
+			if s.Args.Files == faultplan.AnyFile {
+				s.Args.Files = x.pattern(i)
+			}
+			if x.ctx.Err() == nil {
+				x.step(i, *s, p.inject)
+			}
+		})
+	}
+	wg.Wait()
+	x.revive()
+	return steps
+}
+
+// pattern draws the files of a step from those that the nodes have had so far.
+func (x *executor) pattern(step int) string {
+	if patterns := x.inventory(x.cluster.Nodes).Files; x.ctx.Err() == nil && patterns != nil {
+		return patterns[rand.New(rand.NewPCG(x.t.spec.plan.Seed, uint64(2+step))).IntN(len(patterns))]
+	}
+	return ""
+}
+
+// step injects the fault of a step that has been triggered, and undoes it.
+func (x *executor) step(i int, s faultplan.Step, injected func()) {
+	nodes := slices.DeleteFunc(x.resolve(s.Nodes), func(node string) bool { return !slices.Contains(x.able[s.Kind], node) })
+	ops := x.ops(s, nodes, x.resolve(s.Peers))
+	if ops == nil {
+		x.t.Logf("explore: step %d is skipped, since it has no target now: %v", i+1, s)
+		return
+	}
+	x.t.Logf("explore: step %d: %v", i+1, s)
+	x.begun.Add(1)
+	x.active.Add(1)
+	defer x.active.Add(-1)
+
+	// Targets are independent of each other: one may be restarting, and wait for another to be back.
+	var left atomic.Int64
+	left.Store(int64(len(ops)))
+	var wg sync.WaitGroup
+	for _, op := range ops {
+		wg.Go(func() {
+			until := x.expect(s.Until)
+			undo, struck := x.inject(op, s.Reorder)
+			defer undo()
+			// Of armed faults, the first that fires lets the next step go.
+			if left.Add(-1) == 0 || struck && faultplan.Armed(s.Kind) {
+				injected()
+			}
+			if struck {
+				until()
+				x.sleep(time.Duration(s.For))
+			}
+		})
+	}
+	wg.Wait()
+}
+
+// ops returns what a step amounts to on some nodes; nil if it is nothing.
+func (x *executor) ops(s faultplan.Step, nodes, peers []string) (ops []fault.Op) {
+	op := fault.Op{Kind: s.Kind, Args: s.Args, Overlay: fault.Lookup(s.Kind).Layer != fault.Process}
+	switch {
+	case len(nodes) == 0:
+	case faultplan.OnLinks(s.Kind):
+		if op.Nodes, op.Peers, op.Both = nodes, peers, s.Both; len(peers) > 1 || len(peers) == 1 && !slices.Equal(nodes, peers) {
+			ops = append(ops, op)
+		}
+	case s.Kind == fault.Partition:
+		if op.Nodes, op.Sides = x.cluster.Nodes, [][]string{nodes}; len(nodes) < len(op.Nodes) {
+			ops = append(ops, op)
+		}
+	default:
+		if s.Kind == fault.Isolate {
+			op.Peers = x.cluster.Nodes
+		}
+		for _, node := range nodes {
+			op.Nodes = []string{node}
+			ops = append(ops, op)
+		}
+	}
+	return ops
+}
+
+func (x *executor) role(name string) *role { return x.roles[slices.Index(x.cluster.Roles, name)] }
+
+func (x *executor) resolve(targets []faultplan.Target) []string {
+	return x.cluster.Resolve(targets, func(name string, former bool) string {
+		var h holders
+		x.poll(faultplan.Patience, func() bool {
+			h = x.role(name).look(x)
+			return h.last != ""
+		})
+		if former {
+			return h.former
+		}
+		return h.last
+	})
+}
+
+// expect returns a function that waits for an event. A role's holder is new if it is first seen after
+// the call of expect.
+func (x *executor) expect(e faultplan.Event) (wait func()) {
+	var before holders
+	if e.New != "" {
+		before = x.role(e.New).look(x)
+	}
+	return func() {
+		if e.New != "" {
+			x.poll(faultplan.Patience, func() bool { return x.role(e.New).look(x).handovers > before.handovers })
+		}
+		if e.Answers > 0 {
+			ctx, cancel := context.WithTimeout(x.ctx, faultplan.Patience)
+			defer cancel()
+			x.t.awaitAnswers(ctx, x.t.answers()+e.Answers)
+		}
+	}
+}
+
+// poll waits until a condition holds, for at most some time.
+func (x *executor) poll(limit time.Duration, holds func() bool) {
+	for began := time.Now(); x.ctx.Err() == nil && !holds() && time.Since(began) < limit; {
+		x.sleep(pollInterval)
+	}
+}
+
+func (x *executor) sleep(d time.Duration) {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-x.ctx.Done():
+		}
+	}
+}
+
+// apply applies an op that has to work, and reports whether it has. Any other outcome says nothing about
+// the system, and ends the search.
+func (x *executor) apply(op fault.Op) (fault.Op, bool) {
+	a, err := x.in.Apply(x.t.Context(), op)
+	if err != nil && !errors.Is(err, fault.ErrExcused) {
+		x.t.Error(trial.Finding{Kind: trial.Unusable}.Text(fmt.Sprintf("explore: Faults: %v", err)))
+		x.stop()
+	}
+	return a.Op, err == nil
+}
+
+// guard, if deferred, makes a failure of the panic of a function of the test.
+func (x *executor) guard(what string) {
+	if v := recover(); v != nil {
+		x.t.Error(trial.Finding{Kind: trial.Unusable}.Text(fmt.Sprintf("explore: %s has panicked: %v\n%s", what, v, debug.Stack())))
+		x.stop()
+	}
+}
+
+// conclude ends a trial in which nothing more is worth checking.
+func (x *executor) conclude() {
+	x.t.Helper()
+	for _, r := range x.roles {
+		if h := r.seen; h.last == "" && h.vacancy != nil && !x.t.Failed() {
+			// Its steps were skipped. If that is the rule, the search fails for its unknown verdicts.
+			x.t.Error(trial.Finding{Kind: trial.Unknown}.Text(fmt.Sprintf("explore: not checked: role %s has never had a holder: %v", r.name, h.vacancy)))
+			return
+		}
+	}
+	if x.t.Failed() || x.t.Context().Err() != nil {
+		x.t.FailNow()
+	}
+}

@@ -1,0 +1,38 @@
+package fault
+
+import (
+	"context"
+	"errors"
+)
+
+// This file has what package explore asks before it chooses an op.
+
+// CheckArgs returns what is wrong with the arguments of an op of a known kind, on any cluster.
+func (op Op) CheckArgs() error {
+	if check := Lookup(op.Kind).check; check != nil {
+		return check(op.Args)
+	}
+	return nil
+}
+
+// ErrUnprepared marks the error of an op that would work if distgen had prepared the cluster for it.
+var ErrUnprepared = errors.New("the cluster was not prepared for the fault")
+
+// Unprepared marks an error as ErrUnprepared, and keeps its text.
+func Unprepared(err error) error { return marked{err, ErrUnprepared} }
+
+// An Inventory is what a node has that ops can select. It lacks what cannot be found out now.
+type Inventory struct {
+	Files      []string // some of the paths that its disk has or has had, the least deep first
+	Failpoints []string
+}
+
+// Inventory returns that of a node.
+func (in *Injector) Inventory(ctx context.Context, node string) Inventory {
+	return in.cluster.Inventory(ctx, in.topology().index[node])
+}
+
+// Program returns the name of the program that a node runs; "" for the test binary.
+func (in *Injector) Program(node string) string {
+	return in.cluster.Nodes[in.topology().index[node]].Program
+}

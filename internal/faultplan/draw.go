@@ -1,0 +1,265 @@
+package faultplan
+
+import (
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+)
+
+// A Space is what steps are drawn from.
+type Space struct {
+	Cluster
+	// Kinds has the faults to draw, each with the nodes that it works on. The key [fault.DiskReorder]
+	// allows power failures that reorder.
+	Kinds      map[string][]string
+	Failpoints []string
+	Clients    bool // their answers can be counted
+}
+
+// AnyFile is the Args.Files of a drawn step that is to get one of the [Patterns] of its nodes when it is
+// triggered. Which files a system has is known only once it has worked for a while.
+const AnyFile = "<any>"
+
+// span is about how long the steps of a trial take.
+const span = 2 * time.Second
+
+// Draw returns the steps of a trial. They depend only on the arguments. There is none if no kind of the
+// space makes a step.
+//
+// A trial is a few episodes, most of which begin when the one before has healed. If it destroys data,
+// all its steps spare the same majority of each group.
+func Draw(seed uint64, space Space) []Step {
+	d := &drawer{Space: space, Rand: rand.New(rand.NewPCG(seed, 1))}
+	for _, kind := range Kinds() {
+		switch {
+		case space.Kinds[kind] == nil:
+		case Harms(kind):
+			d.harmful = append(d.harmful, kind)
+		default:
+			d.harmless = append(d.harmless, kind)
+		}
+	}
+	if d.harmful != nil && (d.harmless == nil || d.chance(0.25)) && d.damage() {
+		return d.steps
+	}
+	for d.harmless != nil && d.took < span {
+		d.episode(d.shape())
+	}
+	return d.steps
+}
+
+// Minority returns how many of a node's group may lose their data.
+func (c Cluster) Minority(node string) int { return (len(c.group(node)) - 1) / 2 }
+
+type drawer struct {
+	Space
+	*rand.Rand
+	harmless, harmful []string // the kinds of the space
+
+	steps []Step
+	took  time.Duration // an estimate
+
+	first      int      // step of this episode
+	role       string   // that this episode is about; "" if none
+	center     Target   // the holder of role, or a node
+	expendable []string // if not nil, no other node is a target
+}
+
+func (d *drawer) chance(p float64) bool { return d.Float64() < p }
+
+func oneOf[T any](d *drawer, values ...T) T { return values[d.IntN(len(values))] }
+
+// ms returns a time between two numbers of milliseconds.
+func (d *drawer) ms(from, to int) Duration {
+	return Duration(from+d.IntN(to-from+1)) * Duration(time.Millisecond)
+}
+
+// kind returns one of some kinds that the space has; "" if it has none. add drops such a step, so a
+// shape does what it can with the kinds at hand.
+func (d *drawer) kind(kinds ...string) string {
+	kinds = slices.DeleteFunc(slices.Clone(kinds), func(kind string) bool { return d.Kinds[kind] == nil })
+	if len(kinds) == 0 {
+		return ""
+	}
+	return oneOf(d, kinds...)
+}
+
+// episode adds the steps of a shape, and makes the first wait for the earlier episodes.
+func (d *drawer) episode(shape func(*drawer)) {
+	d.first, d.role, d.center = len(d.steps), "", Target(oneOf(d, d.Nodes...))
+	if len(d.Roles) > 0 {
+		d.role = oneOf(d, d.Roles...)
+		d.center = Target(d.role)
+	}
+	shape(d)
+	if len(d.steps) == d.first {
+		return
+	}
+	s := &d.steps[d.first]
+	s.Then, s.Healed, s.On, s.After = false, d.first > 0, Event{}, d.ms(0, 100)
+	if d.Clients && (d.first == 0 || d.chance(0.75)) { // otherwise it meets the recovery from the last
+		s.On, s.After = Event{Answers: 20 + d.IntN(80)}, 0
+	}
+	var longest time.Duration
+	for _, s := range d.steps[d.first:] {
+		if longest = max(longest, s.estimate()); s.Healed {
+			d.took += s.estimate() / 2
+		}
+	}
+	d.took += longest/2 + 200*time.Millisecond
+}
+
+// estimate is about how long the step lasts.
+func (s Step) estimate() time.Duration {
+	took := time.Duration(s.After + s.For)
+	for _, waits := range []bool{s.On.New != "", s.Until.New != "", s.Until.Answers > 0, Armed(s.Kind)} {
+		if waits {
+			took += 300 * time.Millisecond
+		}
+	}
+	return took
+}
+
+// add completes a step with what its kind needs, and appends it. Unless it waits for a heal, it follows
+// the step before.
+func (d *drawer) add(s Step) {
+	if s.Kind == "" {
+		return
+	}
+	s.Then = !s.Healed
+	if d.expendable != nil {
+		s.Nodes, s.Peers = []Target{Target(oneOf(d, d.expendable...))}, nil
+	}
+	able := d.Kinds[s.Kind]
+	s.Nodes = slices.Clone(s.Nodes)
+	for i, t := range s.Nodes {
+		if slices.Contains(d.Nodes, string(t)) && !slices.Contains(able, string(t)) {
+			if d.expendable != nil {
+				return
+			}
+			s.Nodes[i] = Target(oneOf(d, able...))
+		}
+	}
+	if OnLinks(s.Kind) && s.Peers == nil {
+		s.Peers, s.Both = []Target{All}, !slices.Contains(s.Nodes, All)
+	}
+	if !OnLinks(s.Kind) {
+		s.Peers, s.Both = nil, false
+	}
+	s.Reorder = losesPower(s.Kind) && d.Kinds[fault.DiskReorder] != nil && d.chance(0.5)
+	if s.Args == (fault.Args{}) {
+		s.Args = d.args(s.Kind)
+	}
+	// Without roles or clients, time stands in for their events.
+	if !d.Clients {
+		s.After += Duration(s.On.Answers) * Duration(time.Millisecond)
+		s.For += Duration(s.Until.Answers) * Duration(time.Millisecond)
+		s.On.Answers, s.Until.Answers = 0, 0
+	}
+	if s.On.New == noRole {
+		s.On.New, s.After = "", s.After+d.ms(150, 600)
+	}
+	if s.Until.New == noRole {
+		s.Until.New, s.For = "", s.For+d.ms(300, 1200)
+	}
+	d.steps = append(d.steps, s)
+}
+
+// noRole is the role of a handover in a test that has defined none.
+const noRole = " "
+
+// handover returns the event that the episode's role gets a new holder, and clients then get answers.
+func (d *drawer) handover(answers int) Event {
+	if d.role == "" {
+		return Event{New: noRole, Answers: answers}
+	}
+	return Event{New: d.role, Answers: answers}
+}
+
+func (d *drawer) args(kind string) (a fault.Args) {
+	switch kind {
+	case fault.KillAt, fault.PowerOffAt:
+		// Each file is as likely as any other, however rarely it is written.
+		a.Files, a.At = AnyFile, 1+d.Int64N(4)
+		if d.chance(0.3) {
+			a.Files, a.Syncs, a.At = "", true, 1+d.Int64N(8)
+		}
+	case fault.Failpoint:
+		a.Name, a.Terms = oneOf(d, d.Failpoints...), "panic"
+	case fault.DiskFail:
+		a.Errno, a.Syncs, a.Files = syscall.EIO, d.chance(0.7), oneOf(d, "", "", AnyFile)
+	case fault.DiskSlow:
+		a.Delay, a.Files = time.Duration(d.ms(5, 100)), oneOf(d, "", AnyFile)
+	case fault.FlipBits:
+		a.Bits = 1
+	case fault.Truncate:
+		a.Bytes = 1 << d.IntN(13)
+	case fault.ClockStep:
+		a.Step = oneOf(d, time.Second, 10*time.Second, time.Hour) * oneOf[time.Duration](d, -1, -1, 1)
+	case fault.ClockRate:
+		a.Factor = oneOf(d, 0.5, 0.8, 1.25, 2)
+	case fault.Delay:
+		a.Delay = time.Duration(d.ms(10, 50))
+		a.Jitter = oneOf(d, 0, a.Delay/2)
+	case fault.Bandwidth:
+		a.Rate = 1 << (13 + d.IntN(5))
+	case fault.Loss:
+		a.Fraction = oneOf(d, 0.05, 0.2, 0.5)
+	}
+	return a
+}
+
+// The targets of an episode.
+
+func (d *drawer) holder() []Target { return []Target{d.center} }
+
+func (d *drawer) former() []Target {
+	if d.role == "" {
+		return d.holder()
+	}
+	return []Target{"former " + d.center}
+}
+
+func (d *drawer) other() []Target { return []Target{d.center + oneOf[Target](d, "+1", "+2")} }
+
+func (d *drawer) others() []Target {
+	if len(d.Nodes) == 1 {
+		return d.holder()
+	}
+	return []Target{"not " + d.center}
+}
+
+func (d *drawer) anyNode() []Target {
+	if d.chance(0.3) {
+		return d.holder()
+	}
+	return []Target{Target(oneOf(d, d.Nodes...))}
+}
+
+var counter = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9a-fA-F]*[0-9][0-9a-fA-F]*`) })
+
+// Patterns returns the distinct patterns of some paths, in order. Numbers become *, so that all
+// segments of a log are one pattern, which also fits another node and another run.
+func Patterns(paths []string) (patterns []string) {
+	special := strings.NewReplacer("*", "?", "[", "?", `\`, "?")
+	for _, path := range paths {
+		patterns = append(patterns, counter().ReplaceAllString(special.Replace(path), "*"))
+	}
+	slices.Sort(patterns)
+	return slices.Compact(patterns)
+}
+
+// Example returns arguments that a step of a kind could be drawn with, to probe a cluster.
+func Example(kind string, failpoints []string) fault.Args {
+	if kind == fault.Failpoint && failpoints == nil {
+		return fault.Args{}
+	}
+	d := drawer{Space: Space{Failpoints: failpoints}, Rand: rand.New(rand.NewPCG(0, 0))}
+	return d.args(kind)
+}

@@ -1,0 +1,143 @@
+package faultplan
+
+import (
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/internal/fault"
+)
+
+func spaceOf(nodes, roles string, kinds ...string) Space {
+	s := Space{Cluster: Cluster{Nodes: strings.Fields(nodes), Roles: strings.Fields(roles)}, Kinds: make(map[string][]string), Failpoints: []string{"save"}, Clients: roles != ""}
+	for _, kind := range kinds {
+		s.Kinds[kind] = s.Nodes
+	}
+	return s
+}
+
+func TestDrawnStepsAreValid(t *testing.T) {
+	all := append(Kinds(), fault.DiskReorder)
+	spaces := []Space{
+		spaceOf("node-1 node-2 node-3", "leader", all...),
+		spaceOf("node-1 node-2 node-3", "", all...),
+		spaceOf("db-1 db-2 db-3 db-4 db-5 api-1", "leader coordinator", all...),
+		spaceOf("node-1", "", fault.Kill, fault.Pause, fault.PowerOff),
+	}
+	for _, kind := range Kinds() {
+		spaces = append(spaces, spaceOf("node-1 node-2 node-3", "leader", kind))
+	}
+	for _, space := range spaces {
+		drawn := make(map[string]bool)
+		for seed := range uint64(12 * len(space.Kinds)) {
+			steps := Draw(seed, space)
+			if len(steps) == 0 || len(steps) > 20 || !reflect.DeepEqual(steps, Draw(seed, space)) {
+				t.Fatalf("seed %d: got %v, want the same 1 to 20 steps each time", seed, steps)
+			}
+			for _, s := range steps {
+				drawn[s.Kind], drawn[fault.DiskReorder] = true, drawn[fault.DiskReorder] || s.Reorder
+				var decoded Step
+				text, _ := json.Marshal(s)
+				if err := json.Unmarshal(text, &decoded); err != nil || !reflect.DeepEqual(s, decoded) {
+					t.Fatalf("%s is decoded as %v (%v)", text, decoded, err)
+				}
+				for ; ; s = s.Simpler()[0] { // which must come to an end
+					for _, s := range append(s.Simpler(), s) {
+						if err := s.Validate(); err != nil || space.Fits(s) != nil {
+							t.Fatalf("seed %d: %v: %v, %v", seed, s, err, space.Fits(s))
+						}
+					}
+					if s.Simpler() == nil {
+						break
+					}
+				}
+			}
+		}
+		for _, kind := range all {
+			if drawn[kind] != (space.Kinds[kind] != nil) {
+				t.Errorf("of %d kinds on %v, %s was drawn: %v", len(space.Kinds), space.Nodes, kind, drawn[kind])
+			}
+		}
+	}
+}
+
+func TestDamageSparesAMajority(t *testing.T) {
+	space := spaceOf("db-1 db-2 db-3 db-4 db-5 api-1", "leader", Kinds()...)
+	damaging := 0
+	for seed := range uint64(300) {
+		steps := Draw(seed, space)
+		if !slices.ContainsFunc(steps, func(s Step) bool { return Harms(s.Kind) }) {
+			continue
+		}
+		damaging++
+		targets := make(map[Target]bool)
+		for _, s := range steps {
+			for _, target := range s.Nodes {
+				if targets[target] = true; !strings.HasPrefix(string(target), "db-") || len(targets) > 2 {
+					t.Fatalf("seed %d: %v", seed, steps)
+				}
+			}
+		}
+	}
+	if damaging == 0 {
+		t.Error("no trial has damage")
+	}
+}
+
+func TestResolve(t *testing.T) {
+	c := Cluster{Nodes: []string{"db-1", "db-2", "db-3", "api-1"}, Roles: []string{"leader", "vacant"}}
+	holder := func(role string, former bool) string {
+		if role == "vacant" {
+			return ""
+		}
+		return map[bool]string{false: "db-3", true: "db-2"}[former]
+	}
+	for target, want := range map[Target]string{
+		"all": "db-1 db-2 db-3 api-1", "db-2": "db-2", "leader": "db-3", "leader+1": "db-1", "api-1+1": "api-1",
+		"former leader": "db-2", "not leader": "db-1 db-2 api-1", "not former leader+1": "db-1 db-2 api-1", "vacant": "", "not vacant": "",
+	} {
+		if got := strings.Join(c.Resolve([]Target{target}, holder), " "); got != want {
+			t.Errorf("%s is %q, want %q", target, got, want)
+		}
+	}
+}
+
+func TestBadSteps(t *testing.T) {
+	c := Cluster{Nodes: []string{"node-1", "node-2"}, Roles: []string{"leader"}}
+	for text, want := range map[string]string{
+		`{"kind":"heal","nodes":["all"]}`:                         `cannot be of kind "heal"`,
+		`{"kind":"kill"}`:                                         "no targets",
+		`{"kind":"cut","nodes":["all"]}`:                          `add "peers"`,
+		`{"kind":"kill","nodes":["all"],"both":true}`:             `remove "peers"`,
+		`{"kind":"kill","nodes":["all"],"reorder":true}`:          `remove "reorder"`,
+		`{"kind":"kill","nodes":["all"],"for":"-1s"}`:             "from 0s",
+		`{"kind":"kill","nodes":["all"],"for":"soon"}`:            "not a duration",
+		`{"kind":"kill","nodes":["not all"]}`:                     "not a target",
+		`{"kind":"kill-at","nodes":["all"]}`:                      "counted from 1",
+		`{"kind":"delay","nodes":["all"],"peers":["all"]}`:        "does nothing",
+		`{"kind":"kill","nodes":["node-3"]}`:                      `no node or role "node-3"`,
+		`{"kind":"kill","nodes":["former node-1"]}`:               "no node or role",
+		`{"kind":"kill","nodes":["all"],"until":{"new":"chief"}}`: `no role "chief"`,
+	} {
+		var s Step
+		err := json.Unmarshal([]byte(text), &s)
+		if err == nil {
+			err = s.Validate()
+		}
+		if err == nil {
+			err = c.Fits(s)
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error with %q", text, err, want)
+		}
+	}
+}
+
+func TestPatterns(t *testing.T) {
+	got := Patterns([]string{"wal/0000000a-00000001.wal", "wal/0000000b-000000f2.wal", "db", "MANIFEST-000004", "a[x]", "db"})
+	if want := []string{"MANIFEST-*", "a?x]", "db", "wal/*-*.wal"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
