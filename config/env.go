@@ -13,7 +13,8 @@ import (
 // configuration.
 func reserved(name string) bool {
 	switch name {
-	case "DIST_CONFIG", "DIST_NODE", "DIST_REAPER", "DIST_RUN_ID", "DIST_DEPTH", "DIST_REPORT", "DIST_COVERDIR", "DIST_OWNER", "DIST_DEBUG", "DIST_SEED", "DIST_CRASH":
+	case "DIST_CONFIG", "DIST_NODE", "DIST_REAPER", "DIST_RUN_ID", "DIST_DEPTH", "DIST_REPORT", "DIST_COVERDIR", "DIST_OWNER", "DIST_DEBUG", "DIST_SEED", "DIST_CRASH",
+		"DIST_EXPLORE", "DIST_EXPLORE_PARALLEL", "DIST_EXPLORE_SHRINK":
 		return true
 	}
 	return strings.HasPrefix(name, "DIST_ENGINE_")

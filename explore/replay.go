@@ -119,8 +119,10 @@ func countCall(t testing.TB) int {
 }
 
 // goTest returns the command that runs only this test.
-func goTest(t testing.TB) string {
-	parts := strings.Split(t.Name(), "/")
+func goTest(t testing.TB) string { return goTestNamed(t.Name()) }
+
+func goTestNamed(test string) string {
+	parts := strings.Split(test, "/")
 	for i, part := range parts {
 		parts[i] = "^" + regexp.QuoteMeta(part) + "$"
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -82,11 +83,11 @@ func (f File) Write(path string) error {
 }
 
 // Read reads a saved plan. Its errors begin with the path, and end with a remedy.
-func Read(path string) (File, error) {
-	if info, err := os.Stat(path); err == nil && info.Size() > MaxSize {
-		return File{}, fmt.Errorf("%s: larger than %d MiB, so it is not a plan: move it out of this directory", path, MaxSize>>20)
+func Read(dir fs.FS, path string) (File, error) {
+	if info, err := fs.Stat(dir, path); err == nil && (info.Size() > MaxSize || !info.Mode().IsRegular()) {
+		return File{}, fmt.Errorf("%s: not a plan, which is a regular file of at most %d MiB: move it out of this directory", path, MaxSize>>20)
 	}
-	data, err := nodefiles.Read(path)
+	data, err := fs.ReadFile(dir, path)
 	if err != nil {
 		return File{}, fmt.Errorf("%s: %w: make it readable, or delete it", path, err)
 	}

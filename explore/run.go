@@ -1,0 +1,321 @@
+package explore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/testflag"
+)
+
+// Run searches for a trial in which body fails, shrinks it to the faults that matter, and saves it
+// as a regression test. It is to faults what go test -fuzz is to inputs.
+//
+// body is one trial. It gets a new cluster from [dist.Require], may vary it with [Choose], and
+// usually starts a workload, calls [T.Faults], and checks the result. Several trials run at once, so
+// they must share no state.
+//
+// Run first replays the plans in testdata/dist/TestName, each as a subtest with the name of its file.
+// If they pass, the subtest "search" runs one trial of a fixed seed. With DIST_EXPLORE=5m in the
+// environment it runs trials for that long instead, or until one fails, ^C, or shortly before -timeout.
+// DIST_SEED sets the seed, and DIST_EXPLORE_PARALLEL the number of trials at once.
+//
+// A failure is saved at once, and shrunk for at most DIST_EXPLORE_SHRINK (by default 90 seconds, or
+// up to 5 minutes for slow trials; with 0 it is neither saved nor shrunk). A timeout counts only if it
+// repeats with no other trial running. Run also fails the test if a saved plan is damaged or no longer
+// fits body, if most verdicts are unknown, and if no fault of a search has hit anything. It skips the test
+// if every trial is skipped.
+//
+// Call Run once in a test or subtest. docs/explore.md has a complete example.
+func Run(t testing.TB, body func(t *T)) {
+	t.Helper()
+	e, err := newExploration(t, body)
+	if err != nil {
+		t.Fatalf("explore.Run: %v", err)
+	}
+	if interrupted.Load() {
+		t.Skip("explore: interrupted")
+	}
+	files, err := planFiles(e.dir)
+	if err != nil {
+		t.Fatalf("explore.Run: list the saved plans: %v", err)
+	}
+	var names []string
+	ok, selected, skips := true, 0, 0
+	sub := func(name string, f func(testing.TB)) {
+		t.Helper()
+		names = append(names, name)
+		ok = subtest(t, name, func(t testing.TB) {
+			t.Helper()
+			selected++
+			defer func() {
+				if t.Skipped() {
+					skips++
+				}
+			}()
+			f(t)
+		}) && ok
+	}
+	for _, file := range files {
+		sub(planName(file), func(t testing.TB) { t.Helper(); e.replaySaved(t, file) })
+	}
+	if ok {
+		sub("search", e.search)
+	}
+	// -run=/x is meant for whichever tests have such a subtest, but -run=TestThis/x is a mistake.
+	top, _, _ := strings.Cut(t.Name(), "/")
+	switch {
+	case selected == 0 && strings.Contains(testflag.Value("run"), top):
+		t.Errorf("explore.Run: nothing was tested: -run and -skip select none of the subtests of %s: %s", t.Name(), strings.Join(names, ", "))
+	case selected == skips && !t.Failed():
+		t.Skip("explore: no trial has run to its end")
+	}
+}
+
+// subtest runs f as a subtest if t can have one, and reports whether it has not failed.
+func subtest(t testing.TB, name string, f func(testing.TB)) bool {
+	t.Helper()
+	if t, ok := t.(*testing.T); ok {
+		return t.Run(name, func(t *testing.T) { t.Helper(); f(t) })
+	}
+	f(t)
+	return !t.Failed()
+}
+
+var (
+	exploring   sync.Map    // the names of the running tests that have called Run
+	interrupted atomic.Bool // by ^C, which is also meant for the searches that would follow
+)
+
+// An exploration is one call of Run.
+type exploration struct {
+	settings settings
+	test     testing.TB
+	dir      string // of its plans, relative to packageDir
+	searcher *searcher
+}
+
+func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
+	if _, nested := t.(*T); nested {
+		return nil, errors.New("called in a trial: call it in the test")
+	}
+	if body == nil {
+		return nil, errors.New("the function is nil")
+	}
+	name := t.Name()
+	if _, again := exploring.LoadOrStore(name, true); again {
+		return nil, errors.New("called twice in one test, which has one directory of plans: give each call a subtest")
+	}
+	t.Cleanup(func() { exploring.Delete(name) })
+	s, err := readSettings()
+	if err != nil {
+		return nil, err
+	}
+	if s.search > 0 {
+		bypassTestCache()
+	}
+	run := func(ctx context.Context, sp spec) outcome { return runTrial(ctx, t, sp, body) }
+	return &exploration{settings: s, test: t, dir: planDir(name), searcher: &searcher{run: run, parallel: s.parallel}}, nil
+}
+
+// replaySaved is the subtest of a saved plan.
+func (e *exploration) replaySaved(t testing.TB, path string) {
+	t.Helper()
+	file, err := readPlan(path)
+	if err != nil {
+		t.Errorf("explore: %v", err)
+		return
+	}
+	ctx, cancel := beforeTimeout(e.test)
+	defer cancel()
+	var r tally
+	e.searcher.replay(ctx, &r, file.Plan, file.Tries)
+	switch {
+	case r.end != nil && r.end.misfit:
+		t.Errorf("explore: %s", misfitText(path, file, r.end.failure))
+	case r.end != nil && r.end.verdict == failed:
+		if r.first != nil {
+			discard(*r.first)
+		}
+		t.Errorf("%s", finding{
+			headline: fmt.Sprintf("the saved plan fails, after %d of at most %s", r.trials(), plural.Either(file.Tries, "try", "tries")),
+			failure:  *r.end, plan: file.Plan, repeats: savedRepeats(file), path: path, command: e.command(path),
+		})
+	case r.end == nil && r.trials() < file.Tries:
+		t.Errorf("explore: incomplete: -timeout left time for only %d of %s of %s: raise it", r.trials(), plural.Either(file.Tries, "try", "tries"), path)
+	default:
+		conclude(t, &r, logf(t), "replayed "+path+": "+r.counts(), "")
+	}
+}
+
+// search is the subtest of new trials.
+func (e *exploration) search(t testing.TB) {
+	t.Helper()
+	ctx, cancel := beforeTimeout(e.test)
+	defer cancel()
+	var (
+		r     tally
+		began = time.Now()
+		seed  = cmp.Or(e.settings.seed, 1)
+		say   = logf(t)
+	)
+	if e.settings.search > 0 {
+		var stop func()
+		ctx, stop = untilInterrupt(ctx)
+		defer stop()
+		seed, say = cmp.Or(e.settings.seed, newSeed(rand.Uint64())), e.live(t)
+		say("searching for %v with DIST_SEED=%d, %s at once", e.settings.search, seed, plural.Of(e.settings.parallel, "trial"))
+		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < e.settings.search {
+			say("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second))
+		}
+		e.searcher.progress = func() {
+			elapsed := time.Since(began)
+			say("elapsed: %v, %s, %.1f trials/sec", elapsed.Round(time.Second), r.counts(), float64(r.trials())/elapsed.Seconds())
+		}
+	}
+	e.searcher.find(ctx, &r, seed, began.Add(e.settings.search))
+
+	summary := fmt.Sprintf("%s in %v with DIST_SEED=%d", r.counts(), time.Since(began).Round(100*time.Millisecond), seed)
+	switch cause := context.Cause(ctx); {
+	case r.end != nil:
+	case cause == errInterrupted:
+		summary += ", until ^C"
+	case cause == errNoTime:
+		summary += ", until -timeout was near"
+	case e.settings.search == 0:
+		summary += "; " + envExplore + "=1m searches for a minute"
+	}
+	if e.searcher.parallel < e.settings.parallel {
+		summary += fmt.Sprintf("; timeouts reduced it to %s at once", plural.Of(e.searcher.parallel, "trial"))
+	}
+	if r.end != nil && r.end.verdict == failed {
+		say("%s%s", summary, r.details())
+		t.Errorf("%s", e.pursue(ctx, t, &r, time.Since(began)))
+		return
+	}
+	doubt := ""
+	if hit, never := r.byHits(); e.settings.search > 0 && len(hit) == 0 && len(never) > 0 {
+		doubt = "nothing was tested, because no fault has hit anything: run a workload during Faults, or allow other kinds of faults"
+	}
+	conclude(t, &r, say, summary, doubt)
+}
+
+// conclude ends a subtest in which no trial has failed.
+func conclude(t testing.TB, r *tally, say func(string, ...any), summary, doubt string) {
+	t.Helper()
+	switch doubt = cmp.Or(r.doubt(), doubt); {
+	case r.end != nil:
+		t.Errorf("explore: a trial could not run:\n%s%s", r.end.failure, reportLine("report", r.end.artifacts))
+	case r.trials() > 0 && r.verdicts[skipped] == r.trials():
+		t.Skip(r.skipped)
+	case doubt != "":
+		t.Errorf("explore: %s\n%s%s", doubt, summary, r.details())
+	default:
+		say("%s%s", summary, r.details())
+	}
+}
+
+// pursue saves and shrinks the failure that a search has found.
+func (e *exploration) pursue(ctx context.Context, t testing.TB, r *tally, elapsed time.Duration) finding {
+	t.Helper()
+	failure := *r.end
+	f := finding{
+		headline: fmt.Sprintf("found a failure in %s and %v", plural.Of(r.trials(), "trial"), elapsed.Round(100*time.Millisecond)),
+		failure:  failure, plan: failure.plan, first: cmp.Or(r.first, r.end).artifacts,
+	}
+	// This runs the failed trial first, without a file.
+	f.command = fmt.Sprintf("DIST_SEED=%d %s", failure.plan.Seed, e.command("search"))
+	budget := e.settings.shrinkBudget(e.searcher.longest)
+	if budget == 0 {
+		return f
+	}
+	ctx, stop := untilInterrupt(ctx)
+	defer stop()
+	say, began := e.live(t), time.Now()
+	save := func(file faultplan.File) {
+		file.Failure = firstLine(failure.failure)
+		path, err := savePlan(e.dir, file, f.path)
+		if f.notSaved = err; err == nil {
+			f.path, f.command = path, e.command(path)
+		}
+	}
+	save(faultplan.File{Plan: failure.plan, Tries: unmeasuredTries})
+	say("%s: %s", f.headline, firstLine(failure.failure))
+	if f.path != "" {
+		say("saved %s; shrinking %s for at most %v, or until ^C", f.path, plural.Of(len(failure.plan.Steps), "step"), budget)
+	}
+
+	k, before := newShrinker(e.searcher, failure), e.searcher.started
+	e.searcher.progress = func() {
+		c := k.leader()
+		say("shrinking: elapsed: %v, %s, best: %s, failed %d of %s", time.Since(began).Round(time.Second),
+			plural.Of(e.searcher.started-before, "trial"), plural.Of(len(c.plan.Steps), "step"), c.failures, plural.Of(c.runs, "time"))
+	}
+	c := k.shrink(ctx, budget)
+	f.plan, f.shrunkFrom, f.other = c.plan, len(failure.plan.Steps), k.other
+	if c.recorded != nil {
+		f.failure = *c.recorded
+		if r.first != nil {
+			discard(failure)
+		}
+	}
+	file := faultplan.File{Plan: c.plan, Tries: unmeasuredTries}
+	if failures, runs := c.repeats(); runs > 0 {
+		file.Repeats, file.Tries = fmt.Sprintf("%d of %d", failures, runs), triesFor(failures, runs)
+		f.repeats = fmt.Sprintf("repeats %s times; a replay tries up to %s", file.Repeats, plural.Of(file.Tries, "time"))
+	}
+	save(file)
+	return f
+}
+
+// unmeasuredTries is for a plan of which nothing is known but that it has failed once.
+const unmeasuredTries = 20
+
+// untilInterrupt returns a context that ends at ^C.
+func untilInterrupt(ctx context.Context) (_ context.Context, stop func()) {
+	ctx, release := interruptible(ctx)
+	return ctx, func() {
+		if context.Cause(ctx) == errInterrupted {
+			interrupted.Store(true)
+		}
+		release()
+	}
+}
+
+// logf returns a function that adds to the test's log.
+func logf(t testing.TB) func(format string, args ...any) {
+	return func(format string, args ...any) {
+		t.Helper()
+		t.Logf("explore: "+format, args...)
+	}
+}
+
+// live returns a function that prints at once. Without -v, a test's log appears only if it fails, in the end.
+func (e *exploration) live(t testing.TB) func(format string, args ...any) {
+	return func(format string, args ...any) {
+		text := "explore: " + e.test.Name() + ": " + strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "\n    ")
+		if testing.Verbose() {
+			fmt.Fprintln(t.Output(), text)
+		} else {
+			fmt.Fprintln(os.Stderr, text)
+		}
+	}
+}
+
+// command returns the command that runs only the subtest of a plan.
+func (e *exploration) command(path string) string {
+	if _, ok := e.test.(*testing.T); !ok {
+		return goTest(e.test)
+	}
+	return goTestNamed(e.test.Name() + "/" + planName(path))
+}

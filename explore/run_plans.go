@@ -1,0 +1,89 @@
+package explore
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/distkit/dist/internal/faultplan"
+)
+
+// Paths in this file are relative to packageDir, as the output shows them.
+
+// planDir returns the directory of a test's plans. A subtest has one within its parent's. Characters
+// that some file system or a module's zip file would refuse are escaped.
+func planDir(test string) string {
+	dir := filepath.Join("testdata", "dist")
+	for part := range strings.SplitSeq(test, "/") {
+		var b strings.Builder
+		for i, r := range part {
+			if unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("_-+=,#()", r) || r == '.' && i > 0 && i < len(part)-1 {
+				b.WriteRune(r)
+			} else {
+				fmt.Fprintf(&b, "%%%02X", r)
+			}
+		}
+		dir = filepath.Join(dir, b.String())
+	}
+	return dir
+}
+
+// planFiles lists the plans in a directory. Any file counts, so that a renamed plan is not silently
+// dropped, except hidden files, editors' backups and notes in Markdown.
+func planFiles(dir string) (paths []string, err error) {
+	entries, err := os.ReadDir(filepath.Join(packageDir, dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if name := e.Name(); !e.IsDir() && name[0] != '.' && !strings.HasSuffix(name, "~") && !strings.HasSuffix(name, ".md") {
+			paths = append(paths, filepath.Join(dir, name))
+		}
+	}
+	return paths, err
+}
+
+// planName returns the name of a plan's subtest, as package testing spells it.
+func planName(path string) string {
+	return strings.ReplaceAll(strings.TrimSuffix(filepath.Base(path), ".json"), " ", "_")
+}
+
+func readPlan(path string) (faultplan.File, error) {
+	return faultplan.Read(os.DirFS(packageDir), filepath.ToSlash(path))
+}
+
+// savePlan writes a file that is named after its plan, and then removes the one that it replaces, if any.
+func savePlan(dir string, file faultplan.File, replaces string) (path string, err error) {
+	sum := sha256.Sum256([]byte(planKey(file.Plan)))
+	path = filepath.Join(dir, fmt.Sprintf("%x.json", sum[:4]))
+	if err := file.Write(filepath.Join(packageDir, path)); err != nil {
+		return "", err
+	}
+	if replaces != "" && replaces != path {
+		os.Remove(filepath.Join(packageDir, replaces)) // if it stays, it is one more valid plan
+	}
+	return path, nil
+}
+
+// misfitText explains why a saved plan does not fit the test. reason is the trial's message, which
+// begins with the choice or step that it is about, after the place in the test.
+func misfitText(path string, file faultplan.File, reason string) string {
+	line := 1
+	if m := regexp.MustCompile(`\b(choice|step) (\d+)`).FindStringSubmatch(reason); m != nil {
+		lines := file.StepLines
+		if m[1] == "choice" {
+			lines = file.ChoiceLines
+		}
+		if n, _ := strconv.Atoi(m[2]); n > 0 && len(lines) > 0 {
+			line = lines[min(n, len(lines))-1]
+		}
+	}
+	return fmt.Sprintf("%s:%d: the plan does not fit the test: %s\nEdit the plan, or delete it and search again with %s=5m.", path, line, reason, envExplore)
+}

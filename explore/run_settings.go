@@ -1,0 +1,84 @@
+package explore
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"strconv"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/testflag"
+	"github.com/distkit/dist/runtime/manager"
+	"github.com/distkit/dist/runtime/network"
+)
+
+// The environment variables of [Run].
+const (
+	envExplore  = "DIST_EXPLORE"
+	envParallel = "DIST_EXPLORE_PARALLEL"
+	envShrink   = "DIST_EXPLORE_SHRINK"
+)
+
+// settings are what the environment asks of [Run].
+type settings struct {
+	search   time.Duration // 0: one trial
+	seed     uint64        // 0: not set
+	parallel int
+	shrink   time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
+}
+
+// maxParallel is far more than a machine can run, and guards against a slip of the finger.
+const maxParallel = 1024
+
+func readSettings() (settings, error) {
+	s := settings{shrink: -1}
+	var errs [4]error
+	if text := os.Getenv(envExplore); text != "" {
+		if s.search, errs[0] = time.ParseDuration(text); errs[0] != nil || s.search < 0 {
+			errs[0] = fmt.Errorf("%s=%s is not a time to search for: write a duration with a unit, such as 30s or 5m", envExplore, text)
+		}
+	}
+	if text := os.Getenv(envShrink); text != "" {
+		if s.shrink, errs[1] = time.ParseDuration(text); errs[1] != nil || s.shrink < 0 {
+			errs[1] = fmt.Errorf("%s=%s is not a time to shrink for: write a duration such as 5m, or 0 to neither save nor shrink a failure", envShrink, text)
+		}
+	}
+	if text := os.Getenv(envParallel); text == "" {
+		s.parallel = defaultParallel()
+	} else if s.parallel, errs[2] = strconv.Atoi(text); errs[2] != nil || s.parallel < 1 || s.parallel > maxParallel {
+		errs[2] = fmt.Errorf("%s=%s is not a number of trials to run at once: write one from 1 to %d", envParallel, text, maxParallel)
+	}
+	s.seed, errs[3] = network.Seed()
+	return s, errors.Join(errs[:]...)
+}
+
+// defaultParallel returns how many trials of three nodes the machine takes. They mostly wait, for
+// timeouts and restarts. Those with more nodes queue for the quota.
+func defaultParallel() int {
+	n := min(3*runtime.GOMAXPROCS(0), 16)
+	if c, err := config.Load(packageDir); err == nil { // otherwise the first trial reports it
+		n = min(n, manager.AtOnce(c).Nodes/3)
+	}
+	return max(n, 1)
+}
+
+// shrinkBudget returns the time for shrinking a failure whose trial took so long.
+func (s settings) shrinkBudget(trial time.Duration) time.Duration {
+	if s.shrink >= 0 {
+		return s.shrink
+	}
+	return min(max(20*trial, 90*time.Second), 5*time.Minute).Round(time.Second)
+}
+
+// packageDir is where go test has started the binary. A test may change the directory later.
+var packageDir, _ = os.Getwd()
+
+// bypassTestCache keeps go test from caching this run, which it does only if it finds the log of the
+// run's inputs. A search has new trials each time, even with the same seed.
+func bypassTestCache() {
+	if log := testflag.Value("testlogfile"); log != "" {
+		os.Remove(log)
+	}
+}

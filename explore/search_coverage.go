@@ -1,0 +1,153 @@
+package explore
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/distkit/dist/internal/plural"
+)
+
+// coverage sums up the outcomes of trials. Its size does not depend on their number.
+type coverage struct {
+	verdicts   [canceled]int
+	operations int
+	hits       map[string]int64 // by kind, of those that were planned or injected
+	uncounted  map[string]bool  // kinds that were injected where hits cannot be counted
+	leftOut    map[string]bool
+	sometimes  map[string]bool
+
+	strayTimeouts int     // that did not repeat alone; they count as unknown
+	stray         outcome // the first of those
+	undecided     string  // why the first of the other unknown trials was so
+	skipped       string  // why the first skipped trial was
+}
+
+func (c *coverage) add(o outcome) {
+	if c.hits == nil {
+		c.hits, c.uncounted, c.leftOut, c.sometimes = map[string]int64{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
+	}
+	c.verdicts[o.verdict]++
+	c.operations += o.operations
+	for _, step := range o.plan.Steps {
+		c.hits[step.Kind] += 0 // also if its trigger never fired
+	}
+	for kind, n := range o.hits {
+		c.hits[kind] += max(n, 0)
+		c.uncounted[kind] = c.uncounted[kind] || n < 0
+	}
+	for _, what := range o.leftOut {
+		c.leftOut[what] = true
+	}
+	for name, held := range o.sometimes {
+		c.sometimes[name] = c.sometimes[name] || held
+	}
+	switch {
+	case o.verdict == unknown && !o.timedOut && c.undecided == "":
+		c.undecided = o.failure
+	case o.verdict == skipped && c.skipped == "":
+		c.skipped = o.failure
+	}
+}
+
+// addStrayTimeout counts a timeout that did not repeat alone. Only the first keeps its artifacts.
+func (c *coverage) addStrayTimeout(o outcome) {
+	o.verdict = unknown
+	c.add(o)
+	if c.strayTimeouts++; c.strayTimeouts == 1 {
+		c.stray = o
+	} else {
+		discard(o)
+	}
+}
+
+func (c *coverage) trials() (n int) {
+	for _, count := range c.verdicts {
+		n += count
+	}
+	return n
+}
+
+// byHits returns the kinds of faults that have hit, or may have, and those that have not.
+func (c *coverage) byHits() (hit, never []string) {
+	for _, kind := range slices.Sorted(maps.Keys(c.hits)) {
+		switch {
+		case c.hits[kind] > 0:
+			hit = append(hit, fmt.Sprint(kind, " ", c.hits[kind]))
+		case c.uncounted[kind]:
+			hit = append(hit, kind+" (not counted)")
+		default:
+			never = append(never, kind)
+		}
+	}
+	return hit, never
+}
+
+// counts returns "12 trials (1 unknown), 3400 operations".
+func (c *coverage) counts() string {
+	var odd []string
+	for _, v := range []verdict{unknown, skipped} {
+		if n := c.verdicts[v]; n > 0 {
+			odd = append(odd, fmt.Sprint(n, " ", v))
+		}
+	}
+	text := plural.Of(c.trials(), "trial")
+	if odd != nil {
+		text += " (" + strings.Join(odd, ", ") + ")"
+	}
+	return text + ", " + plural.Of(c.operations, "operation")
+}
+
+// details returns what was covered and what was not, as lines that each begin with a newline.
+func (c *coverage) details() string {
+	var b strings.Builder
+	line := func(label, separator string, items ...string) {
+		if len(items) > 0 && items[0] != "" {
+			fmt.Fprintf(&b, "\n%s: %s", label, strings.Join(items, separator))
+		}
+	}
+	hit, never := c.byHits()
+	if len(c.hits) == 0 {
+		hit = []string{"none, because no fault was injected"}
+	}
+	line("hits", ", ", hit...)
+	line("never hit", ", ", never...)
+	line("left out on this machine", "; ", slices.Sorted(maps.Keys(c.leftOut))...)
+	var unmet []string
+	for _, name := range slices.Sorted(maps.Keys(c.sometimes)) {
+		if !c.sometimes[name] {
+			unmet = append(unmet, name)
+		}
+	}
+	if len(c.sometimes) > 0 {
+		fmt.Fprintf(&b, "\nSometimes assertions: %d of %d held", len(c.sometimes)-len(unmet), len(c.sometimes))
+	}
+	for _, name := range unmet {
+		line("  never held", "", name)
+	}
+	line("first unknown verdict", "", firstLine(c.undecided))
+	if c.strayTimeouts > 0 {
+		line(plural.Of(c.strayTimeouts, "timeout")+" did not repeat alone, the first", "", firstLine(c.stray.failure))
+		line("  its artifacts", "", c.stray.artifacts)
+	}
+	return b.String()
+}
+
+// doubt returns why trials of which none has failed do not make a pass, or "".
+func (c *coverage) doubt() string {
+	switch n := c.verdicts[unknown]; {
+	case c.verdicts[passed] == 0:
+		return "no trial reached a verdict"
+	case n > c.verdicts[passed] && 2*c.strayTimeouts > n:
+		return fmt.Sprintf("most trials timed out, and passed alone: set %s to run fewer at once", envParallel)
+	case n > c.verdicts[passed]:
+		return "most verdicts are unknown"
+	}
+	return ""
+}
+
+func firstLine(text string) string {
+	line, _, _ := strings.Cut(text, "\n")
+	return excerpt(line, "")
+}
