@@ -153,7 +153,7 @@ func TestFindings(t *testing.T) {
 			}
 		}
 	}
-	note(runWithFixes(t, "directives", "places", "defaults", "agreement", "misuse", "nodecalls", "crossing", "outside", "nodeside", "handmade", "groups", "badignore",
+	note(runWithFixes(t, "directives", "places", "defaults", "agreement", "misuse", "nodecalls", "crossing", "outside", "nodeside", "handmade", "groups", "badignore", "trials",
 		"quiet", "specs", "mains/none", "mains/fix", "mains/late", "mains/first", "mains/indirect", "mains/foreign", "mains/testutil", "mains/foreignlate", "mains/unused"))
 	Analyzer.Flags.Set("bootstrap", "true")
 	note(analysistest.Run(t, testdata, withFacts, "bootstrap/missing", "bootstrap/stale", "bootstrap/nodigest", "bootstrap/unneeded", "bootstrap/othertag", "bootstrap/fresh"))
@@ -218,13 +218,14 @@ func runWithFixes(t *testing.T, packages ...string) []*analysistest.Result {
 }
 
 func TestPlan(t *testing.T) {
-	found := results(t, "plan", "helpers", "external", "clustertest", "crashes")
+	found := results(t, "plan", "helpers", "external", "clustertest", "crashes", "trials")
 	for _, test := range []struct{ pkg, golden string }{
 		{"plan", "plan/plan.golden"},
 		{"helpers", "helpers/plan.golden"},
 		{"external_test", "external/plan.golden"},
 		{"clustertest", "clustertest/plan.golden"},
 		{"crashes", "crashes/plan.golden"},
+		{"trials", "trials/plan.golden"},
 	} {
 		r := found[test.pkg]
 		if r == nil {

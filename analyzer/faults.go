@@ -52,6 +52,9 @@ func needsOf(fn *types.Func) fault.Need {
 	if isCrashes(fn) {
 		return fault.NeedDisk
 	}
+	if exploreName(fn) == "Faults" { // whatever it draws, or a saved plan has
+		return fault.NeedNetwork | fault.NeedDisk
+	}
 	if recv == nil || !isDistPath(fn.Pkg().Path()) || !isHeld(recv.Type()) {
 		return 0
 	}
@@ -60,13 +63,7 @@ func needsOf(fn *types.Func) fault.Need {
 }
 
 // isCrashes reports whether fn is explore.Crashes, which records a node's disk.
-func isCrashes(fn *types.Func) bool {
-	if fn.Pkg() == nil || fn.Name() != "Crashes" || fn.Signature().Recv() != nil {
-		return false
-	}
-	path, ok := strings.CutSuffix(fn.Pkg().Path(), "/explore")
-	return ok && isDistPath(path)
-}
+func isCrashes(fn *types.Func) bool { return exploreName(fn) == "Crashes" }
 
 // parts reports whether fn gets to a network fault, whatever that depends on: a
 // cluster is made ready for one before anybody knows.

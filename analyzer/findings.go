@@ -37,6 +37,7 @@ const (
 	InFuzz         = Code("infuzz")
 	InSynctest     = Code("insynctest")
 	OutsideTest    = Code("outsidetest")
+	OutsideTrial   = Code("outsidetrial")
 
 	NotPlain     = Code("notplain")
 	Unregistered = Code("unregistered")

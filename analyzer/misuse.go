@@ -26,6 +26,7 @@ func (c *callsPass) checkRequireCalls() {
 				c.checkParallel(n.Body)
 			case *ast.CallExpr:
 				c.checkRunElsewhere(n)
+				c.checkTrial(n)
 			}
 			return true
 		})

@@ -189,6 +189,14 @@ var Findings = []Finding{
 		Good:  "c := dist.Require(t)\n// and what needs the fake clock in a test of its own",
 	},
 	{
+		Code:  OutsideTrial,
+		Title: "trial that uses the enclosing test or its cluster",
+		Text: "Each trial of `explore.Run` has its own `*explore.T` and its own cluster. A failure that is reported to the enclosing test is neither saved nor shrunk, " +
+			"and a cluster of that test is shared by all trials. Reported in function literals that are given to `explore.Run`; `Name`, `Log`, `Logf`, `Output` and `Deadline` are allowed.",
+		Bad:  "explore.Run(t, func(trial *explore.T) {\n\tc := dist.Require(t)",
+		Good: "explore.Run(t, func(t *explore.T) {\n\tc := dist.Require(t)",
+	},
+	{
 		Code:  OutsideTest,
 		Title: "dist.Require outside a test",
 		Text:  "A lease ends with its test. `TestMain`, `init`, an example, the value of a package variable and a function that runs on a node have none. What several tests share is kept between them by itself: say `reuse`.",
