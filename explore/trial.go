@@ -135,6 +135,7 @@ func (t *T) conclude() outcome {
 	unchosen, wasSkipped := len(o.plan.Choices)-t.chosen, t.skipped
 	t.mu.Unlock()
 	defer t.leave()
+	t.trial.Assertions.Close()
 
 	counts := t.trial.Counts()
 	o.operations, o.hits, o.sometimes = counts.Operations, counts.Hits, counts.Sometimes

@@ -6,6 +6,7 @@ import (
 
 	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/testinfo"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -24,6 +25,8 @@ func (h *Held) release() {
 	ctx, cancel := beforeDeadline(context.Background(), t, deadlineMargin/2)
 	defer cancel()
 
+	broken := make(map[string]bool)
+	h.checkAssertions(broken)
 	failed := t.Failed() || testinfo.Panics(t)
 	if failed {
 		// A call whose time was over says no more than that.
@@ -43,6 +46,7 @@ func (h *Held) release() {
 		}
 	}
 
+	h.checkAssertions(broken) // of nodes that were stopping
 	failed = failed || t.Failed()
 	outcome := events.Passed
 	if failed {
@@ -57,4 +61,27 @@ func (h *Held) release() {
 	h.mu.Lock()
 	h.over = true
 	h.mu.Unlock()
+}
+
+// checkAssertions fails a trial for the assertions of Antithesis' SDK that its programs have broken. It
+// skips those in reported, and adds the others.
+func (h *Held) checkAssertions(reported map[string]bool) {
+	h.t.Helper()
+	tr := h.request.Trial
+	if tr == nil {
+		return
+	}
+	all, err := tr.Assertions.Read()
+	if err != nil {
+		h.Errorf("dist: read the assertions of the nodes: %v", err)
+	}
+	for _, a := range all {
+		if is, held := a.Sometimes(); is {
+			tr.Sometimes(a.String(), held)
+		}
+		if a.Broken() && !reported[a.Message] {
+			reported[a.Message] = true
+			h.fail(trial.Finding{Kind: trial.Violation, Signature: "assertion: " + a.Message}, a.Failure())
+		}
+	}
 }

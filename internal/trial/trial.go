@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -18,6 +19,8 @@ type Trial struct {
 	Discard bool            // it keeps no artifacts, even if it fails
 	Aborted context.Context // ends when the trial has to stop, cleanups included
 	Output  func() []byte   // returns its log so far, as package testing would print it
+
+	Assertions antithesis.Outputs // of its programs
 
 	mu        sync.Mutex
 	deadline  time.Time

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -181,6 +182,10 @@ func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
 	env := s.env(x)
 	if s.Gofail != "" {
 		env = append(env, "GOFAIL_HTTP="+s.Gofail)
+	}
+	if file := antithesis.File(ctx); file != "" {
+		env = slices.DeleteFunc(env, func(v string) bool { return strings.HasPrefix(v, antithesis.Env+"=") })
+		env = append(env, antithesis.Env+"="+file)
 	}
 	node, err := run(ctx, e, engine.Command{Path: cmp.Or(entrypoint, s.Executable.Path), Args: args, Env: env, Dir: dir, Log: s.Log, Host: s.Host, Disk: s.Disk, User: user, Container: s.container(false), Away: s.Away})
 	if err != nil {

@@ -1,0 +1,37 @@
+package antithesis
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestMeaning(t *testing.T) {
+	for _, c := range []struct {
+		name, kind, file        string
+		hit, mustHit, condition bool
+		broken, sometimes, held bool
+	}{
+		{name: "Always, true", kind: "always", file: "a.go", hit: true, mustHit: true, condition: true},
+		{name: "Always, false", kind: "always", file: "a.go", hit: true, mustHit: true, broken: true},
+		{name: "Always, catalog", kind: "always", file: "a.go", mustHit: true},
+		{name: "the SDK's complaint about cgo", kind: "always", hit: true, mustHit: true},
+		{name: "AlwaysOrUnreachable, false", kind: "always", file: "a.go", hit: true, broken: true},
+		{name: "Unreachable", kind: "reachability", file: "a.go", hit: true, broken: true},
+		{name: "Unreachable, catalog", kind: "reachability", file: "a.go"},
+		{name: "Reachable", kind: "reachability", file: "a.go", hit: true, mustHit: true, condition: true, sometimes: true, held: true},
+		{name: "Reachable, catalog", kind: "reachability", file: "a.go", mustHit: true, condition: true, sometimes: true},
+		{name: "Sometimes, false", kind: "sometimes", file: "a.go", hit: true, mustHit: true, sometimes: true},
+		{name: "Sometimes, true", kind: "sometimes", file: "a.go", hit: true, mustHit: true, condition: true, sometimes: true, held: true},
+	} {
+		line := fmt.Sprintf(`{"antithesis_assert":{"assert_type":%q,"hit":%t,"must_hit":%t,"condition":%t,"location":{"file":%q}}}`, c.kind, c.hit, c.mustHit, c.condition, c.file)
+		all, err := parse(strings.NewReader(`{"antithesis_sdk":{}}`+"\n"+line+"\n"+line[:30]), "node-1")
+		if err != nil || len(all) != 1 {
+			t.Fatalf("%s: got %v, %v; want one assertion", c.name, all, err)
+		}
+		sometimes, held := all[0].Sometimes()
+		if all[0].Broken() != c.broken || sometimes != c.sometimes || sometimes && held != c.held {
+			t.Errorf("%s: broken %t, sometimes %t, held %t", c.name, all[0].Broken(), sometimes, held)
+		}
+	}
+}
