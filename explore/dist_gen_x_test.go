@@ -5,10 +5,6 @@
 package explore_test
 
 import (
-	"os"
-	"testing"
-
-	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -19,10 +15,4 @@ func init() {
 		Config:  "../distributed.toml",
 		Digest:  "0797155667d1bd8b",
 	})
-}
-
-// TestMain decides which life this process leads. Nodes are this test binary run
-// again: whatever came before the decision would run in every one of them.
-func TestMain(m *testing.M) {
-	os.Exit(dist.Main(m))
 }

@@ -204,6 +204,11 @@ func callers() []uintptr {
 
 const methodOfT = "github.com/distkit/dist/explore.(*T)."
 
+// isMachinery reports whether f is of T or of Go's runtime.
+func isMachinery(f runtime.Frame) bool {
+	return strings.HasPrefix(f.Function, methodOfT) || strings.HasPrefix(f.Function, "runtime.") || strings.HasPrefix(f.Function, "internal/")
+}
+
 // site returns the "file:line" of the first caller that is no helper. As in package testing, the callers
 // of a cleanup are those that registered it.
 func (t *T) site() string {
@@ -218,7 +223,7 @@ func (t *T) site() string {
 			if f.Function == methodOfT+"guard" {
 				break
 			}
-			if strings.HasPrefix(f.Function, methodOfT) || strings.HasPrefix(f.Function, "runtime.") {
+			if isMachinery(f) {
 				continue
 			}
 			if _, helper := t.helpers.Load(f.Function); !helper {
@@ -234,7 +239,8 @@ func (t *T) site() string {
 func panicSite() string {
 	frames := runtime.CallersFrames(callers())
 	for {
-		if f, more := frames.Next(); !more || !strings.HasPrefix(f.Function, "runtime.") && !strings.HasPrefix(f.Function, "internal/") {
+		f, more := frames.Next()
+		if !more || !isMachinery(f) {
 			return place(f)
 		}
 	}

@@ -164,11 +164,13 @@ func describeNodes(l *manager.Lease) string {
 // deadlineMargin is what is kept of a test's time for telling why it failed.
 const deadlineMargin = time.Second
 
-// beforeDeadline returns a context that ends margin before -timeout ends the test, or when the
-// trial is aborted.
+// beforeDeadline returns a context that ends margin before -timeout ends the test. In a trial, it
+// ends margin after an abort: nodes that are given no time at all would be diagnosed as hung.
 func beforeDeadline(ctx context.Context, t testing.TB, margin time.Duration) (context.Context, context.CancelFunc) {
 	if tr := trial.Named(t.Name()); tr != nil {
-		return tr.Aborted, func() {}
+		ctx, cancel := context.WithCancel(ctx)
+		stop := context.AfterFunc(tr.Aborted, func() { time.AfterFunc(margin, cancel) })
+		return ctx, func() { stop(); cancel() }
 	}
 	if d, ok := testinfo.Deadline(t); ok {
 		return context.WithDeadline(ctx, d.Add(-margin))

@@ -14,7 +14,7 @@ func TestFaults(t *testing.T) {
 	})
 }
 
-func trial(t *explore.T) { t.Faults(dist.Require(t)) }
+func trial(t *explore.T) { t.Faults(dist.Require(t)) } // want trial:"requires" trial:"network" trial:"disk"
 
 //dist:nodes=3
 func TestNamed(t *testing.T) { explore.Run(t, trial) }

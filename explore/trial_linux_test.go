@@ -1,0 +1,414 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"log"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/history"
+	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/nemesis"
+	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/workload"
+)
+
+// tryOnce runs a trial that keeps nothing.
+func tryOnce(t *testing.T, body func(*T)) outcome {
+	return runTrial(t.Context(), t, spec{name: "trial", plan: faultplan.Plan{Seed: 1}, discard: true}, body)
+}
+
+func wantOutcome(t *testing.T, o outcome, v verdict, signature string) {
+	t.Helper()
+	if o.verdict != v || !strings.HasPrefix(o.signature, signature) {
+		t.Fatalf("got %v with signature %q, want %v with %q; the log:\n%s", o.verdict, o.signature, v, signature, o.log)
+	}
+}
+
+// nextLine returns the place of the line after its call.
+func nextLine() string {
+	_, file, line, _ := runtime.Caller(1)
+	return fmt.Sprintf("%s:%d", filepath.Base(file), line+1)
+}
+
+func failsInHelper(t testing.TB) {
+	t.Helper()
+	t.Errorf("in a helper")
+}
+
+func failsInCleanup(t testing.TB) {
+	t.Helper()
+	t.Cleanup(func() {
+		t.Helper()
+		t.Fatal("in a cleanup")
+	})
+}
+
+func TestTrialPlaces(t *testing.T) {
+	var at string
+	for prefix, body := range map[string]func(*T){
+		"fatal": func(t *T) {
+			at = nextLine()
+			t.Fatal("first")
+		},
+		"helper": func(t *T) {
+			at = nextLine()
+			failsInHelper(t)
+			t.Error("second")
+		},
+		"cleanup": func(t *T) {
+			at = nextLine()
+			failsInCleanup(t)
+		},
+		"panic at ": func(t *T) {
+			at = nextLine()
+			_ = t.spec.plan.Steps[0]
+		},
+	} {
+		o := tryOnce(t, body)
+		if o.verdict != failed || strings.TrimPrefix(o.signature, prefix) != at || !strings.HasPrefix(o.failure, at+": ") {
+			t.Errorf("%s: got %v, %q, %q; want a failure at %s", prefix, o.verdict, o.signature, o.failure, at)
+		}
+	}
+}
+
+func TestTrialVerdicts(t *testing.T) {
+	for name, c := range map[string]struct {
+		body     func(*T)
+		verdict  verdict
+		timedOut bool
+	}{
+		"nothing":       {func(t *T) { t.Log("fine") }, passed, false},
+		"Fail":          {(*T).Fail, failed, false},
+		"FailNow":       {(*T).FailNow, failed, false},
+		"Skip":          {(*T).SkipNow, skipped, false},
+		"Error, Skip":   {func(t *T) { t.Error(); t.Skip() }, failed, false},
+		"Setenv":        {func(t *T) { t.Setenv("A", "b") }, unusable, false},
+		"Chdir":         {func(t *T) { t.Chdir("/") }, unusable, false},
+		"Goexit":        {func(t *T) { runtime.Goexit() }, unusable, false},
+		"no values":     {func(t *T) { Choose[int](t) }, unusable, false},
+		"deadline":      {func(t *T) { t.Fatal(context.DeadlineExceeded) }, failed, true},
+		"Eventually":    {func(t *T) { dist.Eventually(t, time.Millisecond, testing.TB.Fail) }, failed, true},
+		"empty history": {func(t *T) { history.Linearizable[int](history.New[int, int](t), nil, nil) }, unknown, false},
+	} {
+		if o := tryOnce(t, c.body); o.verdict != c.verdict || o.timedOut != c.timedOut {
+			t.Errorf("%s: got %v, timed out: %t; the log:\n%s", name, o.verdict, o.timedOut, o.log)
+		}
+	}
+}
+
+func TestTrialCleansUp(t *testing.T) {
+	var order []string
+	var dir string
+	o := tryOnce(t, func(t *T) {
+		dir = t.TempDir()
+		t.Cleanup(func() { order = append(order, "first") })
+		t.Cleanup(func() { panic("in a cleanup") })
+		t.Cleanup(func() { order = append(order, fmt.Sprint(t.Context().Err())) })
+		fmt.Fprint(t.Output(), "a")
+		fmt.Fprintln(t.Output(), "b")
+		t.Attr("key", "value")
+		t.FailNow()
+	})
+	if want := []string{"context canceled", "first"}; !slices.Equal(order, want) {
+		t.Errorf("the cleanups saw %q, want %q", order, want)
+	}
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the trial's directory is still there: %v", err)
+	}
+	if !strings.HasPrefix(o.log, "    ab\n    === ATTR  key value\n") || !strings.Contains(o.log, "panic: in a cleanup") {
+		t.Errorf("the log is:\n%s", o.log)
+	}
+}
+
+func TestChoose(t *testing.T) {
+	seen := make(map[[2]int]bool)
+	for seed := range uint64(40) {
+		var got [2]int
+		body := func(t *T) { got = [2]int{Choose(t, 1, 2), Choose(t, 1, 2)} }
+		o := runTrial(t.Context(), t, spec{plan: faultplan.Plan{Seed: seed}}, body)
+		drawn := got
+		seen[drawn] = true
+		o.plan.Seed++
+		if wantOutcome(t, runTrial(t.Context(), t, spec{plan: o.plan, replay: true}, body), passed, ""); got != drawn {
+			t.Errorf("drew %v, replayed %v", drawn, got)
+		}
+	}
+	if len(seen) != 4 {
+		t.Errorf("40 seeds drew only %v", seen)
+	}
+
+	saved := spec{plan: faultplan.Plan{Choices: []faultplan.Choice{{Index: 0, Value: "b"}}}, replay: true}
+	wantOutcome(t, runTrial(t.Context(), t, saved, func(t *T) {
+		if got := Choose(t, "a", "b"); got != "b" {
+			t.Errorf("after reordering, got %q", got)
+		}
+	}), passed, "")
+	for want, body := range map[string]func(*T){
+		"offers only":  func(t *T) { Choose(t, "a", "c") },
+		"is missing":   func(t *T) { Choose(t, "b"); Choose(t, "b") },
+		"no such call": func(t *T) {},
+	} {
+		if o := runTrial(t.Context(), t, saved, body); o.verdict != unusable || !o.misfit || !strings.Contains(o.failure, want) {
+			t.Errorf("got %v, %q; want a misfit with %q", o.verdict, o.failure, want)
+		}
+	}
+}
+
+//dist:nodes=1
+func TestTrialHangs(t *testing.T) {
+	t.Parallel()
+	stuck := make(chan struct{})
+	defer close(stuck)
+	var pid int
+	o := runTrial(t.Context(), t, spec{name: "trial", limit: 500 * time.Millisecond, discard: true}, func(t *T) {
+		pid = dist.Require(t).Node(0).PID()
+		t.Cleanup(func() { <-stuck })
+		<-stuck
+	})
+	wantOutcome(t, o, failed, "the trial hangs")
+	if pid == 0 { // a busy machine has used up the limit
+		return
+	}
+	if !o.timedOut || !strings.Contains(o.failure, "TestTrialHangs.func") {
+		t.Errorf("want a timeout with the body's stack, got %t:\n%s", o.timedOut, o.failure)
+	}
+	if syscall.Kill(pid, 0) == nil {
+		t.Error("the node is still running")
+	}
+}
+
+// A memoryRegister is a store in the test's process.
+type memoryRegister struct {
+	values  sync.Map
+	forgets bool
+	fails   func() // if not nil, is called by each operation, which then fails
+}
+
+func (r *memoryRegister) dial(*dist.Node) (workload.RegisterClient, error) { return r, nil }
+
+func (r *memoryRegister) Get(_ context.Context, key string) (string, error) {
+	if r.fails != nil {
+		r.fails()
+		return "", history.ErrNotDone
+	}
+	v, _ := r.values.Load(key)
+	text, _ := v.(string)
+	return text, nil
+}
+
+func (r *memoryRegister) Put(ctx context.Context, key, value string) error {
+	_, err := r.Get(ctx, key)
+	if err == nil && !r.forgets {
+		r.values.Store(key, value)
+	}
+	return err
+}
+
+//dist:nodes=1
+func TestTrialOfWorkload(t *testing.T) {
+	check := func(r *memoryRegister, opts ...workload.Option) outcome {
+		return tryOnce(t, func(t *T) {
+			w := workload.Register(t, dist.Require(t), r.dial, append(opts, workload.Clients(2))...)
+			if r.fails == nil && (t.awaitAnswers(t.Context(), 50) != nil || t.answers() < 50) {
+				t.Error("no answers")
+			}
+			w.Check()
+		})
+	}
+	o := check(&memoryRegister{})
+	if wantOutcome(t, o, passed, ""); o.operations < 200 {
+		t.Errorf("%d operations, want at least 200", o.operations)
+	}
+	wantOutcome(t, check(&memoryRegister{forgets: true}), failed, "register: ")
+	o = check(&memoryRegister{fails: func() {}}, workload.Timeout(10*time.Millisecond), workload.Liveness(50*time.Millisecond))
+	if wantOutcome(t, o, failed, "liveness"); !o.timedOut {
+		t.Error("a failure of liveness is no timeout")
+	}
+	wantOutcome(t, tryOnce(t, func(t *T) { workload.Register(t, dist.Require(t), new(memoryRegister).dial, workload.Clients(1)) }), unusable, "")
+}
+
+//dist:nodes=1
+func TestTrialIsCanceled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	o := runTrial(ctx, t, spec{name: "trial"}, func(t *T) {
+		workload.Register(t, dist.Require(t), (&memoryRegister{fails: cancel}).dial, workload.Liveness(time.Hour)).Check()
+	})
+	if wantOutcome(t, o, canceled, ""); o.artifacts != "" || o.failure != "" {
+		t.Errorf("a canceled trial has artifacts %q and the failure %q", o.artifacts, o.failure)
+	}
+}
+
+func dieOf(ctx context.Context, reason string) (struct{}, error) {
+	log.Fatalf("%s (pid %d): %s in %s", dist.Self(ctx).Name(), os.Getpid(), reason, dist.Self(ctx).Dir())
+	return struct{}{}, nil
+}
+
+func leaveMark(ctx context.Context, _ struct{}) (int, error) {
+	log.Print("leaving a mark")
+	return os.Getpid(), os.Mkdir(filepath.Join(dist.Self(ctx).Dir(), "mark"), 0o700)
+}
+
+//dist:nodes=2
+func TestTrialOfCrash(t *testing.T) {
+	crash := func(node int, reason string) outcome {
+		return tryOnce(t, func(t *T) {
+			if _, err := dist.Call(t.Context(), dist.Require(t).Node(node), dieOf, reason); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+	a, b, other := crash(0, "bad checksum"), crash(1, "bad checksum"), crash(0, "no snapshot")
+	if wantOutcome(t, a, failed, "a node exited: "); a.signature != b.signature || a.signature == other.signature {
+		t.Errorf("the signatures are %q and %q, and of another crash %q", a.signature, b.signature, other.signature)
+	}
+	wantOutcome(t, tryOnce(t, func(t *T) { dist.Require(t, dist.Nodes(Choose(t, 4000))) }), unusable, "DIST-")
+}
+
+//dist:nodes=1 reuse
+func TestTrialsAreApart(t *testing.T) {
+	var pids sync.Map
+	pids.Store(dist.Require(t).Node(0).PID(), true)
+	var wg sync.WaitGroup
+	for seed := range uint64(3) {
+		wg.Go(func() {
+			for range 2 {
+				o := runTrial(t.Context(), t, spec{name: "same", plan: faultplan.Plan{Seed: seed + 1}}, func(t *T) {
+					pid, err := dist.Call(t.Context(), dist.Require(t).Node(0), leaveMark, struct{}{})
+					if _, used := pids.Swap(pid, true); used || err != nil {
+						t.Errorf("the node was used before: %t, %v", used, err)
+					}
+					if got, _ := network.SeedOf(t.Name()); got != seed+1 {
+						t.Errorf("the seed of faults and clients is %d, want %d", got, seed+1)
+					}
+				})
+				if o.verdict != passed || o.artifacts != "" {
+					t.Errorf("got %v with artifacts %q:\n%s", o.verdict, o.artifacts, o.log)
+				}
+			}
+		})
+	}
+	wg.Wait()
+}
+
+//dist:nodes=1
+func TestTrialArtifacts(t *testing.T) {
+	base := t.TempDir()
+	t.Setenv("DIST_ARTIFACTS_DIR", base)
+	try := func(s spec, fail bool) outcome {
+		return runTrial(t.Context(), t, s, func(t *T) {
+			dist.Call(t.Context(), dist.Require(t).Node(0), leaveMark, struct{}{})
+			os.WriteFile(filepath.Join(t.ArtifactDir(), "own"), nil, 0o600)
+			if fail {
+				t.Error("as planned")
+			}
+		})
+	}
+	try(spec{name: "passes"}, false)
+	try(spec{name: "shrinks", discard: true}, true)
+	o := try(spec{name: "fails"}, true)
+	if all, _ := filepath.Glob(filepath.Join(base, "*")); !slices.Equal(all, []string{o.artifacts}) {
+		t.Fatalf("the artifacts are %q, want only %q", all, o.artifacts)
+	}
+	for name, want := range map[string]string{
+		"files/own": "", "trial.log": "as planned", "TestTrialArtifacts_fails.node-1.log": "leaving a mark", "merged.log": "leaving a mark", events.FileName: "as planned",
+	} {
+		if data, err := os.ReadFile(filepath.Join(o.artifacts, name)); err != nil || !strings.Contains(string(data), want) || strings.Contains(string(data), "passes") {
+			t.Errorf("%s should have %q, and nothing of other trials: %v\n%s", name, want, err, data)
+		}
+	}
+}
+
+//dist:nodes=1
+func TestTrialCountsMisses(t *testing.T) {
+	o := tryOnce(t, func(t *T) {
+		c := dist.Require(t)
+		n := c.Node(0)
+		if err := errors.Join(n.Pause(), n.Resume()); err != nil {
+			t.Fatal(err)
+		}
+		nemesis.Run(t, c, nemesis.Options{Rounds: 1, Lasting: [2]time.Duration{time.Millisecond, time.Millisecond}}, nemesis.Pause(nemesis.Any))
+		n.Disk().Files("nothing").Fail(syscall.EIO)
+		n.Disk().Syncs().At(1000).Kill()
+	})
+	if o.verdict == unusable && o.hits["disk-fail"] == 0 && len(o.hits) == 1 {
+		t.Skipf("no disk faults here: %s", o.failure)
+	}
+	wantOutcome(t, o, passed, "")
+	if got := fmt.Sprint(o.hits); got != "map[disk-fail:0 kill-at:0 pause:2]" {
+		t.Errorf("the hits are %s", got)
+	}
+}
+
+var trialCount = flag.Int("trials", 20, "how many trials TestTrialsDoNotGrow runs")
+
+// usage is what the test binary holds.
+type usage struct{ heap, descriptors, goroutines, files int }
+
+func measureUsage(dirs ...string) (u usage) {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.GC() // empties pools
+	runtime.ReadMemStats(&m)
+	open, _ := os.ReadDir("/proc/self/fd")
+	u = usage{heap: int(m.HeapAlloc), descriptors: len(open), goroutines: runtime.NumGoroutine()}
+	for _, dir := range dirs {
+		filepath.WalkDir(dir, func(string, fs.DirEntry, error) error { u.files++; return nil })
+	}
+	return u
+}
+
+//dist:nodes=2 ports=peer
+func TestTrialsDoNotGrow(t *testing.T) {
+	base := t.TempDir()
+	t.Setenv("DIST_ARTIFACTS_DIR", base)
+	var root string
+	run := func(from, to int) {
+		for i := from; i < to; i++ {
+			o := runTrial(t.Context(), t, spec{name: fmt.Sprint("trial-", i), plan: faultplan.Plan{Seed: uint64(i)}, discard: i%5 == 0}, func(t *T) {
+				c := dist.Require(t)
+				root = filepath.Dir(filepath.Dir(c.Node(0).Dir()))
+				dist.CallAll(t.Context(), c, leaveMark, struct{}{})
+				t.TempDir()
+				w := workload.Register(t, c, new(memoryRegister).dial, workload.Clients(1))
+				c.Isolate(c.Node(0))
+				c.Heal()
+				c.Node(1).Kill()
+				w.Check()
+				if i%5 == 0 {
+					t.Error("as in a shrink")
+				}
+				_ = (*dist.Node).PowerOff // nodes get disks where the machine can
+			})
+			if o.verdict != passed && !strings.HasSuffix(o.failure, "as in a shrink") {
+				t.Fatalf("trial %d: %v:\n%s", i, o.verdict, o.log)
+			}
+		}
+	}
+	warm := *trialCount / 5
+	run(0, warm)
+	before := measureUsage(base, root)
+	run(warm, *trialCount)
+	// Teardown goes on in the background for a moment. A timer of each recording lives for half an hour.
+	dist.Eventually(t, 30*time.Second, func(t testing.TB) {
+		after := measureUsage(base, root)
+		t.Logf("after %d trials: %+v; after %d: %+v", warm, before, *trialCount, after)
+		if after.heap > before.heap+256<<10+*trialCount<<10 || after.descriptors > before.descriptors+8 || after.goroutines > before.goroutines+8 || after.files > before.files+8 {
+			t.Error("trials leave something behind")
+		}
+	})
+}
