@@ -36,7 +36,7 @@ func (c *candidate) rate() float64 { return (float64(c.failures) - 0.75) / float
 // worth is how good a regression test the candidate is if it fails at the given rate. A step must
 // raise the rate to earn its place, and beyond a rate of one half a few tries make up for the rest.
 func (c *candidate) worth(rate float64) float64 {
-	w := min(rate, 0.5) * math.Pow(0.8, float64(len(c.plan.Steps))) * math.Pow(1.02, float64(c.simplified))
+	w := min(rate, 0.5) * math.Pow(0.6, float64(len(c.plan.Steps))) * math.Pow(1.02, float64(c.simplified))
 	if len(c.plan.Steps) > fewSteps {
 		w /= 5
 	}
@@ -126,8 +126,8 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 		}
 		return nil
 	}})
-	k.deleteSteps(ctx, percent(65))
-	k.compete(ctx, time.Now().Add(share/6))
+	k.deleteSteps(ctx, percent(65), percent(85))
+	k.compete(ctx, time.Now().Add(min(share/6, time.Until(percent(85)))))
 	k.measureLeader(ctx, percent(100))
 	c := k.leader()
 	if k.failure.timedOut && c != k.original && !k.failsAlone(ctx, c, began.Add(budget)) {
@@ -186,13 +186,16 @@ func (k *shrinker) try(ctx context.Context, r round) {
 	})
 }
 
-// deleteSteps finds candidates with fewer steps.
-func (k *shrinker) deleteSteps(ctx context.Context, until time.Time) {
+// deleteSteps finds candidates with fewer steps. It goes on until latest if they still have many.
+func (k *shrinker) deleteSteps(ctx context.Context, until, latest time.Time) {
 	steps := k.original.plan.Steps
 	groups := min(len(steps), 64) // beyond that, neighbors share a bit
 	d := newReducer(k.rand, groups, k.original.failures, k.original.runs)
 	proposed := make(map[*candidate][]subset) // several if the plan has equal steps
-	k.try(ctx, round{until: until, next: func() *candidate {
+	k.try(ctx, round{until: latest, next: func() *candidate {
+		if d.current.size() <= fewSteps && time.Now().After(until) {
+			return nil
+		}
 		kept, ok := d.propose()
 		if !ok {
 			return nil
