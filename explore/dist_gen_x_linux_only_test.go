@@ -24,11 +24,13 @@ func init() {
 			{Name: "TestVictim", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestTornAtCreation", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestAgainstLive", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestStores", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
 	})
 	runtime.Func("github.com/distkit/dist/explore_test.create", create)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.fill", fill)               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.remember", remember)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.runScript", runScript)     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.verify", verify)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.wholeHeader", wholeHeader) // undefined? run: go generate

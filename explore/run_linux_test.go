@@ -1,0 +1,227 @@
+package explore_test
+
+import (
+	"bufio"
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+)
+
+// envSubject tells TestSubject how to behave. It runs only as a child of the other tests here.
+const envSubject = "EXPLORE_TEST_SUBJECT"
+
+var remembered atomic.Bool
+
+// remember is a store that a kill wipes out.
+func remember(context.Context, struct{}) (bool, error) { return remembered.Swap(true), nil }
+
+//dist:nodes=1
+func TestSubject(t *testing.T) {
+	mode := os.Getenv(envSubject)
+	if mode == "" {
+		t.Skip("other tests run this one")
+	}
+	explore.Run(t, func(t *explore.T) {
+		size := explore.Choose(t, "small", "large")
+		switch mode {
+		case "forgets", "fixed":
+			c := dist.Require(t)
+			dist.Call(t.Context(), c.Node(0), remember, struct{}{})
+			t.Faults(c, explore.Only("kill", "pause"), explore.Started(func(context.Context, *dist.Node) error { return nil }))
+			if kept, err := dist.Call(t.Context(), c.Node(0), remember, struct{}{}); err != nil || !kept && mode == "forgets" {
+				t.Errorf("the write is lost: %v", err)
+			}
+		case "large fails":
+			if size == "large" {
+				t.Error("too large")
+			}
+		case "hangs in replays": // so that shrinking lasts until ^C
+			if t.Name() != "TestSubject/trial-1" {
+				<-t.Context().Done()
+			}
+			t.Error("first")
+		case "hangs":
+			<-t.Context().Done()
+		case "skips":
+			t.Skip("not today")
+		}
+	})
+}
+
+// A subject runs TestSubject as go test would, in a package directory of its own.
+type subject struct {
+	*testing.T
+	dir string
+}
+
+func newSubject(t *testing.T) subject {
+	t.Parallel()
+	return subject{t, t.TempDir()}
+}
+
+// command takes flags and environment variables.
+func (s subject) command(mode string, args ...string) *exec.Cmd {
+	cmd := exec.Command(must(os.Executable()), "-test.run=^TestSubject$", "-test.timeout=5m")
+	cmd.Dir = s.dir
+	cmd.Env = append(os.Environ(), envSubject+"="+mode, "DIST_CONFIG=/dev/null", "DIST_ARTIFACTS_DIR="+filepath.Join(s.dir, "artifacts"),
+		"DIST_EXPLORE=", "DIST_SEED=", "DIST_EXPLORE_SHRINK=", "DIST_EXPLORE_PARALLEL=6", "GORACE=atexit_sleep_ms=0")
+	for _, arg := range args {
+		if strings.HasPrefix(arg, "-") {
+			cmd.Args = append(cmd.Args, arg)
+		} else {
+			cmd.Env = append(cmd.Env, arg)
+		}
+	}
+	return cmd
+}
+
+// run checks that the output matches a pattern, and returns its submatches.
+func (s subject) run(mode, pattern string, args ...string) []string {
+	s.Helper()
+	out, _ := s.command(mode, args...).CombinedOutput()
+	return s.match(string(out), pattern)
+}
+
+func (s subject) match(out, pattern string) []string {
+	s.Helper()
+	m := regexp.MustCompile("(?s)" + pattern).FindStringSubmatch(out)
+	if m == nil {
+		s.Fatalf("the output does not match %s:\n%s", pattern, out)
+	}
+	return m
+}
+
+func (s subject) plans() []string {
+	return must(filepath.Glob(filepath.Join(s.dir, "testdata/dist/TestSubject/*")))
+}
+
+func (s subject) save(name, plan string) {
+	dir := filepath.Join(s.dir, "testdata/dist/TestSubject")
+	os.MkdirAll(dir, 0o777)
+	write(filepath.Join(dir, name), []byte(plan))
+}
+
+func TestRunFindsShrinksAndReplays(t *testing.T) {
+	s := newSubject(t)
+	m := s.run("forgets", `--- FAIL: TestSubject/search.*the write is lost.*chosen: .*\d\. [^\n]*kill.*repeats \d+ of \d+ times`+
+		`.*plan: +(\S+).*replay: go test .*-run '(\S+)'.*report: go tool distkit report (\S+)\n`,
+		"DIST_EXPLORE=4m", "DIST_SEED=1", "DIST_EXPLORE_SHRINK=20s")
+	if lines := strings.Count(m[0], "\n"); lines > 24 {
+		t.Errorf("the failure takes %d lines:\n%s", lines, m[0])
+	}
+	if plans := s.plans(); len(plans) != 1 || plans[0] != filepath.Join(s.dir, m[1]) {
+		t.Errorf("saved %q, want only %s", plans, m[1])
+	}
+	if _, err := os.Stat(filepath.Join(m[3], "events.jsonl")); err != nil {
+		t.Errorf("no artifacts: %v", err)
+	}
+	s.run("forgets", `the saved plan fails.*the write is lost.*\nFAIL\n`)
+	s.run("fixed", `replayed testdata.*hits: kill.*\nPASS\n`, "-test.v", "-test.run="+m[2])
+}
+
+const planOfLarge = `{"version": 1, "seed": 1, "tries": 3,
+"choices": [
+{"index": 1, "value": "large"}
+], "steps": []}`
+
+func TestRunReplays(t *testing.T) {
+	s := newSubject(t)
+	s.save("large.json", planOfLarge)
+	s.save("small.json", strings.Replace(planOfLarge, "large", "small", 1))
+	s.save("README.md", "notes")
+	s.run("passes", `large.json: 3 trials.*small.json: 3 trials.*search.*1 trial, .*DIST_SEED=1;.*\nPASS\n`, "-test.v")
+	s.run("large fails", `FAIL: TestSubject/large.*too large.*PASS: TestSubject/small [^\n]*\nFAIL\n|too large.*FAIL: TestSubject/large.*PASS: TestSubject/small [^\n]*\nFAIL\n`, "-test.v")
+	s.run("large fails", `^PASS\n`, "-test.run=TestSubject/small")
+	s.run("passes", `nothing was tested.*large, small, search.*FAIL\n`, "-test.run=TestSubject/gone")
+	s.run("skips", `not today.*--- SKIP: TestSubject `, "-test.v")
+	s.run("hangs", `-timeout left time for only 0 of 3 tries.*\nFAIL\n`, "-test.timeout=2s")
+
+	s.save("large.json", strings.Replace(planOfLarge, "large", "huge", 1))
+	s.save("small.json", planOfLarge[:50])
+	s.save("steps.json", strings.Replace(planOfLarge, `[]`, "[\n"+`{"kind": "kill", "nodes": ["all"]}]`, 1))
+	s.run("passes", `TestSubject/large.json:3: the plan does not fit the test: [^\n]*"huge".*Edit the plan`+
+		`.*TestSubject/small.json:3: the file is truncated.*TestSubject/steps.json:5: the plan does not fit.*\nFAIL\n`)
+}
+
+func TestRunSettings(t *testing.T) {
+	s := newSubject(t)
+	s.run("passes", `DIST_EXPLORE=5 is not.*SHRINK=-1s is not.*PARALLEL=0 is not.*DIST_SEED=x.*FAIL\n`,
+		"DIST_EXPLORE=5", "DIST_EXPLORE_SHRINK=-1s", "DIST_EXPLORE_PARALLEL=0", "DIST_SEED=x")
+	s.run("hangs", `-timeout leaves only.*no trial reached a verdict.*\nFAIL\n`, "DIST_EXPLORE=1h", "-test.timeout=2s")
+
+	seed := s.run("large fails", `too large.*replay: (DIST_SEED=\d+) go test`, "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")[1]
+	s.run("large fails", `found a failure in 1 trial`, seed, "DIST_EXPLORE_SHRINK=0")
+	if plans := s.plans(); plans != nil {
+		t.Errorf("saved %q", plans)
+	}
+}
+
+// go test caches a result by the log of its inputs, and only if there is one.
+func TestRunAndTestCache(t *testing.T) {
+	s := newSubject(t)
+	log := filepath.Join(s.dir, "inputs")
+	s.save("large.json", planOfLarge)
+	s.run("passes", `^PASS\n`, "-test.testlogfile="+log)
+	s.match(string(must(os.ReadFile(log))), `getenv DIST_EXPLORE\n.*open [^\n]*testdata/dist/TestSubject\n.*open [^\n]*large.json\n`)
+	s.run("passes", `searching for 1ms.*\d trials?, .*PASS\n`, "-test.testlogfile="+log, "DIST_EXPLORE=1ms")
+	if _, err := os.Stat(log); err == nil {
+		t.Error("a search leaves the log of its inputs")
+	}
+}
+
+// interrupt sends ^C when a line of the output has the text, and returns what follows.
+func (s subject) interrupt(mode, after string, args ...string) string {
+	cmd := s.command(mode, args...)
+	pipe := must(cmd.StdoutPipe())
+	cmd.Stderr = cmd.Stdout
+	if err := cmd.Start(); err != nil {
+		s.Fatal(err)
+	}
+	defer cmd.Wait()
+	var out strings.Builder
+	for lines, sent := bufio.NewScanner(pipe), false; lines.Scan(); {
+		if out.WriteString(lines.Text() + "\n"); !sent && strings.Contains(lines.Text(), after) {
+			sent = true
+			cmd.Process.Signal(os.Interrupt)
+		}
+	}
+	return out.String()
+}
+
+func TestRunInterrupted(t *testing.T) {
+	s := newSubject(t)
+	s.match(s.interrupt("hangs", "searching for", "DIST_EXPLORE=1h", "-test.count=2", "-test.v"), `0 trials.*until \^C.*explore: interrupted.*SKIP`)
+	m := s.match(s.interrupt("hangs in replays", "shrinking", "DIST_EXPLORE=1h"), `--- FAIL.*first.*plan: +(\S+).*\nFAIL\n`)
+	s.match(string(must(os.ReadFile(filepath.Join(s.dir, m[1])))), `"failure": "[^\n]*first"`)
+}
+
+func TestRunMisuse(t *testing.T) {
+	twice := &fatal{TB: t}
+	t.Setenv("DIST_EXPLORE", "")
+	explore.Run(t, func(*explore.T) {})
+	func() {
+		defer func() { recover() }()
+		explore.Run(twice, func(*explore.T) {})
+	}()
+	if !strings.Contains(twice.text, "called twice") {
+		t.Errorf("a second Run says %q", twice.text)
+	}
+}
+
+type fatal struct {
+	testing.TB
+	text string
+}
+
+func (f *fatal) Fatalf(format string, args ...any) {
+	f.text = args[0].(error).Error()
+	panic(f)
+}

@@ -1,0 +1,97 @@
+package faultplan
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+const sampleFile = `{
+  "version": 1,
+  "failure": "kv_test.go:20: \"a\" <lost>,]",
+  "repeats": "4 of 5",
+  "tries": 6,
+  "seed": 18446744073709551615,
+  "choices": [
+    {"index":1,"value":"-snapshot-every=20"}
+  ],
+  "steps": [
+    {"at":"300ms","kind":"pause","nodes":["leader"],"for":"1s"},
+    {"then":true,"kind":"kill","nodes":["node-2"]}
+  ]
+}
+`
+
+func TestFileRoundTrip(t *testing.T) {
+	want, err := Parse("p", []byte(sampleFile))
+	if err != nil || !reflect.DeepEqual(want.StepLines, []int{11, 12}) || !reflect.DeepEqual(want.ChoiceLines, []int{8}) {
+		t.Fatalf("%+v, %v", want, err)
+	}
+	dir := t.TempDir()
+	if err := want.Write(filepath.Join(dir, "a", "p.json")); err != nil {
+		t.Fatal(err)
+	}
+	if got, _ := os.ReadFile(filepath.Join(dir, "a", "p.json")); string(got) != sampleFile {
+		t.Errorf("wrote:\n%s", got)
+	}
+	for name, text := range map[string]string{
+		"BOM":              "\ufeff" + sampleFile,
+		"CRLF":             strings.ReplaceAll(sampleFile, "\n", "\r\n"),
+		"no final newline": strings.TrimSpace(sampleFile),
+		"trailing comma":   strings.Replace(sampleFile, `["node-2"]}`, `["node-2"]},`, 1),
+	} {
+		if got, err := Parse("p", []byte(text)); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: %+v, %v", name, got, err)
+		}
+	}
+}
+
+func TestFileDamaged(t *testing.T) {
+	for _, test := range []struct{ old, new, want string }{
+		{sampleFile, "", "p:1: the file is empty"},
+		{sampleFile, "[]", "p:1: not a plan"},
+		{sampleFile, "null", "p:1: not a plan"},
+		{sampleFile, "\xff\xfe{\x00", "p:1: not text in UTF-8"},
+		{sampleFile, sampleFile + sampleFile, "p:15: text after the end"},
+		{`"version": 1`, `"new": 0, "version": 2`, "p:2: the plan has version 2"},
+		{`"version": 1`, `"version": "1"`, `p:2: "version" is not a version`},
+		{`"version": 1,`, ``, `p:14: "version" is missing`},
+		{`"tries"`, `"trys"`, `p:5: unknown field "trys"`},
+		{`"tries": 6`, `"tries": 0`, `p:5: "tries" is out of range`},
+		{`"tries": 6`, `"seed": 6`, `p:6: "seed" appears twice`},
+		{`615,`, `616,`, `p:6: "seed" is out of range`},
+		{`"index":1`, `"index":"1"`, `p:8: choice 1: unexpected string for "index"`},
+		{`"1s"},`, `"1s"}`, "p:12: not valid JSON"},
+		{`"1s"`, `"1"`, `p:11: step 1: "1" is not a duration`},
+		{`"then"`, `"than"`, `p:12: step 2: unknown field "than"`},
+		{`"kill"`, `"shoot"`, `p:12: step 2: a step cannot be of kind "shoot"`},
+		{`  "tries"`, "<<<<<<< HEAD\n", "p:5: not valid JSON"},
+	} {
+		_, err := Parse("p", []byte(strings.Replace(sampleFile, test.old, test.new, 1)))
+		if err == nil || !strings.HasPrefix(err.Error(), test.want) {
+			t.Errorf("%.20q for %.20q: %v, want %s", test.new, test.old, err, test.want)
+		}
+	}
+	for n := range len(sampleFile) - 1 {
+		if _, err := Parse("p", []byte(sampleFile[:n])); err == nil {
+			t.Errorf("the first %d bytes pass for a plan", n)
+		}
+	}
+	if _, err := Read(fstest.MapFS{"p": {Data: make([]byte, MaxSize+1)}}, "p"); err == nil || !strings.Contains(err.Error(), "at most 1 MiB") {
+		t.Errorf("a large file: %v", err)
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add([]byte(sampleFile))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if file, err := Parse("p", data); err == nil {
+			if _, err := Parse("p", file.Format()); err != nil {
+				t.Errorf("cannot read what was written: %v", err)
+			}
+		}
+	})
+}
