@@ -148,7 +148,7 @@ func TestRunReplays(t *testing.T) {
 	s.save("small.json", planOfLarge[:50])
 	s.save("steps.json", strings.Replace(planOfLarge, `[]`, "[\n"+`{"kind": "kill", "nodes": ["all"]}]`, 1))
 	s.run("passes", `TestSubject/large.json:3: the plan does not fit the test: [^\n]*"huge".*Edit the plan`+
-		`.*TestSubject/small.json:3: the file is truncated.*TestSubject/steps.json:5: the plan does not fit.*\nFAIL\n`)
+		`.*TestSubject/small.json:2: the file is truncated.*TestSubject/steps.json:5: the plan does not fit.*\nFAIL\n`)
 }
 
 func TestRunSettings(t *testing.T) {

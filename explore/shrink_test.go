@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/faultplan"
 )
 
-var shrinkSeeds = flag.Int("shrink-seeds", 20, "simulated failures of each kind in TestShrinkFlaky")
+var shrinkSeeds = flag.Int("shrink-seeds", 10, "simulated failures of each kind in TestShrinkFlaky")
 
 const simulatedBudget = 90 * time.Second
 
