@@ -15,6 +15,10 @@ func init() {
 		Package: "github.com/distkit/dist/explore",
 		Config:  "../distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestFaultsOverlap", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
+			{Name: "TestFaultsFollowRoles", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
+			{Name: "TestFaultsAreDrawnAndReplayed", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
+			{Name: "TestFaultsVerdicts", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestTrialHangs", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialOfWorkload", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialIsCanceled", Requirement: requirement.Requirement{Nodes: 1}},
@@ -25,6 +29,7 @@ func init() {
 			{Name: "TestTrialsDoNotGrow", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}}, Faults: true, Disks: true},
 		},
 	})
-	runtime.Func("github.com/distkit/dist/explore.dieOf", dieOf)         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore.leaveMark", leaveMark) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore.dieOf", dieOf)             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore.keepJournal", keepJournal) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore.leaveMark", leaveMark)     // undefined? run: go generate
 }

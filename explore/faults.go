@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
@@ -90,6 +91,8 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	if err != nil {
 		t.refuse("explore: Faults: %v", err)
 	}
+	x.ctx, x.stop = context.WithCancel(t.Context())
+	defer x.stop()
 	steps := t.spec.plan.Steps
 	if t.spec.replay {
 		for i, s := range steps {
@@ -171,9 +174,16 @@ func newExecutor(t *T, c *dist.Cluster, opts []Option) (*executor, error) {
 	return x, nil
 }
 
+// clientsTimeout is how long clients that have just been started get to complete an operation.
+const clientsTimeout = 100 * time.Millisecond
+
 // space returns what can be drawn, and records what is left out.
 func (x *executor) space() (faultplan.Space, error) {
-	s := faultplan.Space{Cluster: x.cluster, Kinds: make(map[string][]string), Clients: x.t.answers() > 0}
+	s := faultplan.Space{Cluster: x.cluster, Kinds: make(map[string][]string)}
+	x.poll(clientsTimeout, func() bool {
+		s.Clients = x.t.trial.Counts().Operations > 0
+		return s.Clients
+	})
 	if slices.Contains(x.kinds(), fault.Failpoint) {
 		s.Failpoints = x.inventory(x.cluster.Nodes).Failpoints
 	}

@@ -42,8 +42,6 @@ type progress struct {
 
 // run executes steps, and returns them with the file patterns that they were given.
 func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
-	x.ctx, x.stop = context.WithCancel(x.t.Context())
-	defer x.stop()
 	steps = slices.Clone(steps)
 	all := make([]progress, len(steps))
 	began := time.Now()

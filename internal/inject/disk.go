@@ -99,7 +99,7 @@ func (d *disks) Execute(_ context.Context, c fault.Change) (r fault.Result, err 
 		d.faulty, d.matched, d.unmatched = make(map[int]bool), make(map[string]bool), make(map[string][]int)
 	}
 	d.faulty[node] = faults != nil
-	if p := relativePattern(c.Op.Args.Files, dir); p != "" && !d.matched[p] && !c.Op.Overlay { // a schedule judges its own
+	if p := relativePattern(c.Op.Args.Files, dir); p != "" && !d.matched[p] {
 		if !slices.Contains(d.unmatched[p], node) {
 			d.unmatched[p] = append(d.unmatched[p], node)
 		}

@@ -1,0 +1,31 @@
+package zoo
+
+import (
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/workload"
+)
+
+// TestExplore knows the server's API and flags, its one role, and what README.md promises. It must not
+// know a bug or a file of the server: it measures what a user finds who knows neither.
+//
+//dist:nodes=3 program=zoo
+func TestExplore(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t, dist.Args(
+			explore.Choose(t, "-snapshot-every=20", "-snapshot-every=200", "-snapshot-every=2000"),
+			explore.Choose(t, "-lease-reads=false", "-lease-reads=true")))
+		limits := []workload.Option{workload.Timeout(300 * time.Millisecond), workload.Liveness(5 * time.Second)}
+		var w *workload.Workload
+		if explore.Choose(t, "register", "append") == "register" {
+			w = workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return dial(n), nil }, limits...)
+		} else {
+			w = workload.Append(t, c, workload.StrictSerializable, func(n *dist.Node) (workload.AppendClient, error) { return dial(n), nil }, limits...)
+		}
+		t.Faults(c, explore.Role("leader", leader(c)), explore.Also("disk-fail", "clock-step", "flip-bits"))
+		w.Check()
+	})
+}

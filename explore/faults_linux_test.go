@@ -1,0 +1,215 @@
+package explore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/private"
+)
+
+// keepJournal appends to a file and syncs it, until that fails or the process ends.
+func keepJournal(ctx context.Context, _ struct{}) (struct{}, error) {
+	f, err := os.OpenFile(filepath.Join(dist.Self(ctx).Dir(), "journal-7"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return struct{}{}, err
+	}
+	go func() {
+		for range time.Tick(10 * time.Millisecond) {
+			if _, err := f.WriteString("entry\n"); err != nil || f.Sync() != nil {
+				return
+			}
+		}
+	}()
+	_, err = f.WriteString("start\n")
+	return struct{}{}, err
+}
+
+func startJournal(ctx context.Context, n *dist.Node) error {
+	_, err := dist.Call(ctx, n, keepJournal, struct{}{})
+	return err
+}
+
+// replaySteps runs a trial with the steps of a JSON list.
+func replaySteps(t *testing.T, steps string, body func(*T)) outcome {
+	t.Helper()
+	s := spec{name: "trial", replay: true, discard: true, plan: faultplan.Plan{Seed: 1}}
+	if err := json.Unmarshal([]byte("["+steps+"]"), &s.plan.Steps); err != nil {
+		t.Fatal(err)
+	}
+	return runTrial(t.Context(), t, s, body)
+}
+
+func wantVerdict(t *testing.T, o outcome, v verdict, failure string) {
+	t.Helper()
+	if o.misfit && v == passed && strings.Contains(o.failure, "disk") {
+		t.Skip(o.failure) // this machine has no FUSE
+	}
+	if o.verdict != v || !strings.Contains(o.failure, failure) {
+		t.Fatalf("got %v, want %v with %q:\n%s", o.verdict, v, failure, o.log)
+	}
+}
+
+// opsOn returns the kinds of the ops that a node has had, repairs included.
+func opsOn(n *dist.Node) string {
+	var kinds []string
+	for _, a := range private.Get(n).Applied() {
+		if slices.Contains(a.Op.Nodes, n.Name()) {
+			kinds = append(kinds, a.Op.Kind)
+		}
+	}
+	return strings.Join(kinds, " ")
+}
+
+func wantOps(t *T, c *dist.Cluster, want ...string) {
+	t.Helper()
+	for i, n := range c.Nodes() {
+		if got := opsOn(n); got != want[i] || !n.Running() {
+			t.Errorf("%s has had %q, want %q; running: %v", n.Name(), got, want[i], n.Running())
+		}
+	}
+}
+
+func journals(t *T, c *dist.Cluster) Option {
+	for _, n := range c.Nodes() {
+		if err := startJournal(t.Context(), n); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return Started(startJournal)
+}
+
+//dist:nodes=3 ports=peer
+func TestFaultsOverlap(t *testing.T) {
+	t.Parallel()
+	// The steps that wait for a role end when node-3 has been restarted, which is the last to happen.
+	o := replaySteps(t, `
+		{"kind":"kill","nodes":["node-1"],"until":{"new":"gate"}},
+		{"then":true,"kind":"power-off","nodes":["node-1"]},
+		{"then":true,"kind":"pause","nodes":["node-1","node-2"],"until":{"new":"gate"}},
+		{"then":true,"kind":"kill","nodes":["node-2"]},
+		{"then":true,"kind":"kill-at","nodes":["node-3"],"args":{"at":2,"files":"journal-*"}},
+		{"healed":true,"kind":"disk-fail","nodes":["node-2"],"args":{"errno":5},"until":{"new":"failed"}}`, func(t *T) {
+		c := dist.Require(t)
+		when := func(happened func() bool) func(context.Context) (*dist.Node, error) {
+			return func(context.Context) (*dist.Node, error) {
+				if happened() {
+					return c.Node(1), nil
+				}
+				return c.Node(0), nil
+			}
+		}
+		t.Faults(c, journals(t, c),
+			Role("gate", when(func() bool { return strings.Contains(opsOn(c.Node(2)), fault.Restart) })),
+			Role("failed", when(func() bool {
+				return slices.ContainsFunc(c.Faults(), func(f dist.Fault) bool { return f.Kind == fault.DiskFail && f.Hits > 0 })
+			})))
+		wantOps(t, c, "kill power-off restart", "pause kill restart disk-fail disk-heal restart", "kill-at restart")
+	})
+	wantVerdict(t, o, passed, "")
+}
+
+//dist:nodes=3 ports=peer
+func TestFaultsFollowRoles(t *testing.T) {
+	t.Parallel()
+	o := replaySteps(t, `
+		{"kind":"pause","nodes":["leader"],"until":{"new":"leader"}},
+		{"healed":true,"kind":"kill","nodes":["former leader"]},
+		{"healed":true,"kind":"cut","nodes":["leader"],"peers":["not leader"]}`, func(t *T) {
+		c := dist.Require(t)
+		var hung atomic.Bool
+		t.Faults(c, Started(startJournal), Role("leader", func(context.Context) (*dist.Node, error) {
+			if opsOn(c.Node(0)) == "" {
+				return c.Node(0), nil
+			}
+			if !hung.Swap(true) { // as on a paused node, with a client that ignores its context
+				<-t.Context().Done()
+			}
+			return c.Node(2), nil
+		}))
+		wantOps(t, c, "pause resume kill restart", "", "cut")
+	})
+	wantVerdict(t, o, passed, "")
+}
+
+//dist:nodes=3 ports=peer
+func TestFaultsAreDrawnAndReplayed(t *testing.T) {
+	t.Parallel()
+	body := func(t *T) {
+		c := dist.Require(t)
+		var mu sync.Mutex
+		starts := 0
+		journals(t, c)
+		t.Faults(c, Only("kill-at"), Started(func(ctx context.Context, n *dist.Node) error {
+			mu.Lock()
+			defer mu.Unlock()
+			starts++
+			return startJournal(ctx, n)
+		}))
+		for _, f := range c.Faults() {
+			if f.Kind == fault.Restart {
+				starts--
+			} else if f.Kind != fault.KillAt {
+				t.Errorf("%s was not named", f.Kind)
+			}
+		}
+		if starts != 0 {
+			t.Errorf("Started was called %+d times more than a node restarted", starts)
+		}
+		if err := c.WaitHealthy(t.Context()); err != nil {
+			t.Error(err)
+		}
+	}
+	s := spec{name: "trial", discard: true, plan: faultplan.Plan{Seed: 1}}
+	o := runTrial(t.Context(), t, s, body)
+	if wantVerdict(t, o, passed, ""); o.leftOut != nil {
+		t.Skip(o.leftOut)
+	}
+	if !slices.ContainsFunc(o.plan.Steps, func(s faultplan.Step) bool { return s.Args.Files == "journal-*" }) || o.hits[fault.KillAt] == 0 {
+		t.Fatalf("no step has learned the file, or none has hit: %v, %v", o.plan.Steps, o.hits)
+	}
+	s.plan, s.replay = o.plan, true
+	wantVerdict(t, runTrial(t.Context(), t, s, body), passed, "")
+}
+
+//dist:nodes=1
+func TestFaultsVerdicts(t *testing.T) {
+	t.Parallel()
+	const kill = `{"kind":"kill","nodes":["node-1"]}`
+	started := Started(startJournal)
+	vacant := func(context.Context) (*dist.Node, error) { return nil, errors.New("no quorum") }
+	for _, tc := range []struct {
+		steps   string // "": they are drawn
+		opts    []Option
+		verdict verdict
+		failure string
+	}{
+		{kill, []Option{Started(func(context.Context, *dist.Node) error { return errors.New("corrupt") })}, failed, "start what ran on node-1: corrupt"},
+		{kill, []Option{Started(func(context.Context, *dist.Node) error { panic("oops") })}, unusable, "Started has panicked: oops"},
+		{kill, nil, unusable, "pass explore.Started"},
+		{kill, []Option{started, Also("kil")}, unusable, `no kind of fault "kil"`},
+		{kill, []Option{started, Role("node-1", vacant)}, unusable, "choose another name"},
+		{`{"kind":"kill","nodes":["leader"]}`, []Option{started, Role("leader", vacant)}, unknown, "never had a holder: no quorum"},
+		{`{"kind":"kill","nodes":["leader"]}`, []Option{started}, unusable, `step 1 (at 0s: kill leader) cannot be executed`},
+		{`{"kind":"cut","nodes":["all"],"peers":["all"]}`, []Option{started}, unusable, "a single node has no links"},
+		{"", []Option{started, Only("cut", "replace", "failpoint")}, unusable, "none of the faults can be injected"},
+	} {
+		body := func(t *T) { t.Faults(dist.Require(t), tc.opts...) }
+		if tc.steps == "" {
+			wantVerdict(t, runTrial(t.Context(), t, spec{name: "trial", discard: true, plan: faultplan.Plan{Seed: 1}}, body), tc.verdict, tc.failure)
+		} else {
+			wantVerdict(t, replaySteps(t, tc.steps, body), tc.verdict, tc.failure)
+		}
+	}
+}
