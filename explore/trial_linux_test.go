@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -376,36 +377,45 @@ func measureUsage(dirs ...string) (u usage) {
 func TestTrialsDoNotGrow(t *testing.T) {
 	base := t.TempDir()
 	t.Setenv("DIST_ARTIFACTS_DIR", base)
-	var root string
+	var root atomic.Value
+	body := func(t *T) {
+		c := dist.Require(t)
+		root.Store(filepath.Dir(filepath.Dir(c.Node(0).Dir())))
+		dist.CallAll(t.Context(), c, leaveMark, struct{}{})
+		t.TempDir()
+		w := workload.Register(t, c, new(memoryRegister).dial, workload.Clients(1))
+		c.Isolate(c.Node(0))
+		c.Heal()
+		c.Node(1).Kill()
+		w.Check()
+		if t.spec.discard {
+			t.Error("as in a shrink")
+		}
+		_ = (*dist.Node).PowerOff // nodes get disks where the machine can
+	}
 	run := func(from, to int) {
-		for i := from; i < to; i++ {
-			o := runTrial(t.Context(), t, spec{name: fmt.Sprint("trial-", i), plan: faultplan.Plan{Seed: uint64(i)}, discard: i%5 == 0}, func(t *T) {
-				c := dist.Require(t)
-				root = filepath.Dir(filepath.Dir(c.Node(0).Dir()))
-				dist.CallAll(t.Context(), c, leaveMark, struct{}{})
-				t.TempDir()
-				w := workload.Register(t, c, new(memoryRegister).dial, workload.Clients(1))
-				c.Isolate(c.Node(0))
-				c.Heal()
-				c.Node(1).Kill()
-				w.Check()
-				if i%5 == 0 {
-					t.Error("as in a shrink")
+		var g sync.WaitGroup
+		for first := range 4 {
+			g.Go(func() {
+				for i := from + first; i < to && !t.Failed(); i += 4 {
+					o := runTrial(t.Context(), t, spec{name: fmt.Sprint("trial-", i), plan: faultplan.Plan{Seed: uint64(i)}, discard: i%5 == 0}, body)
+					if o.verdict != passed && !strings.HasSuffix(o.failure, "as in a shrink") {
+						t.Errorf("trial %d: %v:\n%s", i, o.verdict, o.log)
+					}
 				}
-				_ = (*dist.Node).PowerOff // nodes get disks where the machine can
 			})
-			if o.verdict != passed && !strings.HasSuffix(o.failure, "as in a shrink") {
-				t.Fatalf("trial %d: %v:\n%s", i, o.verdict, o.log)
-			}
+		}
+		if g.Wait(); t.Failed() {
+			t.FailNow()
 		}
 	}
-	warm := *trialCount / 5
+	warm := max(*trialCount/5, 4)
 	run(0, warm)
-	before := measureUsage(base, root)
+	before := measureUsage(base, root.Load().(string))
 	run(warm, *trialCount)
 	// Teardown goes on in the background for a moment. A timer of each recording lives for half an hour.
 	dist.Eventually(t, 30*time.Second, func(t testing.TB) {
-		after := measureUsage(base, root)
+		after := measureUsage(base, root.Load().(string))
 		t.Logf("after %d trials: %+v; after %d: %+v", warm, before, *trialCount, after)
 		if after.heap > before.heap+256<<10+*trialCount<<10 || after.descriptors > before.descriptors+8 || after.goroutines > before.goroutines+8 || after.files > before.files+8 {
 			t.Error("trials leave something behind")
