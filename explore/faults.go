@@ -87,7 +87,7 @@ var defaultKinds = []string{
 // says so.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	t.Helper()
-	x, err := newExecutor(t, c, opts)
+	x, err := newExecutor(t, t.site(), c, opts)
 	if err != nil {
 		t.refuse("explore: Faults: %v", err)
 	}
@@ -134,11 +134,11 @@ func (o *options) kinds() []string {
 	return slices.Concat(o.only, o.also)
 }
 
-func newExecutor(t *T, c *dist.Cluster, opts []Option) (*executor, error) {
+func newExecutor(t *T, at string, c *dist.Cluster, opts []Option) (*executor, error) {
 	if c == nil {
 		return nil, errors.New("the cluster is nil: pass the result of dist.Require")
 	}
-	if t.faulted.Swap(true) {
+	if !t.faultsAt.CompareAndSwap(nil, &at) {
 		return nil, errors.New("it was called twice in one trial, and a plan has one list of steps: call it once, with all nodes")
 	}
 	x := &executor{t: t, nodes: make(map[string]*member), able: make(map[string][]string)}
@@ -151,8 +151,8 @@ func newExecutor(t *T, c *dist.Cluster, opts []Option) (*executor, error) {
 	if err := x.check(); err != nil {
 		return nil, err
 	}
-	x.strict = private.Get(c).Seeded(fault.NewSeeds(t.spec.plan.Seed, 1))
-	x.in = x.strict.Logging(fault.Log{T: t, Logf: t.Logf})
+	seeds := fault.NewSeeds(t.spec.plan.Seed, 1)
+	x.strict, x.in = private.Get(c).Seeded(seeds), private.Get(c.Node(0).Try()).Seeded(seeds)
 	for _, n := range c.Nodes() {
 		if x.started == nil && x.in.Program(n.Name()) == "" {
 			return nil, fmt.Errorf("%s runs the test binary, and would do nothing after a restart: pass explore.Started with a function that starts what runs there", n.Name())

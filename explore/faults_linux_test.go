@@ -56,7 +56,7 @@ func wantVerdict(t *testing.T, o outcome, v verdict, failure string) {
 	if o.misfit && v == passed && strings.Contains(o.failure, "disk") {
 		t.Skip(o.failure) // this machine has no FUSE
 	}
-	if o.verdict != v || !strings.Contains(o.failure, failure) {
+	if o.verdict != v || !strings.Contains(o.failure, failure) || v != passed && !strings.HasPrefix(o.failure, "faults_linux_test.go:") {
 		t.Fatalf("got %v, want %v with %q:\n%s", o.verdict, v, failure, o.log)
 	}
 }

@@ -2,7 +2,6 @@ package explore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -39,9 +38,9 @@ func (m *member) unlock() { <-m.turn }
 
 // inject applies one op of a step, waits for it if it is armed, and reports whether it has taken effect.
 func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) {
-	nothing := func() {}
+	ctx, nothing := x.t.Context(), func() {}
 	if fault.Lookup(op.Kind).Layer == fault.Network {
-		op, ok := x.apply(op)
+		op, ok := x.apply(ctx, op)
 		return func() { x.undo(op) }, ok
 	}
 	m := x.nodes[op.Nodes[0]]
@@ -54,7 +53,7 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 	unlock := sync.OnceFunc(m.unlock)
 	defer unlock()
 	if reorder {
-		mode, _ := x.apply(fault.Op{Kind: fault.DiskReorder, Nodes: op.Nodes, Overlay: true})
+		mode, _ := x.apply(ctx, fault.Op{Kind: fault.DiskReorder, Nodes: op.Nodes, Overlay: true})
 		defer x.undo(mode)
 	}
 	release := func(stale bool) {
@@ -71,13 +70,13 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 
 	case fault.Kill, fault.Stop, fault.PowerOff:
 		m.holds++
-		_, ok := x.apply(op)
+		_, ok := x.apply(ctx, op)
 		return func() { release(false) }, ok
 
 	case fault.FlipBits, fault.Truncate:
 		m.holds++
-		x.apply(fault.Op{Kind: fault.Kill, Nodes: op.Nodes})
-		x.in.Apply(x.t.Context(), op) // it may find no file to damage
+		x.apply(ctx, fault.Op{Kind: fault.Kill, Nodes: op.Nodes})
+		x.in.Apply(ctx, op) // it may find no file to damage
 		return func() { release(false) }, true
 
 	case fault.Replace:
@@ -89,12 +88,12 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 
 	case fault.DiskFail, fault.DiskFull: // a node that starts on such a disk may well exit
 		m.holds++
-		op, ok := x.apply(op)
+		op, ok := x.apply(ctx, op)
 		// Few programs go on after an error of their disk, and some exit only much later.
 		return func() { x.undo(op); release(x.hasHit(op)) }, ok
 
 	case fault.KillAt, fault.PowerOffAt:
-		op, _ := x.apply(op)
+		op, _ := x.apply(ctx, op)
 		unlock()
 		x.poll(faultplan.ArmedFor, func() bool {
 			x.in.Settle()
@@ -118,7 +117,7 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 		// Only a restart is sure to end it: the panic may be under way.
 		return func() { release(true) }, !m.Running()
 	}
-	op, ok := x.apply(op)
+	op, ok := x.apply(ctx, op)
 	return func() { x.undo(op) }, ok
 }
 
@@ -135,7 +134,7 @@ func (x *executor) try(m *member, op fault.Op) (fault.Op, bool) {
 // undo ends a fault of a link, a disk or a clock.
 func (x *executor) undo(op fault.Op) {
 	if x.in.IsActive(op.ID) {
-		x.apply(op.Undo())
+		x.apply(x.t.Context(), op.Undo())
 	}
 }
 
@@ -169,13 +168,7 @@ func (x *executor) start(m *member, kind string) {
 		defer cancel()
 	}
 	m.stale, m.unstarted = false, false
-	if _, err := x.strict.Apply(ctx, fault.Op{Kind: kind, Nodes: []string{m.Name()}}); err != nil {
-		if !errors.Is(err, fault.ErrExcused) {
-			x.stop()
-		}
-		return
-	}
-	if x.started == nil {
+	if _, ok := x.apply(ctx, fault.Op{Kind: kind, Nodes: []string{m.Name()}}); !ok || x.started == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, startedTimeout)

@@ -2,7 +2,6 @@ package explore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
@@ -33,6 +32,9 @@ type executor struct {
 	active atomic.Int64 // steps that have been triggered, and whose nodes are not back yet
 	begun  atomic.Int64 // steps that have been triggered
 }
+
+// methodOfExecutor begins the names of the functions whose messages belong to the test's call of Faults.
+const methodOfExecutor = "github.com/distkit/dist/explore.(*executor)."
 
 // A progress tells later steps how far one is.
 type progress struct {
@@ -195,12 +197,11 @@ func (x *executor) sleep(d time.Duration) {
 	}
 }
 
-// apply applies an op that has to work, and reports whether it has. Any other outcome says nothing about
-// the system, and ends the search.
-func (x *executor) apply(op fault.Op) (fault.Op, bool) {
-	a, err := x.in.Apply(x.t.Context(), op)
-	if err != nil && !errors.Is(err, fault.ErrExcused) {
-		x.t.Error(trial.Finding{Kind: trial.Unusable}.Text(fmt.Sprintf("explore: Faults: %v", err)))
+// apply applies an op that has to work, and reports whether it has. Unless the error is excused, it has
+// given the trial its verdict.
+func (x *executor) apply(ctx context.Context, op fault.Op) (fault.Op, bool) {
+	a, err := x.strict.Apply(ctx, op)
+	if fault.UnlessExcused(err) != nil {
 		x.stop()
 	}
 	return a.Op, err == nil

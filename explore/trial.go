@@ -155,7 +155,7 @@ func (t *T) conclude() outcome {
 	case unchosen > 0:
 		o.verdict, o.misfit = unusable, true
 		o.failure = fmt.Sprintf("choice %d is %q, but the test makes no such call of Choose", t.chosen+1, o.plan.Choices[t.chosen].Value)
-	case t.spec.replay && len(o.plan.Steps) > 0 && !t.faulted.Load():
+	case t.spec.replay && len(o.plan.Steps) > 0 && t.faultsAt.Load() == nil:
 		o.verdict, o.misfit, o.failure = unusable, true, "step 1 was not executed: the test does not call Faults"
 	}
 	if o.verdict != canceled {

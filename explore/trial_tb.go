@@ -34,8 +34,8 @@ type T struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	helpers sync.Map    // the names of functions that have called Helper
-	faulted atomic.Bool // Faults has been called
+	helpers  sync.Map               // the names of functions that have called Helper
+	faultsAt atomic.Pointer[string] // the "file:line" of the call of Faults
 
 	mu          sync.Mutex
 	out         outcome
@@ -222,6 +222,9 @@ func (t *T) site() string {
 			f, more = frames.Next()
 			if f.Function == methodOfT+"guard" {
 				break
+			}
+			if strings.HasPrefix(f.Function, methodOfExecutor) {
+				return *t.faultsAt.Load()
 			}
 			if isMachinery(f) {
 				continue

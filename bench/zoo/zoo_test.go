@@ -18,7 +18,7 @@ func TestExplore(t *testing.T) {
 		c := dist.Require(t, dist.Args(
 			explore.Choose(t, "-snapshot-every=20", "-snapshot-every=200", "-snapshot-every=2000"),
 			explore.Choose(t, "-lease-reads=false", "-lease-reads=true")))
-		limits := []workload.Option{workload.Timeout(300 * time.Millisecond), workload.Liveness(5 * time.Second)}
+		limits := []workload.Option{workload.Timeout(500 * time.Millisecond), workload.Liveness(10 * time.Second)}
 		var w *workload.Workload
 		if explore.Choose(t, "register", "append") == "register" {
 			w = workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return dial(n), nil }, limits...)

@@ -78,7 +78,7 @@ func (d *drawer) failover() {
 	case 0: // it has had to take back what it had not committed
 		d.add(Step{Healed: true, After: d.ms(50, 300), Kind: d.crash(), Nodes: d.former(), For: d.ms(0, 50)})
 	case 1: // it stands for election with what it had not committed
-		d.add(Step{On: lasts.Until, Kind: d.outage(), Nodes: d.holder(), Until: d.handover(0), For: d.ms(0, 200)})
+		d.add(Step{On: d.handover(2 << d.IntN(4)), Kind: d.outage(), Nodes: d.holder(), Until: d.handover(0), For: d.ms(0, 200)})
 	}
 }
 
@@ -86,10 +86,10 @@ func (d *drawer) failover() {
 // the successor may be cut off while its voters restart.
 func (d *drawer) election() {
 	d.add(Step{Kind: d.kind(fault.Delay), Nodes: []Target{All}, Until: d.handover(0), For: d.ms(100, 300)})
-	d.add(Step{After: d.ms(0, 150), Kind: d.crash(), Nodes: d.holder(), Until: d.handover(0)})
+	d.add(Step{After: d.ms(0, 150), Kind: d.crash(), Nodes: d.holder(), Until: d.handover(0), For: d.ms(10, 50)})
 	if d.chance(0.5) {
 		d.add(Step{On: d.handover(0), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(10), For: d.ms(0, 200)})
-		d.add(Step{Kind: d.crash(), Nodes: d.others()})
+		d.add(Step{Kind: d.crash(), Nodes: d.others(), For: d.ms(0, 50)})
 	}
 }
 
