@@ -24,6 +24,7 @@ func init() {
 			{Name: "TestTrialIsCanceled", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialOfCrash", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestTrialsAreApart", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
+			{Name: "TestTrialsWaitForCapacity", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialArtifacts", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialCountsMisses", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestTrialsDoNotGrow", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}}, Faults: true, Disks: true},

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/signal"
 	"slices"
@@ -19,14 +18,11 @@ import (
 
 // A spec says which trial to run.
 type spec struct {
-	name   string         // below the test's name: "trial-3"
-	plan   faultplan.Plan // without replay only the seed is set; Choose and Faults draw the rest
-	replay bool
-	limit  time.Duration // after which the body counts as hung; 0: defaultLimit
-
-	// Only failed and unusable trials keep their artifacts, unless one of these is set.
-	discard     bool // keep and record nothing, as for the replays of a shrink
-	keepUnknown bool // keep those of an unknown verdict, too
+	name    string         // below the test's name: "trial-3"
+	plan    faultplan.Plan // without replay only the seed is set; Choose and Faults draw the rest
+	replay  bool
+	limit   time.Duration // after which the body counts as hung; 0: defaultLimit
+	discard bool          // keep no artifacts even if it fails, as for the replays of a shrink
 }
 
 // A verdict is how a trial has ended.
@@ -85,7 +81,7 @@ func runTrial(ctx context.Context, parent testing.TB, s spec, body func(*T)) out
 		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-abortMargin))
 		defer cancel()
 	}
-	t := &T{parent: parent, spec: s, rand: rand.New(rand.NewPCG(s.plan.Seed, 0)), out: outcome{plan: s.plan}}
+	t := &T{parent: parent, spec: s, out: outcome{plan: s.plan}}
 	if ctx.Err() != nil {
 		t.out.verdict = canceled
 		return t.out
@@ -162,7 +158,7 @@ func (t *T) conclude() outcome {
 		o.signature = worst.Signature
 	}
 	o.misfit = o.misfit && o.verdict == unusable
-	keep := o.verdict == failed || o.verdict == unusable && !o.misfit || o.verdict == unknown && t.spec.keepUnknown
+	keep := o.verdict == failed || o.verdict == unusable && !o.misfit
 	o.artifacts = t.closeArtifacts(keep && !t.spec.discard)
 	return o
 }

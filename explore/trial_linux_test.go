@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -300,6 +301,39 @@ func TestTrialsAreApart(t *testing.T) {
 				if o.verdict != passed || o.artifacts != "" {
 					t.Errorf("got %v with artifacts %q:\n%s", o.verdict, o.artifacts, o.log)
 				}
+			}
+		})
+	}
+	wg.Wait()
+}
+
+//dist:nodes=1
+func TestTrialsWaitForCapacity(t *testing.T) {
+	const limit = "DIST_RESOURCES_MAX_NODES_ON_MACHINE"
+	if os.Getenv(limit) != "1" { // capacity is shared with other test binaries, unless the directories differ
+		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+		cmd.Env = append(os.Environ(), limit+"=1", "XDG_CACHE_HOME="+t.TempDir(), "XDG_RUNTIME_DIR="+t.TempDir())
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v:\n%s", err, out)
+		}
+		return
+	}
+	var wg sync.WaitGroup
+	var running atomic.Int32
+	for range 4 {
+		wg.Go(func() {
+			o := tryOnce(t, func(t *T) {
+				c := dist.Require(t)
+				defer running.Add(-1)
+				if running.Add(1) > 1 {
+					t.Error("two trials have the machine's only node")
+				}
+				for range 100 {
+					dist.Call(t.Context(), c.Node(0), leaveMark, struct{}{})
+				}
+			})
+			if o.verdict != passed || strings.Contains(o.log, "more than this machine may run") {
+				t.Errorf("got %v:\n%s", o.verdict, o.log)
 			}
 		})
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -29,7 +28,6 @@ type T struct {
 	parent // only for the unexported method of testing.TB
 
 	spec   spec
-	rand   *rand.Rand // seeded by the plan, for Faults; not safe for concurrent use
 	trial  *trial.Trial
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -430,10 +428,10 @@ const (
 
 // ownDir returns the directory that holds those of TempDir and ArtifactDir.
 func (t *T) ownDir() string {
-	var err error
+	root, err := trial.Root()
 	t.mu.Lock()
-	if t.tempDir == "" {
-		t.tempDir, err = os.MkdirTemp("", "dist-trial-")
+	if t.tempDir == "" && err == nil {
+		t.tempDir, err = os.MkdirTemp(root, "trial-")
 	}
 	dir := t.tempDir
 	t.mu.Unlock()

@@ -80,7 +80,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 
 	// Tie the lease to the test. Nodes may write to t.TempDir until they exit, so its removal,
 	// which the first call registers, has to be registered before the release.
-	if s.UsesTempDir() && !testinfo.IsForeign(t) { // ginkgo has a new one for each call
+	if s.UsesTempDir() && !testinfo.IsForeign(t) && r.Trial == nil { // ginkgo has a new one for each call
 		t.Cleanup(s.AdoptTempDir(leased, filepath.Dir(t.TempDir())))
 	}
 	t.Cleanup(func() {

@@ -53,8 +53,9 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 		}
 		return bad
 	})
+	s.trials.count(h.Test(), -1)
 	if tr != nil {
-		s.releasedByTrial(tr, h)
+		countHits(tr, h)
 	}
 	if errs := uncollected.Load(); errs != nil {
 		for _, err := range *errs {

@@ -157,8 +157,8 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 			announce(reason)
 		},
 	})
-	if err == nil && n.request.Trial != nil {
-		s.trials.leases.Add(1)
+	if err == nil {
+		s.trials.count(name, 1)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

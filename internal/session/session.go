@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/summary"
 	"github.com/distkit/dist/internal/testflag"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/artifacts"
 	"github.com/distkit/dist/runtime/cluster"
@@ -76,6 +77,7 @@ func (s *Session) Begin() {
 	s.manager = manager.New(process.New(), s.cover.NodeEnv)
 	s.manager.Programs(s.cover.ProgramEnv)
 	s.manager.LeaseFrom(owner)
+	trial.Root = s.manager.Root
 	var tests []requirement.Test
 	for _, p := range s.plans.All() {
 		tests = append(tests, p.Tests...)

@@ -19,11 +19,21 @@ type trials struct {
 	recordings sync.Map     // of *recording.Recording, by the trial's name
 	first      sync.Map     // of *trial.Trial, by the top-level test
 	leases     atomic.Int32 // that trials have now
+	others     atomic.Int32 // the leases of ordinary tests
 }
 
 // stalled is [watchStall] for a trial. It waits for capacity as long as another trial is going to free
 // some. Whoever else has a cluster may be the enclosing test, or be waiting for it.
-func (t *trials) stalled() bool { return t.leases.Load() == 0 }
+func (t *trials) stalled() bool { return t.leases.Load() == 0 && t.others.Load() > 0 }
+
+// count notes that a test has got (1) or given up (-1) a lease.
+func (t *trials) count(test string, delta int32) {
+	if trial.Named(test) != nil {
+		t.leases.Add(delta)
+	} else {
+		t.others.Add(delta)
+	}
+}
 
 // adaptToTrial makes a need that of a trial: for new processes and empty directories, with a recording of its own.
 func (s *Session) adaptToTrial(n *Need) error {
@@ -42,9 +52,8 @@ func (s *Session) adaptToTrial(n *Need) error {
 	return nil
 }
 
-// releasedByTrial tells a trial what its faults have hit.
-func (s *Session) releasedByTrial(t *trial.Trial, h *tenant.Tenant) {
-	s.trials.leases.Add(-1)
+// countHits tells a trial what its faults have hit.
+func countHits(t *trial.Trial, h *tenant.Tenant) {
 	for _, a := range private.Get(h.Lease).Applied() {
 		if !a.Op.IsRepair() {
 			t.Hit(a.Op.Kind, a.Hits)

@@ -3,6 +3,7 @@ package trial
 import (
 	"context"
 	"maps"
+	"os"
 	"strconv"
 	"sync"
 	"time"
@@ -30,6 +31,10 @@ type Trial struct {
 	counts    Counts
 	more      chan struct{} // closed at the next answer; nil if nobody waits
 }
+
+// Root returns the directory for the files of trials. The session sets it, before any test, to that of the
+// run, which is removed even if the test binary is killed.
+var Root = func() (string, error) { return os.TempDir(), nil }
 
 var running sync.Map // of *Trial, by name
 
