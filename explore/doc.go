@@ -1,9 +1,24 @@
 // Package explore searches for the faults that break a system.
 //
+// [Run] runs trials with random faults until one fails, shrinks that one to the faults that matter, and
+// saves it as a regression test:
+//
+//	//dist:nodes=3 program=kv
+//	func TestExplore(t *testing.T) {
+//		explore.Run(t, func(t *explore.T) {
+//			c := dist.Require(t, dist.Args(explore.Choose(t, "-snapshot-every=20", "-snapshot-every=2000")))
+//			w := workload.Register(t, c, dial)
+//			t.Faults(c)
+//			w.Check()
+//		})
+//	}
+//
+// Plain go test replays the saved plans and runs one trial. DIST_EXPLORE=5m go test searches.
+//
 // [Crashes] tries every crash point of a short workload on a storage library:
 //
 //	//dist:nodes=1
 //	func TestCrashes(t *testing.T) { explore.Crashes(t, dist.Require(t).Node(0), fill, verify) }
 //
-// docs/crashes.md has a complete example.
+// docs/explore.md and docs/crashes.md are the manual.
 package explore

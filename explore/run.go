@@ -235,7 +235,7 @@ func (e *exploration) pursue(ctx context.Context, t testing.TB, r *tally, elapse
 	}
 	// This runs the failed trial first, without a file.
 	f.command = fmt.Sprintf("DIST_SEED=%d %s", failure.plan.Seed, e.command("search"))
-	budget := e.settings.shrinkBudget(e.searcher.longest)
+	budget := e.settings.shrinkBudget(e.searcher.latest)
 	if budget == 0 {
 		return f
 	}

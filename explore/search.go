@@ -18,7 +18,7 @@ type searcher struct {
 
 	started int           // trials, for their names
 	shown   time.Time     // when progress was last called
-	longest time.Duration // that a trial has taken
+	latest time.Duration // what the trial took that done was last called for
 }
 
 // each runs the trials that next returns, up to parallel at once, and passes their outcomes to done.
@@ -60,7 +60,9 @@ func (s *searcher) each(ctx context.Context, parallel int, next func() (spec, bo
 			}
 		case r := <-results:
 			running--
-			s.longest = max(s.longest, r.took)
+			if wanted {
+				s.latest = r.took
+			}
 			switch {
 			case !wanted:
 				discard(r.outcome)

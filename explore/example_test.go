@@ -1,0 +1,24 @@
+package explore_test
+
+import (
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/workload"
+)
+
+// This is the body of a test with the directive //dist:nodes=3 program=kv. Run it with
+// DIST_EXPLORE=5m go test to search, and commit the plans that it saves in testdata/dist.
+func ExampleRun() {
+	var (
+		t    *testing.T                                        // the test's
+		dial func(*dist.Node) (workload.RegisterClient, error) // your adapter
+	)
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t, dist.Args(explore.Choose(t, "-snapshot-every=20", "-snapshot-every=2000")))
+		w := workload.Register(t, c, dial)
+		t.Faults(c)
+		w.Check()
+	})
+}
