@@ -211,12 +211,15 @@ func (k *shrinker) deleteSteps(ctx context.Context, until, latest time.Time) {
 	}})
 }
 
-// keepSteps returns some of the steps.
+// keepSteps returns some of the steps. One that waited for a deleted step takes its place: otherwise it
+// would come to wait for a step that it had nothing to do with.
 func keepSteps(steps []faultplan.Step, keep func(i int) bool) (kept []faultplan.Step) {
+	var before faultplan.Step
 	for i, step := range steps {
-		if keep(i) {
-			// It must not come to wait for a step that it had nothing to do with.
-			step.Then = step.Then && i > 0 && keep(i-1)
+		if step.Then && i > 0 && !keep(i-1) {
+			step.At, step.Then, step.Healed = max(step.At, before.At), before.Then, step.Healed || before.Healed
+		}
+		if before = step; keep(i) {
 			kept = append(kept, step)
 		}
 	}

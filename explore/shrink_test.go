@@ -198,8 +198,8 @@ func TestShrinkInterrupted(t *testing.T) {
 
 func TestKeepStepsUnchains(t *testing.T) {
 	steps := numberedPlan(4).Steps
-	steps[2].Then, steps[3].Then = true, true
-	if kept := keepSteps(steps, func(i int) bool { return i != 1 }); len(kept) != 3 || kept[1].Then || !kept[2].Then || !steps[2].Then {
+	steps[1].Healed, steps[2].Then, steps[3].Then = true, true, true
+	if kept := keepSteps(steps, func(i int) bool { return i != 1 }); len(kept) != 3 || kept[1].Then || !kept[1].Healed || !kept[2].Then || !steps[2].Then {
 		t.Errorf("kept %v", kept)
 	}
 }
