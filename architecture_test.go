@@ -15,7 +15,7 @@ import (
 // and from those below. See docs/architecture.md.
 var layers = []struct{ name, packages string }{
 	{"tools", "analyzer generator report report/kept report/internal/sample"},
-	{"searches", "explore internal/crash/verifier"},
+	{"searches", "explore internal/faultplan internal/crash/verifier"},
 	{"schedules and workloads", "nemesis workload"},
 	{"checkers", "history internal/check internal/historyfile internal/isolation internal/isolation/simulated internal/jepsen internal/verdict"},
 	{"API", "."},
@@ -37,7 +37,7 @@ var layers = []struct{ name, packages string }{
 		internal/clock internal/clock/realtime internal/clock/vdso
 		internal/launcher internal/lineage internal/nodefiles internal/spelling internal/stack internal/stamp internal/testflag internal/unattended internal/untracked
 		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/procfs runtime/procstat`},
-	{"faults", "internal/oplog internal/fault internal/faultplan internal/nodeset internal/plural internal/private"},
+	{"faults", "internal/oplog internal/fault internal/nodeset internal/plural internal/private"},
 }
 
 // notLibrary are the trees of commands and test suites, which may import anything.
