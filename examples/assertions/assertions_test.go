@@ -37,7 +37,7 @@ func TestWithSDK(t *testing.T) {
 		"":            `1 of 2 held.*\n?.*"a ticket is refunded" \(main.go:\d+\)`,
 		"oversell":    `node-1: the assertion Always\("no ticket is sold twice"\) failed at .*main.go:\d+\s+details: {"left":-1}`,
 		"unreachable": `node-1: the assertion Unreachable\("a request is not a purchase"\) failed`,
-		"lock":        `cannot lock its directory`,
+		"lock":        `(?s)found a failure.*cannot lock its directory`,
 	} {
 		cmd := exec.CommandContext(t.Context(), "go", "test", "-tags=enable_antithesis_sdk", "-count=1", "-v", "-run=^TestTickets$")
 		cmd.Env = append(os.Environ(), "TICKETS_BUG="+bug, "DIST_EXPLORE=", "DIST_EXPLORE_SHRINK=0", "DIST_ARTIFACTS_DIR="+t.TempDir())
