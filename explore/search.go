@@ -18,7 +18,7 @@ type searcher struct {
 
 	started int           // trials, for their names
 	shown   time.Time     // when progress was last called
-	latest time.Duration // what the trial took that done was last called for
+	latest  time.Duration // what the trial took that done was last called for
 }
 
 // each runs the trials that next returns, up to parallel at once, and passes their outcomes to done.
