@@ -84,7 +84,7 @@ func (in *Injector) judgeTriggers() {
 		}
 	}
 	if vain != nil && !fired && in.failures == nil {
-		in.failures = append(in.failures, Ineffective(vain))
+		in.failures = append(in.failures, Missed(vain))
 	}
 }
 
