@@ -19,6 +19,7 @@ func init() {
 			{Name: "TestFaultsFollowRoles", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsAreDrawnAndReplayed", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsVerdicts", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
+			{Name: "TestFaultsOfEveryKind", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestTrialHangs", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialOfWorkload", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialIsCanceled", Requirement: requirement.Requirement{Nodes: 1}},

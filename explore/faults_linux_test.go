@@ -213,3 +213,40 @@ func TestFaultsVerdicts(t *testing.T) {
 		}
 	}
 }
+
+//dist:nodes=3 ports=peer
+func TestFaultsOfEveryKind(t *testing.T) {
+	t.Parallel()
+	s := spec{name: "trial", replay: true, discard: true, plan: faultplan.Plan{Seed: 1}}
+	for _, kind := range faultplan.Kinds() {
+		if kind == fault.Failpoint || kind == fault.Loss { // these need a program, and datagrams
+			continue
+		}
+		step := faultplan.Step{Healed: true, Kind: kind, Nodes: []faultplan.Target{"node-2"}, Args: faultplan.Example(kind, nil)}
+		if faultplan.OnLinks(kind) {
+			step.Peers = []faultplan.Target{faultplan.All}
+		}
+		s.plan.Steps = append(s.plan.Steps, step)
+	}
+	o := runTrial(t.Context(), t, s, func(t *T) {
+		c := dist.Require(t)
+		t.Faults(c, journals(t, c))
+		for _, span := range private.Get(c).Spans() {
+			if span.To.IsZero() {
+				t.Errorf("not undone: %+v", span)
+			}
+		}
+		if err := c.WaitHealthy(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	if o.misfit {
+		t.Skip(o.failure) // this machine cannot do them all
+	}
+	wantVerdict(t, o, passed, "")
+	for _, step := range s.plan.Steps {
+		if _, injected := o.hits[step.Kind]; !injected {
+			t.Errorf("%s was not injected:\n%s", step.Kind, o.log)
+		}
+	}
+}
