@@ -51,6 +51,9 @@ func Draw(seed uint64, space Space) []Step {
 	for d.harmless != nil && d.took < span {
 		d.episode(d.shape())
 	}
+	if d.chance(0.3) { // any later election or state transfer would repair a catch-up that has gone wrong
+		d.episode((*drawer).lag)
+	}
 	return d.steps
 }
 
