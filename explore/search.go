@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/nodefiles"
 )
 
 // A searcher decides which trials to run. It knows a test only as a function from a spec to an
@@ -79,7 +80,7 @@ func (s *searcher) each(ctx context.Context, parallel int, next func() (spec, bo
 // discard removes the artifacts of a trial that no output will mention.
 func discard(o outcome) {
 	if o.artifacts != "" {
-		removeAll(o.artifacts)
+		nodefiles.RemoveAll(o.artifacts)
 	}
 }
 

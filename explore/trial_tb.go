@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/trial"
 )
@@ -111,7 +112,7 @@ func (t *T) leave() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.over && t.tempDir != "" {
-		removeAll(t.tempDir)
+		nodefiles.RemoveAll(t.tempDir)
 	}
 	if t.over && t.runners == 0 {
 		t.trial.End()
