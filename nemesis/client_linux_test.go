@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"testing"
 	"time"
@@ -20,12 +21,14 @@ func TestClientFaults(t *testing.T) {
 	if _, err := dist.Call(t.Context(), c.Node(0), answer, struct{}{}); err != nil {
 		t.Fatal(err)
 	}
+	var conns []net.Conn
 	ask := func(patience time.Duration) error {
 		conn, err := net.Dial("tcp", c.Node(0).Addr("tcp"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { conn.Close() })
+		conns = append(conns, conn)
 		conn.SetDeadline(time.Now().Add(patience))
 		_, err = bufio.NewReader(conn).ReadString('\n')
 		return err
@@ -44,7 +47,14 @@ func TestClientFaults(t *testing.T) {
 				})
 				return nil
 			},
-			After: func(context.Context) error { return ask(time.Minute) },
+			After: func(context.Context) error {
+				err := ask(time.Minute)
+				for _, conn := range conns { // or the next fault may hit what is still on its way
+					conn.SetDeadline(time.Now().Add(time.Minute))
+					io.Copy(io.Discard, conn)
+				}
+				return err
+			},
 		}, fault)
 	}
 }
