@@ -3,9 +3,12 @@ package etcd
 import (
 	"context"
 	"fmt"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/workload"
@@ -19,9 +22,16 @@ type member struct {
 
 func dialMember(reads ...clientv3.OpOption) func(*dist.Node) (workload.RegisterClient, error) {
 	return func(n *dist.Node) (workload.RegisterClient, error) {
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{n.Addr("client")}, Logger: zap.NewNop()})
+		client, err := connect(n)
 		return member{client, reads}, err
 	}
+}
+
+func connect(n *dist.Node, opts ...grpc.DialOption) (*clientv3.Client, error) {
+	// By default gRPC waits a second before it reconnects. Members restart sooner than that.
+	retry := backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.5, MaxDelay: 100 * time.Millisecond}
+	opts = append(opts, grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: 5 * time.Second}))
+	return clientv3.New(clientv3.Config{Endpoints: []string{n.Addr("client")}, DialOptions: opts, Logger: zap.NewNop()})
 }
 
 func (m member) Get(ctx context.Context, key string) (string, error) {

@@ -25,7 +25,7 @@ func startCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := &cluster{Cluster: dist.Require(t), t: t}
 	var cancel context.CancelFunc
-	c.ctx, cancel = context.WithTimeout(t.Context(), 2*time.Minute+*explore)
+	c.ctx, cancel = context.WithTimeout(t.Context(), 2*time.Minute+*budget)
 	t.Cleanup(cancel)
 	c.client = c.dial(c.Addrs("client")...)
 	return c

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -22,11 +23,12 @@ func init() {
 			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}, Faults: true},
 			{Name: "TestAllCrash", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}},
 			{Name: "TestFresh", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}},
+			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}, Faults: true, Disks: true},
 			{Name: "TestLinearizable", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}},
 			{Name: "TestRegisterUnderPartitions", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}, Faults: true},
 			{Name: "TestSerializableReadsAreStale", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}, Faults: true},
 		},
-		Digest: "9716af9397c6634e",
+		Digest: "e00439286c52a725",
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist/nemesis"
 )
 
-var explore = flag.Duration("explore", 0, "how long TestLinearizable looks for a schedule of faults that fails, at least one")
+var budget = flag.Duration("explore", 0, "how long TestLinearizable looks for a schedule of faults that fails, at least one")
 
 // Clients see one copy of the data while members crash, pause and restart, and afterwards all
 // members have the same. Another run has other schedules of faults; one that fails says how to
@@ -25,7 +25,7 @@ var explore = flag.Duration("explore", 0, "how long TestLinearizable looks for a
 func TestLinearizable(t *testing.T) {
 	c := startCluster(t)
 	c.leader() // before the clients start
-	for i, start := 0, time.Now(); !t.Failed() && (i == 0 || time.Since(start) < *explore); i++ {
+	for i, start := 0, time.Now(); !t.Failed() && (i == 0 || time.Since(start) < *budget); i++ {
 		c.linearizable(fmt.Sprint("schedule-", i))
 	}
 }

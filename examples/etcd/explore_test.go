@@ -1,0 +1,172 @@
+package etcd
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/workload"
+)
+
+// TestExplore checks what etcd promises under any faults and maintenance: operations are linearizable,
+// revisions never go back, and members agree on revision and hash. DIST_EXPLORE=5m searches.
+//
+//dist:nodes=3 program=etcd ports=client
+func TestExplore(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		members := explore.Choose(t, 1, 3, 3)
+		busy := explore.Choose(t, "busy", "busy", "quiet") == "busy"
+		// Swarm testing (Groce et al., 2012): one feature can mask the bugs of another, so each trial omits some.
+		requests := []request{put, remove, transact}
+		for _, f := range features {
+			if explore.Choose(t, f.name, "no "+f.name) == f.name {
+				requests = append(requests, f.request)
+			}
+		}
+		batch := explore.Choose(t, "COMPACTION_BATCH_LIMIT=1", "COMPACTION_BATCH_LIMIT=100")
+		c := dist.Require(t, dist.Nodes(members),
+			dist.Args("--heartbeat-interval=20", "--election-timeout=100",
+				explore.Choose(t, "--snapshot-count=50", "--snapshot-count=10000"),
+				explore.Choose(t, "--backend-batch-interval=1ms", "--backend-batch-interval=10s")),
+			// Unlike flags, variables that a release does not know are ignored.
+			dist.Env("ETCD_"+batch, "ETCD_EXPERIMENTAL_"+batch, "ETCD_SNAPSHOT_CATCHUP_ENTRIES=10", "ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES=10"))
+
+		revisions := &revisions{t: t}
+		var clients []*clientv3.Client
+		for _, n := range c.Nodes() {
+			client, err := revisions.connect(n)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+			clients = append(clients, client)
+		}
+		register := sync.OnceValue(func() *workload.Workload {
+			return workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) {
+				client, err := revisions.connect(n)
+				return member{client: client}, err
+			}, workload.Timeout(timeout))
+		})
+		if busy { // a quiet cluster gets these clients only after the faults
+			register()
+		}
+		stop := operate(t.Context(), clients, requests)
+		defer stop()
+		t.Faults(c, explore.Role("leader", leaderOf(c, clients)))
+		stop()
+		register().Check()
+	})
+}
+
+// timeout is that of every request.
+const timeout = 500 * time.Millisecond
+
+// A request uses a part of the API that workload.Register does not, on a few keys of its own.
+// revision is that of the last answer.
+type request func(ctx context.Context, c *clientv3.Client, revision int64)
+
+func anyKey() string { return fmt.Sprint("key/", rand.IntN(4)) }
+
+func put(ctx context.Context, c *clientv3.Client, _ int64)    { c.Put(ctx, anyKey(), "put") }
+func remove(ctx context.Context, c *clientv3.Client, _ int64) { c.Delete(ctx, anyKey()) }
+
+func transact(ctx context.Context, c *clientv3.Client, revision int64) {
+	unchanged := clientv3.Compare(clientv3.ModRevision("").WithPrefix(), "<", revision+1)
+	c.Txn(ctx).If(unchanged).Then(clientv3.OpDelete(anyKey())).Else(clientv3.OpPut(anyKey(), "else")).Commit()
+}
+
+var features = []struct {
+	name string
+	request
+}{
+	{"compaction", func(ctx context.Context, c *clientv3.Client, revision int64) {
+		c.Compact(ctx, revision, clientv3.WithCompactPhysical())
+	}},
+	{"defragmentation", func(ctx context.Context, c *clientv3.Client, _ int64) { c.Defragment(ctx, c.Endpoints()[0]) }},
+	{"history", func(ctx context.Context, c *clientv3.Client, revision int64) {
+		c.Txn(ctx).Then(clientv3.OpGet(anyKey(), clientv3.WithRev(revision-rand.Int64N(10))), clientv3.OpPut(anyKey(), "then")).Commit()
+	}},
+}
+
+// operate sends random requests to random members, one at a time, until it is stopped. Errors are to be expected.
+func operate(ctx context.Context, clients []*clientv3.Client, requests []request) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for ctx.Err() == nil {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			c := clients[rand.IntN(len(clients))]
+			if r, err := c.Get(ctx, anyKey()); err == nil {
+				requests[rand.IntN(len(requests))](ctx, c, r.Header.Revision)
+			}
+			cancel()
+		}
+	})
+	return func() { cancel(); wg.Wait() }
+}
+
+// revisions checks that no answer has a lower revision than one that came before its request.
+type revisions struct {
+	t      testing.TB
+	mu     sync.Mutex
+	latest int64
+	failed bool
+}
+
+// connect returns a client whose answers are checked.
+func (r *revisions) connect(n *dist.Node) (*clientv3.Client, error) {
+	return connect(n, grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, request, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		r.mu.Lock()
+		before := r.latest
+		r.mu.Unlock()
+		if err := invoke(ctx, method, request, reply, cc, opts...); err != nil {
+			return err
+		}
+		var got, want int64
+		switch reply := reply.(type) {
+		case *pb.PutResponse:
+			got, want = reply.Header.Revision, before+1
+		case *pb.RangeResponse, *pb.DeleteRangeResponse, *pb.TxnResponse:
+			got, want = reply.(interface{ GetHeader() *pb.ResponseHeader }).GetHeader().Revision, before
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.latest = max(r.latest, got); got < want && !r.failed {
+			r.failed = true
+			r.t.Errorf("the revision went back: after %d, %s answered %s with %d", before, n.Name(), method, got)
+		}
+		return nil
+	}))
+}
+
+// leaderOf returns a function that finds the leader of the latest term.
+func leaderOf(c *dist.Cluster, clients []*clientv3.Client) func(context.Context) (*dist.Node, error) {
+	return func(ctx context.Context) (leader *dist.Node, _ error) {
+		ctx, cancel := context.WithTimeout(ctx, 50*time.Millisecond) // a paused member does not answer
+		defer cancel()
+		all := make([]*pb.StatusResponse, len(clients))
+		var wg sync.WaitGroup
+		for i, client := range clients { // client.Status would open a connection each time
+			wg.Go(func() {
+				all[i], _ = pb.NewMaintenanceClient(client.ActiveConnection()).Status(ctx, &pb.StatusRequest{})
+			})
+		}
+		wg.Wait()
+		var term uint64
+		for i, s := range all {
+			if s != nil && s.Leader == s.Header.MemberId && s.RaftTerm > term {
+				leader, term = c.Node(i), s.RaftTerm
+			}
+		}
+		return leader, nil
+	}
+}
