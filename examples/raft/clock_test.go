@@ -18,7 +18,8 @@ var (
 
 // startDefault is start with the timeouts of raft.DefaultConfig.
 func startDefault(ctx context.Context, _ struct{}) (struct{}, error) {
-	return struct{}{}, startWith(ctx, raft.DefaultConfig().HeartbeatTimeout)
+	c := raft.DefaultConfig()
+	return startWith(ctx, settings{Heartbeat: c.HeartbeatTimeout, TrailingLogs: c.TrailingLogs})
 }
 
 // Fast clocks shorten a failover without a change to the timeouts that production uses.

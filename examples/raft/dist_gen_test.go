@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -18,6 +19,7 @@ func init() {
 		Package: "github.com/distkit/dist/examples/raft",
 		Tests: []requirement.Test{
 			{Name: "TestFastClocks", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
+			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}, Faults: true, Disks: true},
 			{Name: "TestLeaderCrash", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestLeaderHangs", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}, Faults: true},
@@ -25,14 +27,19 @@ func init() {
 			{Name: "TestSnapshot", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestAllCrash", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 		},
-		Digest: "affffb7a656caf62",
+		Digest: "52d06e24253e8a53",
 	})
 	runtime.Func("github.com/distkit/dist/examples/raft.compact", compact)           // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.do", do)                     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.follow", follow)             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.get", get)                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.inspect", inspect)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.lead", lead)                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.leading", leading)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.put", put)                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.start", start)               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.startDefault", startDefault) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.startWith", startWith)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.values", values)             // undefined? run: go generate
 }
 

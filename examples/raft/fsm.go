@@ -69,6 +69,12 @@ func (f *fsm) change(what func()) {
 	f.changed = make(chan struct{})
 }
 
+func (f *fsm) value(key string) string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.state.Values[key]
+}
+
 func (f *fsm) values() map[string]string {
 	f.mu.Lock()
 	defer f.mu.Unlock()

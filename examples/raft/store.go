@@ -24,6 +24,8 @@ type Config struct {
 	Peers     []raft.Server // all servers, this one included
 	Heartbeat time.Duration // how long to go without a leader before an election
 	Log       io.Writer
+
+	TrailingLogs uint64 // entries that stay in the log after a snapshot
 }
 
 // A Store is one server of a replicated key-value store.
@@ -74,7 +76,7 @@ func Open(c Config) (_ *Store, err error) {
 	rc.LocalID = raft.ServerID(c.ID)
 	rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = c.Heartbeat, c.Heartbeat, c.Heartbeat/2
 	rc.CommitTimeout = c.Heartbeat / 20
-	rc.TrailingLogs = 8 // little, so that one who was away for long is sent a snapshot
+	rc.TrailingLogs = c.TrailingLogs
 	rc.Logger = log
 	// Every server is given the same first configuration; one that has been
 	// here before knows better.
@@ -108,6 +110,15 @@ func (s *Store) Put(key, value string) (index uint64, err error) {
 		return 0, fmt.Errorf("put %q: %w", key, err)
 	}
 	return f.Index(), nil
+}
+
+// Get returns the value of a key, or "". It is linearizable, and only the
+// leader answers it.
+func (s *Store) Get(key string) (string, error) {
+	if err := s.raft.Barrier(0).Error(); err != nil {
+		return "", fmt.Errorf("get %q: %w", key, err)
+	}
+	return s.fsm.value(key), nil
 }
 
 // Values returns a copy of what this server itself has applied.

@@ -1,0 +1,98 @@
+package raft
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/workload"
+)
+
+// With few trailing logs, a search finds https://github.com/hashicorp/raft/issues/697, which no release has fixed.
+// The library's default avoids it: a trial writes too little for a follower to be sent a snapshot.
+var trailingLogs = flag.Uint64("trailing-logs", raft.DefaultConfig().TrailingLogs, "TrailingLogs in TestExplore")
+
+// TestExplore checks that the store is linearizable and that its replicas converge, under any faults and
+// maintenance. DIST_EXPLORE=5m searches.
+//
+//dist:nodes=3 ports=raft
+func TestExplore(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		with := settings{Heartbeat: explore.Choose(t, 50*time.Millisecond, 100*time.Millisecond), TrailingLogs: *trailingLogs}
+		if _, err := dist.CallAll(t.Context(), c, startWith, with); err != nil {
+			t.Fatal(err)
+		}
+		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return client{n}, nil },
+			workload.Clients(explore.Choose(t, 9, 48)), workload.Timeout(500*time.Millisecond), workload.Liveness(10*time.Second))
+
+		ctx, cancel := context.WithCancel(t.Context())
+		var wg sync.WaitGroup
+		stop := func() { cancel(); wg.Wait() }
+		defer stop()
+		for _, chore := range []string{"snapshot", "import", "transfer"} {
+			if every := explore.Choose(t, 0, 50*time.Millisecond, 200*time.Millisecond); every > 0 {
+				for _, n := range c.Nodes() {
+					wg.Go(func() { repeat(ctx, n, chore, every) })
+				}
+			}
+		}
+		t.Faults(c, explore.Role("leader", leaderOf(c)), explore.Started(func(ctx context.Context, n *dist.Node) error {
+			_, err := dist.Call(ctx, n, startWith, with)
+			return err
+		}))
+		stop()
+		w.Check()
+	})
+}
+
+// repeat has a node do a chore at random times. Errors are to be expected.
+func repeat(ctx context.Context, n *dist.Node, chore string, every time.Duration) {
+	for {
+		select {
+		case <-time.After(rand.N(2 * every)):
+			dist.Call(ctx, n, do, chore)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func do(_ context.Context, chore string) (_ struct{}, err error) {
+	switch s := store.Load(); {
+	case s == nil:
+	case chore == "snapshot":
+		err = s.Compact()
+	case chore == "transfer":
+		err = s.raft.LeadershipTransfer().Error()
+	case chore == "import" && s.raft.State() == raft.Leader:
+		var wg sync.WaitGroup
+		for i := range rand.N(200) {
+			wg.Go(func() { s.Put(fmt.Sprint("import/", i), fmt.Sprint(rand.Int())) })
+		}
+		wg.Wait()
+	}
+	return
+}
+
+// leaderOf returns a function that finds the leader of the latest term.
+func leaderOf(c *dist.Cluster) func(context.Context) (*dist.Node, error) {
+	return func(ctx context.Context) (*dist.Node, error) {
+		ctx, cancel := context.WithTimeout(ctx, 50*time.Millisecond) // a paused node does not answer
+		defer cancel()
+		terms, err := dist.CallAll(ctx, c, leading, struct{}{})
+		if latest := slices.Max(terms); latest > 0 {
+			return c.Node(slices.Index(terms, latest)), nil
+		}
+		return nil, err
+	}
+}
