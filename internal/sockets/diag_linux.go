@@ -22,6 +22,8 @@ const (
 	SynSent     States = 1 << 2
 	FinWait     States = 1<<4 | 1<<5
 	TimeWait    States = 1 << 6
+	LastAck     States = 1 << 9
+	Closing     States = 1 << 11
 	CloseWait   States = 1 << 8
 	Listen      States = 1 << 10
 )

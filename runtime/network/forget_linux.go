@@ -28,15 +28,16 @@ func forget(addr netip.AddrPort) {
 		return
 	}
 	defer diag.Close()
-	// Packets may take a moment, on loopback too.
-	for pause := time.Millisecond; pause < 100*time.Millisecond; pause *= 2 {
-		past, _ := diag.List(unix.IPPROTO_TCP, sockets.TimeWait|sockets.FinWait, addr.Port())
+	// Packets may take a moment, on loopback too. A FIN is even dropped if its socket is entering
+	// FIN_WAIT2 or TIME_WAIT on another processor, and is retransmitted only after 200 ms.
+	for pause := time.Millisecond; pause < 2*time.Second; pause *= 2 {
+		past, _ := diag.List(unix.IPPROTO_TCP, sockets.TimeWait|sockets.FinWait|sockets.LastAck|sockets.Closing, addr.Port())
 		patient := sockets.InUse(addr, true)
 		again := patient && pause <= 4*time.Millisecond // one may be changing its state
 		for _, s := range past {
 			if s.Local == addr {
 				dialFrom(s.Remote, addr)
-				again = again || patient || s.State == sockets.TimeWait
+				again = again || patient || s.State == sockets.TimeWait && pause < 100*time.Millisecond
 			}
 		}
 		if !again || !sockets.InUse(addr, false) {

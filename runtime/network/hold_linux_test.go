@@ -8,6 +8,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -78,7 +79,8 @@ func TestFreeForAll(t *testing.T) {
 			s.Close()
 			t.Errorf("a stranger can listen on %s, which is held", addr)
 		}
-		for range 3 {
+		// 250 ms is as late as a FIN that had to be retransmitted.
+		for _, late := range []time.Duration{0, 250 * time.Millisecond, 0, 0} {
 			l.Free(addr)
 			s, err := plain(addr)
 			if err != nil {
@@ -94,7 +96,7 @@ func TestFreeForAll(t *testing.T) {
 			}
 			server.Close() // the side that closes first remembers
 			client.Read(make([]byte, 1))
-			client.Close()
+			time.AfterFunc(late, func() { client.Close() })
 			s.Close()
 			l.Hold(addr)
 		}
