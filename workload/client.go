@@ -178,6 +178,10 @@ func (c *client) begin() (op *oplog.Op, rest time.Duration) {
 	switch s := w.served[c.node.Name()]; {
 	case w.phase == finishing:
 		steps = w.gen.final(c.node.Name())
+	case s.stalled && w.phase == injecting: // each unanswered dequeue excuses a lost message
+		if !c.reader {
+			steps = w.gen.next(c.rand, mustWrite, c.adapter)
+		}
 	case w.phase == recovering && !s.read && (c.reader || s.wrote || c.rand.IntN(2) == 0):
 		steps = w.gen.next(c.rand, mustRead, c.adapter)
 	case c.reader:
@@ -219,12 +223,14 @@ func (c *client) end(op *oplog.Op, store func(*oplog.Op, *oplog.Symbols), err er
 			break
 		}
 		w.answers++
+		s.stalled = false
 		s.wrote = s.wrote || slices.ContainsFunc(op.Steps, writes)
 		s.read = s.read || slices.ContainsFunc(op.Steps, func(s oplog.Step) bool { return !writes(s) })
 	case errors.Is(err, history.ErrNotDone):
 		op.Outcome, s.failure = oplog.Failed, failure
 	default: // the operation may go on, and a client has only one at a time
 		op.Outcome, s.failure = oplog.Indeterminate, failure
+		s.stalled = s.stalled || op.Steps[0].Func == oplog.Dequeue
 		c.id = w.nextID
 		w.nextID++
 	}

@@ -14,6 +14,7 @@ func init() {
 		Package: "github.com/distkit/dist/workload_test",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestCheckKeepsSpeedUp", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestLostReplies", Requirement: requirement.Requirement{Nodes: 1, Program: "kv"}, Faults: true},
 			{Name: "TestLostReplyInHistory", Requirement: requirement.Requirement{Nodes: 1, Program: "kv"}, Faults: true},
 		},

@@ -33,8 +33,9 @@ func init() {
 			{Name: "TestMisuse", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestCheckInCleanup", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestSavedHistory", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestOutageExcusesFewMessages", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "31dfa28a207e51f8",
+		Digest: "ae65d15c785d0249",
 	})
 	runtime.Func("github.com/distkit/dist/workload_test.serve", serve) // undefined? run: go generate
 }

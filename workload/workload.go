@@ -41,6 +41,8 @@ type Workload struct {
 	ctx    context.Context                 // of the clients until Check
 	save   func() (file string, err error) // nil if no artifacts are kept
 
+	speedUp []int // the ops that have given all nodes one clock rate before the clients began
+
 	replicas atomic.Bool // an adapter has had the method State
 
 	// Only the test's goroutine uses these.
@@ -76,6 +78,7 @@ const (
 // A service is what a node has done for clients in this phase.
 type service struct {
 	wrote, read bool
+	stalled     bool          // a dequeue has had no answer, and no operation has had one since
 	failure     string        // the last one
 	returned    time.Duration // the last operation of a writer that is no standby
 }
@@ -147,6 +150,7 @@ func start[C any](t testing.TB, c *dist.Cluster, name, model string, dial func(*
 	}
 
 	w.nodes, w.faults, w.pending = c.Nodes(), private.Get(c), make(map[*client]*oplog.Op)
+	w.speedUp = w.faults.CommonRate(namesOf(w.nodes))
 	standbys := w.clients == 0
 	w.clients = cmp.Or(w.clients, max(3*len(w.nodes), 8))
 	w.gen = gen(&w.options)

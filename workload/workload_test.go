@@ -421,3 +421,44 @@ func TestSavedHistory(t *testing.T) {
 		t.Error("no event announces the file")
 	}
 }
+
+// A silent adapter answers nothing during an outage, and counts the dequeues that it was asked for then.
+type silent struct {
+	adapter
+	outage             *atomic.Bool
+	enqueues, dequeues *atomic.Int32
+}
+
+func (s silent) Enqueue(ctx context.Context, message string) error {
+	if s.outage.Load() {
+		s.outage.Store(s.enqueues.Add(1) < 40)
+		return errors.New("timeout")
+	}
+	return s.adapter.Enqueue(ctx, message)
+}
+
+func (s silent) Dequeue(ctx context.Context) (string, error) {
+	if s.outage.Load() {
+		s.dequeues.Add(1)
+		return "", errors.New("timeout")
+	}
+	return s.adapter.Dequeue(ctx)
+}
+
+//dist:nodes=1
+func TestOutageExcusesFewMessages(t *testing.T) {
+	t.Parallel()
+	const clients = 6
+	c := dist.Require(t)
+	a := silent{adapter{primary: c.Node(0)}, new(atomic.Bool), new(atomic.Int32), new(atomic.Int32)}
+	w := queue(workload.AtLeastOnce)(t, c, a, workload.Clients(clients), workload.Timeout(time.Minute))
+	a.outage.Store(true)
+	if err := w.Await(2 * clients)(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	// Answers that were on their way may let each client try once more.
+	if n := a.dequeues.Load(); n > 2*clients {
+		t.Errorf("%d dequeues have had no answer, beside %d enqueues", n, a.enqueues.Load())
+	}
+	w.Check()
+}

@@ -9,23 +9,39 @@ import (
 // Test returns the name of the test that has the cluster.
 func (in *Injector) Test() string { return in.cluster.Test }
 
-// Heal ends all active faults of the cluster. It applies only the repairs that are needed, so it
-// works without links and disks, too. Errors have been logged as those of Apply are.
-func (in *Injector) Heal(ctx context.Context) error {
+// CommonRate returns the IDs of the active clock rates of some nodes, if they all have the same one.
+// That makes time pass faster for the whole system, and is no fault of it.
+func (in *Injector) CommonRate(nodes []string) (ids []int) {
+	rates := make(map[float64]bool)
+	for _, e := range in.active() {
+		if e.Op.Kind == ClockRate && slices.Contains(nodes, e.Op.Nodes[0]) {
+			ids, rates[e.Op.Args.Factor] = append(ids, e.Op.ID), true
+		}
+	}
+	if len(ids) != len(nodes) || len(rates) != 1 {
+		return nil
+	}
+	return ids
+}
+
+// Heal ends all active faults of the cluster, except for the clock faults with the given IDs. It
+// applies only the repairs that are needed, so it works without links and disks, too. Errors have
+// been logged as those of Apply are.
+func (in *Injector) Heal(ctx context.Context, except ...int) error {
 	in.log.T.Helper()
 	in.insist()
 	var errs []error
 	for _, e := range in.active() {
 		repair := Op{Nodes: e.Op.Nodes}
 		switch {
-		case !in.IsActive(e.Op.ID):
+		case !in.IsActive(e.Op.ID), slices.Contains(except, e.Op.ID):
 			continue
 		case e.Kind.Layer == Network:
 			repair = Op{Kind: Heal}
 		case e.Kind.Layer == Disk:
 			repair.Kind = DiskHeal
 		case e.Kind.Layer == Clock:
-			repair.Kind = ClockHeal
+			repair = e.Op.Undo()
 		case e.Op.Kind == Pause:
 			repair.Kind = Resume
 		default:
