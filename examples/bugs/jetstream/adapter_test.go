@@ -1,0 +1,168 @@
+package jetstream
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/history"
+)
+
+// The names of the stream, which is also its subject, and of the consumer that all clients of the queue share.
+const stream, workers = "orders", "workers"
+
+// A client is a connection to one server.
+type client struct {
+	js   jetstream.JetStream
+	node *dist.Node
+}
+
+func dial(n *dist.Node) (client, error) {
+	conn, err := nats.Connect(n.Addr("client"), nats.NoReconnect())
+	if err != nil {
+		return client{}, err
+	}
+	js, err := jetstream.New(conn)
+	return client{js, n}, err
+}
+
+func (c client) Close() error { c.js.Conn().Close(); return nil }
+
+func (c client) publish(ctx context.Context, message string) error {
+	_, err := c.js.Publish(ctx, stream, []byte(message), jetstream.WithRetryAttempts(0))
+	return refused(err)
+}
+
+// refused marks the error of a request that the server has passed on to nobody, since there is no leader.
+func refused(err error) error {
+	if errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrNoStreamResponse) {
+		return fmt.Errorf("%w: %w", history.ErrNotDone, err)
+	}
+	return err
+}
+
+// set is the adapter of a stream that keeps all messages.
+type set struct{ client }
+
+func (s set) Add(ctx context.Context, element string) error { return s.publish(ctx, element) }
+
+// Elements reads the stream from its beginning, with a consumer of its own.
+func (s set) Elements(ctx context.Context) (elements []string, err error) {
+	inbox := nats.NewInbox()
+	sub, err := s.js.Conn().SubscribeSync(inbox)
+	if err != nil {
+		return nil, err
+	}
+	defer sub.Unsubscribe()
+	reader, err := s.js.CreatePushConsumer(ctx, stream, jetstream.ConsumerConfig{DeliverSubject: inbox, AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true})
+	if err != nil {
+		return nil, err
+	}
+	for pending := reader.CachedInfo().NumPending + reader.CachedInfo().Delivered.Consumer; pending > 0; {
+		m, err := sub.NextMsgWithContext(ctx)
+		if err != nil {
+			return nil, err
+		}
+		meta, err := m.Metadata()
+		if err != nil {
+			return nil, err
+		}
+		if meta.Sequence.Consumer != uint64(len(elements)+1) {
+			return nil, errors.New("a delivery was dropped or repeated") // as it may be, without acknowledgements
+		}
+		elements, pending = append(elements, string(m.Data)), meta.NumPending
+	}
+	return elements, nil
+}
+
+// State has the size of this server's replica in place of a hash, which NATS does not offer.
+func (s set) State(ctx context.Context) (uint64, string, error) {
+	r, err := replicaOn(ctx, s.node)
+	return r.State.LastSeq, fmt.Sprintf("%d messages of %d bytes", r.State.Msgs, r.State.Bytes), err
+}
+
+// queue is the adapter of a stream that deletes messages once they are acknowledged.
+type queue struct{ client }
+
+func (q queue) Enqueue(ctx context.Context, message string) error { return q.publish(ctx, message) }
+
+func (q queue) Dequeue(ctx context.Context) (string, error) {
+	m, err := q.js.Conn().RequestWithContext(ctx, "$JS.API.CONSUMER.MSG.NEXT."+stream+"."+workers, []byte(`{"batch":1,"no_wait":true}`))
+	if err != nil {
+		return "", refused(err)
+	}
+	switch status := m.Header.Get("Status"); status {
+	case "":
+		m.Ack() // if this is lost, the message is delivered again
+		return string(m.Data), nil
+	case "404":
+		return "", nil
+	default:
+		return "", fmt.Errorf("status %s: %s", status, m.Header.Get("Description"))
+	}
+}
+
+// replicaOn returns what a server knows of the stream, without asking the others.
+func replicaOn(ctx context.Context, n *dist.Node) (info jetstream.StreamInfo, err error) {
+	req, err := http.NewRequestWithContext(ctx, "GET", "http://"+n.Addr("monitor")+"/jsz?streams=true", nil)
+	if err != nil {
+		return info, err
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return info, err
+	}
+	defer resp.Body.Close()
+	var jsz struct {
+		Accounts []struct {
+			Streams []jetstream.StreamInfo `json:"stream_detail"`
+		} `json:"account_details"`
+	}
+	if err := json.NewDecoder(resp.Body).Decode(&jsz); err != nil {
+		return info, err
+	}
+	for _, account := range jsz.Accounts {
+		if len(account.Streams) > 0 {
+			return account.Streams[0], nil
+		}
+	}
+	return info, errors.New("the server has no replica of the stream")
+}
+
+// leader returns a function that finds the stream's leader: the server that a majority takes for it.
+func leader(c *dist.Cluster) func(context.Context) (*dist.Node, error) {
+	return func(ctx context.Context) (*dist.Node, error) {
+		ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		var asking sync.WaitGroup
+		defer asking.Wait()
+		defer cancel()
+		answers := make(chan string, c.Size())
+		for _, n := range c.Nodes() {
+			asking.Go(func() {
+				if r, err := replicaOn(ctx, n); err == nil && r.Cluster != nil {
+					answers <- r.Cluster.Leader
+				} else {
+					answers <- ""
+				}
+			})
+		}
+		votes := make(map[string]int)
+		for range c.Size() {
+			votes[<-answers]++
+			for _, n := range c.Nodes() {
+				if 2*votes[n.Name()] > c.Size() {
+					return n, nil
+				}
+			}
+		}
+		return nil, nil
+	}
+}

@@ -1,0 +1,74 @@
+package jetstream
+
+import (
+	"context"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/workload"
+)
+
+// faults has what JetStream is to survive besides crashes, pauses and partitions, by the value of
+// NATS_FAULTS. A search ends at its first failure, so a release that fails one of these would hide its other bugs.
+var faults = map[string][]string{
+	"":        {"power-off", "power-off-at", "disk-reorder"},
+	"crashes": nil,
+	"damage":  {"flip-bits"},
+}
+
+// TestExplore checks that a stream with three replicas, which sync each write, keeps and delivers what it
+// has acknowledged.
+//
+//dist:nodes=3 program=nats
+func TestExplore(t *testing.T) {
+	more, ok := faults[os.Getenv("NATS_FAULTS")]
+	if !ok {
+		t.Fatalf("NATS_FAULTS is %q: set it to crashes or damage, or unset it", os.Getenv("NATS_FAULTS"))
+	}
+	kinds := append([]string{"kill", "kill-at", "stop", "pause", "cut", "sever", "delay"}, more...)
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		c.Clock().Rate(5) // an election takes 4 to 9 s, and no setting changes that
+		config := jetstream.StreamConfig{Name: stream, Replicas: 3, Retention: explore.Choose(t, jetstream.LimitsPolicy, jetstream.WorkQueuePolicy)}
+		create(t, c.Node(0), config)
+		var w *workload.Workload
+		if config.Retention == jetstream.LimitsPolicy {
+			w = workload.Set(t, c, func(n *dist.Node) (workload.SetClient, error) {
+				client, err := dial(n)
+				return set{client}, err
+			})
+		} else {
+			w = workload.Queue(t, c, workload.AtLeastOnce, func(n *dist.Node) (workload.QueueClient, error) {
+				client, err := dial(n)
+				return queue{client}, err
+			})
+		}
+		t.Faults(c, explore.Role("leader", leader(c)), explore.Only(kinds...))
+		w.Check()
+	})
+}
+
+// create creates the stream, and the consumer of a work queue. Requests get no answer until there is a leader.
+func create(t testing.TB, n *dist.Node, config jetstream.StreamConfig) {
+	dist.Eventually(t, time.Minute, func(t testing.TB) {
+		c, err := dial(n)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+		defer cancel()
+		s, err := c.js.CreateStream(ctx, config)
+		if err == nil && config.Retention == jetstream.WorkQueuePolicy {
+			_, err = s.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: workers, AckWait: 2 * time.Second})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
+}
