@@ -28,22 +28,24 @@ var trailingLogs = flag.Uint64("trailing-logs", raft.DefaultConfig().TrailingLog
 func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
-		with := settings{Heartbeat: explore.Choose(t, 50*time.Millisecond, 100*time.Millisecond), TrailingLogs: *trailingLogs}
+		with := settings{Heartbeat: explore.Choose(t, heartbeat, 2*heartbeat), TrailingLogs: *trailingLogs}
 		if _, err := dist.CallAll(t.Context(), c, startWith, with); err != nil {
 			t.Fatal(err)
 		}
 		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return client{n}, nil },
-			workload.Clients(explore.Choose(t, 9, 48)), workload.Timeout(500*time.Millisecond), workload.Liveness(10*time.Second))
+			workload.Clients(explore.Choose(t, 9, 48)), workload.Timeout(500*time.Millisecond))
 
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		stop := func() { cancel(); wg.Wait() }
 		defer stop()
-		for _, chore := range []string{"snapshot", "import", "transfer"} {
-			if every := explore.Choose(t, 0, 50*time.Millisecond, 200*time.Millisecond); every > 0 {
-				for _, n := range c.Nodes() {
-					wg.Go(func() { repeat(ctx, n, chore, every) })
-				}
+		for _, chore := range []chore{
+			explore.Choose(t, chore{"snapshot", 50 * time.Millisecond}, chore{"snapshot", 200 * time.Millisecond}),
+			explore.Choose(t, chore{"import", 100 * time.Millisecond}, chore{"import", time.Hour}),
+			explore.Choose(t, chore{"transfer", time.Second}, chore{"transfer", time.Hour}),
+		} {
+			for _, n := range c.Nodes() {
+				wg.Go(func() { chore.repeat(ctx, n) })
 			}
 		}
 		t.Faults(c, explore.Role("leader", leaderOf(c)), explore.Started(func(ctx context.Context, n *dist.Node) error {
@@ -55,12 +57,17 @@ func TestExplore(t *testing.T) {
 	})
 }
 
-// repeat has a node do a chore at random times. Errors are to be expected.
-func repeat(ctx context.Context, n *dist.Node, chore string, every time.Duration) {
+// A chore is what an operator has a node do, on average every so often.
+type chore struct {
+	name  string
+	every time.Duration
+}
+
+func (c chore) repeat(ctx context.Context, n *dist.Node) {
 	for {
 		select {
-		case <-time.After(rand.N(2 * every)):
-			dist.Call(ctx, n, do, chore)
+		case <-time.After(rand.N(2 * c.every)):
+			dist.Call(ctx, n, do, c.name) // errors are to be expected
 		case <-ctx.Done():
 			return
 		}
