@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/examples/internal/election"
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/workload"
 )
@@ -61,7 +62,11 @@ func TestExplore(t *testing.T) {
 		}
 		stop := operate(t.Context(), clients, requests)
 		defer stop()
-		t.Faults(c, explore.Role("leader", leaderOf(c, clients)))
+		t.Faults(c, explore.Role("leader", election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
+			// Client.Status would open a connection each time.
+			s, err := pb.NewMaintenanceClient(clients[n.Index()].ActiveConnection()).Status(ctx, &pb.StatusRequest{})
+			return election.Status{Term: s.GetRaftTerm(), Leads: s.GetLeader() == s.GetHeader().GetMemberId()}, err
+		})))
 		stop()
 		register().Check()
 	})
@@ -146,27 +151,4 @@ func (r *revisions) connect(n *dist.Node) (*clientv3.Client, error) {
 		}
 		return nil
 	}))
-}
-
-// leaderOf returns a function that finds the leader of the latest term.
-func leaderOf(c *dist.Cluster, clients []*clientv3.Client) func(context.Context) (*dist.Node, error) {
-	return func(ctx context.Context) (leader *dist.Node, _ error) {
-		ctx, cancel := context.WithTimeout(ctx, 50*time.Millisecond) // a paused member does not answer
-		defer cancel()
-		all := make([]*pb.StatusResponse, len(clients))
-		var wg sync.WaitGroup
-		for i, client := range clients { // client.Status would open a connection each time
-			wg.Go(func() {
-				all[i], _ = pb.NewMaintenanceClient(client.ActiveConnection()).Status(ctx, &pb.StatusRequest{})
-			})
-		}
-		wg.Wait()
-		var term uint64
-		for i, s := range all {
-			if s != nil && s.Leader == s.Header.MemberId && s.RaftTerm > term {
-				leader, term = c.Node(i), s.RaftTerm
-			}
-		}
-		return leader, nil
-	}
 }

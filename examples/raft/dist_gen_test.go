@@ -27,7 +27,7 @@ func init() {
 			{Name: "TestSnapshot", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestAllCrash", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 		},
-		Digest: "52d06e24253e8a53",
+		Digest: "a54edca925a19cc6",
 	})
 	runtime.Func("github.com/distkit/dist/examples/raft.compact", compact)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.do", do)                     // undefined? run: go generate
@@ -35,11 +35,11 @@ func init() {
 	runtime.Func("github.com/distkit/dist/examples/raft.get", get)                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.inspect", inspect)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.lead", lead)                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.leading", leading)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.put", put)                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.start", start)               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.startDefault", startDefault) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.startWith", startWith)       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.status", status)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.values", values)             // undefined? run: go generate
 }
 

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/examples/internal/election"
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/workload"
 )
@@ -48,7 +48,10 @@ func TestExplore(t *testing.T) {
 				wg.Go(func() { chore.repeat(ctx, n) })
 			}
 		}
-		t.Faults(c, explore.Role("leader", leaderOf(c)), explore.Started(func(ctx context.Context, n *dist.Node) error {
+		leader := election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
+			return dist.Call(ctx, n, status, struct{}{})
+		})
+		t.Faults(c, explore.Role("leader", leader), explore.Started(func(ctx context.Context, n *dist.Node) error {
 			_, err := dist.Call(ctx, n, startWith, with)
 			return err
 		}))
@@ -89,17 +92,4 @@ func do(_ context.Context, chore string) (_ struct{}, err error) {
 		wg.Wait()
 	}
 	return
-}
-
-// leaderOf returns a function that finds the leader of the latest term.
-func leaderOf(c *dist.Cluster) func(context.Context) (*dist.Node, error) {
-	return func(ctx context.Context) (*dist.Node, error) {
-		ctx, cancel := context.WithTimeout(ctx, 50*time.Millisecond) // a paused node does not answer
-		defer cancel()
-		terms, err := dist.CallAll(ctx, c, leading, struct{}{})
-		if latest := slices.Max(terms); latest > 0 {
-			return c.Node(slices.Index(terms, latest)), nil
-		}
-		return nil, err
-	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/examples/internal/election"
 )
 
 // store is the server of this node, between calls. Clients may call a node
@@ -79,12 +80,11 @@ func get(ctx context.Context, key string) (string, error) {
 	return "", raft.ErrNotLeader
 }
 
-// leading returns the term in which the node leads, or 0.
-func leading(context.Context, struct{}) (uint64, error) {
-	if s := store.Load(); s != nil && s.raft.State() == raft.Leader {
-		return s.raft.CurrentTerm(), nil
+func status(context.Context, struct{}) (election.Status, error) {
+	if s := store.Load(); s != nil {
+		return election.Status{Term: s.raft.CurrentTerm(), Leads: s.raft.State() == raft.Leader}, nil
 	}
-	return 0, nil
+	return election.Status{}, raft.ErrNotLeader
 }
 
 type replica struct {

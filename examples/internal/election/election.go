@@ -1,0 +1,61 @@
+// Package election finds the leader of a Raft cluster, for explore.Role.
+package election
+
+import (
+	"context"
+	"time"
+
+	"github.com/distkit/dist"
+)
+
+// A Status is what a node believes.
+type Status struct {
+	Term  uint64
+	Leads bool
+}
+
+// Leader returns a function that finds the leader of the latest term, or nil. It asks all nodes at once,
+// and answers as soon as a majority has: a paused node never does, and a deposed leader may not know that it is.
+func Leader(c *dist.Cluster, ask func(context.Context, *dist.Node) (Status, error)) func(context.Context) (*dist.Node, error) {
+	type answer struct {
+		Status
+		node *dist.Node
+		err  error
+	}
+	return func(ctx context.Context) (*dist.Node, error) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		began := time.Now()
+		answers := make(chan answer, c.Size())
+		for _, n := range c.Nodes() {
+			go func() {
+				s, err := ask(ctx, n)
+				answers <- answer{s, n, err}
+			}()
+		}
+		var latest answer
+		var patience <-chan time.Time
+		answered := 0
+		for range c.Size() {
+			var a answer
+			select {
+			case a = <-answers:
+			case <-patience:
+				return nil, nil
+			}
+			if a.err != nil {
+				continue
+			}
+			if answered++; a.Term > latest.Term || a.Term == latest.Term && a.Leads {
+				latest = a
+			}
+			if answered > c.Size()/2 {
+				if latest.Leads {
+					return latest.node, nil
+				}
+				patience = time.After(time.Since(began) + 10*time.Millisecond) // the leader may be next
+			}
+		}
+		return nil, nil
+	}
+}
