@@ -290,7 +290,8 @@ func TestTrialsAreApart(t *testing.T) {
 		wg.Go(func() {
 			for range 2 {
 				o := runTrial(t.Context(), t, spec{name: "same", plan: faultplan.Plan{Seed: seed + 1}}, func(t *T) {
-					pid, err := dist.Call(t.Context(), dist.Require(t).Node(0), leaveMark, struct{}{})
+					type wrapper struct{ testing.TB } // as a test's helpers may have
+					pid, err := dist.Call(t.Context(), dist.Require(wrapper{t}).Node(0), leaveMark, struct{}{})
 					if _, used := pids.Swap(pid, true); used || err != nil {
 						t.Errorf("the node was used before: %t, %v", used, err)
 					}

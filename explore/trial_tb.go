@@ -444,8 +444,8 @@ func (t *T) ownDir() string {
 
 // closeArtifacts ends the trial's recording, and returns its directory if that is kept.
 func (t *T) closeArtifacts(keep bool) (dir string) {
-	if r := t.trial.Recording(); r.Close != nil {
-		dir = r.Close(keep)
+	if r := t.trial.Recording(); r != nil {
+		dir = r.End(keep)
 	}
 	if dir == "" {
 		return ""

@@ -12,6 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/internal/unattended"
 )
@@ -64,7 +65,7 @@ func (o Operation[In, Out]) String() string {
 
 // New returns a History for a test. Its clients end with the test at the latest.
 func New[In, Out comparable](t testing.TB) *History[In, Out] {
-	h := &History[In, Out]{t: t, trial: trial.Named(t.Name()), began: time.Now()}
+	h := &History[In, Out]{t: t, trial: testinfo.TrialOf(t), began: time.Now()}
 	t.Helper()
 	h.owner, _ = stack.Goroutine()
 	h.ctx, h.stop = context.WithCancel(context.WithoutCancel(t.Context()))

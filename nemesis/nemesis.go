@@ -34,15 +34,7 @@ const reportTime = time.Second
 // toTheEnd returns a context for what has to be finished even if ctx ends. A recovery may take as
 // long as the configuration allows, so only -timeout ends it.
 func toTheEnd(ctx context.Context, t testing.TB) (context.Context, context.CancelFunc) {
-	if tr := trial.Named(t.Name()); tr != nil {
-		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-		stop := context.AfterFunc(tr.Aborted, cancel)
-		return ctx, func() { stop(); cancel() }
-	}
-	if deadline, ok := testinfo.Deadline(t); ok {
-		return context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(-reportTime))
-	}
-	return context.WithCancel(context.WithoutCancel(ctx))
+	return testinfo.UntilEnd(context.WithoutCancel(ctx), t, reportTime, 0)
 }
 
 // A Fault is something that can be done to a cluster. Faults of your own work
@@ -241,7 +233,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 // test's log.
 func (s *schedule) tellIfHung() (stop func()) {
 	deadline, ok := testinfo.Deadline(s.t)
-	if !ok || trial.Named(s.t.Name()) != nil { // whose log is not lost
+	if !ok || testinfo.TrialOf(s.t) != nil { // whose log is not lost
 		return func() {}
 	}
 	alarm := time.AfterFunc(time.Until(deadline)-reportTime/2, func() { fmt.Fprintf(os.Stderr, "%s: %s\n", s.t.Name(), s.story()) })
@@ -477,7 +469,7 @@ func seedFor(t testing.TB, chosen uint64) (seed, run uint64, err error) {
 	}
 	// Subtests may run at the same time, in any order. The checksum of none is 0.
 	_, sub, _ := strings.Cut(test, "/")
-	if trial.Named(test) != nil { // its replay has another name
+	if testinfo.TrialOf(t) != nil { // its replay has another name
 		sub = ""
 	}
 	return seed, uint64(crc32.ChecksumIEEE([]byte(sub)) + runs.of[test]), nil

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -64,7 +65,7 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 	case s.site.dropsResult(): // otherwise the error is the test's to judge: some end a schedule by one
 		s.fail(err)
 	}
-	if unreached := errors.Join(s.unreached(), s.outOfReach(), s.undamaged(), s.wasted()); unreached != nil && trial.Named(s.t.Name()) != nil {
+	if unreached := errors.Join(s.unreached(), s.outOfReach(), s.undamaged(), s.wasted()); unreached != nil && testinfo.TrialOf(s.t) != nil {
 		s.t.Log(unreached) // a search counts what has never hit
 	} else if unreached != nil {
 		return errors.Join(err, s.fail(unreached))

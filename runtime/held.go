@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/call"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/internal/tenant"
@@ -37,19 +38,8 @@ type Held struct {
 // holders has the *Held of each test that has a cluster, by the test's name.
 var holders sync.Map
 
-// holder finds the lease of a test, or of a test it is a part of. A trial shares none.
-func holder(test string) *Held {
-	for {
-		if h, ok := holders.Load(test); ok {
-			return h.(*Held)
-		}
-		i := strings.LastIndexByte(test, '/')
-		if i < 0 || trial.Named(test) != nil {
-			return nil
-		}
-		test = test[:i]
-	}
-}
+// recording returns where the test is recorded; nil if it is not.
+func (h *Held) recording() *recording.Recording { return theSession.Recording(h.request.Trial) }
 
 // NoPort fails the test that has asked a method for a port that a node does not have.
 func (h *Held) NoPort(method, port string, n *manager.Node) {
@@ -86,7 +76,7 @@ func (h *Held) fail(f trial.Finding, text string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.over {
-		theSession.Recording(h.Test()).Print(h.Test(), text)
+		h.recording().Print(h.Test(), text)
 		h.t.Errorf("%v", f.Text(text))
 	}
 }
@@ -108,7 +98,7 @@ func (h *Held) Logf(format string, args ...any) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.over {
-		theSession.Recording(h.Test()).Print(h.Test(), fmt.Sprintf(format, args...))
+		h.recording().Print(h.Test(), fmt.Sprintf(format, args...))
 		h.t.Logf(format, args...)
 	}
 }
@@ -152,7 +142,7 @@ func (h *Held) say(node string, w cluster.Words) error {
 	if h.over {
 		return errors.New("the test has ended")
 	}
-	theSession.Recording(h.Test()).Print(h.Test(), text)
+	h.recording().Print(h.Test(), text)
 	if w.Fails && h.request.Trial != nil {
 		h.t.Error(trial.Said(w.Text).Text(text))
 		return nil

@@ -22,7 +22,8 @@ func (h *Held) release() {
 	if h.alarm != nil {
 		h.alarm.Stop()
 	}
-	ctx, cancel := beforeDeadline(context.Background(), t, deadlineMargin/2)
+	// Nodes of an aborted trial that got no time at all would be diagnosed as hung.
+	ctx, cancel := testinfo.UntilEnd(context.Background(), t, deadlineMargin/2, deadlineMargin/2)
 	defer cancel()
 
 	broken := make(map[string]bool)
@@ -55,8 +56,8 @@ func (h *Held) release() {
 		outcome = events.Skipped
 	}
 	if kept := theSession.Finish(h.tenant, outcome, failed && !t.Failed()); kept && (failed || !isQuiet(t)) && h.request.Trial == nil {
-		attribute(t, attrArtifacts, theSession.Recording(h.Test()).Dir())
-		t.Log(theSession.Recording(h.Test()).Note())
+		attribute(t, attrArtifacts, h.recording().Dir())
+		t.Log(h.recording().Note())
 	}
 	h.mu.Lock()
 	h.over = true

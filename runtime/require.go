@@ -40,13 +40,13 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	// Who asks? The session gets this as data, and never t.
 	r := session.Request{ID: testinfo.Identify(t), Options: options, At: caller()}
 	if err := s.Check(r); err != nil {
-		return refuse(t, err)
+		return refuse(t, r, err)
 	}
 
 	// A test shares the cluster that it, or a parent, already has.
-	if h := holder(r.Path); h != nil {
+	if h, ok := testinfo.Inherit(&holders, r.Path).(*Held); ok {
 		if err := r.Conflict(h.tenant); err != nil {
-			return refuse(t, err)
+			return refuse(t, r, err)
 		}
 		return h
 	}
@@ -60,19 +60,19 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 		t.Logf("dist: %s", w)
 	}
 	if err != nil {
-		return refuse(t, err)
+		return refuse(t, r, err)
 	}
 
 	// Wait for the cluster.
 	capture.Start(t)
-	ctx, cancel := beforeDeadline(t.Context(), t, deadlineMargin)
+	ctx, cancel := testinfo.UntilEnd(t.Context(), t, deadlineMargin, 0)
 	defer cancel()
 	var held atomic.Pointer[Held]
 	leased, err := s.Acquire(ctx, need,
 		func(reason string) { announce(t, reason) },
 		func(node string, w cluster.Words) error { return held.Load().say(node, w) })
 	if err != nil {
-		return refuse(t, err)
+		return refuse(t, r, err)
 	}
 	h := &Held{Lease: leased.Lease, t: t, request: r, tenant: leased, parallel: testinfo.IsParallel(t)}
 	held.Store(h)
@@ -95,24 +95,24 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 
 	// Tell the test what it has got.
 	attributes(t, h.Lease)
-	logLease(t, h.Lease, need.Advice)
+	h.logLease(need.Advice)
 	if len(need.Debugged) > 0 {
 		if err := session.AwaitDebugger(t.Context(), leased, deadline); err != nil {
-			return refuse(t, err)
+			return refuse(t, r, err)
 		}
 	}
 	return h
 }
 
 // refuse skips or fails a test that gets no cluster. It returns only if t.Fatal does.
-func refuse(t testing.TB, err error) *Held {
+func refuse(t testing.TB, r session.Request, err error) *Held {
 	t.Helper()
-	text, skip := theSession.Refuse(t.Name(), err)
+	text, skip := theSession.Refuse(r, err)
 	refusal(t, err)
 	if skip {
 		t.Skip(text)
 	}
-	attribute(t, attrArtifacts, theSession.Recording(t.Name()).Dir())
+	attribute(t, attrArtifacts, theSession.Recording(r.Trial).Dir())
 	t.Fatal(trial.Refusal(err).Text(text))
 	return nil
 }
@@ -120,21 +120,22 @@ func refuse(t testing.TB, err error) *Held {
 // announce tells what a test waits for, now: without -v a test's log is shown
 // only when it has ended, and failed.
 func announce(t testing.TB, reason string) {
-	fmt.Fprintf(t.Output(), "dist: waiting: %s\n", reason)  // Logf would name a line of ours
-	if !testing.Verbose() && trial.Named(t.Name()) == nil { // trials wait for each other all the time
+	fmt.Fprintf(t.Output(), "dist: waiting: %s\n", reason) // Logf would name a line of ours
+	if !testing.Verbose() && testinfo.TrialOf(t) == nil {  // trials wait for each other all the time
 		fmt.Fprintf(os.Stderr, "dist: %s waits: %s\n", t.Name(), reason)
 	}
 }
 
 // logLease writes to the test's log which cluster it has.
-func logLease(t testing.TB, l *manager.Lease, advice string) {
+func (h *Held) logLease(advice string) {
+	t, l := h.t, h.Lease
 	t.Helper()
 	if isQuiet(t) {
 		return
 	}
 	text := fmt.Sprintf("dist: cluster %s: %s in %v (%s)", l.ID, describeNodes(l), l.Wait.Round(10*time.Microsecond), l.Decision.Reason)
 	t.Log(text)
-	theSession.Recording(l.Test()).Print(l.Test(), text)
+	h.recording().Print(l.Test(), text)
 	if advice != "" {
 		t.Log(advice)
 	}
@@ -163,20 +164,6 @@ func describeNodes(l *manager.Lease) string {
 
 // deadlineMargin is what is kept of a test's time for telling why it failed.
 const deadlineMargin = time.Second
-
-// beforeDeadline returns a context that ends margin before -timeout ends the test. In a trial, it
-// ends margin after an abort: nodes that are given no time at all would be diagnosed as hung.
-func beforeDeadline(ctx context.Context, t testing.TB, margin time.Duration) (context.Context, context.CancelFunc) {
-	if tr := trial.Named(t.Name()); tr != nil {
-		ctx, cancel := context.WithCancel(ctx)
-		stop := context.AfterFunc(tr.Aborted, func() { time.AfterFunc(margin, cancel) })
-		return ctx, func() { stop(); cancel() }
-	}
-	if d, ok := testinfo.Deadline(t); ok {
-		return context.WithDeadline(ctx, d.Add(-margin))
-	}
-	return ctx, func() {}
-}
 
 // caller is the file:line outside this module's API that called Require.
 func caller() string {

@@ -128,7 +128,7 @@ func newPrefix() string { return fmt.Sprintf("w%08x-", rand.Uint32()) }
 // start returns a running workload, or one that does nothing if it has failed the test.
 func start[C any](t testing.TB, c *dist.Cluster, name, model string, dial func(*dist.Node) (C, error), opts []Option, gen func(*options) generator) *Workload {
 	t.Helper()
-	w := &Workload{t: t, trial: trial.Named(t.Name()), ctx: t.Context(), began: time.Now(), stop: func() {}, log: oplog.Log{Workload: name, Model: model, Initial: oplog.Nil}}
+	w := &Workload{t: t, trial: testinfo.TrialOf(t), ctx: t.Context(), began: time.Now(), stop: func() {}, log: oplog.Log{Workload: name, Model: model, Initial: oplog.Nil}}
 	w.options = options{timeout: time.Second, liveness: 30 * time.Second}
 	for _, opt := range opts {
 		if w.require(opt != nil, "an option is nil"); opt != nil {

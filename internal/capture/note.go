@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/testinfo"
 )
 
 // notes holds the first line of each message of Notef. Further lines do not identify a message:
@@ -18,7 +18,7 @@ var notes sync.Map
 func Notef(t testing.TB, format string, args ...any) {
 	t.Helper()
 	text := fmt.Sprintf(format, args...)
-	if trial.Named(t.Name()) == nil { // the notes of a search would never end
+	if testinfo.TrialOf(t) == nil { // the notes of a search would never end
 		first, _, _ := strings.Cut(text, "\n")
 		notes.Store(first, true)
 	}

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/internal/untracked"
 	"github.com/distkit/dist/runtime/events"
 )
@@ -19,7 +19,7 @@ import (
 // Package testing does not tell; its field is only read, and where it is not there in a later Go
 // nobody knows. With -v the field is empty, and the listener has what was said.
 func Output(t testing.TB) []byte {
-	if tr := trial.Named(t.Name()); tr != nil {
+	if tr := testinfo.TrialOf(t); tr != nil {
 		return tr.Output()
 	}
 	tt, ok := t.(*testing.T)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/testinfo"
-	"github.com/distkit/dist/internal/trial"
 )
 
 // Context returns the context of a helper that waits up to limit. Unlike t.Context, it works during
@@ -18,7 +17,7 @@ import (
 // In a trial of explore.Run, it also ends when that is aborted.
 func Context(t testing.TB, limit time.Duration) (context.Context, context.CancelFunc) {
 	cause, parent := errors.New(limit.String()), context.WithoutCancel(t.Context())
-	if tr := trial.Named(t.Name()); tr != nil {
+	if tr := testinfo.TrialOf(t); tr != nil {
 		parent = tr.Aborted
 	} else if left, ok := timeLeft(t); ok && left <= limit {
 		limit = usable(left)

@@ -20,3 +20,8 @@ type Holder[T any] interface{ unwrap() T }
 
 // Get returns the value that h holds.
 func Get[T any](h Holder[T]) T { return h.unwrap() }
+
+func (f *Field[T]) set(v T) { f.value = v }
+
+// Set stores v in the Field that *h embeds, which another package cannot name.
+func Set[T any](h interface{ set(T) }, v T) { h.set(v) }

@@ -4,14 +4,13 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/tenant"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -36,16 +35,8 @@ func (r *Recording) Began(h *tenant.Tenant) {
 
 // LeaseOf returns the lease of a test or of a parent; nil if there is none, or nothing is kept of it.
 func LeaseOf(test string) *Lease {
-	for {
-		if l, ok := leases.Load(test); ok {
-			return l.(*Lease)
-		}
-		i := strings.LastIndexByte(test, '/')
-		if i < 0 || trial.Named(test) != nil {
-			return nil
-		}
-		test = test[:i]
-	}
+	l, _ := testinfo.Inherit(&leases, test).(*Lease)
+	return l
 }
 
 // Faults returns the injector of the lease's cluster.

@@ -3,14 +3,13 @@ package recording
 import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/summary"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/artifacts"
+	"github.com/distkit/dist/runtime/events"
 )
 
-// ForTrial gives a trial a recording of its own, which is kept or removed as a whole. It looks like that
-// of a run with one test, so the same tools read it. closed is called at its end. The result is nil if
-// nothing is recorded.
-func ForTrial(t *trial.Trial, pkg string, c *config.Config, report *summary.Writer, closed func()) *Recording {
+// ForTrial begins a recording for one trial, which is kept or removed as a whole. It looks like that
+// of a run with one test, so the same tools read it. The result is nil if nothing is recorded.
+func ForTrial(pkg string, c *config.Config, report *summary.Writer) *Recording {
 	store := new(artifacts.Store)
 	if base, err := artifacts.Base(c.Artifacts.Dir); err != nil {
 		store.Nowhere(err)
@@ -18,16 +17,19 @@ func ForTrial(t *trial.Trial, pkg string, c *config.Config, report *summary.Writ
 		store.Of(base, pkg)
 	}
 	r := New(pkg, c, store, report)
-	if r == nil {
-		return nil
+	if r != nil {
+		r.report = nil // which follows the events of the test binary
 	}
-	r.report = nil // which follows the events of the test binary
-	t.Record(trial.Recording{Events: r.events, Logs: r.logs, Close: func(keep bool) string {
-		defer closed()
-		if r.keep.Store(keep); keep {
-			return r.Close(1)
-		}
-		return r.Close(0)
-	}})
 	return r
+}
+
+// Sinks implements trial.Recording.
+func (r *Recording) Sinks() (*events.Recorder, *events.Logs) { return r.events, r.logs }
+
+// End implements trial.Recording.
+func (r *Recording) End(keep bool) (dir string) {
+	if r.keep.Store(keep); keep {
+		return r.Close(1)
+	}
+	return r.Close(0)
 }

@@ -7,13 +7,12 @@ import (
 	"github.com/distkit/dist/runtime/artifacts"
 )
 
-// Recording returns the recording of a test: the session's, or a trial's own. It is nil if nothing is recorded.
-func (s *Session) Recording(test string) *recording.Recording {
-	if trial.Named(test) == nil {
+// Recording returns a trial's own recording, or the session's if t is nil. It is nil if nothing is recorded.
+func (s *Session) Recording(t *trial.Trial) *recording.Recording {
+	if t == nil {
 		return s.recording
 	}
-	r, _ := s.trials.recordings.Load(test)
-	own, _ := r.(*recording.Recording)
+	own, _ := t.Recording().(*recording.Recording)
 	return own
 }
 
@@ -22,7 +21,7 @@ func (s *Session) recordingOf(h *tenant.Tenant) *recording.Recording {
 	if h.Config.Artifacts.Keep == "never" {
 		return nil
 	}
-	return s.Recording(h.Test())
+	return s.Recording(h.Trial)
 }
 
 // keep writes a file for people to read, if the configuration lets it, and

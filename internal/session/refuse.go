@@ -6,7 +6,6 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -23,16 +22,17 @@ func (s *Session) CheckBubble(test string) error {
 
 // Refuse records that a test gets no cluster. It returns the message for the test, and whether
 // the test is skipped rather than failed.
-func (s *Session) Refuse(test string, err error) (text string, skip bool) {
-	s.Recording(test).Refused(test, err)
+func (s *Session) Refuse(r Request, err error) (text string, skip bool) {
+	test := r.Name
+	s.Recording(r.Trial).Refused(test, err)
 	u, ok := errors.AsType[*manager.Unavailable](err)
 	skip = ok && u.Skip()
 	if skip {
-		s.reportOf(test).Skipped(test, u)
+		s.reportOf(r.Trial).Skipped(test, u)
 	} else {
-		s.reportOf(test).Refused(test, err)
+		s.reportOf(r.Trial).Refused(test, err)
 	}
-	if trial.Named(test) != nil { // whose log may never be shown, so no other can refer to it
+	if r.Trial != nil { // whose log may never be shown, so no other can refer to it
 		return err.Error(), skip
 	}
 	if text = s.told.text(test, skip, err); skip {

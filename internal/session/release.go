@@ -12,7 +12,6 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/tenant"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -20,7 +19,7 @@ import (
 // functions are that still run on the test's nodes.
 func (s *Session) Failing(h *tenant.Tenant, output []byte) (running []string) {
 	words := capture.Parse(h.Test(), output, s.dir)
-	s.reportOf(h.Test()).Fails(h.Test(), words)
+	s.reportOf(h.Trial).Fails(h.Test(), words)
 	if rec := s.recordingOf(h); rec != nil {
 		return rec.Failing(h, words)
 	}
@@ -39,7 +38,7 @@ type Message struct {
 func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, failed func() bool) (log []Message) {
 	logf := func(format string, args ...any) { log = append(log, Message{Text: fmt.Sprintf(format, args...)}) }
 	s.inspector.Remove(h)
-	report, tr := s.reportOf(h.Test()), trial.Named(h.Test())
+	report := s.reportOf(h.Trial)
 	// Coverage is written when a node exits, and counts if that is before the
 	// tests end.
 	reuse := testing.CoverMode() == ""
@@ -53,9 +52,9 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 		}
 		return bad
 	})
-	s.trials.count(h.Test(), -1)
-	if tr != nil {
-		countHits(tr, h)
+	s.trials.count(h.Trial, -1)
+	if h.Trial != nil {
+		countHits(h)
 	}
 	if errs := uncollected.Load(); errs != nil {
 		for _, err := range *errs {
@@ -69,7 +68,7 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 			report.Fails(h.Test(), []events.Event{{Text: p.Diagnosis.Line(p.Node), Outcome: events.Failed}})
 		}
 		log = append(log, Message{fmt.Sprint(p.Diagnosis), p.Fails, p.Diagnosis})
-		if p.Stacks != "" && tr != nil { // whose log is among its artifacts
+		if p.Stacks != "" && h.Trial != nil { // whose log is among its artifacts
 			logf("dist: %s", p.Stacks)
 		} else if p.Stacks != "" {
 			what := cmp.Or(p.Node, "cluster")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/plans"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/profile"
 	"github.com/distkit/dist/internal/tenant"
 	"github.com/distkit/dist/internal/testinfo"
@@ -134,11 +135,11 @@ func (s *Session) configured(ctx context.Context, test string) (*config.Config, 
 // Acquire waits for the cluster that a test needs. It calls announce with the reason for a long
 // wait. During the lease, say receives what nodes log by dist.T.
 func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason string), say func(node string, w cluster.Words) error) (*tenant.Tenant, error) {
-	name := n.request.Path
+	name, tr := n.request.Path, n.request.Trial
 	began := time.Now()
 	s.inspector.ListenSoon(s.plans.Package())
-	report, stalled := s.reportOf(name), watchStall()
-	if n.request.Trial != nil {
+	report, stalled := s.reportOf(tr), watchStall()
+	if tr != nil {
 		stalled = s.trials.stalled
 	}
 	report.Wants(name)
@@ -146,19 +147,21 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	if n.merged.Programs() != nil {
 		flags = program.TestFlags
 	}
-	lease, err := s.manager.Acquire(ctx, manager.Request{
+	request := manager.Request{
 		Test: name, Package: s.plans.Package(), Requirement: n.merged, Faults: n.faults, Disks: n.disks, Config: n.config, Short: testing.Short(), OwnTestMain: s.plans.OwnMain(),
 		Flags: flags(testing.CoverMode()), CoverDir: s.cover.Nodes, ProgramCoverDir: s.cover.Programs, Profiled: profile.Requested(),
 		Debug: cluster.Debug{Nodes: n.Debugged, Tell: tell},
 		Say:   say, Stalled: stalled,
 		Announce: func(reason string) {
 			report.Waits(name, reason)
-			s.Recording(name).Print(name, "dist: waiting: "+reason)
+			s.Recording(tr).Print(name, "dist: waiting: "+reason)
 			announce(reason)
 		},
-	})
+	}
+	private.Set(&request, tr)
+	lease, err := s.manager.Acquire(ctx, request)
 	if err == nil {
-		s.trials.count(name, 1)
+		s.trials.count(tr, 1)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -166,7 +169,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	if err != nil {
 		return nil, err
 	}
-	h := &tenant.Tenant{Lease: lease, Options: n.merged, At: n.request.At, Began: began, Config: n.config}
+	h := &tenant.Tenant{Lease: lease, Options: n.merged, At: n.request.At, Began: began, Config: n.config, Trial: tr}
 	s.inspector.Add(h)
 	s.warm(n.config, testing.Short(), s.manager.WarmSoon)
 	s.place(n.config.Artifacts.Dir)

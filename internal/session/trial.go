@@ -16,10 +16,9 @@ import (
 // trials is what a session knows of the trials of explore.Run. There may be any number of them, so
 // only the first of a test is remembered.
 type trials struct {
-	recordings sync.Map     // of *recording.Recording, by the trial's name
-	first      sync.Map     // of *trial.Trial, by the top-level test
-	leases     atomic.Int32 // that trials have now
-	others     atomic.Int32 // the leases of ordinary tests
+	first  sync.Map     // of *trial.Trial, by the top-level test
+	leases atomic.Int32 // that trials have now
+	others atomic.Int32 // the leases of ordinary tests
 }
 
 // stalled is [watchStall] for a trial. It waits for capacity as long as another trial is going to free
@@ -27,8 +26,8 @@ type trials struct {
 func (t *trials) stalled() bool { return t.leases.Load() == 0 && t.others.Load() > 0 }
 
 // count notes that a test has got (1) or given up (-1) a lease.
-func (t *trials) count(test string, delta int32) {
-	if trial.Named(test) != nil {
+func (t *trials) count(tr *trial.Trial, delta int32) {
+	if tr != nil {
 		t.leases.Add(delta)
 	} else {
 		t.others.Add(delta)
@@ -44,27 +43,27 @@ func (s *Session) adaptToTrial(n *Need) error {
 	fresh := *n.config
 	fresh.Cluster.Reuse = "never"
 	n.config, n.merged.Shared = &fresh, false
-	if !t.Discard && s.Recording(t.Name) == nil {
-		if r := recording.ForTrial(t, s.plans.Package(), n.config, s.report, func() { s.trials.recordings.Delete(t.Name) }); r != nil {
-			s.trials.recordings.Store(t.Name, r)
+	if !t.Discard && t.Recording() == nil {
+		if r := recording.ForTrial(s.plans.Package(), n.config, s.report); r != nil {
+			t.Record(r)
 		}
 	}
 	return nil
 }
 
 // countHits tells a trial what its faults have hit.
-func countHits(t *trial.Trial, h *tenant.Tenant) {
+func countHits(h *tenant.Tenant) {
 	for _, a := range private.Get(h.Lease).Applied() {
 		if !a.Op.IsRepair() {
-			t.Hit(a.Op.Kind, a.Hits)
+			h.Trial.Hit(a.Op.Kind, a.Hits)
 		}
 	}
 }
 
 // reportOf returns where a test is reported to distkit test. Of the trials of a test, the first stands for all.
-func (s *Session) reportOf(test string) *summary.Writer {
-	if t := trial.Named(test); t != nil {
-		top, _, _ := strings.Cut(test, "/")
+func (s *Session) reportOf(t *trial.Trial) *summary.Writer {
+	if t != nil {
+		top, _, _ := strings.Cut(t.Name, "/")
 		if first, _ := s.trials.first.LoadOrStore(top, t); first != t {
 			return nil
 		}

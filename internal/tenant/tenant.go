@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/plans"
+	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -19,6 +20,7 @@ type Tenant struct {
 	At      string                  // file:line of the Require
 	Began   time.Time               // when the test asked
 	Config  *config.Config          // as the test had it
+	Trial   *trial.Trial            // nil for an ordinary test
 }
 
 // Admits says why a second Require by the same test cannot have the cluster

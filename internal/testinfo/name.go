@@ -3,6 +3,7 @@ package testinfo
 import (
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/distkit/dist/internal/stack"
@@ -23,7 +24,23 @@ type ID struct {
 func Identify(t testing.TB) ID {
 	path, top := nameOf(t)
 	_, isT := t.(*testing.T)
-	return ID{Name: t.Name(), Path: path, Top: top, FuzzInput: isT && path != top && strings.HasPrefix(top, "Fuzz"), Trial: trial.Named(path)}
+	return ID{Name: t.Name(), Path: path, Top: top, FuzzInput: isT && path != top && strings.HasPrefix(top, "Fuzz"), Trial: TrialOf(t)}
+}
+
+// TrialOf returns the trial that t is, or wraps; nil for an ordinary test.
+func TrialOf(t testing.TB) *trial.Trial { return trial.Named(t.Name()) }
+
+// Inherit returns what byName has for a test, or else for its nearest parent; nil if there is nothing.
+// A trial inherits nothing.
+func Inherit(byName *sync.Map, test string) any {
+	for {
+		v, ok := byName.Load(test)
+		i := strings.LastIndexByte(test, '/')
+		if ok || i < 0 || trial.Named(test) != nil {
+			return v
+		}
+		test = test[:i]
+	}
 }
 
 // nameOf returns the name of whoever asks for a cluster, and of the top-level test it
@@ -54,7 +71,7 @@ func IsForeign(t testing.TB) bool {
 	case *testing.T, *testing.B, *testing.F:
 		return false
 	}
-	return trial.Named(t.Name()) == nil
+	return TrialOf(t) == nil
 }
 
 // runningTests returns the top-level tests that run, by the stacks of all goroutines: what

@@ -1,6 +1,7 @@
 package testinfo
 
 import (
+	"context"
 	"reflect"
 	"testing"
 	"time"
@@ -38,4 +39,18 @@ func Deadline(t testing.TB) (time.Time, bool) {
 		return d.Deadline()
 	}
 	return time.Time{}, false
+}
+
+// UntilEnd returns a context that ends when t has to stop: margin before -timeout ends the test
+// binary or, in a trial, grace after that is aborted.
+func UntilEnd(ctx context.Context, t testing.TB, margin, grace time.Duration) (context.Context, context.CancelFunc) {
+	if tr := TrialOf(t); tr != nil {
+		ctx, cancel := context.WithCancel(ctx)
+		stop := context.AfterFunc(tr.Aborted, func() { time.AfterFunc(grace, cancel) })
+		return ctx, func() { stop(); cancel() }
+	}
+	if d, ok := Deadline(t); ok {
+		return context.WithDeadline(ctx, d.Add(-margin))
+	}
+	return context.WithCancel(ctx)
 }

@@ -2,5 +2,6 @@
 // which test a trial belongs to, and its seed and deadline. Workloads count their operations here, and
 // checkers and the runtime say what a failure means, so that nobody has to parse messages.
 //
-// A running trial is found by its name, which is that of its testing.TB and of its lease.
+// A running trial is found by the name of its testing.TB, which survives any wrapping of that. Require
+// looks it up once; from there the request, the lease and the cluster carry it.
 package trial

@@ -13,7 +13,7 @@ import (
 )
 
 // A Trial is one run of the function that explore.Run was given. It is safe for concurrent use.
-// Methods that only count do nothing on a nil Trial, which stands for an ordinary test.
+// A nil Trial stands for an ordinary test, and has the methods Pause, Sinks and Operation.
 type Trial struct {
 	Name    string // "TestX/trial-3"; no other running trial has it
 	Seed    uint64
@@ -54,6 +54,7 @@ func (t *Trial) Begin(limit time.Duration) {
 func (t *Trial) End() { running.CompareAndDelete(t.Name, t) }
 
 // Named returns the running trial with this name; nil if it is the name of an ordinary test.
+// It is for exported functions that are given only a name. Others use testinfo.TrialOf, or their lease.
 func Named(name string) *Trial {
 	t, _ := running.Load(name)
 	found, _ := t.(*Trial)
@@ -90,12 +91,12 @@ func (t *Trial) Deadline() (deadline time.Time, paused bool) {
 	return t.deadline, false
 }
 
-// A Recording holds the events and artifacts of one trial. The zero Recording records nothing.
-type Recording struct {
-	Events *events.Recorder
-	Logs   *events.Logs
-	// Close ends it, and returns its directory; "" if that has been removed, or never existed.
-	Close func(keep bool) (dir string)
+// A Recording holds the events and artifacts of one trial.
+type Recording interface {
+	// Sinks returns where events and the logs of nodes go.
+	Sinks() (*events.Recorder, *events.Logs)
+	// End ends it, and returns its directory; "" if that has been removed, or never existed.
+	End(keep bool) (dir string)
 }
 
 // Record gives the trial its recording.
@@ -105,11 +106,23 @@ func (t *Trial) Record(r Recording) {
 	t.recording = r
 }
 
-// Recording returns the trial's recording.
+// Recording returns the trial's recording; nil if it has none.
 func (t *Trial) Recording() Recording {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.recording
+}
+
+// Sinks returns those of the trial's recording; nil if it has none. For an ordinary test, it returns
+// the shared ones that it is given.
+func (t *Trial) Sinks(shared *events.Recorder, sharedLogs *events.Logs) (*events.Recorder, *events.Logs) {
+	if t == nil {
+		return shared, sharedLogs
+	}
+	if r := t.Recording(); r != nil {
+		return r.Sinks()
+	}
+	return nil, nil
 }
 
 // Counts say what a trial has covered.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/nettrace"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/backend"
@@ -48,7 +49,12 @@ type Ask struct {
 	Stuck func() bool `json:"-" cbor:"-"`
 
 	queues bool // the lease waits for the first cluster of its key, and never starts a second one
+
+	ofTrial `json:"-" cbor:"-"`
 }
+
+// ofTrial holds the trial of explore.Run that asks; nil for an ordinary test.
+type ofTrial = private.Field[*trial.Trial]
 
 // A Group is the nodes of one kind in a cluster.
 type Group struct {
@@ -88,7 +94,7 @@ func (a *Ask) Spares() int {
 
 // single reports whether the cluster is always that of one lease.
 func (a *Ask) single() bool {
-	return a.Binary != nil || trial.Named(a.Test) != nil || slices.ContainsFunc(a.Groups, func(g Group) bool { return g.Late })
+	return a.Binary != nil || private.Get(a) != nil || slices.ContainsFunc(a.Groups, func(g Group) bool { return g.Late })
 }
 
 // linked reports whether the cluster is to have a network that can have faults.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/events"
@@ -199,12 +199,9 @@ func (k *Keeper) join(a *Ask, idle bool) (*Hold, error) {
 	}
 	c := &cluster{ // its directory has a short name, for sockets in there
 		k: k, id: id, key: key, ask: *a, dir: filepath.Join(root, seq), made: time.Now(),
-		holders: make(map[*Hold]bool), acting: make(chan struct{}, 1), events: k.Events, logs: k.Logs,
+		holders: make(map[*Hold]bool), acting: make(chan struct{}, 1),
 	}
-	if tr := trial.Named(a.Test); tr != nil {
-		r := tr.Recording()
-		c.events, c.logs = r.Events, r.Logs
-	}
+	c.events, c.logs = private.Get(a).Sinks(k.Events, k.Logs)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.ask.Announce, c.ask.Stuck = nil, nil
 	k.clusters = append(k.clusters, c)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/clock"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
@@ -92,7 +92,7 @@ func (r *runsProgram) start(ctx context.Context) (engine.Node, error) {
 	r.n.c.place.addrs.Free(r.listens()...)
 	spec := r.spec()
 	spec.Spawned = r.n.spawned
-	if tr := trial.Named(r.n.c.ask.Test); tr != nil && spec.Program.Image == "" && spec.Away == nil {
+	if tr := private.Get(&r.n.c.ask); tr != nil && spec.Program.Image == "" && spec.Away == nil {
 		err := os.MkdirAll(r.n.c.dir, 0o700)
 		if err == nil {
 			ctx, err = tr.Assertions.Add(ctx, r.n.c.dir, r.n.name)

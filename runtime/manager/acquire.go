@@ -52,8 +52,11 @@ type Request struct {
 
 	events *events.Recorder
 	logs   *events.Logs
-	trial  *trial.Trial // nil for an ordinary test
+	ofTrial
 }
+
+// ofTrial holds the trial of explore.Run that asks; nil for an ordinary test.
+type ofTrial = private.Field[*trial.Trial]
 
 // Decide is the decision that Acquire would take now.
 func (m *Manager) Decide(r Request) Decision {
@@ -131,11 +134,7 @@ func spares(t requirement.Test, c *config.Config, short bool, machine Limit) int
 // for a long time.
 func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	begin := time.Now()
-	r.events, r.logs, r.trial = m.keeper.Events, m.keeper.Logs, trial.Named(r.Test)
-	if r.trial != nil {
-		own := r.trial.Recording()
-		r.events, r.logs = own.Events, own.Logs
-	}
+	r.events, r.logs = private.Get(r).Sinks(m.keeper.Events, m.keeper.Logs)
 	d, found, err := m.decide(ctx, r)
 	r.recordDecision(d)
 	if d.Row == "manual" && found.Err != nil { // that owner may have had a cluster

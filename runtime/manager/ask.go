@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/program"
@@ -33,6 +34,7 @@ func (m *Manager) ask(r Request, size int, used bool) cluster.Ask {
 		AtOnce: r.Config.Resources.MaxNodesOnMachine,
 		Test:   r.Test, Package: r.Package, Faults: r.Faults, Disks: r.Disks, Announce: r.Announce,
 	}
+	private.Set(&a, private.Get(r))
 	if isAway(r.Config) {
 		a.Engine, a.Kubernetes = r.Config.Cluster.Engine, r.Config.Kubernetes
 	}

@@ -59,7 +59,7 @@ func (r *Request) unprepared() error {
 // endFaults heals the network and the disks, which the nodes' cleanups may need.
 func (l *Lease) endFaults() (notes []string, problems []cluster.Problem) {
 	for _, err := range private.Get(l).Close() {
-		if !errors.Is(err, fault.ErrIneffective) || l.request.trial != nil && errors.Is(err, fault.ErrMissed) {
+		if !errors.Is(err, fault.ErrIneffective) || private.Get(l.request) != nil && errors.Is(err, fault.ErrMissed) {
 			notes = append(notes, err.Error())
 			continue
 		}
