@@ -125,7 +125,7 @@ func Reorder(f Fault) Fault {
 			return strike, err
 		}
 		losesPower := func(op fault.Op) bool { return op.Kind == fault.PowerOff || op.Kind == fault.PowerOffAt }
-		if s.trial && !s.blind && !slices.ContainsFunc(slices.Concat(s.needs[earlier:]...), losesPower) {
+		if s.dryRun && !s.blind && !slices.ContainsFunc(slices.Concat(s.needs[earlier:]...), losesPower) {
 			return Strike{}, errors.New("reorder writes: that has no effect without a power failure: pass PowerOff or PowerOffAt to Reorder")
 		}
 		nodes := slices.DeleteFunc(slices.Clone(free), func(n *dist.Node) bool { return !s.taken[n.Name()] })

@@ -83,9 +83,9 @@ type Scene struct {
 	permanent bool      // a fault of this round, as far as it has been planned, cannot be undone
 	targets   []targets // of this round
 
-	trial bool         // the plan is only for the preflight check
-	needs [][]fault.Op // one op of each list has to be possible
-	blind bool         // the trial has left out a fault of the test's
+	dryRun bool         // the plan is only for the preflight check
+	needs  [][]fault.Op // one op of each list has to be possible
+	blind  bool         // the dry run has left out a fault of the test's
 }
 
 // members returns the nodes that have been started, even if they are down now. Late nodes have no

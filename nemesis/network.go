@@ -131,7 +131,7 @@ func (s *Scene) links(what, name string, v Victims, peers []string, op func(targ
 	if err != nil {
 		return Strike{}, fmt.Errorf("%s: %w", what, err)
 	}
-	if s.trial && len(nodes) == 0 {
+	if s.dryRun && len(nodes) == 0 {
 		nodes = s.Cluster.Nodes()[:1] // all links are alike
 	}
 	var ops []fault.Op

@@ -14,7 +14,7 @@ import (
 // its own.
 func (s *Scene) overlay(name string, faults private.Holder[*fault.Injector], ops ...fault.Op) Strike {
 	in := private.Get(faults).Seeded(s.seeds)
-	if s.trial {
+	if s.dryRun {
 		s.needs = slices.AppendSeq(s.needs, slices.Chunk(ops, 1))
 	}
 	var active []fault.Op

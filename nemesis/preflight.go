@@ -13,7 +13,7 @@ import (
 )
 
 // A builtin is a fault of this package. Unlike a fault of the test's, it can be planned for a
-// trial without anybody noticing.
+// dry run without anybody noticing.
 type builtin func(s *Scene) (Strike, error)
 
 // Plan implements Fault.
@@ -41,19 +41,19 @@ func plan(f Fault, empty Scene) (s *Scene, strike Strike, err error) {
 // preflight returns why some fault cannot work on the cluster, so that the verdict does not
 // depend on whether the seed draws it.
 func (s *schedule) preflight(ctx context.Context) error {
-	trial := Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: rand.New(rand.NewPCG(0, 0)), trial: true}
-	trial.members()
+	dry := Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: rand.New(rand.NewPCG(0, 0)), dryRun: true}
+	dry.members()
 	for _, f := range s.faults { // any round may come after one with damage
-		if _, ours := f.(builtin); ours && !trial.permanent {
-			scene, _, _ := plan(f, trial)
-			trial.permanent = scene.permanent
+		if _, ours := f.(builtin); ours && !dry.permanent {
+			scene, _, _ := plan(f, dry)
+			dry.permanent = scene.permanent
 		}
 	}
 	for _, f := range s.faults {
 		if _, ours := f.(builtin); !ours {
 			continue
 		}
-		scene, _, err := plan(f, trial)
+		scene, _, err := plan(f, dry)
 		if err != nil {
 			return err
 		}
@@ -71,17 +71,17 @@ func (s *schedule) preflight(ctx context.Context) error {
 	return nil
 }
 
-// skips reports whether the plan is a trial that has to leave out a fault, which is the test's own.
+// skips reports whether the plan is a dry run that has to leave out a fault, which is the test's own.
 func (s *Scene) skips(f Fault) bool {
 	_, ours := f.(builtin)
-	s.blind = s.blind || s.trial && !ours
-	return s.trial && !ours
+	s.blind = s.blind || s.dryRun && !ours
+	return s.dryRun && !ours
 }
 
-// choose calls v. A trial calls no function of the test's, and chooses nobody in its place.
+// choose calls v. A dry run calls no function of the test's, and chooses nobody in its place.
 // ops are what is going to be done to each of the nodes.
 func (s *Scene) choose(v Victims, ops ...fault.Op) ([]*dist.Node, error) {
-	if !s.trial {
+	if !s.dryRun {
 		nodes, err := v(s)
 		kind := "network"
 		if len(ops) > 0 {

@@ -39,11 +39,11 @@ func (h *Held) release() {
 		failed = failed || m.Fails
 		switch {
 		case m.Fails && testinfo.IsForeign(t):
-			defer t.Errorf("%s", m.Text) // last: it may end the goroutine
+			defer t.Errorf("%v", m.Body) // last: it may end the goroutine
 		case m.Fails:
-			t.Errorf("%v", m.Cause)
+			t.Errorf("%v", m.Body)
 		default:
-			t.Logf("%s", m.Text)
+			t.Logf("%v", m.Body)
 		}
 	}
 

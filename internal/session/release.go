@@ -28,15 +28,14 @@ func (s *Session) Failing(h *tenant.Tenant, output []byte) (running []string) {
 
 // A Message is an entry for a test's log.
 type Message struct {
-	Text  string
+	Body  any // a string, or a diagnosis, by which a trial tells what a failure means
 	Fails bool
-	Cause error // of one that fails; it has that text
 }
 
 // Release ends a lease, and returns what the test has to log. failing says that Failing was
 // called. failed reports whether the test has failed since: a cleanup on a node may fail it.
 func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, failed func() bool) (log []Message) {
-	logf := func(format string, args ...any) { log = append(log, Message{Text: fmt.Sprintf(format, args...)}) }
+	logf := func(format string, args ...any) { log = append(log, Message{Body: fmt.Sprintf(format, args...)}) }
 	s.inspector.Remove(h)
 	report := s.reportOf(h.Trial)
 	// Coverage is written when a node exits, and counts if that is before the
@@ -52,7 +51,7 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 		}
 		return bad
 	})
-	s.trials.count(h.Trial, -1)
+	s.stalls.leases(h.Trial).Add(-1)
 	if h.Trial != nil {
 		countHits(h)
 	}
@@ -67,7 +66,7 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 			reported = true
 			report.Fails(h.Test(), []events.Event{{Text: p.Diagnosis.Line(p.Node), Outcome: events.Failed}})
 		}
-		log = append(log, Message{fmt.Sprint(p.Diagnosis), p.Fails, p.Diagnosis})
+		log = append(log, Message{p.Diagnosis, p.Fails})
 		if p.Stacks != "" && h.Trial != nil { // whose log is among its artifacts
 			logf("dist: %s", p.Stacks)
 		} else if p.Stacks != "" {

@@ -138,10 +138,9 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	name, tr := n.request.Path, n.request.Trial
 	began := time.Now()
 	s.inspector.ListenSoon(s.plans.Package())
-	report, stalled := s.reportOf(tr), watchStall()
-	if tr != nil {
-		stalled = s.trials.stalled
-	}
+	stalled, done := s.stalls.watch(tr)
+	defer done()
+	report := s.reportOf(tr)
 	report.Wants(name)
 	flags := program.OwnFlags
 	if n.merged.Programs() != nil {
@@ -161,7 +160,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	private.Set(&request, tr)
 	lease, err := s.manager.Acquire(ctx, request)
 	if err == nil {
-		s.trials.count(tr, 1)
+		s.stalls.leases(tr).Add(1)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -42,9 +42,11 @@ type Session struct {
 	cover     coverage.Dirs
 	artifacts artifacts.Store
 	recording *recording.Recording
-	trials    trials
+	stalls    stalls
 	told      told
 	inspector inspector.Inspector
+
+	firstTrials sync.Map // of *trial.Trial, by the top-level test
 
 	usesTempDir func() bool // see UsesTempDir
 

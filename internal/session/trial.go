@@ -3,8 +3,6 @@ package session
 import (
 	"fmt"
 	"strings"
-	"sync"
-	"sync/atomic"
 
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/recording"
@@ -12,27 +10,6 @@ import (
 	"github.com/distkit/dist/internal/tenant"
 	"github.com/distkit/dist/internal/trial"
 )
-
-// trials is what a session knows of the trials of explore.Run. There may be any number of them, so
-// only the first of a test is remembered.
-type trials struct {
-	first  sync.Map     // of *trial.Trial, by the top-level test
-	leases atomic.Int32 // that trials have now
-	others atomic.Int32 // the leases of ordinary tests
-}
-
-// stalled is [watchStall] for a trial. It waits for capacity as long as another trial is going to free
-// some. Whoever else has a cluster may be the enclosing test, or be waiting for it.
-func (t *trials) stalled() bool { return t.leases.Load() == 0 && t.others.Load() > 0 }
-
-// count notes that a test has got (1) or given up (-1) a lease.
-func (t *trials) count(tr *trial.Trial, delta int32) {
-	if tr != nil {
-		t.leases.Add(delta)
-	} else {
-		t.others.Add(delta)
-	}
-}
 
 // adaptToTrial makes a need that of a trial: for new processes and empty directories, with a recording of its own.
 func (s *Session) adaptToTrial(n *Need) error {
@@ -64,7 +41,7 @@ func countHits(h *tenant.Tenant) {
 func (s *Session) reportOf(t *trial.Trial) *summary.Writer {
 	if t != nil {
 		top, _, _ := strings.Cut(t.Name, "/")
-		if first, _ := s.trials.first.LoadOrStore(top, t); first != t {
+		if first, _ := s.firstTrials.LoadOrStore(top, t); first != t {
 			return nil
 		}
 	}
