@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/runtime/volume"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
-
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // A faultSet is the faults between two calls of SetFaults.
@@ -159,14 +159,7 @@ func (c *connection) wait(r *request) bool {
 
 // allKilled reports whether all threads of a process have exited or are about to.
 func allKilled(pid int) bool {
-	if !killed(uint32(pid)) {
-		return false
-	}
-	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-	return !slices.ContainsFunc(threads, func(e os.DirEntry) bool {
-		tid, _ := strconv.Atoi(e.Name())
-		return !killed(uint32(tid))
-	})
+	return killed(uint32(pid)) && !slices.ContainsFunc(procfs.Threads(pid), func(tid int) bool { return !killed(uint32(tid)) })
 }
 
 // killed reports whether a thread has ended or is about to.

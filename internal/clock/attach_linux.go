@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/internal/procfs"
 	"github.com/distkit/dist/runtime/host"
+	"golang.org/x/sys/unix"
 )
 
 // attach seizes all threads of the node, and patches its processes for the first time.
@@ -50,7 +50,7 @@ func (t *tracer) seizeAll() error {
 			return fmt.Errorf("list the node's processes: %w", err)
 		}
 		for _, pid := range pids {
-			for _, id := range threadsOf(pid) {
+			for _, id := range procfs.Threads(pid) {
 				if t.threads[id] != nil {
 					continue
 				}

@@ -7,15 +7,14 @@ import (
 	"os"
 	"os/signal"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unsafe"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/internal/procfs"
 	"github.com/distkit/dist/runtime/host"
+	"golang.org/x/sys/unix"
 )
 
 // A tracer follows the processes of a node until its first one exits. Linux ties tracees to one
@@ -141,7 +140,7 @@ func (t *tracer) whileStopped(rate float64, change func() error) (err error) {
 func (t *tracer) paused() (paused bool) {
 	t.do(func() {
 		// A thread that SIGCONT has just woken is either not in state t, or has a stop to collect.
-		ids := threadsOf(t.first)
+		ids := procfs.Threads(t.first)
 		states := make(map[int]string)
 		for _, id := range ids {
 			states[id] = stateOf(id)
@@ -155,15 +154,6 @@ func (t *tracer) paused() (paused bool) {
 		}
 	})
 	return paused
-}
-
-func threadsOf(pid int) (ids []int) {
-	entries, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-	for _, e := range entries {
-		id, _ := strconv.Atoi(e.Name())
-		ids = append(ids, id)
-	}
-	return ids
 }
 
 // stateOf returns the letter that ps(1) shows for a thread; "Z" also if it is gone.

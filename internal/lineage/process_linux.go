@@ -2,14 +2,12 @@ package lineage
 
 import (
 	"fmt"
-	"os"
-	"strconv"
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/distkit/dist/internal/procfs"
 	"github.com/distkit/dist/runtime/host"
+	"golang.org/x/sys/unix"
 )
 
 // A Process is one process. Its start time tells it from a later one with the same id.
@@ -68,21 +66,16 @@ func (p Process) Await(deadline time.Time) bool {
 // stopThreads sends SIGSTOP to each thread. A signal for the process goes to one of
 // them, and if that one waits for a disk, the others run on.
 func (p Process) stopThreads() {
-	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", p.PID))
-	for _, t := range threads {
-		if tid, err := strconv.Atoi(t.Name()); err == nil {
-			unix.Tgkill(p.PID, tid, unix.SIGSTOP)
-		}
+	for _, tid := range procfs.Threads(p.PID) {
+		unix.Tgkill(p.PID, tid, unix.SIGSTOP)
 	}
 }
 
 // states returns a letter for each thread, as in ps(1).
 func (p Process) states() string {
 	var states strings.Builder
-	dir := fmt.Sprintf("/proc/%d/task/", p.PID)
-	threads, _ := os.ReadDir(dir)
-	for _, t := range threads {
-		line, _ := host.Read(dir + t.Name() + "/stat")
+	for _, tid := range procfs.Threads(p.PID) {
+		line, _ := host.Read(procfs.ThreadFile(p.PID, tid, "stat"))
 		if i := strings.LastIndexByte(line, ')'); i >= 0 && i+2 < len(line) {
 			states.WriteByte(line[i+2])
 		}

@@ -1,4 +1,4 @@
-// Package procfs parses /proc/PID/stat, for package host and the deprecated procstat.
+// Package procfs lists processes and their threads, and parses /proc/PID/stat.
 package procfs
 
 import (

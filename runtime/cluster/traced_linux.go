@@ -1,20 +1,19 @@
 package cluster
 
 import (
-	"fmt"
-	"path/filepath"
 	"strconv"
 
+	"github.com/distkit/dist/internal/procfs"
 	"github.com/distkit/dist/runtime/host"
 )
 
 // traced returns the process that debugs another, 0 if none does, and -1 if that
 // cannot be known. stopped: all of its threads are held.
 func traced(pid int) (tracer int, stopped bool) {
-	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
-	tracer, stopped = -1, len(files) > 0
-	for _, file := range files {
-		status, err := host.Read(file)
+	threads := procfs.Threads(pid)
+	tracer, stopped = -1, len(threads) > 0
+	for _, tid := range threads {
+		status, err := host.Read(procfs.ThreadFile(pid, tid, "status"))
 		if err != nil {
 			continue // it has ended
 		}

@@ -14,20 +14,11 @@ type Process = procfs.Process
 
 // Stat is about a process; ok is false where it is gone.
 func Stat(pid int) (p Process, ok bool) {
-	line, err := Read(dir(pid) + "/stat")
+	line, err := Read(procfs.Dir(pid) + "/stat")
 	if err != nil {
 		return Process{}, false
 	}
 	return procfs.ParseStat(line)
-}
-
-// dir is where a process is told of. This one has a name there that is right even where
-// /proc is that of other process ids.
-func dir(pid int) string {
-	if pid == os.Getpid() {
-		return "/proc/self"
-	}
-	return "/proc/" + strconv.Itoa(pid)
 }
 
 // Ancestors returns the processes above this one, its parent first. The first process of
@@ -43,9 +34,8 @@ func Ancestors() (pids []int) {
 
 // Children returns the child processes of a process.
 func Children(pid int) (pids []int) {
-	threads, _ := numbers(dir(pid) + "/task")
-	for _, tid := range threads {
-		text, _ := Read(dir(pid) + "/task/" + strconv.Itoa(tid) + "/children")
+	for _, tid := range procfs.Threads(pid) {
+		text, _ := Read(procfs.ThreadFile(pid, tid, "children"))
 		for _, word := range strings.Fields(text) {
 			if child, err := strconv.Atoi(word); err == nil {
 				pids = append(pids, child)
@@ -58,7 +48,7 @@ func Children(pid int) (pids []int) {
 // Arguments returns the command line of a process; nil if it has none, as one that has
 // ended.
 func Arguments(pid int) []string {
-	text, _ := Read(dir(pid) + "/cmdline")
+	text, _ := Read(procfs.Dir(pid) + "/cmdline")
 	if text == "" {
 		return nil
 	}
@@ -68,7 +58,7 @@ func Arguments(pid int) []string {
 // Variable returns a variable of the environment that a process was started with. Other
 // users' processes do not tell.
 func Variable(pid int, name string) (value string, ok bool) {
-	text, _ := Read(dir(pid) + "/environ")
+	text, _ := Read(procfs.Dir(pid) + "/environ")
 	for v := range strings.SplitSeq(text, "\x00") {
 		if n, value, ok := strings.Cut(v, "="); ok && n == name {
 			return value, true
@@ -78,21 +68,4 @@ func Variable(pid int, name string) (value string, ok bool) {
 }
 
 // PIDs are the processes that may be seen.
-func PIDs() ([]int, error) { return numbers("/proc") }
-
-// numbers returns the names in a directory that are numbers.
-func numbers(name string) ([]int, error) {
-	d, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer d.Close()
-	names, _ := d.Readdirnames(-1)
-	var all []int
-	for _, name := range names {
-		if n, err := strconv.Atoi(name); err == nil {
-			all = append(all, n)
-		}
-	}
-	return all, nil
-}
+func PIDs() ([]int, error) { return procfs.Numbers("/proc") }

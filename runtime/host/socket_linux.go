@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/distkit/dist/internal/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -32,7 +33,7 @@ var states = map[string]string{
 // very many. An error is the last that it yields.
 func Sockets(pid int, table string) iter.Seq2[Socket, error] {
 	return func(yield func(Socket, error) bool) {
-		f, err := os.Open(dir(pid) + "/net/" + table)
+		f, err := os.Open(procfs.Dir(pid) + "/net/" + table)
 		if err != nil {
 			yield(Socket{}, err)
 			return
@@ -91,7 +92,7 @@ func parseAddr(text string) (netip.AddrPort, bool) {
 // OpenSockets returns the inodes of the sockets that a process has open. It is made for
 // looking at every process of the machine.
 func OpenSockets(pid int) (inodes []uint64, err error) {
-	d, err := os.Open(dir(pid) + "/fd")
+	d, err := os.Open(procfs.Dir(pid) + "/fd")
 	if err != nil {
 		return nil, err
 	}

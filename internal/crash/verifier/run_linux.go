@@ -8,13 +8,10 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/launcher"
@@ -23,6 +20,7 @@ import (
 	"github.com/distkit/dist/runtime/forkexec"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/wire"
+	"golang.org/x/sys/unix"
 )
 
 // A process is a running verifier.
@@ -209,10 +207,8 @@ func (p *process) watch(ctx context.Context, timeout time.Duration) (hung bool) 
 // and whether none of them wants a processor or a disk.
 func sample(pid int) (cpu time.Duration, asleep bool) {
 	asleep = true
-	tasks := "/proc/" + strconv.Itoa(pid) + "/task/"
-	threads, _ := os.ReadDir(tasks)
-	for _, thread := range threads {
-		line, _ := host.Read(tasks + thread.Name() + "/stat")
+	for _, tid := range procfs.Threads(pid) {
+		line, _ := host.Read(procfs.ThreadFile(pid, tid, "stat"))
 		stat, _ := procfs.ParseStat(line)
 		cpu, asleep = max(cpu, stat.CPU), asleep && stat.State != "R" && stat.State != "D"
 	}
