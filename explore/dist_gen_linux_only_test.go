@@ -20,6 +20,7 @@ func init() {
 			{Name: "TestFaultsAreDrawnAndReplayed", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsVerdicts", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestFaultsOfEveryKind", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
+			{Name: "TestTrialsDoNotGrow", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "binary", Nodes: 2, Ports: []string{"peer"}}, {Name: "program", Nodes: 1}}}, Faults: true, Disks: true},
 			{Name: "TestTrialHangs", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialOfWorkload", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialIsCanceled", Requirement: requirement.Requirement{Nodes: 1}},
@@ -28,9 +29,9 @@ func init() {
 			{Name: "TestTrialsWaitForCapacity", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialArtifacts", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialCountsMisses", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
-			{Name: "TestTrialsDoNotGrow", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}}, Faults: true, Disks: true},
 		},
 	})
+	runtime.Func("github.com/distkit/dist/explore.connect", connect)         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.dieOf", dieOf)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.keepJournal", keepJournal) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.leaveMark", leaveMark)     // undefined? run: go generate

@@ -3,7 +3,6 @@ package explore
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io/fs"
 	"log"
@@ -388,72 +387,4 @@ func TestTrialCountsMisses(t *testing.T) {
 	if got := fmt.Sprint(o.hits); got != "map[disk-fail:0 kill-at:0 pause:2]" {
 		t.Errorf("the hits are %s", got)
 	}
-}
-
-var trialCount = flag.Int("trials", 20, "how many trials TestTrialsDoNotGrow runs")
-
-// usage is what the test binary holds.
-type usage struct{ heap, descriptors, goroutines, files int }
-
-func measureUsage(dirs ...string) (u usage) {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.GC() // empties pools
-	runtime.ReadMemStats(&m)
-	open, _ := os.ReadDir("/proc/self/fd")
-	u = usage{heap: int(m.HeapAlloc), descriptors: len(open), goroutines: runtime.NumGoroutine()}
-	for _, dir := range dirs {
-		filepath.WalkDir(dir, func(string, fs.DirEntry, error) error { u.files++; return nil })
-	}
-	return u
-}
-
-//dist:nodes=2 ports=peer
-func TestTrialsDoNotGrow(t *testing.T) {
-	base := t.TempDir()
-	t.Setenv("DIST_ARTIFACTS_DIR", base)
-	var root atomic.Value
-	body := func(t *T) {
-		c := dist.Require(t)
-		root.Store(filepath.Dir(filepath.Dir(c.Node(0).Dir())))
-		dist.CallAll(t.Context(), c, leaveMark, struct{}{})
-		t.TempDir()
-		w := workload.Register(t, c, new(memoryRegister).dial, workload.Clients(1))
-		c.Isolate(c.Node(0))
-		c.Heal()
-		c.Node(1).Kill()
-		w.Check()
-		if t.spec.discard {
-			t.Error("as in a shrink")
-		}
-		_ = (*dist.Node).PowerOff // nodes get disks where the machine can
-	}
-	run := func(from, to int) {
-		var g sync.WaitGroup
-		for first := range 4 {
-			g.Go(func() {
-				for i := from + first; i < to && !t.Failed(); i += 4 {
-					o := runTrial(t.Context(), t, spec{name: fmt.Sprint("trial-", i), plan: faultplan.Plan{Seed: uint64(i)}, discard: i%5 == 0}, body)
-					if o.verdict != passed && !strings.HasSuffix(o.failure, "as in a shrink") {
-						t.Errorf("trial %d: %v:\n%s", i, o.verdict, o.log)
-					}
-				}
-			})
-		}
-		if g.Wait(); t.Failed() {
-			t.FailNow()
-		}
-	}
-	warm := max(*trialCount/5, 4)
-	run(0, warm)
-	before := measureUsage(base, root.Load().(string))
-	run(warm, *trialCount)
-	// Teardown goes on in the background for a moment. A timer of each recording lives for half an hour.
-	dist.Eventually(t, 30*time.Second, func(t testing.TB) {
-		after := measureUsage(base, root.Load().(string))
-		t.Logf("after %d trials: %+v; after %d: %+v", warm, before, *trialCount, after)
-		if after.heap > before.heap+256<<10+*trialCount<<10 || after.descriptors > before.descriptors+8 || after.goroutines > before.goroutines+8 || after.files > before.files+8 {
-			t.Error("trials leave something behind")
-		}
-	})
 }

@@ -1,6 +1,8 @@
 package recording
 
 import (
+	"errors"
+
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/summary"
 	"github.com/distkit/dist/runtime/artifacts"
@@ -28,6 +30,7 @@ func (r *Recording) Sinks() (*events.Recorder, *events.Logs) { return r.events, 
 
 // End implements trial.Recording.
 func (r *Recording) End(keep bool) (dir string) {
+	defer r.store.Nowhere(errors.New("the trial has ended")) // or its timer would keep the store for half an hour
 	if r.keep.Store(keep); keep {
 		return r.Close(1)
 	}

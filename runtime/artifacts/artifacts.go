@@ -35,6 +35,8 @@ type Store struct {
 	why  error  // there is no base; nil if nobody has said anything
 	name string // of the run
 	dir  string // "": not made yet
+
+	refresh *time.Timer // of stayRecent; nil before the first directory
 }
 
 // Base is the directory below which runs have theirs: dir or, where that is "",
@@ -60,11 +62,15 @@ func (s *Store) Of(base, pkg string) {
 	}
 }
 
-// Nowhere says why there is no place for files: the error of Base.
+// Nowhere says why there is no place for files, such as the error of Base. The run's directory, if
+// there is one, is no longer kept from aging.
 func (s *Store) Nowhere(why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.base, s.why = "", why
+	if s.refresh != nil {
+		s.refresh.Stop()
+	}
 }
 
 // homeless is the error of a Store without a base.
@@ -166,7 +172,7 @@ func (s *Store) open() error {
 // stayRecent has a run that goes on be recent, however long it adds nothing: other
 // runs would remove what it has.
 func (s *Store) stayRecent(dir string) {
-	time.AfterFunc(recent/2, func() {
+	s.refresh = time.AfterFunc(recent/2, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		now := time.Now()

@@ -1,0 +1,202 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/workload"
+)
+
+var trialCount = flag.Int("trials", 8, "over how many trials TestTrialsDoNotGrow measures")
+
+// usage is what the test binary holds.
+type usage struct{ heap, descriptors, goroutines, threads, children, mounts, files int }
+
+func measureUsage(root, artifacts string) usage {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.GC() // empties pools
+	runtime.ReadMemStats(&m)
+	open, _ := os.ReadDir("/proc/self/fd")
+	u := usage{
+		heap: int(m.HeapAlloc), descriptors: len(open), goroutines: runtime.NumGoroutine(),
+		threads: len(procfs.Threads(os.Getpid())), children: len(host.Children(os.Getpid())),
+	}
+	for _, pid := range append(host.Children(os.Getpid()), os.Getpid()) { // a helper may have mounts of its own
+		mounts, _ := host.Read(procfs.Dir(pid) + "/mountinfo")
+		u.mounts += strings.Count(mounts, filepath.Base(root))
+	}
+	for _, dir := range []string{root, artifacts} {
+		filepath.WalkDir(dir, func(string, fs.DirEntry, error) error { u.files++; return nil })
+	}
+	return u
+}
+
+// liveObjects counts the objects of the heap profile by the stack that has allocated them. That shows a
+// leak of one small object per trial, which the heap's size hides for hundreds of trials.
+func liveObjects() map[[32]uintptr]int {
+	runtime.GC()
+	runtime.GC() // the profile lags behind
+	var records []runtime.MemProfileRecord
+	n, ok := runtime.MemProfile(nil, false)
+	for !ok {
+		records = make([]runtime.MemProfileRecord, n+100)
+		n, ok = runtime.MemProfile(records, false)
+	}
+	live := make(map[[32]uintptr]int)
+	for _, r := range records[:n] {
+		live[r.Stack0] += int(r.InUseObjects())
+	}
+	return live
+}
+
+// noLeak matches the measurement itself, and the goroutines and threads that Go keeps for reuse.
+var noLeak = regexp.MustCompile(`explore\.liveObjects |runtime\.(malg|allocm|acquireSudog) `)
+
+// leaks describes the stacks that have at least limit more live objects than before.
+func leaks(before map[[32]uintptr]int, limit int) (text string) {
+	for stack, n := range liveObjects() {
+		if n -= before[stack]; n < limit {
+			continue
+		}
+		site := fmt.Sprintf("%d more objects from\n", n)
+		for frames, more := runtime.CallersFrames(stack[:]), true; more; {
+			var f runtime.Frame
+			f, more = frames.Next()
+			site += fmt.Sprintf("\t%s %s\n", f.Function, place(f))
+		}
+		if !noLeak.MatchString(site) {
+			text += site
+		}
+	}
+	return text
+}
+
+// sockets keeps those of connect from the garbage collector.
+var sockets []any
+
+// connect listens, and opens a connection to the first node.
+func connect(ctx context.Context, _ struct{}) (struct{}, error) {
+	l, err := dist.Self(ctx).Listen("peer")
+	if err != nil {
+		return struct{}{}, err
+	}
+	conn, err := net.Dial("tcp", dist.Self(ctx).Addrs("peer")[0])
+	sockets = append(sockets, l, conn)
+	return struct{}{}, err
+}
+
+//dist:nodes=2 ports=peer group=binary
+//dist:nodes=1 group=program
+func TestTrialsDoNotGrow(t *testing.T) {
+	artifacts, config := t.TempDir(), filepath.Join(t.TempDir(), "distributed.toml")
+	t.Setenv("DIST_ARTIFACTS_DIR", artifacts)
+	t.Setenv("DIST_CONFIG", config)
+	root, err := trial.Root()
+	if err := errors.Join(err, os.WriteFile(config, []byte(`[program.idle]
+command = ["sh", "-c", "echo ready | tee state; exec sleep 1000"]
+ready = { log = "ready" }`), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+
+	idle := "idle" // no constant, since distgen would look for it in the module's configuration
+	body := func(t *T) {
+		c := dist.Require(t, dist.Group("program", dist.Program(idle)))
+		t.TempDir()
+		for _, n := range c.Group("binary").Nodes() {
+			if _, err := dist.Call(t.Context(), n, connect, struct{}{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		t.Faults(c, Started(func(context.Context, *dist.Node) error { return nil }))
+		// Clients come last: they allocate all the time, which the profile makes slow.
+		workload.Register(t, c, new(memoryRegister).dial, workload.Clients(1)).Check()
+		if t.spec.discard {
+			t.Error("as in a shrink")
+		}
+	}
+	try := func(i int, steps []faultplan.Step) outcome {
+		o := runTrial(t.Context(), t, spec{name: fmt.Sprint("trial-", i), replay: true, plan: faultplan.Plan{Seed: uint64(i + 1), Steps: steps}, discard: i%4 == 3}, body)
+		if o.verdict != passed && !o.misfit && !strings.HasSuffix(o.failure, "as in a shrink") {
+			t.Errorf("trial %d: %v:\n%s", i, o.verdict, o.log)
+		}
+		return o
+	}
+
+	// One trial for each step warms up, and finds out what the machine can do.
+	var steps []faultplan.Step
+	for i, s := range []faultplan.Step{
+		{Kind: fault.Cut, Nodes: []faultplan.Target{"binary-2"}, Peers: []faultplan.Target{"binary-1"}},
+		{Kind: fault.ClockStep, Nodes: []faultplan.Target{faultplan.All}, Args: fault.Args{Step: time.Second}},
+		{Kind: fault.PowerOff, Nodes: []faultplan.Target{"program-1"}},
+		{Kind: fault.Kill, Nodes: []faultplan.Target{"binary-2"}},
+	} {
+		s.Healed = true
+		if o := try(i, []faultplan.Step{s}); o.misfit {
+			t.Logf("left out: %s", o.failure)
+		} else {
+			steps = append(steps, s)
+		}
+	}
+	done := 0
+	runUpTo := func(n int) {
+		var g sync.WaitGroup
+		for first := range 4 {
+			g.Go(func() {
+				for i := done + first; i < n && !t.Failed(); i += 4 {
+					try(i, slices.Clip(steps))
+				}
+			})
+		}
+		if g.Wait(); t.Failed() {
+			t.FailNow()
+		}
+		done = n
+	}
+	defer func(rate int) { runtime.MemProfileRate = rate }(runtime.MemProfileRate)
+	runtime.MemProfileRate = 1
+	objects := liveObjects()
+	before := measureUsage(root, artifacts)
+
+	// A leak grows with the trials. What a cache, or a teardown in the background, holds does not.
+	for n := *trialCount; ; n *= 2 {
+		runUpTo(n)
+		found := leaks(objects, min(n/2, 200))
+		if found == "" {
+			break
+		}
+		if n >= 64 {
+			t.Fatalf("%d trials have left %s", n, found)
+		}
+		t.Logf("after %d trials, perhaps not for good: %s", n, found)
+	}
+	dist.Eventually(t, time.Minute, func(t testing.TB) {
+		after := measureUsage(root, artifacts)
+		runtime.KeepAlive(objects) // which is part of both heaps
+		t.Logf("before: %+v; after %d trials: %+v", before, done, after)
+		// Go ends no idle thread, so their number is that of the busiest moment.
+		if after.heap > before.heap+512<<10 || after.threads > before.threads+64 || after.goroutines > before.goroutines+8 ||
+			after.descriptors > before.descriptors+8 || after.files > before.files+8 || after.children > before.children+2 || after.mounts > before.mounts {
+			t.Error("trials leave something behind")
+		}
+	})
+}
