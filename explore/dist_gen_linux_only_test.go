@@ -20,6 +20,9 @@ func init() {
 			{Name: "TestFaultsAreDrawnAndReplayed", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsVerdicts", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestFaultsOfEveryKind", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
+			{Name: "TestFaultsLoseDatagrams", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}}, Faults: true, Disks: true},
+			{Name: "TestFaultsInGroup", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "client", Nodes: 1, Ports: []string{"peer"}}, {Name: "db", Nodes: 2, Ports: []string{"peer"}}}}, Faults: true, Disks: true},
+			{Name: "TestFaultsUnprepared", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}}},
 			{Name: "TestTrialsDoNotGrow", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "binary", Nodes: 2, Ports: []string{"peer"}}, {Name: "program", Nodes: 1}}}, Faults: true, Disks: true},
 			{Name: "TestTrialHangs", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialOfWorkload", Requirement: requirement.Requirement{Nodes: 1}},
@@ -32,7 +35,9 @@ func init() {
 		},
 	})
 	runtime.Func("github.com/distkit/dist/explore.connect", connect)         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore.countGaps", countGaps)     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.dieOf", dieOf)             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore.gossip", gossip)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.keepJournal", keepJournal) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.leaveMark", leaveMark)     // undefined? run: go generate
 }

@@ -2,8 +2,10 @@ package explore
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -219,7 +221,7 @@ func TestFaultsOfEveryKind(t *testing.T) {
 	t.Parallel()
 	s := spec{name: "trial", replay: true, discard: true, plan: faultplan.Plan{Seed: 1}}
 	for _, kind := range faultplan.Kinds() {
-		if kind == fault.Failpoint || kind == fault.Loss { // these need a program, and datagrams
+		if kind == fault.Failpoint || kind == fault.Loss { // one needs a program; the other has TestFaultsLoseDatagrams
 			continue
 		}
 		step := faultplan.Step{Healed: true, Kind: kind, Nodes: []faultplan.Target{"node-2"}, Args: faultplan.Example(kind, nil)}
@@ -247,6 +249,120 @@ func TestFaultsOfEveryKind(t *testing.T) {
 	for _, step := range s.plan.Steps {
 		if _, injected := o.hits[step.Kind]; !injected {
 			t.Errorf("%s was not injected:\n%s", step.Kind, o.log)
+		}
+	}
+}
+
+// gaps counts the datagrams of gossip that this node has missed.
+var gaps atomic.Int64
+
+// gossip has the first node send numbered datagrams to the second, until the process ends.
+func gossip(ctx context.Context, _ struct{}) (struct{}, error) {
+	self := dist.Self(ctx)
+	conn, err := self.ListenPacket("peer")
+	if err != nil {
+		return struct{}{}, err
+	}
+	to, err := net.ResolveUDPAddr("udp", self.Addrs("peer")[1])
+	go func() {
+		buf := make([]byte, 8)
+		for n := uint64(1); self.Index() == 0; n++ {
+			conn.WriteTo(binary.BigEndian.AppendUint64(nil, n), to)
+			time.Sleep(2 * time.Millisecond)
+		}
+		for last := uint64(0); ; {
+			if _, _, err := conn.ReadFrom(buf); err != nil {
+				return
+			}
+			n := binary.BigEndian.Uint64(buf)
+			if last > 0 && n > last {
+				gaps.Add(int64(n - last - 1))
+			}
+			last = n
+		}
+	}()
+	return struct{}{}, err
+}
+
+func countGaps(context.Context, struct{}) (int64, error) { return gaps.Load(), nil }
+
+func startGossip(ctx context.Context, n *dist.Node) error {
+	_, err := dist.Call(ctx, n, gossip, struct{}{})
+	return err
+}
+
+//dist:nodes=2 ports=peer
+func TestFaultsLoseDatagrams(t *testing.T) {
+	t.Parallel()
+	// A step ends after two seconds at the latest, in which a busy machine may have sent nothing.
+	for missed := false; !missed; {
+		o := replaySteps(t, `{"kind":"loss","nodes":["node-1"],"peers":["node-2"],"args":{"fraction":0.5},"until":{"new":"gap"}}`, func(t *T) {
+			c := dist.Require(t)
+			if err := errors.Join(startGossip(t.Context(), c.Node(1)), startGossip(t.Context(), c.Node(0))); err != nil {
+				t.Fatal(err)
+			}
+			hasGaps := func(ctx context.Context) bool {
+				n, _ := dist.Call(ctx, c.Node(1), countGaps, struct{}{})
+				return n > 0
+			}
+			t.Faults(c, Started(startGossip), Role("gap", func(ctx context.Context) (*dist.Node, error) {
+				if opsOn(c.Node(0)) != "" && hasGaps(ctx) {
+					return c.Node(1), nil
+				}
+				return c.Node(0), nil
+			}))
+			missed = hasGaps(t.Context())
+			if spans := private.Get(c).Spans(); len(spans) != 1 || spans[0].To.IsZero() {
+				t.Errorf("want one fault that was undone, got %+v", spans)
+			}
+		})
+		if o.misfit && os.Getenv("DIST_NETWORK_FAULTS") == "namespaces" {
+			t.Skip(o.failure)
+		}
+		wantVerdict(t, o, passed, "")
+		hits, injected := o.hits[fault.Loss]
+		if missed = missed && hits != 0; !injected || hits > 100 && !missed {
+			t.Fatalf("the hits are %v, but node-2 has missed nothing:\n%s", o.hits, o.log)
+		}
+	}
+}
+
+//dist:nodes=1 ports=peer group=client
+//dist:nodes=2 ports=peer group=db
+func TestFaultsInGroup(t *testing.T) {
+	t.Parallel()
+	body := func(t *T) {
+		c := dist.Require(t)
+		t.Faults(c.Group("db"), Started(startJournal))
+		wantOps(t, c, "", "kill restart cut", "kill restart")
+		for _, a := range private.Get(c).Applied() {
+			if slices.Contains(a.Op.Peers, "client-1") {
+				t.Errorf("%+v reaches out of the group", a.Op)
+			}
+		}
+	}
+	wantVerdict(t, replaySteps(t, `
+		{"kind":"kill","nodes":["all"]},
+		{"healed":true,"kind":"cut","nodes":["db-1"],"peers":["all"],"both":true}`, body), passed, "")
+	wantVerdict(t, replaySteps(t, `{"kind":"kill","nodes":["client-1"]}`, body), unusable, "step 1 (at 0s: kill client-1) cannot be executed")
+}
+
+// hiddenFaults is T.Faults where distgen cannot see it.
+var hiddenFaults func(*T, *dist.Cluster, ...Option)
+
+func init() { hiddenFaults = (*T).Faults }
+
+//dist:nodes=2 ports=peer
+func TestFaultsUnprepared(t *testing.T) {
+	t.Parallel()
+	body := func(t *T) { hiddenFaults(t, dist.Require(t), Started(startJournal)) }
+	for _, o := range []outcome{
+		tryOnce(t, body), // kills alone could be drawn, but that would quietly test less
+		replaySteps(t, `{"kind":"cut","nodes":["node-1"],"peers":["all"]}`, body),
+		replaySteps(t, `{"kind":"power-off","nodes":["node-1"]}`, body),
+	} {
+		if wantVerdict(t, o, unusable, "run go generate; if that does not help"); o.misfit {
+			t.Errorf("the plan is blamed: %s", o.failure)
 		}
 	}
 }
