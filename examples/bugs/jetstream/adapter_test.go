@@ -2,6 +2,7 @@ package jetstream
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -54,39 +55,54 @@ type set struct{ client }
 
 func (s set) Add(ctx context.Context, element string) error { return s.publish(ctx, element) }
 
-// Elements reads the stream from its beginning, with a consumer of its own.
-func (s set) Elements(ctx context.Context) (elements []string, err error) {
-	inbox := nats.NewInbox()
-	sub, err := s.js.Conn().SubscribeSync(inbox)
+func (s set) Elements(ctx context.Context) ([]string, error) {
+	elements, _, err := s.read(ctx)
+	return elements, err
+}
+
+// State hashes this server's replica. A client cannot choose the one that it reads, so it tries until it has that one.
+func (s set) State(ctx context.Context) (uint64, string, error) {
+	for {
+		r, err := replicaOn(ctx, s.node)
+		if err != nil {
+			return 0, "", err
+		}
+		if elements, server, err := s.read(ctx); err != nil || server == s.node.Name() {
+			return r.State.LastSeq, fmt.Sprintf("%d messages, %.4x", len(elements), sha256.Sum256(fmt.Append(nil, elements))), err
+		}
+	}
+}
+
+// read returns all messages of one replica, by a new consumer, and the name of its server.
+func (s set) read(ctx context.Context) (messages []string, server string, err error) {
+	sub, err := s.js.Conn().SubscribeSync(nats.NewInbox())
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	defer sub.Unsubscribe()
-	reader, err := s.js.CreatePushConsumer(ctx, stream, jetstream.ConsumerConfig{DeliverSubject: inbox, AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true})
+	reader, err := s.js.CreatePushConsumer(ctx, stream, jetstream.ConsumerConfig{DeliverSubject: sub.Subject, AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true})
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	for pending := reader.CachedInfo().NumPending + reader.CachedInfo().Delivered.Consumer; pending > 0; {
+	info := reader.CachedInfo()
+	for pending := info.NumPending + info.Delivered.Consumer; pending > 0; {
 		m, err := sub.NextMsgWithContext(ctx)
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
 		meta, err := m.Metadata()
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
-		if meta.Sequence.Consumer != uint64(len(elements)+1) {
-			return nil, errors.New("a delivery was dropped or repeated") // as it may be, without acknowledgements
+		if meta.Sequence.Consumer != uint64(len(messages)+1) {
+			return nil, "", errors.New("a delivery was dropped or repeated") // as it may be, without acknowledgements
 		}
-		elements, pending = append(elements, string(m.Data)), meta.NumPending
+		messages, pending = append(messages, string(m.Data)), meta.NumPending
 	}
-	return elements, nil
-}
-
-// State has the size of this server's replica in place of a hash, which NATS does not offer.
-func (s set) State(ctx context.Context) (uint64, string, error) {
-	r, err := replicaOn(ctx, s.node)
-	return r.State.LastSeq, fmt.Sprintf("%d messages of %d bytes", r.State.Msgs, r.State.Bytes), err
+	if info.Cluster != nil {
+		server = info.Cluster.Leader
+	}
+	return messages, server, nil
 }
 
 // queue is the adapter of a stream that deletes messages once they are acknowledged.
