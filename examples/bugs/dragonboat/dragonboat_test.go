@@ -1,0 +1,24 @@
+package dragonboat
+
+import (
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/workload"
+)
+
+// TestExplore checks that reads and writes are linearizable, and that replicas converge.
+//
+//dist:nodes=3 program=dragonboat
+func TestExplore(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t, dist.Args(
+			explore.Choose(t, "-snapshot-every=20", "-snapshot-every=200", "-snapshot-every=0"),
+			explore.Choose(t, "-keep=5", "-keep=100"),
+			explore.Choose(t, "-check-quorum=true", "-check-quorum=false")))
+		w := workload.Register(t, c, dial)
+		t.Faults(c, explore.Role("leader", leader(c)), explore.Also("disk-fail", "clock-step"))
+		w.Check()
+	})
+}
