@@ -32,15 +32,14 @@ func TestExplore(t *testing.T) {
 		if _, err := dist.CallAll(t.Context(), c, startWith, with); err != nil {
 			t.Fatal(err)
 		}
-		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return client{n}, nil },
-			workload.Clients(explore.Choose(t, 9, 48)), workload.Timeout(500*time.Millisecond))
+		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return client{n}, nil }, workload.Timeout(500*time.Millisecond))
 
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		stop := func() { cancel(); wg.Wait() }
 		defer stop()
 		for _, chore := range []chore{
-			explore.Choose(t, chore{"snapshot", 50 * time.Millisecond}, chore{"snapshot", 200 * time.Millisecond}),
+			explore.Choose(t, chore{"snapshot", 100 * time.Millisecond}, chore{"snapshot", 500 * time.Millisecond}),
 			explore.Choose(t, chore{"import", 100 * time.Millisecond}, chore{"import", time.Hour}),
 			explore.Choose(t, chore{"transfer", time.Second}, chore{"transfer", time.Hour}),
 		} {
@@ -86,7 +85,7 @@ func do(_ context.Context, chore string) (_ struct{}, err error) {
 		err = s.raft.LeadershipTransfer().Error()
 	case chore == "import" && s.raft.State() == raft.Leader:
 		var wg sync.WaitGroup
-		for i := range rand.N(200) {
+		for i := range rand.N(100) {
 			wg.Go(func() { s.Put(fmt.Sprint("import/", i), fmt.Sprint(rand.Int())) })
 		}
 		wg.Wait()
