@@ -35,7 +35,7 @@ func TestExplore(t *testing.T) {
 		}
 		batch := explore.Choose(t, "COMPACTION_BATCH_LIMIT=1", "COMPACTION_BATCH_LIMIT=100")
 		c := dist.Require(t, dist.Nodes(members),
-			dist.Args("--heartbeat-interval=20", "--election-timeout=100",
+			dist.Args("--heartbeat-interval=20", "--election-timeout=200",
 				explore.Choose(t, "--snapshot-count=50", "--snapshot-count=10000"),
 				explore.Choose(t, "--backend-batch-interval=1ms", "--backend-batch-interval=10s")),
 			// Unlike flags, variables that a release does not know are ignored.
