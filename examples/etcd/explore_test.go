@@ -2,8 +2,11 @@ package etcd
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -24,22 +27,22 @@ import (
 //dist:nodes=3 program=etcd ports=client
 func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
-		members := explore.Choose(t, 1, 3, 3)
-		busy := explore.Choose(t, "busy", "busy", "quiet") == "busy"
+		members := map[string]int{"single": 1, "cluster": 3}[choose(t, "single", "cluster", "cluster")]
+		busy := choose(t, "busy", "busy", "quiet") == "busy"
 		// Swarm testing (Groce et al., 2012): one feature can mask the bugs of another, so each trial omits some.
 		requests := []request{put, remove, transact}
 		for _, f := range features {
-			if explore.Choose(t, f.name, "no "+f.name) == f.name {
+			if choose(t, f.name, f.name, "no "+f.name) == f.name {
 				requests = append(requests, f.request)
 			}
 		}
-		batch := explore.Choose(t, "COMPACTION_BATCH_LIMIT=1", "COMPACTION_BATCH_LIMIT=100")
 		c := dist.Require(t, dist.Nodes(members),
 			dist.Args("--heartbeat-interval=20", "--election-timeout=200",
-				explore.Choose(t, "--snapshot-count=50", "--snapshot-count=10000"),
-				explore.Choose(t, "--backend-batch-interval=1ms", "--backend-batch-interval=10s")),
-			// Unlike flags, variables that a release does not know are ignored.
-			dist.Env("ETCD_"+batch, "ETCD_EXPERIMENTAL_"+batch, "ETCD_SNAPSHOT_CATCHUP_ENTRIES=10", "ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES=10"))
+				choose(t, "--snapshot-count=50", "--snapshot-count=10000"),
+				choose(t, "--backend-batch-interval=1ms", "--backend-batch-interval=10ms", "--backend-batch-interval=10s")),
+			// Releases differ in these names, and ignore an unknown variable but not an unknown flag.
+			dist.Env("ETCD_COMPACTION_BATCH_LIMIT=1", "ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT=1",
+				"ETCD_SNAPSHOT_CATCHUP_ENTRIES=10", "ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES=10"))
 
 		revisions := &revisions{t: t}
 		var clients []*clientv3.Client
@@ -70,6 +73,13 @@ func TestExplore(t *testing.T) {
 		stop()
 		register().Check()
 	})
+}
+
+var omit = flag.String("omit", "", "choices that TestExplore avoids, to search past a bug that it has found; as in history,single")
+
+func choose(t *explore.T, values ...string) string {
+	t.Helper()
+	return explore.Choose(t, slices.DeleteFunc(values, func(v string) bool { return slices.Contains(strings.Split(*omit, ","), v) })...)
 }
 
 // timeout is that of every request.
