@@ -50,6 +50,7 @@ type Ask struct {
 
 	queues bool // the lease waits for the first cluster of its key, and never starts a second one
 
+	//lint:ignore U1000 private.Get and private.Set use it
 	ofTrial `json:"-" cbor:"-"`
 }
 

@@ -52,6 +52,7 @@ type Request struct {
 
 	events *events.Recorder
 	logs   *events.Logs
+	//lint:ignore U1000 private.Get and private.Set use it
 	ofTrial
 }
 
