@@ -51,13 +51,49 @@ func refused(err error) error {
 }
 
 // set is the adapter of a stream that keeps all messages.
-type set struct{ client }
+type set struct {
+	client
+	direct bool // read by direct gets instead of consumers
+}
 
 func (s set) Add(ctx context.Context, element string) error { return s.publish(ctx, element) }
 
 func (s set) Elements(ctx context.Context) ([]string, error) {
+	if s.direct {
+		return s.getAll(ctx)
+	}
 	elements, _, err := s.read(ctx)
 	return elements, err
+}
+
+// getAll asks for all sequence numbers at once, up to the last that this server has. Any replica may answer each.
+func (s set) getAll(ctx context.Context) (messages []string, err error) {
+	r, err := replicaOn(ctx, s.node)
+	if err != nil {
+		return nil, err
+	}
+	sub, err := s.js.Conn().SubscribeSync(nats.NewInbox())
+	if err != nil {
+		return nil, err
+	}
+	defer sub.Unsubscribe()
+	for seq := range r.State.LastSeq {
+		if err := s.js.Conn().PublishRequest("$JS.API.DIRECT.GET."+stream, sub.Subject, fmt.Appendf(nil, `{"seq":%d}`, seq+1)); err != nil {
+			return nil, err
+		}
+	}
+	for range r.State.LastSeq {
+		m, err := sub.NextMsgWithContext(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if ok, err := found(m); err != nil {
+			return nil, err
+		} else if ok {
+			messages = append(messages, string(m.Data))
+		}
+	}
+	return messages, nil
 }
 
 // State hashes this server's replica. A client cannot choose the one that it reads, so it tries until it has that one.
@@ -115,15 +151,20 @@ func (q queue) Dequeue(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", refused(err)
 	}
-	switch status := m.Header.Get("Status"); status {
-	case "":
-		m.Ack() // if this is lost, the message is delivered again
-		return string(m.Data), nil
-	case "404":
-		return "", nil
-	default:
-		return "", fmt.Errorf("status %s: %s", status, m.Header.Get("Description"))
+	if ok, err := found(m); !ok {
+		return "", err
 	}
+	m.Ack() // if this is lost, the message is delivered again
+	return string(m.Data), nil
+}
+
+// found reports whether the answer to a request for a message is one.
+func found(m *nats.Msg) (bool, error) {
+	status := m.Header.Get("Status")
+	if status != "" && status != "404" {
+		return false, fmt.Errorf("status %s: %s", status, m.Header.Get("Description"))
+	}
+	return status == "", nil
 }
 
 // replicaOn returns what a server knows of the stream, without asking the others.

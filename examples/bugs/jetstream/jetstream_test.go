@@ -34,13 +34,17 @@ func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
 		c.Clock().Rate(5) // an election takes 4 to 9 s, and no setting changes that
-		config := jetstream.StreamConfig{Name: stream, Replicas: 3, Retention: explore.Choose(t, jetstream.LimitsPolicy, jetstream.WorkQueuePolicy)}
+		use := explore.Choose(t, "log with consumers", "log with direct gets", "work queue")
+		config := jetstream.StreamConfig{Name: stream, Replicas: 3, AllowDirect: use == "log with direct gets"}
+		if use == "work queue" {
+			config.Retention = jetstream.WorkQueuePolicy
+		}
 		create(t, c.Node(0), config)
 		var w *workload.Workload
 		if config.Retention == jetstream.LimitsPolicy {
 			w = workload.Set(t, c, func(n *dist.Node) (workload.SetClient, error) {
 				client, err := dial(n)
-				return set{client}, err
+				return set{client, config.AllowDirect}, err
 			})
 		} else {
 			w = workload.Queue(t, c, workload.AtLeastOnce, func(n *dist.Node) (workload.QueueClient, error) {
