@@ -27,7 +27,7 @@ type options struct {
 	err     error
 }
 
-// Started has f called after each restart of a node, to start again what ran there. Nodes of the test
+// Started has f called after each restart of any node, to start again what ran there. Nodes of the test
 // binary require it. f returns when the node serves; it is called for several nodes at once.
 //
 // An error fails the trial. If other faults were active during the call, the node first gets one more
@@ -180,7 +180,7 @@ const clientsTimeout = 100 * time.Millisecond
 // space returns what can be drawn, and records what is left out.
 func (x *executor) space() (faultplan.Space, error) {
 	s := faultplan.Space{Cluster: x.cluster, Kinds: make(map[string][]string)}
-	x.poll(clientsTimeout, func() bool {
+	x.poll(clientsTimeout, fastPoll, func() bool {
 		s.Clients = x.t.trial.Counts().Operations > 0
 		return s.Clients
 	})
@@ -261,10 +261,14 @@ func (x *executor) admit(s faultplan.Step) error {
 
 // inventory returns the file patterns and the failpoints of some nodes.
 func (x *executor) inventory(nodes []string) (all fault.Inventory) {
+	all.Files = make(map[string]int64)
 	for _, node := range nodes {
 		own := x.in.Inventory(x.t.Context(), node)
-		all.Files, all.Failpoints = append(all.Files, own.Files...), append(all.Failpoints, own.Failpoints...)
+		for path, size := range own.Files {
+			all.Files[faultplan.Pattern(path)] += size
+		}
+		all.Failpoints = append(all.Failpoints, own.Failpoints...)
 	}
-	slices.Sort(all.Failpoints)
-	return fault.Inventory{Files: faultplan.Patterns(all.Files), Failpoints: slices.Compact(all.Failpoints)}
+	all.Failpoints = slices.Compact(slices.Sorted(slices.Values(all.Failpoints)))
+	return all
 }

@@ -74,10 +74,17 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 		return func() { release(false) }, ok
 
 	case fault.FlipBits, fault.Truncate:
+		// If the others went on, they would send the node a snapshot, and the damage would be gone unseen.
+		resume := x.t.trial.Pace.Halt()
 		m.holds++
 		x.apply(ctx, fault.Op{Kind: fault.Kill, Nodes: op.Nodes})
-		x.in.Apply(ctx, op) // it may find no file to damage
-		return func() { release(false) }, true
+		done, err := x.in.Apply(ctx, op) // it may find no file to damage
+		return func() {
+			defer resume()
+			if release(false); err == nil && op.Kind == fault.FlipBits {
+				x.flipBack(m, done.Op)
+			}
+		}, true
 
 	case fault.Replace:
 		if m.holds > 0 { // it would start before its time, or on a failing disk
@@ -95,11 +102,13 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 	case fault.KillAt, fault.PowerOffAt:
 		op, _ := x.apply(ctx, op)
 		unlock()
-		x.poll(faultplan.ArmedFor, func() bool {
+		x.armed(func() bool {
 			x.in.Settle()
 			return !x.in.IsActive(op.ID)
 		})
-		if x.undo(op); !x.hasHit(op) {
+		x.undo(op)
+		hit := x.hasHit(op)
+		if x.t.spec.files.learn(op.Args.Files, hit); !hit {
 			return nothing, false
 		}
 		m.lock()
@@ -113,12 +122,30 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 		}
 		m.holds++
 		unlock()
-		x.poll(faultplan.ArmedFor, func() bool { return !m.Running() })
+		x.armed(func() bool { return !m.Running() })
 		// Only a restart is sure to end it: the panic may be under way.
 		return func() { release(true) }, !m.Running()
 	}
 	op, ok := x.apply(ctx, op)
 	return func() { x.undo(op) }, ok
+}
+
+// armed keeps the clients busy until a fault has fired, or is given up.
+func (x *executor) armed(fired func() bool) {
+	defer x.t.trial.Pace.Hurry()()
+	enough := x.t.answers() + faultplan.ArmedAnswers
+	x.poll(faultplan.ArmedFor, slowPoll, func() bool { return fired() || x.t.answers() >= enough })
+}
+
+// flipBack gives a node that has refused its damaged files another chance, so that a later step can try
+// other bits. The same seed flips the same bits, unless the failed start has changed the files.
+func (x *executor) flipBack(m *member, flip fault.Op) {
+	m.lock()
+	defer m.unlock()
+	if m.holds == 0 && !m.Running() && x.ctx.Err() == nil {
+		x.in.Apply(x.t.Context(), fault.Op{Kind: flip.Kind, Nodes: flip.Nodes, Args: flip.Args, Seed: flip.Seed})
+		x.restart(m)
+	}
 }
 
 // try applies an op that needs a running node. Another step may end the node at any moment, and the

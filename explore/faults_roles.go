@@ -14,9 +14,10 @@ import (
 const (
 	// roleTimeout limits a call of a role's function, which may be asking a paused node.
 	roleTimeout = 250 * time.Millisecond
-	// pollInterval is the time between two looks at a role or at an armed fault. A new leader's first
-	// round trips take hardly longer.
-	pollInterval = 5 * time.Millisecond
+	// fastPoll is the time between two looks at a role that triggers a step. A new leader's first round
+	// trips take hardly longer. All else can wait for slowPoll, and a look costs as much as three operations.
+	fastPoll = 10 * time.Millisecond
+	slowPoll = 30 * time.Millisecond
 )
 
 // A role follows who holds it. It looks only when a step asks.
@@ -36,11 +37,11 @@ type holders struct {
 	vacancy      error  // why there is no holder now; nil if there is one
 }
 
-// look returns what is known of the role, no older than pollInterval.
+// look returns what is known of the role, no older than fastPoll.
 func (r *role) look(x *executor) holders {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.looked) < pollInterval {
+	if time.Since(r.looked) < fastPoll {
 		return r.seen
 	}
 	name, err := r.ask(x)
@@ -48,6 +49,7 @@ func (r *role) look(x *executor) holders {
 	h := &r.seen
 	if err == nil && (name != h.last || h.vacancy != nil) {
 		h.handovers++
+		x.t.trial.Pace.Refill()
 	}
 	if err == nil && name != h.last {
 		if h.former, h.last = h.last, name; h.former == "" {

@@ -3,6 +3,7 @@ package explore
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"runtime/debug"
 	"slices"
@@ -38,23 +39,31 @@ const methodOfExecutor = "github.com/distkit/dist/explore.(*executor)."
 
 // A progress tells later steps how far one is.
 type progress struct {
-	injected, healed context.Context
-	inject, heal     context.CancelFunc
+	triggered, injected, healed context.Context
+	trigger, inject, heal       context.CancelFunc
 }
 
 // run executes steps, and returns them with the file patterns that they were given.
 func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
+	defer x.t.trial.Pace.Limit()()
 	steps = slices.Clone(steps)
 	all := make([]progress, len(steps))
+	for _, r := range x.roles { // a step may first ask when there is no holder
+		x.poll(faultplan.Patience, slowPoll, func() bool { return r.look(x).last != "" })
+	}
 	began := time.Now()
 	var wg sync.WaitGroup
 	for i := range steps {
 		s, p := &steps[i], &all[i]
 		p.healed, p.heal = context.WithCancel(x.ctx)
 		p.injected, p.inject = context.WithCancel(p.healed)
+		p.triggered, p.trigger = context.WithCancel(p.injected)
 		wg.Go(func() {
 			defer p.heal()
 			x.sleep(time.Duration(s.At) - time.Since(began))
+			if s.With && i > 0 {
+				<-all[i-1].triggered.Done()
+			}
 			if s.Then && i > 0 {
 				<-all[i-1].injected.Done()
 			}
@@ -63,10 +72,12 @@ func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
 					<-earlier.healed.Done()
 				}
 			}
-			x.expect(s.On)()
+			x.expect(s.On, fastPoll)()
 			x.sleep(time.Duration(s.After))
+			p.trigger()
+			x.t.trial.Pace.Refill() // the fault is to meet operations
 			if s.Args.Files == faultplan.AnyFile {
-				s.Args.Files = x.pattern(i)
+				s.Args.Files = x.pattern(i, *s)
 			}
 			if x.ctx.Err() == nil {
 				x.step(i, *s, p.inject)
@@ -79,11 +90,23 @@ func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
 }
 
 // pattern draws the files of a step from those that the nodes have had so far.
-func (x *executor) pattern(step int) string {
-	if patterns := x.inventory(x.cluster.Nodes).Files; x.ctx.Err() == nil && patterns != nil {
-		return patterns[rand.New(rand.NewPCG(x.t.spec.plan.Seed, uint64(2+step))).IntN(len(patterns))]
+func (x *executor) pattern(i int, s faultplan.Step) string {
+	if x.ctx.Err() != nil {
+		return ""
 	}
-	return ""
+	r, sizes := rand.New(rand.NewPCG(x.t.spec.plan.Seed, uint64(2+i))), x.inventory(x.cluster.Nodes).Files
+	weight := x.t.spec.files.weight
+	if faultplan.Harms(s.Kind) { // any byte is as likely to rot as any other
+		weight = func(pattern string) float64 { return float64(sizes[pattern]) }
+	}
+	chosen, sum := "", 0.0
+	for _, p := range slices.Sorted(maps.Keys(sizes)) {
+		w := weight(p)
+		if sum += w; r.Float64()*sum < w {
+			chosen = p
+		}
+	}
+	return chosen
 }
 
 // step injects the fault of a step that has been triggered, and undoes it.
@@ -105,8 +128,9 @@ func (x *executor) step(i int, s faultplan.Step, injected func()) {
 	var wg sync.WaitGroup
 	for _, op := range ops {
 		wg.Go(func() {
-			until := x.expect(s.Until)
+			until := x.expect(s.Until, slowPoll)
 			undo, struck := x.inject(op, s.Reorder)
+			defer x.t.trial.Pace.Refill()
 			defer undo()
 			// Of armed faults, the first that fires lets the next step go.
 			if left.Add(-1) == 0 || struck && faultplan.Armed(s.Kind) {
@@ -151,7 +175,7 @@ func (x *executor) role(name string) *role { return x.roles[slices.Index(x.clust
 func (x *executor) resolve(targets []faultplan.Target) []string {
 	return x.cluster.Resolve(targets, func(name string, former bool) string {
 		var h holders
-		x.poll(faultplan.Patience, func() bool {
+		x.poll(faultplan.Patience, slowPoll, func() bool {
 			h = x.role(name).look(x)
 			return h.last != ""
 		})
@@ -164,27 +188,40 @@ func (x *executor) resolve(targets []faultplan.Target) []string {
 
 // expect returns a function that waits for an event. A role's holder is new if it is first seen after
 // the call of expect.
-func (x *executor) expect(e faultplan.Event) (wait func()) {
+func (x *executor) expect(e faultplan.Event, every time.Duration) (wait func()) {
 	var before holders
 	if e.New != "" {
 		before = x.role(e.New).look(x)
 	}
 	return func() {
 		if e.New != "" {
-			x.poll(faultplan.Patience, func() bool { return x.role(e.New).look(x).handovers > before.handovers })
+			x.poll(faultplan.Patience, every, func() bool { return x.role(e.New).look(x).handovers > before.handovers })
 		}
 		if e.Answers > 0 {
-			ctx, cancel := context.WithTimeout(x.ctx, faultplan.Patience)
-			defer cancel()
-			x.t.awaitAnswers(ctx, x.t.answers()+e.Answers)
+			x.awaitAnswers(x.t.answers() + e.Answers)
+		}
+	}
+}
+
+// awaitAnswers waits until the clients have had n answers in all. It is more patient while they keep a
+// pace that will soon get there, so that a step means the same on a busy machine.
+func (x *executor) awaitAnswers(n int) {
+	defer x.t.trial.Pace.Hurry()()
+	for rounds := 2; rounds >= 0; rounds-- {
+		before := x.t.answers()
+		ctx, cancel := context.WithTimeout(x.ctx, faultplan.Patience)
+		err := x.t.awaitAnswers(ctx, n)
+		cancel()
+		if now := x.t.answers(); err == nil || now+rounds*(now-before) < n {
+			return
 		}
 	}
 }
 
 // poll waits until a condition holds, for at most some time.
-func (x *executor) poll(limit time.Duration, holds func() bool) {
+func (x *executor) poll(limit, every time.Duration, holds func() bool) {
 	for began := time.Now(); x.ctx.Err() == nil && !holds() && time.Since(began) < limit; {
-		x.sleep(pollInterval)
+		x.sleep(every)
 	}
 }
 

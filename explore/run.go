@@ -124,7 +124,11 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	if s.search > 0 {
 		bypassTestCache()
 	}
-	run := func(ctx context.Context, sp spec) outcome { return runTrial(ctx, t, sp, body) }
+	files := new(fileDraw)
+	run := func(ctx context.Context, sp spec) outcome {
+		sp.files, sp.keep = files, s.keep && !sp.replay
+		return runTrial(ctx, t, sp, body)
+	}
 	return &exploration{settings: s, test: t, dir: planDir(name), searcher: &searcher{run: run, parallel: s.parallel}}, nil
 }
 
@@ -153,6 +157,8 @@ func (e *exploration) replaySaved(t testing.TB, path string) {
 		})
 	case r.end == nil && r.trials() < file.Tries:
 		t.Errorf("explore: incomplete: -timeout left time for only %d of %s of %s: raise it", r.trials(), plural.Either(file.Tries, "try", "tries"), path)
+	case len(file.Steps) > 0 && r.missedAll():
+		conclude(t, &r, logf(t), "replayed "+path+": "+r.counts(), "nothing was tested, because no step of the plan has hit anything: correct its files or nodes, or delete it and search again")
 	default:
 		conclude(t, &r, logf(t), "replayed "+path+": "+r.counts(), "")
 	}
@@ -180,7 +186,7 @@ func (e *exploration) search(t testing.TB) {
 		}
 		e.searcher.progress = func() {
 			elapsed := time.Since(began)
-			say("elapsed: %v, %s, %.1f trials/sec", elapsed.Round(time.Second), r.counts(), float64(r.trials())/elapsed.Seconds())
+			say("elapsed: %v, %s, %.3g trials/sec", elapsed.Round(time.Second), r.counts(), float64(r.trials())/elapsed.Seconds())
 		}
 	}
 	e.searcher.find(ctx, &r, seed, began.Add(e.settings.search))
@@ -204,7 +210,9 @@ func (e *exploration) search(t testing.TB) {
 		return
 	}
 	doubt := ""
-	if hit, never := r.byHits(); e.settings.search > 0 && len(hit) == 0 && len(never) > 0 {
+	if e.settings.search == 0 {
+		summary += stepLines(r.earliest.plan.Steps) + reportLine("report", r.earliest.artifacts)
+	} else if r.missedAll() {
 		doubt = "nothing was tested, because no fault has hit anything: run a workload during Faults, or allow other kinds of faults"
 	}
 	conclude(t, &r, say, summary, doubt)

@@ -127,6 +127,20 @@ func TestRunFindsShrinksAndReplays(t *testing.T) {
 	s.run("fixed", `replayed testdata.*hits: kill.*\nPASS\n`, "-test.v", "-test.run="+m[2])
 }
 
+func TestRunShowsItsOneTrial(t *testing.T) {
+	s := newSubject(t)
+	m := s.run("fixed", `1 trial, .*\n +1\. at 0s.*report: go tool distkit report (\S+)\n.*PASS\n`, "-test.v", "DIST_ARTIFACTS_KEEP=always")
+	if _, err := os.Stat(filepath.Join(m[1], "events.jsonl")); err != nil {
+		t.Errorf("no artifacts: %v", err)
+	}
+}
+
+func TestRunRefusesPlanThatHitsNothing(t *testing.T) {
+	s := newSubject(t)
+	s.save("renamed.json", strings.Replace(planOfLarge, `[]`, `[{"kind": "flip-bits", "nodes": ["node-1"], "args": {"bits": 1, "files": "gone"}}]`, 1))
+	s.run("fixed", `TestSubject/renamed.*no step of the plan has hit anything.*never hit: flip-bits.*\nFAIL\n`)
+}
+
 const planOfLarge = `{"version": 1, "seed": 1, "tries": 3,
 "choices": [
 {"index": 1, "value": "large"}

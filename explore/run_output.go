@@ -47,12 +47,10 @@ func (f finding) String() string {
 	} else {
 		b.WriteString(":")
 	}
-	for i, step := range f.plan.Steps {
-		if i == maxSteps && f.path != "" {
-			fmt.Fprintf(&b, "\n  … and %d more", n-i)
-			break
-		}
-		fmt.Fprintf(&b, "\n  %d. %v", i+1, step)
+	if n > maxSteps && f.path != "" {
+		fmt.Fprintf(&b, "%s\n  … and %d more", stepLines(f.plan.Steps[:maxSteps]), n-maxSteps)
+	} else {
+		b.WriteString(stepLines(f.plan.Steps))
 	}
 	if f.repeats != "" {
 		b.WriteString("\n" + f.repeats)
@@ -70,6 +68,14 @@ func (f finding) String() string {
 		b.WriteString(reportLine("first failure", f.first))
 	}
 	return b.String()
+}
+
+// stepLines returns a numbered line, after a newline, for each step.
+func stepLines(steps []faultplan.Step) (lines string) {
+	for i, step := range steps {
+		lines += fmt.Sprintf("\n  %d. %v", i+1, step)
+	}
+	return lines
 }
 
 // reportLine returns a newline and the command that draws a trial's artifacts, or "" if it has none.

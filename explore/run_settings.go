@@ -26,6 +26,7 @@ type settings struct {
 	search   time.Duration // 0: one trial
 	seed     uint64        // 0: not set
 	parallel int
+	keep     bool          // the artifacts of the one trial, even if it passes
 	shrink   time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
 }
 
@@ -35,6 +36,7 @@ const maxParallel = 1024
 func readSettings() (settings, error) {
 	s := settings{shrink: -1}
 	var errs [4]error
+	c, _ := config.Load(packageDir) // the first trial reports an error
 	if text := os.Getenv(envExplore); text != "" {
 		if s.search, errs[0] = time.ParseDuration(text); errs[0] != nil || s.search < 0 {
 			errs[0] = fmt.Errorf("%s=%s is not a time to search for: write a duration with a unit, such as 30s or 5m", envExplore, text)
@@ -46,19 +48,20 @@ func readSettings() (settings, error) {
 		}
 	}
 	if text := os.Getenv(envParallel); text == "" {
-		s.parallel = defaultParallel()
+		s.parallel = defaultParallel(c)
 	} else if s.parallel, errs[2] = strconv.Atoi(text); errs[2] != nil || s.parallel < 1 || s.parallel > maxParallel {
 		errs[2] = fmt.Errorf("%s=%s is not a number of trials to run at once: write one from 1 to %d", envParallel, text, maxParallel)
 	}
 	s.seed, errs[3] = network.Seed()
+	s.keep = s.search == 0 && c != nil && c.Artifacts.Keep == "always"
 	return s, errors.Join(errs[:]...)
 }
 
 // defaultParallel returns how many trials of three nodes the machine takes. They mostly wait, for
 // timeouts and restarts. Those with more nodes queue for the quota.
-func defaultParallel() int {
+func defaultParallel(c *config.Config) int {
 	n := min(3*runtime.GOMAXPROCS(0), 16)
-	if c, err := config.Load(packageDir); err == nil { // otherwise the first trial reports it
+	if c != nil {
 		n = min(n, manager.AtOnce(c).Nodes/3)
 	}
 	return max(n, 1)

@@ -94,13 +94,14 @@ type tally struct {
 // giveUpAfter is the number of trials after which a search ends if none had a verdict.
 const giveUpAfter = 100
 
-// find runs new trials until one fails or is unusable. It starts at least one, and none after until.
+// find runs new trials until one fails or is unusable. It starts at least one, and none after until,
+// which is put off by the time that the first has taken to build its programs.
 // The first has the given seed, and the others draw theirs from it.
 func (s *searcher) find(ctx context.Context, t *tally, seed uint64, until time.Time) {
 	seeds, drawn := rand.New(rand.NewPCG(seed, 0)), 0
 	for t.end == nil {
 		suspects := s.untilSuspect(ctx, t, func() (spec, bool) {
-			if drawn > 0 && !time.Now().Before(until) || t.trials() >= giveUpAfter && t.verdicts[passed] == 0 {
+			if drawn > 0 && !time.Now().Before(until.Add(t.earliest.setup)) || t.trials() >= giveUpAfter && t.verdicts[passed] == 0 {
 				return spec{}, false
 			}
 			if drawn++; drawn > 1 {

@@ -11,10 +11,12 @@ import (
 
 // coverage sums up the outcomes of trials. Its size does not depend on their number.
 type coverage struct {
+	earliest   outcome // that has ended
 	verdicts   [canceled]int
 	operations int
 	hits       map[string]int64 // by kind, of those that were planned or injected
 	uncounted  map[string]bool  // kinds that were injected where hits cannot be counted
+	planned    map[string]bool  // kinds of steps
 	leftOut    map[string]bool
 	sometimes  map[string]bool
 
@@ -26,12 +28,14 @@ type coverage struct {
 
 func (c *coverage) add(o outcome) {
 	if c.hits == nil {
-		c.hits, c.uncounted, c.leftOut, c.sometimes = map[string]int64{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
+		c.hits, c.uncounted, c.planned, c.leftOut, c.sometimes = map[string]int64{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
+		c.earliest = o
 	}
 	c.verdicts[o.verdict]++
 	c.operations += o.operations
 	for _, step := range o.plan.Steps {
 		c.hits[step.Kind] += 0 // also if its trigger never fired
+		c.planned[step.Kind] = true
 	}
 	for kind, n := range o.hits {
 		c.hits[kind] += max(n, 0)
@@ -84,6 +88,17 @@ func (c *coverage) byHits() (hit, never []string) {
 	return hit, never
 }
 
+// missedAll reports whether there were faults, and none has hit. If there were steps, only they count:
+// the test's own faults may be a mere setting, such as a faster clock.
+func (c *coverage) missedAll() bool {
+	for kind, n := range c.hits {
+		if (n > 0 || c.uncounted[kind]) && (c.planned[kind] || len(c.planned) == 0) {
+			return false
+		}
+	}
+	return len(c.hits) > 0
+}
+
 // counts returns "12 trials (1 unknown), 3400 operations".
 func (c *coverage) counts() string {
 	var odd []string
@@ -113,7 +128,7 @@ func (c *coverage) details() string {
 	}
 	line("hits", ", ", hit...)
 	line("never hit", ", ", never...)
-	line("left out on this machine", "; ", slices.Sorted(maps.Keys(c.leftOut))...)
+	line("left out of some or all trials", "; ", slices.Sorted(maps.Keys(c.leftOut))...)
 	var unmet []string
 	for _, name := range slices.Sorted(maps.Keys(c.sometimes)) {
 		if !c.sometimes[name] {

@@ -210,7 +210,7 @@ func TestCoverageDetails(t *testing.T) {
 	want := `2 trials (1 unknown), 7 operations
 hits: cut 4, kill 3, loss (not counted)
 never hit: kill-at, sever
-left out on this machine: power-off (no FUSE)
+left out of some or all trials: power-off (no FUSE)
 Sometimes assertions: 2 of 3 held
   never held: c
 first unknown verdict: out of time`

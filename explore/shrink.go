@@ -216,8 +216,11 @@ func (k *shrinker) deleteSteps(ctx context.Context, until, latest time.Time) {
 func keepSteps(steps []faultplan.Step, keep func(i int) bool) (kept []faultplan.Step) {
 	var before faultplan.Step
 	for i, step := range steps {
-		if step.Then && i > 0 && !keep(i-1) {
-			step.At, step.Then, step.Healed = max(step.At, before.At), before.Then, step.Healed || before.Healed
+		if (step.Then || step.With) && i > 0 && !keep(i-1) {
+			if step.On == (faultplan.Event{}) {
+				step.On, step.After = before.On, before.After+step.After
+			}
+			step.At, step.With, step.Then, step.Healed = max(step.At, before.At), before.With, before.Then, step.Healed || before.Healed
 		}
 		if before = step; keep(i) {
 			kept = append(kept, step)

@@ -202,6 +202,10 @@ func TestKeepStepsUnchains(t *testing.T) {
 	if kept := keepSteps(steps, func(i int) bool { return i != 1 }); len(kept) != 3 || kept[1].Then || !kept[1].Healed || !kept[2].Then || !steps[2].Then {
 		t.Errorf("kept %v", kept)
 	}
+	steps[1].On.Answers, steps[2].Then, steps[2].With = 7, false, true
+	if kept := keepSteps(steps, func(i int) bool { return i != 1 }); kept[1].With || !kept[1].Healed || kept[1].On.Answers != 7 {
+		t.Errorf("the trigger is lost: %v", kept)
+	}
 }
 
 func TestTriesFor(t *testing.T) {

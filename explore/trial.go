@@ -22,6 +22,8 @@ type spec struct {
 	plan    faultplan.Plan // without replay only the seed is set; Choose and Faults draw the rest
 	replay  bool
 	limit   time.Duration // after which the body counts as hung; 0: defaultLimit
+	keep    bool          // its artifacts, even if it passes
+	files   *fileDraw     // of the search
 	discard bool          // keep no artifacts even if it fails, as for the replays of a shrink
 }
 
@@ -52,6 +54,7 @@ type outcome struct {
 	log       string // all that it logged, indented as package testing does
 	artifacts string // the directory, which is this trial's alone; "" if nothing was kept
 
+	setup      time.Duration    // spent on building, waiting for capacity, starting and stopping the cluster
 	operations int              // of the clients of workloads and histories
 	hits       map[string]int64 // by kind, of all faults that were injected; 0: never hit; negative: cannot be counted
 	leftOut    []string         // faults that this machine cannot inject, each with the reason
@@ -93,8 +96,13 @@ func runTrial(ctx context.Context, parent testing.TB, s spec, body func(*T)) out
 	t.ctx, t.cancel = context.WithCancel(aborted)
 	t.trial = &trial.Trial{Name: parent.Name() + "/" + s.name, Seed: s.plan.Seed, Discard: s.discard, Aborted: aborted, Output: t.output}
 	t.trial.Begin(s.limit)
+	due, _ := t.trial.Deadline()
 
 	t.supervise(body, abort)
+	extended, _ := t.trial.Deadline()
+	t.mu.Lock()
+	t.out.setup = extended.Sub(due)
+	t.mu.Unlock()
 	return t.conclude()
 }
 
@@ -158,7 +166,7 @@ func (t *T) conclude() outcome {
 		o.signature = worst.Signature
 	}
 	o.misfit = o.misfit && o.verdict == unusable
-	keep := o.verdict == failed || o.verdict == unusable && !o.misfit
+	keep := t.spec.keep || o.verdict == failed || o.verdict == unusable && !o.misfit
 	o.artifacts = t.closeArtifacts(keep && !t.spec.discard)
 	return o
 }

@@ -32,6 +32,8 @@ const (
 	// A client rests after an error, twice as long after each in a row.
 	firstRest = time.Millisecond
 	maxRest   = 100 * time.Millisecond
+	// maxReaderRest is shorter, so that a read meets the first round trips of a new leader.
+	maxReaderRest = 40 * time.Millisecond
 	// maxRefusals is the number of errors in a row after which a client dials again even though all
 	// wrap history.ErrNotDone: so do those of a connection that is closed for good.
 	maxRefusals = 5
@@ -66,7 +68,27 @@ func (c *client) resting() bool {
 	}
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
-	return c.w.phase != injecting || time.Since(c.w.began)-c.w.served[c.node.Name()].returned < c.standby
+	s := c.w.served[c.node.Name()]
+	return c.w.phase != injecting || s.idle > 0 || time.Since(c.w.began)-s.returned < c.standby
+}
+
+// pace waits while a trial has no use for the client's operations. A writer that waits is not stuck.
+func (c *client) pace(ctx context.Context) {
+	w := c.w
+	if w.trial == nil {
+		return
+	}
+	if !c.reader && c.standby == 0 {
+		idle := func(change int) {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			s := w.served[c.node.Name()]
+			s.idle, s.returned = s.idle+change, time.Since(w.began)
+		}
+		idle(+1)
+		defer idle(-1)
+	}
+	w.trial.Pace.Wait(ctx, !c.reader)
 }
 
 // run starts the clients in a phase. The end of ctx interrupts their operations. w.stop lets them
@@ -112,6 +134,9 @@ func (c *client) step(ctx, running context.Context) time.Duration {
 	if c.resting() {
 		return min(c.standby/10+firstRest, maxRest)
 	}
+	if c.pace(running); running.Err() != nil {
+		return 0
+	}
 	if err := c.connect(running); err != nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -152,6 +177,9 @@ type misuseError struct{ error }
 
 func (c *client) backOff() time.Duration {
 	c.errors++
+	if c.reader {
+		return min(firstRest<<min(c.errors-1, 10), maxReaderRest)
+	}
 	return min(firstRest<<min(c.errors-1, 10), maxRest)
 }
 
@@ -234,7 +262,10 @@ func (c *client) end(op *oplog.Op, store func(*oplog.Op, *oplog.Symbols), err er
 		c.id = w.nextID
 		w.nextID++
 	}
-	w.trial.Operation(op.Outcome == oplog.OK)
+	wrote := slices.ContainsFunc(op.Steps, writes)
+	if w.trial.Operation(op.Outcome == oplog.OK && wrote); op.Outcome == oplog.OK && w.trial != nil { // a deposed leader may answer reads
+		w.trial.Pace.Answered(wrote)
+	}
 	w.log.Ops = append(w.log.Ops, *op)
 	w.steps += len(op.Steps)
 	w.gen.done(&w.log, &w.log.Ops[len(w.log.Ops)-1])

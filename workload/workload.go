@@ -79,6 +79,7 @@ const (
 type service struct {
 	wrote, read bool
 	stalled     bool          // a dequeue has had no answer, and no operation has had one since
+	idle        int           // writers that a trial holds back
 	failure     string        // the last one
 	returned    time.Duration // the last operation of a writer that is no standby
 }

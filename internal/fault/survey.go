@@ -23,7 +23,7 @@ func Unprepared(err error) error { return marked{err, ErrUnprepared} }
 
 // An Inventory is what a node has that ops can select. It lacks what cannot be found out now.
 type Inventory struct {
-	Files      []string // some of the paths that its disk has or has had, the least deep first
+	Files      map[string]int64 // sizes in bytes, by path; also 0 for some that its disk has had
 	Failpoints []string
 }
 

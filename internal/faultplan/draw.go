@@ -22,12 +22,12 @@ type Space struct {
 	Clients    bool // their answers can be counted
 }
 
-// AnyFile is the Args.Files of a drawn step that is to get one of the [Patterns] of its nodes when it is
+// AnyFile is the Args.Files of a drawn step that is to get the [Pattern] of one of their files when it is
 // triggered. Which files a system has is known only once it has worked for a while.
 const AnyFile = "<any>"
 
 // span is about how long the steps of a trial take.
-const span = 2 * time.Second
+const span = 1500 * time.Millisecond
 
 // Draw returns the steps of a trial. They depend only on the arguments. There is none if no kind of the
 // space makes a step.
@@ -45,13 +45,13 @@ func Draw(seed uint64, space Space) []Step {
 			d.harmless = append(d.harmless, kind)
 		}
 	}
-	if d.harmful != nil && (d.harmless == nil || d.chance(0.25)) && d.damage() {
+	if d.harmful != nil && d.chance(max(0.15, float64(len(d.harmful))/float64(len(d.harmful)+len(d.harmless)))) && d.damage() {
 		return d.steps
 	}
 	for d.harmless != nil && d.took < span {
 		d.episode(d.shape())
 	}
-	if d.chance(0.3) { // any later election or state transfer would repair a catch-up that has gone wrong
+	if len(d.Nodes) > 1 && d.chance(0.35) { // any later election or state transfer would repair a catch-up that has gone wrong
 		d.episode((*drawer).lag)
 	}
 	return d.steps
@@ -65,6 +65,7 @@ type drawer struct {
 	*rand.Rand
 	harmless, harmful []string // the kinds of the space
 
+	deck  []int // the shapes that are yet to be dealt
 	steps []Step
 	took  time.Duration // an estimate
 
@@ -105,9 +106,9 @@ func (d *drawer) episode(shape func(*drawer)) {
 		return
 	}
 	s := &d.steps[d.first]
-	s.Then, s.Healed, s.On, s.After = false, d.first > 0, Event{}, d.ms(0, 100)
+	s.With, s.Then, s.Healed, s.On, s.After = false, false, d.first > 0, Event{}, d.ms(0, 100)
 	if d.Clients && (d.first == 0 || d.chance(0.75)) { // otherwise it meets the recovery from the last
-		s.On, s.After = Event{Answers: 20 + d.IntN(80)}, 0
+		s.On, s.After = Event{Answers: 8 + d.IntN(24)}, 0
 	}
 	var longest time.Duration
 	for _, s := range d.steps[d.first:] {
@@ -129,14 +130,14 @@ func (s Step) estimate() time.Duration {
 	return took
 }
 
-// add completes a step with what its kind needs, and appends it. Unless it waits for a heal, it follows
-// the step before.
+// add completes a step with what its kind needs, and appends it. Unless it waits for a heal or goes with
+// the step before, it follows that.
 func (d *drawer) add(s Step) {
 	if s.Kind == "" {
 		return
 	}
-	s.Then = !s.Healed
-	if d.expendable != nil {
+	s.Then = !s.Healed && !s.With
+	if d.expendable != nil && !slices.Contains(d.expendable, string(s.Nodes[0])) {
 		s.Nodes, s.Peers = []Target{Target(oneOf(d, d.expendable...))}, nil
 	}
 	able := d.Kinds[s.Kind]
@@ -188,27 +189,26 @@ func (d *drawer) handover(answers int) Event {
 func (d *drawer) args(kind string) (a fault.Args) {
 	switch kind {
 	case fault.KillAt, fault.PowerOffAt:
-		// Each file is as likely as any other, however rarely it is written.
 		a.Files, a.At = AnyFile, 1+d.Int64N(4)
-		if d.chance(0.3) {
-			a.Files, a.Syncs, a.At = "", true, 1+d.Int64N(8)
+		if d.chance(0.25) {
+			a.Files, a.At = "", 1+d.Int64N(12)
 		}
 	case fault.Failpoint:
 		a.Name, a.Terms = oneOf(d, d.Failpoints...), "panic"
 	case fault.DiskFail:
-		a.Errno, a.Syncs, a.Files = syscall.EIO, d.chance(0.7), oneOf(d, "", "", AnyFile)
+		a.Errno, a.Syncs, a.Files = syscall.EIO, d.chance(0.75), oneOf(d, "", "", "", AnyFile)
 	case fault.DiskSlow:
 		a.Delay, a.Files = time.Duration(d.ms(5, 100)), oneOf(d, "", AnyFile)
 	case fault.FlipBits:
-		a.Bits = 1
+		a.Bits, a.Files = 1, oneOf(d, "", AnyFile)
 	case fault.Truncate:
 		a.Bytes = 1 << d.IntN(13)
 	case fault.ClockStep:
-		a.Step = oneOf(d, time.Second, 10*time.Second, time.Hour) * oneOf[time.Duration](d, -1, -1, 1)
+		a.Step = oneOf(d, time.Second, 10*time.Second, time.Hour) * oneOf[time.Duration](d, -1, -1, -1, 1)
 	case fault.ClockRate:
 		a.Factor = oneOf(d, 0.5, 0.8, 1.25, 2)
 	case fault.Delay:
-		a.Delay = time.Duration(d.ms(10, 50))
+		a.Delay = time.Duration(d.ms(15, 50))
 		a.Jitter = oneOf(d, 0, a.Delay/2)
 	case fault.Bandwidth:
 		a.Rate = 1 << (13 + d.IntN(5))
@@ -245,17 +245,19 @@ func (d *drawer) anyNode() []Target {
 	return []Target{Target(oneOf(d, d.Nodes...))}
 }
 
-var counter = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9a-fA-F]*[0-9][0-9a-fA-F]*`) })
+var (
+	counter = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9a-fA-F]*[0-9][0-9a-fA-F]*`) })
+	// randomName matches a word with a capital after its beginning, and a small letter.
+	randomName = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`[[:alnum:]]*([a-z][[:alnum:]]*[A-Z]|[[:alnum:]][A-Z][[:alnum:]]*[a-z])[[:alnum:]]*`)
+	})
+)
 
-// Patterns returns the distinct patterns of some paths, in order. Numbers become *, so that all
-// segments of a log are one pattern, which also fits another node and another run.
-func Patterns(paths []string) (patterns []string) {
-	special := strings.NewReplacer("*", "?", "[", "?", `\`, "?")
-	for _, path := range paths {
-		patterns = append(patterns, counter().ReplaceAllString(special.Replace(path), "*"))
-	}
-	slices.Sort(patterns)
-	return slices.Compact(patterns)
+// Pattern returns the pattern of a path. Numbers and random names become *, so that all segments of a
+// log have one pattern, which also fits another node and another run.
+func Pattern(path string) string {
+	path = strings.NewReplacer("*", "?", "[", "?", `\`, "?").Replace(path)
+	return counter().ReplaceAllString(randomName().ReplaceAllString(path, "*"), "*")
 }
 
 // Example returns arguments that a step of a kind could be drawn with, to probe a cluster.

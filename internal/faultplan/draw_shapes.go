@@ -1,6 +1,7 @@
 package faultplan
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/distkit/dist/internal/fault"
@@ -9,121 +10,187 @@ import (
 // shapes are the kinds of episode. Each is a situation that any replicated store has code for. Many bugs
 // need two or three faults in a certain order, which independent draws almost never give.
 var shapes = []struct {
-	weight int
+	weight float64
+	nodes  int // that it takes
 	draw   func(*drawer)
 }{
-	{2, (*drawer).single},
-	{2, (*drawer).lag},
-	{3, (*drawer).failover},
-	{2, (*drawer).election},
-	{2, (*drawer).blackout},
-	{3, (*drawer).crashPoint},
-	{1, (*drawer).flap},
+	{6, 2, (*drawer).failover},
+	{4, 1, (*drawer).blackout},
+	{3, 2, (*drawer).election},
+	{3, 1, (*drawer).crashPoints},
+	{2, 1, (*drawer).crashLoop},
+	{2, 2, (*drawer).flap},
+	{2, 1, (*drawer).mixed},
 }
 
+// shape deals the next shape. None is repeated before all have been dealt, so that the first few trials
+// of a search already cover most.
 func (d *drawer) shape() func(*drawer) {
-	for {
-		const most = 3
-		if s := oneOf(d, shapes...); d.IntN(most) < s.weight {
-			return s.draw
+	if len(d.deck) == 0 {
+		keys := make([]float64, len(shapes))
+		for i, s := range shapes {
+			if len(d.Nodes) >= s.nodes {
+				d.deck, keys[i] = append(d.deck, i), d.ExpFloat64()/s.weight
+			}
 		}
+		slices.SortFunc(d.deck, func(a, b int) int { return cmp.Compare(keys[a], keys[b]) })
 	}
+	next := d.deck[0]
+	d.deck = d.deck[1:]
+	return shapes[next].draw
 }
 
 func (d *drawer) crash() string { return d.kind(fault.Kill, fault.PowerOff, fault.Stop) }
 
+func (d *drawer) armed() string {
+	return d.kind(fault.KillAt, fault.PowerOffAt, fault.PowerOffAt, fault.Failpoint)
+}
+
 // cutOff returns a kind that takes a node away and keeps its memory.
 func (d *drawer) cutOff() string {
-	return d.kind(fault.Sever, fault.Sever, fault.Cut, fault.Pause, fault.Isolate, fault.Partition)
+	return d.kind(fault.Sever, fault.Sever, fault.Sever, fault.Cut, fault.Pause, fault.Isolate, fault.Partition)
 }
 
 func (d *drawer) outage() string {
-	if d.chance(0.6) {
+	if d.chance(0.5) {
 		return d.cutOff()
 	}
 	return d.crash()
 }
 
-// single is any one fault. It is the only shape that has all kinds.
-func (d *drawer) single() {
-	s := Step{Kind: oneOf(d, d.harmless...), Nodes: d.anyNode(), For: d.ms(50, 600)}
-	if OnLinks(s.Kind) {
-		switch d.IntN(4) {
-		case 0: // outbound
-			s.Peers = []Target{All}
-		case 1: // inbound
-			s.Nodes, s.Peers = []Target{All}, s.Nodes
-		case 2: // one link, which leaves a bridge
-			s.Peers, s.Both = []Target{s.Nodes[0] + "+1"}, true
+// slowLinks stretches the round trips of an election, and of a new holder's first moments, until
+// faults and clients can meet them.
+func (d *drawer) slowLinks(more Duration) {
+	d.add(Step{Kind: d.kind(fault.Delay), Nodes: []Target{All}, Until: d.handover(0), For: more + d.ms(100, 200)})
+}
+
+// mixed is one to three overlapping faults of any kind, for what the other shapes have not foreseen.
+func (d *drawer) mixed() {
+	for range 1 + d.IntN(3) {
+		s := Step{Kind: oneOf(d, d.harmless...), Nodes: d.anyNode(), After: d.ms(0, 200), For: oneOf(d, d.ms(10, 60), d.ms(200, 600))}
+		if OnLinks(s.Kind) {
+			switch d.IntN(4) {
+			case 0: // outbound
+				s.Peers = []Target{All}
+			case 1: // inbound
+				s.Nodes, s.Peers = []Target{All}, s.Nodes
+			case 2: // one link, which leaves a bridge
+				s.Peers, s.Both = []Target{s.Nodes[0] + "+1"}, true
+			}
 		}
+		d.add(s)
 	}
-	d.add(s)
 }
 
 // lag has a replica miss a little or a lot, so that it catches up from the log or from a snapshot.
 func (d *drawer) lag() {
-	d.add(Step{Kind: d.outage(), Nodes: d.other(), Until: Event{Answers: 25 << d.IntN(6)}})
+	d.add(Step{Kind: oneOf(d, d.crash(), d.outage()), Nodes: d.other(), Until: Event{Answers: oneOf(d, 25, 50, 150, 200)}})
 }
 
-// failover cuts the holder off until its successor has served, and may crash one of them when it returns.
+// failover cuts the holder off until it has a successor, and perhaps that one in turn as the first
+// returns, so that logs of several terms meet. The nodes may restart afterwards.
 func (d *drawer) failover() {
-	lasts := Step{Nodes: d.holder(), Until: d.handover(4 << d.IntN(5)), For: oneOf(d, 0, d.ms(0, 400))}
-	if d.chance(0.5) { // it may think that its lease has not expired
-		lasts.Kind = d.kind(fault.ClockStep, fault.ClockRate)
-		d.add(lasts)
+	rounds := oneOf(d, 1, 2, 2, 2, 3)
+	if clock := d.kind(fault.ClockStep, fault.ClockStep, fault.ClockRate); clock != "" && d.chance(0.4) {
+		// It may think that its lease has not expired.
+		d.add(Step{Kind: clock, Nodes: d.holder(), Until: d.handover(16), For: d.ms(150, 200)})
+		rounds = 1
 	}
-	lasts.Kind = d.cutOff()
-	d.add(lasts)
-	switch d.IntN(3) {
-	case 0: // it has had to take back what it had not committed
-		d.add(Step{Healed: true, After: d.ms(50, 300), Kind: d.crash(), Nodes: d.former(), For: d.ms(0, 50)})
-	case 1: // it stands for election with what it had not committed
-		d.add(Step{On: d.handover(2 << d.IntN(4)), Kind: d.outage(), Nodes: d.holder(), Until: d.handover(0), For: d.ms(0, 200)})
+	if d.chance(0.35) {
+		d.slowLinks(Duration(rounds-1) * d.ms(300, 500))
+	}
+	var on Event
+	for round := 1; round <= rounds; round++ {
+		s := Step{On: on, After: d.ms(0, 60), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(oneOf(d, 0, 1, 2, 4)), For: d.ms(20, 50)}
+		if round > 1 {
+			s.Kind, s.After = oneOf(d, s.Kind, d.outage()), 0
+		} else if (s.Kind == fault.Sever || s.Kind == fault.Cut) && d.chance(0.3) { // requests still reach it
+			s.Peers = []Target{All}
+		}
+		if round == rounds {
+			s.Until, s.For = d.handover(2<<d.IntN(4)), d.ms(20, 150)
+		}
+		on = s.Until
+		d.add(s)
+	}
+	if d.chance(0.5) { // they have had to take back what they had not committed
+		d.add(Step{Healed: true, After: d.ms(50, 250), Kind: d.crash(), Nodes: oneOf(d, d.former(), []Target{All}), For: d.ms(0, 50)})
 	}
 }
 
-// election ends the holder. Slow links stretch the election and the successor's first moments, in which
-// the successor may be cut off while its voters restart.
+// election ends the holder while links are slow. Its successor may be cut off at once, while the
+// voters restart.
 func (d *drawer) election() {
-	d.add(Step{Kind: d.kind(fault.Delay), Nodes: []Target{All}, Until: d.handover(0), For: d.ms(100, 300)})
-	d.add(Step{After: d.ms(0, 150), Kind: d.crash(), Nodes: d.holder(), Until: d.handover(0), For: d.ms(10, 50)})
-	if d.chance(0.5) {
-		d.add(Step{On: d.handover(0), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(10), For: d.ms(0, 200)})
-		d.add(Step{Kind: d.crash(), Nodes: d.others(), For: d.ms(0, 50)})
+	d.slowLinks(0)
+	d.add(Step{After: d.ms(60, 150), Kind: d.crash(), Nodes: d.holder(), Until: d.handover(0), For: d.ms(5, 20)})
+	if d.chance(0.85) {
+		d.add(Step{On: d.handover(0), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(4), For: d.ms(0, 100)})
+		d.add(Step{With: true, Kind: d.crash(), Nodes: d.others(), For: d.ms(20, 100)})
 	}
 }
 
-// blackout crashes all nodes, perhaps just after their disks have failed, and varies who is back first.
+// blackout crashes all nodes, perhaps in the middle of a write or just after their disks have failed,
+// and varies who is back last.
 func (d *drawer) blackout() {
-	kind, after := d.kind(fault.PowerOff, fault.PowerOff, fault.PowerOff, fault.Kill), Duration(0)
-	if failure := d.kind(fault.DiskFail, fault.DiskFail, fault.DiskFull); failure != "" && d.chance(0.4) {
-		after = d.ms(20, 100)
+	kind := d.kind(fault.PowerOff, fault.PowerOff, fault.PowerOff, fault.PowerOff, fault.PowerOff, fault.Kill)
+	var after Duration
+	switch failure := d.kind(fault.DiskFail, fault.DiskFail, fault.DiskFull); {
+	case failure != "" && d.chance(0.35):
+		after = d.ms(30, 100)
 		d.add(Step{Kind: failure, Nodes: []Target{All}, For: after + d.ms(30, 60)})
+	case d.chance(0.3):
+		d.add(Step{Kind: d.kind(fault.PowerOffAt), Nodes: oneOf(d, d.holder(), d.others()), Args: fault.Args{Syncs: true, At: 1 + d.Int64N(3)}, For: d.ms(50, 100)})
+	case len(d.Nodes) > 1 && d.chance(0.4):
+		d.slowLinks(0)
 	}
-	if d.chance(0.5) {
-		d.add(Step{After: after, Kind: kind, Nodes: []Target{All}, For: d.ms(0, 100)})
+	if len(d.Nodes) == 1 || d.chance(0.25) {
+		d.add(Step{After: after, Kind: kind, Nodes: []Target{All}, For: d.ms(0, 50)})
 		return
 	}
-	d.add(Step{After: after, Kind: kind, Nodes: d.holder(), Until: d.handover(0), For: d.ms(0, 100)})
-	d.add(Step{Kind: kind, Nodes: d.others(), For: d.ms(0, 100)})
+	last := oneOf(d, d.holder(), d.holder(), d.holder(), d.other())
+	d.add(Step{After: after, Kind: kind, Nodes: last, Until: d.handover(0), For: d.ms(20, 100)})
+	d.add(Step{With: true, Kind: kind, Nodes: []Target{"not " + last[0]}, For: d.ms(0, 50)})
 }
 
-// crashPoint crashes nodes at a file operation or a failpoint. After an outage, that may be one of an
-// election, a recovery or a state transfer.
-func (d *drawer) crashPoint() {
-	kind := d.kind(fault.KillAt, fault.PowerOffAt, fault.PowerOffAt, fault.Failpoint)
-	if kind == "" {
+// crashPoints crashes nodes, each at another file operation or failpoint: of their ordinary work, or
+// of an election, a recovery or a state transfer.
+func (d *drawer) crashPoints() {
+	if d.armed() == "" {
 		return
 	}
-	if d.chance(0.4) {
-		d.add(Step{Kind: d.outage(), Nodes: d.anyNode(), For: d.ms(50, 400)})
+	nodes, on := []Target{d.center, d.center + "+1", d.center + "+2"}[:min(len(d.Nodes), 3)], Event{}
+	switch d.IntN(5) {
+	case 0:
+		if len(nodes) > 1 {
+			d.add(Step{Kind: d.outage(), Nodes: d.holder(), Until: d.handover(0)})
+			nodes = nodes[1:]
+		}
+	case 1:
+		if len(nodes) > 1 {
+			nodes, on = nodes[1:2], Event{Answers: 15 << d.IntN(3)}
+			d.add(Step{Kind: d.outage(), Nodes: nodes, Until: on, For: d.ms(10, 20)})
+		}
 	}
-	d.add(Step{Kind: kind, Nodes: oneOf(d, d.anyNode(), d.others(), []Target{All}), For: d.ms(0, 100)})
+	for i, node := range nodes {
+		d.add(Step{With: i > 0, On: on, Kind: d.armed(), Nodes: []Target{node}, For: d.ms(0, 50)})
+	}
+}
+
+// crashLoop crashes busy nodes again and again: a recovery may go wrong only once in many times.
+func (d *drawer) crashLoop() {
+	s := Step{Healed: true, Kind: d.crash(), Nodes: oneOf(d, d.others(), []Target{All})}
+	if torn := d.kind(fault.PowerOffAt); torn != "" && d.chance(0.5) { // between a write and its sync
+		s.Kind, s.Nodes, s.Args = torn, d.others(), fault.Args{Syncs: true, At: 1 + d.Int64N(3)}
+	}
+	for range 2 + d.IntN(3) {
+		s.On.Answers = 4 << d.IntN(4)
+		d.add(s)
+	}
 }
 
 // flap breaks the holder's connections while requests are in flight, too briefly for an election.
 func (d *drawer) flap() {
-	d.add(Step{Kind: d.kind(fault.Sever, fault.Reset), Nodes: d.holder(), Peers: []Target{All}, For: d.ms(10, 60)})
+	d.add(Step{Kind: d.kind(fault.Sever, fault.Reset), Nodes: d.holder(), Peers: []Target{All}, For: d.ms(10, 40)})
 }
 
 // damage makes a trial that destroys data of a minority, after at most one other episode there. It
@@ -138,13 +205,26 @@ func (d *drawer) damage() bool {
 	group := slices.DeleteFunc(d.group(node), func(n string) bool { return !slices.Contains(able, n) })
 	d.Shuffle(len(group), func(i, j int) { group[i], group[j] = group[j], group[i] })
 	d.expendable = group[:min(len(group), d.Minority(node))]
-	if d.harmless != nil && d.chance(0.3) {
-		d.episode((*drawer).single)
+	if d.harmless != nil && d.chance(0.2) {
+		d.episode((*drawer).mixed)
 	}
 	// It comes last: a later state transfer would repair the node before anybody has looked.
-	for range 1 + d.IntN(len(d.expendable)) {
-		d.episode(func(d *drawer) { d.add(Step{Kind: kind}) })
-		d.steps[len(d.steps)-1].After += d.ms(0, 500)
+	rounds := len(d.expendable)
+	if kind == fault.FlipBits { // a node notices most flips, and they are then flipped back
+		rounds *= 2 + d.IntN(5)
+	}
+	for round := range rounds {
+		victim := d.expendable[round%len(d.expendable)]
+		d.episode(func(d *drawer) {
+			if stop := d.kind(fault.Stop); stop != "" && d.chance(0.5) { // after which a node trusts its files more
+				d.add(Step{Kind: stop, Nodes: []Target{Target(victim)}, For: d.ms(20, 40)})
+			}
+			d.add(Step{Kind: kind, Nodes: []Target{Target(victim)}})
+		})
+		first := &d.steps[d.first]
+		if first.On, first.After = (Event{}), 0; round == 0 && d.Clients {
+			first.On.Answers = 30 << d.IntN(4)
+		}
 	}
 	return true
 }

@@ -135,9 +135,13 @@ func TestBadSteps(t *testing.T) {
 	}
 }
 
-func TestPatterns(t *testing.T) {
-	got := Patterns([]string{"wal/0000000a-00000001.wal", "wal/0000000b-000000f2.wal", "db", "MANIFEST-000004", "a[x]", "db"})
-	if want := []string{"MANIFEST-*", "a?x]", "db", "wal/*-*.wal"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+func TestPattern(t *testing.T) {
+	for path, want := range map[string]string{
+		"wal/0000000a-00000001.wal": "wal/*-*.wal", "db": "db", "Data": "Data", "MANIFEST-000004": "MANIFEST-*", "a[x]": "a?x]",
+		"S-KfELDcz7/tav.idx": "S-*/tav.idx", "S-bL8hh3kb/tav.idx": "S-*/tav.idx",
+	} {
+		if got := Pattern(path); got != want {
+			t.Errorf("%s has the pattern %s, want %s", path, got, want)
+		}
 	}
 }

@@ -15,8 +15,9 @@ import (
 // A Step is one fault: when it is injected, what it is, and when it is undone. No step refers to
 // another by name or number, so a plan stays valid when any of them is deleted.
 type Step struct {
-	// The trigger is these five, one after the other.
+	// The trigger is these six, one after the other.
 	At     Duration `json:"at,omitempty"`     // since the faults began
+	With   bool     `json:"with,omitempty"`   // the step before this one has been triggered
 	Then   bool     `json:"then,omitempty"`   // the step before this one has taken effect, or was skipped
 	Healed bool     `json:"healed,omitempty"` // all steps before this one have been undone
 	On     Event    `json:"on,omitzero"`
@@ -40,14 +41,15 @@ type Step struct {
 // on without it after [Patience].
 type Event struct {
 	New     string `json:"new,omitempty"`     // this role gets a new holder
-	Answers int    `json:"answers,omitempty"` // clients get this many more answers
+	Answers int    `json:"answers,omitempty"` // clients get this many more answers; of a workload, only writes count
 }
 
 const (
 	// Patience is how long a step waits for each part of an Event. It covers an election of etcd.
 	Patience = 2 * time.Second
-	// ArmedFor is how long a step waits for a file operation or a failpoint.
-	ArmedFor = time.Second
+	// ArmedFor and ArmedAnswers limit how long a step waits for a file operation or a failpoint.
+	ArmedFor     = time.Second
+	ArmedAnswers = 100
 	// MaxTime is the limit of each time in a step.
 	MaxTime = Duration(10 * time.Minute)
 )
@@ -137,13 +139,15 @@ func (s Step) Validate() error {
 // String describes the step in one line: "at 300ms: sever leader ↔ all, for 200ms".
 func (s Step) String() string {
 	var when []string
-	if s.At > 0 || !s.Then && !s.Healed {
+	if s.At > 0 || !s.With && !s.Then && !s.Healed {
 		when = append(when, "at "+s.At.String())
 	}
 	if s.Healed {
 		when = append(when, "once healed")
 	} else if s.Then {
 		when = append(when, "then")
+	} else if s.With {
+		when = append(when, "at the same time")
 	}
 	if s.On != (Event{}) {
 		when = append(when, "on "+s.On.String())

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/summary"
@@ -31,6 +32,9 @@ func (s *Session) adaptToTrial(n *Need) error {
 // countHits tells a trial what its faults have hit.
 func countHits(h *tenant.Tenant) {
 	for _, a := range private.Get(h.Lease).Applied() {
+		if a.Op.Kind == fault.PowerOff { // its own hits are lost bytes, of which a careful store has none
+			a.Hits = 1
+		}
 		if !a.Op.IsRepair() {
 			h.Trial.Hit(a.Op.Kind, a.Hits)
 		}

@@ -23,6 +23,8 @@ type Trial struct {
 
 	Assertions antithesis.Outputs // of its programs
 
+	Pace Pace // of its workloads
+
 	mu        sync.Mutex
 	deadline  time.Time
 	pauses    int

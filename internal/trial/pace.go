@@ -1,0 +1,96 @@
+package trial
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// A Pace holds the clients of a trial back while its faults have no use for their operations. Those
+// take most of a trial's processor time, so a machine then runs more trials, and times their faults better.
+//
+// It is a token bucket in which each answer costs a token. All clients may start while there is one, so
+// their operations still overlap. The zero Pace holds nobody back. It is safe for concurrent use.
+type Pace struct {
+	mu      sync.Mutex
+	limits  int // calls of Limit, Hurry and Halt that have not ended
+	hurries int
+	halts   int
+	empty   time.Time     // when the bucket has or had no token; it fills from then on
+	changed chan struct{} // closed when clients may start sooner; nil if none waits
+}
+
+const (
+	tokenTime = 30 * time.Millisecond // in which the bucket gains one
+	burst     = 10                    // tokens that it holds
+)
+
+// Limit begins to pace the clients, until end is called.
+func (p *Pace) Limit() (end func()) { return p.during(&p.limits) }
+
+// Hurry lets writers run at full speed until end is called. Each write pays for a read.
+func (p *Pace) Hurry() (end func()) { return p.during(&p.hurries) }
+
+// Halt lets no operation start until end is called.
+func (p *Pace) Halt() (end func()) { return p.during(&p.halts) }
+
+func (p *Pace) during(count *int) (end func()) {
+	p.change(func() { *count++ })
+	return func() { p.change(func() { *count-- }) }
+}
+
+// Refill fills the bucket: something has happened that clients should have a look at.
+func (p *Pace) Refill() { p.change(func() { p.empty = time.Time{} }) }
+
+// Answered accounts for an operation that has succeeded.
+func (p *Pace) Answered(wrote bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if full := time.Now().Add(-burst * tokenTime); p.empty.Before(full) || p.limits == 0 {
+		p.empty = full
+	}
+	if wrote && p.hurries > 0 {
+		p.empty = p.empty.Add(-tokenTime)
+		p.wake()
+	} else if p.empty = p.empty.Add(tokenTime); time.Until(p.empty) > burst*tokenTime {
+		p.empty = time.Now().Add(burst * tokenTime) // many clients have started on the last token
+	}
+}
+
+func (p *Pace) change(f func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f()
+	p.wake()
+}
+
+func (p *Pace) wake() {
+	if p.changed != nil {
+		close(p.changed)
+		p.changed = nil
+	}
+}
+
+// Wait returns when a client may start an operation, or when ctx ends.
+func (p *Pace) Wait(ctx context.Context, writer bool) {
+	for ctx.Err() == nil {
+		p.mu.Lock()
+		wait := time.Until(p.empty)
+		if p.halts > 0 {
+			wait = time.Hour
+		} else if wait <= 0 || p.limits == 0 || writer && p.hurries > 0 {
+			p.mu.Unlock()
+			return
+		}
+		if p.changed == nil {
+			p.changed = make(chan struct{})
+		}
+		changed := p.changed
+		p.mu.Unlock()
+		select {
+		case <-time.After(wait):
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
