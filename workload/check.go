@@ -90,7 +90,7 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 	w.t.Helper()
 	long, cancel := eventually.Context(w.t, 24*time.Hour) // the configuration limits a restart
 	defer cancel()
-	if w.faults.Heal(long, w.speedUp...) != nil {
+	if w.faults.Heal(long) != nil {
 		return nil, errors.New("liveness: not checked: the faults could not be healed")
 	}
 	// A node may exit because of a fault just after it was seen running, hence a second round.

@@ -41,8 +41,6 @@ type Workload struct {
 	ctx    context.Context                 // of the clients until Check
 	save   func() (file string, err error) // nil if no artifacts are kept
 
-	speedUp []int // the ops that have given all nodes one clock rate before the clients began
-
 	replicas atomic.Bool // an adapter has had the method State
 
 	// Only the test's goroutine uses these.
@@ -151,7 +149,7 @@ func start[C any](t testing.TB, c *dist.Cluster, name, model string, dial func(*
 	}
 
 	w.nodes, w.faults, w.pending = c.Nodes(), private.Get(c), make(map[*client]*oplog.Op)
-	w.speedUp = w.faults.CommonRate(namesOf(w.nodes))
+	w.faults.KeepSpeedUp(namesOf(w.nodes))
 	standbys := w.clients == 0
 	w.clients = cmp.Or(w.clients, max(3*len(w.nodes), 8))
 	w.gen = gen(&w.options)

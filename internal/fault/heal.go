@@ -9,32 +9,38 @@ import (
 // Test returns the name of the test that has the cluster.
 func (in *Injector) Test() string { return in.cluster.Test }
 
-// CommonRate returns the IDs of the active clock rates of some nodes, if they all have the same one.
-// That makes time pass faster for the whole system, and is no fault of it.
-func (in *Injector) CommonRate(nodes []string) (ids []int) {
+// KeepSpeedUp makes a setting of the clock rate of some nodes, if they all have the same one: time passes
+// faster for the whole system, which is no fault of it. Heal and Spans leave it out from then on.
+func (in *Injector) KeepSpeedUp(nodes []string) {
+	var ids []int
 	rates := make(map[float64]bool)
 	for _, e := range in.active() {
 		if e.Op.Kind == ClockRate && slices.Contains(nodes, e.Op.Nodes[0]) {
 			ids, rates[e.Op.Args.Factor] = append(ids, e.Op.ID), true
 		}
 	}
-	if len(ids) != len(nodes) || len(rates) != 1 {
-		return nil
+	if len(ids) == len(nodes) && len(rates) == 1 {
+		for _, id := range ids {
+			in.settings.Store(id, true)
+		}
 	}
-	return ids
 }
 
-// Heal ends all active faults of the cluster, except for the clock faults with the given IDs. It
-// applies only the repairs that are needed, so it works without links and disks, too. Errors have
-// been logged as those of Apply are.
-func (in *Injector) Heal(ctx context.Context, except ...int) error {
+func (in *Injector) isSetting(op Op) bool {
+	_, ok := in.settings.Load(op.ID)
+	return ok
+}
+
+// Heal ends all active faults of the cluster. It applies only the repairs that are needed, so it
+// works without links and disks, too. Errors have been logged as those of Apply are.
+func (in *Injector) Heal(ctx context.Context) error {
 	in.log.T.Helper()
 	in.insist()
 	var errs []error
 	for _, e := range in.active() {
 		repair := Op{Nodes: e.Op.Nodes}
 		switch {
-		case !in.IsActive(e.Op.ID), slices.Contains(except, e.Op.ID):
+		case !in.IsActive(e.Op.ID), in.isSetting(e.Op):
 			continue
 		case e.Kind.Layer == Network:
 			repair = Op{Kind: Heal}

@@ -20,6 +20,8 @@ type Injector struct {
 
 // state is shared by all Injectors of a cluster.
 type state struct {
+	settings sync.Map // the IDs of ops that are no faults, see KeepSpeedUp
+
 	cluster  Cluster
 	topology func() *topology // most tests never need it
 

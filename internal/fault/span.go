@@ -20,7 +20,7 @@ func (in *Injector) Spans() (spans []Span) {
 	for _, r := range in.order {
 		s := Span{r.Text, r.began, r.done}
 		switch op := r.Op; {
-		case op.IsRepair():
+		case op.IsRepair(), in.isSetting(op):
 			continue
 		case r.fired != "":
 			s, down[op.Nodes[0]] = Span{Text: r.fired, From: r.ended}, append(down[op.Nodes[0]], len(spans))
