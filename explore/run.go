@@ -152,7 +152,7 @@ func (e *exploration) replaySaved(t testing.TB, path string) {
 			discard(*r.first)
 		}
 		t.Errorf("%s", finding{
-			headline: fmt.Sprintf("the saved plan fails, after %d of at most %s", r.trials(), plural.Either(file.Tries, "try", "tries")),
+			headline: fmt.Sprintf("the saved plan fails, after %s", plural.Either(r.trials(), "try", "tries")),
 			failure:  *r.end, plan: file.Plan, repeats: savedRepeats(file), path: path, command: e.command(path),
 		})
 	case r.end == nil && r.trials() < file.Tries:

@@ -60,7 +60,7 @@ func readSettings() (settings, error) {
 // defaultParallel returns how many trials of three nodes the machine takes. They mostly wait, for
 // timeouts and restarts. Those with more nodes queue for the quota.
 func defaultParallel(c *config.Config) int {
-	n := min(3*runtime.GOMAXPROCS(0), 16)
+	n := min(4*runtime.GOMAXPROCS(0), 16)
 	if c != nil {
 		n = min(n, manager.AtOnce(c).Nodes/3)
 	}

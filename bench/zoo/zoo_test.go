@@ -16,9 +16,11 @@ import (
 func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t, dist.Args(
-			explore.Choose(t, "-snapshot-every=20", "-snapshot-every=200", "-snapshot-every=2000"),
+			explore.Choose(t, "-snapshot-every=15", "-snapshot-every=60", "-snapshot-every=2000"),
 			explore.Choose(t, "-lease-reads=false", "-lease-reads=true")))
-		limits := []workload.Option{workload.Timeout(500 * time.Millisecond), workload.Liveness(10 * time.Second)}
+		// Impatient clients go on sooner. Patient ones wait for the server's own timeout.
+		timeout := explore.Choose(t, 300*time.Millisecond, 400*time.Millisecond, 500*time.Millisecond, 3*time.Second)
+		limits := []workload.Option{workload.Timeout(timeout), workload.Liveness(10 * time.Second)}
 		var w *workload.Workload
 		if explore.Choose(t, "register", "append") == "register" {
 			w = workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return dial(n), nil }, limits...)

@@ -196,7 +196,9 @@ func (d *drawer) args(kind string) (a fault.Args) {
 	case fault.Failpoint:
 		a.Name, a.Terms = oneOf(d, d.Failpoints...), "panic"
 	case fault.DiskFail:
-		a.Errno, a.Syncs, a.Files = syscall.EIO, d.chance(0.75), oneOf(d, "", "", "", AnyFile)
+		a.Errno, a.Files = syscall.EIO, oneOf(d, "", AnyFile)
+		a.Syncs = d.chance(0.3)
+		a.Writes = !a.Syncs && d.chance(0.7)
 	case fault.DiskSlow:
 		a.Delay, a.Files = time.Duration(d.ms(5, 100)), oneOf(d, "", AnyFile)
 	case fault.FlipBits:

@@ -3,6 +3,8 @@ package faultplan
 import (
 	"cmp"
 	"slices"
+	"syscall"
+	"time"
 
 	"github.com/distkit/dist/internal/fault"
 )
@@ -20,6 +22,7 @@ var shapes = []struct {
 	{3, 1, (*drawer).crashPoints},
 	{2, 1, (*drawer).crashLoop},
 	{2, 2, (*drawer).flap},
+	{1, 2, (*drawer).crawl},
 	{2, 1, (*drawer).mixed},
 }
 
@@ -64,10 +67,18 @@ func (d *drawer) slowLinks(more Duration) {
 	d.add(Step{Kind: d.kind(fault.Delay), Nodes: []Target{All}, Until: d.handover(0), For: more + d.ms(100, 200)})
 }
 
+// outlast returns a time, or now and then one that is longer than the timeouts within a system.
+func (d *drawer) outlast(usual Duration) Duration {
+	if d.chance(0.08) {
+		return d.ms(2000, 3500)
+	}
+	return usual
+}
+
 // mixed is one to three overlapping faults of any kind, for what the other shapes have not foreseen.
 func (d *drawer) mixed() {
 	for range 1 + d.IntN(3) {
-		s := Step{Kind: oneOf(d, d.harmless...), Nodes: d.anyNode(), After: d.ms(0, 200), For: oneOf(d, d.ms(10, 60), d.ms(200, 600))}
+		s := Step{Kind: oneOf(d, d.harmless...), Nodes: d.anyNode(), After: d.ms(0, 200), For: d.outlast(oneOf(d, d.ms(10, 60), d.ms(200, 600)))}
 		if OnLinks(s.Kind) {
 			switch d.IntN(4) {
 			case 0: // outbound
@@ -82,21 +93,25 @@ func (d *drawer) mixed() {
 	}
 }
 
-// lag has a replica miss a little or a lot, so that it catches up from the log or from a snapshot.
+// lag has a replica miss a little or a lot, so that it catches up from the log or from a snapshot. It
+// may crash while it does.
 func (d *drawer) lag() {
-	d.add(Step{Kind: oneOf(d, d.crash(), d.outage()), Nodes: d.other(), Until: Event{Answers: oneOf(d, 25, 50, 150, 200)}})
+	s := Step{Kind: oneOf(d, d.crash(), d.outage()), Nodes: d.other(), Until: Event{Answers: oneOf(d, 25, 50, 150, 200)}, For: d.ms(10, 20)}
+	if d.add(s); s.Kind != "" && d.chance(0.4) {
+		d.add(Step{On: s.Until, Kind: d.armed(), Nodes: s.Nodes, For: d.ms(0, 50)})
+	}
 }
 
 // failover cuts the holder off until it has a successor, and perhaps that one in turn as the first
 // returns, so that logs of several terms meet. The nodes may restart afterwards.
 func (d *drawer) failover() {
-	rounds := oneOf(d, 1, 2, 2, 2, 3)
+	rounds := oneOf(d, 1, 2, 2, 2, 3, 4)
 	if clock := d.kind(fault.ClockStep, fault.ClockStep, fault.ClockRate); clock != "" && d.chance(0.4) {
 		// It may think that its lease has not expired.
 		d.add(Step{Kind: clock, Nodes: d.holder(), Until: d.handover(16), For: d.ms(150, 200)})
 		rounds = 1
 	}
-	if d.chance(0.35) {
+	if rounds > 2 || d.chance(0.3) {
 		d.slowLinks(Duration(rounds-1) * d.ms(300, 500))
 	}
 	var on Event
@@ -107,8 +122,11 @@ func (d *drawer) failover() {
 		} else if (s.Kind == fault.Sever || s.Kind == fault.Cut) && d.chance(0.3) { // requests still reach it
 			s.Peers = []Target{All}
 		}
+		if rounds > 2 { // figure 8 of the Raft paper: each is gone before it has replicated much
+			s.Until.Answers /= 4
+		}
 		if round == rounds {
-			s.Until, s.For = d.handover(2<<d.IntN(4)), d.ms(20, 150)
+			s.Until, s.For = d.handover(2<<d.IntN(4)), d.outlast(d.ms(20, 150))
 		}
 		on = s.Until
 		d.add(s)
@@ -129,6 +147,16 @@ func (d *drawer) election() {
 	}
 }
 
+// crawl has an election while some links are slower than its timeouts, so that answers come when the
+// question is out of date.
+func (d *drawer) crawl() {
+	slow := Step{Kind: d.kind(fault.Delay), Nodes: oneOf(d, d.other(), d.holder(), []Target{All}), For: d.ms(1000, 1600)}
+	slow.Args.Delay = time.Duration(d.ms(50, 250))
+	slow.Args.Jitter = oneOf(d, 0, slow.Args.Delay)
+	d.add(slow)
+	d.add(Step{After: d.ms(0, 200), Kind: d.outage(), Nodes: d.holder(), For: d.ms(100, 400)})
+}
+
 // blackout crashes all nodes, perhaps in the middle of a write or just after their disks have failed,
 // and varies who is back last.
 func (d *drawer) blackout() {
@@ -137,7 +165,11 @@ func (d *drawer) blackout() {
 	switch failure := d.kind(fault.DiskFail, fault.DiskFail, fault.DiskFull); {
 	case failure != "" && d.chance(0.35):
 		after = d.ms(30, 100)
-		d.add(Step{Kind: failure, Nodes: []Target{All}, For: after + d.ms(30, 60)})
+		s := Step{Kind: failure, Nodes: []Target{All}, For: after + d.ms(30, 60)}
+		if failure == fault.DiskFail { // the errors that are most easily overlooked
+			s.Args = fault.Args{Errno: syscall.EIO, Syncs: true}
+		}
+		d.add(s)
 	case d.chance(0.3):
 		d.add(Step{Kind: d.kind(fault.PowerOffAt), Nodes: oneOf(d, d.holder(), d.others()), Args: fault.Args{Syncs: true, At: 1 + d.Int64N(3)}, For: d.ms(50, 100)})
 	case len(d.Nodes) > 1 && d.chance(0.4):
@@ -152,27 +184,32 @@ func (d *drawer) blackout() {
 	d.add(Step{With: true, Kind: kind, Nodes: []Target{"not " + last[0]}, For: d.ms(0, 50)})
 }
 
-// crashPoints crashes nodes, each at another file operation or failpoint: of their ordinary work, or
-// of an election, a recovery or a state transfer.
+// crashPoints crashes nodes or fails their disks, each at another file operation or failpoint: of their
+// ordinary work, or of an election, a recovery or a state transfer.
 func (d *drawer) crashPoints() {
-	if d.armed() == "" {
+	if d.armed() == "" && d.Kinds[fault.DiskFail] == nil {
 		return
 	}
 	nodes, on := []Target{d.center, d.center + "+1", d.center + "+2"}[:min(len(d.Nodes), 3)], Event{}
-	switch d.IntN(5) {
-	case 0:
+	switch d.IntN(6) {
+	case 0, 1:
 		if len(nodes) > 1 {
 			d.add(Step{Kind: d.outage(), Nodes: d.holder(), Until: d.handover(0)})
 			nodes = nodes[1:]
 		}
-	case 1:
+	case 2:
 		if len(nodes) > 1 {
 			nodes, on = nodes[1:2], Event{Answers: 15 << d.IntN(3)}
 			d.add(Step{Kind: d.outage(), Nodes: nodes, Until: on, For: d.ms(10, 20)})
 		}
 	}
 	for i, node := range nodes {
-		d.add(Step{With: i > 0, On: on, Kind: d.armed(), Nodes: []Target{node}, For: d.ms(0, 50)})
+		s := Step{With: i > 0, On: on, Kind: d.armed(), Nodes: []Target{node}, For: d.ms(0, 50)}
+		if failure := d.kind(fault.DiskFail); failure != "" && d.chance(0.3) {
+			s.Kind, s.Args, s.Until = failure, d.args(failure), Event{Answers: 30}
+			s.Args.Files = AnyFile
+		}
+		d.add(s)
 	}
 }
 
