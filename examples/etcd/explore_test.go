@@ -72,6 +72,9 @@ func TestExplore(t *testing.T) {
 		})))
 		stop()
 		register().Check()
+		for _, n := range c.Nodes() {
+			n.Kill() // a graceful stop waits for pending compactions, and 3.5.2 then panics
+		}
 	})
 }
 

@@ -28,7 +28,7 @@ var trailingLogs = flag.Uint64("trailing-logs", raft.DefaultConfig().TrailingLog
 func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
-		with := settings{Heartbeat: explore.Choose(t, heartbeat, 2*heartbeat), TrailingLogs: *trailingLogs}
+		with := settings{Heartbeat: explore.Choose(t, 2*heartbeat, 4*heartbeat), TrailingLogs: *trailingLogs}
 		if _, err := dist.CallAll(t.Context(), c, startWith, with); err != nil {
 			t.Fatal(err)
 		}
