@@ -65,6 +65,8 @@ type chore struct {
 	every time.Duration
 }
 
+func (c chore) String() string { return fmt.Sprint(c.name, " every ", c.every) }
+
 func (c chore) repeat(ctx context.Context, n *dist.Node) {
 	for {
 		select {
