@@ -58,7 +58,7 @@ func TestExplore(t *testing.T) {
 			return workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) {
 				client, err := revisions.connect(n)
 				return member{client: client}, err
-			}, workload.Timeout(timeout))
+			})
 		})
 		if busy { // a quiet cluster gets these clients only after the faults
 			register()
@@ -84,9 +84,6 @@ func choose(t *explore.T, values ...string) string {
 	t.Helper()
 	return explore.Choose(t, slices.DeleteFunc(values, func(v string) bool { return slices.Contains(strings.Split(*omit, ","), v) })...)
 }
-
-// timeout is that of every request.
-const timeout = 500 * time.Millisecond
 
 // A request uses a part of the API that workload.Register does not, on a few keys of its own.
 // revision is that of the last answer.
@@ -121,7 +118,7 @@ func operate(ctx context.Context, clients []*clientv3.Client, requests []request
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for ctx.Err() == nil {
-			ctx, cancel := context.WithTimeout(ctx, timeout)
+			ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 			c := clients[rand.IntN(len(clients))]
 			if r, err := c.Get(ctx, anyKey()); err == nil {
 				requests[rand.IntN(len(requests))](ctx, c, r.Header.Revision)

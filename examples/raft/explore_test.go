@@ -32,7 +32,7 @@ func TestExplore(t *testing.T) {
 		if _, err := dist.CallAll(t.Context(), c, startWith, with); err != nil {
 			t.Fatal(err)
 		}
-		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return client{n}, nil }, workload.Timeout(500*time.Millisecond))
+		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return client{n}, nil })
 
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
