@@ -39,8 +39,13 @@ func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dis
 
 	s := survey[At, State]{nodes: nodes, look: look, replicas: make([]check.Replica[At, State], len(nodes)), answered: make([]bool, len(nodes)), errs: make([]error, len(nodes))}
 	var suspect []check.Replica[At, State]
+	still := standstill{since: began}
 	for {
+		before := slices.Clone(s.replicas)
 		fresh := s.poll(ctx, began)
+		if still.looks++; ctx.Err() == nil && (!fresh || !slices.Equal(before, s.replicas)) {
+			still = standstill{since: time.Now()}
+		}
 		verdict, reason := check.Converged(s.replicas)
 		if slices.ContainsFunc(s.errs, func(err error) bool { return err != nil }) || !fresh && verdict == check.Valid {
 			verdict, reason = check.Unknown, "nodes could not be compared"
@@ -54,7 +59,11 @@ func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dis
 			failf(t, trial.Finding{Kind: trial.Violation, Signature: "convergence: replicas differ"}, "history: nodes that are equally far differ:%s", &s)
 			return
 		case ctx.Err() != nil:
-			failf(t, trial.Finding{Kind: trial.Timeout, Signature: "convergence: timeout"}, "history: %s within %v:%s", reason, context.Cause(ctx), &s)
+			f := trial.Finding{Kind: trial.Timeout, Signature: "convergence: timeout"}
+			if still.proves(limit, time.Since(still.since)) {
+				f.Kind = trial.Violation
+			}
+			failf(t, f, "history: %s within %v:%s", reason, context.Cause(ctx), &s)
 			return
 		}
 		suspect = nil
@@ -70,6 +79,19 @@ func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dis
 
 // lookPause is between two looks at the nodes.
 const lookPause = 10 * time.Millisecond
+
+// A standstill is a time in which all nodes have answered each look, and none has moved.
+type standstill struct {
+	since time.Time
+	looks int
+}
+
+// proves reports whether it shows that a replica is stuck, and not that the machine is busy: it has lasted
+// for most of a long wait, and the nodes have answered promptly. A search would drop a mere timeout
+// unless its plan repeats it at once, which that of a rare bug does not.
+func (s standstill) proves(limit, lasted time.Duration) bool {
+	return lasted >= max(5*time.Second, limit*2/3) && s.looks >= int(lasted/(100*time.Millisecond))
+}
 
 // A survey is what each node said last.
 type survey[At, State comparable] struct {
