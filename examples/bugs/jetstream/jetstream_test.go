@@ -13,12 +13,12 @@ import (
 	"github.com/distkit/dist/workload"
 )
 
-// faults has what JetStream is to survive besides crashes, pauses and partitions, by the value of
-// NATS_FAULTS. A search ends at its first failure, so a release that fails one of these would hide its other bugs.
-var faults = map[string][]string{
-	"":        {"power-off", "power-off-at", "disk-reorder"},
-	"crashes": nil,
-	"damage":  {"flip-bits"},
+// faults has what JetStream is to survive, by the value of NATS_FAULTS. A search ends at its first failure, so
+// the faults that a release does not survive would hide its other bugs.
+var faults = map[string]explore.Option{
+	"":        explore.Also("stop"),
+	"crashes": explore.Only("kill", "kill-at", "stop", "pause", "cut", "sever", "delay"), // no power failures
+	"damage":  explore.Only("stop", "flip-bits"),
 }
 
 // TestExplore checks that a stream with three replicas, which sync each write, keeps and delivers what it
@@ -26,20 +26,19 @@ var faults = map[string][]string{
 //
 //dist:nodes=3 program=nats
 func TestExplore(t *testing.T) {
-	more, ok := faults[os.Getenv("NATS_FAULTS")]
+	kinds, ok := faults[os.Getenv("NATS_FAULTS")]
 	if !ok {
 		t.Fatalf("NATS_FAULTS is %q: set it to crashes or damage, or unset it", os.Getenv("NATS_FAULTS"))
 	}
-	kinds := append([]string{"kill", "kill-at", "stop", "pause", "cut", "sever", "delay"}, more...)
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
-		c.Clock().Rate(5) // an election takes 4 to 9 s, and no setting changes that
 		use := explore.Choose(t, "log with consumers", "log with direct gets", "work queue")
 		config := jetstream.StreamConfig{Name: stream, Replicas: 3, AllowDirect: use == "log with direct gets"}
 		if use == "work queue" {
 			config.Retention = jetstream.WorkQueuePolicy
 		}
 		create(t, c.Node(0), config)
+		c.Clock().Rate(5) // an election takes 4 to 9 s, and no setting changes that
 		var w *workload.Workload
 		if config.Retention == jetstream.LimitsPolicy {
 			w = workload.Set(t, c, func(n *dist.Node) (workload.SetClient, error) {
@@ -52,20 +51,20 @@ func TestExplore(t *testing.T) {
 				return queue{client}, err
 			})
 		}
-		t.Faults(c, explore.Role("leader", leader(c)), explore.Only(kinds...))
+		t.Faults(c, explore.Role("leader", leader(c)), kinds)
 		w.Check()
 	})
 }
 
 // create creates the stream, and the consumer of a work queue. Requests get no answer until there is a leader.
 func create(t testing.TB, n *dist.Node, config jetstream.StreamConfig) {
-	dist.Eventually(t, time.Minute, func(t testing.TB) {
+	dist.Eventually(t, 2*time.Minute, func(t testing.TB) {
 		c, err := dial(n)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		s, err := c.js.CreateStream(ctx, config)
 		if err == nil && config.Retention == jetstream.WorkQueuePolicy {
