@@ -62,8 +62,7 @@ func (s set) Elements(ctx context.Context) ([]string, error) {
 	if s.direct {
 		return s.getAll(ctx)
 	}
-	elements, _, err := s.read(ctx)
-	return elements, err
+	return s.read(ctx, "")
 }
 
 // getAll asks for all sequence numbers at once, up to the last that this server has. Any replica may answer each.
@@ -103,42 +102,47 @@ func (s set) State(ctx context.Context) (uint64, string, error) {
 		if err != nil {
 			return 0, "", err
 		}
-		if elements, server, err := s.read(ctx); err != nil || server == s.node.Name() {
-			return r.State.LastSeq, fmt.Sprintf("%d messages, %.4x", len(elements), sha256.Sum256(fmt.Append(nil, elements))), err
+		if r.State.Msgs != r.State.LastSeq { // a consumer may wait for ever for those that are gone
+			return r.State.LastSeq, fmt.Sprintf("only %d messages", r.State.Msgs), nil
+		}
+		if messages, err := s.read(ctx, s.node.Name()); !errors.Is(err, errElsewhere) {
+			return r.State.LastSeq, fmt.Sprintf("%d messages, %.4x", len(messages), sha256.Sum256(fmt.Append(nil, messages))), err
 		}
 	}
 }
 
-// read returns all messages of one replica, by a new consumer, and the name of its server.
-func (s set) read(ctx context.Context) (messages []string, server string, err error) {
+var errElsewhere = errors.New("the consumer is on another server")
+
+// read returns all messages of one replica, by a new consumer. That has to be on server, unless that is "".
+func (s set) read(ctx context.Context, server string) (messages []string, err error) {
 	sub, err := s.js.Conn().SubscribeSync(nats.NewInbox())
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	defer sub.Unsubscribe()
 	reader, err := s.js.CreatePushConsumer(ctx, stream, jetstream.ConsumerConfig{DeliverSubject: sub.Subject, AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true})
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	info := reader.CachedInfo()
+	if server != "" && (info.Cluster == nil || info.Cluster.Leader != server) {
+		return nil, errElsewhere
+	}
 	for pending := info.NumPending + info.Delivered.Consumer; pending > 0; {
 		m, err := sub.NextMsgWithContext(ctx)
 		if err != nil {
-			return nil, "", err
+			return nil, err
 		}
 		meta, err := m.Metadata()
 		if err != nil {
-			return nil, "", err
+			return nil, err
 		}
 		if meta.Sequence.Consumer != uint64(len(messages)+1) {
-			return nil, "", errors.New("a delivery was dropped or repeated") // as it may be, without acknowledgements
+			return nil, errors.New("a delivery was dropped or repeated") // as it may be, without acknowledgements
 		}
 		messages, pending = append(messages, string(m.Data)), meta.NumPending
 	}
-	if info.Cluster != nil {
-		server = info.Cluster.Leader
-	}
-	return messages, server, nil
+	return messages, nil
 }
 
 // queue is the adapter of a stream that deletes messages once they are acknowledged.
