@@ -109,7 +109,9 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 		}
 		steps = faultplan.Draw(t.spec.plan.Seed, space)
 	}
-	t.addSteps(x.run(steps)...)
+	before := t.trial.Counts().Operations
+	steps = x.run(steps)
+	t.addSteps(steps, t.trial.Counts().Operations-before)
 	x.conclude()
 }
 

@@ -214,6 +214,8 @@ func (e *exploration) search(t testing.TB) {
 		summary += stepLines(r.earliest.plan.Steps) + reportLine("report", r.earliest.artifacts)
 	} else if r.missedAll() {
 		doubt = "nothing was tested, because no fault has hit anything: run a workload during Faults, or allow other kinds of faults"
+	} else if len(r.planned) > 0 && r.operations > 0 && r.exposed == 0 {
+		doubt = "nothing was tested, because no operation ran during the faults: start the workload before Faults, and call Check after it"
 	}
 	conclude(t, &r, say, summary, doubt)
 }

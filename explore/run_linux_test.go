@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/workload"
 )
 
 // envSubject tells TestSubject how to behave. It runs only as a child of the other tests here.
@@ -39,6 +40,10 @@ func TestSubject(t *testing.T) {
 			if kept, err := dist.Call(t.Context(), c.Node(0), remember, struct{}{}); err != nil || !kept && mode == "forgets" {
 				t.Errorf("the write is lost: %v", err)
 			}
+		case "checks too early":
+			c := dist.Require(t)
+			workload.Register(t, c, explore.MemoryRegister(), workload.Clients(1)).Check()
+			t.Faults(c, explore.Only("kill"), explore.Started(func(context.Context, *dist.Node) error { return nil }))
 		case "large fails":
 			if size == "large" {
 				t.Error("too large")
@@ -133,6 +138,10 @@ func TestRunShowsItsOneTrial(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(m[1], "events.jsonl")); err != nil {
 		t.Errorf("no artifacts: %v", err)
 	}
+}
+
+func TestRunRefusesFaultsWithoutClients(t *testing.T) {
+	newSubject(t).run("checks too early", `no operation ran during the faults.*\nFAIL\n`, "DIST_EXPLORE=1ms", "DIST_EXPLORE_PARALLEL=1")
 }
 
 func TestRunRefusesPlanThatHitsNothing(t *testing.T) {

@@ -14,6 +14,7 @@ type coverage struct {
 	earliest   outcome // that has ended
 	verdicts   [canceled]int
 	operations int
+	exposed    int              // operations during Faults
 	hits       map[string]int64 // by kind, of those that were planned or injected
 	uncounted  map[string]bool  // kinds that were injected where hits cannot be counted
 	planned    map[string]bool  // kinds of steps
@@ -32,7 +33,7 @@ func (c *coverage) add(o outcome) {
 		c.earliest = o
 	}
 	c.verdicts[o.verdict]++
-	c.operations += o.operations
+	c.operations, c.exposed = c.operations+o.operations, c.exposed+o.exposed
 	for _, step := range o.plan.Steps {
 		c.hits[step.Kind] += 0 // also if its trigger never fired
 		c.planned[step.Kind] = true

@@ -56,6 +56,7 @@ type outcome struct {
 
 	setup      time.Duration    // spent on building, waiting for capacity, starting and stopping the cluster
 	operations int              // of the clients of workloads and histories
+	exposed    int              // those of them that ran during Faults
 	hits       map[string]int64 // by kind, of all faults that were injected; 0: never hit; negative: cannot be counted
 	leftOut    []string         // faults that this machine cannot inject, each with the reason
 	sometimes  map[string]bool  // whether each Sometimes or Reachable of the programs has held
@@ -171,11 +172,12 @@ func (t *T) conclude() outcome {
 	return o
 }
 
-// addSteps records steps that Faults has drawn. A replay has its steps in t.spec.plan.
-func (t *T) addSteps(steps ...faultplan.Step) {
+// addSteps records the steps that Faults has run, and how many operations ended meanwhile. A replay has
+// its steps in t.spec.plan.
+func (t *T) addSteps(steps []faultplan.Step, operations int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.spec.replay {
+	if t.out.exposed = operations; !t.spec.replay {
 		t.out.plan.Steps = append(slices.Clip(t.out.plan.Steps), steps...)
 	}
 }

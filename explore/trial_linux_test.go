@@ -199,6 +199,11 @@ type memoryRegister struct {
 	fails   func() // if not nil, is called by each operation, which then fails
 }
 
+// MemoryRegister returns the dial function of a new one, for the tests outside the package.
+func MemoryRegister() func(*dist.Node) (workload.RegisterClient, error) {
+	return new(memoryRegister).dial
+}
+
 func (r *memoryRegister) dial(*dist.Node) (workload.RegisterClient, error) { return r, nil }
 
 func (r *memoryRegister) Get(_ context.Context, key string) (string, error) {
