@@ -16,6 +16,7 @@ func init() {
 		Config:  "../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestFaultsOverlap", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
+			{Name: "TestFaultsRestartWhatHasCrashed", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsFollowRoles", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsAreDrawnAndReplayed", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsVerdicts", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},

@@ -123,6 +123,23 @@ func TestFaultsOverlap(t *testing.T) {
 }
 
 //dist:nodes=3 ports=peer
+func TestFaultsRestartWhatHasCrashed(t *testing.T) {
+	t.Parallel()
+	const step = `{"healed":true,"kind":"power-off-at","nodes":["all"],"args":{"at":2}}`
+	wantVerdict(t, replaySteps(t, strings.Repeat(step+",", 7)+step, func(t *T) {
+		c := dist.Require(t)
+		t.Faults(c, journals(t, c))
+		crashed := make(map[string]bool)
+		for _, f := range c.Faults() {
+			if crashed[f.Nodes[0]] && f.Kind != fault.Restart {
+				t.Errorf("%s is still down at the next step", f.Nodes[0])
+			}
+			crashed[f.Nodes[0]] = f.Kind == fault.PowerOffAt && f.Hits > 0
+		}
+	}), passed, "")
+}
+
+//dist:nodes=3 ports=peer
 func TestFaultsFollowRoles(t *testing.T) {
 	t.Parallel()
 	o := replaySteps(t, `

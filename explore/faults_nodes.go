@@ -16,6 +16,8 @@ import (
 const (
 	// turnTimeout is how long a step waits for a node that is restarting, before it spares that node.
 	turnTimeout = 500 * time.Millisecond
+	// exitTimeout is how long a step waits to see the exit of a node that a trigger has crashed.
+	exitTimeout = 10 * time.Second
 	// startedTimeout limits a call of the function of Started.
 	startedTimeout = 30 * time.Second
 	// damagedTimeout limits the start of a node with damaged files, which may never become ready.
@@ -107,10 +109,12 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 			return !x.in.IsActive(op.ID)
 		})
 		x.undo(op)
-		hit := x.hasHit(op)
+		_, hit := x.in.Progress(op.ID) // which waits if another step has noticed the crash, and is recording it
 		if x.t.spec.files.learn(op.Args.Files, hit); !hit {
 			return nothing, false
 		}
+		// The disk knows of the crash before the node's owner does, and a node that seems to run is not restarted.
+		x.poll(exitTimeout, time.Millisecond, func() bool { return !m.Running() })
 		m.lock()
 		defer m.unlock()
 		m.holds++
