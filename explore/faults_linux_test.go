@@ -203,6 +203,24 @@ func TestFaultsAreDrawnAndReplayed(t *testing.T) {
 }
 
 //dist:nodes=1
+func TestFaultsNoteEmptyDisks(t *testing.T) {
+	t.Parallel()
+	for _, writes := range []bool{true, false} {
+		o := replaySteps(t, `{"kind":"power-off","nodes":["all"]}`, func(t *T) {
+			t.Faults(dist.Require(t), Started(func(ctx context.Context, n *dist.Node) error {
+				if writes {
+					return startJournal(ctx, n)
+				}
+				return nil
+			}))
+		})
+		if wantVerdict(t, o, passed, ""); (o.leftOut == nil) != writes {
+			t.Errorf("the node writes: %v; left out: %q", writes, o.leftOut)
+		}
+	}
+}
+
+//dist:nodes=1
 func TestFaultsVerdicts(t *testing.T) {
 	t.Parallel()
 	const kill = `{"kind":"kill","nodes":["node-1"]}`

@@ -255,6 +255,9 @@ func (x *executor) guard(what string) {
 // conclude ends a trial in which nothing more is worth checking.
 func (x *executor) conclude() {
 	x.t.Helper()
+	if (x.able[fault.PowerOff] != nil || x.able[fault.PowerOffAt] != nil) && x.ctx.Err() == nil && len(x.inventory(x.cluster.Nodes).Files) == 0 {
+		x.t.leaveOut("the loss of unsynced data: no node has had a file in its own directory")
+	}
 	for _, r := range x.roles {
 		if h := r.seen; h.last == "" && h.vacancy != nil && !x.t.Failed() {
 			// Its steps were skipped. If that is the rule, the search fails for its unknown verdicts.

@@ -283,6 +283,8 @@ func (e *exploration) pursue(ctx context.Context, t testing.TB, r *tally, elapse
 	if failures, runs := c.repeats(); runs > 0 {
 		file.Repeats, file.Tries = fmt.Sprintf("%d of %d", failures, runs), triesFor(failures, runs)
 		f.repeats = fmt.Sprintf("repeats %s times; a replay tries up to %s", file.Repeats, plural.Of(file.Tries, "time"))
+	} else {
+		f.repeats = "shrinking ended before it had replayed this plan: see " + envShrink
 	}
 	save(file)
 	return f
