@@ -57,10 +57,10 @@ func readSettings() (settings, error) {
 	return s, errors.Join(errs[:]...)
 }
 
-// defaultParallel returns how many trials of three nodes the machine takes. They mostly wait, for
-// timeouts and restarts. Those with more nodes queue for the quota.
+// defaultParallel returns how many trials of three nodes the machine takes. More than keep the processors
+// busy finish no sooner, and their faults come late. Those with more nodes queue for the quota.
 func defaultParallel(c *config.Config) int {
-	n := min(4*runtime.GOMAXPROCS(0), 16)
+	n := min(2*runtime.GOMAXPROCS(0), 16)
 	if c != nil {
 		n = min(n, manager.AtOnce(c).Nodes/3)
 	}
