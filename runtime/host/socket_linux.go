@@ -92,9 +92,6 @@ func parseAddr(text string) (netip.AddrPort, bool) {
 // OpenSockets returns the inodes of the sockets that a process has open. It is made for
 // looking at every process of the machine.
 func OpenSockets(pid int) (inodes []uint64, err error) {
-	if pid == os.Getpid() {
-		return ownSockets()
-	}
 	d, err := os.Open(procfs.Dir(pid) + "/fd")
 	if err != nil {
 		return nil, err
@@ -111,26 +108,6 @@ func OpenSockets(pid int) (inodes []uint64, err error) {
 			if inode, err := strconv.ParseUint(string(bytes.TrimSuffix(number, []byte("]"))), 10, 64); err == nil {
 				inodes = append(inodes, inode)
 			}
-		}
-	}
-	return inodes, err
-}
-
-// ownSockets asks the descriptors themselves, which is many times quicker than reading their links.
-// A test binary with many clusters has hundreds, and looks at them for each new connection.
-func ownSockets() (inodes []uint64, err error) {
-	status, err := os.ReadFile("/proc/self/status")
-	if err != nil {
-		return nil, err
-	}
-	_, status, _ = bytes.Cut(status, []byte("\nFDSize:"))
-	status, _, _ = bytes.Cut(status, []byte("\n"))
-	size, err := strconv.Atoi(string(bytes.TrimSpace(status)))
-	for fd := range size {
-		// Of other files, fstat may have to ask a file system that hangs.
-		var st unix.Stat_t
-		if _, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TYPE); err == nil && unix.Fstat(fd, &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFSOCK {
-			inodes = append(inodes, st.Ino)
 		}
 	}
 	return inodes, err

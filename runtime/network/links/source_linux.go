@@ -118,7 +118,11 @@ func (l *look) at(pids []int) {
 			l.sockets(pid, func(inode uint32) { l.nodes[inode] = i })
 		}
 	}
-	l.sockets(os.Getpid(), func(inode uint32) { l.own[inode] = true })
+	own, err := sockets.Own()
+	l.blind = l.blind || outOfFiles(err)
+	for _, inode := range own {
+		l.own[uint32(inode)] = true
+	}
 }
 
 // lookBelow looks at the descendants of the nodes' first processes.
