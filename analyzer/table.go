@@ -250,7 +250,7 @@ var Findings = []Finding{
 		Text: "A node is a process of its own, with package variables of its own. What a test sets before the call a node does not see, and what a function sets on a node the test does not. Values cross as arguments and results. " +
 			"Reported are variables that only tests set and test files' functions read on nodes, and such that are set on nodes only and read by the test itself.",
 		Bad:   "var peers []string\n\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)\n\tpeers = c.Addrs(\"raft\")\n\tdist.CallAll(t.Context(), c, start, struct{}{})",
-		Good:  "func TestLeader(t *testing.T) {\n\tc := dist.Require(t)\n\tdist.CallAll(t.Context(), c, start, c.Addrs(\"raft\"))",
+		Good:  "func start(ctx context.Context, peers []string) (struct{}, error) { … }\n\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)\n\tdist.CallAll(t.Context(), c, start, c.Addrs(\"raft\"))",
 		Guess: true,
 	},
 	{

@@ -21,7 +21,7 @@ const usage = "| | |\n|---|---|\n" +
 	"A function value, a variable or an interface in between is where distvet stops following.\n\n" +
 	"`//dist:ignore CODE reason` silences one finding. It stands behind the code on the same line, or on a line above: then it holds for the comment that it is in, and for the first line below. " +
 	"CODE is the name in brackets at the end of the message:\n\n" +
-	"```go\ndist.Call(ctx, n, start, dir) //dist:ignore unregistered the plugin registers it\n```\n\n" +
+	"```go\ndist.Call(ctx, n, setDir, dir) //dist:ignore unregistered the plugin registers it\n```\n\n" +
 	"Each finding has a flag of its name, with the analyzer's before it, to switch it off for a run. The flag also asks for those that may be wrong about code that is right, which are off otherwise:\n\n" +
 	"    go vet -vettool=\"$PWD/distvet\" -dist.unused=false -dist.otherprocess ./...\n\n" +
 	"`-dist.bootstrap=false` switches off both findings about generated files. `distgen` knows no such flags: what leaves in doubt what a test needs stops it in any case.\n\n" +
