@@ -120,7 +120,9 @@ func (r *runsProgram) health(ctx context.Context, p engine.Node) error {
 func (r *runsProgram) stop(ctx context.Context, p engine.Node) error {
 	n, spec := r.n, r.spec()
 	mark := engine.LogSize(p.LogFile())
-	ended := errors.Is(n.resumeLocked(), os.ErrProcessDone) || isExiting(p) // just now
+	// In this order: a process that is reaped between the two looks would escape both.
+	exiting := isExiting(p)
+	ended := errors.Is(n.resumeLocked(), os.ErrProcessDone) || exiting
 	killed, err := program.Stop(ctx, spec, p)
 	if err != nil {
 		return err
