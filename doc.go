@@ -61,12 +61,4 @@
 // The same holds for [Node.PowerOff] and [Node.Disk]: distgen finds the tests that use them, only
 // their nodes have a disk that can fail, and only their test binary has package
 // [github.com/distkit/dist/disk].
-//
-// # What dist cannot do
-//
-// dist cannot change the wall clock of a process. Time namespaces of Linux move
-// only the monotonic clock and the boot-time clock. A preloaded library does
-// not reach programs that ask the kernel directly, as programs written in Go
-// do. Give the code under test a clock of its own, and set that clock by a
-// call.
 package dist

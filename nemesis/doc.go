@@ -23,16 +23,17 @@
 //
 // # The seed
 //
-// A seed alone decides which fault comes in which round, and which nodes the
-// fault strikes. What happened before, and how long it took, does not matter.
+// A seed determines which fault is injected in each round, and the random choice
+// of its targets. Targets can still differ between runs if they depend on the
+// state of the cluster, as with [Who] or after damage has taken a node down.
 // Each run of a test has a new seed. A test that fails logs the seed and what
 // was done:
 //
 //	nemesis: the seed was 7: repeat the schedule with DIST_SEED=7
 //	    round 1: kill node-1
 //
-// The same faults then come again in the same rounds. The processes still run
-// as the machine lets them, so the interleaving differs.
+// That seed gives the same faults in the same rounds. It does not make the run
+// deterministic: nodes are real processes, so timing and interleaving differ.
 //
 // The name is that of Jepsen's nemesis, and so is the idea: faults are chosen,
 // made and undone while clients work.

@@ -13,6 +13,7 @@
 //	min=N         likewise, and not above nodes
 //	program=NAME  letters, digits, '-' and '_', beginning with a letter or a digit, at most 64
 //	ports=A,B     names as above, beginning with a letter, each once
+//	late          only in the directive of a group, and not of all groups
 //	group=NAME    a name as those of ports
 //	reuse
 //	shared
@@ -30,8 +31,8 @@
 //	//dist:nodes=4 group=worker timeout=30s
 //
 // Each has the name of its group, or a program, whose name it is by default. nodes, min,
-// program and ports are said by group, and nodes has to be there. The other words are about
-// the test, and stand in one of its directives. See [Together].
+// program, ports and late apply per group, and nodes is required. The other words apply to
+// the whole test, and go in one of its directives. See [Together].
 //
 // # Where it stands
 //
