@@ -58,6 +58,6 @@
 //   - others: package and dir of what was kept of the same dist test or go test.
 //
 // In a test, failures is a list of [Failure]: t, node, kind, summary, code, text (the
-// diagnosis), first, consequence, and led, a list of t, node, kind and summary. story has said (at, text)
-// and steps (t, nodes, kind, text, bad, source).
+// diagnosis), first, consequence, and led, a list of t, node, kind and summary. story has said (at, text),
+// steps (t, nodes, kind, text, bad, source) and, if the test's log could not be captured, missing.
 package report

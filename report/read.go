@@ -42,7 +42,8 @@ type Run struct {
 // be none that is known.
 type Event = events.Event
 
-// Unrecorded is the outcome of a call whose end may be among the events that were dropped.
+// Unrecorded is the outcome of a call whose end may be among the events that were dropped, and of
+// the "said" event that stands in for a log that could not be captured.
 const Unrecorded = "unrecorded"
 
 const (

@@ -20,6 +20,9 @@ type Story struct {
 	More  int      `json:"more,omitempty"` // others that the test said
 	Steps []Step   `json:"steps,omitempty"`
 
+	// Missing says why the test's own messages could not be captured, if so.
+	Missing string `json:"missing,omitempty"`
+
 	telling map[string]bool // words that steps and the failure have in common
 }
 
@@ -86,6 +89,8 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 				continue
 			}
 			s.Said = append(s.Said, Saying{i, e.File, e.Text})
+		} else if e.Kind == events.Said && e.Outcome == Unrecorded {
+			s.Missing = e.Text
 		}
 	}
 	// A workload's witness explains its verdict. The verdict's words, such as how many anomalies
@@ -158,7 +163,7 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 				continue
 			}
 		case events.Said:
-			if e.Outcome == events.Failed {
+			if e.Outcome == events.Failed || e.Outcome == Unrecorded {
 				continue
 			}
 		default:

@@ -15,29 +15,45 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// Output returns what a test has said in its log so far, as package testing is going to print it.
-// Package testing does not tell; its field is only read, and where it is not there in a later Go
-// nobody knows. With -v the field is empty, and the listener has what was said.
-func Output(t testing.TB) []byte {
+// Output returns a test's log so far, as package testing prints it without -v. The error says why
+// the log cannot be captured under this release of Go, and what to do about it.
+func Output(t testing.TB) ([]byte, error) {
 	if tr := testinfo.TrialOf(t); tr != nil {
-		return tr.Output()
+		return tr.Output(), nil
 	}
 	tt, ok := t.(*testing.T)
 	if !ok {
-		return nil
-	}
-	if testing.Verbose() {
-		return heard(tt.Name())
+		return nil, nil
 	}
 	v := reflect.ValueOf(tt).Elem()
-	mu, ok := place[sync.RWMutex](v, "mu")
-	output, ok2 := place[[]byte](v, "output")
+	if !testing.Verbose() {
+		return buffered(v)
+	}
+	l, err := listen(v)
+	if err != nil {
+		return nil, err
+	}
+	return l.heard(tt.Name()), nil
+}
+
+// buffered returns the log that a testing.T keeps without -v. It only reads, so it is tried in any release.
+func buffered(t reflect.Value) ([]byte, error) {
+	mu, ok := place[sync.RWMutex](t, "mu")
+	output, ok2 := place[[]byte](t, "output")
 	if !ok || !ok2 {
-		return nil
+		return nil, errLayout()
 	}
 	mu.RLock()
 	defer mu.RUnlock()
-	return bytes.Clone(*output)
+	return bytes.Clone(*output), nil
+}
+
+// Missing returns the event that stands in for the log of a test, given the error of [Output].
+func Missing(test string, err error) events.Event {
+	return events.Event{
+		Kind: events.Said, Test: test, File: "dist", Outcome: "unrecorded",
+		Text: "the test's own failure and log messages are only in the output of go test: " + err.Error(),
+	}
 }
 
 // Parse takes a test's log apart, as package testing prints it: each call of Log or Error begins

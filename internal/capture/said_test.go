@@ -11,16 +11,19 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// TestSaid reads what this test has said. With -v the release of Go has to be one that dist listens to:
-// where it is not, see whether listener still works, and raise listensTo.
+// TestSaid reads what this test has said. With -v the release of Go has to be in releases.
 func TestSaid(t *testing.T) {
 	Start(t)
 	t.Run("sub", func(t *testing.T) {
 		_, _, line, _ := goruntime.Caller(0)
 		t.Log("two\nlines")
-		got := Parse(t.Name(), Output(t), ".")
+		log, err := Output(t)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := Parse(t.Name(), log, ".")
 		if len(got) != 1 || got[0].Text != "two\nlines" || got[0].Outcome != "" || got[0].File != fmt.Sprintf("said_test.go:%d", line+1) {
-			t.Errorf("package testing keeps what a test says in another way than this Go's: %+v of %q", got, Output(t))
+			t.Errorf("package testing keeps what a test says in another way than this Go's: %+v of %q", got, log)
 		}
 	})
 }

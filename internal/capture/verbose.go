@@ -2,9 +2,9 @@ package capture
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"maps"
-	"os"
 	"reflect"
 	goruntime "runtime"
 	"slices"
@@ -13,80 +13,106 @@ import (
 	"testing"
 )
 
-// With -v package testing prints at once what tests say, and keeps nothing. So dist listens: it puts
-// a writer of its own in the place of os.Stdout in package testing, which hands everything on and
-// keeps the last of it. That place has no API. It is only taken in the release of Go that this was
-// tested with, and if it is what it was then. Elsewhere the words of tests stay on the terminal.
-const listensTo = "go1.26"
+// With -v or -json, package testing prints a test's log at once and keeps nothing. So dist replaces
+// the writer that package testing prints to with one that also keeps a copy. That takes writing to
+// private fields, which is only done in these releases of Go. Before adding one, read what has
+// changed in src/testing/testing.go, and run this package's tests with it.
+var releases = map[string]struct{ marksErrors bool }{
+	"go1.26": {},
+	"go1.27": {marksErrors: true},
+}
+
+// goVersion is a variable for tests.
+var goVersion = goruntime.Version()
+
+// releaseOf returns "go1.27" for "go1.27.3", "go1.27rc1" and the like.
+func releaseOf(version string) string {
+	rest, ok := strings.CutPrefix(version, "go1.")
+	if !ok {
+		return version
+	}
+	return strings.TrimSuffix(version, strings.TrimLeft(rest, "0123456789"))
+}
+
+// Control characters in the output of package testing; see "go doc cmd/test2json".
+const (
+	markFraming    = 0x16 // ^V, with -json: begins a line such as "=== RUN"
+	markErrorBegin = 0x0f // ^O, with -json, since Go 1.27
+	markErrorEnd   = 0x0e // ^N, likewise
+	markEscape     = 0x1b // ^[, since Go 1.27: precedes any of these four in a test's own text
+)
 
 // mostHeard is how much of a test's output is kept, in bytes: the last.
 const mostHeard = 256 << 10
 
 // A listener hands on the output of tests that run with -v, and keeps it by test.
 type listener struct {
-	to io.Writer
+	to          io.Writer
+	marksErrors bool
 
 	mu   sync.Mutex
 	test string // whose output it is
 	said map[string][]byte
 }
 
-// theListener is nil if nobody listens.
-var theListener struct {
-	once sync.Once
-	*listener
-}
-
-// Start begins to listen, the first time, if t runs with -v.
+// Start begins to capture the log of t, and of all tests after it, if they run with -v.
+// If it cannot, [Output] says why.
 func Start(t testing.TB) {
-	tt, ok := t.(*testing.T)
-	if !ok || !testing.Verbose() || !strings.HasPrefix(goruntime.Version(), listensTo) {
-		return
+	if tt, ok := t.(*testing.T); ok && testing.Verbose() {
+		listen(reflect.ValueOf(tt).Elem())
 	}
-	theListener.once.Do(func() {
-		l := &listener{to: os.Stdout, test: tt.Name(), said: make(map[string][]byte)}
-		if l.take(tt) {
-			theListener.listener = l
-		}
-	})
 }
 
-// take puts l where package testing writes to: in the printer that all tests share, and in the
-// parent of all tests, which are compared.
-func (l *listener) take(t *testing.T) bool {
-	root := reflect.ValueOf(t).Elem().FieldByName("common")
-	for root.IsValid() {
+// listen returns the listener of a testing.T, and installs one if there is none. Each round of
+// -count and -cpu has a printer of its own, and so needs its own listener.
+func listen(t reflect.Value) (*listener, error) {
+	release, ok := releases[releaseOf(goVersion)]
+	if !ok {
+		return nil, fmt.Errorf("with -v or -json, this version of dist captures them under %s only, not under %s; upgrade dist, or run plain go test",
+			strings.Join(slices.Sorted(maps.Keys(releases)), " and "), goVersion)
+	}
+	root := t.FieldByName("common")
+	for root.Kind() == reflect.Struct {
 		parent := root.FieldByName("parent")
-		if !parent.IsValid() || parent.Kind() != reflect.Pointer || parent.IsNil() {
+		if parent.Kind() != reflect.Pointer || parent.IsNil() {
 			break
 		}
 		root = parent.Elem()
 	}
-	if !root.IsValid() {
-		return false
+	if root.Kind() != reflect.Struct {
+		return nil, errLayout()
 	}
-	printer := root.FieldByName("chatty")
-	if !printer.IsValid() || printer.Kind() != reflect.Pointer || printer.IsNil() {
-		return false
+	printer := reflect.Indirect(root.FieldByName("chatty"))
+	if printer.Kind() != reflect.Struct {
+		return nil, errLayout()
 	}
-	printer = printer.Elem()
+	// Package testing compares the writer of the root with that of the printer, so both are replaced.
 	mu, ok := place[sync.RWMutex](root, "mu")
 	names, ok2 := place[sync.Mutex](printer, "lastNameMu")
-	first, ok3 := place[io.Writer](root, "w")
-	second, ok4 := place[io.Writer](printer, "w")
-	if !ok || !ok2 || !ok3 || !ok4 {
-		return false
+	last, ok3 := place[string](printer, "lastName")
+	first, ok4 := place[io.Writer](root, "w")
+	second, ok5 := place[io.Writer](printer, "w")
+	if !ok || !ok2 || !ok3 || !ok4 || !ok5 {
+		return nil, errLayout()
 	}
 	// Who prints has one of these, and who compares the other.
 	mu.Lock()
 	defer mu.Unlock()
 	names.Lock()
 	defer names.Unlock()
-	if *first != l.to || *second != l.to {
-		return false
+	if *first != *second {
+		return nil, errLayout()
 	}
-	replace(first, second, l)
-	return true
+	l, ok := (*first).(*listener)
+	if !ok {
+		l = &listener{to: *first, marksErrors: release.marksErrors, test: *last, said: make(map[string][]byte)}
+		replace(first, second, l)
+	}
+	return l, nil
+}
+
+func errLayout() error {
+	return fmt.Errorf("package testing of %s does not have the private fields that dist expects; upgrade dist", goVersion)
 }
 
 // replace is not looked at by the race detector: a subtest that ends compares its parent's writer with
@@ -110,13 +136,19 @@ func (l *listener) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for line := range bytes.Lines(b) {
-		mark := bytes.TrimPrefix(line, []byte{0x16}) // go test -json has it before marks
-		if rest, ok := bytes.CutPrefix(mark, []byte("=== ")); ok {
+		line, framing := bytes.CutPrefix(line, []byte{markFraming})
+		if rest, ok := bytes.CutPrefix(line, []byte("=== ")); ok {
 			// "=== NAME  TestX", and the same with RUN, CONT and PAUSE.
 			if words := bytes.Fields(rest); len(words) > 1 {
 				l.test = string(words[1])
 			}
 			continue
+		}
+		if framing { // "--- FAIL: TestX/sub", which plain -v prints later
+			continue
+		}
+		if l.marksErrors {
+			line = unmark(line)
 		}
 		if said := l.said[l.test]; len(said) > 2*mostHeard {
 			l.said[l.test] = append(said[:0], said[len(said)-mostHeard:]...)
@@ -126,13 +158,25 @@ func (l *listener) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// unmark returns a line without the marks around errors, and with its escapes undone.
+func unmark(line []byte) []byte {
+	marks := []byte{markFraming, markErrorBegin, markErrorEnd, markEscape}
+	plain := make([]byte, 0, len(line))
+	for i := 0; i < len(line); i++ {
+		switch c := line[i]; {
+		case c == markEscape && i+1 < len(line) && slices.Contains(marks, line[i+1]):
+			i++
+		case c == markErrorBegin, c == markErrorEnd:
+			continue
+		}
+		plain = append(plain, line[i])
+	}
+	return plain
+}
+
 // heard returns what a test and its subtests have said, in the form in which package testing prints
 // it without -v, and forgets it.
-func heard(test string) []byte {
-	l := theListener.listener
-	if l == nil {
-		return nil
-	}
+func (l *listener) heard(test string) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	all := bytes.Clone(l.said[test])

@@ -15,10 +15,13 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// Failing records the captured output of a failed test, before Release. It returns where the
-// functions are that still run on the test's nodes.
-func (s *Session) Failing(h *tenant.Tenant, output []byte) (running []string) {
+// Failing records the captured output of a failed test, or why it is missing, before Release.
+// It returns where the functions are that still run on the test's nodes.
+func (s *Session) Failing(h *tenant.Tenant, output []byte, missing error) (running []string) {
 	words := capture.Parse(h.Test(), output, s.dir)
+	if missing != nil {
+		words = append(words, capture.Missing(h.Test(), missing))
+	}
 	s.reportOf(h.Trial).Fails(h.Test(), words)
 	if rec := s.recordingOf(h); rec != nil {
 		return rec.Failing(h, words)
