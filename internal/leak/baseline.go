@@ -153,6 +153,6 @@ func describeGoroutine(stack string) string {
 			}
 		}
 	}
-	head, _, _ := strings.Cut(lines[0], ":")
+	head := strings.TrimSuffix(lines[0], ":") // since Go 1.27, pprof labels have colons too
 	return fmt.Sprintf("%s in %s%s", head, at, created)
 }

@@ -52,3 +52,11 @@ func TestIsOurs(t *testing.T) {
 	end()
 	<-returned
 }
+
+// Go 1.27 prints a goroutine's pprof labels after its state.
+func TestDescribeWithLabels(t *testing.T) {
+	got := describeGoroutine("goroutine 7 [select] {shard: a}:\nmain.f(0x1)\n\t/x/main.go:3 +0x1d")
+	if want := "goroutine 7 [select] {shard: a} in main.f"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

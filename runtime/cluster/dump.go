@@ -82,7 +82,8 @@ func parseStacks(text string) []goroutine {
 		if !strings.HasPrefix(head, "goroutine ") || !ok {
 			continue
 		}
-		g := goroutine{state: strings.TrimSuffix(state, "]:")}
+		state, _, _ = strings.Cut(state, "]") // since Go 1.27, pprof labels may follow
+		g := goroutine{state: state}
 		lines := strings.Split(rest, "\n")
 		for i := 0; i+1 < len(lines) && !strings.HasPrefix(lines[i], "created by "); i += 2 {
 			at, _, _ := strings.Cut(strings.TrimSpace(lines[i+1]), " +0x")

@@ -158,3 +158,11 @@ created by github.com/distkit/dist/runtime/engine/process.New in goroutine 1
 		t.Error(diff)
 	}
 }
+
+// Go 1.27 prints a goroutine's pprof labels after its state.
+func TestStateWithLabels(t *testing.T) {
+	gs := parseStacks("goroutine 7 [chan receive] {shard: \"[a]\"}:\nmain.f()\n\t/x/main.go:3 +0x1d\n")
+	if len(gs) != 1 || gs[0].state != "chan receive" {
+		t.Errorf("got %+v, want one goroutine in state chan receive", gs)
+	}
+}
