@@ -1,0 +1,65 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  # The runner as users have it: no root, and no unprivileged user namespaces.
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    strategy:
+      fail-fast: false
+      matrix:
+        go: ["1.26", "1.27"]
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ matrix.go }}
+      - run: go test -timeout=30m ./...
+      - uses: actions/upload-artifact@v6
+        if: failure()
+        with:
+          name: artifacts-go${{ matrix.go }}
+          path: ~/.cache/dist/artifacts
+          if-no-files-found: ignore
+
+  checks:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # the API is compared with that of the releases
+      - uses: ./.github/actions/as-root
+        with:
+          script: .ci/run
+          artifact: artifacts-checks
+
+  nightly:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        # A job may take six hours at most. Split by first letter, each step runs exactly once.
+        steps: ["^a", "^[b-n]", "^[^a-n]"]
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+      - uses: ./.github/actions/as-root
+        with:
+          script: .ci/nightly
+          argument: ${{ matrix.steps }}
+          artifact: artifacts-nightly-${{ strategy.job-index }}

@@ -1,0 +1,4 @@
+FROM scratch
+COPY hello /hello
+EXPOSE 7000
+ENTRYPOINT ["/hello"]
