@@ -66,7 +66,7 @@ func init() {
 			{Name: "TestEvents", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestWaitLog", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "a16eccac0a59e868",
+		Digest: "e51326f7b0a18766",
 	})
 	runtime.Func("github.com/distkit/dist_test.answered", answered)                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.asTest", asTest)                               // undefined? run: go generate
@@ -80,6 +80,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist_test.exitSoon", exitSoon)                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.fail", fail)                                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.gotDatagram", gotDatagram)                     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist_test.greet", greet)                                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.heardFrom", heardFrom)                         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.howBlockEnded", howBlockEnded)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist_test.howOftenMet", howOftenMet)                     // undefined? run: go generate

@@ -1,5 +1,6 @@
-// Package history records what several clients of a store did at the same time, and checks
-// whether the store kept its promises.
+// Package history records the operations of concurrent clients, and checks the resulting history
+// against a model that the test supplies. For a key-value store, a set, transactions or a queue,
+// start with [github.com/distkit/dist/workload], which supplies the clients and the model.
 //
 //	h := history.New[op, string](t)
 //	h.Clients(6, func(ctx context.Context, c *history.Client[op, string]) {
@@ -14,14 +15,12 @@
 //		return value, value
 //	})
 //
-// [Linearizable] searches for an order in which a single copy could have answered so
-// (Herlihy and Wing, Linearizability, 1990), by [github.com/anishathalye/porcupine]. [Kept],
-// [InOrder] and [Agree] look at properties that need no search.
+// [Linearizable] checks linearizability (Herlihy and Wing, 1990) with
+// [github.com/anishathalye/porcupine]. [Kept] checks durability, [InOrder] monotonicity and
+// [Agree] convergence; those three need no search.
 //
 // A check that runs out of time or memory, or has nothing to check, fails the test with "not
 // checked". One that passes logs what it checked.
 //
-// For the usual kinds of system, package workload supplies the clients and the model.
-//
-// Only tests that import this package pay for it.
+// docs/histories.md is the manual.
 package history
