@@ -24,14 +24,29 @@
 // tells the function which node it is on, where to listen and where to keep
 // data.
 //
-// The command distgen writes the bootstrap that a package needs for this (go
-// generate), distvet finds mistakes, and go test runs the tests as always.
+// # Getting started
+//
+// A package with such tests needs a generated bootstrap, which includes its TestMain. Add
+// the tools to your module:
+//
+//	go get -tool github.com/distkit/dist/cmd/distgen github.com/distkit/dist/cmd/distkit
+//
+// Put the line "//go:generate go tool distgen" in one of the package's files, then run go
+// generate and go test. Run go generate again after changing a directive or a node function.
+// docs/first-test.md walks through this. The vet tool [github.com/distkit/dist/cmd/distvet] finds common mistakes.
+//
+// Nodes can also run any server binary or container image: see [Program]. Other packages build on this one:
+//
+//   - [github.com/distkit/dist/workload] runs clients and checks linearizability, durability,
+//     transaction isolation or message delivery.
+//   - [github.com/distkit/dist/history] checks a history against a model of your own.
+//   - [github.com/distkit/dist/nemesis] injects faults on a seeded schedule.
+//   - [github.com/distkit/dist/explore] searches for faults that break a system, and shrinks them.
 //
 // # Faults
 //
-// A test can kill, stop, pause and restart a [Node], take its power, have its disk or its program
-// fail, change its [Clock], and cut, delay and slow down the network of a [Cluster]. Package [github.com/distkit/dist/nemesis]
-// makes such faults by a schedule.
+// A test can kill, stop, pause and restart a [Node], cut its power, inject disk errors and
+// failpoints, and change its [Clock]. It can partition, delay and throttle the network of a [Cluster].
 //
 // A fault returns when it has taken effect. If a fault fails, it returns the
 // error and also marks the test as failed: a test must not pass because its
@@ -54,8 +69,8 @@
 //
 //	_ = (*dist.Cluster).Partition
 //
-// A test with network faults starts a cluster of its own, even if "dist up" or
-// "dist test" has one of the same program. The network of an attached cluster
+// A test with network faults starts a cluster of its own, even if "distkit up" or
+// "distkit test" has one of the same program. The network of an attached cluster
 // cannot have faults.
 //
 // The same holds for [Node.PowerOff] and [Node.Disk]: distgen finds the tests that use them, only
