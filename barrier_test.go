@@ -203,7 +203,7 @@ func TestBarrierEndsWithContext(t *testing.T) {
 	want := missed{
 		Typed: true, Ended: true,
 		Arrived: []string{"node-1", "node-5"}, Missing: []string{"node-2", "node-3", "node-4"},
-		Reasons: []string{`dist_test.idle is at `, `it waits at barrier "elsewhere"; dist_test.meet is at `, `paused by the test`},
+		Reasons: []string{`dist_test.idle is at `, `it is waiting at barrier "elsewhere"; dist_test.meet is at `, `paused by the test`},
 	}
 	like := func(m missed) bool {
 		ok := m.Typed && m.Ended && slices.Equal(m.Arrived, want.Arrived) && slices.Equal(m.Missing, want.Missing)
@@ -230,7 +230,7 @@ func TestBarrierEndsWithContext(t *testing.T) {
 	defer cancel()
 	err := c.Barrier(ctx, "here")
 	m := missedOf(err, context.DeadlineExceeded)
-	if !m.Ended || fmt.Sprint(m.Arrived) != "[node-1]" || len(m.Reasons) != 4 || m.Reasons[3] != "it had arrived, but has given up; no function runs on it" {
+	if !m.Ended || fmt.Sprint(m.Arrived) != "[node-1]" || len(m.Reasons) != 4 || m.Reasons[3] != "it arrived, but gave up; no function is running on it" {
 		t.Errorf("the test: %v", err)
 	}
 	// As text, where a function returns it.

@@ -81,11 +81,11 @@ func Group(name string, opts ...Option) Option {
 	}
 	for _, w := range requirement.Words {
 		if err == nil && !w.OfNodes() && w.Value(&r) != nil {
-			err = fmt.Errorf("dist.Group(%q): %s is about the test, not about a group: give it to dist.Require", name, w.Name)
+			err = fmt.Errorf("dist.Group(%q): %s applies to the test, not to a group: pass it to dist.Require", name, w.Name)
 		}
 	}
 	if err == nil && r.Groups != nil {
-		err = fmt.Errorf("dist.Group(%q): a group has no groups", name)
+		err = fmt.Errorf("dist.Group(%q): groups cannot be nested", name)
 	}
 	return option(err, func(all *requirement.Requirement) { all.Groups = append(all.Groups, requirement.GroupOf(name, r)) })
 }

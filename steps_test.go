@@ -84,7 +84,7 @@ func TestBarrierAndFailure(t *testing.T) {
 			t.Fatalf("node-%d fails: %v", node+1, err)
 		}
 		first, second := all.Unwrap()[0], all.Unwrap()[1]
-		if !errors.Is(first, errNotToday) || !strings.HasPrefix(err.Error(), first.Error()) || !strings.Contains(second.Error(), "its function has failed: not today") {
+		if !errors.Is(first, errNotToday) || !strings.HasPrefix(err.Error(), first.Error()) || !strings.Contains(second.Error(), "its function failed: not today") {
 			t.Errorf("node-%d fails: %v\n%v", node+1, err, second)
 		}
 	}

@@ -41,7 +41,7 @@ func TestAccessOfAnother(t *testing.T) {
 	if err := up.Cmd.Run(); err != nil {
 		t.Fatalf("%v\n%s", err, up.Out.String())
 	}
-	world(Programs, "-test.run=^TestAccess(Program|Forgotten)$", "-test.v").Check(t, 0, `is up, of dist up`, `!: started`)
+	world(Programs, "-test.run=^TestAccess(Program|Forgotten)$", "-test.v").Check(t, 0, `is up, owned by distkit up`, `!: started`)
 	write("seed/sql/2.sql", "")
 	world(Programs, "-test.run=^TestAccessForgotten$", "-test.v").Check(t, 0, `: started`, `is not used: the sources of copy have changed`)
 }

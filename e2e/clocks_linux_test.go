@@ -24,7 +24,7 @@ func TestClocks(t *testing.T) {
 		asOrdinaryUser(t, NewRun(t, clocks, "", "-test.v")).Check(t, 0, `PASS: TestStep`, `PASS: TestNotDumpable`,
 			`rate of 2: only Go programs get it, not process \d+ \(sleep\)`)
 		asOrdinaryUser(t, NewRun(t, clocks, "BYPASS=1", "-test.run=Bypassed")).Check(t, 1,
-			`DIST-FAULT-INEFFECTIVE`, `a process of node-1 has bypassed its clock fault: process \d+ \(date\)`, `dumpable`)
+			`DIST-FAULT-INEFFECTIVE`, `a process of node-1 bypassed its clock fault: process \d+ \(date\)`, `dumpable`)
 	})
 	t.Run("root", func(t *testing.T) {
 		t.Parallel()
@@ -61,7 +61,7 @@ func TestClocks(t *testing.T) {
 		if err := up.Cmd.Run(); err != nil {
 			t.Fatalf("%v\n%s", err, up.Out.String())
 		}
-		beside(clocks, "-test.v", "-test.run=ReuseProgram").Check(t, 0, `is up, of dist up`, `!: started`)
+		beside(clocks, "-test.v", "-test.run=ReuseProgram").Check(t, 0, `is up, owned by distkit up`, `!: started`)
 	})
 }
 

@@ -17,7 +17,7 @@ func TestLifecycle(t *testing.T) {
 		{"Excuses", "disk", "DIST_CLUSTER_REUSE=never", 1, []string{
 			`PASS: \S+/full,write,heal,crash `, `PASS: \S+/full,write,stop `, `PASS: \S+/full,kill,restart,write,crash `,
 			`FAIL: \S+/crash,full `, `FAIL: \S+/full,crash `, `FAIL: \S+/slow,write,crash `, `FAIL: \S+/full,write,kill,restart,crash `,
-			`exited after its disk had failed, which does not fail the test`, `(?s)(DIST-NODE-EXIT-UNNOTICED\].*){4}`}},
+			`exited after its disk had failed, which is tolerated`, `(?s)(DIST-NODE-EXIT-UNNOTICED\].*){4}`}},
 		{"CrashAtRelease", "", "DIST_CLUSTER_REUSE=never", 1, []string{`cannot stop node-1: .*segmentation fault`}},
 		{"CrashAtRelease", "", "", 1, []string{`node-1 of cluster \S+ crashed when it was stopped`, `cannot stop node-1: .*segmentation fault`}},
 		{"FailsLater", "", "", 1, failedLater},

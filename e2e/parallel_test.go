@@ -10,7 +10,7 @@ import (
 // TestQuota: parallel tests keep to max_nodes_on_machine, and exceed it only to get out of a deadlock.
 func TestQuota(t *testing.T) {
 	t.Parallel()
-	const over = `more than this machine may run at once`
+	const over = `over this machine's capacity`
 	for _, test := range []struct {
 		run                     string
 		quota, parallel, status int

@@ -60,13 +60,13 @@ func TestPrograms(t *testing.T) {
 		{name: "datagrams of programs", args: []string{"-test.run=^TestDatagrams$", "-test.count=3", "-test.v"}, status: 0, want: []string{`loses 100 % of the packets`}},
 		{name: "network fault while sharing", args: []string{"-test.run=SharedNetworkFault"}, status: 1, want: []string{`heal the network: the cluster is shared`}},
 		{name: "fault while sharing", args: []string{"-test.run=SharedFault"}, status: 1,
-			want: []string{`kill node-1: other tests may have the node at the same time`}},
+			want: []string{`kill node-1: other tests may be using the node at the same time`}},
 		{name: "failpoints", args: []string{"-test.run=^TestFailpoint(s|Schedule|Left|Gone|Errors|Percent)$", "-test.v"},
 			want: []string{`failing-1 given failpoint beforeSet=1\*off->panic in`, `(?s)FailpointLeft.*: started.*FailpointGone.*: reused`}},
 		{name: "failpoints, namespaces", args: []string{"-test.run=^TestFailpoints$", "-test.v"}, env: "DIST_NETWORK_FAULTS=namespaces DIST_NETWORK_ADDRESSES=auto", want: []string{`network faults by namespaces`}},
 		{name: "failpoints without effect", args: []string{"-test.run=^TestIneffective(Type|Schedule)$"}, status: 1, want: []string{
 			`DIST-FAULT-INEFFECTIVE.\n +cause: +failpoint setError of node-1 did nothing: it takes a value of type string, and the terms return true`,
-			`failpoint beforeSet was set in 2 rounds, and no node reached it`,
+			`failpoint beforeSet was set in 2 rounds, but no node reached it`,
 			`before the first round: set failpoint beforeSett of node-1: there is no such failpoint`}},
 		{name: "failpoints, ports", args: []string{"-test.run=^TestFailpoint(Left|Gone|Errors)$"}, env: "DIST_NETWORK_ADDRESSES=ports"},
 		{name: "crash in spite of a failpoint", args: []string{"-test.run=^TestFailpointCrash$"}, status: 1,
@@ -130,7 +130,7 @@ func TestProgramFallbacks(t *testing.T) {
 		want   []string
 	}{
 		{name: "tried again", flaky: "2", args: []string{"-test.run=TestFlaky$", "-test.v"}, want: []string{
-			`(?s)cluster flaky-.*(a start failed: .*\[DIST-NODE-EXIT-EARLY\], tried again after \d+ms.*){2}PASS: TestFlaky`}},
+			`(?s)cluster flaky-.*(a start failed: .*\[DIST-NODE-EXIT-EARLY\], retried after \d+ms.*){2}PASS: TestFlaky`}},
 		{name: "too often", flaky: "9", args: []string{"-test.run=TestFlaky$"}, status: 1, want: []string{
 			`DIST-NODE-EXIT-EARLY`, `is one of the first 9 starts`, `instead: +tried 4 times, \d+ms, \d+ms, \d+m?s apart`}},
 		{name: "not at all", flaky: "1", env: "DIST_FALLBACK_RETRIES=0", args: []string{"-test.run=TestFlaky$"}, status: 1, want: []string{

@@ -46,7 +46,7 @@ func TestSuite(t *testing.T) {
 		{"failfast", "", []string{"-test.run=Failing|NodeLeaves$", "-test.failfast"}, 1, []string{`FAIL: TestFailing`, `!NodeLeaves`}},
 		{"assertion on a node", "", []string{"-test.run=NodeAsserts"}, 1, []string{`(?s)node-3: suite_test\.go:\d+: this node is wrong.*then: call .*assertAll on node-3: suite_test\.go:\d+: this node is wrong\n +followed: call .* on node-1: barrier "all are right": .* node-3 is missing\n +the same on node-2, node-4, node-5`,
 			`node-1: suite_test\.go:\d+: is here`, `!went on`, `!still running`}},
-		{"assertion that never holds on a node", "", []string{"-test.run=EventuallyOnNode"}, 1, []string{`node-1: suite_test\.go:\d+: not within 20ms:\n +2 is not enough`}},
+		{"assertion that never holds on a node", "", []string{"-test.run=EventuallyOnNode"}, 1, []string{`node-1: suite_test\.go:\d+: timed out after 20ms:\n +2 is not enough`}},
 		{"last words of nodes", "", []string{"-test.run=LastWords"}, 1, []string{`(?s)node-2 \| what explains.*node-3 \| what explains.*node-1 \| what explains`, `!cleaning up`}},
 		{"node that leaves", "", []string{"-test.run=NodeLeaves$"}, 1, []string{`DIST-NODE-EXIT-UNNOTICED`, `cannot trust the result of TestNodeLeaves[^:]*: node-`, `exit status 5`, `leaving behind the test's back`}},
 		{"node that leaves because of an earlier test", "", []string{"-test.run=NodeLeavesLater"}, 1, []string{`FAIL: TestNodeLeavesLater/found`, `the node had served earlier tests: TestNodeLeavesLater/left`}},
@@ -94,7 +94,7 @@ func TestSuite(t *testing.T) {
 			`(?m)^isolate: .*SYNCTEST`, `(?m)^heal: .*SYNCTEST`, `(?m)^sever: .*SYNCTEST`, `(?m)^reset: .*SYNCTEST`, `(?m)^nemesis: dist: cannot make faults by a schedule: .*SYNCTEST`}},
 		{"nodes that write into t.TempDir", "", []string{"-test.run=TestTempDir", "-test.count=5"}, 0, nil},
 		{"specs", "", []string{"-test.run=TestSpecs", "-test.v"}, 0, []string{`PASS: TestSpecs`, `started node-1`}},
-		{"method of a suite", "", []string{"-test.run=TestMethods", "-test.v"}, 0, []string{`PASS: TestMethods`, `started node-1`, `distgen cannot see that TestMethods needs a cluster: write //dist:nodes=2 above it`}},
+		{"method of a suite", "", []string{"-test.run=TestMethods", "-test.v"}, 0, []string{`PASS: TestMethods`, `started node-1`, `distgen cannot tell that TestMethods needs a cluster: add //dist:nodes=2 above it`}},
 		{"benchmark", "", []string{"-test.run=^$", "-test.bench=Call", "-test.benchtime=20x", "-test.count=2"}, 0, []string{`BenchmarkCall.*ns/op`}},
 		{"panic", "SUITE_PANIC=1", []string{"-test.run=Hang"}, 2, []string{`the test panics`}},
 		{"deadline too near", "", []string{"-test.run=Three", "-test.timeout=1s"}, 1, []string{`DIST-TIME-DEADLINE`}},
@@ -131,12 +131,12 @@ func TestFallbacks(t *testing.T) {
 		// Spares that are dead before they are asked for are replaced without a
 		// word: more have to fail than there are.
 		{"tried again", "first:4", "", []string{"-test.run=TestThree", "-test.v"}, 0, []string{
-			`(?s)cluster \S+: started .*a start failed: .*\[DIST-NODE-EXIT-EARLY\], tried again after \d+ms.*PASS: TestThree`}},
+			`(?s)cluster \S+: started .*a start failed: .*\[DIST-NODE-EXIT-EARLY\], retried after \d+ms.*PASS: TestThree`}},
 		{"too often", "first:1000", "", []string{"-test.run=TestThree"}, 1, []string{
 			`node-1, like 2 others, exited before it answered \(exit status 9\)   \[DIST-NODE-EXIT-EARLY\]`, `the same on node-2, node-3`, `!try 1`,
 			`is one of those that fail`, `instead: +tried 4 times, \d+ms, \d+ms, \d+m?s apart`}},
 		{"reduced", "after:3", "DIST_FALLBACK_RETRIES=1", []string{"-test.run=TestPartOfFour", "-test.v"}, 0, []string{
-			`3 of 4 nodes: .*\[DIST-NODE-EXIT-EARLY\]; the test bears 2`, `a start failed`}},
+			`3 of 4 nodes: .*\[DIST-NODE-EXIT-EARLY\]; the test accepts 2`, `a start failed`}},
 		{"not reduced", "after:3", "DIST_FALLBACK_RETRIES=0 DIST_FALLBACK_REDUCE=false", []string{"-test.run=TestPartOfFour", "-test.v"}, 1, []string{
 			`node-\d exited before it answered`, `!tried`}},
 		{"not below min", "after:1", "DIST_FALLBACK_RETRIES=0", []string{"-test.run=TestPartOfFour", "-test.v"}, 1, []string{
@@ -245,7 +245,7 @@ func TestHungNodes(t *testing.T) {
 		want    []string
 	}{
 		{"told", "SUITE_DEAF=1", 6 * time.Second, nil, []string{
-			`node-2 \(pid \d+\) does not answer \(\w+, \d+ threads, \S+ of processor time\); dist got its stacks by SIGQUIT:\n +call suite.deafen on node-2 has not returned`,
+			`node-2 \(pid \d+\) is not responding \(\w+, \d+ threads, \S+ of processor time\); dist got its stacks by SIGQUIT:\n +call suite.deafen on node-2 has not returned`,
 		}},
 		{"told with -v", "", 6 * time.Second, []string{"-test.v"}, []string{`(?m)^ +\w+.go:\d+: dist: TestStuck has not ended`}},
 		{"not kept", "DIST_ARTIFACTS_KEEP=never", 6 * time.Second, nil, []string{`not kept: keep = "never"`, `!all goroutines: `}},
@@ -254,9 +254,9 @@ func TestHungNodes(t *testing.T) {
 			t.Parallel()
 			want := append(test.want,
 				`panic: test timed out after `,
-				`dist: TestStuck has not ended, [\d.]+m?s before -timeout ends the test binary`,
+				`dist: TestStuck is still running [\d.]+m?s before -timeout expires`,
 				`node-1 \(pid \d+\) answers:\n +call suite.block on node-1 has not returned for \S+s\n +suite.block is at .+suite_test.go:\d+ \[chan receive\], in suite.waitForever`,
-				`node-3 \(pid \d+\) was paused by the test and does not answer:\n +call suite.block on node-3 has not returned`,
+				`node-3 \(pid \d+\) was paused by the test and is not responding:\n +call suite.block on node-3 has not returned`,
 				`node-4 \(pid \d+\) answers; no call is running on it`,
 			)
 			// A tenth of -timeout is for asking nodes and telling what they say.

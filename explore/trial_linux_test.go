@@ -337,7 +337,7 @@ func TestTrialsWaitForCapacity(t *testing.T) {
 					dist.Call(t.Context(), c.Node(0), leaveMark, struct{}{})
 				}
 			})
-			if o.verdict != passed || strings.Contains(o.log, "more than this machine may run") {
+			if o.verdict != passed || strings.Contains(o.log, "over this machine's capacity") {
 				t.Errorf("got %v:\n%s", o.verdict, o.log)
 			}
 		})

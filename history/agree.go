@@ -27,7 +27,7 @@ import (
 func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dist.Node, look func(context.Context, *dist.Node) (At, State, error)) {
 	t.Helper()
 	if !slices.ContainsFunc(nodes, func(n *dist.Node) bool { return n != nodes[0] }) {
-		failf(t, mistake, "history: Agree: not checked: there is nothing to check with %s: pass at least two different nodes", plural.Of(min(len(nodes), 1), "node"))
+		failf(t, mistake, "history: Agree: not checked: nothing to compare with %s: pass at least two different nodes", plural.Of(min(len(nodes), 1), "node"))
 		return
 	}
 	began := time.Now()
@@ -56,7 +56,7 @@ func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dis
 			return
 		// A node may have gone on between its two answers, so one look proves nothing.
 		case verdict == check.Invalid && (slices.Equal(s.replicas, suspect) || ctx.Err() != nil):
-			failf(t, trial.Finding{Kind: trial.Violation, Signature: "convergence: replicas differ"}, "history: nodes that are equally far differ:%s", &s)
+			failf(t, trial.Finding{Kind: trial.Violation, Signature: "convergence: replicas differ"}, "history: nodes at the same position have different state:%s", &s)
 			return
 		case ctx.Err() != nil:
 			f := trial.Finding{Kind: trial.Timeout, Signature: "convergence: timeout"}
@@ -117,7 +117,7 @@ func (s *survey[At, State]) poll(ctx context.Context, began time.Time) (all bool
 		case time.Now().Before(deadline):
 			s.errs[i] = err
 		case left > 0 && (first || left > deadline.Sub(began)/2):
-			s.errs[i] = fmt.Errorf("no answer for %v: %w", left.Round(time.Millisecond), err)
+			s.errs[i] = fmt.Errorf("no response for %v: %w", left.Round(time.Millisecond), err)
 		case first:
 			s.errs[i] = errNotAsked
 		}
@@ -125,7 +125,7 @@ func (s *survey[At, State]) poll(ctx context.Context, began time.Time) (all bool
 	return all
 }
 
-var errNotAsked = errors.New("no time was left to ask it")
+var errNotAsked = errors.New("no time was left to query it")
 
 func (s *survey[At, State]) String() string {
 	var b strings.Builder

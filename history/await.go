@@ -41,7 +41,7 @@ func (h *History[In, Out]) Await(n int) func(context.Context) error {
 		c := since.Counts()
 		fails := err != nil && err != ctx.Err()
 		if err != nil {
-			err = fmt.Errorf("history: clients have had %d of %s: %w\n%v%s", c.Reads+c.Writes, plural.Of(n, "answer"), err, c, h.lastErrors())
+			err = fmt.Errorf("history: clients received %d of %s: %w\n%v%s", c.Reads+c.Writes, plural.Of(n, "answer"), err, c, h.lastErrors())
 		}
 		h.logging.Lock()
 		defer h.logging.Unlock()
@@ -85,7 +85,7 @@ func (h *History[In, Out]) await(ctx context.Context, n int) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-eventually.BeforeTimeout(h.t):
-			return trial.Finding{Kind: trial.Timeout}.Text("-timeout is about to end the test binary")
+			return trial.Finding{Kind: trial.Timeout}.Text("-timeout is about to expire")
 		}
 	}
 }

@@ -56,7 +56,7 @@ func TestAwaitGivesUpBeforeTimeout(t *testing.T) {
 		if err := h.Await(3)(j.Context()); err == nil || time.Until(deadline) != 10*time.Second {
 			t.Errorf("%v before the deadline: %v", time.Until(deadline), err)
 		}
-	}, "0 of 3 answers: -timeout", "no leader", "disk full", "waiting for an answer: 2 of 2 clients")
+	}, "0 of 3 answers: -timeout", "no leader", "disk full", "awaiting a response: 2 of 2 clients")
 
 	inFakeTime(t, func(j *judge) { // progress may use nearly all the time
 		h := New[int, int](timed{j, time.Now().Add(time.Minute)})
@@ -156,7 +156,7 @@ func TestWaitInCleanup(t *testing.T) {
 }
 
 func TestLimitBeyondTimeout(t *testing.T) {
-	for limit, want := range map[time.Duration]string{59 * time.Second: "59s", time.Hour: "50s (-timeout does not leave 1h0m0s)"} {
+	for limit, want := range map[time.Duration]string{59 * time.Second: "59s", time.Hour: "50s (-timeout leaves less than 1h0m0s)"} {
 		synctest.Test(t, func(t *testing.T) {
 			thirdTry(t) // a bubble has no Deadline
 			ctx, cancel := eventually.Context(timed{t, time.Now().Add(time.Minute)}, limit)

@@ -32,7 +32,7 @@ func (h *History[In, Out]) lastErrors() string {
 		}
 	}
 	if waiting > 0 {
-		fmt.Fprintf(&b, "\n  waiting for an answer: %d of %s", waiting, plural.Of(len(h.clients), "client"))
+		fmt.Fprintf(&b, "\n  awaiting a response: %d of %s", waiting, plural.Of(len(h.clients), "client"))
 	}
 	return b.String()
 }

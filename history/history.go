@@ -58,7 +58,7 @@ type Operation[In, Out comparable] struct {
 
 func (o Operation[In, Out]) String() string {
 	if !o.Known {
-		return fmt.Sprintf("client %d: %+v, called at %v and never answered", o.Client, o.In, o.Call.Round(time.Microsecond))
+		return fmt.Sprintf("client %d: %+v, called at %v and never returned", o.Client, o.In, o.Call.Round(time.Microsecond))
 	}
 	return fmt.Sprintf("client %d: %+v → %+v, from %v to %v", o.Client, o.In, o.Out, o.Call.Round(time.Microsecond), o.Return.Round(time.Microsecond))
 }
@@ -92,7 +92,7 @@ func (h *History[In, Out]) Clients(n int, do func(context.Context, *Client[In, O
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.ctx.Err() != nil {
-		failf(h.t, mistake, "history: Clients: the history has been stopped, so these clients would never run: start them before Stop and Linearizable, or use a new history")
+		failf(h.t, mistake, "history: Clients: the history is already stopped, so these clients would never run: start them before Stop and Linearizable, or use a new history")
 		return
 	}
 	first := len(h.clients)

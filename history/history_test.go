@@ -65,14 +65,14 @@ func TestLinearizable(t *testing.T) {
 	}{
 		{"overlapping", []string{"0 x=1 10 30", "1 x:1 15 20", "2 x:1 21 25"}, nil},
 		{"stale read", []string{"0 x=1 10 20", "1 x=2 30 40", "0 x:1 50 60", "1 y: 50 60"}, []string{
-			"history: x: the history is not linearizable: these 3 operations have no legal order, whatever the others did:\n" +
+			"history: x: the history is not linearizable: these 3 operations cannot be linearized, regardless of the others:\n" +
 				"  client 0: {key:x write:1} → , from 10ms to 20ms\n  client 1: {key:x write:2} → , from 30ms to 40ms\n" +
 				"  client 0: {key:x write:} → 1, from 50ms to 60ms\n"}},
-		{"back in time", []string{"0 x=1 10 100", "1 x:1 20 30", "2 x: 40 50"}, []string{"history: x: "}},
+		{"went backwards", []string{"0 x=1 10 100", "1 x:1 20 30", "2 x: 40 50"}, []string{"history: x: "}},
 		{"unknown and seen", []string{"0 x=1 10 0", "1 x: 20 30", "1 x:1 40 50"}, nil},
 		{"unknown and never seen", []string{"0 x=1 10 0", "1 x: 20 30", "1 x=2 40 50", "1 x:2 60 70"}, nil},
 		{"seen before it was written", []string{"1 x:1 10 20", "0 x=1 30 0"}, []string{"client 1: {key:x write:} → 1"}},
-		{"nothing answered", []string{"0 x=1 10 0"}, []string{"no operation was answered"}},
+		{"nothing answered", []string{"0 x=1 10 0"}, []string{"no operation got a response"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			j := &judge{TB: t}
@@ -189,13 +189,13 @@ func TestKept(t *testing.T) {
 		want  []string
 	}{
 		{"a b", nil},
-		{"a", []string{"1 of 2 writes that were acknowledged are lost:\n  client 1: {key:b write:1} → , from 10ms to 20ms\n"}},
+		{"a", []string{"1 of 2 writes were acknowledged but lost:\n  client 1: {key:b write:1} → , from 10ms to 20ms\n"}},
 	} {
 		j := &judge{TB: t}
 		h := told(j, ops...)
 		there := func(in op) bool { return strings.Contains(test.there, in.key) }
 		Kept(h, there)
-		compare(t, j, []string{"call Stop before you read"})
+		compare(t, j, []string{"call Stop before reading"})
 		j.failures.Reset()
 		h.Stop()
 		Kept(h, there)
@@ -211,10 +211,10 @@ func TestInOrder(t *testing.T) {
 		want []string
 	}{
 		{"forwards", nil, []string{"0 a:1 10 20", "1 a:2 15 40", "0 a:1 30 50", "1 a:2 60 70"}, nil},
-		{"backwards", nil, []string{"0 a:2 10 20", "1 b:1 30 40"}, []string{"it went back in time, from 2 to 1:\n  client 0: {key:a write:} → 2, from 10ms to 20ms\n  client 1: {key:b"}},
+		{"backwards", nil, []string{"0 a:2 10 20", "1 b:1 30 40"}, []string{"the version went backwards, from 2 to 1:\n  client 0: {key:a write:} → 2, from 10ms to 20ms\n  client 1: {key:b"}},
 		{"apart", byKey, []string{"0 a:2 10 20", "1 b:1 30 40", "1 b:1 50 60"}, nil},
-		{"apart and backwards", byKey, []string{"0 a:2 10 20", "1 b:1 30 40", "1 a:1 50 60"}, []string{"history: a: it went back"}},
-		{"nothing", nil, []string{"0 a=1 10 0"}, []string{"no operation was answered"}},
+		{"apart and backwards", byKey, []string{"0 a:2 10 20", "1 b:1 30 40", "1 a:1 50 60"}, []string{"history: a: the version went backwards"}},
+		{"nothing", nil, []string{"0 a=1 10 0"}, []string{"no operation got a response"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			j := &judge{TB: t}
@@ -241,8 +241,8 @@ func TestAgree(t *testing.T) {
 		{"agree", [][2]state{{{7, "x"}, {7, "x"}}}, nil},
 		{"catches up", [][2]state{{{7, "x"}, {5, "y"}}, {{7, "x"}, {7, "x"}}}, nil},
 		{"caught between two answers", [][2]state{{{7, "x"}, {7, "y"}}, {{8, "y"}, {8, "y"}}}, nil},
-		{"differ", [][2]state{{{7, "x"}, {7, "y"}}}, []string{"nodes that are equally far differ:\n  node-1 at 7: x\n  node-2 at 7: y\n"}},
-		{"behind", [][2]state{{{7, "x"}, {5, "x"}}}, []string{"nodes were not equally far within 50ms:\n  node-1 at 7: x\n  node-2 at 5: x\n"}},
+		{"differ", [][2]state{{{7, "x"}, {7, "y"}}}, []string{"nodes at the same position have different state:\n  node-1 at 7: x\n  node-2 at 7: y\n"}},
+		{"behind", [][2]state{{{7, "x"}, {5, "x"}}}, []string{"nodes were not at the same position within 50ms:\n  node-1 at 7: x\n  node-2 at 5: x\n"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			j, look := &judge{TB: t}, 0
@@ -261,7 +261,7 @@ func TestAgree(t *testing.T) {
 
 	j := &judge{TB: t}
 	Agree(j, 20*time.Millisecond, c.Nodes(), func(context.Context, *dist.Node) (int, int, error) { return 0, 0, errors.New("no answer") })
-	compare(t, j, []string{"nodes could not be compared within 20ms:\n  node-1: no answer"})
+	compare(t, j, []string{"nodes could not be compared within 20ms:\n  node-1: no response"})
 }
 
 // random is a history of n operations of 8 clients on keys, with one in a hundred unanswered.
@@ -322,7 +322,7 @@ func TestUnseen(t *testing.T) {
 		want []string
 	}{
 		{"1 x:500 2500 2600", nil},
-		{"1 x:other 2500 2600", []string{"no order of the other operations explains this answer:\n  client 1: {key:x write:} → other"}},
+		{"1 x:other 2500 2600", []string{"no ordering of the other operations explains this result:\n  client 1: {key:x write:} → other"}},
 	} {
 		ops := []string{"0 x=0 1 2"}
 		for i := range 1000 {

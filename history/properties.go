@@ -15,14 +15,14 @@ import (
 func Kept[In, Out comparable](h *History[In, Out], there func(In) bool) {
 	h.t.Helper()
 	if h.running() {
-		failf(h.t, mistake, "history: Kept: clients still write: call Stop before you read what is there")
+		failf(h.t, mistake, "history: Kept: clients are still writing: call Stop before reading the data back")
 		return
 	}
 	began, all := time.Now(), h.snapshot()
 	r := check.Durable(all, there)
 	explain := func(w check.Witness[In, Out]) (string, []check.Op[In, Out]) {
 		shown := w.Ops[:min(len(w.Ops), shownMost)]
-		text := fmt.Sprintf("%d of %s that were acknowledged are lost:%s", len(w.Ops), plural.Of(r.Checked, "write"), list(shown))
+		text := fmt.Sprintf("%d of %s were acknowledged but lost:%s", len(w.Ops), plural.Of(r.Checked, "write"), list(shown))
 		if more := len(w.Ops) - len(shown); more > 0 {
 			text += fmt.Sprintf("\n  and %d more", more)
 		}
@@ -45,7 +45,7 @@ func InOrder[In, Out comparable, V cmp.Ordered](h *History[In, Out], key func(In
 	began, all := time.Now(), h.snapshot()
 	r := check.Monotonic(all, key, version)
 	explain := func(w check.Witness[In, Out]) (string, []check.Op[In, Out]) {
-		return fmt.Sprintf("it went back in time, from %v to %v:%s", version(w.Ops[0].Out), version(w.Ops[1].Out), list(w.Ops)), w.Ops
+		return fmt.Sprintf("the version went backwards, from %v to %v:%s", version(w.Ops[0].Out), version(w.Ops[1].Out), list(w.Ops)), w.Ops
 	}
 	if !h.fail("InOrder", r, explain) {
 		note(h.t, began, "monotonic: checked "+plural.Of(r.Checked, "answer")+" against earlier ones", all.Counts())

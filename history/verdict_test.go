@@ -49,19 +49,19 @@ func TestNothingToCheck(t *testing.T) {
 		},
 	}
 	for _, test := range []struct{ checker, script, failure, log string }{
-		{"Linearizable", "", "no operation was answered", ""},
+		{"Linearizable", "", "no operation got a response", ""},
 		{"Linearizable", "x=1 x:?", "every read failed", ""},
 		{"Linearizable", "x=1? x:", "no write was acknowledged or observed", ""},
 		{"Linearizable", "x=1! x:", "no write was acknowledged or observed", ""},
-		{"Linearizable", "x=1 x=2", "no answer depends on a write", ""},
-		{"Linearizable", "x: x:", "no answer depends on a write", ""},
-		{"Linearizable", "x=1 y:", "no answer depends on a write", ""},
+		{"Linearizable", "x=1 x=2", "no result depends on a write", ""},
+		{"Linearizable", "x: x:", "no result depends on a write", ""},
+		{"Linearizable", "x=1 y:", "no result depends on a write", ""},
 		{"Linearizable", "x=1? x:1", "", "checked 2 operations on 1 key"},
 		{"Linearizable", "x=1 x:1 x:1 y:? x=2? x=3!", "", "reads: 2 answered, 1 failed; writes: 1 acknowledged, 1 unanswered, 1 refused"},
 		{"lock", "x=lock x=unlock x=lock", "", "checked 3 operations"},
 		{"Kept", "x=1? y=1! x:", "no write was acknowledged", ""},
 		{"Kept", "x=1 y=1 z=1?", "", "checked 2 writes"},
-		{"InOrder", "x:1 y:2", "no answered operation follows another", ""},
+		{"InOrder", "x:1 y:2", "no completed operation follows another", ""},
 		{"InOrder", "x=1 x=2 x:?", "every read failed", ""},
 		{"InOrder", "x:1 x=2? x:1", "no write was acknowledged or observed", ""},
 		{"InOrder", "x: x:", "every version is the zero value", ""},
@@ -95,13 +95,13 @@ func TestAgreeBlames(t *testing.T) {
 		first, then [3]int
 		want        string
 	}{
-		{"behind", nodes, [3]int{7, 7, 6}, [3]int{7, 7, 6}, "not equally far within 1s:\n  node-1 at 7: 7\n  node-2 at 7: 7\n  node-3 at 6: 6\n"},
+		{"behind", nodes, [3]int{7, 7, 6}, [3]int{7, 7, 6}, "not at the same position within 1s:\n  node-1 at 7: 7\n  node-2 at 7: 7\n  node-3 at 6: 6\n"},
 		{"down", nodes, [3]int{7, down, 7}, [3]int{7, down, 7}, "\n  node-1 at 7: 7\n  node-2: refused\n  node-3 at 7: 7\n"},
-		{"hangs", nodes, [3]int{7, hangs, 7}, [3]int{}, "\n  node-1 at 7: 7\n  node-2: no answer for 1s: context deadline exceeded\n  node-3: no time was left"},
-		{"hangs later", nodes, [3]int{7, 6, 7}, [3]int{7, hangs, 7}, "\n  node-1 at 7: 7\n  node-2 at 6: 6; then: no answer for 990ms: context deadline exceeded\n  node-3 at 7: 7\n"},
+		{"hangs", nodes, [3]int{7, hangs, 7}, [3]int{}, "\n  node-1 at 7: 7\n  node-2: no response for 1s: context deadline exceeded\n  node-3: no time was left"},
+		{"hangs later", nodes, [3]int{7, 6, 7}, [3]int{7, hangs, 7}, "\n  node-1 at 7: 7\n  node-2 at 6: 6; then: no response for 990ms: context deadline exceeded\n  node-3 at 7: 7\n"},
 		{name: "empty", nodes: nodes, want: "nothing to check"},
-		{name: "no nodes", want: "nothing to check with 0 nodes"},
-		{name: "the same node", nodes: []*dist.Node{nodes[0], nodes[0]}, want: "nothing to check with 1 node"},
+		{name: "no nodes", want: "nothing to compare with 0 nodes"},
+		{name: "the same node", nodes: []*dist.Node{nodes[0], nodes[0]}, want: "nothing to compare with 1 node"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			inFakeTime(t, func(j *judge) {

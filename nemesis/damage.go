@@ -93,7 +93,7 @@ func (s *schedule) undamaged() error {
 	var errs []error
 	for _, what := range slices.Sorted(maps.Keys(s.missed)) {
 		if err := s.missed[what]; err != nil {
-			errs = append(errs, fmt.Errorf("nemesis: a fault has damaged nothing in any round: %w", err))
+			errs = append(errs, fmt.Errorf("nemesis: a fault did not damage anything in any round: %w", err))
 		}
 	}
 	return errors.Join(errs...)
@@ -122,7 +122,7 @@ func (s *schedule) wasted() error {
 		if s.live[kind] {
 			continue
 		}
-		err := fmt.Errorf("nemesis: no %s fault has struck a live node: all targets were damaged and down, and Any and Minority spare a majority: use more nodes, or choose the targets with Who", kind)
+		err := fmt.Errorf("nemesis: no %s fault was injected into a live node: all targets were damaged and down, and Any and Minority leave a majority intact: use more nodes, or choose the targets with Who", kind)
 		if s.live[fault.FlipBits] || s.live[fault.Truncate] {
 			capture.Notef(s.t, "%v", err)
 		} else {

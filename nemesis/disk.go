@@ -71,7 +71,7 @@ func at(what, kind, instead string, within int, v Victims) Fault {
 				case !n.Running() || hasEnded(s.Context): // it has not had a whole round
 					return nil
 				default:
-					in.Logf(n.Name(), "%s has not reached file operation %d in this round: %s it now instead", n.Name(), args.At, what)
+					in.Logf(n.Name(), "%s did not reach file operation %d in this round: %s it now instead", n.Name(), args.At, what)
 					if _, err := in.Apply(ctx, fault.Op{Kind: instead, Nodes: op.Nodes}); err != nil {
 						return err
 					}
@@ -102,7 +102,7 @@ func (s *schedule) outOfReach() error {
 	var errs []error
 	for r, most := range s.reaches {
 		if 10*most < int64(r.within) {
-			errs = append(errs, fmt.Errorf("nemesis: the trigger to %s within %s has never fired, and no node made more than %d in a round: lower within, or let Options.During run a workload that writes more",
+			errs = append(errs, fmt.Errorf("nemesis: the trigger to %s within %s never fired, and no node made more than %d in a round: lower within, or run a workload that writes more in Options.During",
 				r.what, plural.Of(r.within, "file operation"), most))
 		}
 	}

@@ -20,7 +20,7 @@ type Victims func(s *Scene) ([]*dist.Node, error)
 func Any(s *Scene) ([]*dist.Node, error) {
 	if nodes, limited := s.expendable(); limited {
 		if len(nodes) == 0 {
-			return nil, choiceError{fmt.Errorf("cannot choose another node: with damage, a majority of the %d nodes has to be spared: use more nodes, or fewer faults in a round", len(s.members()))}
+			return nil, choiceError{fmt.Errorf("cannot choose another node: with damage, a majority of the %d nodes must stay intact: use more nodes, or fewer faults in a round", len(s.members()))}
 		}
 		return s.among(nodes, 1)
 	}
@@ -34,7 +34,7 @@ func Minority(s *Scene) ([]*dist.Node, error) {
 	size := len(s.members())
 	most := (size-1)/2 - (size - len(s.Free()))
 	if size < 3 {
-		return nil, fmt.Errorf("cannot choose a minority: that takes 3 nodes, and %s been started", plural.Either(size, "has", "have"))
+		return nil, fmt.Errorf("cannot choose a minority: that needs 3 nodes, and %s been started", plural.Either(size, "has", "have"))
 	}
 	free := s.Free()
 	if nodes, limited := s.expendable(); limited {
@@ -52,7 +52,7 @@ func Majority(s *Scene) ([]*dist.Node, error) {
 	size := len(s.members())
 	least := size/2 + 1
 	if size < 3 {
-		return nil, fmt.Errorf("cannot choose a majority that is not all: that takes 3 nodes, and %s been started", plural.Either(size, "has", "have"))
+		return nil, fmt.Errorf("cannot choose a majority short of all nodes: that needs 3 nodes, and %s been started", plural.Either(size, "has", "have"))
 	}
 	if len(s.Free()) < least {
 		return nil, choiceError{fmt.Errorf("cannot choose a majority: %d of %d nodes are free in this round", len(s.Free()), size)}

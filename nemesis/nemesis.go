@@ -414,9 +414,9 @@ func (s *schedule) started(ctx context.Context, n *dist.Node) error {
 	}
 	switch err := s.o.Started(ctx, n); {
 	case err != nil && isDamaged(n):
-		capture.Notef(s.t, "nemesis: what ran on %s has not started, which does not fail the test since its files are damaged: %v", n.Name(), err)
+		capture.Notef(s.t, "nemesis: the service on %s did not start, which is tolerated because its files are damaged: %v", n.Name(), err)
 	case err != nil:
-		return fmt.Errorf("start what ran on %s: %w", n.Name(), err)
+		return fmt.Errorf("start the service on %s: %w", n.Name(), err)
 	}
 	return nil
 }

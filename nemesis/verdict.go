@@ -45,7 +45,7 @@ func (s *schedule) call(ctx context.Context, wait func(context.Context) error) e
 	err := wait(ctx)
 	if err != nil && err != ctx.Err() && ctx.Err() == context.DeadlineExceeded && s.o.Rounds == 0 {
 		s.stalled = err
-		capture.Notef(s.t, "nemesis: the deadline has interrupted a wait: %v", err)
+		capture.Notef(s.t, "nemesis: the deadline interrupted a wait: %v", err)
 	}
 	return err
 }
@@ -58,9 +58,9 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 	case errors.As(err, new(faultError)):
 		return s.fail(err)
 	case !s.struck:
-		return s.fail(fmt.Errorf("nemesis: no fault was made before the schedule's context ended: %w", cmp.Or(err, ctx.Err())))
+		return s.fail(fmt.Errorf("nemesis: no fault was injected before the schedule's context ended: %w", cmp.Or(err, ctx.Err())))
 	case s.stalled != nil && len(s.strikes) == 1:
-		return s.fail(fmt.Errorf("nemesis: not even the first round was completed before the deadline: %w", s.stalled))
+		return s.fail(fmt.Errorf("nemesis: the deadline expired before the first round completed: %w", s.stalled))
 	case err == nil, ctx.Err() == context.Canceled, hasEnded(ctx) && s.o.Rounds == 0: // it has ended as the test wanted
 	case s.site.dropsResult(): // otherwise the error is the test's to judge: some end a schedule by one
 		s.fail(err)
@@ -105,7 +105,7 @@ func (s *schedule) unreached() error {
 			rounds[a.round], reached = true, reached || hits[a.op] != 0
 		}
 		if len(rounds) > 1 && !reached {
-			errs = append(errs, fmt.Errorf("nemesis: %s was set in %d rounds, and no node reached it: let Options.During run a workload that gets there, or remove the fault", name, len(rounds)))
+			errs = append(errs, fmt.Errorf("nemesis: %s was set in %d rounds, but no node reached it: run a workload that reaches it in Options.During, or remove the fault", name, len(rounds)))
 		}
 	}
 	return errors.Join(errs...)

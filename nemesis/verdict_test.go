@@ -89,7 +89,7 @@ func TestDroppedErrors(t *testing.T) {
 	// A client that is cut off by the end of the schedule may return any error.
 	ctx, cancel := context.WithCancel(t.Context())
 	nemesis.Run(t, c, nemesis.Options{Context: ctx, During: func(context.Context) error { cancel(); return io.EOF }}, nemesis.Nothing())
-	nemesis.Run(mustFail(t, "no fault was made"), c, nemesis.Options{Context: ctx}, nemesis.Nothing())
+	nemesis.Run(mustFail(t, "no fault was injected"), c, nemesis.Options{Context: ctx}, nemesis.Nothing())
 }
 
 // A draw that leaves no nodes for the second fault is repeated.

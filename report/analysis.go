@@ -581,7 +581,7 @@ func Describe(e *Event) string {
 		}
 		return took(subject + " started")
 	case "retry":
-		return "start tried again after " + short(e.Dur) + suffix(firstLine(cmp.Or(e.Reason, e.Error, e.Text)))
+		return "start retried after " + short(e.Dur) + suffix(firstLine(cmp.Or(e.Reason, e.Error, e.Text)))
 	case "barrier":
 		s := on(fmt.Sprintf("barrier %q", e.What))
 		if e.Outcome != "" && e.Outcome != "ok" {
@@ -628,7 +628,7 @@ func Describe(e *Event) string {
 			s = "lease of 1 node"
 		}
 		if e.Reused {
-			s += ", used before"
+			s += ", reused"
 		}
 		return s + " for " + short(e.Dur)
 	case "test":
@@ -644,7 +644,7 @@ func Describe(e *Event) string {
 	case "schedule":
 		return "schedule" + suffix(firstLine(e.Text))
 	case "dropped":
-		return fmt.Sprintf("%d events were left out%s", e.Size, suffix(e.What))
+		return fmt.Sprintf("%d events were dropped%s", e.Size, suffix(e.What))
 	case "log", "print":
 		return firstLine(e.Text)
 	case "said":

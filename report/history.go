@@ -44,19 +44,19 @@ func historiesOf(r *Run, a *Analysis, dir string) (histories []pageHistory) {
 	for i := range histories {
 		h := &histories[i]
 		if i >= maxHistories {
-			h.Note = fmt.Sprintf("The history is not drawn: a page has at most %d.", maxHistories)
+			h.Note = fmt.Sprintf("The history is not shown: a page holds at most %d.", maxHistories)
 			continue
 		}
 		log, anomalies, err := readHistory(dir, h.Event.File)
 		if err != nil {
-			h.Note = "The history is not drawn: " + oneLine(err.Error())
+			h.Note = "The history is not shown: " + oneLine(err.Error())
 			continue
 		}
 		if h.Test >= 0 {
 			h.Start = brief(max(h.Event.At-a.Tests[h.Test].Begin, 0))
 		}
 		if len(anomalies) > maxAnomalies {
-			h.Note = fmt.Sprintf("Only the first %d of %d anomalies are drawn.", maxAnomalies, len(anomalies))
+			h.Note = fmt.Sprintf("Only the first %d of %d anomalies are shown.", maxAnomalies, len(anomalies))
 			anomalies = anomalies[:maxAnomalies]
 		}
 		for _, anomaly := range anomalies {

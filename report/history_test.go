@@ -61,7 +61,7 @@ func TestHistoryPage(t *testing.T) {
 		t.Error("a page without a history carries what draws one")
 	}
 	many := pageNaming(t, dir, slices.Repeat([]string{"h"}, maxHistories+1)...)
-	if n := strings.Count(many, `class="charts"`); n != maxHistories || !strings.Contains(many, "a page has at most 20") {
+	if n := strings.Count(many, `class="charts"`); n != maxHistories || !strings.Contains(many, "a page holds at most 20") {
 		t.Errorf("%d histories are drawn, want %d and a note", n, maxHistories)
 	}
 }

@@ -77,7 +77,7 @@ func TestPage(t *testing.T) {
 			t.Errorf("without JavaScript there is no %q", want)
 		}
 	}
-	if !strings.Contains(page, "<title>example.com/kv/raft: 1 failed · dist report</title>") {
+	if !strings.Contains(page, "<title>example.com/kv/raft: 1 failed · distkit report</title>") {
 		t.Error("no such title")
 	}
 }

@@ -48,7 +48,7 @@ func storiesOf(a *Analysis) (stories []pageStory) {
 		if len(t.Story.Said) == 0 {
 			s.Root = root
 		}
-		before, after := fold{Class: "before", Title: "Calls and barriers that failed before"}, fold{Class: "after", Title: "What followed", Count: t.Omitted}
+		before, after := fold{Class: "before", Title: "Earlier failed calls and barriers"}, fold{Class: "after", Title: "What followed", Count: t.Omitted}
 		for _, f := range t.Failures[1:] {
 			to := &before
 			if f.Consequence {

@@ -126,9 +126,9 @@ func (r *Run) header(line []byte) error {
 	}
 	if family, _, _ := strings.Cut(events.Schema, "/"); h.Schema != "" && h.Schema != events.Schema && !strings.HasPrefix(h.Schema, events.Schema+".") {
 		if strings.HasPrefix(h.Schema, family+"/") {
-			return fmt.Errorf("read events: the file is of schema %q, and this dist reads %s: use the dist that the tests were run with", h.Schema, events.Schema)
+			return fmt.Errorf("read events: the file has schema %q, but this version reads %s: use the distkit that matches the tests' version of dist", h.Schema, events.Schema)
 		}
-		return fmt.Errorf("read events: the file is of schema %q, not %s", h.Schema, events.Schema)
+		return fmt.Errorf("read events: the file has schema %q, not %s", h.Schema, events.Schema)
 	}
 	for _, s := range []*string{&r.ID, &r.Start, &r.Package, &r.Go, &r.OS, &r.Arch, &r.Within} {
 		*s = printable(*s)

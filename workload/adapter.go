@@ -26,7 +26,7 @@ type (
 func checkMethods(adapter any, swaps bool) error {
 	v := reflect.ValueOf(adapter)
 	if !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
-		return errors.New("the dial function has returned neither a client nor an error")
+		return errors.New("the dial function returned neither a client nor an error")
 	}
 	optional := []reflect.Type{reflect.TypeFor[io.Closer](), reflect.TypeFor[replica]()}
 	if swaps {
@@ -53,7 +53,7 @@ func checkMethods(adapter any, swaps bool) error {
 }
 
 // errAbandoned is the error of a call that has not returned in time.
-var errAbandoned = errors.New("no answer, and the adapter ignores the deadline of its context")
+var errAbandoned = errors.New("no response, and the adapter ignores its context's deadline")
 
 // guard calls the test's code on a goroutine of its own, and waits for it until giveUp ends. Then it
 // returns errAbandoned, and late is called if f ever returns. A panic breaks the workload.
@@ -69,7 +69,7 @@ func guard[T any](w *Workload, ctx, giveUp context.Context, f func(context.Conte
 			if v := recover(); v != nil {
 				w.fail(fmt.Errorf("the adapter panicked: %v\n%s", v, debug.Stack()))
 			} else if !returned {
-				w.fail(errors.New("the adapter has ended its goroutine, as t.Fatal does: return an error instead"))
+				w.fail(errors.New("the adapter exited its goroutine, as t.Fatal does: return an error instead"))
 			}
 			select {
 			case results <- r:
@@ -130,7 +130,7 @@ func (c *client) connect(ctx context.Context) error {
 	})
 	switch {
 	case err == errAbandoned:
-		return fmt.Errorf("dial: no answer for %v", time.Since(began).Round(time.Millisecond))
+		return fmt.Errorf("dial: no response for %v", time.Since(began).Round(time.Millisecond))
 	case err != nil:
 		return fmt.Errorf("dial: %w", err)
 	}

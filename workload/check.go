@@ -60,7 +60,7 @@ func (w *Workload) Check() {
 		return
 	}
 	if again {
-		w.errorf("Check has been called before: start a new workload for more faults")
+		w.errorf("Check was already called: start a new workload for more faults")
 		return
 	}
 	if w.ctx.Err() == nil && slices.ContainsFunc(w.faults.Spans(), func(s fault.Span) bool { return s.To.IsZero() }) {
@@ -99,7 +99,7 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 		if !w.noRestart {
 			var failed error
 			if restarted, failed = w.faults.Revive(long); failed != nil {
-				return nil, errors.New("liveness: a node has not restarted")
+				return nil, errors.New("liveness: a node did not restart")
 			}
 		}
 		if round > 0 && restarted == 0 {
@@ -112,7 +112,7 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 		}
 	}
 	if err != nil {
-		return nil, unavailable{fmt.Errorf("liveness: nodes have not become ready after healing: %w", err)}
+		return nil, unavailable{fmt.Errorf("liveness: nodes did not become ready after healing: %w", err)}
 	}
 	var down []string
 	for _, n := range w.nodes {
@@ -161,12 +161,12 @@ func (w *Workload) recover(ctx context.Context, up []*dist.Node) error {
 func (w *Workload) unserved(up []*dist.Node) string {
 	switch {
 	case !w.anyNode(func(s *service) bool { return s.wrote }):
-		return "no client has completed a write"
+		return "no client completed a write"
 	case !w.anyNode(func(s *service) bool { return s.read }):
-		return "no client has completed a read"
+		return "no client completed a read"
 	case w.everyNode:
 		if idle := w.nodesThat(up, func(s *service) bool { return !s.wrote || !s.read }); idle != nil {
-			return "no client has completed a write and a read on " + strings.Join(idle, ", ")
+			return "no client completed a write and a read on " + strings.Join(idle, ", ")
 		}
 	}
 	return ""
@@ -258,7 +258,7 @@ func (w *Workload) readFinally(ctx context.Context, serving []string) error {
 	for i := range w.log.Ops { // what has not been read is not lost
 		w.log.Ops[i].Final = false
 	}
-	return unavailable{fmt.Errorf("liveness: the final read has made no progress for %v%s", w.liveness, w.lastErrors())}
+	return unavailable{fmt.Errorf("liveness: the final read made no progress for %v%s", w.liveness, w.lastErrors())}
 }
 
 // noteUnreached logs the nodes that have never answered. They may be standbys, or be dialled wrongly.
@@ -267,7 +267,7 @@ func (w *Workload) noteUnreached() {
 	for _, n := range w.nodes {
 		answered := func(op oplog.Op) bool { return op.Node == n.Name() && op.Outcome == oplog.OK }
 		if failure := w.served[n.Name()].failure; failure != "" && !slices.ContainsFunc(w.log.Ops, answered) {
-			capture.Notef(w.t, "dist: workload: %s has never answered (see workload.EveryNode): %s", n.Name(), failure)
+			capture.Notef(w.t, "dist: workload: %s never responded (see workload.EveryNode): %s", n.Name(), failure)
 		}
 	}
 }
@@ -292,7 +292,7 @@ func unansweredSwaps(l *oplog.Log) error {
 	if min(swaps, puts) < 20 {
 		return nil
 	}
-	return trial.Mark(fmt.Errorf("not checked: all %d calls of CompareAndSwap have returned an error: repair or remove that method: %s", swaps, failure), trial.Unusable, "")
+	return trial.Mark(fmt.Errorf("not checked: all %d calls of CompareAndSwap returned an error: fix or remove that method: %s", swaps, failure), trial.Unusable, "")
 }
 
 // conclude checks the history, and reports that together with the problems of the recovery.
@@ -314,7 +314,7 @@ func (w *Workload) conclude(problems []error) {
 	}
 	// What a system refuses to serve, it has not lost. These checkers need a final read for their verdict.
 	if c.Verdict == check.Unknown && len(problems) == 0 && w.excused && w.answers > 0 && ctx.Err() == nil && (w.log.Workload == "set" || w.log.Workload == "queue") {
-		capture.Notef(w.t, "dist: workload: %s: no wrong answer in %s, but %s", w.log.Workload, c.Checked, c.Reason)
+		capture.Notef(w.t, "dist: workload: %s: no anomaly in %s, but %s", w.log.Workload, c.Checked, c.Reason)
 		return
 	}
 

@@ -36,7 +36,7 @@ func (w *Workload) excuse(err error) error {
 	if 2*len(damaged) < len(w.nodes) || !errors.As(err, new(unavailable)) {
 		return err
 	}
-	capture.Notef(w.t, "dist: workload: the system need not serve, since the files of %s are damaged: %v", strings.Join(namesOf(damaged), ", "), err)
+	capture.Notef(w.t, "dist: workload: liveness is not required, because the files of %s are damaged: %v", strings.Join(namesOf(damaged), ", "), err)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.excused = true

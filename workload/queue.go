@@ -98,7 +98,7 @@ func (g *queue) perform(ctx context.Context, adapter any, steps []oplog.Step) (f
 	}
 	if prefix := message[:strings.IndexByte(message, '-')+1]; prefix != g.prefix {
 		if _, ok := consuming.Load(prefix); ok {
-			return nil, misuseError{errors.New("it has dequeued a message of another workload that is running: give each a queue of its own")}
+			return nil, misuseError{errors.New("dequeued a message from another running workload: give each workload its own queue")}
 		}
 	}
 	return func(op *oplog.Op, symbols *oplog.Symbols) {

@@ -195,7 +195,7 @@ func (w *Workload) cleanup() {
 	checked := w.checked
 	w.mu.Unlock()
 	if !w.report() && !checked && !w.t.Failed() && !w.t.Skipped() && !testinfo.Panics(w.t) {
-		w.errorf("not checked: the test has ended without calling Check")
+		w.errorf("not checked: the test ended without calling Check")
 	}
 }
 
@@ -211,9 +211,9 @@ func (w *Workload) Await(n int) func(context.Context) error {
 		w.t.Helper()
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
-		ended := errors.New("the clients have ended with the test function")
+		ended := errors.New("the clients stopped when the test function returned")
 		defer context.AfterFunc(w.ctx, func() { cancel(ended) })()
-		late := trial.Finding{Kind: trial.Timeout}.Text("-timeout is about to end the test binary")
+		late := trial.Finding{Kind: trial.Timeout}.Text("-timeout is about to expire")
 		go func(timeout <-chan time.Time) {
 			select {
 			case <-timeout:
@@ -236,7 +236,7 @@ func (w *Workload) Await(n int) func(context.Context) error {
 		case n < 1:
 			err = errors.New("nothing to wait for: pass Await a positive number")
 		case w.checked && err == nil:
-			err = errors.New("Check has stopped the clients: end the faults before calling it")
+			err = errors.New("Check already stopped the clients: end the faults before calling it")
 		case !w.checked && w.answers-before >= n:
 			return nil
 		case cause == late:
@@ -246,7 +246,7 @@ func (w *Workload) Await(n int) func(context.Context) error {
 		default:
 			fails = false
 		}
-		err = fmt.Errorf("workload: %s: clients have had %d of %d answers: %w%s", w.log.Workload, w.answers-before, n, err, w.lastErrors())
+		err = fmt.Errorf("workload: %s: clients received %d of %d responses: %w%s", w.log.Workload, w.answers-before, n, err, w.lastErrors())
 		if fails && !w.over {
 			w.t.Errorf("%v", trial.Mark(err, trial.Unusable, ""))
 		}

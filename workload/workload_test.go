@@ -115,7 +115,7 @@ func TestOldData(t *testing.T) {
 		}()
 	}
 	<-ctx.Done()
-	j.want("a queue of its own")
+	j.want("its own queue")
 }
 
 // A lagging adapter's reads after Check has begun are empty, the first time for each key.
@@ -161,7 +161,7 @@ func TestBacklogBeforeFaults(t *testing.T) {
 
 func TestConvergence(t *testing.T) {
 	t.Parallel()
-	for bug, want := range map[string][]string{"": nil, "corrupt": {"convergence: nodes that are equally far differ", "node-2 at", "the history itself has no anomaly"}} {
+	for bug, want := range map[string][]string{"": nil, "corrupt": {"convergence: nodes at the same position have different state", "node-2 at", "the history itself has no anomaly"}} {
 		t.Run(bug, func(t *testing.T) {
 			c, j := dist.Require(t, dist.Nodes(2)), &judge{TB: t}
 			workload.Set(j, c, func(n *dist.Node) (workload.SetClient, error) {
@@ -219,7 +219,7 @@ func TestNoRecovery(t *testing.T) {
 			w.Await(500)(t.Context())
 			stuck.Store(true)
 			w.Check()
-			j.want("liveness: no client has completed a write within 1s", want)
+			j.want("liveness: no client completed a write within 1s", want)
 			if got := strings.Contains(j.failures.String(), "invalid ("); got != (bug != "") {
 				t.Errorf("reported as invalid: %v", got)
 			}
@@ -239,13 +239,13 @@ func TestEveryNode(t *testing.T) {
 	}
 	j := &judge{TB: t}
 	workload.Register(j, c, standby, workload.Clients(1), workload.Timeout(200*time.Millisecond)).Check()
-	if j.want(); !strings.Contains(j.logs.String(), "node-1 has never answered") {
+	if j.want(); !strings.Contains(j.logs.String(), "node-1 never responded") {
 		t.Error("the log does not name the standby")
 	}
 
 	j = &judge{TB: t}
 	workload.Register(j, c, standby, workload.EveryNode(), short).Check()
-	j.want("liveness: no client has completed", "last error on node-1: dial: a standby")
+	j.want("liveness: no client completed", "last error on node-1: dial: a standby")
 }
 
 //dist:nodes=1
@@ -354,12 +354,12 @@ func TestMisuse(t *testing.T) {
 		"the cluster is nil":             func(t testing.TB) { register(t, nil, a).Check() },
 		`no model "acid"`:                func(t testing.TB) { appends("acid")(t, c, a).Check() },
 		"pass Await a positive number":   func(t testing.TB) { register(t, c, a).Await(0)(t.Context()) },
-		"Check has been called before": func(t testing.TB) {
+		"Check was already called": func(t testing.TB) {
 			w := register(t, c, a)
 			w.Check()
 			w.Check()
 		},
-		"Check has stopped the clients": func(t testing.TB) {
+		"Check already stopped the clients": func(t testing.TB) {
 			w := register(t, c, a)
 			w.Check()
 			w.Await(1)(t.Context())

@@ -413,7 +413,7 @@ func TestTriggersThatFailTheTest(t *testing.T) {
 		"FAIL: TestMisusedTriggers/forgotten", "node-1 made 2 such operations, and had state, state.new",
 		"FAIL: TestMisusedTriggers/healed_in_passing",
 		"FAIL: TestMisusedTriggers/idle_schedule", "no node made more than 0 in a round",
-		"FAIL: TestMisusedTriggers/healed ", "no trigger of the test has fired",
+		"FAIL: TestMisusedTriggers/healed ", "none of the test's triggers fired",
 		"FAIL: TestMisusedTriggers/replaced",
 		"FAIL: TestMisusedTriggers/unarmed", "At(7) of node-1 was never armed",
 		"FAIL: TestMisusedTriggers/out_of_reach", "no node made more than 2 in a round: lower within",

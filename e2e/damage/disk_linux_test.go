@@ -61,7 +61,7 @@ func TestTriggersOfDamagedNode(t *testing.T) {
 	add(t, c.Node(0), "value")
 	c.Node(0).Kill()
 	c.Node(0).Disk().Files("data").FlipBits(1)
-	nemesis.Run(judged(t, "no kill-at fault has struck a live node"), c, nemesis.Options{Rounds: 2, Lasting: brief}, nemesis.KillAt(1, nemesis.Any))
+	nemesis.Run(judged(t, "no kill-at fault was injected into a live node"), c, nemesis.Options{Rounds: 2, Lasting: brief}, nemesis.KillAt(1, nemesis.Any))
 }
 
 //dist:nodes=1 program=store

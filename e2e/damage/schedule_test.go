@@ -48,7 +48,7 @@ func TestWorkload(t *testing.T) {
 				nemesis.Run(s, c, nemesis.Options{Rounds: 8, Lasting: brief, During: w.Await(5)},
 					nemesis.Kill(nemesis.Any), nemesis.Crash(nemesis.Minority))
 				nemesis.Run(s, c, nemesis.Options{Rounds: 1, Lasting: brief}, nemesis.Pause(nemesis.Any)) // perhaps of a node that is down
-				if strings.Count(s.failures, "\n") != strings.Count(s.failures, "has struck a live node") {
+				if strings.Count(s.failures, "\n") != strings.Count(s.failures, "was injected into a live node") {
 					t.Error(s.failures)
 				}
 			}
@@ -61,7 +61,7 @@ func TestWorkload(t *testing.T) {
 //
 //dist:nodes=3 program=store
 func TestLivenessWithDamage(t *testing.T) {
-	j := judged(t, "liveness: no client has completed")
+	j := judged(t, "liveness: no client completed")
 	c := dist.Require(j)
 	w := workload.Set(j, c, func(*dist.Node) (workload.SetClient, error) { return quorum{c.Node(0)}, nil }, workload.Liveness(500*time.Millisecond))
 	add(t, c.Node(0), "value")
@@ -87,7 +87,7 @@ func TestConvergenceWithDamage(t *testing.T) {
 	}{
 		"errors":  {replica{err: errors.New("checksum mismatch")}, ""},
 		"lags":    {replica{applied: 6, hash: "earlier"}, ""},
-		"differs": {replica{applied: 7, hash: "wrong"}, "equally far differ"},
+		"differs": {replica{applied: 7, hash: "wrong"}, "same position have different state"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -149,7 +149,7 @@ func TestMinority(t *testing.T) {
 //dist:nodes=5
 func TestScheduleWithDeadNode(t *testing.T) {
 	o := nemesis.Options{Rounds: 3, Lasting: brief}
-	for nodes, failure := range map[int]string{3: "no kill fault has struck a live node", 5: ""} {
+	for nodes, failure := range map[int]string{3: "no kill fault was injected into a live node", 5: ""} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			j := judged(t, failure)
 			c := dist.Require(j, dist.Nodes(nodes), dist.Program("store"))
@@ -162,7 +162,7 @@ func TestScheduleWithDeadNode(t *testing.T) {
 			if nodes == 5 && slices.ContainsFunc(c.Faults(), func(f dist.Fault) bool { return f.Kind == "kill" && f.Hits == 0 }) {
 				t.Errorf("a round went to the dead node: %v", c.Faults())
 			}
-			if !strings.Contains(j.logs, "since its files are damaged") || strings.Contains(j.logs, "remedy") {
+			if !strings.Contains(j.logs, "because its files are damaged") || strings.Contains(j.logs, "remedy") {
 				t.Errorf("a refusal is not logged in short:\n%s", j.logs)
 			}
 		})
@@ -180,7 +180,7 @@ func TestScheduleKillsItsOwnDead(t *testing.T) {
 		defer func() { next = nemesis.Kill(nemesis.Any) }()
 		return next.Plan(s)
 	}))
-	if !strings.Contains(j.logs, "no kill fault has struck a live node") {
+	if !strings.Contains(j.logs, "no kill fault was injected into a live node") {
 		t.Errorf("the log is silent:\n%s", j.logs)
 	}
 }
@@ -190,7 +190,7 @@ func TestAnySparesMajority(t *testing.T) {
 	c := dist.Require(t)
 	flip, kill := nemesis.FlipBits("", 1, nemesis.Any), nemesis.Kill(nemesis.Any)
 	for _, faults := range [][]nemesis.Fault{{nemesis.Together(flip, kill)}, {nemesis.Together(kill, flip)}, {nemesis.Together(kill, kill), flip}} {
-		wantError(t, nemesis.Run(judged(t, "before the first round"), c, nemesis.Options{Rounds: 1}, faults...), "has to be spared")
+		wantError(t, nemesis.Run(judged(t, "before the first round"), c, nemesis.Options{Rounds: 1}, faults...), "must stay intact")
 	}
 	nemesis.Run(t, c, nemesis.Options{Rounds: 1, Lasting: brief}, nemesis.Together(kill, kill))
 }
@@ -211,7 +211,7 @@ func TestLogNamesTheTest(t *testing.T) {
 func TestScheduleWithoutFile(t *testing.T) {
 	c, o := dist.Require(t), nemesis.Options{Rounds: 2, Lasting: brief}
 	write(t, c.Node(0), "db", "data")
-	nemesis.Run(judged(t, "damaged nothing in any round"), c, o, nemesis.FlipBits("*.snap", 1, nemesis.Any))
+	nemesis.Run(judged(t, "did not damage anything in any round"), c, o, nemesis.FlipBits("*.snap", 1, nemesis.Any))
 	nemesis.Run(judged(t, "before the first round"), c, o, nemesis.FlipBits("db", 0, nemesis.Any))
 
 	o.After = func(ctx context.Context) error { return c.Node(0).WriteFile(ctx, "1.snap", []byte("data"), 0o600) }

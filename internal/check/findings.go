@@ -89,14 +89,14 @@ func (o *origin) unfounded(l *oplog.Log, seen access, v oplog.Value, verb string
 	case o.possible == 0:
 		return func() oplog.Anomaly {
 			return oplog.Anomaly{
-				Summary: fmt.Sprintf("%s was observed, but every attempt to %s it was reported to have had no effect", l.Show(v), verb),
+				Summary: fmt.Sprintf("%s was observed, but every attempt to %s it was reported as failed", l.Show(v), verb),
 				Ops:     []int{o.first.index, seen.index}, Why: []string{"it failed, yet the next one observed " + l.Show(v)},
 			}
 		}, true
 	case seen.Return < o.first.Call:
 		return func() oplog.Anomaly {
 			return oplog.Anomaly{
-				Summary: fmt.Sprintf("%s was observed before any operation that can have succeeded tried to %s it", l.Show(v), verb),
+				Summary: fmt.Sprintf("%s was observed before any operation that could have succeeded tried to %s it", l.Show(v), verb),
 				Ops:     []int{seen.index, o.first.index}, Why: []string{returnedBefore},
 			}
 		}, false

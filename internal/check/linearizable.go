@@ -71,7 +71,7 @@ func Linearizable[S, In, Out comparable](ctx context.Context, h History[In, Out]
 			if m.Key != nil {
 				limit += fmt.Sprintf(" (key %q; %d of %d keys are undecided)", open[0].key, len(open), len(keys))
 			}
-			r.Reason = fmt.Sprintf("an order of %d operations was neither found nor ruled out %s: use more keys, fewer clients, or fewer unanswered writes", len(open[0].ops), limit)
+			r.Reason = fmt.Sprintf("a linearization of %d operations was neither found nor ruled out %s: use more keys, fewer clients, or fewer unanswered writes", len(open[0].ops), limit)
 			return r
 		}
 	}
@@ -79,7 +79,7 @@ func Linearizable[S, In, Out comparable](ctx context.Context, h History[In, Out]
 	var zero Out
 	switch c := h.Counts(); {
 	case c.Reads+c.Writes == 0:
-		r.Reason = nothing("no operation was answered")
+		r.Reason = nothing("no operation got a response")
 	case c.allReadsFailed():
 		r.Reason = nothing("every read failed")
 	case slices.ContainsFunc(keys, func(k string) bool { return m.observes(parts[k]) }):
@@ -89,7 +89,7 @@ func Linearizable[S, In, Out comparable](ctx context.Context, h History[In, Out]
 	case c.Writes == 0 && slices.ContainsFunc(h.Ops, func(o Op[In, Out]) bool { return o.Known && o.Out != zero }):
 		r.Verdict = Valid // a read-only test of data that the model knows
 	default:
-		r.Reason = nothing("no answer depends on a write")
+		r.Reason = nothing("no result depends on a write")
 	}
 	return r
 }

@@ -64,11 +64,11 @@ func Monotonic[In, Out comparable, V cmp.Ordered](h History[In, Out], key func(I
 		shown := min(len(r.Witnesses), maxWitnesses)
 		r.Verdict, r.Witnesses, r.More = Invalid, r.Witnesses[:shown], len(r.Witnesses)-shown
 	case c.Reads+c.Writes == 0:
-		r.Reason = nothing("no operation was answered")
+		r.Reason = nothing("no operation got a response")
 	case c.allReadsFailed():
 		r.Reason = nothing("every read failed")
 	case r.Checked == 0:
-		r.Reason = nothing("no answered operation follows another of its key")
+		r.Reason = nothing("no completed operation follows another on the same key")
 	case !advanced && c.allWritesFailed():
 		r.Reason = nothing("no write was acknowledged or observed")
 	case !advanced && !versioned:
@@ -92,7 +92,7 @@ func Converged[At, State comparable](replicas []Replica[At, State]) (_ Verdict, 
 	case len(replicas) < 2:
 		return Unknown, nothing("there are fewer than two nodes")
 	case slices.ContainsFunc(replicas, func(r Replica[At, State]) bool { return r.At != replicas[0].At }):
-		return Unknown, "nodes were not equally far"
+		return Unknown, "nodes were not at the same position"
 	case slices.ContainsFunc(replicas, func(r Replica[At, State]) bool { return r.State != replicas[0].State }):
 		return Invalid, ""
 	case replicas[0] == Replica[At, State]{} && reflect.TypeFor[At]().Size() > 0:

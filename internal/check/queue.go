@@ -127,7 +127,7 @@ func (q *queue) replay(steps []access, once bool) {
 			m.reported = true
 			q.found.add(duplicateMessage, func() oplog.Anomaly {
 				return oplog.Anomaly{
-					Summary: fmt.Sprintf("%s was delivered more often than it was enqueued", q.l.Show(v)),
+					Summary: fmt.Sprintf("%s was delivered more times than it was enqueued", q.l.Show(v)),
 					Ops:     slices.Compact([]int{m.first.index, m.called.index, a.index}),
 					Why:     []string{"the next one received " + q.l.Show(v)},
 				}
@@ -163,7 +163,7 @@ func (q *queue) replay(steps []access, once bool) {
 // checkLoss returns how many missing messages are excused, or why loss cannot be decided.
 func (q *queue) checkLoss(key oplog.Value) (excused int, reason string) {
 	if q.empty.Op == nil || q.nonEmpty.Op != nil && q.empty.Return < q.nonEmpty.Call {
-		return 0, fmt.Sprintf("the final drain%s did not end with an empty queue, so a loss would not have been seen", ofKey(q.l, key))
+		return 0, fmt.Sprintf("the final drain%s did not end with an empty queue, so data loss would go undetected", ofKey(q.l, key))
 	}
 	missing := 0
 	var example *message
@@ -182,15 +182,15 @@ func (q *queue) checkLoss(key oplog.Value) (excused int, reason string) {
 	case missing <= len(q.unanswered):
 		return missing, ""
 	case q.hasLost:
-		return 0, fmt.Sprintf("a drain%s got no answer, and may have taken the %s", ofKey(q.l, key), plural.Of(missing, "missing message"))
+		return 0, fmt.Sprintf("a drain%s got no response, and may have taken the %s", ofKey(q.l, key), plural.Of(missing, "missing message"))
 	}
 	q.found.add(lostMessage, func() oplog.Anomaly {
 		summary := q.l.Show(example.first.Value) + " was enqueued and acknowledged, but never delivered"
 		if example.deliveries > 0 {
-			summary = q.l.Show(example.first.Value) + " was acknowledged more often than it was delivered"
+			summary = q.l.Show(example.first.Value) + " was acknowledged more times than it was delivered"
 		}
 		if len(q.unanswered) > 0 {
-			summary += fmt.Sprintf("; %d are missing, and unanswered dequeues can have taken only %d", missing, len(q.unanswered))
+			summary += fmt.Sprintf("; %d are missing, and unanswered dequeues can account for only %d", missing, len(q.unanswered))
 		}
 		return oplog.Anomaly{Summary: summary, Ops: []int{example.acked.index, q.empty.index}, Why: []string{returnedBefore + ", which left the queue empty"}}
 	})

@@ -73,7 +73,7 @@ func Register(ctx context.Context, l *oplog.Log, memory int) Conclusion {
 		ops := slices.MinFunc(r.Witnesses, func(a, b Witness[registerCall, oplog.Value]) int { return len(a.Ops) - len(b.Ops) }).Ops
 		a := oplog.Anomaly{
 			Name: notLinearizable, Count: len(r.Witnesses) + r.More,
-			Summary: fmt.Sprintf("no order of these operations%s explains their results, whatever the others did (the initial value is %s)", ofKey(l, ops[0].In.key), l.Show(l.Initial)),
+			Summary: fmt.Sprintf("no ordering of these operations%s explains their results, regardless of the others (the initial value is %s)", ofKey(l, ops[0].In.key), l.Show(l.Initial)),
 		}
 		for i, o := range ops {
 			if a.Ops = append(a.Ops, o.Client); i > 0 && ops[i-1].Return < o.Call {

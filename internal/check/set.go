@@ -74,8 +74,8 @@ func Set(ctx context.Context, l *oplog.Log) Conclusion {
 				case e.times > e.possible:
 					report(e, duplicateElement, func() oplog.Anomaly {
 						return oplog.Anomaly{
-							Summary: fmt.Sprintf("one read has %s more often than it was added", l.Show(v)),
-							Ops:     []int{e.first.index, r.index}, Why: []string{fmt.Sprintf("the next one has %s at least %d times", l.Show(v), e.times)},
+							Summary: fmt.Sprintf("one read contains %s more times than it was added", l.Show(v)),
+							Ops:     []int{e.first.index, r.index}, Why: []string{fmt.Sprintf("the next one contains %s at least %d times", l.Show(v), e.times)},
 						}
 					})
 				}
@@ -95,7 +95,7 @@ func Set(ctx context.Context, l *oplog.Log) Conclusion {
 				case before.has[v] && after.has[v]:
 					report(e, resurrectedElement, func() oplog.Anomaly {
 						return oplog.Anomaly{
-							Summary: fmt.Sprintf("%s was gone from a final read, and then came back", l.Show(v)),
+							Summary: fmt.Sprintf("%s was missing from a final read, then reappeared", l.Show(v)),
 							Ops:     []int{before.index, r.index, after.index},
 							Why:     []string{"it has " + l.Show(v) + ", and " + returnedBefore, "it lacks " + l.Show(v) + ", and returned before the next one began, which has it"},
 						}
@@ -103,7 +103,7 @@ func Set(ctx context.Context, l *oplog.Log) Conclusion {
 				case due:
 					report(e, lostElement, func() oplog.Anomaly {
 						return oplog.Anomaly{
-							Summary: fmt.Sprintf("%s was added and acknowledged, but a final read of %s lacks it", l.Show(v), plural.Of(len(r.List), "element")),
+							Summary: fmt.Sprintf("%s was added and acknowledged, but is missing from a final read of %s", l.Show(v), plural.Of(len(r.List), "element")),
 							Ops:     []int{e.acked.index, r.index}, Why: []string{returnedBefore},
 						}
 					})
@@ -116,7 +116,7 @@ func Set(ctx context.Context, l *oplog.Log) Conclusion {
 			}
 		}
 		if !slices.ContainsFunc(reads, func(r access) bool { return r.Final }) {
-			c.Reason = cmp.Or(c.Reason, fmt.Sprintf("no final read%s succeeded, so a loss would not have been seen", ofKey(l, steps[0].Key)))
+			c.Reason = cmp.Or(c.Reason, fmt.Sprintf("no final read%s succeeded, so data loss would go undetected", ofKey(l, steps[0].Key)))
 		}
 	}
 	c.Checked = fmt.Sprintf("%s, %s, %s", plural.Of(len(l.Ops), "operation"), plural.Of(adds, "acknowledged element"), plural.Of(finals, "final read"))

@@ -21,11 +21,11 @@ func Context(t testing.TB, limit time.Duration) (context.Context, context.Cancel
 		parent = tr.Aborted
 	} else if left, ok := timeLeft(t); ok && left <= limit {
 		limit = usable(left)
-		cause = fmt.Errorf("%v (-timeout does not leave %v)", limit.Round(time.Millisecond), cause)
+		cause = fmt.Errorf("%v (-timeout leaves less than %v)", limit.Round(time.Millisecond), cause)
 	}
 	if d, ok := t.Context().Deadline(); ok && realtime.Until(d) < limit && t.Context().Err() != context.Canceled {
 		limit = max(realtime.Until(d), 0)
-		cause = fmt.Errorf("%v (the rest of an enclosing limit)", limit.Round(time.Millisecond))
+		cause = fmt.Errorf("%v (the remainder of an enclosing timeout)", limit.Round(time.Millisecond))
 	}
 	return context.WithTimeoutCause(parent, realtime.Local(limit), cause)
 }

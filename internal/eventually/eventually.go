@@ -34,7 +34,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 			select {
 			case <-try.over:
 			case <-time.After(realtime.Local(mostPause)): // it may be about to notice
-				t.Fatalf("%v", late.Text(fmt.Sprintf("not within %v: the last try has not returned%s", context.Cause(ctx), before(last))))
+				t.Fatalf("%v", late.Text(fmt.Sprintf("timed out after %v: the last attempt has not returned%s", context.Cause(ctx), before(last))))
 			}
 		}
 		if try.panicked != nil {
@@ -53,7 +53,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 		select {
 		case <-time.After(realtime.Local(pause)):
 		case <-ctx.Done():
-			t.Fatalf("%v", late.Text(fmt.Sprintf("not within %v:\n%s", context.Cause(ctx), last)))
+			t.Fatalf("%v", late.Text(fmt.Sprintf("timed out after %v:\n%s", context.Cause(ctx), last)))
 		}
 	}
 }
@@ -62,7 +62,7 @@ func before(last string) string {
 	if last == "" {
 		return ""
 	}
-	return "; the one before:\n" + last
+	return "; previous attempt:\n" + last
 }
 
 // An attempt is the testing.TB of one try. It keeps what is said until it is known whether that

@@ -103,7 +103,7 @@ func (in *Injector) Apply(ctx context.Context, op Op) (Applied, error) {
 	case a.Err == nil:
 		in.Logf(a.Op.Subject(), "%s", a.line())
 	case errors.Is(a.Err, ErrExcused):
-		in.Logf(a.Op.Subject(), "%s was not %s, which does not fail the test since %s: %v", a.Op.Subject(), a.done, in.excuse(a.Op), brief(a.Err))
+		in.Logf(a.Op.Subject(), "%s was not %s, which is tolerated because %s: %v", a.Op.Subject(), a.done, in.excuse(a.Op), brief(a.Err))
 	case in.log.Fail == nil:
 		in.Logf(a.Op.Subject(), "%s was not %s: %v", a.Op.Subject(), a.done, a.Err)
 	default:
@@ -144,7 +144,7 @@ func (in *Injector) Check(ctx context.Context, op Op) error {
 func (in *Injector) check(a *attempt, next func(*attempt) error) (err error) {
 	k := Lookup(a.Op.Kind)
 	if k == nil {
-		return fmt.Errorf("apply op %d: there is no fault of kind %q: if a later release of dist has saved it, use that release", a.Op.ID, a.Op.Kind)
+		return fmt.Errorf("apply op %d: there is no fault of kind %q: if a later release of dist saved it, use that release", a.Op.ID, a.Op.Kind)
 	}
 	a.kind = k
 	a.reach, err = in.topology().resolve(k, &a.Op)

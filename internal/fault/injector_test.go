@@ -46,7 +46,7 @@ func TestRefused(t *testing.T) {
 		`"kind":"cut","nodes":["a"]`:                            "no nodes at one end",
 		`"kind":"cut","nodes":["a"],"peers":["a"]`:              "no link to itself",
 		`"kind":"partition","sides":[["a"],["a"]]`:              "a is in two groups",
-		`"kind":"partition","nodes":["a","b"],"sides":[["c"]]`:  "nothing is parted",
+		`"kind":"partition","nodes":["a","b"],"sides":[["c"]]`:  "nothing is partitioned",
 		`"kind":"loss","args":{"fraction":2},` + ab:             "from 0 to 1",
 		`"kind":"delay","args":{"delay":-1},` + ab:              "must not be negative",
 		`"kind":"disk-fail","nodes":["a"]`:                      "0 is not an error number",

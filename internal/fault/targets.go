@@ -167,7 +167,7 @@ func (t *topology) across(sides [][]string, scope func(Target) bool) (reach, err
 	}
 	targets = slices.DeleteFunc(targets, func(l Target) bool { return !scope(l) })
 	if len(targets) == 0 {
-		return reach{}, errors.New("all nodes are on one side: nothing is parted")
+		return reach{}, errors.New("all nodes are on one side: nothing is partitioned")
 	}
 	return reach{targets, scope}, nil
 }
@@ -203,7 +203,7 @@ func Across(n int, groups [][]int, name func(node int) string) ([]Target, error)
 		}
 	}
 	if pairs == nil {
-		return nil, errors.New("all nodes are in one group: nothing is parted")
+		return nil, errors.New("all nodes are in one group: nothing is partitioned")
 	}
 	return pairs, nil
 }

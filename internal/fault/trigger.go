@@ -73,7 +73,7 @@ func (in *Injector) judgeTriggers() {
 	for _, r := range in.order {
 		if r.trigger != nil && !r.Op.Overlay {
 			fired = fired || r.fired != ""
-			vain = fmt.Errorf("no trigger of the test has fired, so no crash was tested: correct the selection, or run a workload that gets there; %s, and was disarmed first; %w", r.Text, r.missed)
+			vain = fmt.Errorf("none of the test's triggers fired, so no crash was tested: correct the selection, or run a workload that reaches it; %s, and was disarmed first; %w", r.Text, r.missed)
 		}
 	}
 	if len(in.unarmed) > 0 {

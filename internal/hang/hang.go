@@ -40,9 +40,9 @@ func Describe(dumps []cluster.Dump, own string) string {
 		}
 	}
 	if waits := cluster.Waits(own); pending == 0 && len(waits) > 0 {
-		fmt.Fprintf(&b, "    the test waits in %s\n", strings.Join(waits, ", and in "))
+		fmt.Fprintf(&b, "    the test is blocked in %s\n", strings.Join(waits, ", and in "))
 	} else if pending == 0 {
-		b.WriteString("    the test does not wait for a call: its own goroutines show what it waits for\n")
+		b.WriteString("    the test is not blocked in a call: see its own goroutines for what it is waiting on\n")
 	}
 	return b.String() + adviseServer(own)
 }

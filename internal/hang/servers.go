@@ -23,7 +23,7 @@ var patientServers = map[string]string{
 func adviseServer(stacks string) string {
 	for function, name := range patientServers {
 		if cluster.IsCalled(stacks, function) {
-			return fmt.Sprintf("    the test waits in %s, perhaps for connections that its nodes hold, and nodes end after the test: pass this function to t.Cleanup before dist.Require, and it is called when the nodes have ended\n", name)
+			return fmt.Sprintf("    the test is blocked in %s, possibly on connections held by its nodes, which stop only after the test: register this function with t.Cleanup before dist.Require so that it runs after the nodes have stopped\n", name)
 		}
 	}
 	return ""

@@ -27,7 +27,7 @@ func TestAdviseServer(t *testing.T) {
 	for end := time.Now().Add(time.Minute); text == "" && time.Now().Before(end); {
 		text = adviseServer(string(stack.All()))
 	}
-	if !strings.Contains(text, "Close of an httptest.Server") || !strings.Contains(text, "to t.Cleanup before dist.Require") {
+	if !strings.Contains(text, "Close of an httptest.Server") || !strings.Contains(text, "with t.Cleanup before dist.Require") {
 		t.Errorf("%q", text)
 	}
 	close(release)

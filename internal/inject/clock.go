@@ -101,7 +101,7 @@ func (k *clocks) Close() error {
 		name := k.lease.Info().Nodes[node].Name
 		status, _ := k.lease.clock(context.Background(), clock.Request{Node: node, Set: new(clock.Setting)}) // the process is replaced in any case
 		if status.Bypassed != "" {
-			errs = append(errs, fault.Ineffective(fmt.Errorf("a process of %s has bypassed its clock fault: %s", name, status.Bypassed)))
+			errs = append(errs, fault.Ineffective(fmt.Errorf("a process of %s bypassed its clock fault: %s", name, status.Bypassed)))
 		}
 	}
 	return errors.Join(errs...)

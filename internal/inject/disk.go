@@ -128,7 +128,7 @@ func (d *disks) checkPattern(pattern string) error {
 		}
 		found = append(found, name+" had "+cmp.Or(strings.Join(names, ", "), "no files"))
 	}
-	return fault.Missed(fmt.Errorf("Files(%q) matched no file at any time of the test, so its disk fault tested nothing: correct the pattern (one with a slash starts at the node's directory), or run until the file exists; %s", pattern, strings.Join(found, "; ")))
+	return fault.Missed(fmt.Errorf("Files(%q) matched no file at any point in the test, so its disk fault tested nothing: correct the pattern (one with a slash starts at the node's directory), or run until the file exists; %s", pattern, strings.Join(found, "; ")))
 }
 
 func (d *disks) Close() error {
@@ -140,7 +140,7 @@ func (d *disks) Close() error {
 			continue
 		}
 		if err := d.lease.onDisk(func(own *cluster.Hold) error { return own.SetDiskFaults(node, nil) }); err != nil {
-			errs = append(errs, fmt.Errorf("the disk of %s has its faults still: %w", d.lease.Info().Nodes[node].Name, err))
+			errs = append(errs, fmt.Errorf("the disk of %s still has its faults: %w", d.lease.Info().Nodes[node].Name, err))
 		}
 	}
 	for _, pattern := range slices.Sorted(maps.Keys(d.unmatched)) {

@@ -30,7 +30,7 @@ func (c *checker) checkFinal() {
 				continue
 			}
 			if a := c.note(lostAppend, int32(i), int32(r)); a != nil {
-				a.Summary = c.sprintf("%s was appended to key %s and committed, but the final read lacks it", s.Value, s.Key)
+				a.Summary = c.sprintf("%s was appended to key %s and committed, but is missing from the final read", s.Value, s.Key)
 				a.Why = []string{"it committed before the next one began"}
 			}
 		}

@@ -77,7 +77,7 @@ func (c *checker) checkKeys() int {
 		}
 		for _, s := range c.log.Ops[i].Steps {
 			if s.Func != oplog.Append && s.Func != oplog.ReadList {
-				c.unknown = fmt.Sprintf("the history has a %s, but only appends and reads of lists can be checked: is it of another workload?", s.Func)
+				c.unknown = fmt.Sprintf("the history has a %s, but only appends and reads of lists can be checked: is it from another workload?", s.Func)
 				return 0
 			}
 			id, ok := ids[s.Key]
@@ -147,7 +147,7 @@ func (k *key) load(accesses []access) {
 	slices.SortFunc(k.sorted, func(a, b int32) int { return cmp.Compare(k.writes[a].element, k.writes[b].element) })
 	for i := 1; i < len(k.sorted); i++ {
 		if e := k.writes[k.sorted[i]].element; e == k.writes[k.sorted[i-1]].element {
-			k.unknown = k.sprintf("%s is appended to key %s more than once, so reads do not tell who wrote it: make the elements of a key unique", e, k.name)
+			k.unknown = k.sprintf("%s is appended to key %s more than once, so reads cannot identify its writer: make the elements of a key unique", e, k.name)
 			return
 		}
 	}
@@ -210,7 +210,7 @@ func (k *key) resolve(r *read, report bool) []int32 {
 		if !ok {
 			if report {
 				if a := k.note(unwritten, r.op); a != nil {
-					a.Summary = k.sprintf("a read of key %s has %s, which nobody appended to it", k.name, e)
+					a.Summary = k.sprintf("a read of key %s contains %s, which was never appended to it", k.name, e)
 				}
 			}
 			continue
@@ -225,7 +225,7 @@ func (k *key) resolve(r *read, report bool) []int32 {
 		case !report:
 		case again:
 			if a := k.note(duplicate, w.op, r.op); a != nil {
-				a.Summary = k.sprintf("%s was appended to key %s once, but a read has it more than once", e, k.name)
+				a.Summary = k.sprintf("%s was appended to key %s once, but a read contains it more than once", e, k.name)
 			}
 		case w.outcome == oplog.Failed:
 			aborted = w

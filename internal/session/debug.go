@@ -64,7 +64,7 @@ func tell(text string) {
 // -timeout, or zero.
 func AwaitDebugger(ctx context.Context, h *tenant.Tenant, deadline time.Time) error {
 	if !deadline.IsZero() {
-		tell(fmt.Sprintf("-timeout ends the tests in %v, even while you debug: run them with -timeout=0", time.Until(deadline).Round(time.Second)))
+		tell(fmt.Sprintf("-timeout expires in %v, even while you are debugging: run with -timeout=0", time.Until(deadline).Round(time.Second)))
 	}
 	return h.Debug(ctx)
 }

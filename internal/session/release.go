@@ -78,7 +78,7 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 		}
 	}
 	for _, what := range r.Left {
-		logf("dist: ended a process that had left its node's process group: %s", what)
+		logf("dist: killed a process that had left its node's process group: %s", what)
 	}
 	if idle := fault.Idle(private.Get(h.Lease).Applied()); idle != "" {
 		r.Notes = append(r.Notes, idle)

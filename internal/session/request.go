@@ -187,5 +187,5 @@ func unplanned(top string, options requirement.Requirement) (requirement.Test, b
 
 // adviseDirective is what the log of such a test says.
 func adviseDirective(top string, has requirement.Requirement) string {
-	return fmt.Sprintf("dist: distgen cannot see that %s needs a cluster: write //dist:%v above it, and its nodes start ahead of time, and dist test -only runs it", top, has)
+	return fmt.Sprintf("dist: distgen cannot tell that %s needs a cluster: add //dist:%v above it so that its nodes start ahead of time and distkit test -only runs it", top, has)
 }

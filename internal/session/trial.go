@@ -16,7 +16,7 @@ import (
 func (s *Session) adaptToTrial(n *Need) error {
 	t := n.request.Trial
 	if name := n.merged.Program; n.config.Programs[name] == nil && n.config.Attach[name] != nil {
-		return fmt.Errorf("dist: get a cluster for %s: a trial needs new processes, but [attach.%s] runs already: use a [program.NAME]", t.Name, name)
+		return fmt.Errorf("dist: get a cluster for %s: a trial needs new processes, but [attach.%s] is already running: use a [program.NAME]", t.Name, name)
 	}
 	fresh := *n.config
 	fresh.Cluster.Reuse = "never"

@@ -1,4 +1,5 @@
-// Package spelling finds what must have been meant by a name that nothing has.
+// Package spelling suggests the intended name for a misspelled one, and gives the
+// current spelling of a name that is stored under an old one.
 package spelling
 
 import (

@@ -139,7 +139,7 @@ func faults(l *oplog.Log, ops []int) (lines []string) {
 		return f.From > to || f.To < from-aftermath || l.Untimed && f.To < from
 	})
 	if len(near) == 0 {
-		return []string{"no fault was active then"}
+		return []string{"no fault was active at the time"}
 	}
 	distance := func(f oplog.Fault) (d time.Duration) {
 		if f.To < from {

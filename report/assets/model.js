@@ -269,7 +269,7 @@ function describe(i) {
       if (outcome === "crashed") return (node || "a node") + " crashed" + why;
       return (node || "a node") + " ended" + (text ? ": " + text : outcome === "killed" ? ": killed" : "");
     case "start": return (node || "a node") + (ill[i] ? " did not start" + why : " started" + took);
-    case "retry": return "start tried again after " + duration(C.dur[i]) + (field("reason", i) ? ": " + firstLine(field("reason", i)) : why);
+    case "retry": return "start retried after " + duration(C.dur[i]) + (field("reason", i) ? ": " + firstLine(field("reason", i)) : why);
     case "barrier": return "barrier “" + what + "”" + on + (ill[i] ? " failed" + why : C.dur[i] ? ", waited " + duration(C.dur[i]) : "");
     case "fault": case "fault.done": return data.faults[i].text;
     case "leak": return (node || "a node") + " leaked" + why;
@@ -277,12 +277,12 @@ function describe(i) {
     case "decision": return (outcome || "decision") + (field("reason", i) ? ": " + firstLine(field("reason", i)) : "");
     case "lease": {
       const n = (more(i).nodes || []).length;
-      return "lease of " + n + (n === 1 ? " node" : " nodes") + (more(i).reused ? ", used before" : "") + " for " + duration(C.dur[i]);
+      return "lease of " + n + (n === 1 ? " node" : " nodes") + (more(i).reused ? ", reused" : "") + " for " + duration(C.dur[i]);
     }
     case "test": return field("name", i) + " " + ({ ok: "passed", "": "ended" }[outcome] || outcome) + took + why;
     case "run": return "the run ended" + (outcome ? ": " + outcome : "");
     case "schedule": return "schedule" + why;
-    case "dropped": return (more(i).size || "some") + " events were left out" + (what ? ": " + what : "");
+    case "dropped": return (more(i).size || "some") + " events were dropped" + (what ? ": " + what : "");
     case "operation": return what + ": " + field("in", i) + " → " + field("out", i) + " cannot be explained";
     case "history": return what + " history" + (outcome ? ": " + outcome : "");
     case "said": return more(i).file + ": " + text;

@@ -75,7 +75,7 @@ func (s *Store) Nowhere(why error) {
 
 // homeless is the error of a Store without a base.
 func (s *Store) homeless() error {
-	return cmp.Or(s.why, errors.New("nobody has said where"))
+	return cmp.Or(s.why, errors.New("no directory is configured"))
 }
 
 // Write adds a file to the run and returns its name. One that is there by that

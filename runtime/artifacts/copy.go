@@ -39,7 +39,7 @@ func (s *Store) CopyLog(name, log string) (string, error) {
 		if _, err := io.Copy(to, io.NewSectionReader(f, 0, MaxLog/2)); err != nil {
 			return err
 		}
-		if _, err := fmt.Fprintf(to, "\n… %d bytes are left out …\n", size-MaxLog); err != nil {
+		if _, err := fmt.Fprintf(to, "\n… %d bytes omitted …\n", size-MaxLog); err != nil {
 			return err
 		}
 		_, err := io.Copy(to, io.NewSectionReader(f, size-MaxLog/2, MaxLog/2))
@@ -99,7 +99,7 @@ func (s *Store) CopyDir(name, dir string) (_ string, err error) {
 		return "", nil
 	}
 	if err == nil && left > 0 {
-		err = fmt.Errorf("%d files are left out, of more than %d MiB in all", left, MaxDir>>20)
+		err = fmt.Errorf("%d files omitted: the total exceeds %d MiB", left, MaxDir>>20)
 	}
 	if err != nil {
 		err = fmt.Errorf("keep %s: %w", name, err)

@@ -102,7 +102,7 @@ func (l *attached) Wait(_ context.Context, node int) (diagnostics.Exit, error) {
 }
 
 func (l *attached) refuse(a Action, node int) error {
-	return fmt.Errorf("%s %s: the node belongs to the attached cluster %s, and dist makes no faults in attached clusters: let a test that needs faults use a [program.NAME]", a, l.view.Nodes[node].Name, l.o.Name)
+	return fmt.Errorf("%s %s: the node belongs to the attached cluster %s, and dist does not inject faults into attached clusters: a test that needs faults must use a [program.NAME]", a, l.view.Nodes[node].Name, l.o.Name)
 }
 
 // Act implements Lease.

@@ -329,7 +329,7 @@ func (b *barriers) leave(ctx context.Context, who int, bar *barrier, m *meeting,
 		if m.here[who]--; m.here[who] == 0 {
 			delete(m.here, who)
 		}
-		bar.left[who] = "it had arrived, but has given up"
+		bar.left[who] = "it arrived, but gave up"
 	}
 	b.mu.Unlock()
 	e.Missing = b.find(missing)
@@ -398,7 +398,7 @@ func (b *barriers) absent(bar *barrier, m *meeting) []absence {
 	elsewhere := func(who int) (known []string) {
 		for name, other := range b.named {
 			if other != bar && other.meeting != nil && other.meeting.here[who] > 0 {
-				known = append(known, fmt.Sprintf("it waits at barrier %q", name))
+				known = append(known, fmt.Sprintf("it is waiting at barrier %q", name))
 			}
 		}
 		slices.Sort(known)
@@ -509,7 +509,7 @@ func (n *node) whereabouts(ctx context.Context) (where []string, stack string) {
 		where = append(where, s.String())
 	}
 	if len(where) == 0 {
-		return []string{"no function runs on it"}, ""
+		return []string{"no function is running on it"}, ""
 	}
 	return where, callStacks(d.Stacks)
 }

@@ -300,7 +300,7 @@ func (b *runsBinary) stop(ctx context.Context, p engine.Node) error {
 		select {
 		case <-p.Done():
 		case <-time.After(lookTime):
-			err := fmt.Errorf("it did not end in time and was killed: %w", ctx.Err())
+			err := fmt.Errorf("it did not exit in time and was killed: %w", ctx.Err())
 			if n.gone {
 				b.noteHung(p, err)
 			}
@@ -319,7 +319,7 @@ func (b *runsBinary) stop(ctx context.Context, p engine.Node) error {
 	case exit.Code > 0:
 		n.problem(diagnostics.Failure{Phase: diagnostics.PhaseCall, Op: b.ending(), Exit: &exit, PID: p.PID(), Details: b.history(), Log: engine.LogTail(p)}, true)
 	case exit.Code == 0 && unanswered != nil && ctx.Err() == nil:
-		n.problem(n.unnoticed(b.ending(), p, "dist asked the node to end, but the node ended before all its cleanups had run"))
+		n.problem(n.unnoticed(b.ending(), p, "dist asked the node to stop, but it exited before all its cleanups had run"))
 	}
 	return nil
 }

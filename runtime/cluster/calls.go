@@ -47,10 +47,10 @@ func WithStep(ctx context.Context) context.Context {
 
 // returned notes that a function has returned.
 func (s *Step) returned(n *node, err error) {
-	text := "its function has returned, and did not come here"
+	text := "its function returned without reaching the barrier"
 	if err != nil {
 		line, _, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
-		text = "its function has failed: " + line
+		text = "its function failed: " + line
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
@@ -109,7 +110,9 @@ func Dial(ctx context.Context, r Record) (*Client, error) {
 }
 
 // name tells owners apart for people.
-func (r *Record) name() string { return fmt.Sprintf("%s, pid %d", r.Kind, r.PID) }
+func (r *Record) name() string {
+	return fmt.Sprintf("%s, pid %d", spelling.Command(r.Kind), r.PID)
+}
 
 // Record is what the registry says of the owner.
 func (c *Client) Record() Record { return c.record }

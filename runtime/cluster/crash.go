@@ -104,7 +104,7 @@ func (n *node) killLocked(reason string) error {
 		return err
 	}
 	if exit := n.run.exit(p, killedByTest); exit.Signal != syscall.SIGKILL.String() && !n.excused(p) {
-		n.problem(n.unnoticed("kill "+n.name, p, "it was exiting already when it was "+reason))
+		n.problem(n.unnoticed("kill "+n.name, p, "it was already exiting when it was "+reason))
 	}
 	return nil
 }

@@ -294,9 +294,9 @@ func (l *Hold) Dump(ctx context.Context, node int, quit time.Duration) Dump {
 	switch {
 	case !engine.Alive(p):
 		exit := p.Exit()
-		d.Silent = fmt.Sprintf("has ended (%v)", &exit)
+		d.Silent = fmt.Sprintf("has exited (%v)", &exit)
 	case n.lives.Paused():
-		d.Silent = "was paused by the test and does not answer" // and a signal would wait for its end
+		d.Silent = "was paused by the test and is not responding" // and a signal would wait for its end
 	default:
 		b.ask(ctx, p, quit, &d)
 	}
@@ -315,7 +315,7 @@ func DumpOf(n NodeInfo, s State) Dump {
 	program := cmp.Or(s.As, n.Program)
 	d.Silent = "runs " + program + " (" + filepath.Base(n.Log) + ")"
 	if !s.Up {
-		d.Silent = "has ended; it ran " + program
+		d.Silent = "has exited; it ran " + program
 	}
 	return d
 }
@@ -328,10 +328,10 @@ func (b *runsBinary) ask(ctx context.Context, p engine.Node, quit time.Duration,
 		d.Stacks = string(stacks)
 		return
 	}
-	d.Silent = "does not answer"
+	d.Silent = "is not responding"
 	if !engine.Alive(p) {
 		exit := p.Exit()
-		d.Silent = fmt.Sprintf("has ended (%v)", &exit)
+		d.Silent = fmt.Sprintf("has exited (%v)", &exit)
 		return
 	}
 	f := diagnostics.Failure{Code: diagnostics.NodeHung, PID: p.PID()}
@@ -346,7 +346,7 @@ func (b *runsBinary) ask(ctx context.Context, p engine.Node, quit time.Duration,
 		return
 	}
 	b.spoiled.Store(true)
-	if !b.n.lives.ExpectOf(p, "ended by SIGQUIT, because it did not answer") {
+	if !b.n.lives.ExpectOf(p, "ended by SIGQUIT, because it was not responding") {
 		return // it has been restarted, or has ended
 	}
 	before := engine.LogSize(b.n.logFile())

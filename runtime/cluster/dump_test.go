@@ -110,8 +110,8 @@ func TestDumpLines(t *testing.T) {
 			"    bank.(*Bank).Receive waits for a lock at /src/bank/bank_test.go:32 [sync.Mutex.Lock, 2 minutes]",
 		}},
 		{"idle", Dump{Node: "node-1", PID: 7, Stacks: "goroutine 1 [running]:\nmain.main()\n\t/x.go:1 +0x1\n"}, []string{"node-1 (pid 7) answers; no call is running on it"}},
-		{"silent", Dump{Node: "node-1", PID: 7, Silent: "was paused by the test and does not answer", Pending: pending, Log: []string{"last"}}, []string{
-			"node-1 (pid 7) was paused by the test and does not answer:",
+		{"silent", Dump{Node: "node-1", PID: 7, Silent: "was paused by the test and is not responding", Pending: pending, Log: []string{"last"}}, []string{
+			"node-1 (pid 7) was paused by the test and is not responding:",
 			"    call startReplica on node-1 has not returned for 2s",
 			"    | last",
 		}},

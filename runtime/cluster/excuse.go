@@ -28,7 +28,7 @@ func (n *node) explainDisk() {
 		how := cmp.Or(diagnostics.Printable(engine.LastPanic(p)), exit.String())
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		n.notes = append(n.notes, fmt.Sprintf("%s (pid %d) exited after %s, which does not fail the test: %s", n.name, p.PID(), why, how))
+		n.notes = append(n.notes, fmt.Sprintf("%s (pid %d) exited after %s, which is tolerated: %s", n.name, p.PID(), why, how))
 	}
 }
 

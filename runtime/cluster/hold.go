@@ -143,7 +143,7 @@ func (l *Hold) alone(ctx context.Context, node int, a Action) (context.Context, 
 	}
 	if l.shared {
 		release()
-		return ctx, nil, fmt.Errorf("%s %s: other tests may have the node at the same time: a test that has its nodes %s must not say shared", a, l.nodes[node].name, a.past())
+		return ctx, nil, fmt.Errorf("%s %s: other tests may be using the node at the same time: a test that has its nodes %s must not be marked shared", a, l.nodes[node].name, a.past())
 	}
 	ctx, cancel := l.c.within(ctx)
 	return ctx, func() {

@@ -201,7 +201,7 @@ func TestShared(t *testing.T) {
 			t.Errorf("data %q, want those of the other lease", got)
 		}
 		for _, action := range []Action{Kill, Stop, Restart, Pause, Resume} {
-			if _, err := b.Act(t.Context(), 0, action); err == nil || !strings.Contains(err.Error(), "must not say shared") {
+			if _, err := b.Act(t.Context(), 0, action); err == nil || !strings.Contains(err.Error(), "must not be marked shared") {
 				t.Errorf("%s of a shared node: %v", action, err)
 			}
 		}
@@ -581,7 +581,7 @@ func TestRestartAs(t *testing.T) {
 				mustRelease(t, l)
 				a.Shared = true
 				l = mustLease(t, o, a)
-				if _, err := as(version); err == nil || !strings.Contains(err.Error(), "must not say shared") {
+				if _, err := as(version); err == nil || !strings.Contains(err.Error(), "must not be marked shared") {
 					t.Errorf("while shared: %v", err)
 				}
 			})
@@ -889,7 +889,7 @@ func TestAbandoned(t *testing.T) {
 		}
 		select {
 		case reason := <-announced:
-			if !strings.Contains(reason, "is leased: "+t.Name()+" has had it for") {
+			if !strings.Contains(reason, "is leased: "+t.Name()+" has held it for") {
 				t.Errorf("announced: %s", reason)
 			}
 		case <-time.After(patience):
@@ -898,7 +898,7 @@ func TestAbandoned(t *testing.T) {
 		ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		_, err = o.Lease(ctx, impatient)
-		if d := (*diagnostics.Diagnosis)(nil); code(err) != diagnostics.ClusterBusy || errors.As(err, &d) && !strings.Contains(d.Error(), t.Name()+" has had it for") {
+		if d := (*diagnostics.Diagnosis)(nil); code(err) != diagnostics.ClusterBusy || errors.As(err, &d) && !strings.Contains(d.Error(), t.Name()+" has held it for") {
 			t.Errorf("Lease() = %v", err)
 		}
 		eventually(t, waitingFor(k, 0))
@@ -1141,7 +1141,7 @@ func TestIdleLeased(t *testing.T) {
 	case <-time.After(500 * time.Millisecond): // that nothing happens has no other sign
 	}
 	mustRelease(t, l)
-	if reason := <-served; !strings.HasPrefix(reason, "nobody has had a cluster") {
+	if reason := <-served; !strings.HasPrefix(reason, "no cluster has been leased") {
 		t.Errorf("Serve() = %q", reason)
 	}
 }

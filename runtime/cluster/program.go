@@ -130,7 +130,7 @@ func (r *runsProgram) stop(ctx context.Context, p engine.Node) error {
 	n.c.place.addrs.Hold(r.listens()...)
 	switch {
 	case killed && ctx.Err() != nil:
-		return fmt.Errorf("it did not end in time and was killed: %w", ctx.Err())
+		return fmt.Errorf("it did not exit in time and was killed: %w", ctx.Err())
 	case !killed && n.excused(p):
 	case !ended && crashed(p, mark, spec.Program.Stop.Signal):
 		n.crashedAtStop(p)
@@ -178,7 +178,7 @@ func (n *node) discard(ctx context.Context) error {
 	n.acting.Lock()
 	defer n.acting.Unlock()
 	defer r.setAs(nil) // what it has been restarted as goes with its data
-	p, running := n.lives.Expect("stopped: its cluster begins anew")
+	p, running := n.lives.Expect("stopped: its cluster is being reset")
 	if !running {
 		return nil
 	}

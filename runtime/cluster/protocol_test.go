@@ -327,7 +327,7 @@ func TestIdle(t *testing.T) {
 	c := make(chan *Client, 1)
 	go func() { c <- dial(t, s.File()) }()
 	reason, err := s.Serve(t.Context())
-	if err != nil || reason != "nobody has had a cluster for 20ms" {
+	if err != nil || reason != "no cluster has been leased for 20ms" {
 		t.Errorf("Serve() = %q, %v", reason, err)
 	}
 	<-(<-c).Done()

@@ -118,7 +118,7 @@ func (c *cluster) inTheWay(l *Hold) string {
 		if h == l {
 			continue
 		}
-		who = append(who, fmt.Sprintf("%s has had it for %v", h.who, time.Since(h.since).Round(100*time.Millisecond)))
+		who = append(who, fmt.Sprintf("%s has held it for %v", h.who, time.Since(h.since).Round(100*time.Millisecond)))
 	}
 	slices.Sort(who)
 	if n := slices.Index(c.queue, l); n > 0 {

@@ -102,7 +102,7 @@ func (s *Server) Serve(ctx context.Context) (reason string, err error) {
 				idle.Reset(left)
 				over = false
 			default:
-				reason = fmt.Sprintf("nobody has had a cluster for %v", s.o.Idle)
+				reason = fmt.Sprintf("no cluster has been leased for %v", s.o.Idle)
 			}
 		}
 	}

@@ -23,6 +23,6 @@ func TestExpectOf(t *testing.T) {
 	}
 	l.Begin(second)
 	if l.ExpectOf(first, "ended") || l.Asked() != "" {
-		t.Errorf("the next process is expected to end, in place of the one before: %q", l.Asked())
+		t.Errorf("the next process is expected to end, in place of previous attempt: %q", l.Asked())
 	}
 }

@@ -68,7 +68,7 @@ func (r *Record) Merge(w io.Writer) error {
 		case Test:
 			text = "-- " + e.Outcome
 		case Dropped:
-			text = fmt.Sprintf("-- %d events were left out", e.Size)
+			text = fmt.Sprintf("-- %d events were dropped", e.Size)
 		default:
 			continue
 		}

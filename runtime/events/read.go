@@ -48,13 +48,13 @@ func Read(r io.Reader) (*Record, error) {
 	rec := new(Record)
 	first, _, ok := bytes.Cut(b, []byte("\n"))
 	if !ok {
-		return nil, errors.New("this is no file of events: it has no first line")
+		return nil, errors.New("not an events file: it has no header line")
 	}
 	if err := json.Unmarshal(first, &rec.Header); err != nil || !strings.HasPrefix(rec.Header.Schema, "dist.events/") {
-		return nil, fmt.Errorf("this is no file of events: its first line does not say schema %s", Schema)
+		return nil, fmt.Errorf("not an events file: its first line does not declare schema %s", Schema)
 	}
 	if rec.Header.Schema != Schema {
-		return nil, fmt.Errorf("the file is written in schema %.40q, and this dist reads %s: use the version that wrote it", rec.Header.Schema, Schema)
+		return nil, fmt.Errorf("the file has schema %.40q, but this version reads %s: use the version that wrote it", rec.Header.Schema, Schema)
 	}
 	b = b[len(first)+1:]
 	for len(b) > 0 {

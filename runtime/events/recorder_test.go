@@ -249,8 +249,8 @@ func TestRead(t *testing.T) {
 		name, text, err string
 		events, bad     int
 	}{
-		{name: "nothing", err: "no first line"},
-		{name: "something else", text: "{}\n", err: "does not say schema"},
+		{name: "nothing", err: "no header line"},
+		{name: "something else", text: "{}\n", err: "does not declare schema"},
 		{name: "a later schema", text: `{"schema":"dist.events/2"}` + "\n", err: "dist.events/2"},
 		{name: "only a header", text: header},
 		{name: "cut", text: header + `{"t":1,"kind":"log"}` + "\n" + `{"t":2,"ki`, events: 1},

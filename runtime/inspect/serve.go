@@ -39,7 +39,7 @@ const askersMost = 64
 // Listen has questions answered, until Close.
 func Listen(pkg string, answer func(context.Context, Request) Answer) (*Server, error) {
 	fail := func(err error) (*Server, error) {
-		return nil, fmt.Errorf("let dist dump ask this test binary: %w", err)
+		return nil, fmt.Errorf("let distkit dump query this test binary: %w", err)
 	}
 	if !usersocket.Available {
 		return fail(errors.ErrUnsupported)

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/logwatch"
 	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/cluster"
@@ -82,7 +83,7 @@ func (m *Manager) decide(ctx context.Context, r Request) (Decision, cluster.Foun
 		found, err = m.find(ctx, s, r)
 	}
 	if found.Ask.Cluster != "" {
-		s.Up = []Up{{found.Ask.Cluster, found.Ask.Size(), found.Kind}}
+		s.Up = []Up{{found.Ask.Cluster, found.Ask.Size(), spelling.Command(found.Kind)}}
 	}
 	d := Decide(s)
 	if d.Row == "start" || d.Row == "reduced" || d.Row == "manual" {
@@ -197,7 +198,7 @@ func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found cl
 	var held cluster.Lease
 	if owner == found.Owner && ask.Stuck != nil && r.Config.Cluster.Mode != "manual" {
 		if held, err = leaseUnlessStuck(ctx, owner, ask); err == errStuck {
-			d.Action, d.Reason = Start, "by the test, because waiting for "+found.Kind+" would deadlock"
+			d.Action, d.Reason = Start, "by the test, because waiting for "+spelling.Command(found.Kind)+" would deadlock"
 			return m.leaseFrom(ctx, r, d, cluster.Found{}, size)
 		}
 	} else {
@@ -236,14 +237,14 @@ func (l *Lease) explain(info cluster.Info) {
 		if d.Action == Start {
 			d.Action, d.Reason = Reuse, fmt.Sprintf("up for %v", time.Since(info.Started).Round(time.Millisecond))
 		}
-		data := "its data are fresh"
+		data := "its data is fresh"
 		if r.Requirement.Shared || slices.ContainsFunc(l.Programs(), func(name string) bool { return r.Config.Programs[name].Reset.Mode == "none" }) {
-			data = "its data stay as they were"
+			data = "its data is unchanged"
 		}
 		d.Reason += "; " + data
 	}
 	if info.Over > 0 {
-		d.Reason += fmt.Sprintf("; %d more than this machine may run at once, because the tests that have the others may be waiting for this one", info.Over)
+		d.Reason += fmt.Sprintf("; %d over this machine's capacity, because the tests holding the other nodes may be waiting for this one", info.Over)
 	}
 	if f, err := l.target().Network(); err == nil {
 		d.Reason += fmt.Sprintf("; network faults by %v", f)

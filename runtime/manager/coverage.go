@@ -49,7 +49,7 @@ func (l *Lease) uncovered(ended []cluster.Process) (notes []string) {
 	if l.own == nil {
 		for _, n := range l.Nodes {
 			if built(n.Program()) {
-				notes = append(notes, fmt.Sprintf("coverage of %s (pid %d) is lost: cluster %s was already up, and its program was not built for coverage (go tool distkit down %s ends the cluster)", n.Name(), n.info.PID, l.ID, l.ID))
+				notes = append(notes, fmt.Sprintf("coverage of %s (pid %d) is lost: cluster %s was already up, and its program was not built for coverage (go tool distkit down %s stops the cluster)", n.Name(), n.info.PID, l.ID, l.ID))
 			}
 		}
 		return notes

@@ -61,15 +61,15 @@ var Rows = []struct{ Name, Doc string }{
 	{"off", "mode is off: distributed tests are skipped"},
 	{"short", "-short was given and short is skip"},
 	{"unknown-program", "neither [program.NAME] nor [attach.NAME] is configured"},
-	{"attached-group", "a group of nodes is to be an attached cluster, which is always a cluster of its own"},
+	{"attached-group", "a group of nodes names an attached cluster, which cannot be part of another cluster"},
 	{"unknown-port", "the test asks for a port that the program, or the attached cluster, does not have"},
-	{"attached-small", "the attached cluster has fewer nodes than the test can bear"},
-	{"attached", "the cluster runs already, and its addresses are in [attach.NAME]"},
-	{"too-large", "the smallest size the test can bear is beyond a limit"},
-	{"up", "a cluster of the program is up, of the size wanted, and made as it would be made now"},
-	{"manual", "mode is manual, and no such cluster is up: those of the test binary never are"},
-	{"reuse", "enough used nodes are provably clean, and the test, or the configuration, takes such"},
-	{"reduced", "the size asked for is beyond a limit, and the test bears fewer"},
+	{"attached-small", "the attached cluster has fewer nodes than the test's minimum"},
+	{"attached", "the cluster is already running, and its addresses are in [attach.NAME]"},
+	{"too-large", "the test's minimum size exceeds a limit"},
+	{"up", "a cluster of the program is up, with the requested size, build and configuration"},
+	{"manual", "mode is manual and no matching cluster is up (clusters of the test binary never are)"},
+	{"reuse", "enough used nodes are provably clean, and the test or the configuration allows reuse"},
+	{"reduced", "the requested size exceeds a limit, and the test accepts fewer nodes"},
 	{"start", "otherwise"},
 }
 
@@ -79,7 +79,7 @@ func Decide(s Situation) Decision {
 	switch {
 	case c.Cluster.Mode == "off":
 		return Decision{Action: Skip, Row: "off", Code: diagnostics.ModeOff,
-			Reason: "distributed tests are switched off: cluster.mode = off, by " + c.Source("cluster.mode")}
+			Reason: "distributed tests are disabled: cluster.mode = off, by " + c.Source("cluster.mode")}
 	case s.Short && c.Cluster.Short == "skip":
 		return Decision{Action: Skip, Row: "short", Code: diagnostics.ModeShort,
 			Reason: "-short was given, and cluster.short = skip, by " + c.Source("cluster.short")}
@@ -116,12 +116,12 @@ func Decide(s Situation) Decision {
 		for _, up := range s.Up {
 			if up.Nodes == size {
 				return Decision{Action: Reuse, Row: "up", Nodes: size, Cluster: up.ID,
-					Reason: fmt.Sprintf("cluster %s is up, of %s", up.ID, up.Owner)}
+					Reason: fmt.Sprintf("cluster %s is up, owned by %s", up.ID, up.Owner)}
 			}
 		}
 	}
 	if c.Cluster.Mode == "manual" {
-		what := "no cluster of the test binary is ever up already"
+		what := "clusters of the test binary are never up in advance"
 		if r.RunsPrograms() {
 			what = fmt.Sprintf("no cluster of %s with %s is up", programs(r), plural.Of(size, "node"))
 		}
@@ -131,10 +131,10 @@ func Decide(s Situation) Decision {
 	switch {
 	case !r.RunsPrograms() && reusable(r, c) && s.Clean >= size:
 		return Decision{Action: Reuse, Row: "reuse", Nodes: size,
-			Reason: plural.Of(s.Clean, "used node") + " at hand, provably clean"}
+			Reason: plural.Of(s.Clean, "used node") + " available, provably clean"}
 	case size < want:
 		return Decision{Action: Start, Row: "reduced", Nodes: size,
-			Reason: fmt.Sprintf("%d of %d nodes: %s allows no more, and the test bears %d", size, want, limit.Source, least)}
+			Reason: fmt.Sprintf("%d of %d nodes: %s allows no more, and the test accepts %d", size, want, limit.Source, least)}
 	}
 	return Decision{Action: Start, Row: "start", Nodes: size,
 		Reason: plural.Of(size, "node") + ", by " + source}
@@ -148,9 +148,9 @@ func (s Situation) attached(has, want, least int) Decision {
 			fmt.Sprintf("%d nodes are needed, and the attached cluster %s has %d", least, name, has))
 	}
 	d := Decision{Action: Reuse, Row: "attached", Nodes: min(want, has), Cluster: name,
-		Reason: fmt.Sprintf("cluster %s runs already, by %s", name, s.Config.Source("attach."+name))}
+		Reason: fmt.Sprintf("cluster %s is already running, by %s", name, s.Config.Source("attach."+name))}
 	if has < want {
-		d.Reason += fmt.Sprintf(": %d of %d nodes, and the test bears %d", has, want, least)
+		d.Reason += fmt.Sprintf(": %d of %d nodes, and the test accepts %d", has, want, least)
 	}
 	return d
 }

@@ -67,7 +67,7 @@ func TestDecide(t *testing.T) {
 		{name: "unknown port of an attached cluster", Situation: Situation{Requirement: R{Nodes: 1, Program: "staging", Ports: []string{"peer"}}}, change: etcd,
 			want: Decision{Action: Fail, Row: "unknown-port", Code: diagnostics.ConfigPort, Reason: "staging has client"}},
 		{name: "up", Situation: Situation{Requirement: R{Nodes: 3, Program: "etcd"}, Up: up}, change: etcd,
-			want: Decision{Action: Reuse, Row: "up", Nodes: 3, Cluster: "etcd-3", Reason: "etcd-3 is up, of dist up"}},
+			want: Decision{Action: Reuse, Row: "up", Nodes: 3, Cluster: "etcd-3", Reason: "etcd-3 is up, owned by dist up"}},
 		{name: "up, of another size", Situation: Situation{Requirement: R{Nodes: 4, Program: "etcd"}, Up: up}, change: etcd,
 			want: Decision{Action: Start, Row: "start", Nodes: 4, Reason: "by the test"}},
 		{name: "up, and never to be reused", Situation: Situation{Requirement: R{Nodes: 3, Program: "etcd"}, Up: up}, change: func(c *config.Config) { etcd(c); c.Cluster.Reuse = "never" },

@@ -43,7 +43,7 @@ func (l *Lease) target() inject.Lease {
 // allowFault returns why the test cannot inject any fault now.
 func (l *Lease) allowFault(do string) error {
 	if l.Decision.Row == "attached" {
-		return fmt.Errorf("%s: the node belongs to the attached cluster %s, and dist makes no faults in attached clusters: let a test that needs faults use a [program.NAME]", do, l.ID)
+		return fmt.Errorf("%s: the node belongs to the attached cluster %s, and dist does not inject faults into attached clusters: a test that needs faults must use a [program.NAME]", do, l.ID)
 	}
 	return l.usable(do)
 }
@@ -51,7 +51,7 @@ func (l *Lease) allowFault(do string) error {
 // unprepared says why a cluster cannot have network faults.
 func (r *Request) unprepared() error {
 	if r.Faults {
-		return errors.New("the nodes have no ports: name the ports over which they talk, by ports= in the directive or by dist.Ports")
+		return errors.New("the nodes have no ports: declare the ports they communicate on, with ports= in the directive or dist.Ports")
 	}
 	return fault.Unprepared(errors.New("the cluster was not prepared for network faults: run go generate; if that does not help, distgen cannot see the call, because it goes through an interface or a function value: name the method in the test: _ = (*dist.Cluster).Partition"))
 }

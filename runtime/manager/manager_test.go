@@ -288,7 +288,7 @@ func TestMachineIsShared(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s := second.Stats(); s.Overcommitted != 1 || !strings.Contains(over.Decision.Reason, " more than this machine may run at once") {
+	if s := second.Stats(); s.Overcommitted != 1 || !strings.Contains(over.Decision.Reason, " over this machine's capacity") {
 		t.Errorf("%+v, %s", s, over.Decision.Reason)
 	}
 	release(t, second, over)

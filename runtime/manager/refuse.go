@@ -107,7 +107,7 @@ func (r *Request) failed(ctx context.Context, d Decision, err error, tried []Try
 	}
 	why := Decision{Action: Fail, Row: d.Row, Nodes: d.Nodes, Reason: notStarted}
 	if waited {
-		why.Reason = "other tests had the cluster or the machine"
+		why.Reason = "other tests were holding the cluster or the machine"
 	}
 	switch skip, because := skips(r.Requirement, r.Config); {
 	case skip && code.Skippable() && !r.containerFailed(code):

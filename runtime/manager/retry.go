@@ -24,7 +24,7 @@ type Try struct {
 	diagnosis *diagnostics.Diagnosis
 }
 
-func (t Try) String() string { return fmt.Sprintf("%s, tried again after %v", t.Why, t.Pause) }
+func (t Try) String() string { return fmt.Sprintf("%s, retried after %v", t.Why, t.Pause) }
 
 // build makes attempts until there is a lease. It tries again if the cause can pass, and
 // takes fewer nodes if the test allows that.
@@ -48,7 +48,7 @@ func build(ctx context.Context, r Request, d Decision, try attempt) (l *Lease, t
 				_, least, _ = r.Config.Size(r.Requirement)
 			}
 			if have := size - failed; least > 0 && have >= least && have < size && r.Config.Fallback.Reduce && ctx.Err() == nil {
-				decision.Reason = fmt.Sprintf("%d of %d nodes: %s; the test bears %d", have, d.Nodes, why.Line(""), least)
+				decision.Reason = fmt.Sprintf("%d of %d nodes: %s; the test accepts %d", have, d.Nodes, why.Line(""), least)
 				size = have
 				continue
 			}

@@ -75,7 +75,7 @@ func TestBuild(t *testing.T) {
 				t.Errorf("reason %q", reason)
 			}
 			for _, try := range tried {
-				if !strings.Contains(try.String(), "[DIST-NODE-EXIT-EARLY], tried again after ") || try.Pause < whatIs(passes).RetryAfter {
+				if !strings.Contains(try.String(), "[DIST-NODE-EXIT-EARLY], retried after ") || try.Pause < whatIs(passes).RetryAfter {
 					t.Errorf("told: %v", try)
 				}
 			}

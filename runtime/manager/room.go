@@ -81,7 +81,7 @@ func acquire(ctx context.Context, room *allowance.Allowance, a *cluster.Ask, own
 	return g, nil
 }
 
-var errStuck = errors.New("the tests of this process wait for each other")
+var errStuck = errors.New("the tests in this process are waiting for each other")
 
 // leaseUnlessStuck leases from another process, which cannot see that the tests of this one are
 // deadlocked. If they are while the lease waits, it withdraws and returns errStuck.

@@ -272,8 +272,8 @@ func plain(err error) error {
 }
 
 var (
-	errNothing  = errors.New("there was no answer")
-	errNoAnswer = errors.New("no answer in time")
+	errNothing  = errors.New("there was no response")
+	errNoAnswer = errors.New("no response in time")
 )
 
 // run makes the check by the command of ready, or the HEALTHCHECK.

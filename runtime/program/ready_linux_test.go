@@ -75,7 +75,7 @@ func TestHTTPS(t *testing.T) {
 	wantError(t, attached(t.Context(), clear, "/"), diagnostics.ClusterUnreachable, "TLS failed", "does not look like a TLS handshake")
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	wantError(t, attached(ctx, secure, "/silent"), diagnostics.ClusterUnreachable, "no answer in time")
+	wantError(t, attached(ctx, secure, "/silent"), diagnostics.ClusterUnreachable, "no response in time")
 
 	t.Setenv("PATH", "")
 	_, err := Build(t.Context(), s.Program, Options{})

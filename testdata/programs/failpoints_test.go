@@ -137,7 +137,7 @@ func TestFailpointGone(t *testing.T) {
 	if got := ask(t, n, "set colour blue"); got != "ok" {
 		t.Errorf("it says %q", got)
 	}
-	if err := n.Try().Failpoint(t.Context(), "setError", "panic"); err == nil || !strings.Contains(err.Error(), "must not say shared") {
+	if err := n.Try().Failpoint(t.Context(), "setError", "panic"); err == nil || !strings.Contains(err.Error(), "must not be marked shared") {
 		t.Errorf("a failpoint while sharing: %v", err)
 	}
 }

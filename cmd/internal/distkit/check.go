@@ -261,7 +261,7 @@ func (c *checking) load() (l *oplog.Log, ours bool, err error) {
 	case err != nil:
 		return nil, false, err
 	case l.Workload == "history":
-		return nil, false, errors.New("only its test can check a history of package history, as the model is Go code; go tool distkit report draws it")
+		return nil, false, errors.New("a history from package history can only be checked by its test, because the model is Go code; go tool distkit report shows it")
 	case c.workload != "" && c.workload != l.Workload:
 		return nil, false, fmt.Errorf("the history is of the workload %.40q, not %s", l.Workload, c.workload)
 	}

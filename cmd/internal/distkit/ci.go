@@ -84,7 +84,7 @@ func (s *summary) markdown() string {
 	}
 	for i, f := range s.Failures {
 		if i == 0 {
-			b.WriteString("\n| failed | package | where | what it said |\n|---|---|---|---|\n")
+			b.WriteString("\n| failed | package | where | output |\n|---|---|---|---|\n")
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", cell(f.Test), cell(f.Package), cell(f.At), cell(oneLine(f.Text)))
 	}
@@ -95,7 +95,7 @@ func (s *summary) markdown() string {
 	}
 	for i, l := range s.Lost {
 		if i == 0 {
-			b.WriteString("\n| coverage that is lost | test |\n|---|---|\n")
+			b.WriteString("\n| lost coverage | test |\n|---|---|\n")
 		}
 		fmt.Fprintf(&b, "| %s | %s |\n", cell(l.Text), cell(l.Test))
 	}

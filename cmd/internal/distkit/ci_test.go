@@ -59,7 +59,7 @@ func TestTellService(t *testing.T) {
 	}
 	// A page that cannot be written is no reason to fail.
 	t.Setenv("GITHUB_STEP_SUMMARY", filepath.Join(root, "nowhere", "summary.md"))
-	if lines := told(true, github); len(lines) != 1 || !strings.HasPrefix(lines[0], "dist test: write the summary of this step: ") {
+	if lines := told(true, github); len(lines) != 1 || !strings.HasPrefix(lines[0], "distkit test: write the summary of this step: ") {
 		t.Errorf("of a page that cannot be written: %q", lines)
 	}
 }

@@ -52,7 +52,7 @@ func setupClean(flags *flag.FlagSet) action {
 		cfg, _ := config.Load("")
 		d := askDaemon(ctx, cfg)
 		if d.err != nil && d.image != "" {
-			fmt.Fprintf(s.err, "dist clean: containers were not looked for: %v\n", d.err)
+			fmt.Fprintf(s.err, "distkit clean: could not check for containers: %v\n", d.err)
 		}
 		found, err := findLeftovers(ctx, d)
 		if err != nil {
@@ -101,9 +101,9 @@ func (c cleaned) print(s streams, dry bool) {
 		fmt.Fprintf(s.out, "%s %s, %s\n", verb, l, kindWords[l.Kind])
 	}
 	for _, l := range c.Failed {
-		fmt.Fprintf(s.err, "dist clean: %s: %s\n", l, l.Error)
+		fmt.Fprintf(s.err, "distkit clean: %s: %s\n", l, l.Error)
 	}
 	if len(c.Removed)+len(c.Failed) == 0 {
-		fmt.Fprintln(s.out, "nothing is left over")
+		fmt.Fprintln(s.out, "nothing to clean up")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -73,7 +74,7 @@ func lookAround(ctx context.Context) (*survey, error) {
 				v.clients = append(v.clients, c)
 			}
 			if err != nil {
-				v.notes = append(v.notes, fmt.Sprintf("%s (pid %d) could not be asked: %s", r.Kind, r.PID, oneLine(explain(err).Error())))
+				v.notes = append(v.notes, fmt.Sprintf("%s (pid %d) could not be queried: %s", spelling.Command(r.Kind), r.PID, oneLine(explain(err).Error())))
 				return
 			}
 			for _, i := range infos {
@@ -92,7 +93,7 @@ func lookAround(ctx context.Context) (*survey, error) {
 // tell prints the notes.
 func (v *survey) tell(command string, w io.Writer) {
 	for _, n := range v.notes {
-		fmt.Fprintf(w, "dist %s: %s\n", command, n)
+		fmt.Fprintf(w, "distkit %s: %s\n", command, n)
 	}
 }
 

@@ -35,7 +35,7 @@ const completing = "__complete"
 // completionScripts are what the shells have to be told. Each hands its words
 // to dist as they are, empty last one included.
 var completionScripts = map[string]string{
-	"bash": `# bash completion for dist
+	"bash": `# bash completion for distkit
 _dist() {
 	local cur=${COMP_WORDS[COMP_CWORD]} line
 	COMPREPLY=()
@@ -63,7 +63,7 @@ _dist() {
 }
 compdef _dist dist distkit
 `,
-	"fish": `# fish completion for dist
+	"fish": `# fish completion for distkit
 function __dist_complete
 	set -l words (commandline -opc) (commandline -ct)
 	for line in ($words[1] ` + completing + ` $words[2..-1] 2>/dev/null)

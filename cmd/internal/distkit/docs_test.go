@@ -55,7 +55,7 @@ var formats = map[string]string{
 "Replaced" nodes were not clean enough to serve again. "Cached" packages did not run. "Ended early" are packages whose test binary crashed or ran into its timeout.
 
 With ` + "`-json`" + ` the line is an object: ` + "`summary`" + ` with ` + "`packages`, `tests`, `started`, `reused`, `replaced`, `ready_p50_ms`, `ready_p95_ms`" + `; ` + "`skipped`" + ` and
-` + "`failed`" + `, lists of ` + "`reason`, `code`, `tests`" + `; ` + "`cached`, `unfinished`, `unknown`" + `, lists of packages; the counts ` + "`retried`" + ` (starts), ` + "`reduced`" + ` (clusters smaller than asked for),
+` + "`failed`" + `, lists of ` + "`reason`, `code`, `tests`" + `; ` + "`cached`, `unfinished`, `unknown`" + `, lists of packages; the counts ` + "`retried`" + ` (starts), ` + "`reduced`" + ` (clusters smaller than requested),
 ` + "`waited`" + ` (tests, for room on this machine) and ` + "`overcommit`" + ` (clusters beyond that room); ` + "`lost_coverage` and `idle_faults`" + `, each a list of ` + "`package`, `test`, `text`" + `; ` + "`failures`" + ` (tests that had a cluster), a list of ` + "`package`, `test`, `at`, `text`" + `; ` + "`findings`" + `, a list of ` + "`at`, `text`" + `; ` + "`artifacts`" + `, a list of
 ` + "`package`, `dir`" + `; and ` + "`unbuilt`" + ` if packages do not compile that may need clusters.
 
@@ -64,7 +64,7 @@ Linux); ` + "`distkit clean`" + ` removes the directory that is left.`,
 	"plan": `JSON: ` + "`limit`" + ` (` + "`nodes`, `source`" + `), ` + "`ci`" + ` (the service that was detected) or ` + "`ci_limit`" + `, and ` + "`tests`" + `, each with ` + "`package`, `test`, `nodes`, `min`, `program`, `ports`, `groups` (`name`, `nodes`, `min`, `program`, `ports`), `reuse`, `shared`, `optional`, `timeout`, `why`, `at`, `decision`" + `
 (` + "`action`, `rule`, `nodes`, `reason`, `code`" + `) and, if the decision would differ in CI, ` + "`under_ci`" + ` in the form of ` + "`decision`" + `.
 With ` + "`-config`" + `: ` + "`file`, `ci`, `max_nodes`, `start_timeout`, `stop_timeout`, `unavailable`" + ` as they are in force, and ` + "`settings`" + `, each with ` + "`key`, `value`, `source`, `env`" + ` (the variable that overrides the key).`,
-	"down": `JSON: an array of ` + "`cluster`" + ` and, if a cluster was not ended, ` + "`refused`" + `.`,
+	"down": `JSON: an array of ` + "`cluster`" + ` and, if a cluster was not stopped, ` + "`refused`" + `.`,
 	"ps": `JSON: ` + "`clusters`" + `, each with ` + "`id`, `program`, `build`, `started`, `owner` (`kind`, `pid`, `started`, `kept`), `leases` (`who`, `since`, `shared`), `waiting`, `nodes` (`name`, `addr` by port, `dir`, `log`, `pid`, `up`, `paused`, `failpoints`, `reason`)" + `;
 and ` + "`tests`" + `, each with ` + "`name`" + ` (the package), ` + "`pid`, `test`, `nodes`, `spare`, `wants`, `since`" + `. ` + "`distkit up -json`" + ` prints one cluster in the same form.`,
 	"logs": `JSON: an object a line, of ` + "`cluster`, `node`, `line`" + `.`,

@@ -156,7 +156,7 @@ func (e *examination) print(s streams) {
 		}
 	}
 	if !e.OK {
-		fmt.Fprintln(s.out, "\ntests cannot have clusters here")
+		fmt.Fprintln(s.out, "\ntests cannot run clusters on this machine")
 	}
 }
 
@@ -190,7 +190,7 @@ func checkConfig(c *check, cfg *config.Config, err error) *check {
 	c.Details = cfg.Warnings
 	text := cfg.File
 	if text == "" {
-		text = "no distributed.toml from here to the root of the module: defaults"
+		text = "no distributed.toml between here and the module root: using defaults"
 	}
 	for _, s := range cfg.Settings() {
 		if strings.HasPrefix(s.Source, "DIST_") {
@@ -210,9 +210,9 @@ func checkCI(c *check, cfg *config.Config) *check {
 	most, source := cfg.MaxNodes()
 	policy, why := cfg.Unavailable()
 	c.Details = []string{
-		fmt.Sprintf("at most %d nodes a cluster: %s", most, source),
+		fmt.Sprintf("at most %d nodes per cluster: %s", most, source),
 		fmt.Sprintf("a cluster has %v to start and %v to stop", cfg.StartTimeout(), cfg.StopTimeout()),
-		fmt.Sprintf("a test that cannot have its cluster: %s, by %s", policy, why),
+		fmt.Sprintf("when a cluster is unavailable: %s, by %s", policy, why),
 	}
 	return c.info("%s", cfg.CI)
 }
@@ -229,7 +229,7 @@ func checkTemp(ctx context.Context, c *check) *check {
 			return c.fail(diagnosis)
 		}
 	}
-	return c.ok("%s: written to and executed from", strings.Join(dirs, ", "))
+	return c.ok("%s: writable and executable", strings.Join(dirs, ", "))
 }
 
 func tryTemp(ctx context.Context, in string) *diagnostics.Diagnosis {
@@ -264,7 +264,7 @@ func checkState(c *check) *check {
 		}
 	}
 	if err != nil {
-		return c.warn("no run can be entered, so that the next one cannot clean up after one that was killed with its reaper: %v; set XDG_CACHE_HOME or TMPDIR to a directory of this user", err)
+		return c.warn("runs cannot be registered, so if a run and its reaper are both killed, the next run cannot clean up: %v; set XDG_CACHE_HOME or TMPDIR to a directory you own", err)
 	}
 	st, err := os.Stat(dir)
 	if err == nil && st.Mode().Perm()&0o077 != 0 && runtime.GOOS != "windows" {
@@ -292,9 +292,9 @@ func checkNode(ctx context.Context, c *check, cfg *config.Config) *check {
 	}
 	took := time.Since(begin)
 	if err := n.Kill(); err != nil {
-		return c.warn("pid %d answered after %v and could not be ended: %v", n.PID(), took.Round(100*time.Microsecond), err)
+		return c.warn("pid %d responded after %v but could not be stopped: %v", n.PID(), took.Round(100*time.Microsecond), err)
 	}
-	return c.ok("started and answered in %v", took.Round(100*time.Microsecond))
+	return c.ok("started and responded in %v", took.Round(100*time.Microsecond))
 }
 
 // checkAddresses takes addresses as a test would, and listens on them.
@@ -342,11 +342,11 @@ func checkLimits(ctx context.Context, c *check, cfg *config.Config) *check {
 		c.Details = append(c.Details, "not measured: "+m)
 	}
 	most := manager.AtOnce(cfg)
-	text := fmt.Sprintf("at most %d nodes at once, of all tests: %s", most.Nodes, most.Source)
+	text := fmt.Sprintf("at most %d nodes at once across all tests: %s", most.Nodes, most.Source)
 	users, err := allowance.Users()
 	if err != nil {
 		c.Details = append([]string{text}, c.Details...)
-		return c.warn("how many nodes run at once is not limited here: %v", err)
+		return c.warn("the number of concurrent nodes is not limited here: %v", err)
 	}
 	used := 0
 	for _, u := range users {
@@ -354,7 +354,7 @@ func checkLimits(ctx context.Context, c *check, cfg *config.Config) *check {
 	}
 	c.Details = append([]string{fmt.Sprintf("%s; %d are in use", text, used)}, c.Details...)
 	if l := largest(cfg); l != nil {
-		text = fmt.Sprintf("at most %d nodes a cluster: %s", l.Nodes, l.Source)
+		text = fmt.Sprintf("at most %d nodes per cluster: %s", l.Nodes, l.Source)
 	}
 	return c.ok("%s", text)
 }
@@ -377,12 +377,12 @@ func checkProc(c *check) *check {
 		return c.warn("what leaves its node's process group is not found on %s", runtime.GOOS)
 	}
 	if _, err := os.ReadFile("/proc/self/environ"); err != nil {
-		return c.warn("/proc cannot be read: what leaves its node's process group is not found, and who holds an address not told: %v", err)
+		return c.warn("cannot read /proc, so dist cannot find processes that leave their node's process group, or tell who holds an address: %v", err)
 	}
 	if os.Getpid() == 1 || os.Getppid() == 1 {
-		return c.ok("/proc is there; process 1 of this container is at most one step away: it should reap what is orphaned (docker run --init)")
+		return c.ok("/proc is available; this container's PID 1 is at most one level up, and should reap orphans (docker run --init)")
 	}
-	return c.ok("/proc is there")
+	return c.ok("/proc is available")
 }
 
 func checkHost(ctx context.Context, c *check) *check {
@@ -399,14 +399,14 @@ func checkHost(ctx context.Context, c *check) *check {
 	if name, err := os.Hostname(); err == nil {
 		c.Details = append(c.Details, resolve(name))
 	}
-	c.Details = append(c.Details, "nodes are addressed by number: no name has to resolve")
+	c.Details = append(c.Details, "nodes use IP addresses: no name resolution is needed")
 	return c.info("%s/%s, %d processors, %s", runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), time.Now().Format(time.RFC3339))
 }
 
 func checkLeftovers(ctx context.Context, c *check, d *daemon, fix bool) *check {
 	found, err := findLeftovers(ctx, d)
 	if err != nil && len(found) == 0 {
-		return c.info("could not be looked for: %v", err)
+		return c.info("could not be checked: %v", err)
 	}
 	if len(found) == 0 {
 		return c.ok("none")

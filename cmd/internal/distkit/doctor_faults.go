@@ -34,7 +34,7 @@ func checkFaults(c *check, cfg *config.Config) *check {
 	c.Details = append(c.Details, "needed for "+faultsNeeding(fault.NeedNetwork))
 	tell(links.Backend, byLinks)
 	if err := nettrace.Available(); err != nil && byLinks == nil {
-		c.Details = append(c.Details, "brief traffic past the links goes unnoticed: "+err.Error())
+		c.Details = append(c.Details, "brief traffic that bypasses the links goes undetected: "+err.Error())
 	}
 	tell(namespaces.Backend, byNamespaces)
 	if byNamespaces != nil {
@@ -42,9 +42,9 @@ func checkFaults(c *check, cfg *config.Config) *check {
 			c.Details = append(c.Details, s.Name+" is "+s.Value+" ("+s.Remedy+")")
 		}
 	} else if err := namespaces.TryShaping(); err != nil {
-		c.Details = append(c.Details, "namespaces do not delay, slow down or lose: "+reason(err).Error(), "only links can inject "+faultsNeeding(fault.NeedShaping))
+		c.Details = append(c.Details, "namespaces cannot inject latency, bandwidth limits or packet loss: "+reason(err).Error(), "only links can inject "+faultsNeeding(fault.NeedShaping))
 	} else {
-		c.Details = append(c.Details, "namespaces delay, slow down and lose as well")
+		c.Details = append(c.Details, "namespaces also support latency, bandwidth limits and packet loss")
 	}
 	wanted := cfg.Network.Faults
 	switch {
@@ -53,15 +53,15 @@ func checkFaults(c *check, cfg *config.Config) *check {
 	case wanted == namespaces.Backend && cfg.Network.Addresses == string(network.Ports):
 		return c.warn("network.faults is %q, and with network.addresses = %q nodes share an address: tests with network faults fail", wanted, cfg.Network.Addresses)
 	case wanted == namespaces.Backend:
-		return c.ok("by namespaces, as the configuration says")
+		return c.ok("by namespaces, as configured")
 	case wanted == links.Backend:
-		return c.ok("by links, as the configuration says")
+		return c.ok("by links, as configured")
 	case byLinks == nil:
 		return c.ok("by links, which auto prefers")
 	case byNamespaces == nil:
 		return c.ok("by namespaces, because links do not work")
 	}
-	return c.warn("by nothing: tests with network faults fail")
+	return c.warn("unavailable: tests with network faults fail")
 }
 
 // reason is why something is unsupported, without what that is.

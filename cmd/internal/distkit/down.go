@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/runtime/cluster"
 )
 
@@ -38,7 +39,7 @@ func setupDown(flags *flag.FlagSet) action {
 	return func(ctx context.Context, args []string, s streams) error {
 		switch {
 		case !*all && len(args) == 0:
-			return errors.New("which cluster? name an id or a program, or say -all (go tool distkit ps shows what is up)")
+			return errors.New("which cluster? name an id or a program, or pass -all (go tool distkit ps shows what is up)")
 		case *all && len(args) > 0:
 			return fmt.Errorf("-all and %q: give either -all or names", args[0])
 		}
@@ -50,7 +51,7 @@ func setupDown(flags *flag.FlagSet) action {
 		v.tell("down", s.err)
 		chosen, wrong := v.choose(args, *force)
 		for _, w := range wrong {
-			fmt.Fprintf(s.err, "dist down: %s\n", asCalled(w))
+			fmt.Fprintf(s.err, "distkit down: %s\n", asCalled(w))
 		}
 		ended, err := down(ctx, chosen, *force)
 		if err != nil {
@@ -67,7 +68,7 @@ func setupDown(flags *flag.FlagSet) action {
 		} else {
 			for _, e := range ended {
 				if e.Refused != "" {
-					fmt.Fprintf(s.err, "dist down: %s was not ended: %s (-force ends it all the same)\n", e.Cluster, e.Refused)
+					fmt.Fprintf(s.err, "distkit down: %s was not stopped: %s (-force stops it anyway)\n", e.Cluster, e.Refused)
 				} else {
 					fmt.Fprintf(s.out, "ended %s\n", e.Cluster)
 				}
@@ -103,7 +104,7 @@ func (v *survey) choose(names []string, force bool) (chosen []owned, wrong []str
 			switch {
 			case seen[c.ID]:
 			case !c.Owner.Kept && !(force && c.ID == name):
-				wrong = append(wrong, fmt.Sprintf("%s is not kept: it ends with its %s (pid %d)", c.ID, c.Owner.Kind, c.Owner.PID))
+				wrong = append(wrong, fmt.Sprintf("%s is not kept: it ends with its %s (pid %d)", c.ID, spelling.Command(c.Owner.Kind), c.Owner.PID))
 			default:
 				chosen = append(chosen, c)
 			}

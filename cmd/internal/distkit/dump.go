@@ -92,9 +92,9 @@ func setupDump(flags *flag.FlagSet) action {
 		case len(args) > 2:
 			return noArguments("dump", args[2:])
 		case w.over < 0 || w.over > 10*time.Minute:
-			return fmt.Errorf("-for=%v: a profile takes no longer than 10m (go tool distkit help dump)", w.over)
+			return fmt.Errorf("-for=%v: the maximum is 10m (go tool distkit help dump)", w.over)
 		case w.over > 0 && w.profile == "":
-			return errors.New("-for is for a -profile (go tool distkit help dump)")
+			return errors.New("-for requires -profile (go tool distkit help dump)")
 		case !profileName.MatchString(w.profile):
 			return fmt.Errorf("-profile=%q: give the name of a profile, such as cpu (go tool distkit help dump)", w.profile)
 		}
@@ -106,11 +106,11 @@ func setupDump(flags *flag.FlagSet) action {
 			return err
 		}
 		for _, n := range notes {
-			fmt.Fprintf(s.err, "dist dump: %s\n", n)
+			fmt.Fprintf(s.err, "distkit dump: %s\n", n)
 		}
 		chosen, err := chooseDumped(ctx, all, args)
 		if err != nil {
-			fmt.Fprintf(s.err, "dist dump: %v\n", err)
+			fmt.Fprintf(s.err, "distkit dump: %v\n", err)
 			return failed(exitFailed)
 		}
 		var wg sync.WaitGroup
@@ -212,7 +212,7 @@ func chooseDumped(ctx context.Context, all []*dumped, args []string) ([]*dumped,
 		what = args[0]
 	}
 	if len(all) == 0 {
-		return nil, errors.New("nothing runs that could be asked: no cluster is up, and no test of this user has a cluster (a new one can be asked after a moment)")
+		return nil, errors.New("nothing to dump: no cluster is up, and none of your tests has a cluster (a new cluster takes a moment to appear)")
 	}
 	fits := func(d *dumped) bool { return true }
 	if what != "" {
@@ -244,9 +244,9 @@ func chooseDumped(ctx context.Context, all []*dumped, args []string) ([]*dumped,
 	}
 	there := dumpNames(all)
 	if node != "" && what != "" {
-		return nil, fmt.Errorf("no node %q of %s runs; running are %s", node, what, there)
+		return nil, fmt.Errorf("no node %q of %s is running; running: %s", node, what, there)
 	}
-	return nil, fmt.Errorf("no %s runs; running are %s", cmp.Or(what, node), there)
+	return nil, fmt.Errorf("no %s is running; running: %s", cmp.Or(what, node), there)
 }
 
 // dumpNames are what can be named, for people.

@@ -107,22 +107,22 @@ func wrap(text string) string {
 }
 
 func listCommands(w io.Writer) {
-	io.WriteString(w, asCalled("Dist runs tests against clusters of real processes.\n\nusage: go tool distkit <command> [arguments]\n\n"))
+	io.WriteString(w, asCalled("Distkit runs tests against clusters of real processes.\n\nusage: go tool distkit <command> [arguments]\n\n"))
 	for _, c := range commands {
 		fmt.Fprintf(w, "  %-12s%s\n", c.name, c.short)
 	}
 	io.WriteString(w, asCalled(`
-go tool distkit help <command> says more. Examples:
+Run go tool distkit help <command> for details. Examples:
 
   go tool distkit test ./...                       all tests; nothing has to be generated first
   go tool distkit test -only -v ./...              the tests that need clusters, with each decision
-  go tool distkit test -run TestLeader -count=10   flags of go test are passed on to it
+  go tool distkit test -run TestLeader -count=10   go test flags are passed through
   go tool distkit test -mode=off ./...             all other tests; those that need clusters are skipped, and counted
   go tool distkit plan ./...                       which tests need clusters, and what dist would do here
   go tool distkit up etcd -nodes 3                 a cluster for all tests that need one, until it is taken down
-  go tool distkit doctor                           whether tests can have clusters on this machine
+  go tool distkit doctor                           check whether this machine can run clusters
 
-Exit status: 0 if all is well, 1 if tests or checks failed, 2 for usage and
+Exit status: 0 on success, 1 if tests or checks failed, 2 for errors in usage or
 environment.
 `))
 }

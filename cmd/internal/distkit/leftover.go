@@ -43,7 +43,7 @@ var kindWords = map[string]string{
 	"run":   "of a test binary that was killed",
 	"test":  "of a distkit test that was killed",
 	"owner": "of an owner of clusters that was killed",
-	"build": "a build that nobody has used for long",
+	"build": "a build that has not been used recently",
 
 	"container": "of a test binary that was killed together with its engine",
 }

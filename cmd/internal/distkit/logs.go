@@ -51,7 +51,7 @@ func setupLogs(flags *flag.FlagSet) action {
 		v.tell("logs", s.err)
 		c, nodes, err := v.chooseNodes(args)
 		if err != nil {
-			fmt.Fprintf(s.err, "dist logs: %s\n", asCalled(err.Error()))
+			fmt.Fprintf(s.err, "distkit logs: %s\n", asCalled(err.Error()))
 			return failed(exitFailed)
 		}
 		var logs []*nodeLog

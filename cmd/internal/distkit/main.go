@@ -102,20 +102,20 @@ var commands []*command
 
 func init() {
 	commands = []*command{
-		{"test", "run tests as go test does, and take care of their clusters", testHelp, nil, true, setupTest},
+		{"test", "run go test and manage the tests' clusters", testHelp, nil, true, setupTest},
 		{"plan", "show which tests need clusters, and what dist would do", planHelp, nil, false, setupPlan},
-		{"up", "start a cluster of a program, and keep it", upHelp, programNames, false, setupUp},
-		{"down", "end clusters that are kept", downHelp, clusterWords, false, setupDown},
-		{"ps", "show the clusters that are up", psHelp, nothing, false, setupPs},
-		{"logs", "print what the nodes of a cluster write", logsHelp, clusterWords, false, setupLogs},
-		{"dump", "print what the goroutines of running nodes do, or take profiles of them", dumpHelp, dumpWords, false, setupDump},
-		{"report", "draw what happened in a run, as a page for a browser", reportHelp, reportedPackages, false, setupReport},
-		{"check", "check a saved history, or one of Jepsen's", checkHelp, nil, false, setupCheck},
-		{"doctor", "check whether tests can have clusters on this machine", doctorHelp, nothing, false, setupDoctor},
-		{"clean", "remove what killed runs have left behind", cleanHelp, nothing, false, setupClean},
-		{"completion", "print a script for the completion of a shell", completionHelp, shells, false, setupCompletion},
+		{"up", "start a cluster of a program and keep it running", upHelp, programNames, false, setupUp},
+		{"down", "stop clusters started by distkit up", downHelp, clusterWords, false, setupDown},
+		{"ps", "list running clusters", psHelp, nothing, false, setupPs},
+		{"logs", "print the logs of a cluster's nodes", logsHelp, clusterWords, false, setupLogs},
+		{"dump", "print the goroutine stacks of running nodes, or profile them", dumpHelp, dumpWords, false, setupDump},
+		{"report", "render a run as an HTML timeline", reportHelp, reportedPackages, false, setupReport},
+		{"check", "check a saved history or a Jepsen history", checkHelp, nil, false, setupCheck},
+		{"doctor", "check whether this machine can run clusters", doctorHelp, nothing, false, setupDoctor},
+		{"clean", "remove what killed runs left behind", cleanHelp, nothing, false, setupClean},
+		{"completion", "print a shell completion script", completionHelp, shells, false, setupCompletion},
 		{"version", "print the version", versionHelp, nothing, false, setupVersion},
-		{"help", "explain a command, a diagnosis or a finding of distvet", helpHelp, helpTopics, false, setupHelp},
+		{"help", "explain a command, a diagnosis or a distvet finding", helpHelp, helpTopics, false, setupHelp},
 	}
 }
 
@@ -221,7 +221,7 @@ func complain(w io.Writer, command string, err error) int {
 	case errors.As(err, &mistakes):
 		for _, m := range mistakes {
 			if m.Pos.Filename == "" {
-				fmt.Fprintf(w, "dist %s: %v\n", command, m)
+				fmt.Fprintf(w, "distkit %s: %v\n", command, m)
 			} else {
 				fmt.Fprintln(w, m)
 			}
@@ -230,14 +230,14 @@ func complain(w io.Writer, command string, err error) int {
 	case errors.As(err, &settings):
 		for _, e := range settings {
 			if e.File == "" {
-				fmt.Fprintf(w, "dist %s: %v\n", command, e)
+				fmt.Fprintf(w, "distkit %s: %v\n", command, e)
 			} else {
 				fmt.Fprintln(w, e)
 			}
 		}
 		return exitTrouble
 	}
-	fmt.Fprintf(w, "dist %s: %s\n", command, asCalled(err.Error()))
+	fmt.Fprintf(w, "distkit %s: %s\n", command, asCalled(err.Error()))
 	return exitTrouble
 }
 

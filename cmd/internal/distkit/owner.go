@@ -36,7 +36,7 @@ func ownClusters(packages []*generator.Package) (*runOwner, error) {
 	}
 	e := process.New()
 	k := cluster.New(e)
-	room := allowance.New("dist test", allowance.Place, nil)
+	room := allowance.New("distkit test", allowance.Place, nil)
 	k.Room = manager.RoomFor(room)
 	s, err := cluster.Listen(k, cluster.Options{Kind: "dist test"})
 	if err != nil {

@@ -132,7 +132,7 @@ func showConfig(asJSON bool, s streams) error {
 		return printJSON(s.out, cfg)
 	}
 	for _, w := range cfg.Warnings {
-		fmt.Fprintf(s.err, "dist plan: %s\n", w)
+		fmt.Fprintf(s.err, "distkit plan: %s\n", w)
 	}
 	file := cmp.Or(cfg.File, "no distributed.toml: defaults and variables")
 	if cfg.CI != "" {
@@ -157,7 +157,7 @@ func runPlan(ctx context.Context, opts generator.Options, short, asJSON, explain
 		return err
 	}
 	for _, w := range p.warnings {
-		fmt.Fprintf(s.err, "dist plan: %s\n", w)
+		fmt.Fprintf(s.err, "distkit plan: %s\n", w)
 	}
 	if mistakes != nil && len(p.Tests) == 0 {
 		return mistakes
@@ -251,7 +251,7 @@ func (p *plan) print(w io.Writer, explain bool) error {
 	if len(p.Tests) == 0 {
 		text := "no test here needs a cluster"
 		if p.flat {
-			text += asCalled("; go tool distkit plan ./... also looks into the folders below")
+			text += asCalled("; go tool distkit plan ./... includes subdirectories")
 		}
 		_, err := fmt.Fprintln(w, text)
 		return err
@@ -291,7 +291,7 @@ func (p *plan) print(w io.Writer, explain bool) error {
 		return err
 	}
 	if p.Limit != nil {
-		fmt.Fprintf(w, "\nAt most %d nodes a cluster: %s\n", p.Limit.Nodes, p.Limit.Source)
+		fmt.Fprintf(w, "\nAt most %d nodes per cluster: %s\n", p.Limit.Nodes, p.Limit.Source)
 	}
 	if p.CILimit != nil {
 		fmt.Fprintf(w, "Under CI at most %d: %s\n", p.CILimit.Nodes, p.CILimit.Source)

@@ -34,15 +34,15 @@ func TestPlan(t *testing.T) {
 		err     string
 	}{
 		{name: "nowhere in particular",
-			text: []string{`^At most 12 nodes a cluster: ` + machine + `$`, `^Under CI at most 8: ci.max_nodes = 8 \(default\)$`, `^PACKAGE .* DECISION +UNDER CI$`, `!RULE`},
+			text: []string{`^At most 12 nodes per cluster: ` + machine + `$`, `^Under CI at most 8: ci.max_nodes = 8 \(default\)$`, `^PACKAGE .* DECISION +UNDER CI$`, `!RULE`},
 			json: []string{`^  "ci_limit": `, `"source": "` + machine + `"`, `"test": "TestLeader"`, `"rule": "start"`, `"code": "DIST-SIZE-MACHINE"`, `"under_ci": `, `!"ci":`}},
 		{name: "in CI, nothing else would be", env: "CI=true GITHUB_ACTIONS=true",
-			text: []string{`^At most 8 nodes a cluster: ci.max_nodes = 8 \(default, GitHub Actions detected\)$`, `!(?i)under CI`},
+			text: []string{`^At most 8 nodes per cluster: ci.max_nodes = 8 \(default, GitHub Actions detected\)$`, `!(?i)under CI`},
 			json: []string{`^  "ci": "GitHub Actions",$`, `!under_ci`, `!ci_limit`}},
 		{name: "explained", explain: true, text: []string{
 			`^PACKAGE .* RULE +UNDER CI$`,
 			`^m/kv +TestMany .* fail: 13 nodes are needed and 12 allowed, by ` + machine + ` +too-large +-$`,
-			`^\* too-large +the smallest size`,
+			`^\* too-large +the test's minimum size`,
 			`^  off +mode is off`}},
 		{name: "short", short: true, env: "DIST_CLUSTER_SHORT=skip",
 			text: []string{`skip: -short was given, and cluster.short = skip, by DIST_CLUSTER_SHORT`}},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/runtime/manager/allowance"
 )
 
@@ -52,7 +53,7 @@ func setupPs(flags *flag.FlagSet) action {
 		l := listing{v.clusters, []allowance.User{}}
 		users, err := allowance.Users()
 		if err != nil {
-			fmt.Fprintf(s.err, "dist ps: cannot find out which nodes test binaries have: %v\n", err)
+			fmt.Fprintf(s.err, "distkit ps: cannot find out which nodes test binaries have: %v\n", err)
 		}
 		for _, u := range users {
 			if u.Nodes+u.Spare+u.Wants > 0 { // kept ones are among the clusters
@@ -121,7 +122,7 @@ func (c *owned) print(w io.Writer, now time.Time) error {
 		kept = ", kept"
 	}
 	fmt.Fprintf(w, "%s: %s of %s, up for %v, by %s (pid %d%s)\n", c.ID, plural.Of(len(c.Nodes), "node"), c.Program,
-		age(now.Sub(c.Started)), c.Owner.Kind, c.Owner.PID, kept)
+		age(now.Sub(c.Started)), spelling.Command(c.Owner.Kind), c.Owner.PID, kept)
 	for _, l := range c.Leases {
 		how := ""
 		if l.Shared {

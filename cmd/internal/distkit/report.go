@@ -85,7 +85,7 @@ func setupReport(flags *flag.FlagSet) action {
 		r, others, err := chooseRun(ctx, append(args, "")[0])
 		var none nothingKept
 		if errors.As(err, &none) {
-			fmt.Fprintf(s.err, "dist report: %s\n", asCalled(err.Error()))
+			fmt.Fprintf(s.err, "distkit report: %s\n", asCalled(err.Error()))
 			return failed(exitFailed)
 		}
 		if err != nil {
@@ -131,7 +131,7 @@ func runReport(r *kept.Run, others []*kept.Run, out string, show, asJSON bool, s
 		return fmt.Errorf("%s: %w", r.Events, err)
 	}
 	if run.Malformed > 0 && run.Start == "" && len(run.Events) == 0 {
-		return fmt.Errorf("%s is not a file of events: name the directory of a run, or a package", r.Events)
+		return fmt.Errorf("%s is not an events file: name a run directory or a package", r.Events)
 	}
 	a := report.Analyze(run)
 	page := out
@@ -162,10 +162,10 @@ func runReport(r *kept.Run, others []*kept.Run, out string, show, asJSON bool, s
 			return err
 		}
 	} else {
-		fmt.Fprintln(s.err, "dist report:", summaryOf(run, a))
+		fmt.Fprintln(s.err, "distkit report:", summaryOf(run, a))
 		fmt.Fprintln(s.out, page)
 		if len(others) > 0 {
-			fmt.Fprintln(s.err, asCalled("dist report: the same run of tests has more kept runs (go tool distkit report -all draws all):"))
+			fmt.Fprintln(s.err, "distkit report:", asCalled("other packages of the same test run were kept too (go tool distkit report -all renders them all):"))
 			for _, o := range others {
 				fmt.Fprintf(s.err, asCalled("    go tool distkit report %s\n"), cmp.Or(o.Package, o.Dir))
 			}

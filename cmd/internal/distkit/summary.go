@@ -224,7 +224,7 @@ func (s *summary) tell(w io.Writer, asJSON bool, ci string) {
 		s.annotate(w)
 	}
 	if err := s.stepSummary(); err != nil {
-		fmt.Fprintf(w, "dist test: %v\n", err)
+		fmt.Fprintf(w, "distkit test: %v\n", err)
 	}
 }
 
@@ -254,16 +254,16 @@ func (s *summary) String() string {
 		b.WriteString("no test ran on a cluster")
 	}
 	if s.Retried > 0 {
-		fmt.Fprintf(&b, "; %s tried again", plural.Of(s.Retried, "start"))
+		fmt.Fprintf(&b, "; %s retried", plural.Of(s.Retried, "start"))
 	}
 	if s.Reduced > 0 {
-		fmt.Fprintf(&b, "; %s smaller than asked for", plural.Of(s.Reduced, "cluster"))
+		fmt.Fprintf(&b, "; %s smaller than requested", plural.Of(s.Reduced, "cluster"))
 	}
 	if s.Waited > 0 {
 		fmt.Fprintf(&b, "; %s waited for room on this machine", plural.Of(s.Waited, "test"))
 	}
 	if s.Over > 0 {
-		fmt.Fprintf(&b, "; %s beyond what this machine may run at once", plural.Of(s.Over, "cluster"))
+		fmt.Fprintf(&b, "; %s over this machine's capacity", plural.Of(s.Over, "cluster"))
 	}
 	for _, r := range s.Skipped {
 		fmt.Fprintf(&b, "; %d skipped: %s", r.Tests, oneLine(r.Reason))
@@ -311,10 +311,10 @@ func (s *summary) lookAt() string {
 			fmt.Fprintf(&b, "dist: and %d more\n", len(s.Artifacts)-most)
 			break
 		}
-		fmt.Fprintf(&b, "dist: what happened in %s is in %s\n", k.Package, k.Dir)
+		fmt.Fprintf(&b, "dist: artifacts of %s are in %s\n", k.Package, k.Dir)
 	}
 	if b.Len() > dirs {
-		b.WriteString(asCalled("dist: go tool distkit report draws it\n"))
+		b.WriteString(asCalled("dist: to see the timeline: go tool distkit report\n"))
 	}
 	return b.String()
 }

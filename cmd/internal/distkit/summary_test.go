@@ -80,13 +80,13 @@ func TestSummary(t *testing.T) {
 			{Package: "m/a", Ended: true, Tests: []runtime.TestReport{leased}, Stats: manager.Stats{Retried: 1, Reduced: 1, Waited: 1, Overcommitted: 1}},
 			{Package: "m/b", Ended: true, Stats: manager.Stats{Retried: 1}},
 		},
-			text: one + "; 2 starts tried again; 1 cluster smaller than asked for; 1 test waited for room on this machine; 1 cluster beyond what this machine may run at once",
+			text: one + "; 2 starts tried again; 1 cluster smaller than requested; 1 test waited for room on this machine; 1 cluster over this machine's capacity",
 			json: `"retried":2,"reduced":1,"waited":1,"overcommit":1`},
 		{name: "something to look at", reports: []runtime.Report{
 			{Package: "m/b", Ended: true, Tests: []runtime.TestReport{leased}, Artifacts: "kept/b"},
 			{Package: "m/a", Ended: true, Artifacts: "kept/a"},
 		},
-			text: one + "\ndist: what happened in m/a is in kept/a\ndist: what happened in m/b is in kept/b\ndist: go tool distkit report draws it",
+			text: one + "\ndist: artifacts of m/a are in kept/a\ndist: artifacts of m/b are in kept/b\ndist: to see the timeline: go tool distkit report",
 			json: `"artifacts":[{"package":"m/a","dir":"kept/a"},{"package":"m/b","dir":"kept/b"}]`},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -166,7 +166,7 @@ func (r *testRun) checkEnvironment() error {
 	}
 	r.ci = cfg.CI
 	for _, w := range cfg.Warnings {
-		fmt.Fprintf(r.err, "dist test: %s\n", w)
+		fmt.Fprintf(r.err, "distkit test: %s\n", w)
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ func (r *testRun) generate(ctx context.Context) error {
 	}
 	for _, p := range r.packages {
 		for _, w := range p.Warnings {
-			fmt.Fprintf(r.err, "dist test: %v\n", w)
+			fmt.Fprintf(r.err, "distkit test: %v\n", w)
 		}
 	}
 	contents := generator.Overlay(r.packages)
@@ -222,7 +222,7 @@ func (r *testRun) generate(ctx context.Context) error {
 	}
 	if theirs != "" {
 		stale := slices.Sorted(maps.Keys(contents))[0]
-		return fmt.Errorf("%s is missing or stale, and dist cannot generate it for this run because of -overlay %s: run distgen, or go generate, first", shown(stale), theirs)
+		return fmt.Errorf("%s is missing or stale, and distkit cannot generate it for this run because of -overlay %s: run distgen, or go generate, first", shown(stale), theirs)
 	}
 	overlay, err := writeOverlay(r.tmp, contents)
 	if err != nil {
@@ -306,7 +306,7 @@ func (r *testRun) tellFindings() {
 		return
 	}
 	fmt.Fprintln(r.err, all)
-	fmt.Fprintln(r.err, "dist test: the tests run all the same; //dist:ignore CODE reason, on the line or above it, silences a finding, and "+asCalled("go tool distkit help CODE")+" explains it")
+	fmt.Fprintln(r.err, "distkit test: running the tests anyway; //dist:ignore CODE reason, on the line or above it, silences a finding, and "+asCalled("go tool distkit help CODE")+" explains it")
 }
 
 // asJSON reports whether a program reads what is printed.
@@ -344,7 +344,7 @@ func (r *testRun) test(ctx context.Context) error {
 	if r.runsTests() {
 		var err error
 		if own, err = ownClusters(r.packages); err != nil {
-			fmt.Fprintf(r.err, "dist test: the packages cannot share clusters of programs, so each package starts its own: %v\n", err)
+			fmt.Fprintf(r.err, "distkit test: the packages cannot share clusters of programs, so each package starts its own: %v\n", err)
 		}
 	}
 	env := own.environ(append(os.Environ(), runtime.EnvReport+"="+reports))
@@ -365,7 +365,7 @@ func (r *testRun) test(ctx context.Context) error {
 	follow.end()
 	inspect.Tidy() // a test binary that only leased our clusters has no reaper to do it, if it ran into -timeout
 	if endErr := own.end(); endErr != nil {
-		fmt.Fprintf(r.err, "dist test: %v\n", endErr)
+		fmt.Fprintf(r.err, "distkit test: %v\n", endErr)
 		if own.keeper.Crash() != nil {
 			status = max(status, exitFailed)
 		}
@@ -386,11 +386,11 @@ func (r *testRun) test(ctx context.Context) error {
 		return failed(status)
 	}
 	if err := r.coverPrograms(covered); err != nil {
-		fmt.Fprintf(r.err, "dist test: coverage of programs is not counted: %v\n", err)
+		fmt.Fprintf(r.err, "distkit test: coverage of programs is not counted: %v\n", err)
 	}
 	sum, err := summarize(reports, r.packages, status == exitOK)
 	if err != nil {
-		fmt.Fprintf(r.err, "dist test: %v\n", err)
+		fmt.Fprintf(r.err, "distkit test: %v\n", err)
 	} else {
 		sum.Unbuilt = r.unbuilt != nil
 		sum.noteFindings(r.findings())
@@ -409,7 +409,7 @@ func (r *testRun) tellMistyped() {
 			return // what follows is not for us to read
 		}
 		if hint := didYouMean("-", name, names); hint != "" {
-			fmt.Fprintf(r.err, "dist test: -%s is no flag of dist or go test, and went to the test binaries%s\n", name, hint)
+			fmt.Fprintf(r.err, "distkit test: -%s is not a flag of distkit or go test, so it was passed to the test binaries%s\n", name, hint)
 		}
 	}
 }

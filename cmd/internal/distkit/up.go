@@ -156,13 +156,13 @@ func (u *upping) run(ctx context.Context) error {
 		return u.own(ctx, cfg, a, nil)
 	}
 	for _, w := range cfg.Warnings {
-		fmt.Fprintf(u.err, "dist up: %s\n", w)
+		fmt.Fprintf(u.err, "distkit up: %s\n", w)
 	}
 	found, err := u.isUp(ctx, a)
 	if err != nil || found {
 		return err
 	}
-	fmt.Fprintf(u.err, "dist up: starting %s of %s\n", plural.Of(a.Size(), "node"), u.names())
+	fmt.Fprintf(u.err, "distkit up: starting %s of %s\n", plural.Of(a.Size(), "node"), u.names())
 	return u.startOwner(ctx)
 }
 
@@ -178,7 +178,7 @@ func (u *upping) names() string {
 // ask is what the cluster is to be: shared, since nobody in particular wants it.
 func (u *upping) ask(cfg *config.Config) (cluster.Ask, error) {
 	a := cluster.Ask{
-		Who: "dist up", Dir: filepath.Dir(cfg.File), Flags: program.Flags{Args: u.build}, Shared: true, Network: cfg.Network,
+		Who: "distkit up", Dir: filepath.Dir(cfg.File), Flags: program.Flags{Args: u.build}, Shared: true, Network: cfg.Network,
 	}
 	if n := cfg.Resources.MaxNodesOnMachine; n > 0 {
 		a.AtOnce, a.Source = n, manager.AtOnce(cfg).Source
@@ -198,7 +198,7 @@ func (u *upping) ask(cfg *config.Config) (cluster.Ask, error) {
 		a.Groups = append(a.Groups, g)
 	}
 	if most, source := cfg.MaxNodes(); a.Size() > most {
-		return a, fmt.Errorf("%d nodes are asked for and %d allowed, by %s", a.Size(), most, source)
+		return a, fmt.Errorf("%d nodes requested but only %d allowed, by %s", a.Size(), most, source)
 	}
 	return a, nil
 }
@@ -209,7 +209,7 @@ func (u *upping) find(cfg *config.Config, name string) (*config.Program, error) 
 		return p, nil
 	}
 	if cfg.Attach[name] != nil {
-		return nil, fmt.Errorf("[attach.%s] is a cluster that already runs: distkit up has nothing to start", name)
+		return nil, fmt.Errorf("[attach.%s] is an external cluster: distkit up has nothing to start", name)
 	}
 	f := diagnostics.Failure{Phase: diagnostics.PhaseConfig, Op: "start a cluster", Code: diagnostics.ConfigProgram, Name: name, Path: cfg.File}
 	if names := slices.Sorted(maps.Keys(cfg.Programs)); len(names) > 0 {
@@ -232,7 +232,7 @@ func (u *upping) isUp(ctx context.Context, a cluster.Ask) (bool, error) {
 		return false, u.trouble(err)
 	}
 	for _, p := range append(found.Passed, found.Notes...) {
-		fmt.Fprintf(u.err, "dist up: %s\n", p)
+		fmt.Fprintf(u.err, "distkit up: %s\n", p)
 	}
 	if found.Owner == nil {
 		return false, nil
@@ -243,7 +243,7 @@ func (u *upping) isUp(ctx context.Context, a cluster.Ask) (bool, error) {
 	}
 	defer v.close()
 	for _, c := range v.named(found.Ask.Cluster) {
-		return true, u.tell(c, "is up already")
+		return true, u.tell(c, "is already up")
 	}
 	return false, nil // it has just ended
 }
@@ -257,7 +257,7 @@ func (u *upping) tell(c owned, how string) error {
 	if err := c.printNodes(u.out); err != nil {
 		return fmt.Errorf("print the cluster: %w", err)
 	}
-	fmt.Fprintf(u.out, asCalled("to end it: go tool distkit down %s\n"), c.ID)
+	fmt.Fprintf(u.out, asCalled("to stop it: go tool distkit down %s\n"), c.ID)
 	return nil
 }
 
@@ -287,7 +287,7 @@ func (u *upping) own(ctx context.Context, cfg *config.Config, a cluster.Ask, rea
 		return u.trouble(err)
 	}
 	k := cluster.New(e)
-	room := allowance.New("dist up", allowance.Place, nil)
+	room := allowance.New("distkit up", allowance.Place, nil)
 	defer room.Close()
 	k.Room = manager.RoomFor(room)
 	s, err := cluster.Listen(k, cluster.Options{Kind: "dist up", Open: true, Idle: u.idle})
@@ -306,7 +306,7 @@ func (u *upping) own(ctx context.Context, cfg *config.Config, a cluster.Ask, rea
 		reason, err := s.Serve(ctx)
 		served <- end{reason, err}
 	}()
-	a.Announce = func(reason string) { fmt.Fprintf(u.err, "dist up: waits: %s\n", reason) }
+	a.Announce = func(reason string) { fmt.Fprintf(u.err, "distkit up: waits: %s\n", reason) }
 	i, err := k.Up(ctx, a)
 	if err != nil {
 		stop()
@@ -330,7 +330,7 @@ func (u *upping) own(ctx context.Context, cfg *config.Config, a cluster.Ask, rea
 		return over.err
 	}
 	if over.reason != "" {
-		fmt.Fprintf(u.err, "dist up: %s has ended: %s\n", c.ID, over.reason)
+		fmt.Fprintf(u.err, "distkit up: %s has ended: %s\n", c.ID, over.reason)
 	}
 	return nil
 }
@@ -404,7 +404,7 @@ func (u *upping) startOwner(ctx context.Context) error {
 		}](err); ok && exit.ExitCode() > 0 {
 			return failed(exit.ExitCode()) // it has said why
 		}
-		return fmt.Errorf("the owner of the cluster has ended before it was ready: %w", err)
+		return fmt.Errorf("the cluster's owner exited before the cluster was ready: %w", err)
 	}
 	cmd.Process.Release()
 	return u.tell(c, "is up")

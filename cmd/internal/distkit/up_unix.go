@@ -16,7 +16,7 @@ import (
 func ownerCommand(args []string) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find the executable of dist, to own the cluster: %w", err)
+		return nil, fmt.Errorf("find the distkit executable, to own the cluster: %w", err)
 	}
 	cmd := exec.Command(self, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}

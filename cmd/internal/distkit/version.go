@@ -43,7 +43,7 @@ func setupVersion(flags *flag.FlagSet) action {
 		if *asJSON {
 			return printJSON(s.out, v)
 		}
-		fmt.Fprintf(s.out, "dist %s %s %s/%s\n", v.Version, v.Go, v.OS, v.Arch)
+		fmt.Fprintf(s.out, "distkit %s %s %s/%s\n", v.Version, v.Go, v.OS, v.Arch)
 		return nil
 	}
 }

@@ -41,6 +41,6 @@ func TestKeepsWhatItHasAcknowledged(t *testing.T) {
 	n.Kill()
 	n.Restart(t.Context())
 	if got := ask(t, n, "INCR count"); got != ":101\r\n" {
-		t.Errorf("100 writes were acknowledged, and the next one has the answer %q", got)
+		t.Errorf("100 writes were acknowledged, and the next one contains the answer %q", got)
 	}
 }

@@ -23,7 +23,7 @@ func TestAnomaly(t *testing.T) {
 		{"", false, 3},
 		{invalid + "G0\n  not G1c", false, 2},
 		{invalid + "G1c-realtime", false, 2},
-		{invalid + "G1c\nliveness: no client has completed a write", false, 2},
+		{invalid + "G1c\nliveness: no client completed a write", false, 2},
 		{"workload: append: not checked: G1c", false, 2},
 	} {
 		r, tries := &recorder{TB: t}, 0

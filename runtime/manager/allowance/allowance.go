@@ -92,7 +92,7 @@ func (e *Busy) Error() string {
 }
 
 func (e *Busy) text() string {
-	text := fmt.Sprintf("%s asked for, and %d of %d are in use", plural.Of(e.Nodes, "node"), e.Used, e.Total)
+	text := fmt.Sprintf("%s requested, %d of %d in use", plural.Of(e.Nodes, "node"), e.Used, e.Total)
 	if len(e.Holders) > 0 {
 		text += ": " + strings.Join(e.Holders, "; ")
 	}

@@ -76,7 +76,7 @@ func holders(users []User, before int, now time.Time) (lines []string) {
 		lines = append(lines, u.describe(now))
 	}
 	if before > 0 {
-		lines = append(lines, fmt.Sprintf("%s asked before", plural.Of(before, "other process")))
+		lines = append(lines, fmt.Sprintf("%s asked earlier", plural.Of(before, "other process")))
 	}
 	return lines
 }
@@ -86,7 +86,7 @@ func (u *User) describe(now time.Time) string {
 	if u.Nodes+u.Kept == 0 {
 		return fmt.Sprintf("%s has %s", who, plural.Of(u.Spare, "spare node"))
 	}
-	text := fmt.Sprintf("%s of %s has had %s", cmp.Or(u.Test, "a test"), who, plural.Of(u.Nodes+u.Kept, "node"))
+	text := fmt.Sprintf("%s of %s has held %s", cmp.Or(u.Test, "a test"), who, plural.Of(u.Nodes+u.Kept, "node"))
 	if !u.Since.IsZero() {
 		text += fmt.Sprintf(" for %v", max(now.Sub(u.Since), 0).Round(100*time.Millisecond))
 	}

@@ -47,9 +47,9 @@ func TestUp(t *testing.T) {
 	if images.Direct(t) {
 		addr = `[\d.]+:8080`
 	}
-	beside(distkit, "ps").Check(t, 0, `plain-\S+: 1 node of plain, up for .*by dist up`, `node-1 +pid \d+ +http=`+addr)
+	beside(distkit, "ps").Check(t, 0, `plain-\S+: 1 node of plain, up for .*by distkit up`, `node-1 +pid \d+ +http=`+addr)
 	beside(tests, "-test.run=^Test(Starts|Kills)$", "-test.v").Check(t, 0,
-		`(?s)TestStarts.*: reused node-1 .* is up, of dist up; .*TestKills.*: reused node-1 .*node-1 killed .*node-1 restarted`)
+		`(?s)TestStarts.*: reused node-1 .* is up, owned by distkit up; .*TestKills.*: reused node-1 .*node-1 killed .*node-1 restarted`)
 	beside(distkit, "logs").Check(t, 0, `node-1 \| .* serves at :8080`)
 	beside(distkit, "down", "plain").Check(t, 0, `ended plain-`)
 	gone(t, r)
@@ -67,12 +67,12 @@ func TestUpAfterRetag(t *testing.T) {
 	tag("one")
 	t.Cleanup(func() { daemon.ImageRemove(context.Background(), name, client.ImageRemoveOptions{}) })
 	_, beside := up(t, "DIST_PROGRAM_PLAIN_IMAGE="+name)
-	beside(distkit, "up", "plain", "-nodes=1").Check(t, 0, `is up already`)
+	beside(distkit, "up", "plain", "-nodes=1").Check(t, 0, `is already up`)
 	tag("database")
 	// That image is never healthy, and so the start fails.
 	again := beside(distkit, "up", "plain", "-nodes=1")
 	again.Cmd.Env = append(again.Cmd.Env, "DIST_CLUSTER_START_TIMEOUT=1s", "DIST_FALLBACK_RETRIES=0")
-	again.Check(t, 1, `another build of the program`, `!is up already`)
+	again.Check(t, 1, `another build of the program`, `!is already up`)
 }
 
 // Nobody has to end an owner properly.
