@@ -11,10 +11,10 @@ const doc = `check distributed tests and find what they need
 
 The dist analyzer reads the //dist:nodes=3 directives of a package's tests and
 the calls of github.com/distkit/dist in its code. It reports mistakes that the
-compiler cannot see: a directive that Go takes for prose, a directive and a call
+compiler cannot see: a directive that Go treats as an ordinary comment, a directive and a call
 that disagree, a function that cannot run on a node, a value that would be lost
 on its way there, a TestMain that would run in every node, a bootstrap that
-distgen has to write again.`
+distgen has to regenerate.`
 
 // Analyzer reports what the three analyzers of this package find. Its result is
 // a *Result, also where it reports findings.

@@ -74,7 +74,7 @@ func (b *bootstrapPass) checkBootstrap() {
 	case !r.UsesDist && slices.ContainsFunc(b.ignored, func(f *file) bool { return f.generated }):
 		b.checkConstrained() // other builds need the rest
 	case !r.UsesDist:
-		b.report(StaleBootstrap, at, nil, "stale bootstrap: nothing in package %s needs it any more: run go generate", b.pass.Pkg.Name())
+		b.report(StaleBootstrap, at, nil, "stale bootstrap: nothing in package %s needs it anymore: run go generate", b.pass.Pkg.Name())
 	case digest != r.Plan.Digest:
 		b.report(StaleBootstrap, at, nil, "stale bootstrap: the tests of package %s have changed since distgen wrote it: run go generate", b.pass.Pkg.Name())
 	default:

@@ -30,9 +30,9 @@ func (c *callsPass) checkCrossing(role string, at ast.Expr, t types.Type) {
 		where = flaw.path
 	}
 	if flaw.lost {
-		c.report(LosesData, at, nil, "%s of type %s loses data on its way: %s %s", role, name, where, flaw.what)
+		c.report(LosesData, at, nil, "%s of type %s loses data in transit: %s %s", role, name, where, flaw.what)
 	} else {
-		c.report(CannotCross, at, nil, "%s of type %s cannot cross to another process: %s %s", role, name, where, flaw.what)
+		c.report(CannotCross, at, nil, "%s of type %s cannot be sent to another process: %s %s", role, name, where, flaw.what)
 	}
 }
 
@@ -53,9 +53,9 @@ func findFlaw(t types.Type, path string, seen *typeutil.Map) *flaw {
 		writes, reads := marshaler(t)
 		switch {
 		case isTB(t):
-			return &flaw{path, "is a test, which is in its own process only: a node's function has dist.T(ctx)", false}
+			return &flaw{path, "is a test, which exists only in its own process: a function on a node uses dist.T(ctx)", false}
 		case isNamed(t, "context", "Context"):
-			return &flaw{path, "is a context, which every call has of its own", false}
+			return &flaw{path, "is a context, and every call has its own", false}
 		case isNamed(t, "time", "Time"), isNamed(t, "math/big", "Int"):
 			return nil
 		case reads:
@@ -64,7 +64,7 @@ func findFlaw(t types.Type, path string, seen *typeutil.Map) *flaw {
 			form := strings.TrimPrefix(writes.Obj().Name(), "Marshal")
 			return &flaw{path, "has Marshal" + form + " and no Unmarshal" + form + ", and arrives as what that writes", true}
 		case named.Obj().Pkg() != nil && named.Obj().Pkg().Path() == "sync":
-			return &flaw{path, "is a sync." + named.Obj().Name() + ", which holds in one process only", false}
+			return &flaw{path, "is a sync." + named.Obj().Name() + ", which works in one process only", false}
 		}
 	}
 	switch u := t.Underlying().(type) {
@@ -80,7 +80,7 @@ func findFlaw(t types.Type, path string, seen *typeutil.Map) *flaw {
 	case *types.Signature:
 		return &flaw{path, "is a function", false}
 	case *types.Interface:
-		return &flaw{path, "is an interface, whose concrete type the other side does not learn", false}
+		return &flaw{path, "is an interface, whose concrete type the receiver cannot know", false}
 	case *types.Pointer:
 		return findFlaw(u.Elem(), path, seen)
 	case *types.Slice:
@@ -114,7 +114,7 @@ func structFlaw(t *types.Struct, path string, seen *typeutil.Map) *flaw {
 		switch {
 		case f.Name() == "_":
 		case f.Exported() && key == wire.LeftOut:
-			found = &flaw{where, `is left out for its tag "-"`, true}
+			found = &flaw{where, `is omitted because of its tag "-"`, true}
 		case f.Embedded() && isStruct(f.Type()):
 			// As in encoding/json, its fields are this one's.
 			found = findFlaw(f.Type(), path, seen)
@@ -157,7 +157,7 @@ func hiddenFlaw(t types.Type, path string) (lost *flaw) {
 			case lost != nil || f.Name() == "_":
 			case !f.Embedded() || named || !isStruct(inner):
 				if other, ok := paths[key]; ok {
-					lost = &flaw{where, fmt.Sprintf("crosses as %q, and so does %s", key.Name, other), true}
+					lost = &flaw{where, fmt.Sprintf("is encoded as %q, and so is %s", key.Name, other), true}
 				}
 				paths[key] = where
 			case slices.ContainsFunc(around, func(t types.Type) bool { return types.Identical(t, inner) }):

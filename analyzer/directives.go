@@ -92,7 +92,7 @@ func fixOf(e *directive.Error) []analysis.SuggestedFix {
 func (p *planPass) place(f *file, group *ast.CommentGroup, d *directive.Directive) {
 	at := span{d.Pos, d.End}
 	if !f.test {
-		p.report(Misplaced, at, nil, "misplaced dist directive: would be right in a _test.go file, above a test or the package clause")
+		p.report(Misplaced, at, nil, "misplaced dist directive: only valid in a _test.go file, above a test or the package clause")
 		return
 	}
 	if group.End() <= f.syntax.Package {
@@ -104,7 +104,7 @@ func (p *planPass) place(f *file, group *ast.CommentGroup, d *directive.Directiv
 		case p.fileOf(p.def.at().pos) != f:
 			first := p.def.at()
 			p.reportRelated(SecondDirective, at, []analysis.RelatedInformation{{Pos: first.pos, End: first.end, Message: "the first is here"}}, nil,
-				"the package has its dist directive already, in %s", filepath.Base(p.pass.Fset.Position(first.pos).Filename))
+				"the package already has a dist directive, in %s", filepath.Base(p.pass.Fset.Position(first.pos).Filename))
 		default:
 			p.def.directives = append(p.def.directives, d)
 		}
@@ -118,7 +118,7 @@ func (p *planPass) place(f *file, group *ast.CommentGroup, d *directive.Directiv
 		fn := p.byDecl[decl]
 		switch {
 		case fn.kind == 0:
-			p.report(Misplaced, at, nil, "misplaced dist directive: %s is no test, benchmark or fuzz target", decl.Name.Name)
+			p.report(Misplaced, at, nil, "misplaced dist directive: %s is not a test, benchmark or fuzz target", decl.Name.Name)
 		case fn.stated == nil:
 			fn.stated = &statement{directives: []*directive.Directive{d}}
 		default:
@@ -138,7 +138,7 @@ func (p *planPass) place(f *file, group *ast.CommentGroup, d *directive.Directiv
 			"misplaced dist directive: a blank line separates it from %s", next.Name.Name)
 		return
 	}
-	p.report(Misplaced, at, nil, "misplaced dist directive: would be right in the doc comment of a test, or above the package clause")
+	p.report(Misplaced, at, nil, "misplaced dist directive: only valid in the doc comment of a test, or above the package clause")
 }
 
 // testBelow returns the test whose declaration follows group, with nothing

@@ -34,7 +34,7 @@ func (c *callsPass) checkHandmade() {
 			obj := named.Obj()
 			h := &handmade{callsPass: c, root: root, tb: obj.Pkg().Scope().Lookup("TB").Type(), seen: make(map[types.Object]bool)}
 			if made := h.made(name); made != nil {
-				c.report(Handmade, made, h.fix(fn, made), "a testing.%s made on a node belongs to no test, and what fails there is lost: use dist.T(ctx)", obj.Name())
+				c.report(Handmade, made, h.fix(fn, made), "a testing.%s created on a node belongs to no test, so its failures are lost: use dist.T(ctx)", obj.Name())
 			}
 		}
 	}

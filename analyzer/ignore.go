@@ -71,7 +71,7 @@ func (s *source) checkIgnores() (wrong findings) {
 		const form = "write //dist:ignore CODE reason"
 		switch {
 		case i.NearMiss:
-			wrong.report(BadIgnore, at, nil, "comment looks like a dist directive, but Go takes it for prose: "+form)
+			wrong.report(BadIgnore, at, nil, "comment looks like a dist directive, but Go treats it as an ordinary comment: "+form)
 		case i.Code == "":
 			wrong.report(BadIgnore, at, nil, "ignore without the name of a finding: "+form)
 		case !known(i.Code):

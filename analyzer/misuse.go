@@ -182,7 +182,7 @@ func (c *callsPass) checkRunElsewhere(call *ast.CallExpr) {
 	case !ok:
 	case fn.FullName() == "(*testing.F).Fuzz" && len(call.Args) == 1:
 		c.checkInside(call.Args[0], InFuzz, c.requires,
-			"dist.Require inside f.Fuzz would be called for every input: would be right in the fuzz target, before f.Fuzz")
+			"dist.Require inside f.Fuzz would be called for every input: call it in the fuzz target, before f.Fuzz")
 	case fn.FullName() == "testing/synctest.Test" && len(call.Args) == 2:
 		uses := func(call *ast.CallExpr) bool {
 			return strings.HasPrefix(c.distFunc(call), "Call") || c.requires(call)

@@ -180,7 +180,7 @@ func (p *planPass) readGroup(fn *function, call *ast.CallExpr) option {
 	o.Group, o.Inner = name, p.readOptions(fn, call.Args[1:], call.Ellipsis.IsValid())
 	for _, inner := range o.Inner {
 		if w, ok := requirement.Lookup(inner.Word); ok && (!w.OfNodes() || w.Name == requirement.WordGroup) {
-			p.reportOnce(BadOption, inner.at, "dist.%s is about the test, not about a group: give it to dist.Require", optionName(inner.Word))
+			p.reportOnce(BadOption, inner.at, "dist.%s applies to the test, not to a group: pass it to dist.Require", optionName(inner.Word))
 		}
 	}
 	return o

@@ -75,6 +75,6 @@ func (c *callsPass) checkTestingVar(fn, at *function, first *edge) {
 		if first != nil {
 			pos, by = first, " (by way of "+at.decl.Name.Name+")"
 		}
-		c.reportOnce(TestOnNode, pos, "%s runs on nodes, where there is no test in %s%s: would be right as dist.T(ctx)", fn.decl.Name.Name, v.Name(), by)
+		c.reportOnce(TestOnNode, pos, "%s runs on nodes, where there is no test in %s%s: use dist.T(ctx)", fn.decl.Name.Name, v.Name(), by)
 	}
 }

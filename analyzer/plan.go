@@ -201,7 +201,7 @@ func (p *planPass) checkNeed(fn *function, call *reached, need requirement.Requi
 		if need.Nodes != 0 && need.Min > need.Nodes {
 			word = requirement.WordMin
 		}
-		p.reportRelated(BadRequirement, at(word), call.where(), nil, "%s asks for what cannot be: %v%s", fn.decl.Name.Name, err, how)
+		p.reportRelated(BadRequirement, at(word), call.where(), nil, "%s has an impossible requirement: %v%s", fn.decl.Name.Name, err, how)
 	}
 }
 

@@ -83,7 +83,7 @@ func (c *callsPass) checkToNode(fn, node *function, call token.Pos, sides map[*t
 				pos = first
 			}
 			if pos.Pos() < call {
-				c.reportOnce(OtherProcess, pos, "%s runs on nodes and does not see the %s that this process sets: would be right as a part of its argument", node.decl.Name.Name, v.Name())
+				c.reportOnce(OtherProcess, pos, "%s runs on nodes and does not see the %s that this process sets: pass it in the argument", node.decl.Name.Name, v.Name())
 			}
 		})
 	}
@@ -98,7 +98,7 @@ func (c *callsPass) checkFromNode(fn, node *function, call token.Pos, sides map[
 				continue
 			}
 			if id := c.access(fn).reads[v]; id != nil && id.Pos() > call {
-				c.reportOnce(OtherProcess, id, "%s is set by %s, on nodes, and never in this process: would be right as a part of its result", v.Name(), node.decl.Name.Name)
+				c.reportOnce(OtherProcess, id, "%s is set by %s, on nodes, and never in this process: return it in the result", v.Name(), node.decl.Name.Name)
 			}
 		}
 	})

@@ -42,17 +42,16 @@ var Findings = []Finding{
 	// The directive.
 	{
 		Code:  NearMiss,
-		Title: "comment that looks like a directive and is none",
-		Text: "Go knows a directive by its form: `//`, a tool's name, a colon and a word, all lower case and without spaces between. " +
-			"It takes anything else for prose, and the test would run without what it needs.",
-		Bad:  "// dist:nodes=3\nfunc TestLeader(t *testing.T) {",
-		Good: "//dist:nodes=3\nfunc TestLeader(t *testing.T) {",
-		Plan: true,
+		Title: "comment that looks like a directive but is not one",
+		Text:  "Go recognizes a directive by its form: `//`, a tool name, a colon and a word, all lower case and without spaces. Anything else is an ordinary comment, and the test would run without what it needs.",
+		Bad:   "// dist:nodes=3\nfunc TestLeader(t *testing.T) {",
+		Good:  "//dist:nodes=3\nfunc TestLeader(t *testing.T) {",
+		Plan:  true,
 	},
 	{
 		Code:  UnknownWord,
 		Title: "unknown word in a directive",
-		Text:  "The words are `nodes=N`, `min=N`, `program=NAME`, `ports=NAME,NAME`, `late`, `group=NAME`, `reuse`, `shared`, `optional` and `timeout=DURATION`, all lower case. Where one of them is near, it is offered.",
+		Text:  "The words are `nodes=N`, `min=N`, `program=NAME`, `ports=NAME,NAME`, `late`, `group=NAME`, `reuse`, `shared`, `optional` and `timeout=DURATION`, all lower case. A close match is suggested.",
 		Bad:   "//dist:node=3",
 		Good:  "//dist:nodes=3",
 		Plan:  true,
@@ -60,7 +59,7 @@ var Findings = []Finding{
 	{
 		Code:  BadValue,
 		Title: "word with a missing, malformed or impossible value",
-		Text:  "Sizes are decimal numbers from 1 to 4096 without sign or leading zero, names are of letters, digits, `-` and `_`, timeouts are durations of Go above 0. No spaces around `=` or `,`; a trailing comment has one before its `//`.",
+		Text:  "Sizes are decimal numbers from 1 to 4096 without a sign or leading zero. Names consist of letters, digits, `-` and `_`. Timeouts are positive Go durations. There are no spaces around `=` or `,`; a trailing comment needs a space before its `//`.",
 		Bad:   "//dist:nodes 3 ports=raft, http",
 		Good:  "//dist:nodes=3 ports=raft,http",
 		Plan:  true,
@@ -68,7 +67,7 @@ var Findings = []Finding{
 	{
 		Code:  RepeatedWord,
 		Title: "word given twice in one directive",
-		Text:  "Which of the two was meant nobody can know. The first is taken.",
+		Text:  "It is unclear which of the two was meant. The first is used.",
 		Bad:   "//dist:nodes=3 reuse nodes=5",
 		Good:  "//dist:nodes=5 reuse",
 		Plan:  true,
@@ -76,7 +75,7 @@ var Findings = []Finding{
 	{
 		Code:  MinOverNodes,
 		Title: "min above nodes",
-		Text:  "`min` is the smallest size at which the test still means something, `nodes` the size it asks for.",
+		Text:  "`min` is the smallest size at which the test is still meaningful, and `nodes` is the size it asks for.",
 		Bad:   "//dist:nodes=3 min=5",
 		Good:  "//dist:nodes=5 min=3",
 		Plan:  true,
@@ -84,32 +83,30 @@ var Findings = []Finding{
 	{
 		Code:  SecondDirective,
 		Title: "second directive for one test or one package",
-		Text:  "All words about one kind of node stand in one directive. Where a test has several kinds, each has a directive that names its group. A package has its default in one of its test files.",
+		Text:  "Everything about one kind of node goes in one directive. A test with several kinds has one directive for each, naming its group. A package's default goes in just one of its test files.",
 		Bad:   "//dist:nodes=3\n//dist:ports=raft\nfunc TestLeader(t *testing.T) {",
 		Good:  "//dist:nodes=3 ports=raft\nfunc TestLeader(t *testing.T) {",
 		Plan:  true,
 	},
 	{
 		Code:  Misplaced,
-		Title: "directive where it means nothing",
-		Text: "A directive belongs into the doc comment of a `TestXxx`, `BenchmarkXxx` or `FuzzXxx`, or above the package clause of a `_test.go` file, " +
-			"where it is the default for all requirement calls of the package that name no size. A blank line after a comment separates it from the declaration below.",
-		Bad:  "//dist:nodes=3\n\nfunc TestLeader(t *testing.T) {",
-		Good: "//dist:nodes=3\nfunc TestLeader(t *testing.T) {",
-		Plan: true,
+		Title: "directive in a place where it has no effect",
+		Text:  "A directive belongs in the doc comment of a `TestXxx`, `BenchmarkXxx` or `FuzzXxx`, or above the package clause of a `_test.go` file, where it is the default for every `dist.Require` in the package that gives no size. A blank line separates a comment from the declaration below it.",
+		Bad:   "//dist:nodes=3\n\nfunc TestLeader(t *testing.T) {",
+		Good:  "//dist:nodes=3\nfunc TestLeader(t *testing.T) {",
+		Plan:  true,
 	},
 	{
 		Code:  Unused,
 		Title: "directive of a test that never calls dist.Require",
-		Text: "The directive states what the test needs, `dist.Require` gets it. Without the call the test runs alone, and passes without having tested what it should. " +
-			"Nothing is reported where the test hands its `t` on in a way that cannot be followed, such as to a function value or a testing suite, or runs subtests that come from elsewhere, such as from a table of the package.",
-		Bad:  "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := newFakeCluster()",
-		Good: "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)",
+		Text:  "The directive declares what the test needs, and `dist.Require` acquires it. Without the call, the test runs without a cluster and passes without testing what it should. Not reported if the test passes its `t` somewhere distvet cannot follow, such as to a function value or a test suite, or runs subtests defined elsewhere, such as in a package-level table.",
+		Bad:   "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := newFakeCluster()",
+		Good:  "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)",
 	},
 	{
 		Code:  BadIgnore,
 		Title: "ignore that silences nothing",
-		Text:  "`//dist:ignore CODE reason` silences the finding CODE. Without a reason, or with a name that no finding has, it silences nothing. Where there is no such finding any more, the comment can go; nothing is reported while that check is switched off.",
+		Text:  "`//dist:ignore CODE reason` silences the finding CODE. It has no effect without a reason, or with an unknown code. Once the finding is gone, remove the comment. Not reported while that check is disabled.",
 		Bad:   "//dist:ignore unused\n//dist:nodes=3\nfunc TestLeader(t *testing.T) {",
 		Good:  "//dist:ignore unused the plugin asks for the cluster\n//dist:nodes=3\nfunc TestLeader(t *testing.T) {",
 	},
@@ -118,16 +115,15 @@ var Findings = []Finding{
 	{
 		Code:  Disagree,
 		Title: "directive and call that disagree",
-		Text: "What both name must be the same. Only `nodes` may be less in the call: a directive is the upper bound of a size that the test computes. " +
-			"The call may be in a helper, of another package too; the text then tells the way there.",
-		Bad:  "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t, dist.Nodes(5))",
-		Good: "//dist:nodes=5\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)",
-		Plan: true,
+		Text:  "Settings given in both places must match. Only `nodes` may be smaller in the call, because the directive is the upper bound for a size that the test computes. The call may be in a helper, even in another package; the message then shows the call chain.",
+		Bad:   "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t, dist.Nodes(5))",
+		Good:  "//dist:nodes=5\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)",
+		Plan:  true,
 	},
 	{
 		Code:  LooseBound,
-		Title: "directive that says more nodes than any call asks for",
-		Text:  "All sizes the test asks for are constants, and all are below what its directive says: the test runs with fewer nodes than its first line tells.",
+		Title: "directive with more nodes than any call asks for",
+		Text:  "Every size that the test asks for is a constant smaller than the directive's, so the test runs with fewer nodes than its directive claims.",
 		Bad:   "//dist:nodes=5\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t, dist.Nodes(3))",
 		Good:  "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)",
 		Guess: true,
@@ -144,7 +140,7 @@ var Findings = []Finding{
 	{
 		Code:  BadOption,
 		Title: "option with an impossible value, or given twice",
-		Text:  "The bounds are those of the directive's words.",
+		Text:  "Options have the same limits as the corresponding directive words.",
 		Bad:   "dist.Require(t, dist.Nodes(0))",
 		Good:  "dist.Require(t, dist.Nodes(1))",
 		Plan:  true,
@@ -152,7 +148,7 @@ var Findings = []Finding{
 	{
 		Code:  BadRequirement,
 		Title: "requirement that cannot be met",
-		Text:  "Directive, call and package default are right one by one and make no sense together: a minimum above the size, or `shared` without a program. Nodes of the test binary are never shared.",
+		Text:  "The directive, the call and the package default are each valid but contradict each other: a minimum above the size, or `shared` without a program. Nodes of the test binary are never shared.",
 		Bad:   "dist.Require(t, dist.Nodes(3), dist.Shared())",
 		Good:  "dist.Require(t, dist.Nodes(3), dist.Program(\"etcd\"), dist.Shared())",
 		Plan:  true,
@@ -160,17 +156,16 @@ var Findings = []Finding{
 	{
 		Code:  NoSuchGroup,
 		Title: "group that the test does not have",
-		Text: "`Cluster.Group` panics then, and so does `Local.Group` on a node. Of several tests that call one helper, one with the group is enough. " +
-			"Nothing is reported where others may call it, too: in what is exported, or called by an interface or in another build.",
-		Bad:  "//dist:nodes=3 group=broker\n//dist:nodes=4 group=worker\nfunc TestQueue(t *testing.T) {\n\tbrokers := dist.Require(t).Group(\"brokre\")",
-		Good: "//dist:nodes=3 group=broker\n//dist:nodes=4 group=worker\nfunc TestQueue(t *testing.T) {\n\tbrokers := dist.Require(t).Group(\"broker\")",
+		Text:  "`Cluster.Group` would panic, as would `Local.Group` on a node. If several tests call one helper, it is enough that one of them has the group. Not reported in code that may have other callers: exported functions, and code called through an interface or in another build.",
+		Bad:   "//dist:nodes=3 group=broker\n//dist:nodes=4 group=worker\nfunc TestQueue(t *testing.T) {\n\tbrokers := dist.Require(t).Group(\"brokre\")",
+		Good:  "//dist:nodes=3 group=broker\n//dist:nodes=4 group=worker\nfunc TestQueue(t *testing.T) {\n\tbrokers := dist.Require(t).Group(\"broker\")",
 	},
 
 	// Where requirement calls can be.
 	{
 		Code:  BeforeParallel,
 		Title: "dist.Require before t.Parallel",
-		Text:  "`t.Parallel` pauses the test until the serial ones are done. It would hold its cluster all that time, and where there is room for one cluster only, the next test would wait for it for ever.",
+		Text:  "`t.Parallel` pauses the test until the serial tests are done. It would hold its cluster all that time, and on a machine with capacity for only one cluster, the next test would wait forever.",
 		Bad:   "c := dist.Require(t)\nt.Parallel()",
 		Good:  "t.Parallel()\nc := dist.Require(t)",
 	},
@@ -184,9 +179,9 @@ var Findings = []Finding{
 	{
 		Code:  InSynctest,
 		Title: "cluster used inside synctest.Test",
-		Text:  "`synctest.Test` runs a function by a fake clock, which stands still while a node works. A test that calls dist there fails with DIST-USE-SYNCTEST.",
+		Text:  "`synctest.Test` runs a function on a fake clock, which does not advance while a node works. A test that calls dist there fails with DIST-USE-SYNCTEST.",
 		Bad:   "synctest.Test(t, func(t *testing.T) {\n\tc := dist.Require(t)",
-		Good:  "c := dist.Require(t)\n// and what needs the fake clock in a test of its own",
+		Good:  "c := dist.Require(t)\n// move what needs the fake clock to a separate test",
 	},
 	{
 		Code:  OutsideTrial,
@@ -199,7 +194,7 @@ var Findings = []Finding{
 	{
 		Code:  OutsideTest,
 		Title: "dist.Require outside a test",
-		Text:  "A lease ends with its test. `TestMain`, `init`, an example, the value of a package variable and a function that runs on a node have none. What several tests share is kept between them by itself: say `reuse`.",
+		Text:  "A lease ends with its test, and there is no test in `TestMain`, `init`, an example, a package variable initializer or a function that runs on a node. To keep nodes running between tests, use `reuse`.",
 		Bad:   "func TestMain(m *testing.M) {\n\tcluster = dist.Require(nil)",
 		Good:  "func TestLeader(t *testing.T) {\n\tc := dist.Require(t, dist.Reuse())",
 	},
@@ -208,37 +203,35 @@ var Findings = []Finding{
 	{
 		Code:  NotPlain,
 		Title: "function that a node cannot look up",
-		Text: "A node runs the same binary and finds the function by its place in it. A function literal or a method value has variables bound to it that exist in this process only; " +
-			"an instance of a generic function for a type parameter, or for a type declared inside a function, has no name that generated code could use.",
-		Bad:  "dist.Call(ctx, n, func(ctx context.Context, in int) (int, error) { return in + base, nil }, 1)",
-		Good: "func add(ctx context.Context, in [2]int) (int, error) { return in[0] + in[1], nil }\n\ndist.Call(ctx, n, add, [2]int{1, base})",
+		Text:  "A node runs the same binary and looks the function up in it. A function literal or a method value is bound to variables that exist only in the test process. An instance of a generic function for a type parameter, or for a type declared inside a function, has no name that generated code could refer to.",
+		Bad:   "dist.Call(ctx, n, func(ctx context.Context, in int) (int, error) { return in + base, nil }, 1)",
+		Good:  "func add(ctx context.Context, in [2]int) (int, error) { return in[0] + in[1], nil }\n\ndist.Call(ctx, n, add, [2]int{1, base})",
 	},
 	{
 		Code:  Unregistered,
 		Title: "function of a helper package that is not registered",
-		Text:  "distgen registers what test files name. A package that is no test itself registers its node functions in an init function, for all test binaries it becomes part of.",
+		Text:  "distgen registers the functions that test files refer to. A non-test package registers its own node functions in an init function, which covers every test binary it is linked into.",
 		Bad:   "func Start(ctx context.Context, n *dist.Node) (string, error) {\n\treturn dist.Call(ctx, n, start, struct{}{})\n}",
 		Good:  "func init() { dist.Register(start) }",
 	},
 	{
 		Code:  LateRegister,
 		Title: "dist.Register outside an init function",
-		Text:  "A node runs the init functions of the binary and then waits for calls. It runs nothing else that could register a function, or an error.",
+		Text:  "A node runs the binary's init functions and then waits for calls. No other code runs that could register a function or an error.",
 		Bad:   "func TestLeader(t *testing.T) {\n\tdist.Register(start)",
 		Good:  "func init() { dist.Register(start) }",
 	},
 	{
 		Code:  CannotCross,
-		Title: "argument or result that cannot leave its process",
-		Text: "Arguments and results cross by value, as CBOR. Channels, functions, locks, contexts, interfaces and complex numbers have no value that means anything to the other side. " +
-			"A type with MarshalBinary and UnmarshalBinary, or the pair for text or CBOR, says itself how it crosses.",
-		Bad:  "type Config struct {\n\tPeers []string\n\tDone  chan struct{}\n}",
-		Good: "type Config struct {\n\tPeers []string\n}",
+		Title: "argument or result that cannot be sent to another process",
+		Text:  "Arguments and results are sent by value, as CBOR. Channels, functions, locks, contexts, interfaces and complex numbers cannot be sent. A type with MarshalBinary and UnmarshalBinary, or the equivalent pair for text or CBOR, defines its own encoding.",
+		Bad:   "type Config struct {\n\tPeers []string\n\tDone  chan struct{}\n}",
+		Good:  "type Config struct {\n\tPeers []string\n}",
 	},
 	{
 		Code:  LosesData,
 		Title: "argument or result that arrives incomplete",
-		Text:  "Only exported fields cross, and not those with the tag `cbor:\"-\"` or `json:\"-\"`. A type with MarshalBinary and UnmarshalBinary, or the pair for text or CBOR, says itself how it crosses; so does one that has them from an embedded field, such as a time.Time, and then what is beside that is lost. Of two fields that cross by the same name, one of them in an embedded struct or renamed by its tag, at most one arrives.",
+		Text:  "Only exported fields are sent, except those tagged `cbor:\"-\"` or `json:\"-\"`. A type with MarshalBinary and UnmarshalBinary, or the equivalent pair for text or CBOR, defines its own encoding. That includes a type that inherits them from an embedded field such as time.Time, in which case its other fields are lost. If two fields are encoded under the same name, through embedding or a tag, at most one arrives.",
 		Bad:   "type Config struct {\n\tpeers []string\n}",
 		Good:  "type Config struct {\n\tPeers []string\n}",
 	},
@@ -246,9 +239,8 @@ var Findings = []Finding{
 	// What functions do on nodes.
 	{
 		Code:  OtherProcess,
-		Title: "package variable that is meant to be in two processes",
-		Text: "A node is a process of its own, with package variables of its own. What a test sets before the call a node does not see, and what a function sets on a node the test does not. Values cross as arguments and results. " +
-			"Reported are variables that only tests set and test files' functions read on nodes, and such that are set on nodes only and read by the test itself.",
+		Title: "package variable used as if two processes shared it",
+		Text:  "A node is a separate process with its own package variables. A node does not see what the test sets before a call, and the test does not see what a function sets on a node. Pass values as arguments and results. Reported for variables that only tests set and that functions in test files read on nodes, and for variables that are set only on nodes and read by the test.",
 		Bad:   "var peers []string\n\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)\n\tpeers = c.Addrs(\"raft\")\n\tdist.CallAll(t.Context(), c, start, struct{}{})",
 		Good:  "func start(ctx context.Context, peers []string) (struct{}, error) { … }\n\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)\n\tdist.CallAll(t.Context(), c, start, c.Addrs(\"raft\"))",
 		Guess: true,
@@ -256,7 +248,7 @@ var Findings = []Finding{
 	{
 		Code:  TestOnNode,
 		Title: "test used by a function on a node",
-		Text:  "There is no test in a node's process: a package variable that holds one is nil there, unless the function sets it. `dist.T(ctx)` is a `testing.TB` for functions on nodes: what it is told, the test hears.",
+		Text:  "There is no test in a node's process: a package variable that holds one is nil there, unless the function sets it. `dist.T(ctx)` is a `testing.TB` for functions on nodes, and forwards logs and failures to the test.",
 		Bad:   "var tt testing.TB\n\nfunc start(ctx context.Context, dir string) (string, error) {\n\ttt.Log(\"starting\")",
 		Good:  "func start(ctx context.Context, dir string) (string, error) {\n\tdist.T(ctx).Log(\"starting\")",
 		Guess: true,
@@ -264,24 +256,23 @@ var Findings = []Finding{
 	{
 		Code:  Handmade,
 		Title: "testing.T made by hand on a node",
-		Text: "Package testing makes the `t` of a test. One that a function makes for itself belongs to no test: nobody hears what `assert` tells it, and after `require` the test knows only that the function has ended. `dist.T(ctx)` tells the test; a helper that wants a `*testing.T` can take a `testing.TB` instead. " +
-			"Nothing is reported where the function takes the result of the assertion or asks `t.Failed()`, where a function of another package wants a `testing.TB`, which may be for more than to fail it, and in functions that the test's process may call, too.",
-		Bad:  "func check(ctx context.Context, want int) (struct{}, error) {\n\tassert.Equal(&testing.T{}, want, cache.Len())",
-		Good: "func check(ctx context.Context, want int) (struct{}, error) {\n\tassert.Equal(dist.T(ctx), want, cache.Len())",
+		Text:  "Only package testing can create a working `t`. One that a function creates itself belongs to no test: failures from `assert` are lost, and after `require` the test knows only that the function exited. `dist.T(ctx)` reports to the test; a helper that takes a `*testing.T` can take a `testing.TB` instead. Not reported if the function uses the assertion's result or calls `t.Failed()`, if the value is passed as a `testing.TB` to another package, which may use it for more than failing, or in functions that the test process may also call.",
+		Bad:   "func check(ctx context.Context, want int) (struct{}, error) {\n\tassert.Equal(&testing.T{}, want, cache.Len())",
+		Good:  "func check(ctx context.Context, want int) (struct{}, error) {\n\tassert.Equal(dist.T(ctx), want, cache.Len())",
 	},
 
 	// The generated files.
 	{
 		Code:  NoMain,
 		Title: "TestMain that does not call dist.Main",
-		Text:  "A node is the test binary run again. `dist.Main` decides which of the two this process is; without it every node would run the tests, and start nodes for them.",
+		Text:  "A node is the test binary, re-executed. `dist.Main` decides whether this process is the test or a node; without it, every node would run the tests and start nodes for them.",
 		Bad:   "func TestMain(m *testing.M) { os.Exit(m.Run()) }",
 		Good:  "func TestMain(m *testing.M) { os.Exit(dist.Main(m)) }",
 	},
 	{
 		Code:  LateMain,
 		Title: "TestMain with statements before dist.Main",
-		Text:  "What comes before `dist.Main` runs in every node. `dist.Main` accepts anything with a `Run() int`, and calls it in the test process only: set-up and clean-up go there.",
+		Text:  "Code before `dist.Main` runs on every node. `dist.Main` accepts any value with a `Run() int` method and calls it only in the test process: put setup and cleanup there.",
 		Bad:   "func TestMain(m *testing.M) {\n\tsetUp()\n\tos.Exit(dist.Main(m))\n}",
 		Good: "type withSetUp struct{ *testing.M }\n\nfunc (m withSetUp) Run() int {\n\tsetUp()\n\tdefer cleanUp()\n\treturn m.M.Run()\n}\n\n" +
 			"func TestMain(m *testing.M) { os.Exit(dist.Main(withSetUp{m})) }",
@@ -289,14 +280,14 @@ var Findings = []Finding{
 	{
 		Code:  NoBootstrap,
 		Title: "tests that need clusters, and no generated bootstrap",
-		Text:  "`dist_gen_test.go`, or `dist_gen_x_test.go` for the external test package, tells the test binary what its tests need and what its nodes can run. Commit it. `-dist.bootstrap=false` switches the check off.",
+		Text:  "`dist_gen_test.go`, or `dist_gen_x_test.go` for the external test package, tells the test binary what its tests need and what its nodes can run. Commit it. `-dist.bootstrap=false` disables the check.",
 		Bad:   "$ ls\nraft.go  raft_test.go",
 		Good:  "$ go tool distgen\n$ ls\ndist_gen_test.go  raft.go  raft_test.go",
 	},
 	{
 		Code:  StaleBootstrap,
 		Title: "generated bootstrap that is out of date",
-		Text:  "Tests, directives or node functions have changed since. What the file says and what the source says are compared by a digest that does not depend on positions. Tests and functions behind a build constraint are compared one by one, in the builds that have them: give distvet and distgen the same -tags as go test.",
+		Text:  "Tests, directives or node functions have changed since the file was generated. The file is compared with the source by a digest that ignores positions. Tests and functions behind a build constraint are compared individually, in the builds that include them: give distvet and distgen the same -tags as go test.",
 		Bad:   "$ go vet -vettool=\"$PWD/distvet\" ./raft\nraft/dist_gen_test.go:24:11: stale bootstrap: ...",
 		Good:  "$ go generate ./raft",
 	},

@@ -11,26 +11,26 @@ func TestFindingsAreDocumented(t *testing.T) {
 }
 
 const usage = "| | |\n|---|---|\n" +
-	"| `go vet -vettool=\"$PWD/distvet\" ./...` | reports, and checks again only what has changed |\n" +
+	"| `go vet -vettool=\"$PWD/distvet\" ./...` | reports findings, and rechecks only what has changed |\n" +
 	"| `go vet -vettool=\"$PWD/distvet\" -json ./...` | reports as JSON, by package; the category is the finding's name |\n" +
-	"| `go vet -vettool=\"$PWD/distvet\" -fix -diff ./...` | shows the fixes that are offered; without `-diff`, takes them |\n" +
+	"| `go vet -vettool=\"$PWD/distvet\" -fix -diff ./...` | shows the suggested fixes; without `-diff`, applies them |\n" +
 	"| `go fix -fixtool=\"$PWD/distvet\" -diff ./...` | the same, from `go fix` |\n" +
 	"| `distvet ./...` | reports, without `go vet`; `-json`, `-fix` and `-diff` work here, too |\n\n" +
-	"## Where a finding is not wanted\n\n" +
-	"Where distvet cannot know, it says nothing; each finding tells below when it is reported, and what is not. " +
-	"A function value, a variable or an interface in between is where distvet stops following.\n\n" +
-	"`//dist:ignore CODE reason` silences one finding. It stands behind the code on the same line, or on a line above: then it holds for the comment that it is in, and for the first line below. " +
+	"## Suppressing findings\n\n" +
+	"When in doubt, distvet stays silent; each entry below says when the finding is and is not reported. " +
+	"distvet does not follow calls through function values, variables or interfaces.\n\n" +
+	"`//dist:ignore CODE reason` silences one finding. Put it at the end of the line, or on a line above, where it applies to its own comment block and to the first line below it. " +
 	"CODE is the name in brackets at the end of the message:\n\n" +
 	"```go\ndist.Call(ctx, n, setDir, dir) //dist:ignore unregistered the plugin registers it\n```\n\n" +
-	"Each finding has a flag of its name, with the analyzer's before it, to switch it off for a run. The flag also asks for those that may be wrong about code that is right, which are off otherwise:\n\n" +
+	"Each finding has a flag, `-dist.CODE`, that disables it for a run. The same flag enables findings that are off by default because they can be false positives:\n\n" +
 	"    go vet -vettool=\"$PWD/distvet\" -dist.unused=false -dist.otherprocess ./...\n\n" +
-	"`-dist.bootstrap=false` switches off both findings about generated files. `distgen` knows no such flags: what leaves in doubt what a test needs stops it in any case.\n\n" +
+	"`-dist.bootstrap=false` disables both findings about generated files. `distgen` has no such flags: it always stops if a test's requirements are ambiguous.\n\n" +
 	"## Findings\n\n"
 
 // document renders the table for people.
 func document() string {
 	var b strings.Builder
-	b.WriteString("<!-- Written from the table in analyzer/table.go: go test ./analyzer -record -->\n\n")
+	b.WriteString("<!-- Generated from the table in analyzer/table.go: go test ./analyzer -record -->\n\n")
 	b.WriteString("# Findings of distvet\n\n")
 	b.WriteString("    go build -o distvet github.com/distkit/dist/cmd/distvet\n    go vet -vettool=\"$PWD/distvet\" ./...\n\n")
 	b.WriteString(usage)

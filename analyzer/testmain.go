@@ -25,10 +25,10 @@ func (b *bootstrapPass) checkTestMain() {
 		case state == mainLate:
 			first := fn.decl.Body.List[0]
 			b.reportRelated(LateMain, fn.decl.Name, []analysis.RelatedInformation{{Pos: first.Pos(), End: first.End(), Message: "this runs in every node"}}, nil,
-				"TestMain runs statements before dist.Main, in every node too: put them into the Run method of what dist.Main is given")
+				"TestMain runs statements before dist.Main, on every node too: move them into the Run method of the value passed to dist.Main")
 		case b.result.UsesDist:
 			b.report(NoMain, fn.decl.Name, b.mainFix(fn),
-				"TestMain does not call dist.Main: its first statement would be os.Exit(dist.Main(%s))", paramName(fn.decl))
+				"TestMain does not call dist.Main: its first statement should be os.Exit(dist.Main(%s))", paramName(fn.decl))
 		}
 	}
 	b.checkOtherMain()

@@ -39,7 +39,7 @@ func isDigit(c byte) bool  { return '0' <= c && c <= '9' }
 
 func checkUser(s string) (problem, remedy string) {
 	if s == "" || strings.ContainsAny(s, "/ \x00\n") {
-		return "is no name of a user", `write a name such as "postgres", or "UID:GID"`
+		return "is not a valid user name", `write a name such as "postgres", or "UID:GID"`
 	}
 	return "", ""
 }
@@ -119,7 +119,7 @@ func checkImage(text string) (problem, remedy string) {
 	case strings.Contains(text, "://"):
 		return "is the address of something else", form
 	case path != strings.ToLower(path):
-		return "has capital letters", "write it in small ones, as registries do"
+		return "has capital letters", "use lower case, as registries require"
 	}
 	return "", ""
 }

@@ -394,7 +394,7 @@ func TestWrongFile(t *testing.T) {
 			`distributed.toml:3:14: program.x.failpoints is given besides image; build the program from its package, or remove it`}},
 		{"images", "[program.a]\nimage = 'docker://x'\n[program.b]\nimage = 'org/Server:V1'\n[program.c]\nimage = 'a b'\n[program.d]\nimage = 'x:{{.Name}}'", nil, []string{
 			`distributed.toml:2:9: program.a.image is "docker://x", which is the address of something else; write one such as "postgres:17" or "ghcr.io/org/server:v1.2.0"`,
-			`distributed.toml:4:9: program.b.image is "org/Server:V1", which has capital letters; write it in small ones, as registries do`,
+			`distributed.toml:4:9: program.b.image is "org/Server:V1", which has capital letters; use lower case, as registries require`,
 			`distributed.toml:6:9: program.c.image is "a b", which is not the name of an image; write one such as "postgres:17" or "ghcr.io/org/server:v1.2.0"`,
 			`distributed.toml:8:9: program.d.image is "x:{{.Name}}", which is not the name of an image; write one such as "postgres:17" or "ghcr.io/org/server:v1.2.0"`}},
 		{"numbers of ports", "[program.x]\nimage = 'x'\nports = { sql = 0 }\n[program.y]\ncommand = ['y']\nports = { sql = 5432 }", nil, []string{

@@ -61,8 +61,8 @@ func referenceServices() string {
 	for _, s := range services {
 		names = append(names, fmt.Sprintf("%s (`%s`)", s.name, s.env))
 	}
-	return "Known are " + strings.Join(names, ", ") +
-		", and any other that sets `CI`. A variable that is empty, `0`, `false`, `no` or `off` does not count, and `CI=false` denies all of them.\n"
+	return "dist detects " + strings.Join(names, ", ") +
+		", and any other service that sets `CI`. A variable that is empty, `0`, `false`, `no` or `off` does not count, and `CI=false` overrides all of them.\n"
 }
 
 func referenceSections() string {
@@ -82,7 +82,7 @@ func referenceSections() string {
 
 func referenceTable(prefix string, fields []field) string {
 	var b strings.Builder
-	b.WriteString("| key | default | may be | variable | meaning |\n|---|---|---|---|---|\n")
+	b.WriteString("| key | default | values | variable | meaning |\n|---|---|---|---|---|\n")
 	for _, f := range fields {
 		name := f.key
 		if prefix == "" { // the heading names the section

@@ -29,9 +29,9 @@ func syntaxError(doc []byte, err error) (at pos, problem, remedy string) {
 	for _, r := range withoutComment(line) {
 		switch {
 		case strings.ContainsRune("“”„‟«»", r):
-			return at, fmt.Sprintf("%c (%U) is no quotation mark of TOML", r, r), `write " instead`
+			return at, fmt.Sprintf("%c (%U) is not a TOML quotation mark", r, r), `write " instead`
 		case strings.ContainsRune("‘’‚‛´`", r):
-			return at, fmt.Sprintf("%c (%U) is no quotation mark of TOML", r, r), `write " or ' instead`
+			return at, fmt.Sprintf("%c (%U) is not a TOML quotation mark", r, r), `write " or ' instead`
 		case r != ' ' && r != '\t' && unicode.IsSpace(r) || r == '\u200b' || r == '\ufeff':
 			return at, fmt.Sprintf("there is a space that TOML does not know (%U)", r), "replace it with an ordinary space"
 		case r != '\t' && unicode.IsControl(r):
@@ -44,11 +44,11 @@ func syntaxError(doc []byte, err error) (at pos, problem, remedy string) {
 	if m := bareValue.FindStringSubmatch(line); m != nil && at.col > strings.Index(line, "=") {
 		switch strings.ToLower(m[1]) {
 		case "true", "yes", "on":
-			return at, m[1] + " is no value of TOML", "write true, or in quotes if it is a text"
+			return at, m[1] + " is not a TOML value", "write true, or quote it if it is a string"
 		case "false", "no", "off":
-			return at, m[1] + " is no value of TOML", "write false, or in quotes if it is a text"
+			return at, m[1] + " is not a TOML value", "write false, or quote it if it is a string"
 		}
-		return at, m[1] + " is no value of TOML", "write texts in quotes: " + quote(m[1])
+		return at, m[1] + " is not a TOML value", "strings need quotes: " + quote(m[1])
 	}
 	return at, printable(strings.TrimPrefix(err.Error(), "toml: ")), ""
 }

@@ -52,9 +52,9 @@ func TestPrograms(t *testing.T) {
 		{name: "dies, and is looked at", args: []string{"-test.run=^TestLooks$"}, status: 1, want: []string{`DIST-NODE-EXIT-UNNOTICED`, `exit status 3`}},
 		{name: "ends as expected", args: []string{"-test.run=^TestWaits$", "-test.v"}, want: []string{`node-2 was not restarted as broken: .*DIST-ADDR-RESOLVE`}},
 		{name: "killed", args: []string{"-test.run=^TestKilled$"}, status: 1, want: []string{
-			`cannot pause node-2: node-2 was ended from outside \(signal: killed\) +\[DIST-NODE-SIGNAL\]`,
-			`cannot resume node-2: node-2 was ended from outside \(signal: killed\) +\[DIST-NODE-SIGNAL\]`,
-			`1 of 2 nodes are not healthy\n\s+node-2: dist: cannot ask node-2 whether it is healthy: node-2 was ended from outside \(signal: killed\) +\[DIST-NODE-SIGNAL\]`,
+			`cannot pause node-2: node-2 was killed externally \(signal: killed\) +\[DIST-NODE-SIGNAL\]`,
+			`cannot resume node-2: node-2 was killed externally \(signal: killed\) +\[DIST-NODE-SIGNAL\]`,
+			`1 of 2 nodes are not healthy\n\s+node-2: dist: cannot ask node-2 whether it is healthy: node-2 was killed externally \(signal: killed\) +\[DIST-NODE-SIGNAL\]`,
 			`\| .*node-2 serves on`, `!no diagnosis`, `!DIST-NODE-EXIT-UNNOTICED`}},
 		{name: "network fault", args: []string{"-test.run=^TestNetworkFault$", "-test.count=2", "-test.v"}, status: 0, want: []string{`network faults by links`}},
 		{name: "datagrams of programs", args: []string{"-test.run=^TestDatagrams$", "-test.count=3", "-test.v"}, status: 0, want: []string{`loses 100 % of the packets`}},
@@ -191,7 +191,7 @@ func TestAttach(t *testing.T) {
 		nodes = append(nodes, fmt.Sprintf(`{kv=%q}`, addr))
 	}
 	env := "DIST_ATTACH_OUTSIDE_NODES=[" + strings.Join(nodes, ",") + "]"
-	NewRun(t, Programs, env, "-test.run=Attached$", "-test.v").Check(t, 0, `cluster outside: .*runs already`)
+	NewRun(t, Programs, env, "-test.run=Attached$", "-test.v").Check(t, 0, `cluster outside: .*is already running`)
 	NewRun(t, Programs, env+" DIST_CLUSTER_MODE=manual", "-test.run=Attached$").Check(t, 0)
 	NewRun(t, Programs, env, "-test.run=AttachedFault").Check(t, 1, `kill node-1: the node belongs to the attached cluster outside`)
 	NewRun(t, Programs, env, "-test.run=AttachedNoPort").Check(t, 1, `Cluster.Addrs\("raft"\): \[attach\.outside\] of distributed\.toml has no address for this port`)

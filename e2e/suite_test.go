@@ -133,12 +133,12 @@ func TestFallbacks(t *testing.T) {
 		{"tried again", "first:4", "", []string{"-test.run=TestThree", "-test.v"}, 0, []string{
 			`(?s)cluster \S+: started .*a start failed: .*\[DIST-NODE-EXIT-EARLY\], retried after \d+ms.*PASS: TestThree`}},
 		{"too often", "first:1000", "", []string{"-test.run=TestThree"}, 1, []string{
-			`node-1, like 2 others, exited before it answered \(exit status 9\)   \[DIST-NODE-EXIT-EARLY\]`, `the same on node-2, node-3`, `!try 1`,
+			`node-1, like 2 others, exited during startup \(exit status 9\)   \[DIST-NODE-EXIT-EARLY\]`, `the same on node-2, node-3`, `!try 1`,
 			`is one of those that fail`, `instead: +tried 4 times, \d+ms, \d+ms, \d+m?s apart`}},
 		{"reduced", "after:3", "DIST_FALLBACK_RETRIES=1", []string{"-test.run=TestPartOfFour", "-test.v"}, 0, []string{
 			`3 of 4 nodes: .*\[DIST-NODE-EXIT-EARLY\]; the test accepts 2`, `a start failed`}},
 		{"not reduced", "after:3", "DIST_FALLBACK_RETRIES=0 DIST_FALLBACK_REDUCE=false", []string{"-test.run=TestPartOfFour", "-test.v"}, 1, []string{
-			`node-\d exited before it answered`, `!tried`}},
+			`node-\d exited during startup`, `!tried`}},
 		{"not below min", "after:1", "DIST_FALLBACK_RETRIES=0", []string{"-test.run=TestPartOfFour", "-test.v"}, 1, []string{
 			`like 2 others, exited`}},
 		{"optional", "first:1000", "DIST_FALLBACK_RETRIES=1", []string{"-test.run=TestOptional", "-test.v"}, 0, []string{
@@ -247,7 +247,7 @@ func TestHungNodes(t *testing.T) {
 		{"told", "SUITE_DEAF=1", 6 * time.Second, nil, []string{
 			`node-2 \(pid \d+\) is not responding \(\w+, \d+ threads, \S+ of processor time\); dist got its stacks by SIGQUIT:\n +call suite.deafen on node-2 has not returned`,
 		}},
-		{"told with -v", "", 6 * time.Second, []string{"-test.v"}, []string{`(?m)^ +\w+.go:\d+: dist: TestStuck has not ended`}},
+		{"told with -v", "", 6 * time.Second, []string{"-test.v"}, []string{`(?m)^ +\w+.go:\d+: dist: TestStuck is still running`}},
 		{"not kept", "DIST_ARTIFACTS_KEEP=never", 6 * time.Second, nil, []string{`not kept: keep = "never"`, `!all goroutines: `}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -295,7 +295,7 @@ func TestHungNodes(t *testing.T) {
 // A node that does not stop at the end of its lease says where it is.
 func TestHungAtTheEnd(t *testing.T) {
 	t.Parallel()
-	want := []string{`DIST-NODE-HUNG`, `node-2 \(pid \d+\) answers`, `a cleanup is at .+suite_test.go:\d+ \[chan receive\], in suite.waitForever`, `!node-1 does not`}
+	want := []string{`DIST-NODE-HUNG`, `node-2 \(pid \d+\) answers`, `a cleanup is at .+suite_test.go:\d+ \[chan receive\], in suite.waitForever`, `!node-1 (does not|is not responding)`}
 	r := runWithin(500*time.Millisecond, func(stop time.Duration) *Run {
 		return NewRun(t, Suite, "DIST_CLUSTER_STOP_TIMEOUT="+stop.String(), "-test.run=CleanupBlocks")
 	}, want...)

@@ -65,7 +65,7 @@ func TestLinearizable(t *testing.T) {
 	}{
 		{"overlapping", []string{"0 x=1 10 30", "1 x:1 15 20", "2 x:1 21 25"}, nil},
 		{"stale read", []string{"0 x=1 10 20", "1 x=2 30 40", "0 x:1 50 60", "1 y: 50 60"}, []string{
-			"history: x: the history is not linearizable: these 3 operations cannot be linearized, regardless of the others:\n" +
+			"history: x: the history is not linearizable: these 3 operations have no valid ordering, regardless of the others:\n" +
 				"  client 0: {key:x write:1} → , from 10ms to 20ms\n  client 1: {key:x write:2} → , from 30ms to 40ms\n" +
 				"  client 0: {key:x write:} → 1, from 50ms to 60ms\n"}},
 		{"went backwards", []string{"0 x=1 10 100", "1 x:1 20 30", "2 x: 40 50"}, []string{"history: x: "}},
@@ -305,8 +305,8 @@ func TestLimits(t *testing.T) {
 		limits limits
 		want   string
 	}{
-		{limits{time: 100 * time.Millisecond, memory: 1 << 34}, "not checked: an order of 41 operations was neither found nor ruled out within 100ms"},
-		{limits{time: time.Minute, memory: 8 << 20}, "not checked: an order of 41 operations was neither found nor ruled out with "},
+		{limits{time: 100 * time.Millisecond, memory: 1 << 34}, "not checked: a linearization of 41 operations was neither found nor ruled out within 100ms"},
+		{limits{time: time.Minute, memory: 8 << 20}, "not checked: a linearization of 41 operations was neither found nor ruled out with "},
 	} {
 		j := &judge{TB: t}
 		linearizable(told(j, ops...), byKey, register, test.limits)

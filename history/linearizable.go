@@ -50,7 +50,7 @@ func linearizable[S, In, Out comparable](h *History[In, Out], key func(In) strin
 const witnessLines = 12
 
 func explainOrder[In, Out comparable](w check.Witness[In, Out]) (string, []check.Op[In, Out]) {
-	text := fmt.Sprintf("these %d operations cannot be linearized, regardless of the others", len(w.Ops))
+	text := fmt.Sprintf("these %d operations have no valid ordering, regardless of the others", len(w.Ops))
 	if len(w.Ops) == 1 {
 		text = "no ordering of the other operations explains this result"
 	} else if !w.Minimal {

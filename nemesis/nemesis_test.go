@@ -253,7 +253,7 @@ func TestUndone(t *testing.T) {
 		Context: ctx, Started: func(ctx context.Context, n *dist.Node) error { return errors.Join(startAgain(ctx, n), enough) },
 		During: func(ctx context.Context) error { cancel(); return ctx.Err() },
 	}, nemesis.Kill(nemesis.Any))
-	if !errors.Is(err, enough) || !strings.Contains(err.Error(), "undo it: start what ran on node-") {
+	if !errors.Is(err, enough) || !strings.Contains(err.Error(), "undo it: start the service on node-") {
 		t.Errorf("it cannot be undone: %v", err)
 	}
 	whole("Started fails")

@@ -225,7 +225,7 @@ func TestDescribe(t *testing.T) {
 		{report.Event{Kind: "fault", What: "kill", Node: "node-1", Outcome: "failed", Error: "no such process"}, "kill node-1 failed: no such process"},
 		{report.Event{Kind: "barrier", What: "ready", Node: "node-1", Dur: 90_000_000_000}, `barrier "ready" on node-1, waited 1m30s`},
 		{report.Event{Kind: "exit", Node: "node-1", Outcome: "killed", Text: "killed by SIGKILL"}, "node-1 ended: killed by SIGKILL"},
-		{report.Event{Kind: "lease", Nodes: []string{"node-1"}, Reused: true, Dur: 1500}, "lease of 1 node, used before for 1.5µs"},
+		{report.Event{Kind: "lease", Nodes: []string{"node-1"}, Reused: true, Dur: 1500}, "lease of 1 node, reused for 1.5µs"},
 		{report.Event{Kind: "dropped", Size: 12, What: "log"}, "12 events were dropped: log"},
 		{report.Event{Kind: "diagnosis", Code: "DIST-X", Text: "\nwhat is wrong\nmore"}, "DIST-X: what is wrong"},
 		{report.Event{Kind: "unheard-of", What: "thing", Text: "said"}, "unheard-of thing: said"},

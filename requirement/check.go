@@ -66,7 +66,7 @@ func CheckPorts(names ...string) error {
 		case name == "":
 			return fmt.Errorf("%s=%s: the name of a port is empty", WordPorts, list)
 		case !isWord(name, func(byte) bool { return false }):
-			return fmt.Errorf("%s=%s: %q is no name for a port: letters, digits, '-' and '_', beginning with a letter, %d characters at most", WordPorts, list, name, MaxName)
+			return fmt.Errorf("%s=%s: %q is not a valid port name: letters, digits, '-' and '_', beginning with a letter, %d characters at most", WordPorts, list, name, MaxName)
 		case slices.Contains(names[:i], name):
 			return fmt.Errorf("%s=%s: port %s is named twice", WordPorts, list, name)
 		}

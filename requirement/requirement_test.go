@@ -44,7 +44,7 @@ func TestValidate(t *testing.T) {
 		{Requirement{Program: "a b"}, "program=a b: a program's name is of letters, digits, '-' and '_', begins with a letter or a digit and has 64 characters at most"},
 		{Requirement{Ports: []string{"a", "b", "a"}}, "ports=a,b,a: port a is named twice"},
 		{Requirement{Ports: []string{"a", ""}}, "ports=a,: the name of a port is empty"},
-		{Requirement{Ports: []string{"1a"}}, "ports=1a: \"1a\" is no name for a port: letters, digits, '-' and '_', beginning with a letter, 64 characters at most"},
+		{Requirement{Ports: []string{"1a"}}, "ports=1a: \"1a\" is not a valid port name: letters, digits, '-' and '_', beginning with a letter, 64 characters at most"},
 		{Requirement{Shared: true}, "shared needs a program: nodes of the test binary are never shared"},
 		{Requirement{Timeout: -time.Second}, "timeout=-1s: a timeout is longer than 0"},
 		{build("nodes=3 group=a; nodes=4 min=1 ports=x group=b"), ""},

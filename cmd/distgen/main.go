@@ -95,11 +95,11 @@ type command struct {
 const usage = `usage: distgen [-n | -diff] [-C dir] [-tags list] [packages]
 
 Distgen writes the dist_gen_test.go files of the packages whose tests need
-clusters, and removes those that nothing needs any more. Packages are named as
-for go test; without any it is the one in the current directory. A file stands for
-its package, so that hooks may name what has changed.
+clusters, and removes those that nothing needs any more. Packages are specified as
+for go test; the default is the current directory. A file stands for its package,
+so that a commit hook can pass the changed files.
 
-This line in a package has go generate keep its files up to date:
+Add this line to a package, and go generate keeps its files up to date:
 
   //go:generate go tool distgen
 
@@ -107,8 +107,8 @@ In CI, distgen -diff ./... checks that they are. Tests behind build tags need
 a run with these -tags. go generate -tags is enough where the line above is in a
 file behind the tags.
 
-GOOS=windows go generate ends with "exec format error": it starts a distgen of that
-system. For tests of another system than this one:
+GOOS=windows go generate ends with "exec format error": it builds distgen for that
+system. To generate for another operating system:
 
   GOOS=windows "$(go tool -n distgen)" ./...
 

@@ -37,14 +37,14 @@ var failures = []failure{
 	{
 		name: "init exits", cause: fails("exits"),
 		code: "DIST-NODE-EXIT-EARLY", says: `its last message: no licence was found`,
-		remedy: `fix the problem that the node's log names, or change the init function so that it does not exit on a node`, follow: corrected, person: "to correct the tests",
+		remedy: `fix the problem reported in the node's log, or change the init function so that it does not exit on a node`, follow: corrected, person: "to correct the tests",
 	}, {
 		name: "init panics", cause: fails("panics"),
 		code: "DIST-NODE-INIT-PANIC", says: `failures\.init\.\d panicked: runtime error: index out of range`,
 		remedy: `correct \S+failures\.init\.\d`, follow: corrected, person: "to correct the tests",
 	}, {
 		name: "init is killed", cause: fails("killed"),
-		code: "DIST-NODE-SIGNAL", says: `it got SIGKILL, which dist did not send`,
+		code: "DIST-NODE-SIGNAL", says: `it received SIGKILL, which dist did not send`,
 		remedy: `look for the reason in the kernel's log`, follow: corrected, person: "to find who sends it",
 	}, {
 		name: "init blocks", cause: both(fails("blocks"), impatient),
@@ -60,7 +60,7 @@ var failures = []failure{
 	}, {
 		name: "init is stopped", cause: both(fails("stopped"), impatient),
 		code: "DIST-NODE-HANDSHAKE-TIMEOUT", says: `the process is stopped`,
-		remedy: `do not let anything stop the node`, follow: corrected, person: "to correct the tests",
+		remedy: `make sure nothing stops the node`, follow: corrected, person: "to correct the tests",
 	}, {
 		name: "init prints to stdout", cause: fails("prints"),
 	}, {
@@ -120,11 +120,11 @@ var failures = []failure{
 		remedy: `ulimit -n 1024`, follow: func(w *world, remedy string) { w.wrap = nil; before(w, remedy) },
 	}, {
 		name: "files are not closed", cause: both(fails("leaks"), under("ulimit -n 300")),
-		code: "DIST-LIMIT-FILES", says: `this process has \d+ of the 300 descriptors it may have`,
+		code: "DIST-LIMIT-FILES", says: `this process is using \d+ of its 300 file descriptors`,
 		remedy: `files that the tests do not close`, follow: corrected, person: "to correct the tests",
 	}, {
 		name: "init opens files without end", cause: both(fails("opens"), under("ulimit -n 300")),
-		code: "DIST-LIMIT-FILES", says: `it wrote: open /dev/null: too many open files`,
+		code: "DIST-LIMIT-FILES", says: `it logged: open /dev/null: too many open files`,
 		remedy: `files that the tests do not close`, follow: corrected, person: "to correct the tests",
 	}, {
 		name: "ulimit -u", cause: func(w *world) {
@@ -134,11 +134,11 @@ var failures = []failure{
 			fails("threads=52")(w)
 			under("ulimit -u 56")(w)
 		},
-		code: "DIST-LIMIT-PROCESSES", says: `this user has \d+ of the \d+ processes and threads it may have`,
+		code: "DIST-LIMIT-PROCESSES", says: `this user is running \d+ of the \d+ processes and threads allowed`,
 		remedy: `ulimit -u 4096`, follow: func(w *world, remedy string) { w.wrap = nil; before(w, remedy) },
 	}, {
 		name: "ulimit -v", test: "TestServer", cause: func(w *world) { w.startedBy("ulimit -v 200000") },
-		code: "DIST-LIMIT-MEMORY", says: `no more address space`,
+		code: "DIST-LIMIT-MEMORY", says: `reached its address space limit`,
 		remedy: `ulimit -v unlimited`, follow: func(w *world, remedy string) { w.startedBy(command(remedy)) },
 	}, {
 		name: "memory of the control group", cause: func(w *world) {
@@ -154,7 +154,7 @@ var failures = []failure{
 			w.more = w.cgroup("pids", "pids.max", "64")
 			fails("threads=62")(w)
 		},
-		code: "DIST-LIMIT-PIDS-CGROUP", says: `the control group has \d+ of the 64 processes and threads`,
+		code: "DIST-LIMIT-PIDS-CGROUP", says: `the control group is running \d+ of the 64 processes and threads`,
 		remedy: `raise the limit: docker run`, follow: func(w *world, _ string) { w.more("1000") },
 	}, {
 		name: "the deadline is too near", cause: func(w *world) {
@@ -182,7 +182,7 @@ var failures = []failure{
 			w.hasty = true // so is what is left for telling
 			with("-test.timeout=" + (3 * w.patience).String())(w)
 		},
-		code: "DIST-LIMIT-MACHINE", says: `TestHang of \S+/failures \(pid \d+\) has had 2 nodes`,
+		code: "DIST-LIMIT-MACHINE", says: `TestHang of \S+/failures \(pid \d+\) has held 2 nodes`,
 		remedy: `go test -timeout 30m`, follow: func(w *world, _ string) {
 			w.args = append(w.args, "-test.timeout=30m")
 			w.write("until", "") // they take their time, and end
@@ -251,7 +251,7 @@ var failures = []failure{
 			w.commands(w.copyOf(w.executable(), "server"))
 			w.env["FAILURE_MEANWHILE"] = "rm '" + filepath.Join(w.dir, "server") + "'"
 		},
-		code: "DIST-EXEC-NOTFOUND", says: `restart node-1: .*server is not there`,
+		code: "DIST-EXEC-NOTFOUND", says: `restart node-1: .*server was not found`,
 		remedy: "check the name", follow: func(w *world, _ string) {
 			delete(w.env, "FAILURE_MEANWHILE")
 			w.copyOf(w.executable(), "server")
@@ -313,19 +313,19 @@ var failures = []failure{
 	{
 		name: "program exits", test: "TestServer", cause: faulty("-fault=exits"),
 		code: "DIST-NODE-EXIT-EARLY", says: `last message: .*the schema is of another version`,
-		remedy: `fix the problem that the program's log names`, follow: repaired, person: "to understand its words",
+		remedy: `fix the problem reported in the program's log`, follow: repaired, person: "to understand its words",
 	}, {
 		name: "program panics", test: "TestServer", cause: faulty("-fault=panics"),
 		code: "DIST-NODE-PANIC", says: `assignment to entry in nil map`,
 		remedy: `read the first goroutine`, follow: repaired, person: "to correct the program",
 	}, {
 		name: "program is killed", test: "TestServer", cause: serves("args", quotes(listenArg, "-fault=killed")),
-		code: "DIST-NODE-SIGNAL", says: `it got SIGKILL`,
+		code: "DIST-NODE-SIGNAL", says: `it received SIGKILL`,
 		remedy: `look for the reason in the kernel's log`, follow: repaired, person: "to find who sends it",
 	}, {
 		name: "program hangs", test: "TestServer", cause: faulty("-fault=hangs"),
 		code: "DIST-PROGRAM-NOT-READY", says: `it listens on no port`,
-		remedy: `find in the log what the program waits for`, follow: repaired, person: "to correct the program",
+		remedy: `check the log for what the program is waiting on`, follow: repaired, person: "to correct the program",
 	}, {
 		name: "program is slow", test: "TestServer", cause: func(w *world) {
 			faulty("-slow="+(2*w.patience).String(), "-quiet")(w)
@@ -335,27 +335,27 @@ var failures = []failure{
 	}, {
 		name: "program on another port", test: "TestServer", cause: faulty("-listen=127.0.0.1:0"),
 		code: "DIST-PROGRAM-NOT-READY", says: `it listens on 127\.0\.0\.1:\d+`,
-		remedy: `make the program listen on 127[\d.]+:\d+, where dist asks it: {{\.Listen "PORT"}}`, follow: repaired,
+		remedy: `make the program listen on 127[\d.]+:\d+, which dist probes: {{\.Listen "PORT"}}`, follow: repaired,
 	}, {
 		name: "program answers 500", test: "TestServer", cause: serves("args", quotes("-status=500", listenArg), "ready", `{ http = "main", path = "/health", timeout = "5s" }`),
 		code: "DIST-PROGRAM-NOT-READY", says: `HTTP 500 Internal Server Error: "the database is not migrated"`,
-		remedy: `find in its answer and its log what the program needs`, follow: func(w *world, _ string) { w.server["args"] = quotes(listenArg) }, person: "to repair the program",
+		remedy: `check its response and its log for what the program needs`, follow: func(w *world, _ string) { w.server["args"] = quotes(listenArg) }, person: "to repair the program",
 	}, {
 		name: "program is never ready", test: "TestServer", cause: func(w *world) {
 			serves("ready", `{ log = "ready to serve", timeout = "`+w.hurry()+`" }`)(w)
 		},
 		code: "DIST-PROGRAM-NOT-READY", says: `no line of its output matches ready to serve`,
-		remedy: `find in the log`, follow: func(w *world, _ string) { w.server["ready"] = `{ log = "serving on" }` }, person: "to know its words",
+		remedy: `check the log`, follow: func(w *world, _ string) { w.server["ready"] = `{ log = "serving on" }` }, person: "to know its words",
 	}, {
 		name: "program with an unknown flag", test: "TestServer", cause: faulty("-no-such-flag"),
-		code: "DIST-NODE-FLAGS", says: `a flag that it does not know: -no-such-flag`,
+		code: "DIST-NODE-FLAGS", says: `an unknown flag: -no-such-flag`,
 		remedy: "remove -no-such-flag from `args` in \\[program\\.server\\]", follow: repaired,
 	}, {
 		name: "program with a port that a stranger has", test: "TestServer", cause: func(w *world) {
 			addr := w.holds("127.0.0.1:0")
 			serves("args", quotes("-listen="+addr), "ready", `{ log = "serving on" }`)(w)
 		},
-		code: "DIST-ADDR-IN-USE", says: `pid \d+ \(.*server -listen=127\.0\.0\.1:0\) has 127`,
+		code: "DIST-ADDR-IN-USE", says: `pid \d+ \(.*server -listen=127\.0\.0\.1:0\) holds 127`,
 		remedy: `kill \d+$`, follow: func(w *world, remedy string) { typed(w, remedy); w.done() },
 	}, {
 		name: "program with a port that a leftover has", test: "TestServer", cause: func(w *world) {
@@ -364,7 +364,7 @@ var failures = []failure{
 			otherTmp(w, "") // nor finds its directory
 			serves("args", quotes("-listen="+addr), "ready", `{ log = "serving on" }`)(w)
 		},
-		code: "DIST-ADDR-IN-USE", says: `pid \d+ \(.*server -listen=127[\d.:]+ -for=5m\) has 127[\d.:]+; a run of distributed tests started it, but nothing is known about that run`,
+		code: "DIST-ADDR-IN-USE", says: `pid \d+ \(.*server -listen=127[\d.:]+ -for=5m\) holds 127[\d.:]+; a run of distributed tests started it, but nothing is known about that run`,
 		remedy: `kill \d+$`, follow: func(w *world, remedy string) { typed(w, remedy); w.done() },
 	}, {
 		name: "program with a port that a leftover of a known run has", test: "TestServer", cause: func(w *world) {
@@ -405,7 +405,7 @@ var failures = []failure{
 			w.needs("needs ip", "ip", "-V")
 			w.private("-n", "ip link set lo up; ip address del 127.0.0.1/8 dev lo; ip address add 127.0.0.1/32 dev lo")
 		},
-		code: "DIST-ADDR-UNAVAILABLE", says: `127[\d.]+:\d+ belongs to no interface here`,
+		code: "DIST-ADDR-UNAVAILABLE", says: `127[\d.]+:\d+ is not assigned to any interface`,
 		remedy: `DIST_NETWORK_ADDRESSES=ports`, follow: asTold,
 	}, {
 		name: "the range of addresses is used up", test: "TestServer", cause: func(w *world) {
@@ -416,7 +416,7 @@ var failures = []failure{
 			set("DIST_NETWORK_RANGE", port+"-"+port)(w)
 		},
 		code: "DIST-ADDR-EXHAUSTED", says: `is taken`,
-		remedy: "make `range` in \\[network\\] of distributed.toml larger", follow: func(w *world, _ string) { delete(w.env, "DIST_NETWORK_RANGE") },
+		remedy: "widen `range` in \\[network\\] of distributed.toml", follow: func(w *world, _ string) { delete(w.env, "DIST_NETWORK_RANGE") },
 	},
 
 	// The configuration.
@@ -454,7 +454,7 @@ var failures = []failure{
 			impatient(w)
 		},
 		code: "DIST-CLUSTER-UNREACHABLE", says: `connection refused`,
-		remedy: `check that the cluster runs`, follow: func(w *world, _ string) {
+		remedy: `check that the cluster is running`, follow: func(w *world, _ string) {
 			w.holds(w.addr)
 			delete(w.env, "DIST_CLUSTER_START_TIMEOUT")
 		}, person: "to start it",
@@ -487,7 +487,7 @@ var failures = []failure{
 			set("DIST_CLUSTER_MODE", "manual")(w)
 		},
 		code: "DIST-CLUSTER-REFUSED", says: `it hung up on what .*\.owner says is its secret`,
-		remedy: `end the owner that the evidence names, by go tool distkit down or kill, and start the cluster again`, follow: func(w *world, _ string) { w.done(); w.owner() },
+		remedy: `stop the owner named in the evidence with go tool distkit down or kill, and start the cluster again`, follow: func(w *world, _ string) { w.done(); w.owner() },
 	}, {
 		name: "stale registry", test: "TestServer", cause: func(w *world) {
 			w.server = map[string]string{}

@@ -60,9 +60,9 @@ function plot(box, { from, to, series, faults }, key) {
   const decades = (_, low, high) => low == null ? [1e-3, 1] : uPlot.rangeLog(low / 1.1, high * 1.1, 10, true);
   const filter = (_, ticks) => ticks.map(t => t.toExponential(0)[0] === "1" ? t : null); // powers of ten
   return [
-    make("Latency, by time of call", 190, faults.length > 0, latencies, { distr: 3, range: decades },
+    make("Latency, by invocation time", 190, faults.length > 0, latencies, { distr: 3, range: decades },
       { filter, grid: { ...axis.grid, filter }, values: (_, ticks) => ticks.map(t => t && time(t)) }),
-    make("Throughput: operations ended per second", 140, false, series.map(s => curve(s, "", s.rate, count, () => ({ width: 1.5 }))),
+    make("Throughput: operations completed per second", 140, false, series.map(s => curve(s, "", s.rate, count, () => ({ width: 1.5 }))),
       { range: (_, low, high) => [0, high * 1.05 || 1] }, { values: (_, ticks) => ticks.map(count) }),
   ];
 }

@@ -31,7 +31,7 @@ function showRows() {
   const top = Math.max(0, Math.floor(scroller.scrollTop / LINE) - 8);
   const end = Math.min(list.rows.length, Math.ceil((scroller.scrollTop + scroller.clientHeight) / LINE) + 8);
   if (!list.rows.length) {
-    const none = element("div", "none", timeline.matched ? "Nothing in this window matches." : "Nothing is shown of this window.");
+    const none = element("div", "none", timeline.matched ? "Nothing in this time range matches." : "No events to show in this time range.");
     room.replaceChildren(none);
     return;
   }

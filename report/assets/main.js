@@ -158,7 +158,7 @@ function chips() {
   $("kinds").replaceChildren(...groups.map(g => {
     const b = chip(GROUPS[g][1], "k-" + GROUPS[g][0], !hiddenKinds.has(g), counts[g], e => flip(hiddenKinds, g, groups, e.altKey));
     b.dataset.kind = GROUPS[g][0];
-    b.title = "Show or hide; with Alt only these";
+    b.title = "Show or hide; Alt-click to show only these";
     return b;
   }));
   const { view } = timeline;
@@ -322,22 +322,22 @@ const KEYS = [
   ["← →  or A D", "earlier and later; Shift + wheel, or drag", null],
   ["↑ ↓", "previous and next event of the list", null],
   ["N  P", "next and previous failure", null],
-  ["F", "zoom to what is picked", null],
+  ["F", "zoom to the selection", null],
   ["0", "the whole test", null],
   ["/", "search; Enter for the next, Shift + Enter for the previous", null],
   ["T", "next test", null],
   ["Esc", "pick nothing", null],
 ];
 const MARKS = [
-  ["▶ ✕", "a process starts; ends by a signal (in a disc: it crashed)"],
-  ["◆ ◇", "a fault; what undoes one"],
+  ["▶ ✕", "a process starts; is killed by a signal (circled: it crashed)"],
+  ["◆ ◇", "a fault; a recovery action"],
   ["▨", "cut off from other nodes, or paused"],
   ["▥", "the disk is full, failing or slow"],
   ["▧", "the clock is stepped, or runs fast or slow"],
   ["▲", "a diagnosis"],
   ["━━", "a call, below the arrow from its caller; striped: it had not returned"],
-  ["──|", "waiting at a barrier, up to its release"],
-  ["ı", "a line of the log"],
+  ["──|", "waiting at a barrier until it is released"],
+  ["ı", "a log line"],
   ["○", "a decision about the test's cluster"],
 ];
 const glossary = rows => { const dl = element("dl"); for (const [k, v] of rows) dl.append(element("dt", "", k), element("dd", "", v)); return dl; };
@@ -441,7 +441,7 @@ function begin() {
   const dropped = lastOf("dropped"); // it counts all so far
   if (dropped >= 0) {
     $("dropped").hidden = false;
-    $("dropped").textContent = (more(dropped).size || 0).toLocaleString("en") + " events were not recorded, for the file's bound.";
+    $("dropped").textContent = (more(dropped).size || 0).toLocaleString("en") + " events were dropped to stay within the file's size limit.";
   }
   resize();
   choose(data.tests.length ? 0 : -1);

@@ -11,9 +11,9 @@ function showStory(view) {
   verdict.hidden = Boolean(own);
   const t = view.test >= 0 ? data.tests[view.test] : null, failed = data.tests.filter(t => t.failures.length);
   verdict.textContent = !N ? "There are no events in this run's file." :
-    !t ? (failed.length ? "Failed: " + failed.map(t => t.test).join(", ") : "No failure is told of.") :
+    !t ? (failed.length ? "Failed: " + failed.map(t => t.test).join(", ") : "No failure was recorded.") :
     t.failures.length ? "The failures of this test are in the list below." :
-    { ok: "Nothing failed in this test.", skipped: "The test was skipped: see its decision.", failed: "The test failed; no event says why. Its own output does." }[t.outcome] ||
+    { ok: "Nothing failed in this test.", skipped: "The test was skipped: see its decision.", failed: "The test failed, but no event says why. See the test's output." }[t.outcome] ||
       "The test's end is missing: the run was cut short.";
   return own;
 }

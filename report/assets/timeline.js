@@ -234,7 +234,7 @@ function drawSpans(g, px, yOf, onScreen) {
         if (s.kind === "cut") {
           const side = (a, b) => nodesOf(s.cuts.filter(c => c[a].includes(l)).flatMap(c => c[b]));
           const out = side(0, 1), into = side(1, 0);
-          label = out === into ? "cut off from " + out : [out && "does not reach " + out, into && "hears nothing of " + into].filter(Boolean).join(", ");
+          label = out === into ? "cut off from " + out : [out && "cannot reach " + out, into && "receives nothing from " + into].filter(Boolean).join(", ");
         }
         g.save();
         g.beginPath();

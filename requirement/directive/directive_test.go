@@ -157,21 +157,21 @@ func TestParse(t *testing.T) {
 
 func TestMessages(t *testing.T) {
 	for text, want := range map[string]string{
-		"//dist:node=3":         `"node=3" is no word of a dist directive; did you mean nodes=3?`,
-		"//dist:size=3":         `"size=3" is no word of a dist directive; the words are nodes=N, min=N, program=NAME, ports=NAME,NAME, late, group=NAME, reuse, shared, optional, timeout=DURATION`,
+		"//dist:node=3":         `"node=3" is not a word of a dist directive; did you mean nodes=3?`,
+		"//dist:size=3":         `"size=3" is not a word of a dist directive; the words are nodes=N, min=N, program=NAME, ports=NAME,NAME, late, group=NAME, reuse, shared, optional, timeout=DURATION`,
 		"//dist:nodes=100000":   `nodes=100000: a cluster has at most 4096 nodes`,
 		"//dist:nodes=0":        `nodes=0: a cluster has at least 1 node`,
 		"//dist:nodes=+3":       `nodes=+3: a size has no sign; did you mean nodes=3?`,
 		"//dist:nodes=1 min=2":  `min=2 is more than nodes=1`,
 		"//dist:nodes":          `nodes has no value: write nodes=N without spaces`,
-		"// dist:nodes=3":       `comment looks like a dist directive, but Go takes it for prose: write //dist:nodes=3`,
+		"// dist:nodes=3":       `comment looks like a dist directive, but Go treats it as an ordinary comment: write //dist:nodes=3`,
 		"//dits:nodes=3":        `comment looks like a dist directive, but is for dits: write //dist:nodes=3`,
 		"//dst:nodes=3":         `comment looks like a dist directive, but is for dst: write //dist:nodes=3`,
-		"/* dist:nodes=3 */":    `comment looks like a dist directive, but Go takes it for prose: write //dist:nodes=3, on a line of its own`,
-		"// dist:nodes=0":       `comment looks like a dist directive, but Go takes it for prose: begin it with //dist: and no spaces`,
+		"/* dist:nodes=3 */":    `comment looks like a dist directive, but Go treats it as an ordinary comment: write //dist:nodes=3, on a line of its own`,
+		"// dist:nodes=0":       `comment looks like a dist directive, but Go treats it as an ordinary comment: begin it with //dist: and no spaces`,
 		"//dist:":               `//dist: directive without a word: write at least //dist:nodes=N`,
 		"//dist:reuse reuse":    `reuse is given twice in one directive`,
-		"//dist:ports=a,1":      `ports=a,1: "1" is no name for a port: letters, digits, '-' and '_', beginning with a letter, 64 characters at most`,
+		"//dist:ports=a,1":      `ports=a,1: "1" is not a valid port name: letters, digits, '-' and '_', beginning with a letter, 64 characters at most`,
 		"//dist:timeout=later":  `timeout=later: a timeout is a duration such as 30s or 1m30s`,
 		"//dist:nodes=3//three": `comment after nodes=3 wants a space before it`,
 	} {

@@ -20,7 +20,7 @@ func Together(all []*Directive) (requirement.Requirement, []*Error) {
 	if !groups {
 		var errs []*Error
 		for _, d := range all[1:] {
-			errs = append(errs, d.mistake(SecondDirective, "", "there is a dist directive already: put all words into one line, or name the group of nodes that each is about: group=NAME"))
+			errs = append(errs, d.mistake(SecondDirective, "", "there is already a dist directive: put all words on one line, or name the group that each directive describes: group=NAME"))
 		}
 		return all[0].Requirement, errs
 	}
@@ -34,7 +34,7 @@ func Together(all []*Directive) (requirement.Requirement, []*Error) {
 			case word.OfNodes():
 				ofNodes = true
 			case word.Value(&r) != nil:
-				errs = append(errs, d.mistake(RepeatedWord, w.Name, "%s is about the test, and another of its directives says it already", w.Name))
+				errs = append(errs, d.mistake(RepeatedWord, w.Name, "%s applies to the whole test, and another of its directives already sets it", w.Name))
 			default:
 				word.Set(&r, word.Value(&d.Requirement))
 			}
@@ -47,7 +47,7 @@ func Together(all []*Directive) (requirement.Requirement, []*Error) {
 			errs = append(errs, d.mistake(SecondDirective, "", "the test has several groups of nodes: name this one, too: group=NAME"))
 			continue
 		case requirement.CheckGroup(name) != nil: // a program's name may begin with a digit
-			errs = append(errs, d.mistake(BadValue, requirement.WordProgram, "%q is no name for a group: add group=NAME", name))
+			errs = append(errs, d.mistake(BadValue, requirement.WordProgram, "%q is not a valid group name: add group=NAME", name))
 			continue
 		case slices.ContainsFunc(r.Groups, func(g requirement.Group) bool { return strings.EqualFold(g.Name, name) }):
 			errs = append(errs, d.mistake(BadValue, requirement.WordGroup, "there is a group %s already: names of groups differ by more than case", name))

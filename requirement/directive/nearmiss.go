@@ -82,7 +82,7 @@ func parseNearMiss(pos token.Pos, text string) (*Directive, []*Error) {
 	last := words[len(words)-1].end()
 	d := &Directive{Pos: pos, End: last, NearMiss: true}
 	d.parse(words) // its mistakes come up once this one is mended
-	e := &Error{Pos: pos, End: last, Code: NearMiss, Message: "comment looks like a dist directive, but Go takes it for prose"}
+	e := &Error{Pos: pos, End: last, Code: NearMiss, Message: "comment looks like a dist directive, but Go treats it as an ordinary comment"}
 	if slip {
 		e.Message = "comment looks like a dist directive, but is for " + name
 	}

@@ -23,7 +23,7 @@ func check(text string) (name, msg string, code Code) {
 	w, ok := requirement.Lookup(name)
 	switch {
 	case !ok:
-		return "", fmt.Sprintf("%q is no word of a dist directive", text), UnknownWord
+		return "", fmt.Sprintf("%q is not a word of a dist directive", text), UnknownWord
 	case !w.HasValue() && hasValue:
 		return name, fmt.Sprintf("%s: the word %s has no value", text, name), BadValue
 	case w.HasValue() && !hasValue:

@@ -708,7 +708,7 @@ func TestLost(t *testing.T) {
 			cause string
 		}{
 			{func(t *testing.T, l Lease) { kill9(t, l.Info().Nodes[0].PID) }, "signal: killed", diagnostics.NodeSignal, "SIGKILL, which dist did not send"},
-			{func(t *testing.T, l Lease) { talk(l.Info().Nodes[0], "exit 4") }, "exit status 4", diagnostics.NodeExit, "ended by itself"},
+			{func(t *testing.T, l Lease) { talk(l.Info().Nodes[0], "exit 4") }, "exit status 4", diagnostics.NodeExit, "exited without a panic"},
 		} {
 			for _, ask := range []struct {
 				what string

@@ -56,9 +56,9 @@ func TestExit(t *testing.T) {
 		{"init panic", "init-panic", nil, Failure{Phase: PhaseHandshake}, NodeInitPanic, " panicked: runtime error: index out of range [1] with length 0"},
 		{"TestMain panic", "testmain-panic", nil, Failure{Phase: PhaseHandshake}, NodeTestMain, "TestMain panicked before it reached dist.Main: no database"},
 		{"early panic", "panic", nil, Failure{Phase: PhaseHandshake}, NodePanic, "boom"},
-		{"flag", "", []string{"-nosuch"}, Failure{Phase: PhaseHandshake}, NodeFlags, "does not know: -nosuch"},
+		{"flag", "", []string{"-nosuch"}, Failure{Phase: PhaseHandshake}, NodeFlags, "unknown flag: -nosuch"},
 		{"runs tests", "", []string{"-test.run=^TestNone$"}, Failure{Phase: PhaseHandshake, Node: "node-1"}, BootstrapTestMain, "node-1 ran the tests instead of becoming a node (exit status 0)"},
-		{"in use", "exit", nil, Failure{Phase: PhaseCall}, NodeExit, "without a panic: os.Exit, log.Fatal or the end of main; its last message: no license found"},
+		{"in use", "exit", nil, Failure{Phase: PhaseCall}, NodeExit, "without a panic: os.Exit, log.Fatal, or main returned; its last message: no license found"},
 		{"panic in use", "panic", nil, Failure{Phase: PhaseCall}, NodePanic, "boom"},
 		{"unnoticed", "exit", nil, Failure{Phase: PhaseStop}, NodeExitUnnoticed, "between calls"},
 	}

@@ -421,9 +421,9 @@ var defaultOp = map[Phase]string{
 
 // startPhases are the phases of a start, for people.
 var startPhases = map[Phase]string{
-	PhasePrepare:   "prepare, before a process is started",
-	PhaseExec:      "exec, the starting of the process",
-	PhaseHandshake: "handshake, from the start of the process to its first answer",
+	PhasePrepare:   "prepare, before any process is started",
+	PhaseExec:      "exec, while starting the process",
+	PhaseHandshake: "handshake, from process start to its first response",
 }
 
 // known collects the facts of a failure under the names that templates use.
@@ -778,7 +778,7 @@ func evidence(f *Failure, d *Diagnosis, log *logTail) []string {
 		add(fmt.Sprintf("pid of %s: %d", cmp.Or(f.Node, "the node"), f.PID))
 	}
 	if f.Asked > 0 && !strings.Contains(d.Cause, strconv.Itoa(f.Asked)) {
-		add(fmt.Sprintf("asked for %d, allowed %d", f.Asked, f.Allowed))
+		add(fmt.Sprintf("requested %d, allowed %d", f.Asked, f.Allowed))
 	}
 	if f.Source != "" && !strings.Contains(d.Cause, f.Source) {
 		add("set by " + f.Source)
@@ -811,13 +811,13 @@ func evidence(f *Failure, d *Diagnosis, log *logTail) []string {
 	}
 	add(x.Load)
 	if len(x.Descriptors) > 0 {
-		add("open descriptors of this process: " + strings.Join(x.Descriptors, ", "))
+		add("open file descriptors in this process: " + strings.Join(x.Descriptors, ", "))
 	}
 	if n := x.OOMKills; n != nil && f.Exit.killed() {
 		if f.OOMBefore != nil {
-			add(fmt.Sprintf("processes that the kernel killed for lack of memory: %d since the node started", newOOMKills(f)))
+			add(fmt.Sprintf("processes killed by the OOM killer: %d since the node started", newOOMKills(f)))
 		} else {
-			add(fmt.Sprintf("processes that the kernel killed for lack of memory: %d so far", *n))
+			add(fmt.Sprintf("processes killed by the OOM killer: %d so far", *n))
 		}
 	}
 	for _, m := range x.Missing {

@@ -94,7 +94,7 @@ func TestDiagnose(t *testing.T) {
 		{ExecBusy, Failure{Phase: PhaseExec, Path: "/x", Err: syscall.ETXTBSY}, "/x open for writing"},
 		{ExecArgsTooLong, Failure{Phase: PhaseExec, Path: "/x", Err: syscall.E2BIG}, "the arguments and the environment of /x"},
 
-		{NodeExitEarly, Failure{Phase: PhaseHandshake, Exit: &Exit{}}, "left no message in its log"},
+		{NodeExitEarly, Failure{Phase: PhaseHandshake, Exit: &Exit{}}, "logged nothing"},
 		{NodeExitEarly, Failure{Phase: PhaseHandshake, Path: "/bin/kv", Exit: &Exit{Code: 1}, Log: []string{"self-test:", "FAIL"}}, "its last message: FAIL"},
 		{NodeExitEarly, Failure{Phase: PhaseHandshake, Path: "/bin/kv", Exit: &Exit{Code: 1}, OwnTestMain: true, Log: []string{"self-test:", "FAIL"}}, "its last message: FAIL"},
 		{NodeInitPanic, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 2}, Log: []string{"panic: x", "", "goroutine 1 [running]:", "a.b/p.init()"}}, "a.b/p.init panicked: x"},
@@ -104,15 +104,15 @@ func TestDiagnose(t *testing.T) {
 		{AddrInUse, Failure{Phase: PhaseHandshake, Path: "/bin/kv", Exit: &Exit{Code: 1}, Log: []string{"ignored: unknown flag: --x", "listen tcp :80: bind: address already in use"}}, ":80"},
 		{NodeTestMain, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 1}, OwnTestMain: true}, "before dist.Main"},
 		{NodeHandshakeTimeout, Failure{Phase: PhaseHandshake, Err: context.DeadlineExceeded, Limit: time.Second, Log: []string{"waiting for network", ""}}, "its last message: waiting for network"},
-		{NodeNoChannel, Failure{Phase: PhaseBootstrap, Code: NodeNoChannel}, "its environment says that it is a node"},
+		{NodeNoChannel, Failure{Phase: PhaseBootstrap, Code: NodeNoChannel}, "its environment marks it as a node"},
 		{NodeHandshakeTimeout, Failure{Phase: PhaseHandshake, Err: context.DeadlineExceeded, Limit: time.Second, Log: stacks}, "a.b/p.init.0 had not returned: [chan receive] in a.b/p.wait at /src/p.go:7"},
 		{NodeChannel, Failure{Phase: PhaseHandshake, Code: NodeChannel, Err: errors.New("not a frame: one of unknown kind 9")}, "descriptor 3: not a frame"},
-		{NodeHandshakeTimeout, Failure{Phase: PhaseHandshake, Err: context.DeadlineExceeded, Limit: time.Second, Log: slices.Concat([]string{"loading"}, early)}, "blocks or is slow; its last message: loading"},
-		{NodeHandshakeTimeout, Failure{Phase: PhaseHandshake, Err: context.DeadlineExceeded, Limit: time.Second, Log: early}, "the program's own start) blocks or is slow"},
+		{NodeHandshakeTimeout, Failure{Phase: PhaseHandshake, Err: context.DeadlineExceeded, Limit: time.Second, Log: slices.Concat([]string{"loading"}, early)}, "is blocked or slow; its last message: loading"},
+		{NodeHandshakeTimeout, Failure{Phase: PhaseHandshake, Err: context.DeadlineExceeded, Limit: time.Second, Log: early}, "the program's own startup) is blocked or slow"},
 		{NodeRecursion, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 1}, Log: []string{"dist: this test binary has been started by itself 9 times over: it stops here"}}, "in every new process: 9 times over"},
 		{NodeExit, Failure{Phase: PhaseCall, Exit: &Exit{Code: 1}}, "os.Exit, log.Fatal"},
 		{NodeSignal, Failure{Phase: PhaseCall, Exit: &Exit{Code: 137}}, "SIGKILL (137 is 128+9)"},
-		{NodeSignal, Failure{Phase: PhaseCall, Exit: killed, Facts: Facts{OOMKills: &three}}, "the kernel's OOM killer has ended processes (3 so far), perhaps this one too"},
+		{NodeSignal, Failure{Phase: PhaseCall, Exit: killed, Facts: Facts{OOMKills: &three}}, "the kernel's OOM killer has killed processes (3 so far), possibly including this one"},
 		{NodeOutOfMemory, Failure{Phase: PhaseCall, Exit: killed, OOMBefore: &three, Facts: Facts{OOMKills: &four}}, "(1 killed since the node started)"},
 		{NodeOutOfMemory, Failure{Phase: PhaseHandshake, Path: "redis", Exit: &Exit{Code: -1, Signal: "killed", Cause: CauseOOM}}, "its container exceeded its memory limit"},
 		{NodeOutOfMemory, Failure{Phase: PhaseStop, Code: NodeExitUnnoticed, Exit: &Exit{Code: 1, Cause: CauseOOM}}, "its container exceeded its memory limit"},
@@ -120,23 +120,23 @@ func TestDiagnose(t *testing.T) {
 		{NodeContainerGone, Failure{Phase: PhasePrepare, Code: ProgramInit, Exit: &Exit{Cause: CauseDaemon}}, "daemon was stopped or restarted"},
 		{NodeContainerGone, Failure{Phase: PhaseStop, Code: NodeExitUnnoticed, Exit: &Exit{Code: 137, Cause: CauseRemoved}}, "removed the container"},
 		{NodePanic, Failure{Phase: PhaseCall, Exit: &Exit{Code: 2}, Log: []string{"fatal error: all goroutines are asleep - deadlock!"}}, "fatal error: all goroutines are asleep"},
-		{LimitProcesses, Failure{Phase: PhaseCall, Exit: &Exit{Code: 2}, Log: []string{"runtime/cgo: pthread_create failed: Resource temporarily unavailable", "SIGABRT: abort", "PC=0x7fb85cdfaeec m=4 sigcode=18446744073709551610", "", "goroutine 0 gp=0x3d8b6ea2d860 m=4 mp=0x3d8b6ea6b808 [idle]:"}}, "has as many processes as the limit allows"},
+		{LimitProcesses, Failure{Phase: PhaseCall, Exit: &Exit{Code: 2}, Log: []string{"runtime/cgo: pthread_create failed: Resource temporarily unavailable", "SIGABRT: abort", "PC=0x7fb85cdfaeec m=4 sigcode=18446744073709551610", "", "goroutine 0 gp=0x3d8b6ea2d860 m=4 mp=0x3d8b6ea6b808 [idle]:"}}, "has reached its process limit"},
 		{NodePanic, Failure{Phase: PhaseStop, Code: NodePanic, Err: errors.New("a cleanup panicked: close: bad\n\ngoroutine 7 [running]:"), Log: []string{"panic: recovered"}}, "a cleanup panicked: close: bad"},
 		{NodePanic, Failure{Phase: PhaseCall, Exit: &Exit{Code: 2}, Log: []string{"panic: dial tcp: cannot allocate memory", "", "goroutine 1 [running]:"}}, "cannot allocate memory"},
 		{NodeRace, Failure{Phase: PhaseStop, Exit: &Exit{Code: 66}, Log: race}, "Write at 0x00c000012 by goroutine 7: example.com/p.f() /src/p.go:10 +0x1"},
 		{NodeExit, Failure{Phase: PhaseCall, Exit: &Exit{Code: 66}}, "os.Exit"}, // 66 alone is no race
-		{NodeHung, Failure{Phase: PhaseCall, Node: "node-3", Elapsed: 2 * time.Second, Limit: time.Second}, "node-3 runs, but does not answer"},
-		{NodeHung, Failure{Phase: PhaseStop, Code: NodeHung, Node: "node-3", Doing: "a cleanup is at p.go:7 [select]"}, "node-3 does not finish: a cleanup is at p.go:7"},
+		{NodeHung, Failure{Phase: PhaseCall, Node: "node-3", Elapsed: 2 * time.Second, Limit: time.Second}, "node-3 is running but not responding"},
+		{NodeHung, Failure{Phase: PhaseStop, Code: NodeHung, Node: "node-3", Doing: "a cleanup is at p.go:7 [select]"}, "node-3 is stuck: a cleanup is at p.go:7"},
 		{NodeExitUnnoticed, Failure{Phase: PhaseStop, Exit: &Exit{}}, "between calls"},
 		{NodeExitUnnoticed, Failure{Phase: PhaseStop, Code: NodeExitUnnoticed, Exit: &Exit{Code: 2}, Log: []string{"panic: no quorum", "", "goroutine 7 [running]:", "main.f()"}}, "it panicked between calls: no quorum"},
 
-		{AddrInUse, Failure{Phase: PhasePrepare, Address: "127.0.0.1:80", Err: syscall.EADDRINUSE, Facts: Facts{Holders: []Holder{{UID: 7, Local: "0.0.0.0:80", State: "LISTEN"}}}}, "a process of another user (uid 7) has 0.0.0.0:80"},
-		{AddrInUse, Failure{Phase: PhaseCall, Address: "127.0.0.1:80", Err: syscall.EADDRINUSE, Facts: Facts{Holders: []Holder{{PID: 7, Command: "p.test", Local: "0.0.0.0:80", State: "LISTEN", Run: "abc", Ended: true}}}}, "pid 7 (p.test) has 0.0.0.0:80; it is left over from a run of distributed tests that was killed"},
-		{AddrInUse, Failure{Phase: PhaseCall, Address: "127.0.0.1:80", Err: syscall.EADDRINUSE, Facts: Facts{Holders: []Holder{{PID: 7, Command: "p.test", Local: "0.0.0.0:80", State: "LISTEN", Run: "abc", Lost: true}}}}, "pid 7 (p.test) has 0.0.0.0:80; a run of distributed tests started it, but nothing is known about that run any more"},
+		{AddrInUse, Failure{Phase: PhasePrepare, Address: "127.0.0.1:80", Err: syscall.EADDRINUSE, Facts: Facts{Holders: []Holder{{UID: 7, Local: "0.0.0.0:80", State: "LISTEN"}}}}, "a process of another user (uid 7) holds 0.0.0.0:80"},
+		{AddrInUse, Failure{Phase: PhaseCall, Address: "127.0.0.1:80", Err: syscall.EADDRINUSE, Facts: Facts{Holders: []Holder{{PID: 7, Command: "p.test", Local: "0.0.0.0:80", State: "LISTEN", Run: "abc", Ended: true}}}}, "pid 7 (p.test) holds 0.0.0.0:80; it is left over from a run of distributed tests that was killed"},
+		{AddrInUse, Failure{Phase: PhaseCall, Address: "127.0.0.1:80", Err: syscall.EADDRINUSE, Facts: Facts{Holders: []Holder{{PID: 7, Command: "p.test", Local: "0.0.0.0:80", State: "LISTEN", Run: "abc", Lost: true}}}}, "pid 7 (p.test) holds 0.0.0.0:80; a run of distributed tests started it, but nothing is known about that run any more"},
 		{AddrInUse, Failure{Phase: PhaseHandshake, Path: "/bin/kv", Exit: &Exit{Code: 1}, Log: []string{"listen tcp :8080: bind: address already in use"}, Given: []string{"127.0.0.1:8080", "127.0.0.2:8080"}}, "it listens on port 8080 of every address"},
-		{AddrInUse, Failure{Phase: PhaseHandshake, Path: "/bin/kv", Exit: &Exit{Code: 1}, Log: []string{"listen tcp 0.0.0.0:80: bind: address already in use"}, Given: []string{"127.0.0.1:8080", "127.0.0.2:8080"}}, "another process has 0.0.0.0:80"},
+		{AddrInUse, Failure{Phase: PhaseHandshake, Path: "/bin/kv", Exit: &Exit{Code: 1}, Log: []string{"listen tcp 0.0.0.0:80: bind: address already in use"}, Given: []string{"127.0.0.1:8080", "127.0.0.2:8080"}}, "another process holds 0.0.0.0:80"},
 		{AddrExhausted, Failure{Phase: PhasePrepare, Code: AddrExhausted, Source: "20000-20010"}, "every address in 20000-20010 is taken"},
-		{AddrUnavailable, Failure{Phase: PhasePrepare, Address: "127.9.9.9:0", Err: syscall.EADDRNOTAVAIL}, "127.9.9.9:0 belongs to no interface"},
+		{AddrUnavailable, Failure{Phase: PhasePrepare, Address: "127.9.9.9:0", Err: syscall.EADDRNOTAVAIL}, "127.9.9.9:0 is not assigned to any interface"},
 		{AddrPermission, Failure{Phase: PhasePrepare, Address: "127.0.0.1:80", Err: syscall.EACCES}, "only an administrator may use port 80"},
 
 		{AddrUnavailable, Failure{Phase: PhaseHandshake, Code: AddrUnavailable, Address: "127.9.9.9:80", Err: syscall.ENETUNREACH}, "the loopback interface is down"},
@@ -144,18 +144,18 @@ func TestDiagnose(t *testing.T) {
 		{AddrResolve, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 1}, Log: []string{"listen tcp: lookup localhost on 10.0.0.1:53: no such host"}}, "localhost is in neither /etc/hosts nor the DNS: lookup localhost"},
 		{AddrResolve, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 1}, Log: []string{"dial tcp: lookup db.internal: no such host"}}, "lookup db.internal: no such host"},
 
-		{LimitFiles, Failure{Phase: PhaseConfig, Err: syscall.EMFILE}, "as many open files as it may have"},
-		{LimitFiles, Failure{Phase: PhaseExec, Err: syscall.EMFILE}, "as many open files as it may have"},
-		{LimitFiles, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 1}, Log: []string{"open a: too many open files"}}, "it wrote: open a: too many open files"},
-		{LimitFiles, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 2}, Log: []string{"runtime: epollcreate failed with 24", "fatal error: runtime: netpollinit failed"}}, "it wrote: runtime: epollcreate failed with 24"},
+		{LimitFiles, Failure{Phase: PhaseConfig, Err: syscall.EMFILE}, "has reached its limit of open files"},
+		{LimitFiles, Failure{Phase: PhaseExec, Err: syscall.EMFILE}, "has reached its limit of open files"},
+		{LimitFiles, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 1}, Log: []string{"open a: too many open files"}}, "it logged: open a: too many open files"},
+		{LimitFiles, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 2}, Log: []string{"runtime: epollcreate failed with 24", "fatal error: runtime: netpollinit failed"}}, "it logged: runtime: epollcreate failed with 24"},
 		{LimitFilesSystem, Failure{Phase: PhaseExec, Err: syscall.ENFILE, Facts: full("system files")}, "the system has 100 of 100 files open"},
 		{LimitProcesses, Failure{Phase: PhaseExec, Err: syscall.EAGAIN, Facts: full("RLIMIT_NPROC")}, "100 of the 100 processes"},
 		{LimitProcesses, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 2}, Log: []string{"runtime: failed to create new OS thread (have 2 already; errno=11)"}, Facts: full("RLIMIT_NPROC")}, "100 of the 100 processes"},
-		{LimitPIDs, Failure{Phase: PhaseExec, Err: syscall.EAGAIN, Facts: full("pids.max")}, "the control group has 100 of the 100"},
+		{LimitPIDs, Failure{Phase: PhaseExec, Err: syscall.EAGAIN, Facts: full("pids.max")}, "the control group is running 100 of the 100"},
 		{LimitMemory, Failure{Phase: PhaseExec, Err: syscall.ENOMEM, Facts: Facts{Limits: []Limit{{Name: "cgroup memory", Max: 64 << 20, Used: 64 << 20, Unit: "B"}}}}, "the control group has used 64.0 MiB of 64.0 MiB"},
-		{LimitMemory, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 2}, Log: []string{"fatal error: runtime: out of memory"}}, "no memory to give"},
-		{LimitMemory, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 2}, Log: []string{"fatal error: failed to reserve page summary memory"}, Facts: Facts{Limits: []Limit{{Name: "memory", Max: 100, Used: 1}}}}, "the process may have no more address space"},
-		{LimitMachine, Failure{Phase: PhaseLimits, Code: LimitMachine, Asked: 5, Allowed: 10, Source: "2 cores, at 5 nodes each", Elapsed: 3 * time.Second, Details: []string{"TestX of p (pid 7) has had 10 nodes for 3s"}}, "after 3s there was still no room for 5 nodes: 10 may run at once, by 2 cores"},
+		{LimitMemory, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 2}, Log: []string{"fatal error: runtime: out of memory"}}, "the system is out of memory"},
+		{LimitMemory, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 2}, Log: []string{"fatal error: failed to reserve page summary memory"}, Facts: Facts{Limits: []Limit{{Name: "memory", Max: 100, Used: 1}}}}, "the process has reached its address space limit"},
+		{LimitMachine, Failure{Phase: PhaseLimits, Code: LimitMachine, Asked: 5, Allowed: 10, Source: "2 cores, at 5 nodes each", Elapsed: 3 * time.Second, Details: []string{"TestX of p (pid 7) has held 10 nodes for 3s"}}, "after 3s there was still no capacity for 5 nodes: 10 may run at once, by 2 cores"},
 
 		{DirPermission, Failure{Phase: PhasePrepare, Path: "/d", Err: syscall.EACCES}, "permission denied"},
 		{DirFull, Failure{Phase: PhasePrepare, Path: "/d", Err: syscall.ENOSPC, Facts: Facts{Dir: &Directory{Asked: "/d", Path: "/d", IsDir: true, NoInodes: true}}}, "the file system of /d has no inode left"},
@@ -182,9 +182,9 @@ func TestDiagnose(t *testing.T) {
 		{ModeManual, Failure{Phase: PhaseLimits, Code: ModeManual}, `mode is "manual"`},
 		{ModeShort, Failure{Phase: PhaseLimits, Code: ModeShort}, "the tests run with -short"},
 		{ClusterTeardown, Failure{Code: ClusterTeardown, Phase: PhaseStop, Limit: 80 * time.Second}, "had not finished after 1m20s"},
-		{ClusterBusy, Failure{Code: ClusterBusy, Phase: PhasePrepare, Name: "etcd-1", Elapsed: 3 * time.Second, Details: []string{"TestX has had it for 2s"}}, "the test waited 3s for its turn"},
-		{ClusterGone, Failure{Code: ClusterGone, Phase: PhaseCall, Err: errors.New("EOF")}, "has ended: EOF"},
-		{ClusterGone, Failure{Code: ClusterGone, Phase: PhasePrepare, Name: "etcd-1"}, "cluster etcd-1 has been ended"},
+		{ClusterBusy, Failure{Code: ClusterBusy, Phase: PhasePrepare, Name: "etcd-1", Elapsed: 3 * time.Second, Details: []string{"TestX has held it for 2s"}}, "the test waited 3s for its turn"},
+		{ClusterGone, Failure{Code: ClusterGone, Phase: PhaseCall, Err: errors.New("EOF")}, "exited: EOF"},
+		{ClusterGone, Failure{Code: ClusterGone, Phase: PhasePrepare, Name: "etcd-1"}, "cluster etcd-1 was stopped"},
 		{ClusterSize, Failure{Code: ClusterSize, Phase: PhaseLimits, Name: "staging", Asked: 5, Allowed: 3}, "the test needs 5 nodes, the cluster has 3"},
 		{ClusterUnfit, Failure{Code: ClusterUnfit, Phase: PhaseLimits, Name: "etcd-1", Err: errors.New("too small: 3 nodes, 5 asked for")}, "the cluster is too small: 3 nodes"},
 		{ClusterUnreachable, Failure{Code: ClusterUnreachable, Phase: PhasePrepare, Name: "staging", Err: errors.New("connection refused")}, "connection refused"},
@@ -195,13 +195,13 @@ func TestDiagnose(t *testing.T) {
 		{FaultIneffective, Failure{Code: FaultIneffective, Phase: PhaseStop, Err: errors.New("no file matches")}, "no file matches"},
 		{ProgramFailpoints, Failure{Code: ProgramFailpoints, Phase: PhasePrepare, Path: "./cmd/kv", Err: errors.New("no package has a comment")}, "no package has a comment"},
 		{NodePodGone, Failure{Code: NodeExitUnnoticed, Phase: PhaseStop, Exit: killed, Log: []string{PodGone + "pod a-7: Evicted"}}, "pod a-7: Evicted"},
-		{ProgramNotReady, Failure{Code: ProgramNotReady, Phase: PhaseHandshake, Node: "node-1", Limit: time.Second, Err: errors.New("GET http://127.0.0.1:1/: connection refused")}, "it runs, but is not ready: GET http://127.0.0.1:1/: connection refused"},
+		{ProgramNotReady, Failure{Code: ProgramNotReady, Phase: PhaseHandshake, Node: "node-1", Limit: time.Second, Err: errors.New("GET http://127.0.0.1:1/: connection refused")}, "it is running but not ready: GET http://127.0.0.1:1/: connection refused"},
 		{ProgramNotReady, Failure{Code: ProgramNotReady, Phase: PhaseHandshake, Node: "node-1", Log: []string{"waiting for peers"}}, "its last message: waiting for peers"},
 		{ProgramProbe, Failure{Code: ProgramProbe, Phase: PhasePrepare, Err: errors.New("the go command is not in PATH")}, "not in PATH"},
 		{ProgramUnhealthy, Failure{Code: ProgramUnhealthy, Phase: PhaseCall, Node: "node-1", Err: errors.New("HTTP 503")}, "HTTP 503"},
 		{ProgramInit, Failure{Code: ProgramInit, Phase: PhasePrepare, Name: "kv", Exit: &Exit{Code: 3}, Log: []string{"no such primary"}}, "it ended with exit status 3; its last message: no such primary"},
 		{ProgramReset, Failure{Code: ProgramReset, Phase: PhasePrepare, Name: "kv", Exit: &Exit{Code: 3}, Log: []string{"no such table"}}, "it ended with exit status 3; its last message: no such table"},
-		{ProgramStop, Failure{Code: ProgramStop, Phase: PhaseStop, Node: "node-1", Name: "etcd", Limit: 5 * time.Second}, "program etcd did not end within 5s"},
+		{ProgramStop, Failure{Code: ProgramStop, Phase: PhaseStop, Node: "node-1", Name: "etcd", Limit: 5 * time.Second}, "program etcd did not exit within 5s"},
 		{EnginePlatform, Failure{Phase: PhasePrepare, Err: errors.ErrUnsupported}, "unsupported operation"},
 		{EngineUnavailable, Failure{Code: EngineUnavailable, Phase: PhasePrepare, Err: errors.New("nobody listens at /var/run/docker.sock")}, "nobody listens at /var/run/docker.sock"},
 		{EngineImage, Failure{Code: EngineImage, Phase: PhasePrepare, Name: "db", Err: errors.New("manifest unknown")}, "manifest unknown"},
@@ -218,7 +218,7 @@ func TestDiagnose(t *testing.T) {
 		{UseParallel, Failure{Code: UseParallel, Name: "TestX"}, "TestX would keep its cluster"},
 		{UseFuzz, Failure{Code: UseFuzz}, "once per input"},
 		{UseSynctest, Failure{Code: UseSynctest}, "fake clock"},
-		{UseConflict, Failure{Code: UseConflict, Name: "TestX", Details: []string{"nodes=3", "nodes=5"}}, "TestX has a cluster already"},
+		{UseConflict, Failure{Code: UseConflict, Name: "TestX", Details: []string{"nodes=3", "nodes=5"}}, "TestX already has a cluster"},
 		{UseClosure, Failure{Code: UseClosure, Name: "p.TestX.func1"}, "function literal"},
 		{UseClosure, Failure{Code: UseClosure, Name: "p.Apply[...].func1"}, "an instance of a generic function for a type parameter"},
 		{UseMethodValue, Failure{Code: UseMethodValue}, "its receiver exists only in the test process"},
@@ -299,14 +299,14 @@ func TestFirstRemedy(t *testing.T) {
 		f    Failure
 		want string
 	}{
-		{exits("no licence"), "fix the problem that the node's log names"},
+		{exits("no licence"), "fix the problem reported in the node's log"},
 		{exits(""), "look for os.Exit"},
-		{program(exits("no licence")), "fix the problem that the program's log names"},
+		{program(exits("no licence")), "fix the problem reported in the program's log"},
 		{held(true), "close that listener"},
 		{held(false), "if that process is not needed: kill 7"},
-		{unready("127.0.0.1:80"), "make the program listen on 127.1.1.1:80, where dist asks it: {{.Listen"},
-		{unready("127.1.1.1:80"), "find in its answer and its log what the program needs"},
-		{unready(), "if the program is only slow"},
+		{unready("127.0.0.1:80"), "make the program listen on 127.1.1.1:80, which dist probes: {{.Listen"},
+		{unready("127.1.1.1:80"), "check its response and its log for what the program needs"},
+		{unready(), "if the program is just slow"},
 		{size("the limit of 12 open files (ulimit -n)"), "raise the limit of open files: ulimit -n"},
 		{size("the limit of 12 processes (ulimit -u)"), "raise the limit of processes: ulimit -u"},
 		{Failure{Phase: PhaseLimits, Code: SizeMachine, Asked: 250, Files: 2000, Source: "the limit of 1024 open files (ulimit -n)"}, "raise the limit of open files: ulimit -n 2000 "},
@@ -314,10 +314,10 @@ func TestFirstRemedy(t *testing.T) {
 		{Failure{Phase: PhaseExec, Err: syscall.EAGAIN, OS: "linux", Facts: Facts{Limits: []Limit{{Name: "RLIMIT_NPROC", Max: 5000, Used: 5000}}}}, "raise the limit: ulimit -u 10000;"},
 		{size("resources.max_nodes_on_machine"), "raise max_nodes_on_machine"},
 		{size("512 MiB of memory"), "run the test on a larger machine"},
-		{Failure{Code: ProgramBuild, Path: "./srv", Err: errors.New("the go command is not in PATH")}, "if the program does not have to be built, name its executable: DIST_PROGRAM_NAME_COMMAND="},
+		{Failure{Code: ProgramBuild, Path: "./srv", Err: errors.New("the go command is not in PATH")}, "if the program does not need to be built, name its executable: DIST_PROGRAM_NAME_COMMAND="},
 		{Failure{Code: ProgramBuild, Path: "./srv@v1.2.3"}, "build the revision by hand: git worktree add /tmp/try v1.2.3"},
 		{Failure{Code: ProgramBuild, Path: "x.io/srv@v1.2.3"}, "build the module's version by hand, in an empty directory: go mod init try && go get x.io/srv@v1.2.3 && go build -o /dev/null x.io/srv"},
-		{Failure{Code: ProgramVersion, Path: "./srv@v1.2.3", Err: errors.New("the repository is a shallow clone, which lacks v1.2.3")}, "get the history that the clone lacks: git fetch --unshallow --tags"},
+		{Failure{Code: ProgramVersion, Path: "./srv@v1.2.3", Err: errors.New("the repository is a shallow clone, which lacks v1.2.3")}, "fetch the missing history: git fetch --unshallow --tags"},
 		{Failure{Code: ProgramVersion, Path: "./srv@v1.2.3"}, "correct the name, or get what the remote repository has: git fetch --tags"},
 		{Failure{Code: ProgramVersion, Path: "x.io/srv@v1.2.3"}, "correct the version"},
 		{Failure{Name: "db", Exit: &Exit{Code: 137, Cause: CauseOOM}}, "raise `memory` in [program.db]"},
@@ -330,10 +330,10 @@ func TestFirstRemedy(t *testing.T) {
 		{Failure{Phase: PhasePrepare, Path: "/a/b", Err: syscall.ENOTDIR, OS: "linux", Facts: Facts{Dir: &Directory{Asked: "/a/b", Path: "/a"}}}, "move that file away"},
 		{Failure{Phase: PhasePrepare, Path: "/a/b", Err: syscall.ENOENT, OS: "linux", Facts: Facts{Dir: &Directory{Asked: "/a/b", Path: "/a", IsDir: true}}}, "create it: mkdir -p /a/b"},
 		{Failure{Phase: PhaseExec, Path: "/a b/it's", Err: syscall.EACCES, OS: "linux"}, `chmod +x '/a b/it'\''s'`},
-		{Failure{Code: ProgramNotReady, Source: SourceTimeout}, "if the program is only slow, allow more time: timeout=60s in the test's directive"},
-		{Failure{Code: ProgramNotReady}, "if the program is only slow, allow more time: ready = "},
-		{Failure{Code: ProgramNotReady, Limit: 2 * time.Minute}, `if the program is only slow, allow more time: ready = { …, timeout = "240s"`},
-		{Failure{Code: UseConflict, Source: SourceDirective}, "write into the directive what the call asks for"},
+		{Failure{Code: ProgramNotReady, Source: SourceTimeout}, "if the program is just slow, allow more time: timeout=60s in the test's directive"},
+		{Failure{Code: ProgramNotReady}, "if the program is just slow, allow more time: ready = "},
+		{Failure{Code: ProgramNotReady, Limit: 2 * time.Minute}, `if the program is just slow, allow more time: ready = { …, timeout = "240s"`},
+		{Failure{Code: UseConflict, Source: SourceDirective}, "put what the call asks for in the directive"},
 		{Failure{Code: UseConflict}, "give all Require calls of the test the same options"},
 	} {
 		if d := Diagnose(tt.f); len(d.Remedies) == 0 || !strings.HasPrefix(d.Remedies[0], tt.want) {
@@ -355,16 +355,16 @@ func TestText(t *testing.T) {
 		Exit: &Exit{Code: 3}, Elapsed: 4123 * time.Microsecond, Log: log[:22], PID: 4711,
 		Fallback: "tried 3 times (100ms, 200ms, 400ms apart)",
 	})
-	want := `dist: cannot start 3 nodes for TestLeader: node-2 exited before it answered (exit status 3)   [DIST-NODE-EXIT-EARLY]
-    cause:    it ended by itself; its last message: line 22
+	want := `dist: cannot start 3 nodes for TestLeader: node-2 exited during startup (exit status 3)   [DIST-NODE-EXIT-EARLY]
+    cause:    it exited on its own; its last message: line 22
     evidence: exit status 3 after 4.1ms
-              phase: handshake, from the start of the process to its first answer
+              phase: handshake, from process start to its first response
               pid of node-2: 4711
               | … (2 lines before)
               | ` + strings.Join(log[2:22], "\n              | ") + `
-    remedy:   fix the problem that the node's log names, or change the init function so that it does not exit on a node
-              look for os.Exit, log.Fatal and system calls in init functions and package variables, both of the tests and of the packages that they import
-              run only the code that runs before any test, without dist: go test -run '^$' .
+    remedy:   fix the problem reported in the node's log, or change the init function so that it does not exit on a node
+              look for os.Exit, log.Fatal and system calls in init functions and package variable initializers, in the tests and in the packages they import
+              run just the initialization code, without dist: go test -run '^$' .
     instead:  tried 3 times (100ms, 200ms, 400ms apart)
     more:     go tool distkit help DIST-NODE-EXIT-EARLY`
 	if diff := cmp.Diff(want, d.Error()); diff != "" {
@@ -428,7 +428,7 @@ func TestJSON(t *testing.T) {
 	}
 	want := map[string]any{
 		"code": "DIST-EXEC-BUSY", "title": "the file is still being written", "problem": "cannot start node-1: /x is still open for writing",
-		"cause": "some process has /x open for writing", "evidence": []any{syscall.ETXTBSY.Error(), "phase: exec, the starting of the process"}, "phase": "exec",
+		"cause": "some process has /x open for writing", "evidence": []any{syscall.ETXTBSY.Error(), "phase: exec, while starting the process"}, "phase": "exec",
 		"remedies": []any{"write the program under another name and rename it when it is complete"},
 		"retry":    true, "retry_after": "50ms", "retry_after_ns": 5e7, "reduce": false, "skip": false,
 		"error": syscall.ETXTBSY.Error(), "more": "docs/diagnoses.md#dist-exec-busy",

@@ -58,13 +58,13 @@ In JSON (in reports, and in the output of commands with ` + "`-json`" + `) a dia
 | ` + "`cause`" + ` | why, as far as the evidence shows |
 | ` + "`evidence`" + ` | what dist measured: strings, one fact each; lines of a node's log begin with ` + "`| `" + ` |
 | ` + "`remedies`" + ` | what to do, most likely first: strings |
-| ` + "`phase`" + ` | the phase in the life of a cluster: ` + "`configuration`, `bootstrap`, `limits`, `prepare`, `exec`, `handshake`, `call`, `stop`" + ` |
+| ` + "`phase`" + ` | the cluster's lifecycle phase: ` + "`configuration`, `bootstrap`, `limits`, `prepare`, `exec`, `handshake`, `call`, `stop`" + ` |
 | ` + "`fallback`" + ` | what dist did instead, if it did anything |
-| ` + "`retry`" + ` | whether the cause can pass by itself |
+| ` + "`retry`" + ` | whether the failure is transient |
 | ` + "`retry_after`" + `, ` + "`retry_after_ns`" + ` | when a retry makes sense: as text (` + "`100ms`" + `) and in nanoseconds; absent if it does not |
-| ` + "`reduce`" + ` | whether fewer nodes may do |
+| ` + "`reduce`" + ` | whether a smaller cluster might succeed |
 | ` + "`skip`" + ` | whether dist skips the test because nothing went wrong |
-| ` + "`error`" + ` | what the operating system or the layer below said |
+| ` + "`error`" + ` | the underlying error |
 | ` + "`more`" + ` | the section below |
 
 | code | |

@@ -23,7 +23,7 @@ func (r *row) entry(escape func(string) string) string {
 	fmt.Fprintf(&b, "## %s\n\n", r.code)
 	fmt.Fprintf(&b, "**%s.** %s\n\n", upper(r.title), r.explain)
 	fmt.Fprintf(&b, "- Evidence: %s.\n", r.evidence)
-	b.WriteString("- Cause, as the message words it:\n")
+	b.WriteString("- Reported causes:\n")
 	for _, c := range r.causes {
 		fmt.Fprintf(&b, "  - %s\n", escape(placeholders(c)))
 	}
@@ -40,7 +40,7 @@ func (r *row) entry(escape func(string) string) string {
 func (r *row) response() string {
 	switch r.code {
 	case ProgramStop, LeftGoroutine, LeftListener, LeftChild:
-		return "reports it in the test's log (shown with `-v`, or if the test fails), and goes on"
+		return "reports it in the test's log (shown with `-v`, or if the test fails) and continues"
 	}
 	if r.skip {
 		return "skips the test"
@@ -50,10 +50,10 @@ func (r *row) response() string {
 	}
 	var parts []string
 	if r.retry > 0 {
-		parts = append(parts, fmt.Sprintf("tries again, first after %s", r.retry))
+		parts = append(parts, fmt.Sprintf("retries, first after %s", r.retry))
 	}
 	if r.reduce {
-		parts = append(parts, "goes down to the test's `min`, if it has one")
+		parts = append(parts, "falls back to the test's `min`, if it has one")
 	}
 	return cmp.Or(strings.Join(append(parts, "fails"), "; then "), "fails")
 }

@@ -132,9 +132,9 @@ func (h Holder) String() string {
 	case h.PID > 0:
 		fmt.Fprintf(&b, "pid %d, %s", h.PID, h.Command)
 	case h.State == "TIME_WAIT":
-		b.WriteString("no process any more: a closed connection still has to time out")
+		b.WriteString("no process: a closed connection has yet to time out")
 	default:
-		fmt.Fprintf(&b, "a process of uid %d that this user may not see", h.UID)
+		fmt.Fprintf(&b, "a process of uid %d that this user cannot see", h.UID)
 	}
 	if !h.Started.IsZero() {
 		fmt.Fprintf(&b, ", started %s", h.Started.Format(time.DateTime))
@@ -143,7 +143,7 @@ func (h Holder) String() string {
 	case h.Run != "" && h.Ended:
 		fmt.Fprintf(&b, ", left over from run %s, which has ended", h.Run)
 	case h.Run != "" && h.Lost:
-		fmt.Fprintf(&b, ", started by run %s, about which nothing is known here", h.Run)
+		fmt.Fprintf(&b, ", started by unknown run %s", h.Run)
 	case h.Run != "":
 		fmt.Fprintf(&b, ", started by run %s", h.Run)
 	}
@@ -202,5 +202,5 @@ func (d *Directory) String() string {
 }
 
 func (p *Process) String() string {
-	return fmt.Sprintf("pid %d: %s, %d threads, %s of processor time used", p.PID, p.State, p.Threads, durationText(p.CPU))
+	return fmt.Sprintf("pid %d: %s, %d threads, %s of CPU time used", p.PID, p.State, p.Threads, durationText(p.CPU))
 }

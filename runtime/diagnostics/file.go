@@ -106,7 +106,7 @@ var elfMachines = map[uint16]string{
 
 // readELF finds the processor and the dynamic loader of an ELF file.
 func (x *Executable) readELF(file io.ReaderAt, head []byte) {
-	x.Format = "an ELF program, cut off"
+	x.Format = "a truncated ELF program"
 	if len(head) < 64 {
 		return
 	}

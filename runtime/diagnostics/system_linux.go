@@ -70,7 +70,7 @@ func holders(ctx context.Context, network, address string) ([]Holder, error) {
 		found = slices.DeleteFunc(found, func(s host.Socket) bool { return !bound(s) })
 	}
 	if len(found) == 0 {
-		return nil, errors.New("nobody listens there now: the socket is gone already, or bound without listening")
+		return nil, errors.New("nothing is listening there now: the socket is already closed, or bound without listening")
 	}
 	return holdersOf(ctx, found[:min(len(found), 8)])
 }
@@ -107,7 +107,7 @@ func holdersOf(ctx context.Context, found []host.Socket) (hs []Holder, err error
 		}
 	}
 	if len(hs) == 0 && ctx.Err() == nil {
-		return nil, errors.New("the process that had it could not be found: it has closed it since, or may not be looked at")
+		return nil, errors.New("the owning process could not be found: it has since closed the socket, or cannot be inspected")
 	}
 	return hs, ctx.Err()
 }
@@ -160,7 +160,7 @@ func started(pid int) time.Time {
 
 var processStates = map[string]string{
 	"R": "running", "S": "sleeping", "D": "waiting for a device", "T": "stopped", "t": "stopped by a debugger",
-	"Z": "ended, not reaped", "X": "ended", "I": "idle",
+	"Z": "exited, not reaped", "X": "ended", "I": "idle",
 }
 
 func inspectProcess(pid int) (*Process, error) {

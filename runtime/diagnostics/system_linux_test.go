@@ -189,7 +189,7 @@ func exhaustProcesses() {
 
 func TestProcessLimit(t *testing.T) {
 	d := diagnosisOf(t, child(t, "process-limit"))
-	if d.Code != LimitProcesses || !strings.HasSuffix(d.Cause, "of the 1 processes and threads it may have") {
+	if d.Code != LimitProcesses || !strings.HasSuffix(d.Cause, "of the 1 processes and threads allowed") {
 		t.Errorf("got %s: %s\n%s", d.Code, d.Cause, d.Error())
 	}
 }
@@ -250,7 +250,7 @@ func TestAddressHolder(t *testing.T) {
 
 			f := Failure{Phase: PhasePrepare, Op: "start 3 nodes for TestX", Err: err}
 			measure(t, &f)
-			d := check(t, f, AddrInUse, fmt.Sprintf("pid %d (%s an argument) has ", cmd.Process.Pid, cmd.Path))
+			d := check(t, f, AddrInUse, fmt.Sprintf("pid %d (%s an argument) holds ", cmd.Process.Pid, cmd.Path))
 			if want := fmt.Sprintf("if that process is not needed: kill %d", cmd.Process.Pid); d.Remedies[0] != want {
 				t.Errorf("first remedy %q, want %q", d.Remedies[0], want)
 			}

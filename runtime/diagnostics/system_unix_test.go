@@ -156,7 +156,7 @@ func TestAddressErrors(t *testing.T) {
 	if err == nil {
 		t.Fatal("192.0.2.1 can be listened on")
 	}
-	check(t, Failure{Phase: PhasePrepare, Err: err}, AddrUnavailable, "192.0.2.1:0 belongs to no interface")
+	check(t, Failure{Phase: PhasePrepare, Err: err}, AddrUnavailable, "192.0.2.1:0 is not assigned to any interface")
 }
 
 // exhaustFiles opens files until no more may be, which also is the state in
@@ -193,7 +193,7 @@ func TestProgramWithoutSpace(t *testing.T) {
 
 func TestFileLimit(t *testing.T) {
 	d := diagnosisOf(t, child(t, "file-limit"))
-	if d.Code != LimitFiles || d.Cause != "this process has 64 of the 64 descriptors it may have" {
+	if d.Code != LimitFiles || d.Cause != "this process is using 64 of its 64 file descriptors" {
 		t.Errorf("got %s: %s", d.Code, d.Cause)
 	}
 	if text := d.Error(); runtime.GOOS == "linux" && !strings.Contains(text, "× /dev/null") {
@@ -254,8 +254,8 @@ func TestKilled(t *testing.T) {
 	cmd.Wait()
 	f := Failure{Phase: PhaseCall, Node: "node-1", Exit: exitStatus(cmd.ProcessState), OOMBefore: before}
 	measure(t, &f)
-	d := check(t, f, NodeSignal, "it got SIGKILL, which dist did not send")
-	if !strings.Contains(d.Problem, "node-1 was ended from outside (signal: killed)") {
+	d := check(t, f, NodeSignal, "it received SIGKILL, which dist did not send")
+	if !strings.Contains(d.Problem, "node-1 was killed externally (signal: killed)") {
 		t.Error(d.Problem)
 	}
 }

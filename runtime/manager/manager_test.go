@@ -267,7 +267,7 @@ func TestMachineIsShared(t *testing.T) {
 	if _, err := first.Acquire(t.Context(), short); !errors.As(err, &u) || u.Diagnosis.Code != diagnostics.LimitMachine || !strings.Contains(err.Error(), t.Name()) {
 		t.Errorf("3 of 3 + 3 nodes where 5 are allowed: %v", err)
 	}
-	if text := fmt.Sprint(u); !strings.Contains(text, "no longer than 50ms") || strings.Contains(text, "-timeout") {
+	if text := fmt.Sprint(u); !strings.Contains(text, "at most 50ms") || strings.Contains(text, "-timeout") {
 		t.Errorf("it is not told that its own timeout was over:\n%s", text)
 	}
 	ending, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond) // that of the test binary, by -timeout

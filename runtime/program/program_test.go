@@ -262,7 +262,7 @@ func TestEnds(t *testing.T) {
 		code  diagnostics.Code
 		texts []string
 	}{
-		{"exit", diagnostics.NodeExitEarly, []string{"exited before it answered (exit status 3)", "its last message: cannot find the database", "command: " + os.Args[0]}},
+		{"exit", diagnostics.NodeExitEarly, []string{"exited during startup (exit status 3)", "its last message: cannot find the database", "command: " + os.Args[0]}},
 		{"panic", diagnostics.NodePanic, []string{"no configuration", "| panic: no configuration"}},
 		{"killed", diagnostics.NodeSignal, []string{"| about to be killed"}},
 		{"usage", diagnostics.NodeFlags, []string{"-colour"}},
@@ -416,7 +416,7 @@ func TestExecMissing(t *testing.T) {
 	defer cancel()
 	s.Ready = 0
 	_, err := Start(ctx, newEngine(t), s)
-	wantError(t, err, diagnostics.ExecNotFound, "no-such-command-kv is not there")
+	wantError(t, err, diagnostics.ExecNotFound, "no-such-command-kv was not found")
 	if ctx.Err() != nil {
 		t.Error("it was waited for")
 	}

@@ -129,7 +129,7 @@ func TestRevisionErrors(t *testing.T) {
 		texts          []string
 	}{
 		{name: "unknown", dir: top, pkg: "./lib@v2.0.0", code: diagnostics.ProgramVersion, texts: []string{
-			"./lib@v2.0.0 cannot be had", "the repository has no tag, branch or commit v2.0.0", "its newest tags: v1.0.0"}},
+			"./lib@v2.0.0 cannot be fetched", "the repository has no tag, branch or commit v2.0.0", "its newest tags: v1.0.0"}},
 		{name: "shallow", dir: shallow, pkg: "./lib@v1.0.0", code: diagnostics.ProgramVersion, texts: []string{"the repository is a shallow clone, which lacks v1.0.0"}},
 		{name: "no repository", dir: t.TempDir(), pkg: "./lib@v1.0.0", code: diagnostics.ProgramVersion, texts: []string{"not a git repository"}},
 		{name: "no git", dir: top, pkg: "./lib@v1.0.0", env: []string{"PATH=" + onlyGo(t)}, code: diagnostics.ProgramVersion, texts: []string{"cause: the git command is not in PATH"}},

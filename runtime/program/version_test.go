@@ -116,7 +116,7 @@ func TestModuleVersionErrors(t *testing.T) {
 		code  diagnostics.Code
 		texts []string
 	}{
-		"example.com/srv/cmd@v1.0.7":    {diagnostics.ProgramVersion, []string{"example.com/srv/cmd@v1.0.7 cannot be had", "versions of example.com/srv: v1.0.0"}},
+		"example.com/srv/cmd@v1.0.7":    {diagnostics.ProgramVersion, []string{"example.com/srv/cmd@v1.0.7 cannot be fetched", "versions of example.com/srv: v1.0.0"}},
 		"example.com/srv/cmd@v3.0.0":    {diagnostics.ProgramVersion, []string{"versions of example.com/srv: v1.0.0 v1.1.0"}},
 		"example.com/srv/none@v1.0.0":   {diagnostics.ProgramVersion, []string{"does not contain package example.com/srv/none"}},
 		"example.com/nowhere@v1.0.0":    {diagnostics.ProgramVersion, []string{"example.com/nowhere@v1.0.0"}},

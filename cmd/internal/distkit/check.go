@@ -23,20 +23,20 @@ import (
 
 const checkHelp = `usage: go tool distkit check -workload register|set|append|queue [-model M] [-initial V] FILE
 
-Checks a history: one that a test has saved, or one of Jepsen's in EDN or JSON, gzipped
-or not. The content tells which. FILE is - for standard input. The first word of the
+Checks a history saved by a test, or a Jepsen history in EDN or JSON, optionally gzipped.
+The format is auto-detected. FILE is - for standard input. The first word of the
 output is valid, invalid or unknown. An invalid history comes with the operations that
 prove it.
 
-  -workload W   register, set, append or queue; a history that a test has saved names its own
-  -model M      what the store promises; without it, what the history names, or the first of:
+  -workload W   register, set, append or queue; optional for a history saved by a test
+  -model M      the consistency model; defaults to the history's own, or the first of:
                   register: linearizable
                   set:      durable
                   append:   serializable, strict-serializable, repeatable-read,
                             snapshot-isolation, read-committed, read-uncommitted
                   queue:    at-least-once, at-most-once, exactly-once, each also with -ordered
-  -initial V    the value of each register before the first write; without it, what the
-                history names, or nil
+  -initial V    the value of each register before the first write; defaults to the
+                history's own, or nil
   -json         print one JSON object
 
 Jepsen's names work too, such as cas-register, list-append and strong-serializable.

@@ -10,13 +10,13 @@ import (
 
 const cleanHelp = `usage: go tool distkit clean [-n] [-json]
 
-Removes what test runs of this user have left behind:
+Removes what your test runs have left behind:
 
   - directories and processes of runs that were killed together with the process
     that would have cleaned up after them
   - containers, volumes and networks of such runs, at the daemon that tests would use
   - files of killed processes that owned clusters
-  - builds of programs that nobody has used for a week
+  - program builds that have not been used for a week
 
 The next test run would remove most of this, too.
 

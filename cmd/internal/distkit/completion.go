@@ -13,10 +13,9 @@ import (
 
 const completionHelp = `usage: go tool distkit completion bash|zsh|fish
 
-Prints a script that makes the shell complete commands, flags, programs and
-clusters of dist, once the command is installed: go install
-github.com/distkit/dist/cmd/distkit. The script asks it for the words, so it is never
-out of date.
+Prints a shell completion script for commands, flags, programs and clusters. It needs
+the command to be installed: go install github.com/distkit/dist/cmd/distkit. The
+script gets its completions from the command, so it is never out of date.
 
 Examples:
 

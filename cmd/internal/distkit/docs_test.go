@@ -37,43 +37,43 @@ const preamble = `<!-- Generated from the help texts of the commands. DO NOT EDI
 
 # Commands
 
-Plain ` + "`go test`" + ` needs none of these commands. ` + "`go get -tool github.com/distkit/dist/cmd/distkit`" + ` makes ` + "`go tool distkit`" + ` known to a module.
-` + "`go install github.com/distkit/dist/cmd/distkit@latest`" + ` puts ` + "`distkit`" + ` on the path. ` + "`cmd/dist`" + ` is the same command under its first name; ` + "`go tool dist`" + `
+Plain ` + "`go test`" + ` needs none of these commands. ` + "`go get -tool github.com/distkit/dist/cmd/distkit`" + ` makes ` + "`go tool distkit`" + ` available in a module.
+` + "`go install github.com/distkit/dist/cmd/distkit@latest`" + ` puts ` + "`distkit`" + ` on the path. ` + "`cmd/dist`" + ` is the same command under its old name; ` + "`go tool dist`" + `
 is a tool of the Go distribution.
 
-Flags may stand anywhere on a line. The exit status is 0 if all is well, 1 if tests or checks failed, 2 for usage and environment. With ` + "`-json`" + `
-a command prints JSON on standard output. Names of fields are stable, fields may be added, and empty fields are left out.
+Flags can appear anywhere on the command line. The exit status is 0 on success, 1 if tests or checks failed, 2 for errors in usage or environment. With ` + "`-json`" + `
+a command prints JSON on standard output. Field names are stable, fields may be added, and empty fields are omitted.
 
 `
 
 // formats describes the output of commands for other programs.
 var formats = map[string]string{
-	"test": `One line on standard error sums up the run:
+	"test": `One line on standard error summarizes the run:
 
     dist: 4 tests on clusters: 12 nodes started, 3 reused, 0 replaced, ready in 0.4ms (p50), 9.8ms (p95); cached: example.com/shop/cart
 
-"Replaced" nodes were not clean enough to serve again. "Cached" packages did not run. "Ended early" are packages whose test binary crashed or ran into its timeout.
+"Replaced" nodes were not clean enough to reuse. "Cached" packages did not run. "Ended early" are packages whose test binary crashed or timed out.
 
 With ` + "`-json`" + ` the line is an object: ` + "`summary`" + ` with ` + "`packages`, `tests`, `started`, `reused`, `replaced`, `ready_p50_ms`, `ready_p95_ms`" + `; ` + "`skipped`" + ` and
 ` + "`failed`" + `, lists of ` + "`reason`, `code`, `tests`" + `; ` + "`cached`, `unfinished`, `unknown`" + `, lists of packages; the counts ` + "`retried`" + ` (starts), ` + "`reduced`" + ` (clusters smaller than requested),
-` + "`waited`" + ` (tests, for room on this machine) and ` + "`overcommit`" + ` (clusters beyond that room); ` + "`lost_coverage` and `idle_faults`" + `, each a list of ` + "`package`, `test`, `text`" + `; ` + "`failures`" + ` (tests that had a cluster), a list of ` + "`package`, `test`, `at`, `text`" + `; ` + "`findings`" + `, a list of ` + "`at`, `text`" + `; ` + "`artifacts`" + `, a list of
+` + "`waited`" + ` (tests, for capacity on this machine) and ` + "`overcommit`" + ` (clusters over that capacity); ` + "`lost_coverage` and `idle_faults`" + `, each a list of ` + "`package`, `test`, `text`" + `; ` + "`failures`" + ` (tests that had a cluster), a list of ` + "`package`, `test`, `at`, `text`" + `; ` + "`findings`" + `, a list of ` + "`at`, `text`" + `; ` + "`artifacts`" + `, a list of
 ` + "`package`, `dir`" + `; and ` + "`unbuilt`" + ` if packages do not compile that may need clusters.
 
-With an ` + "`-overlay`" + ` of your own, dist cannot generate a missing bootstrap for the run. It says so; run ` + "`distgen ./...`" + ` first. If dist is killed, go test and its nodes end too (on
+With an ` + "`-overlay`" + ` of your own, distkit cannot generate a missing bootstrap for the run. It says so; run ` + "`distgen ./...`" + ` first. If distkit is killed, go test and its nodes exit too (on
 Linux); ` + "`distkit clean`" + ` removes the directory that is left.`,
 	"plan": `JSON: ` + "`limit`" + ` (` + "`nodes`, `source`" + `), ` + "`ci`" + ` (the service that was detected) or ` + "`ci_limit`" + `, and ` + "`tests`" + `, each with ` + "`package`, `test`, `nodes`, `min`, `program`, `ports`, `groups` (`name`, `nodes`, `min`, `program`, `ports`), `reuse`, `shared`, `optional`, `timeout`, `why`, `at`, `decision`" + `
 (` + "`action`, `rule`, `nodes`, `reason`, `code`" + `) and, if the decision would differ in CI, ` + "`under_ci`" + ` in the form of ` + "`decision`" + `.
-With ` + "`-config`" + `: ` + "`file`, `ci`, `max_nodes`, `start_timeout`, `stop_timeout`, `unavailable`" + ` as they are in force, and ` + "`settings`" + `, each with ` + "`key`, `value`, `source`, `env`" + ` (the variable that overrides the key).`,
+With ` + "`-config`" + `: ` + "`file`, `ci`, `max_nodes`, `start_timeout`, `stop_timeout`, `unavailable`" + ` with their effective values, and ` + "`settings`" + `, each with ` + "`key`, `value`, `source`, `env`" + ` (the variable that overrides the key).`,
 	"down": `JSON: an array of ` + "`cluster`" + ` and, if a cluster was not stopped, ` + "`refused`" + `.`,
 	"ps": `JSON: ` + "`clusters`" + `, each with ` + "`id`, `program`, `build`, `started`, `owner` (`kind`, `pid`, `started`, `kept`), `leases` (`who`, `since`, `shared`), `waiting`, `nodes` (`name`, `addr` by port, `dir`, `log`, `pid`, `up`, `paused`, `failpoints`, `reason`)" + `;
 and ` + "`tests`" + `, each with ` + "`name`" + ` (the package), ` + "`pid`, `test`, `nodes`, `spare`, `wants`, `since`" + `. ` + "`distkit up -json`" + ` prints one cluster in the same form.`,
-	"logs": `JSON: an object a line, of ` + "`cluster`, `node`, `line`" + `.`,
+	"logs": `JSON: one object per line, with ` + "`cluster`, `node`, `line`" + `.`,
 	"dump": `JSON: ` + "`nodes`" + `, each with ` + "`package`, `test`, `cluster`, `program`, `node`" + ` (none: the test process), ` + "`pid`, `doing`" + ` (lines that say where the node is), ` + "`stacks`" + ` or the ` + "`file`" + ` that was written, and ` + "`error`" + `.`,
 	"check": "[The format of a saved history](history-format.md) also says how Jepsen's files are read.\n\n" +
 		"JSON: `verdict`, `workload`, `model`, `checked` (how much), `reason` (if unknown) and `anomalies`, each with `name`, `summary`, `count` and the `operations` that prove it:\n" +
 		"`index` (from 0, in the order of the file), `line` (in Jepsen's files), `client`, `node`, `outcome`, `call` and `return` (nanoseconds), `text`, and `why` it precedes the next one.",
 	"doctor": `JSON: ` + "`ok`" + ` and ` + "`checks`" + `, each with ` + "`name`, `status`" + ` (` + "`ok`, `info`, `warn`, `fail`" + `), ` + "`text`, `details`" + ` and, for ` + "`fail`" + `, a [diagnosis](diagnoses.md).
-Only ` + "`fail`" + ` means that tests cannot have clusters.`,
+Only ` + "`fail`" + ` means that tests cannot run clusters.`,
 	"clean":   `JSON: ` + "`removed`" + ` and ` + "`failed`" + `, lists of ` + "`kind`" + ` (` + "`run`, `test`, `owner`, `build`, `container`" + `), ` + "`path`, `processes`, `error`" + `.`,
 	"version": `JSON: ` + "`version`, `revision`, `modified`, `go`, `os`, `arch`" + `.`,
 }
@@ -91,7 +91,7 @@ func docs(t *testing.T) []byte {
 			fmt.Fprintf(&b, "%s\n\n", text)
 		}
 	}
-	fmt.Fprintf(&b, "## distgen\n\n```\n%s```\n\nThe findings of distvet have [a page of their own](findings.md).\n", usageOfDistgen(t))
+	fmt.Fprintf(&b, "## distgen\n\n```\n%s```\n\nFor distvet, see [its findings](findings.md).\n", usageOfDistgen(t))
 	return b.Bytes()
 }
 

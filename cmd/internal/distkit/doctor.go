@@ -25,11 +25,11 @@ import (
 
 const doctorHelp = `usage: go tool distkit doctor [-fix] [-json] [-C dir]
 
-Checks whether tests can have clusters on this machine. It starts and ends a node,
-takes addresses, writes files, and compares limits with their use. If something
-would stop a cluster, it prints the same diagnosis as a test that fails for this
-reason. If a program has an image, it also asks Docker or Podman. It takes less than
-a second, once the engine for containers has been built.
+Checks whether this machine can run clusters. It starts and stops a node, allocates
+addresses, writes files, and compares resource limits with current usage. For anything
+that would keep a cluster from starting, it prints the diagnosis that a test would
+get. If a program has an image, it also checks Docker or Podman. It takes less than
+a second, once the container engine has been built.
 
   -fix      remove what killed runs have left behind (go tool distkit clean)
   -json     print one JSON object
@@ -40,7 +40,7 @@ Examples:
   go tool distkit doctor
   go tool distkit doctor -json | jq '.checks[] | select(.status == "fail")'
 
-Exit status: 0 if tests can have clusters here, 1 if not, 2 for usage.
+Exit status: 0 if this machine can run clusters, 1 if not, 2 for usage.
 `
 
 // An examination is what dist doctor prints. Its JSON form is documented in

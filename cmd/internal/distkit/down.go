@@ -14,22 +14,22 @@ import (
 const downHelp = `usage: go tool distkit down [-force] [-json] cluster ...
        go tool distkit down -all [-force] [-json]
 
-Ends clusters that distkit up keeps. Name them by their ids or by their programs, or
-end all of them. A cluster that a test has or waits for is not ended.
+Stops clusters started by distkit up. Name them by id or by program, or stop them
+all. A cluster that a test is using or waiting for is not stopped.
 
-  -all      end all clusters that distkit up keeps for this user
-  -force    end clusters even if tests have them or wait for them
+  -all      stop all of your clusters that distkit up started
+  -force    stop clusters even if tests are using or waiting for them
   -json     print one JSON array
 
-The clusters of a running distkit test end with it. distkit down ends such a
-cluster only by its id, and only with -force.
+The clusters of a running distkit test stop when it exits. distkit down stops
+such a cluster only by id, and only with -force.
 
 Examples:
 
   go tool distkit down etcd
   go tool distkit down -all
 
-Exit status: 0; 1 if there is no such cluster, or it was not ended; 2 for usage.
+Exit status: 0; 1 if there is no such cluster, or it was not stopped; 2 for usage.
 `
 
 func setupDown(flags *flag.FlagSet) action {

@@ -22,21 +22,19 @@ import (
 
 const dumpHelp = `usage: go tool distkit dump [flags] [test | package | cluster | program] [node]
 
-Prints the goroutines of running nodes, and of the test processes that have them:
-what each goroutine waits for, and where. It works for nodes of go test, distkit test
-and distkit up, and it neither ends nor changes anything. Without arguments it prints
-all nodes and test processes of this user on this machine. The name of a node, such
-as node-2, may stand alone.
+Prints the goroutine stacks of running nodes and of their test processes. It works
+for nodes of go test, distkit test and distkit up, and does not stop or change
+anything. Without arguments it dumps all of your nodes and test processes on this
+machine. A node name, such as node-2, can be given on its own.
 
-distkit dump asks nodes of the test binary through their test process. It asks a
-program at each of its ports for net/http/pprof. If the program does not serve
-that, distkit dump says so, and has no other way to ask: SIGQUIT makes a Go program
-print its goroutines, but also ends it. A node that is paused, or stopped by a
-debugger, cannot answer either.
+Nodes of the test binary are queried through their test process. For a program,
+distkit dump tries net/http/pprof on each of its ports, and reports it if none serves
+that. There is no fallback: SIGQUIT makes a Go program print its stacks, but also
+kills it. A node that is paused, or stopped in a debugger, cannot respond either.
 
   -profile NAME   take a profile of each process instead: cpu, trace, heap, allocs,
                   block, mutex, threadcreate, goroutine, or a profile that the test's
-                  own code has made
+                  own code has created
   -for D          record the profile for the time D, such as 5s; without it, cpu and
                   trace take 1s, and the others have what is recorded so far
   -o DIR          write one file for each process into DIR, and make DIR if needed;
@@ -51,7 +49,7 @@ Examples:
   go tool distkit dump -profile cpu -for 5s TestLeader && go tool pprof cpu.TestLeader.node-1.pprof
   go tool distkit dump -json | jq -r '.nodes[] | "\(.test) \(.node) \(.error)"'
 
-Exit status: 0; 1 if nothing that was named runs, or a process could not be asked;
+Exit status: 0; 1 if nothing matching is running, or a process could not be queried;
 2 for usage.
 `
 

@@ -20,9 +20,9 @@ const logsHelp = `usage: go tool distkit logs [-f] [-n N] [-json] [cluster] [nod
 
 Prints the logs of the nodes of a cluster that is up. Each line begins with the
 node's name. Name the cluster by its id or by its program. If only one cluster is
-up, you can leave out the name.
+up, you can omit the name.
 
-  -f       go on and print new lines as they come, until the cluster ends
+  -f       follow the logs until the cluster stops
   -n N     begin with the last N lines of each node; -1, the default, is all
   -json    print one JSON object for each line
 

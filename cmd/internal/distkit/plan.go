@@ -26,8 +26,8 @@ distkit plan starts no node and writes nothing.
 
   -json         print one JSON object
   -explain      show which rule decides, and list the rules
-  -config       show instead every key of the configuration that is in force in this
-                directory: its value, and the file, variable or default it comes from
+  -config       show the effective configuration for this directory instead: each
+                key, its value, and the file, variable or default it comes from
   -short        decide as go test -short would
   -tags list    build with these tags, as go test does
   -C dir        change to dir first

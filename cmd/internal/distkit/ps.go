@@ -16,11 +16,11 @@ import (
 
 const psHelp = `usage: go tool distkit ps [-json]
 
-Shows the clusters of programs that are up on this machine and that tests can use.
-Clusters of distkit up stay until distkit down or their idle limit. Clusters of a running
-distkit test end with it. For each cluster, distkit ps shows the owner, the age, the tests
-that have it or wait for it, and the nodes with their addresses. It also shows the
-test binaries that have nodes of their own, or wait for room.
+Lists the program clusters that are running on this machine and available to tests.
+Those started by distkit up run until distkit down or their idle timeout; those of a
+distkit test stop when it exits. Each is shown with its owner, its age, the tests
+using or waiting for it, and its nodes' addresses. Test binaries that run their own
+nodes, or are waiting for capacity, are listed too.
 
   -json    print one JSON object
 

@@ -27,20 +27,19 @@ import (
 
 const reportHelp = `usage: go tool distkit report [flags] [run directory | package]
 
-Draws what happened in a run, as a page for a browser. The page has a lane for every
-node. It shows calls, faults, crashes and log lines on one time axis. The first
-failure comes first, with the events that led to it. The page is a single file and
-loads nothing else.
+Renders a run as an HTML page: a timeline of calls, faults, crashes and log lines,
+with a lane for each node. The first failure is at the top, with the events that led
+to it. The page is a single, self-contained file.
 
-Without an argument, distkit report draws the newest run of this module that was kept.
-With a package, it draws the newest run of that package. A run is kept if tests failed, or if
-[artifacts] of distributed.toml says so. The page is written into the run's
-directory, and its name is printed. If the run still goes on, or was killed, the
-page ends with the last event so far. The page contains the nodes' logs, so read it
-before you publish it. Its button "?" explains marks and keys.
+Without an argument, it renders this module's latest kept run; with a package, that
+package's. A run is kept if tests failed, or if [artifacts] in distributed.toml says
+so. The page is written to the run's directory, and its path is printed. If the run
+is still in progress, or was killed, the page ends at the last recorded event. The
+page contains the nodes' logs, so review it before you publish it. Its "?" button
+explains the symbols and keyboard shortcuts.
 
-If several packages failed in one distkit test or go test, each package has a run of its
-own. distkit report names the other runs, and -all draws all of them.
+If several packages failed in one distkit test or go test, each has its own run.
+The other runs are listed, and -all renders them all.
 
   -all      a page for each run of the newest distkit test or go test
   -o file   write the page to this file instead; - is standard output

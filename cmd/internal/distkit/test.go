@@ -25,16 +25,16 @@ import (
 const testHelp = `usage: go tool distkit test [flags] [packages] [-- go test flags]
 
 Runs go test, and prepares what distributed tests need. If a bootstrap is missing or
-stale, dist generates one for this run only, and writes nothing to the source tree.
-If a mistake leaves in doubt what a test needs, no test runs. What else distvet finds
-is printed, and the tests run. dist passes on the output of go test byte for byte, and
-keeps its exit status. A package that does not compile fails, and the other packages
-are tested. One line on standard error sums up the tests that need clusters.
+stale, distkit generates one for this run without writing to the source tree. If a
+mistake makes a test's requirements ambiguous, no test runs. Other distvet findings
+are printed, and the tests run. The output and exit status of go test are passed
+through unchanged. A package that does not compile fails, and the other packages are
+still tested. One line on standard error summarizes the tests that need clusters.
 
-dist passes on the flags of go test and of the test binaries. Such a flag needs a --
-before it only if it has the name of one of these:
+Flags of go test and of the test binaries are passed through. Put -- before such a
+flag only if its name clashes with one of these:
 
-  -only             run only the tests that need clusters; packages without any are left out
+  -only             run only the tests that need clusters; packages without any are skipped
   -mode MODE        auto, manual or off (distributed tests are skipped); sets DIST_CLUSTER_MODE
   -max-nodes N      largest cluster one test may have; sets DIST_CLUSTER_MAX_NODES
   -reuse WHEN       auto, always or never; sets DIST_CLUSTER_REUSE
@@ -43,10 +43,9 @@ before it only if it has the name of one of these:
   -verbose          print what was generated, and run the tests with -v
   -C dir            change to dir first
 
-With -cover, the coverage of programs of [program.NAME] counts, too. dist adds it to
-the file of -coverprofile, or prints it on standard error if there is no such file.
-With -debug, the tests are built for a debugger. They have no -timeout then, unless
-you give one.
+With -cover, coverage of [program.NAME] programs is included: it is added to the
+-coverprofile file, or printed on standard error if there is none. With -debug, the
+tests are built for debugging and have no -timeout unless you pass one.
 
 With -json, a flag of go test, the summary is a JSON object on one line. With
 -vet=off, neither go vet nor distvet runs.

@@ -29,17 +29,17 @@ import (
 const upHelp = `usage: go tool distkit up [flags] program [-- go build flags]
        go tool distkit up [flags] program=N program=N ... [-- go build flags]
 
-Starts a cluster of a program of distributed.toml, and keeps it until distkit down or its
-idle limit. All tests of this user that need such a cluster can use it. If a cluster
-that fits is already up, distkit up names that cluster and starts none. Several programs
-are the groups of one cluster, by their names.
+Starts a cluster of a program defined in distributed.toml, and keeps it running until
+distkit down or its idle timeout. Any of your tests that needs such a cluster can use
+it. If a matching cluster is already up, distkit up prints it and starts nothing.
+Several programs form one cluster, with a group named after each program.
 
-A process in the background owns the cluster. There is no other daemon. The process
-ends with its cluster, and if it is killed, the nodes end, too.
+A background process owns the cluster; there is no other daemon. That process exits
+with its cluster, and if it is killed, the nodes exit too.
 
-  -nodes N       the number of nodes; without it, default_nodes of the configuration
-  -idle D        end the cluster when no test has had it for D; without it, 30m; 0 is
-                 never
+  -nodes N       the number of nodes (default: default_nodes in the configuration)
+  -idle D        stop the cluster after it has been idle for D (default 30m; 0 means
+                 never)
   -foreground    own the cluster in this process, until ^C
   -json          print one JSON object when the cluster is ready
   -C dir         change to dir first: it decides which distributed.toml is read

@@ -212,7 +212,7 @@ func (o Run) crash(r *recorder, rng *rand.Rand, n int, at int64) {
 	r.write(line{"t": lostAt, "kind": "exit", "cluster": cluster, "node": "node-1", "pid": 48240, "text": "exit status 2", "outcome": "crashed"})
 	call(r, test, cluster, 0, "raft.get", at+ms, lostAt-at-ms+200*µs, line{"outcome": "lost", "error": "node-1 is gone: exit status 2"})
 	r.write(line{"t": lostAt + 400*µs, "kind": "diagnosis", "test": test, "cluster": cluster, "node": "node-1", "code": "DIST-NODE-LOST", "text": "dist: node-1 of rfy4c3sxkq2h-2 was lost during raft.get [DIST-NODE-LOST]\n" +
-		"cause: it ended by itself: exit status 2\nevidence:\n    last lines of its log:\n        panic: runtime error: slice bounds out of range [41:38]\n        goroutine 57 [running]:\n        example.com/kv/raft.(*log).truncate(0xc000112000, 0x29)\n            /src/kv/raft/log.go:88 +0x1a5\nwhat to do:\n    read where it panicked: /src/kv/raft/log.go:88"})
+		"cause: it exited on its own: exit status 2\nevidence:\n    last lines of its log:\n        panic: runtime error: slice bounds out of range [41:38]\n        goroutine 57 [running]:\n        example.com/kv/raft.(*log).truncate(0xc000112000, 0x29)\n            /src/kv/raft/log.go:88 +0x1a5\nwhat to do:\n    read where it panicked: /src/kv/raft/log.go:88"})
 	for i := range n {
 		if i > 0 && i != 1 {
 			r.write(line{"t": at + ms, "dur": 9 * ms, "kind": "barrier", "cluster": cluster, "node": name(i), "what": "applied", "outcome": "failed", "error": "node-1 is gone"})

@@ -72,7 +72,7 @@ func TestAddressHeldByLeftover(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d, _ := diagnose(); d.Code != diagnostics.AddrInUse || !strings.Contains(d.Cause, "; a run of distributed tests that still goes on started it") || strings.Contains(d.Error(), "distkit clean") || strings.Contains(d.Remedies[0], "kill") {
+	if d, _ := diagnose(); d.Code != diagnostics.AddrInUse || !strings.Contains(d.Cause, "; it was started by a run of distributed tests that is still in progress") || strings.Contains(d.Error(), "distkit clean") || strings.Contains(d.Remedies[0], "kill") {
 		t.Errorf("while the run lives:\n%v", d)
 	}
 	entry.Remove()

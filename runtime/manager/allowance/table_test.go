@@ -86,10 +86,10 @@ func TestHolders(t *testing.T) {
 		{Name: "example.com/b", PID: 12, Spare: 1},
 	}
 	got := strings.Join(holders(users, 1, time.UnixMilli(3500)), "\n")
-	want := `etcd of dist up (pid 13) has had 3 nodes for 3s
-TestA of example.com/a (pid 11) has had 5 nodes for 2.5s, and 2 spare
+	want := `etcd of dist up (pid 13) has held 3 nodes for 3s
+TestA of example.com/a (pid 11) has held 5 nodes for 2.5s, and 2 spare
 example.com/b (pid 12) has 1 spare node
-1 other process asked before`
+1 other process asked earlier`
 	if got != want {
 		t.Errorf("%s", got)
 	}

@@ -111,8 +111,8 @@ func TestCrossing(t *testing.T) {
 	dist.Call(ctx, n, echo[custom], custom{})
 	dist.Call(ctx, n, echo[text], text{})
 	dist.Call(ctx, n, echo[list[list[int]]], list[list[int]]{})
-	dist.Call(ctx, n, take[left], left{})  // want `argument of type left loses data on its way: \.Name is left out for its tag "-"`
-	dist.Call(ctx, n, take[*stamped], nil) // want `argument of type \*stamped loses data on its way: \.Name is left out by MarshalBinary, which is that of the embedded Time`
+	dist.Call(ctx, n, take[left], left{})  // want `argument of type left loses data in transit: \.Name is omitted because of its tag "-"`
+	dist.Call(ctx, n, take[*stamped], nil) // want `argument of type \*stamped loses data in transit: \.Name is left out by MarshalBinary, which is that of the embedded Time`
 	dist.Call(ctx, n, take[struct {
 		Name string
 		time.Time
@@ -123,28 +123,28 @@ func TestCrossing(t *testing.T) {
 	dist.Call(ctx, n, echo[moment], moment{})
 	dist.Call(ctx, n, echo[named], named{})
 	dist.Call(ctx, n, echo[numbered], numbered{})
-	dist.Call(ctx, n, take[shadowed], shadowed{}) // want `argument of type shadowed loses data on its way: \.Also crosses as "Also", and so does \.inner\.Also`
-	dist.Call(ctx, n, take[renamed], renamed{})   // want `\.B crosses as "x", and so does \.A`
+	dist.Call(ctx, n, take[shadowed], shadowed{}) // want `argument of type shadowed loses data in transit: \.Also is encoded as "Also", and so is \.inner\.Also`
+	dist.Call(ctx, n, take[renamed], renamed{})   // want `\.B is encoded as "x", and so is \.A`
 	dist.Call(ctx, n, take[moments], moments{})   // want `\.Time is embedded, and encodes itself only where it is a field with a name`
 	dist.Call(ctx, n, take[Circle], Circle{})     // want `\.Circle is embedded in itself`
 	dist.Call(ctx, n, echo[ownMarshal], ownMarshal{})
 	dist.Call(ctx, n, echo[[]byte], nil)
-	dist.Call(ctx, n, give[error], struct{}{})     // want `result of type error cannot cross to another process: it is an interface, whose concrete type the other side does not learn`
-	dist.Call(ctx, n, take[any], nil)              // want `argument of type any cannot cross to another process: it is an interface`
-	dist.Call(ctx, n, take[channel], channel{})    // want `argument of type channel cannot cross to another process: \.Peers\[\]\.Done is a channel`
-	dist.Call(ctx, n, echo[chan int], nil)         // want `argument of type chan int cannot cross to another process: it is a channel` `result of type chan int cannot cross`
-	dist.Call(ctx, n, take[function], function{})  // want `argument of type function cannot cross to another process: \.F is a function`
-	dist.Call(ctx, n, take[hidden], hidden{})      // want `argument of type hidden loses data on its way: \.secret is unexported`
-	dist.Call(ctx, n, take[*embedded], nil)        // want `argument of type \*embedded loses data on its way: \.secret is unexported`
-	dist.Call(ctx, n, take[[]password], nil)       // want `argument of type \[\]password loses data on its way: \[\] has MarshalText and no UnmarshalText, and arrives as what that writes`
-	dist.Call(ctx, n, take[tagged], tagged{})      // want `argument of type tagged loses data on its way: \.Name is left out for its tag "-"`
-	dist.Call(ctx, n, take[*locked], nil)          // want `argument of type \*locked cannot cross to another process: \.mu is a sync.Mutex, which holds in one process only`
-	dist.Call(ctx, n, take[map[string]iface], nil) // want `argument of type map\[string\]iface cannot cross to another process: \[\]\.V is an interface`
+	dist.Call(ctx, n, give[error], struct{}{})     // want `result of type error cannot be sent to another process: it is an interface, whose concrete type the receiver cannot know`
+	dist.Call(ctx, n, take[any], nil)              // want `argument of type any cannot be sent to another process: it is an interface`
+	dist.Call(ctx, n, take[channel], channel{})    // want `argument of type channel cannot be sent to another process: \.Peers\[\]\.Done is a channel`
+	dist.Call(ctx, n, echo[chan int], nil)         // want `argument of type chan int cannot be sent to another process: it is a channel` `result of type chan int cannot cross`
+	dist.Call(ctx, n, take[function], function{})  // want `argument of type function cannot be sent to another process: \.F is a function`
+	dist.Call(ctx, n, take[hidden], hidden{})      // want `argument of type hidden loses data in transit: \.secret is unexported`
+	dist.Call(ctx, n, take[*embedded], nil)        // want `argument of type \*embedded loses data in transit: \.secret is unexported`
+	dist.Call(ctx, n, take[[]password], nil)       // want `argument of type \[\]password loses data in transit: \[\] has MarshalText and no UnmarshalText, and arrives as what that writes`
+	dist.Call(ctx, n, take[tagged], tagged{})      // want `argument of type tagged loses data in transit: \.Name is omitted because of its tag "-"`
+	dist.Call(ctx, n, take[*locked], nil)          // want `argument of type \*locked cannot be sent to another process: \.mu is a sync.Mutex, which works in one process only`
+	dist.Call(ctx, n, take[map[string]iface], nil) // want `argument of type map\[string\]iface cannot be sent to another process: \[\]\.V is an interface`
 	dist.Call(ctx, n, take[pointer], pointer{})    // want `\.P is a pointer into this process`
 	dist.Call(ctx, n, take[complex128], 1i)        // want `it is a complex number`
-	dist.Call(ctx, n, take[context.Context], ctx)  // want `it is a context, which every call has of its own`
-	dist.Call(ctx, n, take[both], both{})          // want `argument of type both cannot cross to another process: \.Bad is a channel`
-	dist.Call(ctx, n, take[*dist.Node], n)         // want `argument of type \*dist.Node loses data on its way: \.name is unexported`
+	dist.Call(ctx, n, take[context.Context], ctx)  // want `it is a context, and every call has its own`
+	dist.Call(ctx, n, take[both], both{})          // want `argument of type both cannot be sent to another process: \.Bad is a channel`
+	dist.Call(ctx, n, take[*dist.Node], n)         // want `argument of type \*dist.Node loses data in transit: \.name is unexported`
 }
 
 func registered(ctx context.Context, in hidden) (hidden, error) { return in, nil } // want registered:"registered"

@@ -21,4 +21,4 @@ func TestNoSize(t *testing.T) { dist.Require(t) }
 //dist:nodes=2
 func TestDirective(t *testing.T) { dist.Require(t) }
 
-func TestMin(t *testing.T) { dist.Require(t, dist.Min(4)) } // want `TestMin asks for what cannot be: min=4 is more than nodes=3`
+func TestMin(t *testing.T) { dist.Require(t, dist.Min(4)) } // want `TestMin has an impossible requirement: min=4 is more than nodes=3`

@@ -1,2 +1,2 @@
-//dist:nodes=5 // want `the package has its dist directive already, in a_test.go`
+//dist:nodes=5 // want `the package already has a dist directive, in a_test.go`
 package defaults

@@ -28,13 +28,13 @@ func TestOnNodes(t *testing.T) {
 }
 
 func literal(ctx context.Context, in int) (int, error) {
-	assert.Equal(&testing.T{}, 1, in)         // want `a testing.T made on a node belongs to no test, and what fails there is lost: use dist.T\(ctx\)`
-	require.Equal(new(testing.T), 1, in)      // want `a testing.T made on a node belongs to no test`
-	defer assert.Equal((&testing.B{}), 1, in) // want `a testing.B made on a node`
+	assert.Equal(&testing.T{}, 1, in)         // want `a testing.T created on a node belongs to no test, so its failures are lost: use dist.T\(ctx\)`
+	require.Equal(new(testing.T), 1, in)      // want `a testing.T created on a node belongs to no test`
+	defer assert.Equal((&testing.B{}), 1, in) // want `a testing.B created on a node`
 	go func() {
-		assert.Equal(new(testing.F), 1, in) // want `a testing.F made on a node`
+		assert.Equal(new(testing.F), 1, in) // want `a testing.F created on a node`
 	}()
-	dist.Eventually(&testing.T{}, time.Second, func(t testing.TB) { // want `a testing.T made on a node`
+	dist.Eventually(&testing.T{}, time.Second, func(t testing.TB) { // want `a testing.T created on a node`
 		assert.Equal(t, 1, in)
 	})
 	assert.Equal(dist.T(ctx), 1, in)
@@ -42,30 +42,30 @@ func literal(ctx context.Context, in int) (int, error) {
 }
 
 func variables(ctx context.Context, in int) (int, error) {
-	var a testing.T // want `a testing.T made on a node`
+	var a testing.T // want `a testing.T created on a node`
 	assert.Equal(&a, 1, in)
 	a.Log("checked")
 
-	b := &testing.T{} // want `a testing.T made on a node`
+	b := &testing.T{} // want `a testing.T created on a node`
 	b.Helper()
 	if in != 1 {
 		b.Errorf("%d", in)
 	}
 
-	c := testing.T{} // want `a testing.T made on a node`
+	c := testing.T{} // want `a testing.T created on a node`
 	require.Equal(&c, 1, in)
 
-	var d testing.TB = new(testing.T) // want `a testing.T made on a node`
+	var d testing.TB = new(testing.T) // want `a testing.T created on a node`
 	d.Fatal(in)
 
-	var e *testing.T = new(testing.T) // want `a testing.T made on a node`
+	var e *testing.T = new(testing.T) // want `a testing.T created on a node`
 	e.Fatal(in)
 	return in, nil
 }
 
 func objects(ctx context.Context, in int) (int, error) {
-	assert.New(&testing.T{}).Equal(1, in) // want `a testing.T made on a node`
-	is := assert.New(new(testing.T))      // want `a testing.T made on a node`
+	assert.New(&testing.T{}).Equal(1, in) // want `a testing.T created on a node`
+	is := assert.New(new(testing.T))      // want `a testing.T created on a node`
 	is.Equal(1, in)
 	is.Equal(2, in)
 
@@ -79,11 +79,11 @@ func objects(ctx context.Context, in int) (int, error) {
 // Helpers of the package.
 
 func helpers(ctx context.Context, in int) (int, error) {
-	check(&testing.T{}, in)         // want `a testing.T made on a node`
-	checkTyped(&testing.T{}, in)    // want `a testing.T made on a node`
-	checkAny(new(testing.T), 1, in) // want `a testing.T made on a node`
-	again(&testing.T{}, in)         // want `a testing.T made on a node`
-	passOn(&testing.T{}, in)        // want `a testing.T made on a node`
+	check(&testing.T{}, in)         // want `a testing.T created on a node`
+	checkTyped(&testing.T{}, in)    // want `a testing.T created on a node`
+	checkAny(new(testing.T), 1, in) // want `a testing.T created on a node`
+	again(&testing.T{}, in)         // want `a testing.T created on a node`
+	passOn(&testing.T{}, in)        // want `a testing.T created on a node`
 	tell(&testing.T{}, in)
 	report(&testing.T{}, in)
 	quiet(&testing.T{}, in)
@@ -128,21 +128,21 @@ func tell(t teller, in int) { t.Log(in) }
 func passOn(t teller, in int) { assert.Equal(t, 1, in) }
 
 func onNode(ctx context.Context, in int) {
-	assert.Equal(&testing.T{}, 1, in) // want `a testing.T made on a node`
+	assert.Equal(&testing.T{}, 1, in) // want `a testing.T created on a node`
 }
 
 func afterwards(ctx context.Context, in int) {
-	assert.Equal(&testing.T{}, 1, in) // want `a testing.T made on a node`
+	assert.Equal(&testing.T{}, 1, in) // want `a testing.T created on a node`
 }
 
 func without(in int) {
-	assert.Equal(&testing.T{}, 1, in) // want `a testing.T made on a node`
+	assert.Equal(&testing.T{}, 1, in) // want `a testing.T created on a node`
 }
 
 func contexts(_ context.Context, in int) (int, error) {
-	assert.Equal(&testing.T{}, 1, in) // want `a testing.T made on a node`
+	assert.Equal(&testing.T{}, 1, in) // want `a testing.T created on a node`
 	handle(func(ctx context.Context) {
-		assert.Equal(&testing.T{}, 1, in) // want `a testing.T made on a node`
+		assert.Equal(&testing.T{}, 1, in) // want `a testing.T created on a node`
 	})
 	return in, nil
 }

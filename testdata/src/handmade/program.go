@@ -20,6 +20,6 @@ func Check(ctx context.Context, in int) (int, error) { // want Check:"registered
 }
 
 func checkOwn(ctx context.Context, in int) (int, error) { // want checkOwn:"registered"
-	assert.Equal(&testing.T{}, 1, in) // want `a testing.T made on a node`
+	assert.Equal(&testing.T{}, 1, in) // want `a testing.T created on a node`
 	return in, nil
 }

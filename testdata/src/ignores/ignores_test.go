@@ -58,7 +58,7 @@ func TestNoReason(t *testing.T) {}
 //dist:ignore beforparallel misspelt // want `distvet has no finding "beforparallel"; did you mean beforeparallel\?`
 func TestMisspelt(t *testing.T) {}
 
-// dist:ignore unused a space too many // want `comment looks like a dist directive, but Go takes it for prose: write //dist:ignore CODE reason`
+// dist:ignore unused a space too many // want `comment looks like a dist directive, but Go treats it as an ordinary comment: write //dist:ignore CODE reason`
 func TestSpace(t *testing.T) {}
 
 // dist:ignore is what silences a finding.

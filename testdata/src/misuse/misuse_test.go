@@ -37,7 +37,7 @@ func TestSubtest(t *testing.T) {
 func FuzzInside(f *testing.F) {
 	dist.Require(f)
 	f.Fuzz(func(t *testing.T, in []byte) {
-		dist.Require(t)    // want `dist.Require inside f.Fuzz would be called for every input: would be right in the fuzz target, before f.Fuzz`
+		dist.Require(t)    // want `dist.Require inside f.Fuzz would be called for every input: call it in the fuzz target, before f.Fuzz`
 		clustertest.New(t) // want `dist.Require inside f.Fuzz would be called for every input`
 	})
 }

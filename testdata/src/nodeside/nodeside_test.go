@@ -43,7 +43,7 @@ func init() { flagged = 1 }
 
 func TestVariables(t *testing.T) {
 	n := dist.Require(t).Node(0)
-	peers = []string{"a"} // want `start runs on nodes and does not see the peers that this process sets: would be right as a part of its argument`
+	peers = []string{"a"} // want `start runs on nodes and does not see the peers that this process sets: pass it in the argument`
 	config.Name = "x"     // want `start runs on nodes and does not see the config that this process sets`
 	count.Store(1)        // want `start runs on nodes and does not see the count that this process sets`
 	flagged = 2           // init sets it, too
@@ -53,7 +53,7 @@ func TestVariables(t *testing.T) {
 	dist.Call(t.Context(), n, start, 1)
 	dist.Call(t.Context(), n, use, 1)
 	later = 3
-	if leader != "node-1" { // want `leader is set by start, on nodes, and never in this process: would be right as a part of its result`
+	if leader != "node-1" { // want `leader is set by start, on nodes, and never in this process: return it in the result`
 		t.Error(both)
 	}
 	call(n, set)
@@ -87,7 +87,7 @@ func call(n *dist.Node, fn func(context.Context, int) (int, error)) {
 var tt *testing.T
 
 func logs(ctx context.Context, in int) (int, error) {
-	tt.Log("here") // want `logs runs on nodes, where there is no test in tt: would be right as dist.T\(ctx\)`
+	tt.Log("here") // want `logs runs on nodes, where there is no test in tt: use dist.T\(ctx\)`
 	logMore()      // want `logs runs on nodes, where there is no test in tt \(by way of logMore\)`
 	return 0, nil
 }
@@ -115,5 +115,5 @@ func TestTests(t *testing.T) {
 	dist.Call(t.Context(), n, logs, 1)
 	dist.Call(t.Context(), n, logsItself, 1)
 	dist.Call(t.Context(), n, requires, 1)
-	dist.Call(t.Context(), n, takes, t) // want `argument of type \*testing.T cannot cross to another process: it is a test, which is in its own process only: a node's function has dist.T\(ctx\)`
+	dist.Call(t.Context(), n, takes, t) // want `argument of type \*testing.T cannot be sent to another process: it is a test, which exists only in its own process: a function on a node uses dist.T\(ctx\)`
 }

@@ -22,15 +22,15 @@ func TestDiagnoses(t *testing.T) {
 		name string
 		says []string
 	}{
-		{"Missing", []string{`the image of program missing cannot be had +\[DIST-ENGINE-IMAGE\]`,
+		{"Missing", []string{`the image of program missing cannot be pulled +\[DIST-ENGINE-IMAGE\]`,
 			`cause: +localhost/dist-tests:missing is not on this machine, and cannot be pulled: .*connection refused`, `docker pull localhost/dist-tests:missing`}},
 		{"Broken", []string{`cannot be started +\[DIST-ENGINE-START\]`, `cause: +localhost/dist-tests:broken does not run: .*/no-such-server`,
 			`command: docker run --rm localhost/dist-tests:broken\n`, "remedy: +correct `image`, `entrypoint`, `args` or `user` in \\[program.broken\\]"}},
 		{"Stranger", []string{`node-1 cannot be started +\[DIST-ENGINE-START\]`, `cause: +localhost/dist-tests:one does not run: unable to find user stranger`,
 			`command: docker run --rm --user=stranger localhost/dist-tests:one\n`}},
-		{"Ends", []string{`node-1 exited before it answered \(exit status 1\) +\[DIST-NODE-EXIT-EARLY\]`, `its last message: .* told to fail`,
+		{"Ends", []string{`node-1 exited during startup \(exit status 1\) +\[DIST-NODE-EXIT-EARLY\]`, `its last message: .* told to fail`,
 			`command: docker run --rm localhost/dist-tests:one fail\n`, `!init functions`, `!--- SKIP`}},
-		{"Silent", []string{`node-1 was not ready within 1s +\[DIST-PROGRAM-NOT-READY\]`, `cause: +it runs, but is not ready: [\d.]+:8080: connection refused`,
+		{"Silent", []string{`node-1 was not ready within 1s +\[DIST-PROGRAM-NOT-READY\]`, `cause: +it is running but not ready: [\d.]+:8080: connection refused`,
 			`it listens on \[::\]:9999`, `ports = \{ NAME = NUMBER \} in \[program\.silent\]`}},
 		{"Unprepared", []string{`an init command of program unprepared failed +\[DIST-PROGRAM-INIT\]`, `open /no/such/file: no such file`,
 			`command: docker run --rm --entrypoint=/server localhost/dist-tests:one read /no/such/file\n`}},

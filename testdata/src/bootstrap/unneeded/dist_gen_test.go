@@ -8,5 +8,5 @@ import "github.com/distkit/dist/requirement"
 
 var plan = requirement.Plan{
 	Package: "bootstrap/unneeded",
-	Digest:  "0123456789abcdef", // want `stale bootstrap: nothing in package unneeded needs it any more: run go generate`
+	Digest:  "0123456789abcdef", // want `stale bootstrap: nothing in package unneeded needs it anymore: run go generate`
 }

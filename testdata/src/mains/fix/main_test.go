@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestMain(x *testing.M) { // want `TestMain does not call dist.Main: its first statement would be os.Exit\(dist.Main\(x\)\)` TestMain:"undiverted"
+func TestMain(x *testing.M) { // want `TestMain does not call dist.Main: its first statement should be os.Exit\(dist.Main\(x\)\)` TestMain:"undiverted"
 	code := x.Run()
 	os.Exit(code)
 }

@@ -10,7 +10,7 @@ import (
 
 func TestIt(t *testing.T) { dist.Require(t) }
 
-func TestMain(m *testing.M) { // want `TestMain runs statements before dist.Main, in every node too: put them into the Run method of what dist.Main is given` TestMain:"undiverted"
+func TestMain(m *testing.M) { // want `TestMain runs statements before dist.Main, on every node too: move them into the Run method of the value passed to dist.Main` TestMain:"undiverted"
 	flag.Parse()
 	os.Exit(dist.Main(m))
 }

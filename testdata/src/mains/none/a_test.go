@@ -9,6 +9,6 @@ import (
 
 func TestIt(t *testing.T) { dist.Require(t) }
 
-func TestMain(m *testing.M) { // want `TestMain does not call dist.Main: its first statement would be os.Exit\(dist.Main\(m\)\)` TestMain:"undiverted"
+func TestMain(m *testing.M) { // want `TestMain does not call dist.Main: its first statement should be os.Exit\(dist.Main\(m\)\)` TestMain:"undiverted"
 	os.Exit(m.Run())
 }
