@@ -13,11 +13,10 @@ import (
 func checkPeer(int) error { return nil }
 
 // holdLifeline watches for the end of the test process. A node that is stopped
-// cannot do that: on this system it outlives a test process that is killed.
+// cannot do that, and is left to the reaper.
 func holdLifeline() { go readLifeline() }
 
-// armLifeline has nothing to arm: on this system a program outlives a test
-// process that is killed.
+// armLifeline has nothing to arm: on this system programs are left to the reaper.
 func armLifeline(*os.File, int) {}
 
 func closeForeign() {}
@@ -38,6 +37,9 @@ func hasStopped(pid int) (bool, error) {
 	got, err := unix.Wait4(pid, &status, unix.WUNTRACED|unix.WNOHANG, nil)
 	if err == unix.EINTR {
 		return false, nil
+	}
+	if err == unix.ECHILD {
+		return false, os.ErrProcessDone
 	}
 	return got == pid && status.Stopped(), os.NewSyscallError("wait4", err)
 }

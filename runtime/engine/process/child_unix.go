@@ -49,6 +49,7 @@ func init() {
 			reap(told) // does not return
 		}
 	}
+	passGate()
 	generation()
 	v, ok := os.LookupEnv(envNode)
 	if !ok {
@@ -109,11 +110,13 @@ var ownKey = sync.OnceValues(func() (string, error) {
 	return key, err
 })
 
-// ours reports whether a variable was set by this very binary for itself.
+// ours reports whether a variable was set by this very binary for itself. Without
+// /proc, a binary that the go command has removed meanwhile cannot tell, and must not run
+// the tests: its descriptors decide.
 func ours(v string) bool {
 	version, key, _ := strings.Cut(v, " ")
 	own, err := ownKey()
-	return err == nil && version == protocol && key == own
+	return version == protocol && (err != nil || key == own)
 }
 
 // verify checks that the descriptors are what a test process passes to a node.
@@ -158,4 +161,7 @@ func (c *Child) Serve(h wire.Handler, ready func(*wire.Conn)) error {
 // Abandoned ends this process and its group at once: the test side is gone. The
 // lifeline says the same, but perhaps a moment later; a node that just exited
 // in between would take its end of the lifeline with it, and leave its children.
-func (c *Child) Abandoned() { unix.Kill(0, unix.SIGKILL) }
+func (c *Child) Abandoned() {
+	killDescendants()
+	unix.Kill(0, unix.SIGKILL)
+}

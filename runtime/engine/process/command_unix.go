@@ -63,7 +63,7 @@ func (e *Engine) command(r *run, seq int64, c engine.Command, own *clock.Clock) 
 		}
 		defer stderr.Close()
 	}
-	n := &node{began: time.Now(), id: r.nodeID(seq), log: logName, logFrom: engine.LogSize(logName), lifeline: write, done: make(chan struct{}), disk: c.Disk}
+	n := &node{began: time.Now(), id: r.nodeID(seq), runDir: r.dir, log: logName, logFrom: engine.LogSize(logName), lifeline: write, done: make(chan struct{}), disk: c.Disk}
 	n.cmd = &exec.Cmd{
 		Path:       c.Path,
 		Args:       append([]string{c.Path}, c.Args...),
@@ -86,8 +86,7 @@ func (e *Engine) command(r *run, seq int64, c engine.Command, own *clock.Clock) 
 			}
 			return err
 		}
-		n.cmd, err = startMarked(n.cmd, n.id)
-		return err
+		return n.startProgram()
 	})
 	if err != nil {
 		write.Close()

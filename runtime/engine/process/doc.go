@@ -43,14 +43,16 @@
 //
 // # Other systems
 //
-// macOS has neither F_SETSIG nor /proc:
+// macOS has neither F_SETSIG nor /proc, so the reaper does the kernel's part:
 //
-//   - A node of the test binary notices the end of the lifeline by itself, and kills
-//     its own group. A node that is paused cannot do that, and stays.
-//   - A node that runs a program knows nothing of the lifeline. It stays if the test
-//     process ends without its own clean-up: by a panic, ^C, -timeout or kill -9.
-//   - A process that leaves its node's group is not found.
+//   - It starts before the first node. Each node's process group is recorded in the run's
+//     directory, with its start time; package procgroup has the rules.
+//   - A program is executed only after that, by a gate that holds its process meanwhile.
+//   - A node of the test binary needs no gate: unless it is paused, it notices the end of
+//     the lifeline by itself.
+//   - A process that has left its node's group is found only through its parent.
 //
-// On a Linux that hides /proc, the last of these holds too, and a test binary finds
-// itself by the name that it was started by. On Windows no node is started.
+// The tests run this code on Linux. On a Linux that hides /proc, a process that leaves its
+// node's group is not found, and a test binary finds itself by the name that it was
+// started by. On Windows no node is started.
 package process

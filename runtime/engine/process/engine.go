@@ -202,6 +202,7 @@ func (e *Engine) open() (*run, error) {
 
 func (r *run) close() error {
 	close(r.closing)
+	killGroups(r.dir) // nodes whose teardown is overdue
 	err := nodefiles.RemoveAll(r.dir)
 	r.own.Remove()
 	r.enterOnce.Do(func() { close(r.entered) }) // no node was ever started

@@ -41,6 +41,9 @@ type reaper struct{}
 func startReaper(*run) (*reaper, error) { return nil, errUnsupported }
 func (r *reaper) dismiss()              {}
 
+func killGroups(string)              {}
+func recordedGroups(string) []string { return nil }
+
 func watchParent() {}
 
 // ForgetParent has nothing to end here.

@@ -39,7 +39,7 @@ type Leftover struct {
 	Run       string   // its id; "" if the entry cannot be read
 	Entry     string   // file in the user's state directory; "" if there is none
 	Dir       string   // the run's directory; "" if it is not there
-	Processes []string // that carry the run's id in their environment, one a line (Linux)
+	Processes []string // that prove to be the run's, one a line
 }
 
 // StateDir returns the directory in which runs of this user have entries. It is
@@ -62,7 +62,7 @@ func Leftovers() ([]Leftover, error) {
 		l := Leftover{Entry: file}
 		if run, dir, ok := readEntry(file); ok {
 			l.Run, l.Dir = run, dir
-			l.Processes = findProcesses(ofRun(run))
+			l.Processes = append(findProcesses(ofRun(run)), recordedGroups(dir)...)
 		}
 		release()
 		left = append(left, l)
@@ -73,7 +73,7 @@ func Leftovers() ([]Leftover, error) {
 	}
 	for _, dir := range deadDirs(tmp) {
 		_, run, _ := strings.Cut(filepath.Base(dir), dirPrefix)
-		left = append(left, Leftover{Run: run, Dir: dir, Processes: findProcesses(ofRun(run))})
+		left = append(left, Leftover{Run: run, Dir: dir, Processes: append(findProcesses(ofRun(run)), recordedGroups(dir)...)})
 	}
 	return left, nil
 }

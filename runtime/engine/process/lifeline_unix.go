@@ -12,5 +12,6 @@ import (
 func readLifeline() {
 	var b [1]byte
 	os.NewFile(fdLifeline, "lifeline").Read(b[:])
+	killDescendants()
 	unix.Kill(0, unix.SIGKILL) // our own process group
 }

@@ -49,7 +49,8 @@ type node struct {
 	done     chan struct{}
 	ended    func(engine.Node) // told before done is closed; may be nil
 	disk     *volume.Volume    // nil if it has none of its own
-	tree     *lineage.Tree
+	runDir   string
+	tree     tree
 
 	mu       sync.Mutex
 	exited   bool // the process id may belong to somebody else
@@ -66,6 +67,9 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 	r, err := e.open()
 	if err != nil {
 		return nil, err
+	}
+	if !kernelKills {
+		e.Guard() // the node may be paused at once
 	}
 	begin := time.Now()
 	seq := e.seq.Add(1)
@@ -171,7 +175,7 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, c *clock.Clock, hello c
 	if err != nil {
 		return nil, failed(diagnostics.PhaseExec, "find the test binary", path, err)
 	}
-	n := &node{began: time.Now(), id: r.nodeID(seq), log: logName, logFrom: engine.LogSize(logName), lifeline: write, done: make(chan struct{}), ended: s.Ended, disk: s.Disk}
+	n := &node{began: time.Now(), id: r.nodeID(seq), runDir: r.dir, log: logName, logFrom: engine.LogSize(logName), lifeline: write, done: make(chan struct{}), ended: s.Ended, disk: s.Disk}
 	n.cmd = &exec.Cmd{
 		Path: path,
 		// The flags too: what the package's own flags say holds on nodes as well.
@@ -305,7 +309,7 @@ func socketpair() (ours, theirs *os.File, err error) {
 
 // watch follows a process that has just started.
 func (n *node) watch(pidfd int) {
-	n.tree = lineage.NewTree(n.PID(), n.id, n.began)
+	n.follow()
 	go n.wait(pidfd)
 }
 
@@ -445,12 +449,17 @@ func (n *node) Pause() error {
 // awaitStop returns when the node is stopped.
 func (n *node) awaitStop() error {
 	begin, patience := time.Now(), 20*time.Millisecond
+	told := false // of the stop, by a system that does not tell it again
 	// The signal is under way to every thread. A blocking wait could miss the
 	// end of a node that is killed meanwhile; so look, with growing pauses.
 	for pause := 10 * time.Microsecond; ; pause = min(2*pause, time.Millisecond) {
 		stopped, err := hasStopped(n.cmd.Process.Pid)
 		if err != nil {
 			return err
+		}
+		if !toldAgain {
+			stopped = stopped || told
+			told = stopped
 		}
 		if c := n.clock.Load(); c != nil {
 			stopped = c.Paused()
@@ -468,7 +477,7 @@ func (n *node) awaitStop() error {
 			return os.ErrProcessDone
 		case <-time.After(pause):
 		}
-		if time.Since(begin) < patience {
+		if told || time.Since(begin) < patience {
 			continue
 		}
 		// A child that was stopped between vfork and exec keeps the thread that

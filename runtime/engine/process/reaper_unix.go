@@ -22,7 +22,7 @@ import (
 )
 
 // A reaper is a child that outlives this process by a moment, to remove what it
-// could not: files, and processes that left their groups. The idea is that of
+// could not: files, and processes that the kernel has not killed. The idea is that of
 // testcontainers' ryuk, without its container and its port.
 type reaper struct {
 	cmd  *exec.Cmd
@@ -149,6 +149,7 @@ func reap(told string) {
 		fmt.Fprintf(os.Stderr, "dist: this process was started as a reaper, but not told of what: %v\n", err)
 		os.Exit(exitLost)
 	}
+	watchGroups(fdEnd, t.Dir)
 	io.Copy(io.Discard, os.NewFile(fdEnd, "end")) // until the test process ends
 	// It gives up its descriptors one after the other, and others hold its locks. That
 	// it is not our parent any more says less: that all of its threads are on their way.

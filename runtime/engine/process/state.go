@@ -167,6 +167,7 @@ func cleanUp(run, dir string) {
 	}
 	sweep(ofRun(run))
 	if filepath.IsAbs(dir) && filepath.Base(dir) == dirPrefix+run {
+		killGroups(dir)
 		removeEmpty(dir)
 		for range 5 { // a process that is just dying may still write
 			if nodefiles.RemoveAll(dir) == nil {

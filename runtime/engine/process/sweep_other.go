@@ -2,8 +2,7 @@
 
 package process
 
-// sweep needs /proc. Elsewhere what leaves its node's process group is not
-// found; docs/limits.md says so.
+// sweep needs /proc. Elsewhere killGroups does its work.
 func sweep(family) []string { return nil }
 
 func findProcesses(family) []string { return nil }

@@ -1,0 +1,7 @@
+//go:build !linux && !darwin
+
+package procgroup
+
+import "errors"
+
+func readTable() ([]process, error) { return nil, errors.ErrUnsupported }
