@@ -19,7 +19,7 @@ type Network struct{ network.Faults }
 // A Host is what a node has for a network.
 type Host struct{}
 
-var errNone = errors.New("there are no network namespaces on " + runtime.GOOS)
+var errNone = errors.New("those need Linux, not " + runtime.GOOS)
 
 // Between makes a network for each node. It cannot here.
 func Between(nodes int, ports []string, addr func(node int, port string) string, hostPorts ...int) (*Network, error) {
