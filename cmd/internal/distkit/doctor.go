@@ -374,7 +374,7 @@ func largest(cfg *config.Config) *limit {
 // checkProc looks at what finding processes that left their groups takes.
 func checkProc(c *check) *check {
 	if runtime.GOOS != "linux" {
-		return c.warn("what leaves its node's process group is not found on %s", runtime.GOOS)
+		return c.warn("on %s, dist cannot find a daemon that has left its node's process group once its parent has exited", runtime.GOOS)
 	}
 	if _, err := os.ReadFile("/proc/self/environ"); err != nil {
 		return c.warn("cannot read /proc, so dist cannot find processes that leave their node's process group, or tell who holds an address: %v", err)
