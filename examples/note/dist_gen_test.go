@@ -5,11 +5,12 @@
 package note
 
 import (
+	"os"
+	"testing"
+
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
-	"os"
-	"testing"
 )
 
 func init() {
@@ -18,10 +19,9 @@ func init() {
 		Tests: []requirement.Test{
 			{Name: "TestNoteSurvivesCrash", Requirement: requirement.Requirement{Nodes: 3}},
 		},
-		Digest: "d9b0055b5f60c23f",
+		Digest: "30a557fed3101ff7",
 	})
-	runtime.Func("github.com/distkit/dist/examples/note.read", read)   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/note.write", write) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/note.add", add) // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run
