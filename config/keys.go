@@ -59,7 +59,7 @@ func (c *Config) fields() []field {
 		{"network.range", textValue{&c.Network.Range, rangeWhat, checkRange},
 			"The range to allocate addresses from; if empty, dist chooses."},
 		{"network.faults", enumValue{&c.Network.Faults, []string{"auto", "namespaces", "links"}},
-			"How partitions and other faults are injected, see [network faults](network.md#two-ways-to-make-them): in network namespaces, or in the links between nodes. `auto`: links if they are available, otherwise namespaces."},
+			"How partitions and other faults are injected, see [network faults](network.md#backends): in network namespaces, or in the links between nodes. `auto`: links if they are available, otherwise namespaces."},
 		{"network.host_ports", intsValue{&c.Network.HostPorts, 1, 65535, "ports"},
 			"For nodes in their own network namespaces: the host's TCP and UDP ports that they can reach at 127.0.0.1, for a database, say. Without namespaces, nodes can reach every port anyway."},
 		{"network.trace", enumValue{&c.Network.Trace, []string{"auto", "off"}},
