@@ -17,6 +17,7 @@ import (
 // copy, in a module without a workspace. The page of "" brings its own files and
 // begins from nothing.
 var pages = map[string]string{
+	"ci.md":            "flake",
 	"first-test.md":    "",
 	"programs.md":      "store",
 	"when-it-fails.md": "flake",
