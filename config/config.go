@@ -78,6 +78,13 @@ type Kubernetes struct {
 	Pods      int    `toml:"pods"`
 	CPU       string `toml:"cpu"`    // as Kubernetes writes it
 	Memory    string `toml:"memory"` // likewise
+
+	CPURequest      string        `toml:"cpu_request"`
+	MemoryRequest   string        `toml:"memory_request"`
+	ScheduleTimeout time.Duration `toml:"schedule_timeout"`
+	// PassEnv has the names of the variables that are sent to pods; a name that ends in * is a
+	// prefix. If it is nil, all are sent. It is a pointer so that the struct stays comparable.
+	PassEnv *[]string `toml:"pass_env"`
 }
 
 // Artifacts is the [artifacts] section.
@@ -122,6 +129,10 @@ func Default() *Config {
 			Pods:   16,
 			CPU:    "2",
 			Memory: "2Gi",
+
+			CPURequest:      "20m",
+			MemoryRequest:   "32Mi",
+			ScheduleTimeout: 30 * time.Second,
 		},
 		Artifacts: Artifacts{
 			Keep: "failed",

@@ -112,3 +112,31 @@ func (r *Run) inPods(t *testing.T) (pids []int) {
 	}
 	return pids
 }
+
+// TestPodsEnvironment checks which variables reach nodes and commands in pods, and what the log says.
+func TestPodsEnvironment(t *testing.T) {
+	t.Parallel()
+	const env = "APP_COLOUR=blue CI_TOKEN=hunter2 "
+	const warning = `look like secrets are sent to the pods: [^;]*`
+	t.Run("all", func(t *testing.T) {
+		t.Parallel()
+		out := inPods(t, NewRun(t, Programs, env, "-test.run=^TestEnvironment$", "-test.v", "-test.count=2")).Check(t, 0,
+			`node sees <blue,hunter2>`, `command sees <blue,hunter2,>`, `command sees <blue,hunter2,copied-1>`,
+			warning+`CI_TOKEN[^=]*pass_env`, "!"+warning+`(APP_COLOUR|hunter2)`)
+		if n := strings.Count(out, " CI_TOKEN"); n != 1 {
+			t.Errorf("the secret is named %d times:\n%s", n, out)
+		}
+	})
+	t.Run("pass_env", func(t *testing.T) {
+		t.Parallel()
+		inPods(t, NewRun(t, Programs, env+"DIST_KUBERNETES_PASS_ENV=APP_*", "-test.run=^TestEnvironment$", "-test.v")).Check(t, 0,
+			`node sees <blue,>`, `command sees <blue,,>`, `command sees <blue,,copied-1>`, `!hunter2`, "!"+warning)
+	})
+}
+
+// TestPodsOldEngine checks that an engine that would ignore a setting is refused. Like the engines of
+// earlier releases, localpods does not say that it heeds them.
+func TestPodsOldEngine(t *testing.T) {
+	t.Parallel()
+	inPods(t, NewRun(t, Suite, "DIST_KUBERNETES_SCHEDULE_TIMEOUT=5m", "-test.run=^TestTwo$")).Check(t, 1, `DIST-ENGINE-VERSION`, `too old for .*schedule_timeout`)
+}

@@ -272,7 +272,8 @@ func (a *Ask) key() string {
 			env.WriteByte(0)
 		}
 	}
-	return fmt.Sprintf("%s %v %v %t %t %s %s %v %q %q %q %x %s", a.Engine, a.Kubernetes, a.sizes(), a.Faults, a.Disks, a.Network.Faults, a.Network.Trace, a.Network.HostPorts, a.Dir, a.Flags.Args, a.Flags.Env, env.Sum64(), a.shape())
+	pods, _ := json.Marshal(a.Kubernetes) // %v would print the address of PassEnv
+	return fmt.Sprintf("%s %s %v %t %t %s %s %v %q %q %q %x %s", a.Engine, pods, a.sizes(), a.Faults, a.Disks, a.Network.Faults, a.Network.Trace, a.Network.HostPorts, a.Dir, a.Flags.Args, a.Flags.Env, env.Sum64(), a.shape())
 }
 
 // sizes are the numbers of nodes, by group.

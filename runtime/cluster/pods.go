@@ -17,7 +17,8 @@ type Pods struct {
 	plugin *plugin.Engine
 	engine *away.Engine
 	once   sync.Once
-	spares *Spares // starts nodes of the test binary there, and has none ahead of time; set once
+	spares *Spares  // starts nodes of the test binary there, and has none ahead of time; set once
+	logged sync.Map // names of the secret-looking variables that have been logged
 
 	mu       sync.Mutex
 	settings config.Kubernetes
@@ -39,20 +40,36 @@ const (
 	podMost   = 12 * time.Hour
 )
 
-func podDeadline() time.Time {
-	if f := flag.Lookup("test.timeout"); f != nil {
-		if d, err := time.ParseDuration(f.Value.String()); err == nil && d > 0 {
-			return began.Add(d + podMargin)
-		}
+// podDeadline is when a pod that is made now has to end. flag returns a flag of go test by its name.
+func podDeadline(now time.Time, flag func(name string) string) time.Time {
+	// -timeout does not apply to benchmarks and fuzzing, which run after the tests.
+	if d, err := time.ParseDuration(flag("timeout")); err == nil && d > 0 && flag("bench") == "" && flag("fuzz") == "" {
+		return began.Add(d + podMargin)
 	}
-	return time.Now().Add(podMost)
+	return now.Add(podMost)
+}
+
+// testFlag is the value of a flag of go test; "" in a process that is no test binary.
+func testFlag(name string) string {
+	if f := flag.Lookup("test." + name); f != nil {
+		return f.Value.String()
+	}
+	return ""
+}
+
+// current returns the settings of the latest cluster.
+func (p *Pods) current() config.Kubernetes {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.settings
 }
 
 func (p *Pods) request() plugin.PodRequest {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	s := p.settings
-	return plugin.PodRequest{Image: s.Image, Namespace: s.Namespace, CPU: s.CPU, Memory: s.Memory, Deadline: podDeadline().Unix()}
+	s := p.current()
+	return plugin.PodRequest{
+		Image: s.Image, Namespace: s.Namespace, CPU: s.CPU, Memory: s.Memory, Deadline: podDeadline(time.Now(), testFlag).Unix(),
+		CPURequest: s.CPURequest, MemoryRequest: s.MemoryRequest, ScheduleTimeout: s.ScheduleTimeout,
+	}
 }
 
 // join makes the network of a cluster in pods.
@@ -65,9 +82,11 @@ func (p *Pods) join(ctx context.Context, c *cluster, nodes away.Nodes) (*away.Ne
 	return p.engine.Join(ctx, nodes)
 }
 
-// spare returns what starts nodes of the test binary in pods, with the environment that others have.
+// spare returns what starts nodes of the test binary in pods, with their part of the environment that others have.
 func (p *Pods) spare(like *Spares) *Spares {
-	p.once.Do(func() { p.spares = &Spares{engine: p.engine, env: like.env} })
+	p.once.Do(func() {
+		p.spares = &Spares{engine: p.engine, env: func() []string { return p.environment(like.env(), p.current()) }}
+	})
 	return p.spares
 }
 

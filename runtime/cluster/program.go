@@ -37,6 +37,9 @@ func newRunsProgram(n *node, v config.View) *runsProgram {
 		Program: g.Program, Executable: g.built, View: v, Env: n.c.ask.Env,
 		Log: n.log, Ready: g.Ready, Grace: g.Grace, Host: n.location().host, Disk: n.disk, Away: n.location().away,
 	}}
+	if r.own.Away != nil {
+		r.own.Env = n.c.k.pods.environment(r.own.Env, n.c.ask.Kubernetes)
+	}
 	if g.Program.Image != "" {
 		containers := n.c.place.containers
 		r.engine, r.own.Addr = containers.engine, containers.nodes[n.place].addr

@@ -21,6 +21,7 @@ func init() {
 			{Name: "TestAccessForgotten", Requirement: requirement.Requirement{Nodes: 1, Program: "copied"}},
 			{Name: "TestAccessOnDisk", Requirement: requirement.Requirement{Nodes: 1, Program: "script"}, Disks: true},
 			{Name: "TestAccessInNamespace", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "script", Nodes: 1, Program: "script"}, {Name: "tests", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestEnvironment", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "binary", Nodes: 1}, {Name: "copied", Nodes: 1, Program: "copied"}}}},
 			{Name: "TestExcuses", Requirement: requirement.Requirement{Nodes: 1, Program: "script"}, Disks: true},
 			{Name: "TestCrashAtRelease", Requirement: requirement.Requirement{Nodes: 1, Program: "script"}},
 			{Name: "TestSuccessor", Requirement: requirement.Requirement{Nodes: 1, Program: "script"}},
@@ -30,5 +31,7 @@ func init() {
 			{Name: "TestFailsLater", Requirement: requirement.Requirement{Nodes: 1}},
 		},
 	})
-	runtime.Func("github.com/distkit/dist/testdata/programs.failLater", failLater) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/programs.commandLine", commandLine) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/programs.failLater", failLater)     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/programs.variables", variables)     // undefined? run: go generate
 }

@@ -98,6 +98,10 @@ func serve(stream io.ReadWriteCloser, dir string) error {
 	if _, err := io.WriteString(stream, present); err != nil {
 		return err
 	}
+	stream, err := encrypted(stream)
+	if err != nil {
+		return err
+	}
 	a := &agent{
 		dir: dir, engine: process.New(),
 		processes: make(map[uint64]*child), meshes: make(map[string]*mesh), files: make(map[string]*copied), offers: make(map[int]bool),
@@ -218,6 +222,7 @@ func (a *agent) hello(_ context.Context, h hello) (hello, error) {
 		return hello{}, err
 	}
 	a.secret = h.Secret
+	os.Args = append(os.Args[:1:1], h.Args...) // nodes are started with these
 	go func() {
 		for {
 			c, err := l.Accept()

@@ -6,7 +6,8 @@
 // a [Provider], hands its file over and returns one stream to it. So both sides are always of one version, and
 // nothing of dist has to be in an image. The agent starts nodes as the test process does on its own machine, by package
 // [github.com/distkit/dist/runtime/engine/process]. When the stream ends, the agent does, and
-// with it all processes of the pod. The stream has a sign of life every 10 seconds.
+// with it all processes of the pod. The stream has a sign of life every 10 seconds. What the agent writes
+// to it ends up in the pod's log, and is encrypted (cipher.go).
 //
 // Many streams share this one (internal/mux). The first is a control channel, with the requests of
 // protocol.go. Each node of the test binary has one for its own control channel. The agent relays

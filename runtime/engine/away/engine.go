@@ -26,7 +26,8 @@ import (
 // A Provider makes pods.
 type Provider interface {
 	// Pod makes a pod in which this binary runs, with the variables [EnvAgent], which
-	// names dir there, and [EnvAddr]. Its error is an *engine.Error, unless ctx ended.
+	// names dir there, and [EnvAddr]. It has a timeout of its own. Its error is an *engine.Error,
+	// unless ctx ended.
 	Pod(ctx context.Context, dir string) (Pod, error)
 	// Close removes all pods.
 	Close() error

@@ -44,12 +44,8 @@ type copying struct {
 	err  error
 }
 
-const (
-	// podTime is how long it may take to make a pod, and to pull its image.
-	podTime = 10 * time.Minute
-	// sendTime is how long it may take to send it this binary.
-	sendTime = 2 * time.Minute
-)
+// sendTime is how long it may take to send a pod this binary.
+const sendTime = 2 * time.Minute
 
 // begin makes the pod.
 func (p *pod) begin(dir string) {
@@ -61,14 +57,8 @@ func (p *pod) begin(dir string) {
 }
 
 func (p *pod) start(dir string) (err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), podTime)
-	defer cancel()
+	ctx := context.Background()
 	if p.made, err = p.engine.provider.Pod(ctx, dir); err != nil {
-		if ctx.Err() != nil {
-			err = &engine.Error{Failure: diagnostics.Failure{
-				Phase: diagnostics.PhasePrepare, Code: diagnostics.EngineStart, Op: "make a pod", Err: fmt.Errorf("it does not run after %v", podTime),
-			}}
-		}
 		return err
 	}
 	slow := time.AfterFunc(sendTime, func() { p.made.Stream.Close() })
@@ -80,7 +70,11 @@ func (p *pod) start(dir string) (err error) {
 	case err != nil || string(first) != present:
 		return p.failed("start the agent in a pod", errors.Join(err, fmt.Errorf("it has said %q", first)))
 	}
-	p.mux = mux.New(p.made.Stream, 1, p.accept)
+	stream, err := decrypted(p.made.Stream)
+	if err != nil {
+		return p.failed("talk to a pod", err)
+	}
+	p.mux = mux.New(stream, 1, p.accept)
 	go p.mux.Watch()
 	go p.mux.Serve()
 	control, err := openStream(p.mux, opening{Kind: kindControl})
@@ -89,7 +83,9 @@ func (p *pod) start(dir string) (err error) {
 	}
 	p.control = wire.New(control, p.handle)
 	go p.control.Serve()
-	h, err := call[hello](ctx, p.control, methodHello, hello{Secret: p.engine.secret})
+	ctx, cancel := context.WithTimeout(ctx, sendTime)
+	defer cancel()
+	h, err := call[hello](ctx, p.control, methodHello, hello{Secret: p.engine.secret, Args: os.Args[1:]})
 	if err != nil {
 		return p.failed("talk to a pod", err)
 	}

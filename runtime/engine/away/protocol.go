@@ -57,8 +57,9 @@ const (
 
 type (
 	hello struct {
-		Secret string // that other agents have to know
-		Addr   string // -> where other agents reach this one
+		Secret string   // that other agents have to know
+		Args   []string // of the test binary. They may hold secrets, so they are not in the pod's spec.
+		Addr   string   // -> where other agents reach this one
 	}
 	file struct {
 		Hash string `json:"hash"`

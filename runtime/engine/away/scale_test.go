@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"net"
+	"os"
 	"sync"
 	"syscall"
 	"testing"
@@ -43,7 +44,7 @@ func TestControlTraffic(t *testing.T) {
 			most int // bytes
 			do   func() error
 		}{
-			{"make pods", 200 * pods, func() error { _, err := e.choose(t.Context(), pods, pods); return err }},
+			{"make pods", (250 + len(fmt.Sprintf("%q", os.Args[1:]))) * pods, func() error { _, err := e.choose(t.Context(), pods, pods); return err }},
 			{"join", 80 * nodes * pods, func() (err error) {
 				n, err = e.Join(t.Context(), Nodes{Cluster: "c", Count: nodes, Pods: pods, Ports: []string{"a"}, Addr: addr, Behind: addr})
 				return err

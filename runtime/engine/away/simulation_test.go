@@ -23,7 +23,11 @@ func (s *simulation) Pod(context.Context, string) (Pod, error) {
 	test, agent := net.Pipe()
 	go func() {
 		io.WriteString(agent, present)
-		m := mux.New(agent, 2, s.accept)
+		stream, err := encrypted(agent)
+		if err != nil {
+			return
+		}
+		m := mux.New(stream, 2, s.accept)
 		go m.Watch()
 		m.Serve()
 	}()

@@ -104,7 +104,7 @@ func (e *Engine) connect(ctx context.Context, s Source) (*connection, error) {
 		return nil, failed(op, mismatch(filepath.Base(path), w.Protocol, w.Module))
 	}
 	stream.SetDeadline(time.Time{})
-	c.conn, c.services = wire.New(stream, c.handle), w.Services
+	c.conn, c.log, c.services, c.scheduling = wire.New(stream, c.handle), log.Name(), w.Services, w.Scheduling
 	go c.conn.Serve()
 	return c, nil
 }

@@ -18,7 +18,9 @@ type connection struct {
 	exited chan struct{} // closed when the program is gone
 	say    func(Saying)
 
-	services bool // see welcome
+	log string // the file with the program's standard error
+
+	services, scheduling bool // see welcome
 
 	mu        sync.Mutex
 	processes map[uint64]*node

@@ -31,10 +31,13 @@
 // requests in services.go. Without them it has no host names, builds, limits or access to files,
 // and its containers have to reach this machine at the Gateway of their network.
 //
+// An engine of pods that adds "scheduling": true heeds the resource requests and the timeout of a
+// [PodRequest]. Without it, a configuration that changes any of them is refused.
+//
 // Descriptor 3 is a second socket. Over this the engine passes the streams of pods and connections
 // to containers, by SCM_RIGHTS, each with a message: four bytes of length (native endian)
 // and the JSON {"stream": 1}.
 //
 // When the socket ends, the engine removes what it has made, and exits. What it writes to
-// standard error is in the diagnosis if it ends before that.
+// standard error is in the diagnosis if it ends before that, or fails to make a pod.
 package plugin

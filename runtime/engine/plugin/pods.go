@@ -1,10 +1,14 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
-	"os"
+	"errors"
+	"fmt"
 	"time"
 
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/away"
 )
 
@@ -14,6 +18,31 @@ type PodMaker struct {
 	Settings func() PodRequest // what of a request concerns the pod as such
 }
 
+// A scheduler is an engine of pods that heeds CPURequest, MemoryRequest and ScheduleTimeout. It has
+// to say so itself: the source of an older engine may be built with this version of the package.
+type scheduler interface{ HeedsScheduling() }
+
+// What engines use that are no scheduler.
+const (
+	fixedCPURequest      = "20m"
+	fixedMemoryRequest   = "32Mi"
+	fixedScheduleTimeout = 30 * time.Second
+)
+
+func (r PodRequest) withDefaults() PodRequest {
+	r.CPURequest = cmp.Or(r.CPURequest, fixedCPURequest)
+	r.MemoryRequest = cmp.Or(r.MemoryRequest, fixedMemoryRequest)
+	r.ScheduleTimeout = cmp.Or(r.ScheduleTimeout, fixedScheduleTimeout)
+	return r
+}
+
+func (r PodRequest) needsScheduler() bool {
+	return r.CPURequest != fixedCPURequest || r.MemoryRequest != fixedMemoryRequest || r.ScheduleTimeout != fixedScheduleTimeout
+}
+
+// podTime is how long it may take to make a pod and pull its image, on top of ScheduleTimeout.
+const podTime = 10 * time.Minute
+
 // Pod implements away.Provider.
 func (m PodMaker) Pod(ctx context.Context, dir string) (away.Pod, error) {
 	const op = "make a pod"
@@ -21,12 +50,30 @@ func (m PodMaker) Pod(ctx context.Context, dir string) (away.Pod, error) {
 	if err != nil {
 		return away.Pod{}, err
 	}
-	r := m.Settings()
-	r.Dir, r.Args, r.Env = dir, os.Args[1:], []string{away.EnvAgent + "=" + dir}
+	r := m.Settings().withDefaults()
+	if r.needsScheduler() && !c.scheduling {
+		return away.Pod{}, failed(op, &Problem{
+			Code:    diagnostics.EngineVersion,
+			Text:    "the engine " + m.name + " is too old for cpu_request, memory_request and schedule_timeout in [kubernetes]",
+			Details: []string{"it comes from the module github.com/distkit/dist/engines/kubernetes, or from DIST_ENGINE_KUBERNETES"},
+		})
+	}
+	r.Dir, r.Env = dir, []string{away.EnvAgent + "=" + dir}
 	if r.Path, err = binary(); err != nil {
 		return away.Pod{}, failed(op, problem(err))
 	}
-	made, err := call[Pod](ctx, c.conn, methodPod, op, r)
+	limited, cancel := context.WithTimeout(ctx, podTime+r.ScheduleTimeout)
+	defer cancel()
+	made, err := call[Pod](limited, c.conn, methodPod, op, r)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		err = failed(op, &Problem{Code: diagnostics.EngineStart, Text: fmt.Sprintf("the pod is not running after %v", podTime+r.ScheduleTimeout)})
+	}
+	if e, ok := errors.AsType[*engine.Error](err); ok {
+		// A credential plugin explains its failure only there: client-go reports just the exit status.
+		for _, line := range engine.Tail(c.log, 10) {
+			e.Failure.Details = append(e.Failure.Details, "stderr: "+line)
+		}
+	}
 	if err != nil {
 		return away.Pod{}, err
 	}

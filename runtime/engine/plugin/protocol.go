@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -24,6 +25,8 @@ type (
 		Module   string   `json:"module"`
 		Refused  *Problem `json:"refused,omitempty"`
 		Services bool     `json:"services,omitempty"` // it answers the requests of services.go, and heeds the fields there
+
+		Scheduling bool `json:"scheduling,omitempty"` // it heeds the requests and the timeout of a PodRequest
 	}
 )
 
@@ -118,6 +121,12 @@ type (
 		Namespace string // "": that of the user's configuration
 		CPU       string // that the pod may use: "2", "500m"
 		Memory    string // "1Gi"
+
+		// An engine heeds these if it says "scheduling" in its first message. An older test binary
+		// does not send them; [Main] then fills in what they used to be fixed at.
+		CPURequest      string        // what the scheduler reserves for the pod: "20m"
+		MemoryRequest   string        // "32Mi"
+		ScheduleTimeout time.Duration // how long the pod may be unschedulable: 30 s
 	}
 	// A Pod is one that has begun to run the executable.
 	Pod struct {

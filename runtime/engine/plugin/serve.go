@@ -92,6 +92,7 @@ func serve(stream net.Conn, name string, open func(context.Context, string) (Bac
 	} else {
 		s.backend = b
 		_, w.Services = b.(services)
+		_, w.Scheduling = b.(scheduler)
 	}
 	if err := wire.Greet(stream, w); err != nil || w.Refused != nil {
 		if s.backend != nil {
@@ -128,7 +129,7 @@ func (s *server) pods(ctx context.Context, b Pods, method string, body []byte) (
 			if err != nil {
 				return Pod{}, err
 			}
-			p, err := b.Pod(ctx, r, stream)
+			p, err := b.Pod(ctx, r.withDefaults(), stream)
 			if err != nil {
 				stream.Close()
 				pass.Close()
