@@ -10,6 +10,14 @@
 // are removed for others.
 package main
 
-import "github.com/distkit/dist/runtime/engine/plugin"
+import (
+	"syscall"
 
-func main() { plugin.Main("kubernetes", open) }
+	"github.com/distkit/dist/runtime/engine/plugin"
+)
+
+func main() {
+	plugin.Main("kubernetes", open)
+	syscall.ForkLock.Lock() // or a request that has timed out would start the next plugin
+	killPlugins()
+}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"strings"
@@ -14,7 +14,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/tools/remotecommand"
 
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/plugin"
@@ -51,7 +50,7 @@ func (r *run) Pod(ctx context.Context, q plugin.PodRequest, stream net.Conn) (pl
 	if err != nil {
 		return plugin.Pod{}, err
 	}
-	if err := r.attach(ctx, m, name, b, stream); err != nil {
+	if err := r.attach(ctx, m, name, b, stream, q.ScheduleTimeout); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
 		defer cancel()
 		r.remove(ctx, q.Namespace, name)
@@ -68,9 +67,11 @@ func (r *run) make(ctx context.Context, spec *v1.Pod, namespace string) (string,
 	if r.closed {
 		return "", nil, errors.New("the run has ended")
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
-	defer cancel()
-	p, err := r.api.Create(ctx, spec, namespace)
+	p, err := r.create(ctx, spec, namespace)
+	if refusesUser(err) {
+		spec.Spec.SecurityContext.RunAsUser, spec.Spec.SecurityContext.RunAsGroup = nil, nil
+		p, err = r.create(ctx, spec, namespace)
+	}
 	if err != nil {
 		return "", nil, refused(err, namespace)
 	}
@@ -81,23 +82,63 @@ func (r *run) make(ctx context.Context, spec *v1.Pod, namespace string) (string,
 	return p.Name, m, nil
 }
 
-func refused(err error, namespace string) error {
-	code := diagnostics.EngineStart
-	if !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) {
-		code = diagnostics.EngineUnavailable
+// create retries after a 409, which means that nothing was created: concurrent requests have
+// collided in updating a ResourceQuota, or the generated name was taken.
+func (r *run) create(ctx context.Context, spec *v1.Pod, namespace string) (*v1.Pod, error) {
+	began := time.Now()
+	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		request, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
+		p, err := r.api.Create(request, spec, namespace)
+		cancel()
+		if !isConflict(err) || time.Since(began) > r.patience {
+			return p, err
+		}
+		select {
+		case <-time.After(pause/2 + rand.N(pause)): // or the same requests would collide again
+		case <-ctx.Done():
+			return nil, err
+		}
 	}
-	return &plugin.Problem{Code: code, Text: "the API server refuses the pod: " + err.Error(), Details: []string{"namespace: " + namespace}}
 }
+
+func isConflict(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) }
+
+// refusesUser reports whether OpenShift has rejected the pod's UID. It gives each namespace a range
+// of UIDs, and assigns one to a pod that names none. Elsewhere a pod has to name one, because most
+// images would run as root.
+func refusesUser(err error) bool {
+	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "security context constraint") && strings.Contains(err.Error(), "runAsUser")
+}
+
+func refused(err error, namespace string) error {
+	p := &plugin.Problem{Code: diagnostics.EngineUnavailable, Text: "cannot create the pod: " + err.Error(), Details: []string{"namespace: " + namespace}}
+	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || isConflict(err) {
+		p.Code, p.Text = diagnostics.EngineStart, "the API server refuses the pod: "+err.Error()
+	}
+	return p
+}
+
+// HeedsScheduling tells package plugin that this engine heeds the requests and the timeout of a PodRequest.
+func (*run) HeedsScheduling() {}
 
 // spec is a pod that satisfies the "restricted" policy.
 func (r *run) spec(q plugin.PodRequest, b *payload) (*v1.Pod, error) {
-	limits := v1.ResourceList{}
-	for name, text := range map[v1.ResourceName]string{v1.ResourceCPU: q.CPU, v1.ResourceMemory: q.Memory} {
-		amount, err := resource.ParseQuantity(text)
+	limits, requests := v1.ResourceList{}, v1.ResourceList{}
+	for _, s := range []struct {
+		key, text string
+		list      v1.ResourceList
+		name      v1.ResourceName
+	}{
+		{"cpu", q.CPU, limits, v1.ResourceCPU},
+		{"memory", q.Memory, limits, v1.ResourceMemory},
+		{"cpu_request", q.CPURequest, requests, v1.ResourceCPU},
+		{"memory_request", q.MemoryRequest, requests, v1.ResourceMemory},
+	} {
+		amount, err := resource.ParseQuantity(s.text)
 		if err != nil {
-			return nil, &plugin.Problem{Code: diagnostics.ConfigInvalid, Text: fmt.Sprintf("kubernetes.%s is %q: %v", name, text, err)}
+			return nil, &plugin.Problem{Code: diagnostics.ConfigInvalid, Text: fmt.Sprintf("kubernetes.%s is %q: %v", s.key, s.text, err)}
 		}
-		limits[name] = amount
+		s.list[s.name] = amount
 	}
 	yes, no, user, grace := true, false, int64(65532), int64(1)
 	seconds := max(q.Deadline-time.Now().Unix(), 1)
@@ -122,9 +163,7 @@ func (r *run) spec(q plugin.PodRequest, b *payload) (*v1.Pod, error) {
 				Command: []string{"sh", "-c", script, "sh"}, Args: append([]string{strconv.Itoa(len(b.bytes)), q.Dir, b.loader}, dollars(q.Args)...), Env: env,
 				TerminationMessagePolicy: v1.TerminationMessageFallbackToLogsOnError, // has the last words also of one that nobody was attached to
 				VolumeMounts:             []v1.VolumeMount{{Name: "run", MountPath: q.Dir}},
-				Resources: v1.ResourceRequirements{Limits: limits, Requests: v1.ResourceList{
-					v1.ResourceCPU: resource.MustParse("20m"), v1.ResourceMemory: resource.MustParse("32Mi"),
-				}},
+				Resources:                v1.ResourceRequirements{Limits: limits, Requests: requests},
 				SecurityContext: &v1.SecurityContext{
 					AllowPrivilegeEscalation: &no, ReadOnlyRootFilesystem: &yes, Capabilities: &v1.Capabilities{Drop: []v1.Capability{"ALL"}},
 				},
@@ -140,107 +179,4 @@ func dollars(args []string) []string {
 		all[i] = strings.ReplaceAll(a, "$", "$$")
 	}
 	return all
-}
-
-const (
-	// attachPause is the time between two tries to attach to a container that may not run yet, for each pod
-	// that is waited for.
-	attachPause = 15 * time.Millisecond
-	// pendingTime is how long a pod may have no place, or no image, before that is told.
-	pendingTime = 30 * time.Second
-)
-
-// attach attaches to the pod as soon as that is possible, sends the payload, and returns. From then on
-// the stream is that of the pod's program.
-func (r *run) attach(ctx context.Context, m *made, name string, b *payload, stream net.Conn) error {
-	began, looked := time.Now(), time.Now()
-	r.pending.Add(1)
-	defer r.pending.Add(-1)
-	for {
-		try := newTry(b, stream, &m.said)
-		ended := make(chan error, 1)
-		go func() {
-			err := r.api.Attach(context.Background(), m.namespace, name, container, remotecommand.StreamOptions{Stdin: try, Stdout: try, Stderr: try.said})
-			close(try.over)
-			ended <- err
-		}()
-		var err error
-		select {
-		case <-try.begun:
-			go func() {
-				<-ended
-				stream.Close()
-			}()
-			return nil
-		case err = <-ended:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		if apierrors.IsForbidden(err) {
-			return &plugin.Problem{Code: diagnostics.EngineStart, Text: "the API server does not let this user attach to pods: " + err.Error(), Details: []string{"namespace: " + m.namespace}}
-		}
-		if time.Since(looked) > 200*time.Millisecond {
-			looked = time.Now()
-			p, err := r.api.Get(ctx, m.namespace, name)
-			if apierrors.IsNotFound(err) {
-				return &plugin.Problem{Code: diagnostics.EngineStart, Text: "somebody has deleted the pod before it ran"}
-			}
-			if err == nil {
-				if problem := hopeless(p, time.Since(began)); problem != nil {
-					return problem
-				}
-			}
-		}
-		if ctx.Err() != nil {
-			return errors.Join(ctx.Err(), err)
-		}
-		select {
-		case <-time.After(time.Duration(r.pending.Load()) * attachPause):
-		case <-ctx.Done():
-		}
-	}
-}
-
-// A try is one attempt to attach. An API server may accept it before the container runs, and then
-// swallow what is sent. So the file is sent when the shell has answered, and the test side's own
-// bytes follow.
-type try struct {
-	first   io.Reader // the greeting
-	rest    io.Reader // the file, and then the test side
-	stream  io.Writer
-	said    io.Writer     // what the program writes to standard error
-	begun   chan struct{} // closed when the shell has answered
-	over    chan struct{} // closed when the attempt has failed
-	answers int           // bytes of the greeting that have come back
-}
-
-func newTry(b *payload, stream net.Conn, said io.Writer) *try {
-	return &try{
-		first: strings.NewReader(greeting), rest: io.MultiReader(b.reader(), stream), stream: stream, said: said,
-		begun: make(chan struct{}), over: make(chan struct{}),
-	}
-}
-
-func (t *try) Read(p []byte) (int, error) {
-	if n, err := t.first.Read(p); err != io.EOF {
-		return n, err
-	}
-	select {
-	case <-t.begun:
-		return t.rest.Read(p)
-	case <-t.over:
-		return 0, io.EOF
-	}
-}
-
-func (t *try) Write(p []byte) (int, error) {
-	own := min(len(p), len(greeting)-t.answers)
-	if t.answers += own; own > 0 && t.answers == len(greeting) {
-		close(t.begun)
-	}
-	if own == len(p) {
-		return own, nil
-	}
-	n, err := t.stream.Write(p[own:])
-	return own + n, err
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"k8s.io/client-go/rest"
 
@@ -27,7 +28,7 @@ func serve(t *testing.T, answer http.HandlerFunc) *run {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &run{name: "dist-1", api: client, namespace: "n", pods: make(map[string]*made), swept: make(map[string]bool)}
+	return &run{name: "dist-1", api: client, namespace: "n", patience: time.Minute, pods: make(map[string]*made), swept: make(map[string]bool)}
 }
 
 const created = `{"kind": "Pod", "apiVersion": "v1", "metadata": {"name": "dist-1-x"}}`
@@ -51,7 +52,7 @@ func ask(ctx context.Context, t *testing.T, r *run) error {
 	}
 	us, them := net.Pipe()
 	defer us.Close()
-	_, err = r.Pod(ctx, plugin.PodRequest{Dir: "/tmp/x", Path: path, Image: "x", CPU: "1", Memory: "1Gi"}, them)
+	_, err = r.Pod(ctx, plugin.PodRequest{Dir: "/tmp/x", Path: path, Image: "x", CPU: "1", Memory: "1Gi", CPURequest: "20m", MemoryRequest: "32Mi", ScheduleTimeout: time.Hour}, them)
 	return err
 }
 

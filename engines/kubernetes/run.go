@@ -33,7 +33,8 @@ type run struct {
 	api       *api.Client
 	namespace string // of the user's configuration
 	payloads  payloads
-	pending   atomic.Int32 // pods that are about to run
+	patience  time.Duration // how long creating or attaching is retried after an error that may pass
+	pending   atomic.Int32  // pods that are about to run
 
 	mu    sync.Mutex
 	pods  map[string]*made // by name
@@ -88,7 +89,8 @@ func open(_ context.Context, dir string) (plugin.Backend, error) {
 	}
 	return &run{
 		name: filepath.Base(dir), api: client, namespace: namespace,
-		pods: make(map[string]*made), swept: make(map[string]bool),
+		patience: 30 * time.Second, // the kubelet of a new node may still be waiting for its certificate
+		pods:     make(map[string]*made), swept: make(map[string]bool),
 	}, nil
 }
 
@@ -104,7 +106,9 @@ func (r *run) Close() error {
 	defer cancel()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.adopt(ctx)
+	listing, stop := context.WithTimeout(ctx, closeTime/3) // the pods that are known need time, too
+	defer stop()
+	r.adopt(listing)
 	errs := make([]error, 0, len(r.pods))
 	var mu sync.Mutex
 	var all sync.WaitGroup

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"time"
 	"unicode"
@@ -13,16 +14,15 @@ import (
 )
 
 // hopeless says why a pod that does not run yet will not; nil if it may. waited is how long it has had.
-func hopeless(p *v1.Pod, waited time.Duration) error {
+func hopeless(p *v1.Pod, waited, scheduleTimeout time.Duration) error {
 	if why := ending(p); why != "" {
 		return &plugin.Problem{Code: diagnostics.EngineStart, Text: "the pod has ended: " + why}
 	}
-	for _, c := range p.Status.Conditions {
-		if c.Type == v1.PodScheduled && c.Status == v1.ConditionFalse && waited > pendingTime {
-			return &plugin.Problem{Code: diagnostics.EngineStart, Text: "no node of the cluster takes the pod: " + c.Message, Details: []string{
-				"it is for " + p.Spec.NodeSelector["kubernetes.io/arch"] + ", as the test binary is: GOARCH builds for another one",
-			}}
-		}
+	if c := unscheduled(p); c != nil && waited > scheduleTimeout {
+		return &plugin.Problem{Code: diagnostics.EngineStart, Text: fmt.Sprintf("the pod has not been scheduled in %v: %s", scheduleTimeout, c.Message), Details: []string{
+			`an autoscaler needs minutes to add a node: schedule_timeout = "10m" in [kubernetes] waits for it`,
+			"the pod is for " + p.Spec.NodeSelector["kubernetes.io/arch"] + ", as the test binary is: GOARCH builds for another architecture",
+		}}
 	}
 	for _, c := range p.Status.ContainerStatuses {
 		w := c.State.Waiting
@@ -31,11 +31,21 @@ func hopeless(p *v1.Pod, waited time.Duration) error {
 		}
 		switch w.Reason {
 		case "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName", "ErrImagePull":
-			if w.Reason != "ErrImagePull" || waited > pendingTime/6 { // the first try may fail
+			if w.Reason != "ErrImagePull" || waited > 5*time.Second { // the first try may fail
 				return &plugin.Problem{Code: diagnostics.EngineImage, Text: text(w.Reason, w.Message), Details: []string{"image: " + p.Spec.Containers[0].Image}}
 			}
 		case "CreateContainerConfigError", "CreateContainerError", "RunContainerError":
 			return &plugin.Problem{Code: diagnostics.EngineStart, Text: text(w.Reason, w.Message)}
+		}
+	}
+	return nil
+}
+
+// unscheduled returns the condition that says why the scheduler has found no node for a pod, or nil.
+func unscheduled(p *v1.Pod) *v1.PodCondition {
+	for _, c := range p.Status.Conditions {
+		if c.Type == v1.PodScheduled && c.Status == v1.ConditionFalse {
+			return &c
 		}
 	}
 	return nil

@@ -19,6 +19,16 @@ func ended(t v1.ContainerStateTerminated) v1.PodStatus {
 	return v1.PodStatus{Phase: v1.PodFailed, ContainerStatuses: []v1.ContainerStatus{{State: v1.ContainerState{Terminated: &t}}}}
 }
 
+func TestScheduleTimeout(t *testing.T) {
+	p := &v1.Pod{Status: v1.PodStatus{Conditions: []v1.PodCondition{{Type: v1.PodScheduled, Status: v1.ConditionFalse}}}}
+	if err := hopeless(p, 14*time.Minute, 15*time.Minute); err != nil {
+		t.Errorf("after 14 of 15 minutes: %v", err)
+	}
+	if hopeless(p, 16*time.Minute, 15*time.Minute) == nil {
+		t.Error("the pod is still waited for after 16 of 15 minutes")
+	}
+}
+
 // TestHopeless tells pods that will not run from those that may, by what Kubernetes says of them.
 func TestHopeless(t *testing.T) {
 	for _, test := range []struct {
@@ -39,7 +49,7 @@ func TestHopeless(t *testing.T) {
 		{"evicted", v1.PodStatus{Phase: v1.PodFailed, Reason: "Evicted", Message: "The node was low on resource: memory."}, time.Second, diagnostics.EngineStart, "Evicted: The node was low on resource: memory."},
 	} {
 		p := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Image: "x:1"}}}, Status: test.status}
-		err := hopeless(p, test.waited)
+		err := hopeless(p, test.waited, 30*time.Second)
 		got, _ := err.(*plugin.Problem)
 		switch {
 		case got == nil && test.code != "":

@@ -123,6 +123,11 @@ func TestCauses(t *testing.T) {
 			post(t, http.MethodPatch, "/api/v1/namespaces/"+n+"/resourcequotas/small/status", `{"status": {"hard": {"limits.memory": "1Gi"}, "used": {"limits.memory": "0"}}}`)
 			return "DIST_KUBERNETES_NAMESPACE=" + n
 		}, []string{`DIST-ENGINE-START`, `exceeded quota: small, requested: limits.memory=2Gi, used: limits.memory=0, limited: limits.memory=1Gi`}},
+		{"unschedulable", func(t *testing.T) string {
+			t.Setenv("DIST_KUBERNETES_MEMORY", "100Ti")
+			t.Setenv("DIST_KUBERNETES_SCHEDULE_TIMEOUT", "1s")
+			return "DIST_KUBERNETES_MEMORY_REQUEST=100Ti"
+		}, []string{`DIST-ENGINE-START`, `not been scheduled in 1s: .*Insufficient memory`, `schedule_timeout`}},
 		{"image", func(*testing.T) string { return "DIST_KUBERNETES_IMAGE=localhost/nothing:1" }, []string{`DIST-ENGINE-IMAGE`, `localhost/nothing:1`}},
 		{"no such namespace", func(*testing.T) string { return "DIST_KUBERNETES_NAMESPACE=nowhere" }, []string{`namespaces "nowhere" not found`}},
 		{"no shell", func(*testing.T) string { return "DIST_KUBERNETES_IMAGE=localhost/pause:latest" }, []string{`DIST-ENGINE-START`, `"sh"`}},

@@ -18,13 +18,17 @@ func init() {
 		Package: "github.com/distkit/dist/engines/kubernetes/e2e",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestAccess", Requirement: requirement.Requirement{Nodes: 1, Program: "https"}},
+			{Name: "BenchmarkDeadline", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestCalled", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestPodLog", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}},
 			{Name: "TestTimes", Requirement: requirement.Requirement{Nodes: 3}},
 		},
-		Digest: "1475d9781f417536",
+		Digest: "6e8270dacf5658cd",
 	})
-	runtime.Func("github.com/distkit/dist/engines/kubernetes/e2e.echo", echo) // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/engines/kubernetes/e2e.wait", wait) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/engines/kubernetes/e2e.echo", echo)           // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/engines/kubernetes/e2e.serveText", serveText) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/engines/kubernetes/e2e.wait", wait)           // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

@@ -19,7 +19,7 @@ var (
 	config *rest.Config
 )
 
-func needKubernetes(t *testing.T) {
+func needKubernetes(t testing.TB) {
 	t.Helper()
 	file := os.Getenv("KUBECONFIG")
 	if file == "" {

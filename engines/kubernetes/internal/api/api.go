@@ -4,6 +4,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 
 	v1 "k8s.io/api/core/v1"
@@ -37,31 +38,47 @@ func New(config *rest.Config) (*Client, error) {
 	return &Client{config, client, runtime.NewParameterCodec(scheme)}, err
 }
 
+// do makes a request, and returns when ctx ends at the latest. client-go alone would not: it waits
+// for a credential plugin however long that takes, as when it asks the user to log in.
+func do(ctx context.Context, r *rest.Request, into runtime.Object) error {
+	done := make(chan rest.Result, 1)
+	go func() { done <- r.Do(ctx) }()
+	select {
+	case result := <-done:
+		if into == nil {
+			return result.Error()
+		}
+		return result.Into(into)
+	case <-ctx.Done():
+		return fmt.Errorf("no answer from the API server or the credential plugin: %w", ctx.Err())
+	}
+}
+
 // Create makes a pod in a namespace.
 func (a *Client) Create(ctx context.Context, p *v1.Pod, namespace string) (*v1.Pod, error) {
 	made := &v1.Pod{}
-	err := a.client.Post().Namespace(namespace).Resource("pods").Body(p).Do(ctx).Into(made)
+	err := do(ctx, a.client.Post().Namespace(namespace).Resource("pods").Body(p), made)
 	return made, err
 }
 
 // Get returns what is known of a pod.
 func (a *Client) Get(ctx context.Context, namespace, name string) (*v1.Pod, error) {
 	p := &v1.Pod{}
-	err := a.client.Get().Namespace(namespace).Resource("pods").Name(name).Do(ctx).Into(p)
+	err := do(ctx, a.client.Get().Namespace(namespace).Resource("pods").Name(name), p)
 	return p, err
 }
 
 // List returns the pods of a namespace that have some labels, in the syntax of selectors.
 func (a *Client) List(ctx context.Context, namespace, labels string) ([]v1.Pod, error) {
 	pods := &v1.PodList{}
-	err := a.client.Get().Namespace(namespace).Resource("pods").VersionedParams(&meta.ListOptions{LabelSelector: labels}, a.parameters).Do(ctx).Into(pods)
+	err := do(ctx, a.client.Get().Namespace(namespace).Resource("pods").VersionedParams(&meta.ListOptions{LabelSelector: labels}, a.parameters), pods)
 	return pods.Items, err
 }
 
 // Delete removes a pod, whose processes have ended, or do so at once.
 func (a *Client) Delete(ctx context.Context, namespace, name string) error {
 	at := int64(0)
-	return a.client.Delete().Namespace(namespace).Resource("pods").Name(name).Body(&meta.DeleteOptions{GracePeriodSeconds: &at}).Do(ctx).Error()
+	return do(ctx, a.client.Delete().Namespace(namespace).Resource("pods").Name(name).Body(&meta.DeleteOptions{GracePeriodSeconds: &at}), nil)
 }
 
 // Attach connects streams with those of a pod's container, until that ends.
