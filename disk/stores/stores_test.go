@@ -147,8 +147,9 @@ func TestStoreThatSyncs(t *testing.T) {
 func TestStoresThatForget(t *testing.T) {
 	c := dist.Require(t)
 	for i, wrong := range []string{"does not sync", "renames before it syncs", "syncs the wrong file"} {
-		// More time in which the power can fail.
-		if err := c.Node(i).Disk().Files("state*").Syncs().Slow(5 * time.Millisecond); err != nil {
+		// More time in which the power can fail: on a busy machine, a short delay is over before the
+		// disk learns of the kill.
+		if err := c.Node(i).Disk().Files("state*").Syncs().Slow(100 * time.Millisecond); err != nil {
 			t.Fatal(err)
 		}
 		err := failures(t, c.Node(i), store{wrong}, 50) // on a busy machine most miss the moment
