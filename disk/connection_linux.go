@@ -54,9 +54,10 @@ type file struct {
 
 // Serve answers the kernel on a descriptor of /dev/fuse that has been mounted, which it closes.
 // ready is called when the mount can be used. Serve returns when it is not mounted any more.
-func (d *Disk) Serve(fd int, ready func()) error { return d.serve(fd, 0, ready) }
+func (d *Disk) Serve(fd int, ready func()) error { return d.serve(fd, 0, nil, ready) }
 
-func (d *Disk) serve(fd, pid int, ready func()) error {
+// serve is Serve for the node with this main process. r is nil for a mount in a namespace.
+func (d *Disk) serve(fd, pid int, r *router, ready func()) error {
 	d.survey(".")
 	d.power.Lock()
 	if err := d.followRoot(); err != nil {
@@ -71,7 +72,11 @@ func (d *Disk) serve(fd, pid int, ready func()) error {
 	c.main, _ = lineage.Find(pid)
 	c.know(d.root)
 	d.power.Unlock()
-	s, err := fuse.NewServer(&recorder{connection: c}, "/dev/fd/"+strconv.Itoa(fd), &fuse.MountOptions{
+	var fs fuse.RawFileSystem = &recorder{connection: c}
+	if r != nil {
+		fs = guard{fs, r}
+	}
+	s, err := fuse.NewServer(fs, "/dev/fd/"+strconv.Itoa(fd), &fuse.MountOptions{
 		MaxWrite: maxWrite, MaxBackground: 64, DisableReadDirPlus: true, Name: "dist",
 	})
 	if err != nil {

@@ -46,7 +46,8 @@ func newBench(t testing.TB) *bench {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	b := &bench{volume.New(dir), t, dir}
+	v := volume.New(dir)
+	b := &bench{v, t, v.Dir()}
 	t.Cleanup(func() {
 		if err := b.Close(); err != nil {
 			t.Error(err)
@@ -58,7 +59,13 @@ func newBench(t testing.TB) *bench {
 // A process is one with the disk.
 type process struct {
 	*exec.Cmd
-	out bytes.Buffer
+	out   bytes.Buffer
+	start *volume.Started
+}
+
+func (p *process) Wait() error {
+	defer p.start.Release()
+	return p.Cmd.Wait()
 }
 
 // start starts a life.
@@ -74,6 +81,7 @@ func (b *bench) start(life, arg string) *process {
 	if err != nil {
 		b.t.Fatal(err)
 	}
+	p.start = s
 	if err := p.Start(); err != nil {
 		s.Cancel()
 		b.t.Fatal(err)

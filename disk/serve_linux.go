@@ -58,11 +58,17 @@ func (s *server) answer(r volume.Request, fds []int) (a volume.Reply, err error)
 	}
 	switch r.Op {
 	case volume.OpMount:
-		if len(fds) != 1 {
-			passfd.CloseAll(fds)
+		if len(fds) == 0 {
 			return a, errors.New("there is no descriptor of /dev/fuse")
 		}
-		return a, s.mount(fds[0], r.PID)
+		var router *router
+		if len(fds) > 1 {
+			if router, err = startRouter(fds[1], s.d.dir, r.PID); err != nil {
+				unix.Close(fds[0])
+				return a, err
+			}
+		}
+		return a, s.mount(fds[0], r.PID, router)
 	case volume.OpAwait:
 		return a, s.await()
 	case volume.OpPowerOff:
@@ -93,13 +99,13 @@ func (s *server) settle() []volume.Crash {
 }
 
 // mount returns when a mount can be used.
-func (s *server) mount(fd, pid int) error {
+func (s *server) mount(fd, pid int, r *router) error {
 	ended, ready := make(chan struct{}), make(chan error, 1)
 	s.mu.Lock()
 	s.mounts[ended] = true
 	s.mu.Unlock()
 	go func() {
-		ready <- s.d.serve(fd, pid, func() { ready <- nil })
+		ready <- s.d.serve(fd, pid, r, func() { ready <- nil })
 		s.mu.Lock()
 		delete(s.mounts, ended)
 		s.mu.Unlock()

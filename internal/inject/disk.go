@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fusermount"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/volume"
 )
@@ -31,6 +32,9 @@ type disks struct {
 func relativePattern(pattern, dir string) string {
 	if path.IsAbs(pattern) {
 		resolved, _ := filepath.EvalSymlinks(dir) // as the node's getcwd has it
+		if layout, ok := fusermount.LayoutOf(dir); ok {
+			resolved = layout.RealDisk()
+		}
 		for _, prefix := range []string{dir, resolved} {
 			if rest, ok := strings.CutPrefix(path.Clean(pattern)+"/", prefix+"/"); ok && prefix != "" {
 				pattern = "./" + strings.TrimSuffix(rest, "/")

@@ -5,11 +5,16 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/distkit/dist/internal/fusermount"
 )
 
 // RemoveAll is [os.RemoveAll], but also removes directories that their owner may not read or write.
-// It follows no symbolic link.
+// It follows no symbolic link, and first unmounts the disks that fusermount3 has mounted there.
 func RemoveAll(path string) error {
+	if err := fusermount.UnmountBelow(path); err != nil {
+		return err
+	}
 	if err := os.RemoveAll(path); !errors.Is(err, fs.ErrPermission) {
 		return err
 	}

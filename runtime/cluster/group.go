@@ -53,6 +53,7 @@ func (c *cluster) populate(built []*program.Executable, where place, spares []*s
 			}
 			if c.ask.Disks && where.disks == nil && (part.Program == nil || part.Program.Image == "") {
 				n.disk = volume.New(n.dir)
+				n.dir = n.disk.Dir()
 			}
 			g.nodes, nodes = append(g.nodes, n), append(nodes, n)
 		}

@@ -12,6 +12,9 @@
 // So the mount ends with the processes that see it, and the connection with the server,
 // whatever ends them. Nothing of either has a name in the file system.
 //
+// Where a user may not mount in a namespace, the test process has fusermount3 mount the disk instead
+// (fusermount_linux.go). The whole machine sees that mount, and it has to be removed.
+//
 // This package is in every test binary, and package disk only in those whose tests use disks:
 // it tells this one of itself by [Link].
 package volume

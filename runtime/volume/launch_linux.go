@@ -22,7 +22,7 @@ var mounter = launcher.Role{Env: "DIST_DISK_LAUNCH", Purpose: "to mount a node's
 
 // A launch is what a process is to do before it becomes the program of a node.
 type launch struct {
-	Mount string // where
+	Mount string // where; "": fusermount3 mounts
 	Path  string // of the program; "": it is only tried whether there can be a mount
 	Dir   string // its working directory; "": as it is
 	User  *syscall.Credential
@@ -49,25 +49,21 @@ func init() {
 
 // run returns only if something has failed, and says what, or if nothing is to be run.
 func (l *launch) run(socket int) (op string, err error) {
-	// What is mounted here is to stay here.
-	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
-		return "make the mounts of a namespace private", err
+	var fds []int
+	switch {
+	case l.Mount != "":
+		fuse, op, err := mountPrivately(l.Mount)
+		if err != nil || l.Path == "" {
+			return op, err
+		}
+		fds = []int{fuse}
+	case l.Path == "":
+		return probeFusermount()
 	}
-	fuse, err := unix.Open(device, unix.O_RDWR|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return "open " + device, err
-	}
-	options := fmt.Sprintf("fd=%d,rootmode=40000,user_id=%d,group_id=%d,default_permissions,allow_other,max_read=%d", fuse, os.Geteuid(), os.Getegid(), 1<<20)
-	if err := unix.Mount("dist", l.Mount, "fuse", unix.MS_NOSUID|unix.MS_NODEV, options); err != nil {
-		return "mount a file system by " + device, err
-	}
-	if l.Path == "" {
-		return "", nil
-	}
-	if err := passfd.Send(socket, &mounted{PID: os.Getpid()}, fuse); err != nil {
+	if err := passfd.Send(socket, &mounted{PID: os.Getpid()}, fds...); err != nil {
 		return "pass on " + device, err
 	}
-	unix.Close(fuse)
+	passfd.CloseAll(fds)
 	if _, err := passfd.Receive(socket, &struct{}{}); err != nil {
 		os.Exit(launcher.ExitLost) // nobody serves the disk, and nobody wants to know
 	}
@@ -80,6 +76,19 @@ func (l *launch) run(socket int) (op string, err error) {
 		}
 	}
 	return "fork/exec " + l.Path, syscall.Exec(l.Path, os.Args, os.Environ())
+}
+
+// mountPrivately mounts in this process's namespace. It returns the descriptor of /dev/fuse, or what has failed.
+func mountPrivately(dir string) (fuse int, op string, err error) {
+	// What is mounted here is to stay here.
+	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
+		return -1, "make the mounts of a namespace private", err
+	}
+	if fuse, err = unix.Open(device, unix.O_RDWR|unix.O_CLOEXEC, 0); err != nil {
+		return -1, "open " + device, err
+	}
+	options := fmt.Sprintf("fd=%d,rootmode=40000,user_id=%d,group_id=%d,default_permissions,allow_other,max_read=%d", fuse, os.Geteuid(), os.Getegid(), 1<<20)
+	return fuse, "mount a file system by " + device, unix.Mount("dist", dir, "fuse", unix.MS_NOSUID|unix.MS_NODEV, options)
 }
 
 // dropRights has the program have no more rights than it would have without a disk.
@@ -103,10 +112,17 @@ type Started struct {
 // Prepare changes a command so that its process has the volume as its disk. When it has been
 // started, Run has it become what it is to be; if it could not be started, call Cancel.
 func (v *Volume) Prepare(cmd *exec.Cmd) (*Started, error) {
+	if v.unusable != nil {
+		return nil, v.unusable
+	}
 	if err := v.open(); err != nil {
 		return nil, err
 	}
-	s, err := prepare(cmd, launch{Mount: v.dir, Path: cmd.Path, Dir: cmd.Dir}, wayHere().namespaces)
+	l := launch{Path: cmd.Path, Dir: cmd.Dir}
+	if Fallback() == nil {
+		l.Mount = v.dir
+	}
+	s, err := prepare(cmd, l, wayHere().namespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -137,13 +153,12 @@ func (s *Started) Cancel() {
 }
 
 // Run returns when the process has become the node's program, or why it has not. Then it has
-// to be killed, if it has not ended by itself.
+// to be killed, if it has not ended by itself. Either way, [Started.Release] follows its exit.
 func (s *Started) Run() error {
 	defer unix.Close(s.ours)
 	s.theirs.Close()
 	var f mounted
 	fds, err := passfd.Receive(s.ours, &f)
-	defer passfd.CloseAll(fds)
 	if hasDied(err) {
 		return nil
 	}
@@ -153,7 +168,14 @@ func (s *Started) Run() error {
 	if err != nil {
 		return failed(f.Op, err)
 	}
-	if _, err := s.v.ask(Request{Op: OpMount, PID: f.PID}, fds...); err != nil {
+	if Fallback() != nil {
+		if fds, err = s.mount(); err != nil {
+			return err
+		}
+	}
+	_, err = s.v.ask(Request{Op: OpMount, PID: f.PID}, fds...)
+	passfd.CloseAll(fds) // or the connection would outlast the server, and the process would wait for it
+	if err != nil {
 		return err
 	}
 	if err := passfd.Send(s.ours, &struct{}{}); err != nil && !hasDied(err) {

@@ -2,12 +2,15 @@ package volume
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"sync"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/fusermount"
 	"github.com/distkit/dist/internal/launcher"
 	"github.com/distkit/dist/runtime/forkexec"
 	"github.com/distkit/dist/runtime/host"
@@ -17,14 +20,15 @@ import (
 // A way is how a process gets to mount something.
 type way struct {
 	namespaces launcher.Namespaces
+	fallback   error // why fusermount3 mounts instead
 	err        error // there is none
 }
 
 // wayHere is found out once: what a machine allows it goes on to allow.
 var wayHere = sync.OnceValue(func() way {
-	var first error
+	var first *Unsupported
 	for _, namespaces := range launcher.Candidates(unix.CLONE_NEWNS, unix.CAP_SYS_ADMIN) {
-		err := tryMount(namespaces)
+		err := tryMount(launch{Mount: os.TempDir()}, namespaces)
 		if err == nil {
 			return way{namespaces: namespaces}
 		}
@@ -32,8 +36,28 @@ var wayHere = sync.OnceValue(func() way {
 			first = err
 		}
 	}
-	return way{err: first}
+	if os.Geteuid() == 0 { // fusermount3 would have no more rights
+		return way{err: first}
+	}
+	second := tryMount(launch{}, launcher.Namespaces{})
+	if second == nil {
+		return way{fallback: first}
+	}
+	return way{err: neither(first, second)}
 })
+
+// neither explains why a namespace and fusermount3 have both failed. Either remedy is enough.
+func neither(namespace, helper *Unsupported) *Unsupported {
+	if helper.Op == "open "+device { // both need it
+		return helper
+	}
+	u := &Unsupported{Op: namespace.Op, Err: fmt.Errorf("%w; %s: %w", namespace.Err, helper.Op, helper.Err), Remedy: helper.Remedy}
+	if u.Remedy != "" && namespace.Remedy != "" {
+		u.Remedy += "; or "
+	}
+	u.Remedy += namespace.Remedy
+	return u
+}
 
 // Try says why nodes cannot have disks of their own; nil if they can. The error is an *Unsupported.
 func Try() error {
@@ -46,9 +70,9 @@ func Try() error {
 // TryMount is Try for a binary that has no nodes.
 func TryMount() error { return wayHere().err }
 
-func tryMount(namespaces launcher.Namespaces) error {
-	cmd := &exec.Cmd{Args: []string{os.Args[0], "(dist: try to mount)"}, Dir: "/"}
-	s, err := prepare(cmd, launch{Mount: os.TempDir()}, namespaces)
+func tryMount(l launch, namespaces launcher.Namespaces) *Unsupported {
+	cmd := &exec.Cmd{Args: []string{os.Args[0], "(dist: try to mount)"}, Dir: "/", SysProcAttr: &syscall.SysProcAttr{Setpgid: true}}
+	s, err := prepare(cmd, l, namespaces)
 	if err != nil {
 		return failed("prepare a process that mounts", err)
 	}
@@ -69,7 +93,7 @@ func tryMount(namespaces launcher.Namespaces) error {
 }
 
 // failed has a failed call be an *Unsupported, with its remedy.
-func failed(op string, err error) error {
+func failed(op string, err error) *Unsupported {
 	return &Unsupported{Op: op, Err: err, Remedy: remedy(op, err)}
 }
 
@@ -79,12 +103,16 @@ const apparmor = "kernel.apparmor_restrict_unprivileged_userns"
 func remedy(op string, err error) string {
 	restricted, _ := host.Read("/proc/sys/kernel/apparmor_restrict_unprivileged_userns")
 	switch {
+	case op == opFusermount && fusermount.Path() == "":
+		return "install the package fuse3 (as root: apt-get install fuse3)"
+	case op == opFusermount:
+		return fusermount.Path() + " must be setuid root and allowed to mount in " + os.TempDir() + " (try TMPDIR=/tmp), without no_new_privs"
 	case op == "open "+device && errors.Is(err, unix.ENOENT), errors.Is(err, unix.ENODEV), errors.Is(err, unix.ENXIO):
 		return "load the kernel's module as root (modprobe fuse), or give the container the device (docker run --device " + device + ")"
 	case op == "open "+device:
 		return "let everybody open it, as most systems do (as root: chmod 0666 " + device + "); a container needs --device " + device
 	case len(restricted) > 0 && restricted[0] == '1':
-		return "AppArmor keeps ordinary users from it; allow it as root: sysctl " + apparmor + "=0"
+		return "lift AppArmor's restriction of user namespaces as root: sysctl " + apparmor + "=0"
 	case errors.Is(err, unix.ENOSPC), errors.Is(err, unix.EUSERS):
 		return "allow more user namespaces as root: sysctl user.max_user_namespaces=10000"
 	case errors.Is(err, unix.EPERM), errors.Is(err, unix.EACCES):

@@ -25,7 +25,11 @@ func Link(f func(requests int)) {
 
 // A Volume is the disk of one node.
 type Volume struct {
-	dir string
+	dir      string
+	unusable error // why Dir does not lead to dir
+
+	mounting   sync.Mutex // not mu: a request may be waiting for the unmount
+	mountedFor *Started   // by fusermount3; nil if nothing is mounted
 
 	mu      sync.Mutex
 	server  *launcher.Server // nil: there is none
@@ -35,7 +39,13 @@ type Volume struct {
 }
 
 // New returns the disk that a directory is. No process is started before a node is.
-func New(dir string) *Volume { return &Volume{dir: dir} }
+func New(dir string) *Volume {
+	v := &Volume{dir: dir}
+	if Fallback() != nil {
+		v.unusable = v.layout().Create()
+	}
+	return v
+}
 
 // open starts the server, if there is none.
 func (v *Volume) open() error {
@@ -202,6 +212,9 @@ func (v *Volume) Match(pattern string) (ok bool, names []string, err error) {
 
 // Close ends the server. The directory stays as it is, and a later server gets the faults.
 func (v *Volume) Close() error {
+	v.mounting.Lock()
+	unmounted := v.unmount()
+	v.mounting.Unlock()
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.lost = nil
@@ -214,5 +227,5 @@ func (v *Volume) Close() error {
 		}
 		v.lost = nil
 	}
-	return errors.Join(err, nodefiles.RemoveAll(v.grave()))
+	return errors.Join(unmounted, err, nodefiles.RemoveAll(v.grave()))
 }

@@ -19,11 +19,14 @@ func Try() error { return errNone }
 // TryMount is Try for a binary that has no nodes.
 func TryMount() error { return errNone }
 
+// Fallback returns why disks are mounted with fusermount3, which they never are here.
+func Fallback() error { return nil }
+
 // A Volume is the disk of one node. There is none on this system.
-type Volume struct{}
+type Volume struct{ dir string }
 
 // New returns the disk that a directory is.
-func New(dir string) *Volume { return &Volume{} }
+func New(dir string) *Volume { return &Volume{dir} }
 
 // A Started is a process that is on its way to become a node's program.
 type Started struct{}
@@ -31,6 +34,8 @@ type Started struct{}
 func (*Volume) Prepare(*exec.Cmd) (*Started, error)  { return nil, errNone }
 func (*Started) Run() error                          { return errNone }
 func (*Started) Cancel()                             {}
+func (*Started) Release()                            {}
+func (v *Volume) Dir() string                        { return v.dir }
 func (*Volume) Abort()                               {}
 func (*Volume) Await() error                         { return errNone }
 func (*Volume) PowerOff(seed uint64) (Lost, error)   { return Lost{}, errNone }

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fusermount"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/volume"
 )
@@ -12,6 +13,11 @@ import (
 func checkDisks(c *check) *check {
 	err := volume.TryMount()
 	if err == nil {
+		way := "mounted in a mount namespace for each node"
+		if u, ok := errors.AsType[*volume.Unsupported](volume.Fallback()); ok {
+			way = "mounted with " + fusermount.Name + ", because namespaces do not work: " + u.Op + ": " + u.Err.Error()
+		}
+		c.Details = append(c.Details, way)
 		return c.ok("can have faults: %s", faultsNeeding(fault.NeedDisk))
 	}
 	if u, ok := errors.AsType[*volume.Unsupported](err); ok {

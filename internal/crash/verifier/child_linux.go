@@ -17,7 +17,7 @@ var role = launcher.Role{Env: "DIST_VERIFIER", Purpose: "to verify a crash state
 // lifelineFD is the read end of a pipe that closes when the test process exits.
 const lifelineFD = 3
 
-// A bind is the mount that a new process makes.
+// A bind is the mount that a new process makes; none if From is empty.
 type bind struct{ From, To, WorkDir string }
 
 func init() {
@@ -36,6 +36,9 @@ func init() {
 func (b *bind) enter() error {
 	unix.CloseOnExec(lifelineFD)
 	launcher.KillOnClose(lifelineFD, -os.Getpid()) // if it has closed already, so has the socket
+	if b.From == "" {
+		return os.Chdir(b.WorkDir)
+	}
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return fmt.Errorf("make the mounts of a namespace private: %w", err)
 	}

@@ -8,12 +8,15 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/fusermount"
 	"github.com/distkit/dist/internal/launcher"
 	"github.com/distkit/dist/internal/procfs"
 	"github.com/distkit/dist/runtime/cluster"
@@ -40,13 +43,18 @@ type process struct {
 func Run(ctx context.Context, j Job) (r Result, err error) {
 	begin := time.Now()
 	var p *process
-	for _, namespaces := range launcher.Candidates(unix.CLONE_NEWNS, unix.CAP_SYS_ADMIN) {
-		if p, err = start(j, namespaces); !errors.Is(err, unix.EPERM) {
-			break
+	if layout, ok := fusermount.LayoutOf(j.Node.Identity.Dir); ok {
+		var end func() error
+		if end, err = layout.Redirect(); err != nil {
+			return r, err
 		}
+		defer func() { err = cmp.Or(end(), err) }()
+		p, err = startRouted(j, layout)
+	} else {
+		p, err = startInNamespace(j)
 	}
 	if err != nil {
-		return r, fmt.Errorf("start a process in a mount namespace: %w", err)
+		return r, err
 	}
 	hung := make(chan bool, 1)
 	go func() { hung <- p.watch(ctx, j.Timeout) }()
@@ -79,7 +87,33 @@ func Run(ctx context.Context, j Job) (r Result, err error) {
 	return r, nil
 }
 
-func start(j Job, namespaces launcher.Namespaces) (*process, error) {
+func startInNamespace(j Job) (p *process, err error) {
+	for _, namespaces := range launcher.Candidates(unix.CLONE_NEWNS, unix.CAP_SYS_ADMIN) {
+		if p, err = start(j.Node.Env, bind{From: j.State, To: j.Node.Identity.Dir, WorkDir: j.Node.WorkDir}, namespaces); !errors.Is(err, unix.EPERM) {
+			break
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("start a process in a mount namespace: %w", err)
+	}
+	return p, nil
+}
+
+// startRouted is for a node whose disk fusermount3 has mounted.
+func startRouted(j Job, layout fusermount.Layout) (*process, error) {
+	// The link can only change the parent of the node's directory, so the state moves one level down.
+	parent, err := filepath.EvalSymlinks(j.State)
+	if err != nil {
+		return nil, err
+	}
+	state, aside := filepath.Join(parent, filepath.Base(layout.Plain)), parent+".aside"
+	if err := cmp.Or(os.Rename(parent, aside), os.Mkdir(parent, 0o700), os.Rename(aside, state)); err != nil {
+		return nil, err
+	}
+	return start(append(slices.Clip(j.Node.Env), fusermount.EnvState+"="+state), bind{WorkDir: j.Node.WorkDir}, launcher.Namespaces{})
+}
+
+func start(env []string, b bind, namespaces launcher.Namespaces) (*process, error) {
 	read, write, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -87,12 +121,12 @@ func start(j Job, namespaces launcher.Namespaces) (*process, error) {
 	defer read.Close()
 	p := &process{lifeline: write, exited: make(chan struct{})}
 	p.cmd = &exec.Cmd{
-		Args: os.Args, Env: j.Node.Env, Stdout: &p.output, Stderr: &p.output, ExtraFiles: []*os.File{read},
+		Args: os.Args, Env: env, Stdout: &p.output, Stderr: &p.output, ExtraFiles: []*os.File{read},
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true},
 		WaitDelay:   100 * time.Millisecond, // a daemon may keep the output open
 	}
 	namespaces.Apply(p.cmd.SysProcAttr)
-	socket, theirs, err := role.Prepare(p.cmd, bind{From: j.State, To: j.Node.Identity.Dir, WorkDir: j.Node.WorkDir})
+	socket, theirs, err := role.Prepare(p.cmd, b)
 	if err != nil {
 		write.Close()
 		return nil, err

@@ -49,6 +49,7 @@ type node struct {
 	done     chan struct{}
 	ended    func(engine.Node) // told before done is closed; may be nil
 	disk     *volume.Volume    // nil if it has none of its own
+	mounted  *volume.Started   // its start on that disk
 	runDir   string
 	tree     tree
 
@@ -70,6 +71,9 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 	}
 	if !kernelKills {
 		e.Guard() // the node may be paused at once
+	}
+	if s.Disk != nil && volume.Fallback() != nil {
+		e.Guard() // only the reaper would unmount it
 	}
 	begin := time.Now()
 	seq := e.seq.Add(1)
@@ -233,7 +237,8 @@ func (n *node) begin(c *clock.Clock, start func() error) (err error) {
 	var launch launch
 	switch {
 	case n.disk != nil:
-		launch, err = n.disk.Prepare(n.cmd)
+		n.mounted, err = n.disk.Prepare(n.cmd)
+		launch = n.mounted
 	case c != nil:
 		launch, err = clock.NewGate(n.cmd)
 	default:
@@ -257,8 +262,16 @@ func (n *node) begin(c *clock.Clock, start func() error) (err error) {
 	if err != nil {
 		unix.Kill(-n.cmd.Process.Pid, unix.SIGKILL)
 		n.cmd.Wait()
+		n.unmount()
 	}
 	return err
+}
+
+// unmount follows the exit of all the node's processes.
+func (n *node) unmount() {
+	if n.mounted != nil {
+		n.mounted.Release()
+	}
 }
 
 // UseClock gives all processes of the node a clock, until they exit.
@@ -328,6 +341,7 @@ func (n *node) wait(pidfd int) {
 	n.exit = exitOf(n.cmd.ProcessState)
 	n.mu.Unlock()
 	awaitGroup(n.cmd.Process.Pid)
+	n.unmount()
 	n.lifeline.Close()
 	if n.ended != nil {
 		n.ended(n)

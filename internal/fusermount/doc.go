@@ -1,0 +1,19 @@
+// Package fusermount mounts disks with the setuid helper fusermount3, for users who may not mount in
+// a user namespace, as on Ubuntu 24.04.
+//
+// Every process on the machine sees such a mount. Yet one path has to lead the node to its disk, the
+// test to the plain directory, and each verifier of explore.Crashes to its own crash state. So the
+// path runs through a symbolic link whose target depends on who follows it, like /proc/self:
+//
+//	node-1                   the plain directory
+//	node-1.disk/node-1       the disk's mount point
+//	node-1.fuse              the mount point of a file system that holds only the link
+//	node-1.fuse/to/node-1    the node's directory, as everybody knows it
+//
+// Both are mounted only while the node runs. Otherwise "to" is an ordinary link, which leads to the
+// plain directory. The link is not the last element of the path, because removing, renaming or
+// walking a directory does not follow that one.
+//
+// The kernel does not remove these mounts when their processes exit. Whoever removes a directory
+// therefore calls [UnmountBelow] first.
+package fusermount
