@@ -45,7 +45,8 @@ func ran(t *testing.T, profile, function string) bool {
 		t.Fatalf("no function %s", function)
 	}
 	line := strings.Count(before, "\n") + 1
-	m := regexp.MustCompile(fmt.Sprintf(`observed\.go:%d\.\S+ \d+ (\d+)\n`, line)).FindAllStringSubmatch(profile, -1)
+	// A block begins at its brace, or since Go 1.27 at its first statement.
+	m := regexp.MustCompile(fmt.Sprintf(`observed\.go:(?:%d|%d)\.\S+ \d+ (\d+)\n`, line, line+1)).FindAllStringSubmatch(profile, -1)
 	if m == nil {
 		t.Fatalf("%s is not in the profile:\n%s", function, profile)
 	}
