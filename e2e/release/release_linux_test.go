@@ -2,6 +2,7 @@
 package release
 
 import (
+	"cmp"
 	"debug/buildinfo"
 	"errors"
 	"flag"
@@ -37,6 +38,7 @@ func newWorld(t *testing.T) *world {
 	w.env = append(w.env,
 		"GOCACHE="+goenv[0], "XDG_CACHE_HOME="+filepath.Join(w.dir, "cache"), "GOMODCACHE="+filepath.Join(w.dir, "modules"),
 		"GOPROXY=file://"+goenv[1]+"/cache/download,"+goenv[2], "GOPRIVATE="+module, "GOSUMDB=off", "GOFLAGS=-modcacherw", "GOWORK=",
+		"DIST_ENGINE_DOCKER=",
 		"GIT_CONFIG_GLOBAL="+filepath.Join(w.dir, "gitconfig"), "GIT_ALLOW_PROTOCOL=file",
 	)
 	w.write(t, "gitconfig", "[user]\nname = a\nemail = a@example.com\n")
@@ -164,8 +166,8 @@ func builtEngines(cache string) (found []string) {
 		}
 		if info, err := buildinfo.ReadFile(path); err == nil && strings.HasPrefix(info.Path, module+"/engines/") {
 			for _, dep := range info.Deps {
-				if dep.Path == module && dep.Replace == nil {
-					found = append(found, fmt.Sprintf("%s@%s with dist@%s", info.Main.Path, info.Main.Version, dep.Version))
+				if dep.Path == module {
+					found = append(found, fmt.Sprintf("%s@%s with dist@%s", info.Main.Path, info.Main.Version, cmp.Or(dep.Replace, dep).Version))
 				}
 			}
 		}
