@@ -25,7 +25,8 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: ${{ matrix.go }}
-      - run: go test -timeout=30m ./...
+      # dist behaves differently under CI. Its own tests set these variables where they test that.
+      - run: env -u CI -u GITHUB_ACTIONS go test -timeout=30m ./...
       - uses: actions/upload-artifact@v6
         if: failure()
         with:
