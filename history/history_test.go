@@ -261,7 +261,7 @@ func TestAgree(t *testing.T) {
 
 	j := &judge{TB: t}
 	Agree(j, 20*time.Millisecond, c.Nodes(), func(context.Context, *dist.Node) (int, int, error) { return 0, 0, errors.New("no answer") })
-	compare(t, j, []string{"nodes could not be compared within 20ms:\n  node-1: no response"})
+	compare(t, j, []string{"nodes could not be compared within 20ms:\n  node-1: no answer"})
 }
 
 // random is a history of n operations of 8 clients on keys, with one in a hundred unanswered.
