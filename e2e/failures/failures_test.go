@@ -41,7 +41,7 @@ var failures = []failure{
 	}, {
 		name: "init panics", cause: fails("panics"),
 		code: "DIST-NODE-INIT-PANIC", says: `failures\.init\.\d panicked: runtime error: index out of range`,
-		remedy: `correct \S+failures\.init\.\d`, follow: corrected, person: "to correct the tests",
+		remedy: `fix \S+failures\.init\.\d`, follow: corrected, person: "to correct the tests",
 	}, {
 		name: "init is killed", cause: fails("killed"),
 		code: "DIST-NODE-SIGNAL", says: `it received SIGKILL, which dist did not send`,
