@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/distkit/dist/bench/suite"
 )
@@ -39,6 +40,20 @@ var lines = slices.Concat([]line{
 		doc:     "dist.Call with an argument and a result of 64 bytes, median",
 		floor:   "frames with ids over a socket pair to another process",
 		measure: one(suite.Job{Kind: suite.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 200}),
+	},
+	{
+		name:    "call_busy",
+		doc:     "dist.Call, 64 bytes, while 12 threads for each processor spin, median",
+		floor:   "frames with ids over a socket pair, under the same load",
+		measure: one(suite.Job{Kind: suite.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 100, Load: 12}),
+		rounds:  9,
+	},
+	{
+		name:    "call_after_pause",
+		doc:     "dist.Call, 64 bytes, after 5 ms without one, median",
+		floor:   "frames with ids over a socket pair, after the same pause",
+		measure: one(suite.Job{Kind: suite.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 8, Pause: 5 * time.Millisecond}),
+		rounds:  9,
 	},
 	{
 		name:    "call_1mib",

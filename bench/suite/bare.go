@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 )
@@ -35,7 +36,7 @@ func StartBareProcesses(binary string, args []string, n int) ([]*BareProcess, er
 	processes, errs := make([]*BareProcess, n), make([]error, n)
 	var wg sync.WaitGroup
 	for i := range n {
-		wg.Go(func() { processes[i], errs[i] = startBareProcess(binary, args) })
+		wg.Go(func() { processes[i], errs[i] = startBareProcess(binary, args, Job{Kind: Bare}) })
 	}
 	wg.Wait()
 	for _, err := range errs {
@@ -52,7 +53,7 @@ func StartBareProcesses(binary string, args []string, n int) ([]*BareProcess, er
 	return processes, nil
 }
 
-func startBareProcess(binary string, args []string) (*BareProcess, error) {
+func startBareProcess(binary string, args []string, j Job) (*BareProcess, error) {
 	stdin, stdinWrite, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -63,7 +64,7 @@ func startBareProcess(binary string, args []string) (*BareProcess, error) {
 		return nil, err
 	}
 	defer ready.Close()
-	p, err := startProcess(binary, args, Job{Kind: Bare}, stdin, readyWrite)
+	p, err := startProcess(binary, args, j, stdin, readyWrite)
 	readyWrite.Close()
 	if err != nil {
 		stdinWrite.Close()
@@ -87,6 +88,19 @@ func bare() {
 	}
 	io.Copy(io.Discard, os.Stdin)
 	os.Exit(0)
+}
+
+// spin starts that many threads for each processor, which compute for ever.
+func spin(load int) {
+	n := load * runtime.NumCPU()
+	runtime.GOMAXPROCS(n + 1)
+	for range n {
+		go func() {
+			for {
+				runtime.KeepAlive(n)
+			}
+		}()
+	}
 }
 
 // startSelf starts a further process of this binary.

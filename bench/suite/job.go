@@ -1,5 +1,7 @@
 package suite
 
+import "time"
+
 // Env is the variable that carries a Job to a process of the test binary.
 const Env = "DISTBENCH"
 
@@ -12,16 +14,18 @@ const Test = "TestDistBench"
 
 // A Job is what one process of the test binary is to do.
 type Job struct {
-	Kind    string // see the table of roles
-	Nodes   int    `json:",omitempty"` // size of the cluster
-	Servers int    `json:",omitempty"` // nodes that run a program, beside the others
-	Reuse   bool   `json:",omitempty"` // the test takes used nodes
-	Size    int    `json:",omitempty"` // bytes of an argument
-	Callers int    `json:",omitempty"` // goroutines that call
-	Calls   int    `json:",omitempty"` // by each caller
-	Parents bool   `json:",omitempty"` // every node has a child
-	Dir     string `json:",omitempty"` // of Verify
-	Faults  string `json:",omitempty"` // the backend of a network that can have faults; "": one that cannot, but for kinds about that
+	Kind    string        // see the table of roles
+	Nodes   int           `json:",omitempty"` // size of the cluster
+	Servers int           `json:",omitempty"` // nodes that run a program, beside the others
+	Reuse   bool          `json:",omitempty"` // the test takes used nodes
+	Size    int           `json:",omitempty"` // bytes of an argument
+	Callers int           `json:",omitempty"` // goroutines that call
+	Calls   int           `json:",omitempty"` // by each caller
+	Pause   time.Duration `json:",omitempty"` // before each call of a single caller
+	Load    int           `json:",omitempty"` // threads for each processor that spin beside the calls
+	Parents bool          `json:",omitempty"` // every node has a child
+	Dir     string        `json:",omitempty"` // of Verify
+	Faults  string        `json:",omitempty"` // the backend of a network that can have faults; "": one that cannot, but for kinds about that
 
 	Unrecorded bool `json:",omitempty"` // no events are recorded
 }
@@ -54,6 +58,7 @@ const (
 	Events     = "events"      // record an event, and write as much to a file
 	Hold       = "hold"        // have a cluster, print its process ids, and wait
 	Bare       = "bare"        // write a byte, and exit when the standard input ends
+	Spin       = "spin"        // be a bare process that keeps all processors busy
 	Frames     = "frames"      // answer frames on descriptor 3
 	Serve      = "serve"       // listen on the address in ServeEnv
 )

@@ -24,6 +24,17 @@ func calls(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop()
+	if job.Load > 0 {
+		path, err := os.Executable()
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := startBareProcess(path, os.Args, Job{Kind: Spin, Load: job.Load})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer p.End()
+	}
 	arg := bytes.Repeat([]byte{'x'}, job.Size)
 	ctx := t.Context()
 	inTurns(t, func() ([]float64, error) {
@@ -49,6 +60,7 @@ func round(call func() error) ([]float64, error) {
 	if job.Callers == 1 {
 		times := make([]float64, job.Calls)
 		for i := range times {
+			time.Sleep(job.Pause)
 			start := time.Now()
 			if err := call(); err != nil {
 				return nil, err

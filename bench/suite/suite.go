@@ -81,6 +81,9 @@ func Init() {
 		lead(func() error { return readTable(job.Dir, 0) })
 	case Bare:
 		bare() // does not return
+	case Spin:
+		spin(job.Load)
+		bare()
 	case Frames:
 		lead(func() error {
 			f, err := newFrames(os.NewFile(3, "frames"))

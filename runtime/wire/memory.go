@@ -30,6 +30,7 @@ type shared struct {
 	wanted  chan<- struct{} // has Serve read, while a writer waits
 	looks   bool            // it is a single answer or request that is read for
 	soon    bool            // the last one came soon
+	backoff backoff         // of look
 }
 
 // piece is how much is written before the peer is told, in bytes, so that both sides copy at a time.
@@ -118,12 +119,41 @@ func (s *shared) mayLook(yes bool) {
 // look waits without sleeping, if the last wait was over soon: to wake a process takes longer than most
 // calls. (Erlang's schedulers look for work for a while likewise.)
 func (s *shared) look() {
-	if !s.looks || !s.soon || !spare || !looking.CompareAndSwap(false, true) {
+	if !s.looks || !s.soon || !spare || s.backoff.skip() || !looking.CompareAndSwap(false, true) {
 		return
 	}
 	for n := 0; n < tries && s.in.Empty(); n++ {
 	}
 	looking.Store(false)
+	s.backoff.record(!s.in.Empty())
+}
+
+// A backoff makes spinning rare while it does not pay. On a busy machine the peer often waits for the
+// very processor that spins, and then answers soon after the spin has failed.
+type backoff struct {
+	length, left int // in spins
+}
+
+// maxBackoff keeps the cost of failed spins below that of the calls between them.
+const maxBackoff = 64
+
+// skip reports whether to leave out this spin.
+func (b *backoff) skip() bool {
+	if b.left == 0 {
+		return false
+	}
+	b.left--
+	return true
+}
+
+// record doubles the backoff after a spin that failed, and halves it after one that succeeded.
+func (b *backoff) record(succeeded bool) {
+	if succeeded {
+		b.length /= 2
+		return
+	}
+	b.length = min(2*b.length+1, maxBackoff)
+	b.left = b.length
 }
 
 // soon is how long a wait takes at most before which it is not worth while to sleep.
