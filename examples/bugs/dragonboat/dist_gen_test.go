@@ -19,9 +19,10 @@ func init() {
 		Package: "github.com/distkit/dist/examples/bugs/dragonboat",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestClockStepsBack", Requirement: requirement.Requirement{Nodes: 3, Program: "dragonboat"}},
 			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 3, Program: "dragonboat"}, Faults: true, Disks: true},
 		},
-		Digest: "f309e3e971b6d638",
+		Digest: "1e456a91b7104bd5",
 	})
 }
 
