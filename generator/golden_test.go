@@ -227,7 +227,7 @@ func addStubModule(t *testing.T, dir string) {
 // hermeticEnv is the environment without what could reach the network or the
 // flags of whoever runs these tests.
 func hermeticEnv() []string {
-	return append(os.Environ(), "GOFLAGS=-mod=mod -trimpath", "GOPROXY=off", "GOWORK=off")
+	return append(os.Environ(), "GOFLAGS=-mod=mod", "GOPROXY=off", "GOWORK=off")
 }
 
 func write(t *testing.T, path string, data []byte) {

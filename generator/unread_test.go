@@ -128,7 +128,7 @@ func TestNotDownloaded(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	env := append(hermeticEnv(), "GOFLAGS=-mod=mod -trimpath -modcacherw", "GOSUMDB=off", "GOMODCACHE="+t.TempDir(),
+	env := append(hermeticEnv(), "GOFLAGS=-mod=mod -modcacherw", "GOSUMDB=off", "GOMODCACHE="+t.TempDir(),
 		"GOPROXY=file://"+filepath.ToSlash(proxy))
 	pkgs, err := Generate(t.Context(), Options{Dir: dir, Env: env, Patterns: []string{"./..."}})
 	if err != nil || len(pkgs) != 1 || len(pkgs[0].Tests) != 1 || pkgs[0].Tests[0].Requirement.Nodes != 3 {

@@ -36,7 +36,7 @@ func TestScript(t *testing.T) {
 		RequireUniqueNames:  true,
 		Setup: func(e *testscript.Env) error {
 			e.Vars = append(e.Vars, "REPO="+root,
-				"GOFLAGS=-mod=mod -trimpath", "GOPROXY=off", "GOWORK=off", "GOTOOLCHAIN=local")
+				"GOFLAGS=-mod=mod", "GOPROXY=off", "GOWORK=off", "GOTOOLCHAIN=local")
 			e.Vars = append(e.Vars, goenv...)
 			// For scripts that take PATH away to have no go command.
 			distgen, err := exec.LookPath("distgen")

@@ -14,9 +14,10 @@ import (
 )
 
 // Offline has the go command do with what is there. What it builds has no
-// debug information and needs no C compiler, and go test does not vet: all of that
-// takes time, and none of it is what the sessions are about.
-var Offline = []string{"GOFLAGS=-mod=mod -ldflags=-w -vet=off", "CGO_ENABLED=0", "GOPROXY=off", "GOSUMDB=off", "GOWORK=off", "GOTOOLCHAIN=local"}
+// debug information, and go test does not vet: both take time, and neither is what the
+// sessions are about. It sets nothing that changes how packages are compiled, such as
+// CGO_ENABLED or -trimpath, or all of them would be compiled a second time.
+var Offline = []string{"GOFLAGS=-mod=mod -ldflags=-w -vet=off", "GOPROXY=off", "GOSUMDB=off", "GOWORK=off", "GOTOOLCHAIN=local"}
 
 // GoEnv returns variables of the go command's environment, as os.Environ does,
 // which a script with a home directory of its own would not find.

@@ -19,8 +19,8 @@ func Sessions(t *testing.T, dist string) {
 		t.Skip("builds and runs test binaries")
 	}
 	root := Repository(t)
-	goenv := GoEnv(t, "GOMODCACHE", "GOCACHE", "GOPROXY")
-	caches, proxy := goenv[:2], goenv[2]
+	goenv := GoEnv(t, "GOMODCACHE", "GOCACHE", "CGO_ENABLED", "GOPROXY")
+	caches, proxy := goenv[:3], goenv[3]
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
 		RequireExplicitExec: true,
