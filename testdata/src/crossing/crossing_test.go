@@ -132,7 +132,7 @@ func TestCrossing(t *testing.T) {
 	dist.Call(ctx, n, give[error], struct{}{})     // want `result of type error cannot be sent to another process: it is an interface, whose concrete type the receiver cannot know`
 	dist.Call(ctx, n, take[any], nil)              // want `argument of type any cannot be sent to another process: it is an interface`
 	dist.Call(ctx, n, take[channel], channel{})    // want `argument of type channel cannot be sent to another process: \.Peers\[\]\.Done is a channel`
-	dist.Call(ctx, n, echo[chan int], nil)         // want `argument of type chan int cannot be sent to another process: it is a channel` `result of type chan int cannot cross`
+	dist.Call(ctx, n, echo[chan int], nil)         // want `argument of type chan int cannot be sent to another process: it is a channel` `result of type chan int cannot be sent`
 	dist.Call(ctx, n, take[function], function{})  // want `argument of type function cannot be sent to another process: \.F is a function`
 	dist.Call(ctx, n, take[hidden], hidden{})      // want `argument of type hidden loses data in transit: \.secret is unexported`
 	dist.Call(ctx, n, take[*embedded], nil)        // want `argument of type \*embedded loses data in transit: \.secret is unexported`
