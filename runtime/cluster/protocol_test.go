@@ -37,7 +37,7 @@ var protocols = map[int]string{
 	7:  "d6657a2c8f94e0ca", // containers and pods
 	8:  "9914d69f279e2a9e", // derived ports, and methodHits
 	9:  "e07342b983eea3e8", // Exec, files, copy, the keys of containers, and why one has ended
-	10: "e3de596dc391a2b0", // the actions of damage, Replace, and clocks
+	10: "50660376fb4609a1", // the actions of damage, Replace, clocks, and the settings of pods
 }
 
 func TestProtocol(t *testing.T) {
