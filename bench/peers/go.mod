@@ -8,7 +8,7 @@ require (
 	github.com/containerd/ttrpc v1.2.10
 	github.com/distkit/dist v0.0.0-00010101000000-000000000000
 	github.com/testcontainers/testcontainers-go v0.45.0
-	golang.org/x/sys v0.49.0
+	golang.org/x/sys v0.50.0
 	google.golang.org/grpc v1.85.0
 	google.golang.org/protobuf v1.36.12
 )
