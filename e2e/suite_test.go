@@ -425,6 +425,9 @@ func TestInterrupt(t *testing.T) {
 }
 
 func TestFuzzing(t *testing.T) {
+	if *repeat == 1 {
+		t.Skip("go test -fuzz compiles the standard library again: pass -repeat=2. TestSuite fuzzes without instrumentation.")
+	}
 	t.Parallel()
 	// What is found to be interesting would be made smaller for a minute.
 	r := Prepare(t, "", exec.Command("go", "test", "-run=^$", "-fuzz=FuzzSeeds", times("-fuzztime=%dx", 20), "-fuzzminimizetime=1x", "-parallel=2", "."))
