@@ -17,8 +17,8 @@ type Pods struct {
 	plugin *plugin.Engine
 	engine *away.Engine
 	once   sync.Once
-	spares *Spares  // starts nodes of the test binary there, and has none ahead of time; set once
-	logged sync.Map // names of the secret-looking variables that have been logged
+	spares *Spares   // starts nodes of the test binary there, and has none ahead of time; set once
+	logged *sync.Map // names of the secret-looking variables that have been logged; a pointer keeps Pods comparable
 
 	mu       sync.Mutex
 	settings config.Kubernetes
@@ -26,7 +26,7 @@ type Pods struct {
 
 // newPods returns the pods of the run that has a directory.
 func newPods(root func() (string, error)) *Pods {
-	p := &Pods{plugin: plugin.New("kubernetes", root)}
+	p := &Pods{plugin: plugin.New("kubernetes", root), logged: new(sync.Map)}
 	p.engine = away.New(plugin.PodMaker{Engine: p.plugin, Settings: p.request}, root)
 	return p
 }
