@@ -351,7 +351,7 @@ func TestHostile(t *testing.T) {
 	if n := eval[int](p, `document.querySelectorAll("img, svg, b + b, script:not(#data):not([type=module])").length`); n != 0 {
 		t.Errorf("%d elements came out of events", n)
 	}
-	if got := p.text("#notices"); !strings.Contains(got, "last line of the file is cut") || !strings.Contains(got, "4 lines of the file are no events") {
+	if got := p.text("#notices"); !strings.Contains(got, "last line of the file is truncated") || !strings.Contains(got, "4 lines of the file are not events") {
 		t.Errorf("notices: %q", got)
 	}
 }
