@@ -43,10 +43,9 @@ var lines = slices.Concat([]line{
 	},
 	{
 		name:    "call_busy",
-		doc:     "dist.Call, 64 bytes, while 12 threads for each processor spin, median",
+		doc:     "dist.Call, 64 bytes, while another job spins 12 threads for each processor, median",
 		floor:   "frames with ids over a socket pair, under the same load",
-		measure: one(suite.Job{Kind: suite.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 100, Load: 12}),
-		rounds:  9,
+		measure: one(suite.Job{Kind: suite.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 200, Load: 12}),
 	},
 	{
 		name:    "call_after_pause",

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"syscall"
 )
 
 // A BareProcess is a process of a test binary that leads none of the two
@@ -90,8 +91,11 @@ func bare() {
 	os.Exit(0)
 }
 
-// spin starts that many threads for each processor, which compute for ever.
+// spin starts that many threads for each processor, which compute for ever. Like another job
+// on a shared machine, they get a session and so a scheduling group of their own. In ours, every
+// call would wait for a time slice, and only the scheduler would be measured.
 func spin(load int) {
+	syscall.Setsid()
 	n := load * runtime.NumCPU()
 	runtime.GOMAXPROCS(n + 1)
 	for range n {

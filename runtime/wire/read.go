@@ -71,12 +71,9 @@ func (r *reader) init(c *Conn, from io.Reader) {
 // serve reads, or has others read, until the stream ends.
 func (r *reader) serve() error {
 	for {
-		lone, last, previous := 0, (*request)(nil), time.Now()
+		lone, last := 0, (*request)(nil)
 		err := r.read(func(q *request) bool {
-			now := time.Now()
-			paused := now.Sub(previous) > restTime // Serve would take the role back before the next frame
-			previous = now
-			if lone++; paused || r.waiting.Load() > 0 || r.conn.asked.Load() > 1 || r.slow.Load() || q != nil && r.memory == nil {
+			if lone++; r.waiting.Load() > 0 || r.conn.asked.Load() > 1 || r.slow.Load() || q != nil && r.memory == nil {
 				lone = 0
 			}
 			if lone == loneFrames {
