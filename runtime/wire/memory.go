@@ -131,11 +131,17 @@ func (s *shared) look() {
 // A backoff makes spinning rare while it does not pay. On a busy machine the peer often waits for the
 // very processor that spins, and then answers soon after the spin has failed.
 type backoff struct {
-	length, left int // in spins
+	failures int // in a row
+	left     int // spins to skip
 }
 
-// maxBackoff keeps the cost of failed spins below that of the calls between them.
-const maxBackoff = 64
+const (
+	// freeFailures is how many spins may fail in a row before any is skipped. On an idle machine, a few
+	// do until both processes are awake.
+	freeFailures = 8
+	// maxBackoff keeps the cost of failed spins below that of the calls between them.
+	maxBackoff = 32
+)
 
 // skip reports whether to leave out this spin.
 func (b *backoff) skip() bool {
@@ -146,14 +152,12 @@ func (b *backoff) skip() bool {
 	return true
 }
 
-// record doubles the backoff after a spin that failed, and halves it after one that succeeded.
+// record lengthens the backoff after a spin that failed, and ends it after one that succeeded.
 func (b *backoff) record(succeeded bool) {
-	if succeeded {
-		b.length /= 2
-		return
+	if b.failures++; succeeded {
+		b.failures = 0
 	}
-	b.length = min(2*b.length+1, maxBackoff)
-	b.left = b.length
+	b.left = min(4*max(b.failures-freeFailures, 0), maxBackoff)
 }
 
 // soon is how long a wait takes at most before which it is not worth while to sleep.

@@ -13,7 +13,7 @@ func TestSpinningBacksOff(t *testing.T) {
 		}
 		return n
 	}
-	if n := spins(false); n < 1000/(maxBackoff+1) || n > 30 {
+	if n := spins(false); n < 1000/(maxBackoff+1) || n > 50 {
 		t.Errorf("%d of 1000 waits spun although no spin paid; want a few, to notice when it pays again", n)
 	}
 	if n := spins(true); n < 1000-maxBackoff {
