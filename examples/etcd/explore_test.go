@@ -43,6 +43,10 @@ func TestExplore(t *testing.T) {
 			// Releases differ in these names, and ignore an unknown variable but not an unknown flag.
 			dist.Env("ETCD_COMPACTION_BATCH_LIMIT=1", "ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT=1",
 				"ETCD_SNAPSHOT_CATCHUP_ENTRIES=10", "ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES=10"))
+		writers := 0
+		if busy && choose(t, "overloaded", "paced", "paced") == "overloaded" {
+			writers = 50
+		}
 
 		revisions := &revisions{t: t}
 		var clients []*clientv3.Client
@@ -63,7 +67,7 @@ func TestExplore(t *testing.T) {
 		if busy { // a quiet cluster gets these clients only after the faults
 			register()
 		}
-		stop := operate(t.Context(), clients, requests)
+		stop := operate(t.Context(), clients, requests, writers)
 		defer stop()
 		t.Faults(c, explore.Role("leader", election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
 			// Client.Status would open a connection each time.
@@ -113,9 +117,17 @@ var features = []struct {
 }
 
 // operate sends random requests to random members, one at a time, until it is stopped. Errors are to be expected.
-func operate(ctx context.Context, clients []*clientv3.Client, requests []request) (stop func()) {
+// Beside that, writers put keys as fast as they can, which the paced clients of a workload do not.
+func operate(ctx context.Context, clients []*clientv3.Client, requests []request, writers int) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
+	for i := range writers {
+		wg.Go(func() {
+			for ctx.Err() == nil {
+				put(ctx, clients[i%len(clients)], 0)
+			}
+		})
+	}
 	wg.Go(func() {
 		for ctx.Err() == nil {
 			ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
