@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/dave/jennifer/jen"
-	"golang.org/x/tools/imports"
 
 	"github.com/distkit/dist/requirement"
 )
@@ -141,12 +140,31 @@ func (p *bootstrapPlan) renderFile(g guard, tests []requirement.Test, functions 
 	if err := f.Render(&buf); err != nil {
 		return rendering{}, fmt.Errorf("render %s: %w", g.fileName(p.external), err)
 	}
-	// The standard library first, in a group of its own, as goimports has it.
-	text, err := imports.Process(g.fileName(p.external), buf.Bytes(), &imports.Options{FormatOnly: true, Comments: true, TabIndent: true, TabWidth: 8})
-	if err != nil {
-		return rendering{}, fmt.Errorf("format %s: %w", g.fileName(p.external), err)
+	return rendering{g.fileName(p.external), []byte(groupImports(buf.String()))}, nil
+}
+
+// groupImports moves the standard library to the top of the sorted import block, into a group of
+// its own, as goimports does. Merely linking that package creates a directory at start-up.
+func groupImports(src string) string {
+	const open, end = "\nimport (\n", ")\n"
+	before, rest, ok := strings.Cut(src, open)
+	if !ok {
+		return src
 	}
-	return rendering{g.fileName(p.external), text}, nil
+	block, after, _ := strings.Cut(rest, end)
+	var std, others string
+	for line := range strings.Lines(block) {
+		_, path, _ := strings.Cut(line, `"`)
+		if first, _, _ := strings.Cut(path, "/"); strings.Contains(first, ".") {
+			others += line
+		} else {
+			std += line
+		}
+	}
+	if std != "" && others != "" {
+		std += "\n"
+	}
+	return before + open + std + others + end + after
 }
 
 // nameImports settles the names of all packages that a bootstrap may import. A
