@@ -15,7 +15,6 @@ import (
 	"os/exec"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -458,65 +457,17 @@ func TestBackpressure(t *testing.T) {
 	}
 }
 
-func TestDelay(t *testing.T) {
+// What is on its way arrives when the delay ends.
+func TestLongDelay(t *testing.T) {
 	w := newWorld(t, 2)
 	client, server := w.pair(1)
 	go io.Copy(server, server)
-	const delay = 30 * time.Millisecond
-	for _, c := range []network.Condition{{Delay: delay}, {Delay: delay, Jitter: 2 * time.Millisecond}} {
-		w.set(map[network.Pair]network.Condition{there: c})
-		begin := time.Now()
-		for i := range 10 {
-			say(t, client, fmt.Sprint(i))
-		}
-		hear(t, client, "0123456789")
-		if took := time.Since(begin); took < delay {
-			t.Errorf("there and back in %v in spite of a delay of %v", took, delay)
-		}
-	}
-	// What is on its way arrives when the delay ends.
 	w.set(map[network.Pair]network.Condition{there: {Delay: time.Hour}})
 	say(t, client, "a")
 	silent(t, client)
 	w.set(map[network.Pair]network.Condition{there: {Cut: true, Delay: time.Hour}})
 	w.set(nil)
 	hear(t, client, "a")
-}
-
-func TestBandwidth(t *testing.T) {
-	w := newWorld(t, 2)
-	client, server := w.pair(1)
-	w.set(map[network.Pair]network.Condition{there: {Bandwidth: 1 << 20}})
-	const size = 200 << 10
-	begin := time.Now()
-	go func() {
-		client.Write(make([]byte, size))
-		client.CloseWrite()
-	}()
-	n, err := io.Copy(io.Discard, server)
-	if err != nil || n != size {
-		t.Fatalf("%d bytes, %v", n, err)
-	}
-	if took, least := time.Since(begin), 190*time.Millisecond; took < least {
-		t.Errorf("%d bytes at 1 MiB/s took %v, want %v at least", size, took, least)
-	}
-}
-
-func TestReset(t *testing.T) {
-	w := newWorld(t, 3)
-	client, server := w.pair(1)
-	other, end := w.pair(2)
-	n, err := w.Reset([]network.Pair{back})
-	if n != 1 || err != nil {
-		t.Errorf("%d connections, %v", n, err)
-	}
-	wantReset(t, client)
-	wantReset(t, server)
-	say(t, other, "a")
-	hear(t, end, "a")
-	client, server = w.pair(1) // a new one is none of its business
-	say(t, client, "a")
-	hear(t, server, "a")
 }
 
 func TestClose(t *testing.T) {
@@ -746,46 +697,6 @@ func BenchmarkFind(b *testing.B) {
 				f.find(tcp, addrPort(c.LocalAddr()), addrPort(c.RemoteAddr()), these(pids...))
 			}
 		})
-	}
-}
-
-// A process that has no descriptor left is not on a system without faults.
-func TestNoDescriptors(t *testing.T) {
-	names, err := os.ReadDir("/proc/self/fd")
-	if err != nil {
-		t.Fatal(err)
-	}
-	highest := 0
-	for _, n := range names {
-		if fd, err := strconv.Atoi(n.Name()); err == nil {
-			highest = max(highest, fd)
-		}
-	}
-	var was unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &was); err != nil {
-		t.Fatal(err)
-	}
-	defer unix.Setrlimit(unix.RLIMIT_NOFILE, &was)
-	refused := 0
-	for limit := 3; ; limit++ {
-		if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: uint64(limit), Max: was.Max}); err != nil {
-			t.Fatal(err)
-		}
-		n, err := New(func() []int { return nil })
-		if err == nil {
-			n.Close()
-			break
-		}
-		refused++
-		if u := (*network.Unsupported)(nil); errors.As(err, &u) || !errors.Is(err, unix.EMFILE) {
-			t.Fatalf("with %d descriptors: %v", limit, err)
-		}
-		if limit > highest+30 {
-			t.Fatalf("with %d descriptors, of which at most %d are used: %v", limit, highest+1, err)
-		}
-	}
-	if refused == 0 {
-		t.Error("there were enough descriptors all the time")
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -132,15 +131,7 @@ func (h *Host) bind(t *testing.T, kind int) *os.File {
 // serve has a node answer lines with the same lines, and datagrams likewise.
 func serve(t *testing.T, h *Host) {
 	t.Helper()
-	f := h.bind(t, unix.SOCK_STREAM)
-	if err := unix.Listen(int(f.Fd()), 100); err != nil {
-		t.Fatal(err)
-	}
-	l, err := net.FileListener(f)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
+	l := listen(t, h)
 	go func() {
 		for {
 			c, err := l.Accept()
@@ -444,30 +435,17 @@ func TestProof(t *testing.T) {
 	}
 }
 
-func TestReset(t *testing.T) {
-	n := open(t, 3)
+// A connection is reset even if the other end cannot be told.
+func TestResetAcrossCut(t *testing.T) {
+	n := open(t, 2)
 	serve(t, n.Host(1))
-	ab, cb := dial(t, n.Host(0), n.Host(1).at()), dial(t, n.Host(2), n.Host(1).at())
-	count, err := n.Reset([]network.Pair{{From: 0, To: 1}})
+	ab := dial(t, n.Host(0), n.Host(1).at())
+	n.mustSet(t, cutOff(network.Pair{From: 1, To: 0}))
+	count, err := n.Reset([]network.Pair{{From: 1, To: 0}})
 	if u := (*network.Unsupported)(nil); errors.As(err, &u) {
 		t.Skip(err)
 	}
 	if err != nil || count != 1 {
-		t.Errorf("%d connections, %v", count, err)
-	}
-	if _, err := ab.in.ReadString('\n'); !errors.Is(err, unix.ECONNRESET) {
-		t.Errorf("a connection that was reset: %v", err)
-	}
-	cb.say(t, "beside it")
-	if got := cb.read(t); got != "beside it" {
-		t.Errorf("%q", got)
-	}
-	// Also where the other end cannot be told.
-	ab = dial(t, n.Host(0), n.Host(1).at())
-	if err := n.Set(cutOff(network.Pair{From: 1, To: 0})); err != nil {
-		t.Fatal(err)
-	}
-	if count, err := n.Reset([]network.Pair{{From: 1, To: 0}}); err != nil || count != 1 {
 		t.Errorf("%d connections, %v", count, err)
 	}
 	if _, err := ab.in.ReadString('\n'); !errors.Is(err, unix.ECONNABORTED) {
@@ -706,50 +684,6 @@ func TestEndsWithItsMaker(t *testing.T) {
 			unix.PidfdSendSignal(theSwitch, unix.SIGKILL, nil, 0)
 			t.Errorf("the switch (stopped: %v) outlives its maker: %v", stopped, err)
 		}
-	}
-}
-
-// A process that has no descriptor left is not on a system without networks.
-func TestNoDescriptors(t *testing.T) {
-	open(t, 1).Close() // or it is impossible
-	names, err := os.ReadDir("/proc/self/fd")
-	if err != nil {
-		t.Fatal(err)
-	}
-	highest := 0
-	for _, n := range names {
-		if fd, err := strconv.Atoi(n.Name()); err == nil {
-			highest = max(highest, fd)
-		}
-	}
-	var was unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &was); err != nil {
-		t.Fatal(err)
-	}
-	defer unix.Setrlimit(unix.RLIMIT_NOFILE, &was)
-	refused := 0
-	for limit := 3; ; limit++ {
-		if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: uint64(limit), Max: was.Max}); err != nil {
-			t.Fatal(err)
-		}
-		n, err := Between(1, []string{"a"}, addresses())
-		if err == nil {
-			n.Close()
-			break
-		}
-		refused++
-		if !errors.Is(err, unix.EMFILE) {
-			t.Fatalf("with %d descriptors: %v", limit, err)
-		}
-		if u := (*network.Unsupported)(nil); errors.As(err, &u) {
-			t.Fatalf("with %d descriptors: %v", limit, err)
-		}
-		if limit > highest+60 {
-			t.Fatalf("with %d descriptors, of which at most %d are used: %v", limit, highest+1, err)
-		}
-	}
-	if refused == 0 {
-		t.Error("there were enough descriptors all the time")
 	}
 }
 

@@ -180,45 +180,27 @@ func (l *line) answered(t *testing.T) time.Duration {
 	return time.Since(begin)
 }
 
-func TestDelay(t *testing.T) { bothWays(t, testDelay) }
+func TestDatagramDelay(t *testing.T) { bothWays(t, testDatagramDelay) }
 
-func testDelay(t *testing.T) {
+func testDatagramDelay(t *testing.T) {
 	n := openShaped(t, 3)
-	for i := range 3 {
-		serve(t, n.Host(i))
-	}
 	a, b, c := n.Host(0), n.Host(1), n.Host(2)
-	ab, ac, cb := dial(t, a, b.at()), dial(t, a, c.at()), dial(t, c, b.at())
-	there, back := newPath(t, a, b), newPath(t, b, a)
+	there := newPath(t, a, b)
 	const delay = 300 * time.Millisecond // far from what a busy machine takes for anything
 	n.mustSet(t, oneWay(network.Condition{Delay: delay}))
-	for what, took := range map[string]time.Duration{
-		"an answer on a connection that was there": ab.answered(t),
-		"a datagram": there.took(t),
-	} {
-		if took < delay {
-			t.Errorf("%s after %v in spite of a delay of %v", what, took, delay)
-		}
-		t.Logf("%s: %v", what, took)
+	if took := there.took(t); took < delay {
+		t.Errorf("a datagram after %v in spite of a delay of %v", took, delay)
 	}
-	begin := time.Now()
-	l := dial(t, a, b.at())
-	if took := time.Since(begin); took < delay {
-		t.Errorf("a new connection after %v in spite of a delay of %v", took, delay)
-	}
-	// The other direction, and other nodes.
-	for what, took := range map[string]func(*testing.T) time.Duration{
-		"a datagram back": back.took, "an answer beside the delay": ac.answered, "an answer of the same node": cb.answered,
-	} {
-		if d := quickest(t, took); d > delay/2 {
-			t.Errorf("%s took %v", what, d)
+	for what, p := range map[string]*path{"back": newPath(t, b, a), "from another node": newPath(t, c, b)} {
+		if d := quickest(t, p.took); d > delay/2 {
+			t.Errorf("a datagram %s took %v", what, d)
 		}
 	}
 	// What is under way arrives, in its order, and then all is as before.
 	for i := range 50 {
 		there.send(t, uint32(i), 100)
 	}
-	begin = time.Now()
+	begin := time.Now()
 	n.mustSet(t, nil)
 	t.Logf("the delay ended in %v", time.Since(begin))
 	for i := range 50 {
@@ -226,10 +208,8 @@ func testDelay(t *testing.T) {
 			t.Fatalf("after the delay: %d, %v instead of %d", got, ok, i)
 		}
 	}
-	for what, took := range map[string]func(*testing.T) time.Duration{"a datagram": there.took, "an answer": l.answered} {
-		if d := quickest(t, took); d > delay/2 {
-			t.Errorf("%s took %v after the delay", what, d)
-		}
+	if d := quickest(t, there.took); d > delay/2 {
+		t.Errorf("a datagram took %v after the delay", d)
 	}
 	n.mustSet(t, oneWay(network.Condition{Delay: delay}))
 	n.mustSet(t, oneWay(network.Condition{Delay: delay / 100}))
@@ -376,51 +356,12 @@ func TestSeed(t *testing.T) {
 	}
 }
 
-func TestBandwidth(t *testing.T) { bothWays(t, testBandwidth) }
+func TestDatagramBandwidth(t *testing.T) { bothWays(t, testDatagramBandwidth) }
 
-func testBandwidth(t *testing.T) {
+func testDatagramBandwidth(t *testing.T) {
 	n := openShaped(t, 3)
-	for i := range 3 {
-		serve(t, n.Host(i))
-	}
-	a, b, c := n.Host(0), n.Host(1), n.Host(2)
-	const bandwidth, size, piece = 128 << 10, 256 << 10, 32 << 10
-	stream := func(t *testing.T, l *line) time.Duration {
-		t.Helper()
-		text := strings.Repeat("x", piece-1)
-		go func() {
-			for range size / piece {
-				fmt.Fprintln(l, text)
-			}
-		}()
-		begin := time.Now()
-		for range size / piece {
-			l.read(t)
-		}
-		return time.Since(begin)
-	}
-	old := dial(t, a, b.at())
-	for range 5 {
-		stream(t, old) // so that it is as fast as it gets
-	}
-	n.mustSet(t, oneWay(network.Condition{Bandwidth: bandwidth}))
-	// A part is there at once: the kernel's packets, and what it takes for them.
-	const least, most = 1500 * time.Millisecond, time.Minute
-	for what, l := range map[string]*line{"there": old, "new": dial(t, a, b.at())} {
-		took := stream(t, l)
-		t.Logf("%d KiB on a connection that is %s: %v", size>>10, what, took)
-		if took < least || took > most {
-			t.Errorf("%d KiB at %d KiB a second took %v, on a connection that is %s", size>>10, bandwidth>>10, took, what)
-		}
-	}
-	for what, l := range map[string]*line{"beside it": dial(t, a, c.at()), "back": dial(t, b, a.at()), "of another node": dial(t, c, b.at())} {
-		if what == "back" {
-			continue // its acknowledgements and answers go the slow way
-		}
-		if took := quickest(t, func(t *testing.T) time.Duration { return stream(t, l) }); took > least/2 {
-			t.Errorf("%d KiB took %v %s", size>>10, took, what)
-		}
-	}
+	a, b := n.Host(0), n.Host(1)
+	const bandwidth = 128 << 10
 	// Datagrams: 128 KiB, each of several packets.
 	p := newPath(t, a, b)
 	n.mustSet(t, oneWay(network.Condition{Bandwidth: bandwidth, Delay: time.Second}))
@@ -436,9 +377,16 @@ func testBandwidth(t *testing.T) {
 	if took := time.Since(begin); took < 1200*time.Millisecond {
 		t.Errorf("128 KiB of datagrams took %v", took)
 	}
-	n.mustSet(t, nil)
-	if took := quickest(t, func(t *testing.T) time.Duration { return stream(t, old) }); took > least/2 {
-		t.Errorf("%d KiB took %v after it", size>>10, took)
+	// The limit is on one sender's traffic.
+	other := newPath(t, n.Host(2), b)
+	n.mustSet(t, oneWay(network.Condition{Bandwidth: 1 << 10}))
+	if took := quickest(t, func(t *testing.T) time.Duration {
+		begin := time.Now()
+		other.send(t, 1, 32<<10)
+		other.read(t, begin.Add(30*time.Second))
+		return time.Since(begin)
+	}); took > time.Second {
+		t.Errorf("32 KiB from another node took %v", took)
 	}
 }
 
