@@ -3,7 +3,9 @@
 package e2e
 
 import (
+	"compress/gzip"
 	"encoding/json"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -14,6 +16,8 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/oplog"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/events"
 
@@ -22,7 +26,7 @@ import (
 	_ "github.com/distkit/dist/report"
 )
 
-// released is a file that was written for the first release.
+// released is a file that was written for an earlier release.
 func released(name string) string { return filepath.Join(root(), "testdata/released", name) }
 
 func readReleased(t *testing.T, name string) string {
@@ -34,7 +38,7 @@ func readReleased(t *testing.T, name string) string {
 	return string(b)
 }
 
-// Tests and bootstraps of the first release run as they are.
+// Tests, bootstraps and plans of earlier releases run as they are.
 func TestReleasedTests(t *testing.T) {
 	t.Parallel()
 	t.Run("api", func(t *testing.T) {
@@ -45,6 +49,13 @@ func TestReleasedTests(t *testing.T) {
 	t.Run("store", func(t *testing.T) {
 		t.Parallel()
 		NewRun(t, ReleasedStore, "DIST_CONFIG=distributed.toml", "-test.v").Check(t, 0, `--- PASS: TestBeginsEmpty`)
+	})
+	t.Run("saved plan", func(t *testing.T) {
+		t.Parallel()
+		const replay = "-test.run=TestKeeps/aa2b8955"
+		register := Tests("testdata/released/34bc0cf8/register")
+		NewRun(t, register, "", replay).Check(t, 1, `the saved plan fails`, `the value is lost`)
+		NewRun(t, register, "FIXED=1", replay, "-test.v").Check(t, 0, `replayed testdata`, `hits: kill`)
 	})
 }
 
@@ -144,4 +155,34 @@ func TestReleasedFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	same(text, record)
+
+	text = readReleased(t, "34bc0cf8/plan.json")
+	plan, err := faultplan.Parse("plan.json", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	same(text, json.RawMessage(plan.Format()))
+
+	const history = "34bc0cf8/history.jsonl.gz"
+	unzipped, err := gzip.NewReader(strings.NewReader(readReleased(t, history)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var saved, written strings.Builder
+	log, anomalies, err := oplog.ReadFrom(io.TeeReader(unzipped, &saved))
+	if err == nil {
+		err = oplog.WriteTo(&written, log, anomalies)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	was, is := slices.Collect(strings.Lines(saved.String())), slices.Collect(strings.Lines(written.String()))
+	if len(is) != len(was) {
+		t.Fatalf("a history of %d lines is read as %d", len(was), len(is))
+	}
+	for i := range was {
+		same(was[i], json.RawMessage(is[i]))
+	}
+	NewRun(t, Distkit, "", "check", released(history)).Check(t, 1,
+		`\Ainvalid \(append, strict-serializable\): G-single-realtime \(4 found\)`, `479 transactions \(325 committed\) on 19 keys`, `node-3 killed`)
 }
