@@ -30,12 +30,12 @@ var layers = []struct{ name, packages string }{
 	{"clusters", "runtime/cluster internal/logwatch"},
 	{"engines", "runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
-		runtime/network runtime/network/backend runtime/network/links runtime/network/namespaces`},
+		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
 	{"services", `config internal/teardown internal/trial runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/antithesis internal/cause internal/damage internal/goflags internal/mux internal/nettrace internal/sockets
 		internal/clock internal/clock/realtime internal/clock/vdso
-		internal/fusermount internal/launcher internal/lineage internal/nodefiles internal/spelling internal/stack internal/stamp internal/testflag internal/unattended internal/untracked
+		internal/fusermount internal/launcher internal/lineage internal/nodefiles internal/spelling internal/stack internal/stamp internal/testenv internal/testflag internal/unattended internal/untracked
 		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/procfs internal/procgroup runtime/procstat`},
 	{"faults", "internal/oplog internal/fault internal/nodeset internal/plural internal/private"},
 }

@@ -14,6 +14,7 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/explore",
 		Config:  "../distributed.toml",
+		OwnMain: true,
 		Tests: []requirement.Test{
 			{Name: "TestFaultsOverlap", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsRestartWhatHasCrashed", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},

@@ -5,10 +5,6 @@
 package explore
 
 import (
-	"os"
-	"testing"
-
-	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -17,12 +13,7 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/explore",
 		Config:  "../distributed.toml",
+		OwnMain: true,
 		Digest:  "0d2856070897a744",
 	})
-}
-
-// TestMain decides which life this process leads. Nodes are this test binary run
-// again: whatever came before the decision would run in every one of them.
-func TestMain(m *testing.M) {
-	os.Exit(dist.Main(m))
 }

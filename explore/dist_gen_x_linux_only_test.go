@@ -14,6 +14,7 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/explore_test",
 		Config:  "../distributed.toml",
+		OwnMain: true,
 		Tests: []requirement.Test{
 			{Name: "TestSymptoms", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestHangs", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},

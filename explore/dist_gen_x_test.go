@@ -13,7 +13,8 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/explore_test",
 		Config:  "../distributed.toml",
-		Digest:  "546228412905b48d",
+		OwnMain: true,
+		Digest:  "876986cf861baed6",
 	})
 	runtime.Func("github.com/distkit/dist/explore_test.checkKeys", checkKeys) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.saveKeys", saveKeys)   // undefined? run: go generate

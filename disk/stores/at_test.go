@@ -75,10 +75,10 @@ func everyKind(ctx context.Context, _ struct{}) (struct{}, error) {
 
 //dist:nodes=1
 func TestKillAtEachOperation(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	n := c.Node(0)
 	var got []string
-	for k := 1; ; k++ {
+	for k := 1; k < 100; k++ {
 		trigger := n.Disk().At(k)
 		trigger.Kill()
 		_, err := dist.Call(t.Context(), n, everyKind, struct{}{})
@@ -113,17 +113,21 @@ func TestKillAtEachOperation(t *testing.T) {
 	}
 }
 
-// crowd has threads and processes make directories for ever. Each prints what it has seen.
+// crowd has threads and processes make far more files than it takes to fire the trigger. Each prints
+// what it has seen.
 func crowd(ctx context.Context, _ struct{}) (struct{}, error) {
+	const files = 1000 // of each
 	var wg sync.WaitGroup
 	for worker := range 4 {
 		wg.Go(func() {
-			for i := 0; ; i++ {
+			for i := range files {
 				fmt.Println("saw", os.Mkdir(filepath.Join(dist.Self(ctx).Dir(), fmt.Sprint("t", worker, "-", i)), 0o700))
 				time.Sleep(time.Millisecond) // to let the processes have their share
 			}
 		})
-		wg.Go(func() { sh(ctx, fmt.Sprintf(`i=0; while :; do i=$((i+1)); true >p%d-$i; done`, worker)) })
+		wg.Go(func() {
+			sh(ctx, fmt.Sprintf(`i=0; while [ $((i+=1)) -le %d ]; do true >p%d-$i; done`, files, worker))
+		})
 	}
 	wg.Wait()
 	return struct{}{}, nil
@@ -131,7 +135,7 @@ func crowd(ctx context.Context, _ struct{}) (struct{}, error) {
 
 //dist:nodes=1
 func TestAtCountsAllThreadsAndProcesses(t *testing.T) {
-	n := dist.Require(t).Node(0)
+	n := require(t).Node(0)
 	n.Disk().At(200).Kill()
 	crash(t, n, crowd, struct{}{})
 	if got := len(strings.Fields(listing(t, n))); got != 199 {
@@ -144,7 +148,7 @@ func TestAtCountsAllThreadsAndProcesses(t *testing.T) {
 
 //dist:nodes=1
 func TestPowerOffAt(t *testing.T) {
-	n := dist.Require(t).Node(0)
+	n := require(t).Node(0)
 	n.Disk().Files("state.new").Syncs().At(3).PowerOff()
 	n.Disk().Files("state").Reads().At(1).Kill()
 	n.Restart(t.Context()) // which disarms nothing
@@ -166,7 +170,7 @@ func TestPowerOffAt(t *testing.T) {
 func TestCrashOfRecovery(t *testing.T) {
 	for range 2 {
 		t.Run("", func(t *testing.T) {
-			c, ctx := dist.Require(t), t.Context()
+			c, ctx := require(t), t.Context()
 			n := c.Node(0)
 			n.Kill()
 			n.Disk().At(3).Kill()
@@ -213,7 +217,7 @@ func storeMapped(ctx context.Context, _ struct{}) (struct{}, error) {
 
 //dist:nodes=2
 func TestAtAndMappedPages(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	c.Node(0).Disk().At(4).Kill()
 	c.Node(1).Disk().At(4).PowerOff()
 	for i, want := range []byte{2, 1} {
@@ -232,7 +236,7 @@ func TestAtAndMappedPages(t *testing.T) {
 //
 //dist:nodes=1
 func TestReorderAndAt(t *testing.T) {
-	n := dist.Require(t).Node(0)
+	n := require(t).Node(0)
 	attempt := func() string {
 		os.Remove(filepath.Join(n.Dir(), "new"))
 		os.WriteFile(filepath.Join(n.Dir(), "old"), []byte("data"), 0o600)
@@ -254,7 +258,7 @@ func TestReorderAndAt(t *testing.T) {
 
 //dist:nodes=1
 func TestAtRefuses(t *testing.T) {
-	disk := dist.Require(t).Node(0).Try().Disk()
+	disk := require(t).Node(0).Try().Disk()
 	for want, err := range map[string]error{
 		"At(0): file operations are counted from 1": disk.At(0).Kill(),
 		"At(-1)":               disk.At(-1).PowerOff(),
@@ -272,7 +276,7 @@ func TestAtRefuses(t *testing.T) {
 //
 //dist:nodes=2
 func TestReplayAt(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	a, b := c.Node(0), c.Node(1)
 	a.Disk().Reorder()
 	a.Disk().At(1).Kill()
@@ -301,7 +305,7 @@ func TestReplayAt(t *testing.T) {
 
 //dist:nodes=1
 func TestScheduleOfTriggers(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	n, next := c.Node(0), 1
 	nemesis.Run(t, c, nemesis.Options{Seed: 1, Rounds: 6,
 		During: func(ctx context.Context) error {
@@ -341,7 +345,7 @@ func twoOperations(c *dist.Cluster) nemesis.Options {
 //
 //dist:nodes=1
 func TestUnluckyTrigger(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	nemesis.Run(t, c, twoOperations(c), nemesis.PowerOffAt(20, nemesis.Any))
 	if got, want := fmt.Sprint(c.Faults()), "[{power-off-at [node-1] 0} {power-off [node-1] 1} {restart [node-1] 1}]"; got != want || listing(t, c.Node(0)) != "" {
 		t.Errorf("the faults are %s, want %s; the files are %s", got, want, listing(t, c.Node(0)))
@@ -396,19 +400,17 @@ func TestMisusedTriggers(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := dist.Require(t)
+			c := require(t)
 			body(t, c, c.Node(0))
 		})
 	}
 }
 
 func TestTriggersThatFailTheTest(t *testing.T) {
+	needDisks(t)
 	cmd := exec.Command(os.Args[0], "-test.run=^TestMisusedTriggers$", "-test.v")
 	cmd.Env = append(os.Environ(), envVictim+"=yes", "GORACE=atexit_sleep_ms=0", "TMPDIR="+t.TempDir())
 	out, _ := cmd.CombinedOutput()
-	if strings.Contains(string(out), "--- SKIP") {
-		t.Skipf("%s", out)
-	}
 	for _, want := range []string{
 		"FAIL: TestMisusedTriggers/forgotten", "node-1 made 2 such operations, and had state, state.new",
 		"FAIL: TestMisusedTriggers/healed_in_passing",

@@ -14,6 +14,7 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/disk/stores",
 		Config:  "distributed.toml",
+		OwnMain: true,
 		Tests: []requirement.Test{
 			{Name: "TestKillAtEachOperation", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestAtCountsAllThreadsAndProcesses", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},

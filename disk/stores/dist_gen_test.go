@@ -5,10 +5,6 @@
 package stores
 
 import (
-	"os"
-	"testing"
-
-	"github.com/distkit/dist"
 	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
@@ -18,6 +14,7 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/disk/stores",
 		Config:  "distributed.toml",
+		OwnMain: true,
 		Tests: []requirement.Test{
 			{Name: "TestVictim", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestKillWithoutDisk", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
@@ -33,17 +30,11 @@ func init() {
 			{Name: "TestEndsForItsDisk", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPartitionWithoutPower", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"any"}}, Faults: true, Disks: true},
 		},
-		Digest: "1c027d5d89549865",
+		Digest: "7bbc2b509a56563e",
 	})
 	runtime.Func("github.com/distkit/dist/disk/stores.exit", exit)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/disk/stores.peek", peek)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/disk/stores.put", put)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/disk/stores.save", save)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/disk/stores.saveOrEnd", saveOrEnd) // undefined? run: go generate
-}
-
-// TestMain decides which life this process leads. Nodes are this test binary run
-// again: whatever came before the decision would run in every one of them.
-func TestMain(m *testing.M) {
-	os.Exit(dist.Main(m))
 }

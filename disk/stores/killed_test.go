@@ -23,7 +23,7 @@ func TestVictim(t *testing.T) {
 	if os.Getenv(envVictim) == "" {
 		t.Skip("run by TestLeavesNothing")
 	}
-	c := dist.Require(t)
+	c := require(t)
 	for _, n := range c.Nodes() {
 		if _, err := dist.Call(t.Context(), n, save, job{First: 1, Count: 3}); err != nil {
 			t.Fatal(err)
@@ -60,6 +60,7 @@ func children(t *testing.T, pid int) (all []int) {
 // Whichever process is killed, the test process or the servers of its disks: in the end there is no
 // process, and no file.
 func TestLeavesNothing(t *testing.T) {
+	needDisks(t)
 	if os.Getenv(envVictim) != "" {
 		t.Skip("one is enough")
 	}
@@ -122,7 +123,7 @@ func TestLeavesNothing(t *testing.T) {
 //dist:nodes=2
 func TestKillWithoutDisk(t *testing.T) {
 	_ = (*dist.Node).Disk // or distgen would see no need of one
-	c, ctx := dist.Require(t), t.Context()
+	c, ctx := require(t), t.Context()
 	for _, n := range c.Nodes() {
 		if _, err := dist.Call(ctx, n, save, job{First: 1, Count: 3}); err != nil {
 			t.Fatal(err)

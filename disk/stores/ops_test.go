@@ -23,7 +23,7 @@ func put(ctx context.Context, name string) (struct{}, error) {
 //
 //dist:nodes=1
 func TestFaultsOverlap(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	n := c.Node(0)
 	n.Disk().Files("other").Full()
 	want := func(ofSave error) func(context.Context) error {
@@ -49,7 +49,7 @@ func TestFaultsOverlap(t *testing.T) {
 //
 //dist:nodes=3
 func TestSeedOfTornWrites(t *testing.T) {
-	c, ctx := dist.Require(t), t.Context()
+	c, ctx := require(t), t.Context()
 	survivors := func(seed uint64) (sizes [3]int64) {
 		name := fmt.Sprint("file-", len(c.Faults()))
 		for _, n := range c.Nodes() {
@@ -106,7 +106,7 @@ func peek(ctx context.Context, name string) (modified time.Time, err error) {
 
 //dist:nodes=1
 func TestReadsFail(t *testing.T) {
-	c, ctx := dist.Require(t), t.Context()
+	c, ctx := require(t), t.Context()
 	n := c.Node(0)
 	read := func(name string, want error) time.Time {
 		t.Helper()
@@ -151,7 +151,7 @@ func exit(context.Context, struct{}) (struct{}, error) {
 //
 //dist:nodes=2
 func TestExitsAfterTheHeal(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	started := make(chan *dist.Node, 2)
 	nemesis.Run(t, c, nemesis.Options{
 		Rounds:  1,

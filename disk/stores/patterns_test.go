@@ -16,7 +16,7 @@ import (
 
 //dist:nodes=2
 func TestPatterns(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	n := c.Node(0)
 	for _, n := range c.Nodes() { // it exists later, briefly, and on one node
 		n.Disk().Files("state.new").Full()
@@ -41,7 +41,7 @@ func TestMisspeltPattern(t *testing.T) {
 	if os.Getenv(envVictim) == "" {
 		t.Skip("run by TestUnmatchedPatternFails")
 	}
-	n := dist.Require(t).Node(0)
+	n := require(t).Node(0)
 	n.Disk().Files("stat").Full()
 	if _, err := dist.Call(t.Context(), n, save, job{First: 1, Count: 1}); err != nil {
 		t.Fatal(err)
@@ -50,6 +50,7 @@ func TestMisspeltPattern(t *testing.T) {
 }
 
 func TestUnmatchedPatternFails(t *testing.T) {
+	needDisks(t)
 	cmd := exec.Command(os.Args[0], "-test.run=^TestMisspeltPattern$")
 	cmd.Env = append(os.Environ(), envVictim+"=yes", "GORACE=atexit_sleep_ms=0", "TMPDIR="+t.TempDir())
 	out, err := cmd.CombinedOutput()

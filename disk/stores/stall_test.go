@@ -33,7 +33,7 @@ func stall(t *testing.T, c *dist.Cluster) <-chan error {
 
 //dist:nodes=1
 func TestHealEndsStall(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	done := stall(t, c)
 	c.Node(0).Disk().Heal()
 	if err := <-done; err != nil {
@@ -43,7 +43,7 @@ func TestHealEndsStall(t *testing.T) {
 
 //dist:nodes=1
 func TestPauseDuringStall(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	n, done := c.Node(0), stall(t, c)
 	n.Pause()
 	n.Disk().Heal()
@@ -75,7 +75,7 @@ func mapTable(ctx context.Context, _ struct{}) (struct{}, error) {
 //
 //dist:nodes=1
 func TestKillDuringStall(t *testing.T) {
-	n := dist.Require(t).Node(0)
+	n := require(t).Node(0)
 	table := filepath.Join(n.Dir(), "table")
 	if err := os.WriteFile(table, []byte("old"), 0o600); err != nil {
 		t.Fatal(err)

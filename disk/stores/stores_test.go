@@ -138,14 +138,14 @@ func failures(t *testing.T, n *dist.Node, s store, rounds int) error {
 
 //dist:nodes=1
 func TestStoreThatSyncs(t *testing.T) {
-	if err := failures(t, dist.Require(t).Node(0), store{}, 20); err != nil {
+	if err := failures(t, require(t).Node(0), store{}, 20); err != nil {
 		t.Error(err)
 	}
 }
 
 //dist:nodes=3
 func TestStoresThatForget(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	for i, wrong := range []string{"does not sync", "renames before it syncs", "syncs the wrong file"} {
 		// More time in which the power can fail: on a busy machine, a short delay is over before the
 		// disk learns of the kill.
@@ -165,7 +165,7 @@ func TestStoresThatForget(t *testing.T) {
 //
 //dist:nodes=2
 func TestFailedSync(t *testing.T) {
-	c, ctx := dist.Require(t), t.Context()
+	c, ctx := require(t), t.Context()
 	for i, s := range []store{{}, {"ignores that a sync fails"}} {
 		n := c.Node(i)
 		if _, err := dist.Call(ctx, n, save, job{s, 1, 1}); err != nil {
@@ -190,7 +190,7 @@ func TestFailedSync(t *testing.T) {
 
 //dist:nodes=1
 func TestFullDisk(t *testing.T) {
-	n, ctx := dist.Require(t).Node(0), t.Context()
+	n, ctx := require(t).Node(0), t.Context()
 	if err := n.Disk().Full(); err != nil {
 		t.Fatal(err)
 	}
@@ -209,7 +209,7 @@ func TestFullDisk(t *testing.T) {
 //
 //dist:nodes=3
 func TestSchedule(t *testing.T) {
-	c := dist.Require(t)
+	c := require(t)
 	last := make([]int, c.Size())
 	err := nemesis.Run(t, c, nemesis.Options{
 		Rounds: 6,
@@ -247,7 +247,7 @@ func TestSchedule(t *testing.T) {
 //
 //dist:nodes=1
 func TestEndsForItsDisk(t *testing.T) {
-	n, ctx := dist.Require(t).Node(0), t.Context()
+	n, ctx := require(t).Node(0), t.Context()
 	if err := n.Disk().Fail(syscall.EIO); err != nil {
 		t.Fatal(err)
 	}
@@ -267,7 +267,7 @@ func saveOrEnd(ctx context.Context, j job) (struct{}, error) {
 //
 //dist:nodes=2 ports=any
 func TestPartitionWithoutPower(t *testing.T) {
-	c, ctx := dist.Require(t), t.Context()
+	c, ctx := require(t), t.Context()
 	if err := c.Isolate(c.Node(0)); err != nil {
 		t.Fatal(err)
 	}

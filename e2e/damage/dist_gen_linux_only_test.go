@@ -14,6 +14,7 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/e2e/damage",
 		Config:  "distributed.toml",
+		OwnMain: true,
 		Tests: []requirement.Test{
 			{Name: "TestWithDisk", Requirement: requirement.Requirement{Nodes: 1, Program: "store"}, Disks: true},
 			{Name: "TestTriggersOfDamagedNode", Requirement: requirement.Requirement{Nodes: 1, Program: "store"}, Disks: true},

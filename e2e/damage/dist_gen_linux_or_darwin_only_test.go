@@ -13,6 +13,7 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/e2e/damage",
 		Config:  "distributed.toml",
+		OwnMain: true,
 		Tests: []requirement.Test{
 			{Name: "TestDamage", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestRepeats", Requirement: requirement.Requirement{Nodes: 1}},

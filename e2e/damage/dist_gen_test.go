@@ -5,10 +5,6 @@
 package damage
 
 import (
-	"os"
-	"testing"
-
-	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -17,12 +13,7 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/e2e/damage",
 		Config:  "distributed.toml",
-		Digest:  "3bd2111c91fd846f",
+		OwnMain: true,
+		Digest:  "e8e0badcad187d2d",
 	})
-}
-
-// TestMain decides which life this process leads. Nodes are this test binary run
-// again: whatever came before the decision would run in every one of them.
-func TestMain(m *testing.M) {
-	os.Exit(dist.Main(m))
 }

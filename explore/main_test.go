@@ -1,0 +1,13 @@
+package explore_test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
+)
+
+var discardArtifacts = testenv.TempArtifacts()
+
+func TestMain(m *testing.M) { os.Exit(discardArtifacts(dist.Main(m))) }

@@ -1,0 +1,65 @@
+// Package testenv adapts dist's own tests to the environment that runs them. Only tests
+// import it. The name and the idea are those of internal/testenv in the Go tree.
+package testenv
+
+import (
+	"crypto/rand"
+	"flag"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strconv"
+	"testing"
+)
+
+// Extended reports whether DISTKIT_TEST_EXTENDED asks for the extended tests: those whose
+// subject is the Go toolchain or a maintainers' tool. They spend their time compiling and
+// linking, so plain go test leaves them to .ci/run.
+func Extended() bool {
+	on, _ := strconv.ParseBool(os.Getenv("DISTKIT_TEST_EXTENDED"))
+	return on
+}
+
+// NeedExtended skips the test unless [Extended] holds.
+func NeedExtended(t testing.TB) {
+	t.Helper()
+	if !Extended() {
+		t.Skip("extended test: set DISTKIT_TEST_EXTENDED=1")
+	}
+}
+
+// AllowInterrupt lets SIGINT reach the processes that are started from now on.
+//
+// A shell starts a background job with SIGINT ignored, and children inherit that. They do
+// not inherit a handler, so this installs one that drops the signal.
+func AllowInterrupt() {
+	if signal.Ignored(os.Interrupt) {
+		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+	}
+}
+
+// SetParallel sets the default of -parallel, for packages whose tests mostly wait. Call it
+// before the flags are parsed, from TestMain or an init function.
+func SetParallel(n int) {
+	testing.Init()
+	flag.Lookup("test.parallel").Value.Set(strconv.Itoa(n))
+}
+
+// TempArtifacts is for packages whose tests provoke failures, the artifacts of which would pile
+// up in the user's cache. It sends them to a temporary directory, unless DIST_ARTIFACTS_DIR names
+// one. Call it while the package is initialized, and pass TestMain's exit code through discard,
+// which removes the directory if the tests passed.
+func TempArtifacts() (discard func(code int) int) {
+	const variable = "DIST_ARTIFACTS_DIR"
+	if os.Getenv(variable) != "" { // as it is in nodes and other children
+		return func(code int) int { return code }
+	}
+	dir := filepath.Join(os.TempDir(), "artifacts-"+rand.Text()) // dist creates it on demand
+	os.Setenv(variable, dir)
+	return func(code int) int {
+		if code == 0 {
+			os.RemoveAll(dir)
+		}
+		return code
+	}
+}
