@@ -13,14 +13,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // TestLines measures a line of each kind once, for whether it can be measured at all.
 // How long things take is no business of a test. go run ./bench -rounds=1 tries all lines.
 func TestLines(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds and starts a test binary")
-	}
+	testenv.NeedExtended(t)
 	names := []string{"start_1", "call_64b", "reap_3", "idle_memory"} // in the order of the table
 	var stdout, stderr bytes.Buffer
 	if err := run(t.Context(), []string{"-rounds=1", "-package=..", "-run=^(" + strings.Join(names, "|") + ")$"}, &stdout, &stderr); err != nil {

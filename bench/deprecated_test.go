@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func TestJSONFormat(t *testing.T) {
@@ -23,9 +25,7 @@ func TestJSONFormat(t *testing.T) {
 }
 
 func TestJSONAndProgramFlags(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds and starts a server")
-	}
+	testenv.NeedExtended(t)
 	var stdout, stderr bytes.Buffer
 	if err := run(t.Context(), []string{"-json", "-rounds=2", "-run=lease_kept", "-program=kv@testdata/programs"}, &stdout, &stderr); err != nil {
 		t.Fatalf("%v\n%s", err, &stderr)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // TestInputs has all that a configuration depends on in the log by which the go
@@ -62,9 +63,7 @@ func TestInputs(t *testing.T) {
 // changes what that depends on, a file and a variable: the go command must see each
 // change, and nothing else may keep it from caching.
 func TestGoTestCache(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a test binary")
-	}
+	testenv.NeedExtended(t)
 	goTool, err := exec.LookPath("go")
 	if err != nil {
 		t.Skip(err)

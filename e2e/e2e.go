@@ -5,7 +5,6 @@ package e2e
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/program"
@@ -26,7 +26,7 @@ import (
 // was, each once.
 var (
 	Suite    = &Binary{dir: "testdata/suite"}
-	Programs = &Binary{dir: "testdata/programs"}
+	Programs = &Binary{dir: "testdata/programs", prebuilt: true}
 	Observed = &Binary{dir: "testdata/observed"}
 	Failures = &Binary{dir: "testdata/failures"}
 	OwnMain  = &Binary{dir: "testdata/failures/ownmain"}
@@ -58,11 +58,12 @@ func root() string {
 
 // A Binary is what is built of one package.
 type Binary struct {
-	dir     string // in the module
-	program bool   // not a test binary
-	once    sync.Once
-	file    string
-	err     error
+	dir      string // in the module
+	program  bool   // not a test binary
+	prebuilt bool   // runs get its programs as executables; see prebuiltPrograms
+	once     sync.Once
+	file     string
+	err      error
 }
 
 // Dir is the directory of the package.
@@ -103,13 +104,12 @@ var built sync.Map
 
 // parallel is how many tests run at once that say t.Parallel, unless -parallel says
 // otherwise: most of them wait for what they have started.
-const parallel = "4"
+const parallel = 4
 
 // Main runs tests and removes the binaries.
 func Main(m *testing.M) int {
-	if f := flag.Lookup("test.parallel"); f != nil {
-		f.Value.Set(parallel)
-	}
+	testenv.SetParallel(parallel)
+	testenv.AllowInterrupt()
 	code := m.Run()
 	for dir := range built.Range {
 		os.RemoveAll(dir.(string))
@@ -162,6 +162,9 @@ func NewRun(t *testing.T, b *Binary, env string, args ...string) *Run {
 	}
 	r := Prepare(t, env, exec.Command(bin, args...))
 	r.Cmd.Dir = b.Dir()
+	if b.prebuilt && !strings.Contains(env, "DIST_CONFIG=") {
+		r.Cmd.Env = append(r.Cmd.Env, b.prebuiltPrograms(t)...)
+	}
 	return r
 }
 

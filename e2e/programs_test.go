@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // TestPrograms runs the tests of testdata/programs, whose nodes run a program.
@@ -163,9 +165,9 @@ func TestProgramKilled(t *testing.T) {
 
 // TestAttach has tests use a cluster that somebody else runs.
 func TestAttach(t *testing.T) {
-	bin := filepath.Join(t.TempDir(), "server")
-	if out, err := exec.Command("go", "build", "-o", bin, "../testdata/programs/server").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	bin, err := command("testdata/programs/server").Path()
+	if err != nil {
+		t.Fatal(err)
 	}
 	var nodes []string
 	for i := range 2 {
@@ -200,6 +202,7 @@ func TestAttach(t *testing.T) {
 // TestEditProgram shows that a program is an input of the tests that use it, and
 // so is their directive.
 func TestEditProgram(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "a module")
 	if err := os.CopyFS(dir, os.DirFS(Programs.Dir())); err != nil {

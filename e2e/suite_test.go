@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -413,9 +412,6 @@ func TestDetachedBinaryGoesOn(t *testing.T) {
 // ^C at the terminal reaches the foreground process group, of which nodes are
 // no part. They go all the same.
 func TestInterrupt(t *testing.T) {
-	if signal.Ignored(os.Interrupt) {
-		t.Skip("whoever runs this has SIGINT ignored, as shells do in the background: so do all below")
-	}
 	r := NewRun(t, Suite, "", "-test.run=Hang")
 	r.Start(t)
 	pids, fds := r.watched(t)

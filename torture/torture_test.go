@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // fixed are four rounds that are the same every time and take seconds. They kill a
@@ -14,9 +16,7 @@ var fixed = torture{seed: 37275, inTurn: strings.Fields("kill disk kill descript
 
 // TestTorture is the short form of go run ./torture.
 func TestTorture(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds and runs test binaries")
-	}
+	testenv.NeedExtended(t)
 	torture := fixed
 	torture.printf = t.Logf
 	failed, err := torture.run(t.Context())

@@ -26,7 +26,7 @@ jobs:
         with:
           go-version: ${{ matrix.go }}
       # dist behaves differently under CI. Its own tests set these variables where they test that.
-      - run: env -u CI -u GITHUB_ACTIONS go test -timeout=30m ./...
+      - run: env -u CI -u GITHUB_ACTIONS DISTKIT_TEST_EXTENDED=1 go test -timeout=30m ./...
       - uses: actions/upload-artifact@v6
         if: failure()
         with:

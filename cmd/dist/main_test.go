@@ -2,21 +2,87 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/distkit/dist/cmd/internal/script"
+	"github.com/distkit/dist/internal/testenv"
 )
 
-// TestScript does not run the test binary as dist: go vet, which may have dist for its
-// tool, remembers what it knows of other packages for each executable, and this one is
-// another after every change of a test.
+func TestMain(m *testing.M) {
+	testenv.AllowInterrupt()
+	testenv.SetParallel(3)
+	m.Run()
+}
+
+// TestScript runs the scripts in testdata/script, with dist and distgen in PATH. $DIST is the
+// command and $REPO the repository. A script starts in a module example.com/m that requires
+// the repository, unless it has a directory "new" in which to start from nothing.
+//
+// Besides testscript's own commands there are
+//
+//	await FILE...   wait until the files exist
+//	fixture         set $M to the module of testdata/fixture.txtar, and $BIN to its test binaries
+//
+// The test binary does not double as dist: go vet caches its facts about the standard library
+// for each tool's executable, and this one changes with every edit of a test.
 func TestScript(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds and runs test binaries")
 	}
-	// The sessions have distgen in PATH, too: go run takes twice the time.
-	distgen := script.Build(t, "github.com/distkit/dist/cmd/distgen")
-	t.Setenv("PATH", filepath.Dir(distgen)+string(filepath.ListSeparator)+os.Getenv("PATH"))
-	script.Sessions(t, script.Build(t, "github.com/distkit/dist/cmd/dist"))
+	repo := script.Repository(t)
+	bin := script.Build(t, "github.com/distkit/dist/cmd/dist", "github.com/distkit/dist/cmd/distgen")
+	dist := filepath.Join(bin, "dist")
+	goenv := script.GoEnv(t, "GOMODCACHE", "GOCACHE", "CGO_ENABLED", "GOPROXY")
+	env := slices.Concat(script.Offline, goenv[:3], []string{
+		"OUTER_" + goenv[3], "REPO=" + repo, "DIST=" + dist, "TERM=",
+		"PATH=" + bin + string(filepath.ListSeparator) + os.Getenv("PATH"),
+	})
+	shared := &fixture{dir: t.TempDir(), repo: repo, distgen: filepath.Join(bin, "distgen"), env: env}
+
+	testscript.Run(t, testscript.Params{
+		Dir:                 "testdata/script",
+		RequireExplicitExec: true,
+		RequireUniqueNames:  true,
+		Condition:           script.Condition,
+		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"await": await, "fixture": shared.use},
+		Setup: func(e *testscript.Env) error {
+			// The home directory is outside the module, as it is for users: go test does not
+			// cache a test that writes inside its module.
+			home, err := os.MkdirTemp("", "dist-script-")
+			if err != nil {
+				return err
+			}
+			homeEnv := []string{"HOME=" + home, "TMPDIR=" + home, "XDG_CACHE_HOME="}
+			e.Vars = slices.Concat(e.Vars, env, homeEnv)
+			e.Defer(func() {
+				down := exec.Command(dist, "down", "-all", "-force") // a failed script may leave clusters up
+				down.Env = append(os.Environ(), homeEnv...)
+				down.Run()
+				os.RemoveAll(home)
+			})
+			if _, err := os.Stat(filepath.Join(e.WorkDir, "new")); err == nil {
+				return nil
+			}
+			return script.WriteModule(e.WorkDir, "example.com/m", repo)
+		},
+	})
+}
+
+func await(ts *testscript.TestScript, _ bool, files []string) {
+	const timeout = 3 * time.Minute // enough to compile and link on a busy machine
+	deadline := time.Now().Add(timeout)
+	for _, file := range files {
+		for _, err := os.Stat(ts.MkAbs(file)); err != nil; _, err = os.Stat(ts.MkAbs(file)) {
+			if time.Now().After(deadline) {
+				ts.Fatalf("after %v: %v", timeout, err)
+			}
+			time.Sleep(5 * time.Millisecond)
+		}
+	}
 }

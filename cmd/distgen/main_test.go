@@ -34,6 +34,7 @@ func TestScript(t *testing.T) {
 		Dir:                 "testdata/script",
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
+		Condition:           script.Condition,
 		Setup: func(e *testscript.Env) error {
 			e.Vars = append(e.Vars, "REPO="+root,
 				"GOFLAGS=-mod=mod", "GOPROXY=off", "GOWORK=off", "GOTOOLCHAIN=local")

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/e2e"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -61,6 +62,7 @@ func ran(t *testing.T, profile, function string) bool {
 // Lines that ran on nodes count, however the nodes ended, or it is said that
 // they do not. Each test of one run has a function and an end of its own.
 func TestCoverage(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const lost = `coverage of node-1 \(pid \d+\) is lost: `
 	tests := []struct {
@@ -208,7 +210,11 @@ func TestProfiles(t *testing.T) {
 	} {
 		unpacked(t, filepath.Join(dir, file))
 	}
-	if out := readable(t, filepath.Join(dir, "cpu.TestProfiled.node-1.out")); !strings.Contains(out, "observed.Spin") {
+	read := unpacked
+	if testenv.Extended() { // go tool pprof is built on first use
+		read = readable
+	}
+	if out := read(t, filepath.Join(dir, "cpu.TestProfiled.node-1.out")); !strings.Contains(out, "observed.Spin") {
 		t.Errorf("nobody has seen it spin:\n%s", out)
 	}
 	if b, err := os.ReadFile(filepath.Join(dir, "trace.TestProfiled.node-1.out")); err != nil || !bytes.HasPrefix(b, []byte("go 1.")) {
@@ -354,6 +360,7 @@ const stopThere = "break observed.Retired\ncontinue\nprint n+41\nclear 1\n"
 
 // A node that is to be debugged waits, stops at a breakpoint, and goes on.
 func TestDebugger(t *testing.T) {
+	testenv.NeedExtended(t)
 	dlv, err := exec.LookPath("dlv")
 	if err != nil {
 		t.Skip("needs dlv: go install github.com/go-delve/delve/cmd/dlv@v1.27.2")

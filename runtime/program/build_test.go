@@ -23,6 +23,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -328,6 +329,7 @@ func TestBuildWhere(t *testing.T) {
 
 // TestBuildAsTests has builds with other flags beside each other.
 func TestBuildAsTests(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	dir := module(t, map[string]string{
 		"go.mod":  goMod,
@@ -583,6 +585,7 @@ func lockBuild(t testing.TB, dir string) (unlock func()) {
 // TestTestCache has Go's test cache answer as long as the program is the same,
 // and not any longer, although somebody else has built it.
 func TestTestCache(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	root, err := filepath.Abs("../..")
 	if err != nil {

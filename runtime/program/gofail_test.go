@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -132,6 +133,7 @@ func TestGofailOfOurOwn(t *testing.T) {
 
 // TestFailpointsOfVersions has failpoints in what lies in the module cache, and in a commit.
 func TestFailpointsOfVersions(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	out, err := exec.Command("go", "env", "GOMODCACHE", "GOPROXY").Output()
 	if err != nil {

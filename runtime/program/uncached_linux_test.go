@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func TestImageInputs(t *testing.T) {
@@ -32,6 +33,7 @@ func TestImageInputs(t *testing.T) {
 
 // TestUncached runs go test by way of a symbolic link, where ".." is not what it seems.
 func TestUncached(t *testing.T) {
+	testenv.NeedExtended(t)
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

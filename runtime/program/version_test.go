@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -77,6 +78,7 @@ func servers() map[string]map[string]string {
 // TestModuleVersion has two versions of a module beside each other, and beside another one
 // that the tests' own module requires.
 func TestModuleVersion(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	proxy := published(t, servers())
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -mod=vendor -modfile=other.mod")
@@ -109,6 +111,7 @@ func TestModuleVersion(t *testing.T) {
 }
 
 func TestModuleVersionErrors(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	published(t, servers())
 	dir := module(t, files())
@@ -135,6 +138,7 @@ func TestModuleVersionErrors(t *testing.T) {
 // TestVersionTogether has several want the same version at once, after one was killed that
 // has left its sources.
 func TestVersionTogether(t *testing.T) {
+	testenv.NeedExtended(t)
 	builds := ownCache(t)
 	published(t, servers())
 	p, o := &config.Program{Name: "srv", Package: "example.com/srv/cmd@v1.0.0"}, Options{Dir: module(t, files())}

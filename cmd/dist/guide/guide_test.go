@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/cmd/internal/script"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // pages have commands. Those of a page are run in a directory of examples/guide: a
@@ -28,11 +29,9 @@ var pages = map[string]string{
 // prints; a block "yaml" has the steps of a CI job. What only takes time is left out:
 // see replace.
 func TestGuide(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds and runs test binaries")
-	}
+	testenv.NeedExtended(t)
 	root := script.Repository(t)
-	bin := filepath.Dir(script.Build(t, "github.com/distkit/dist/cmd/dist"))
+	bin := script.Build(t, "github.com/distkit/dist/cmd/dist")
 	goenv := script.GoEnv(t, "GOMODCACHE", "GOCACHE", "GOPROXY")
 	caches, proxy := goenv[:2], goenv[2]
 	for name, text := range manual(t, root) {
@@ -73,6 +72,42 @@ func TestGuide(t *testing.T) {
 			t.Cleanup(func() { s.run("dist down -all -force") })
 			s.follow(text, dir == "")
 		})
+	}
+}
+
+// TestReadme runs the README's commands in reading order: the first block in this checkout, the
+// others in a new module that has only the README's test.
+func TestReadme(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Parallel()
+	root := script.Repository(t)
+	page, err := os.ReadFile(filepath.Join(root, "README.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks := blocksOf(string(page))
+	if len(blocks) < 4 || blocks[0].language != "sh" || blocks[1].language != "text" || blocks[2].language != "go" {
+		t.Fatal("the README does not begin with commands, their output and a test")
+	}
+	s := &session{t: t, dir: root, env: os.Environ(), replace: strings.NewReplacer("/path/to/dist", root)}
+	demo, suite, _ := strings.Cut(blocks[0].text, "\n")
+	if !strings.HasPrefix(suite, "go test ./... ") { // which is running now
+		t.Errorf("the second command is %q", suite)
+	}
+	s.console(block{text: "$ " + demo + "\n" + blocks[1].text, line: blocks[1].line})
+
+	s.dir = t.TempDir()
+	if err := os.WriteFile(filepath.Join(s.dir, "note_test.go"), []byte(blocks[2].text), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	commands := "go mod init example.com/note\n"
+	for _, b := range blocks[3:] {
+		if b.language == "sh" {
+			commands += b.text
+		}
+	}
+	if out, err := s.run(commands); err != nil || !regexp.MustCompile(`(?m)^ok\s+example.com/note`).MatchString(out) {
+		t.Errorf("%v\n%s\n%s", err, commands, out)
 	}
 }
 

@@ -11,13 +11,15 @@ import (
 	"testing"
 
 	"golang.org/x/mod/modfile"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // Offline has the go command do with what is there. What it builds has no
 // debug information, and go test does not vet: both take time, and neither is what the
 // sessions are about. It sets nothing that changes how packages are compiled, such as
 // CGO_ENABLED or -trimpath, or all of them would be compiled a second time.
-var Offline = []string{"GOFLAGS=-mod=mod -ldflags=-w -vet=off", "GOPROXY=off", "GOSUMDB=off", "GOWORK=off", "GOTOOLCHAIN=local"}
+var Offline = []string{"GOFLAGS=-mod=mod -ldflags=-s -vet=off", "GOPROXY=off", "GOSUMDB=off", "GOWORK=off", "GOTOOLCHAIN=local"}
 
 // GoEnv returns variables of the go command's environment, as os.Environ does,
 // which a script with a home directory of its own would not find.
@@ -70,4 +72,30 @@ func WriteModule(dir, module, repository string) error {
 	}
 	fmt.Fprintf(&b, "\nreplace github.com/distkit/dist => %s\n\ntool (\n\tgithub.com/distkit/dist/cmd/distgen\n\tgithub.com/distkit/dist/cmd/distkit\n)\n", repository)
 	return os.WriteFile(filepath.Join(dir, "go.mod"), []byte(b.String()), 0o666)
+}
+
+// Build builds the commands of the packages into a temporary directory, and returns it. The
+// executables have no debug information, and are the same in every commit that leaves them alone.
+func Build(t testing.TB, packages ...string) string {
+	t.Helper()
+	dir := t.TempDir()
+	args := append([]string{"build", "-buildvcs=false", "-ldflags=-s", "-o", dir}, packages...)
+	if out, err := exec.CommandContext(t.Context(), "go", args...).CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", packages, err, out)
+	}
+	return dir
+}
+
+// Condition adds two conditions to testscript's own:
+//
+//	[extended]   the extended tests are to run; see [testenv.Extended]
+//	[userns]     this user can create user, PID and mount namespaces
+func Condition(name string) (bool, error) {
+	switch name {
+	case "extended":
+		return testenv.Extended(), nil
+	case "userns":
+		return exec.Command("unshare", "--user", "--map-root-user", "--pid", "--fork", "--mount-proc", "true").Run() == nil, nil
+	}
+	return false, fmt.Errorf("unknown condition %q", name)
 }

@@ -23,11 +23,16 @@ func TestSilent(t *testing.T) {
 	if err := syscall.Mkfifo(program+".end", 0o600); err != nil {
 		t.Fatal(err)
 	}
-	end, err := os.OpenFile(program+".end", os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer end.Close()
+	// The program exits when a writer has come and gone. It may not have opened the FIFO yet.
+	defer func() {
+		for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+			if end, err := os.OpenFile(program+".end", os.O_WRONLY|syscall.O_NONBLOCK, 0); err == nil {
+				end.Close()
+				return
+			}
+		}
+		t.Error("the program never opened its FIFO")
+	}()
 	t.Setenv("DIST_ENGINE_DOCKER", program)
 	e := New("docker", func() (string, error) { return dir, nil })
 	e.answer = time.Millisecond

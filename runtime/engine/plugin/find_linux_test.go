@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -94,6 +95,7 @@ func ownCache(t *testing.T) {
 }
 
 func TestFind(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	const replace = "go mod edit -replace=" + module + "=../dist"
 	for _, tt := range []struct {
@@ -122,6 +124,7 @@ func TestFind(t *testing.T) {
 
 // TestFindByTag has a proxy that serves tags and no commits.
 func TestFindByTag(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	w := newWorld(t)
 	w.run("app", "git -C ../dist tag engines/toy/v0.1.0 v0.1.0", "go mod tidy", "go mod download "+module+"/engines/toy@v0.1.0")
@@ -130,6 +133,7 @@ func TestFindByTag(t *testing.T) {
 }
 
 func TestFindAgain(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	w := newWorld(t)
 	age := func() {
