@@ -2,7 +2,9 @@
 // /dev/fuse and run setuid programs: the situation on Ubuntu 24.04. It needs root, and changes nothing
 // outside its own mount namespace.
 //
-//	nouserns [-deny=create|mount] [-hide=FILE] command [argument ...]
+//	nouserns [-deny=create|mount] [-hide=FILE] [-ptrace=false] command [argument ...]
+//
+// With -deny=create -hide=/dev/fuse -ptrace=false, it is the situation in a locked-down container.
 //
 // It fits the go command's -exec flag. The user gets a new home and temporary directory, and the
 // working directory must be readable by everyone. Nouserns exits with the command's status, with 1
@@ -27,8 +29,9 @@ import (
 )
 
 var (
-	deny = flag.String("deny", "mount", "what fails: to `create` a user namespace, or to mount in it, as under AppArmor")
-	hide = flag.String("hide", "", "a `file` to cover with an empty one that only root can open")
+	deny   = flag.String("deny", "mount", "what fails: to `create` a user namespace, or to mount in it, as under AppArmor")
+	hide   = flag.String("hide", "", "a `file` to cover with an empty one that only root can open")
+	ptrace = flag.Bool("ptrace", true, "let processes trace each other")
 )
 
 const (
@@ -83,21 +86,30 @@ func setUp(dir string) error {
 			return fmt.Errorf("hide %s: %w", *hide, err)
 		}
 	}
+	if !*ptrace {
+		if err := errors.Join(refuse(unix.SYS_PTRACE, 0, 0, unix.EPERM), refuse(unix.SYS_PIDFD_GETFD, 0, 0, unix.EPERM)); err != nil {
+			return err
+		}
+	}
 	if *deny == "create" {
-		return refuse(unix.SYS_CLONE, 0, unix.CLONE_NEWUSER, unix.EPERM)
+		return errors.Join(refuse(unix.SYS_CLONE, 0, unix.CLONE_NEWUSER, unix.EPERM), refuse(unix.SYS_UNSHARE, 0, unix.CLONE_NEWUSER, unix.EPERM))
 	}
 	return refuse(unix.SYS_MOUNT, 3, unix.MS_SLAVE, unix.EACCES) // the first mount in a namespace
 }
 
-// refuse makes a system call fail if an argument has a flag. Root needs no no_new_privs for that,
-// so setuid programs keep working.
+// refuse makes a system call fail if an argument has a flag, or always if the flag is 0. Root needs
+// no no_new_privs for that, so setuid programs keep working.
 func refuse(call, argument, flag uint32, errno unix.Errno) error {
 	const load, jump, ret = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, unix.BPF_JMP | unix.BPF_K, unix.BPF_RET | unix.BPF_K
+	var matches uint16 = unix.BPF_JSET
+	if flag == 0 {
+		matches = unix.BPF_JGE
+	}
 	filter := []unix.SockFilter{
 		{Code: load, K: 0},
 		{Code: jump | unix.BPF_JEQ, K: call, Jf: 3},
 		{Code: load, K: 16 + 8*argument}, // its low half, on a little-endian machine
-		{Code: jump | unix.BPF_JSET, K: flag, Jf: 1},
+		{Code: jump | matches, K: flag, Jf: 1},
 		{Code: ret, K: unix.SECCOMP_RET_ERRNO | uint32(errno)},
 		{Code: ret, K: unix.SECCOMP_RET_ALLOW},
 	}
