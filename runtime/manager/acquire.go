@@ -193,7 +193,7 @@ func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found cl
 		ask.Cluster, ask.Flags = found.Ask.Cluster, found.Ask.Flags
 	}
 	if r.Stalled != nil {
-		ask.Stuck = func() bool { return m.held.Load() > 0 && r.Stalled() }
+		ask.Stuck = func() bool { return m.deadlocked(r.Stalled) }
 	}
 	var held cluster.Lease
 	if owner == found.Owner && ask.Stuck != nil && r.Config.Cluster.Mode != "manual" {

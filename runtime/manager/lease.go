@@ -315,6 +315,7 @@ type Report struct {
 func (m *Manager) Release(ctx context.Context, l *Lease, keep bool, wantLogs func(problems bool) bool) Report {
 	if !l.ended.Swap(true) {
 		m.held.Add(-1)
+		m.freed.Add(1)
 	}
 	network.SeedOver(l.request.Test)
 	m.spares.WarmNow()

@@ -24,6 +24,7 @@ type Manager struct {
 	finder cluster.Finder  // of those that others own
 	owner  int             // process id of the owner that LeaseFrom has named; 0: there is none
 	held   atomic.Int32    // leases that have not been released
+	freed  atomic.Int64    // leases that have been
 
 	mu     sync.Mutex
 	stats  Stats

@@ -81,6 +81,13 @@ func acquire(ctx context.Context, room *allowance.Allowance, a *cluster.Ask, own
 	return g, nil
 }
 
+// deadlocked reports whether the tests are stalled while one of them holds a lease. If a lease
+// ends during the look, all remaining tests may seem stalled, but its capacity is on its way.
+func (m *Manager) deadlocked(stalled func() bool) bool {
+	freed := m.freed.Load()
+	return m.held.Load() > 0 && stalled() && m.freed.Load() == freed
+}
+
 var errStuck = errors.New("the tests in this process are waiting for each other")
 
 // leaseUnlessStuck leases from another process, which cannot see that the tests of this one are
