@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/distkit/dist/internal/lineage"
@@ -22,8 +24,13 @@ func TestDaemonAtOnce(t *testing.T) {
 	e := New()
 	defer e.Close()
 	nap := fmt.Sprint(100000 + os.Getpid())
-	for range 20 {
-		n, err := e.Run(t.Context(), engine.Command{Path: "/usr/bin/env", Args: []string{"-i", setsid, "-f", "/bin/sleep", nap}, Dir: t.TempDir()})
+	// A setuid program is started as all are where ptrace is forbidden.
+	untraced := filepath.Join(t.TempDir(), "env")
+	if out, err := exec.Command("install", "-m", "4755", "/usr/bin/env", untraced).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for i := range 40 {
+		n, err := e.Run(t.Context(), engine.Command{Path: []string{"/usr/bin/env", untraced}[i%2], Args: []string{"-i", setsid, "-f", "/bin/sleep", nap}, Dir: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,6 +47,7 @@ func TestDaemonAtOnce(t *testing.T) {
 	for _, pid := range pids {
 		if what := describe(pid); strings.Contains(what, "sleep "+nap) {
 			t.Errorf("%s is left", what)
+			syscall.Kill(pid, syscall.SIGKILL)
 		}
 	}
 }
