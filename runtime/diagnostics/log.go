@@ -157,15 +157,16 @@ var wordings = []struct {
 	{"failed to reserve page summary memory", noMemory, true},
 }
 
-// absolutePath finds "/data/wal" in "write /data/wal: no space left on device".
+// absolutePath finds "/data/wal" in "write /data/wal: no space left on device". A path may have
+// spaces before its last slash, if a colon or a quote ends it.
 var absolutePath = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?:^|[\s'"(=])(/[^\s'":,)]+)`)
+	return regexp.MustCompile(`(?:^|[\s'"(=])(?:(/(?:[^/'":,)]*[^\s/'":,)]/)+[^\s'":,)]+)['":]|(/[^\s'":,)]+))`)
 })
 
 // pathIn returns the first absolute path in a program's words.
 func pathIn(text string) string {
 	if m := absolutePath().FindStringSubmatch(text); m != nil {
-		return m[1]
+		return m[1] + m[2]
 	}
 	return ""
 }

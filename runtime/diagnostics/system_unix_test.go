@@ -178,9 +178,11 @@ func exhaustFiles() {
 func TestProgramWithoutSpace(t *testing.T) {
 	data := t.TempDir()
 	for words, want := range map[string]string{
-		"write " + data + "/wal: no space left on device":  "no space left for " + data + "/wal",
-		"cp: '" + data + "/wal': No space left on device":  "no space left for " + data + "/wal",
-		"could not extend a file: No space left on device": "a file system is full",
+		"write " + data + "/wal: no space left on device":       "no space left for " + data + "/wal",
+		"cp: '" + data + "/wal': No space left on device":       "no space left for " + data + "/wal",
+		"write " + data + "/my db/wal: no space left on device": "no space left for " + data + "/my db/wal",
+		"copy " + data + "/a to /b/c: no space left on device":  "no space left for " + data + "/a",
+		"could not extend a file: No space left on device":      "a file system is full",
 	} {
 		f := Failure{Phase: PhaseHandshake, Path: "/usr/bin/db", Exit: &Exit{Code: 1}, Log: []string{words}}
 		measure(t, &f)
