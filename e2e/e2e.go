@@ -187,9 +187,21 @@ func Prepare(t *testing.T, env string, cmd *exec.Cmd) *Run {
 	for _, name := range []string{"CI", "GITHUB_ACTIONS", "GITLAB_CI"} {
 		cmd.Env = append(cmd.Env, name+"=")
 	}
-	cmd.Env = append(cmd.Env, strings.Fields(env)...)
+	cmd.Env = append(cmd.Env, variables(env)...)
 	cmd.Stdout, cmd.Stderr = &r.Out, &r.Out
 	return r
+}
+
+// variables splits "A=1 B=a path" before each name.
+func variables(env string) (vars []string) {
+	for word := range strings.FieldsSeq(env) {
+		if len(vars) == 0 || strings.Contains(word, "=") {
+			vars = append(vars, word)
+		} else {
+			vars[len(vars)-1] += " " + word
+		}
+	}
+	return vars
 }
 
 // Start starts it, and ends it with the test.

@@ -113,6 +113,9 @@ func TestPrograms(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
+			if strings.Contains(test.env, "DIST_NETWORK_FAULTS=namespaces") {
+				needNamespaces(t)
+			}
 			// Tests that share wait for each other, also with GOMAXPROCS=1.
 			args := append([]string{"-test.parallel=2"}, test.args...)
 			NewRun(t, Programs, test.env, args...).Check(t, test.status, test.want...)

@@ -69,10 +69,15 @@ func (r *result) want(patterns ...string) {
 	}
 }
 
-func nodeWith(t *testing.T, store string) *dist.Node {
+func needDisks(t *testing.T) {
+	t.Helper()
 	if err := volume.Try(); err != nil {
 		t.Skip(err)
 	}
+}
+
+func nodeWith(t *testing.T, store string) *dist.Node {
+	needDisks(t)
 	n := dist.Require(t).Node(0)
 	write(filepath.Join(n.Dir(), "store"), []byte(store))
 	return n
@@ -275,9 +280,7 @@ func TestTimeout(t *testing.T) {
 
 // child returns the command that runs some of these tests in a directory of their own.
 func child(t *testing.T, run string) (cmd *exec.Cmd, dir string) {
-	if err := volume.Try(); err != nil {
-		t.Skip(err)
-	}
+	needDisks(t)
 	dir = must(os.MkdirTemp("", "with spaces")) // t.TempDir is for this user alone
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	cmd = exec.Command(must(os.Executable()), "-test.run="+run)
@@ -370,6 +373,7 @@ func wholeHeader(ctx context.Context, _ []string) (struct{}, error) {
 
 //dist:nodes=2
 func TestTornAtCreation(t *testing.T) {
+	needDisks(t)
 	c := dist.Require(t)
 	empty := &result{TB: t}
 	explore.Crashes(empty, c.Node(0), create, wholeHeader)

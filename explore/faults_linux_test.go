@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/faultplan"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/runtime/volume"
 )
 
 // keepJournal appends to a file and syncs it, until that fails or the process ends.
@@ -164,6 +165,9 @@ func TestFaultsFollowRoles(t *testing.T) {
 
 //dist:nodes=3 ports=peer
 func TestFaultsAreDrawnAndReplayed(t *testing.T) {
+	if err := volume.Try(); err != nil {
+		t.Skip(err)
+	}
 	t.Parallel()
 	body := func(t *T) {
 		c := dist.Require(t)
@@ -192,9 +196,7 @@ func TestFaultsAreDrawnAndReplayed(t *testing.T) {
 	}
 	s := spec{name: "trial", discard: true, plan: faultplan.Plan{Seed: 1}}
 	o := runTrial(t.Context(), t, s, body)
-	if wantVerdict(t, o, passed, ""); o.leftOut != nil {
-		t.Skip(o.leftOut)
-	}
+	wantVerdict(t, o, passed, "")
 	if !slices.ContainsFunc(o.plan.Steps, func(s faultplan.Step) bool { return s.Args.Files == "journal-*" }) || o.hits[fault.KillAt] == 0 {
 		t.Fatalf("no step has learned the file, or none has hit: %v, %v", o.plan.Steps, o.hits)
 	}

@@ -117,7 +117,7 @@ func (s subject) save(name, plan string) {
 func TestRunFindsShrinksAndReplays(t *testing.T) {
 	s := newSubject(t)
 	m := s.run("forgets", `--- FAIL: TestSubject/search.*the write is lost.*chosen: .*\d\. [^\n]*kill.*repeats \d+ of \d+ times`+
-		`.*plan: +(\S+).*replay: go test .*-run '(\S+)'.*report: go tool distkit report (\S+)\n`,
+		`.*plan: +(\S+).*replay: go test .*-run '(\S+)'.*report: go tool distkit report '?([^'\n]+)'?\n`,
 		"DIST_EXPLORE=4m", "DIST_SEED=1", "DIST_EXPLORE_SHRINK=20s")
 	if lines := strings.Count(m[0], "\n"); lines > 24 {
 		t.Errorf("the failure takes %d lines:\n%s", lines, m[0])
@@ -134,7 +134,7 @@ func TestRunFindsShrinksAndReplays(t *testing.T) {
 
 func TestRunShowsItsOneTrial(t *testing.T) {
 	s := newSubject(t)
-	m := s.run("fixed", `1 trial, .*\n +1\. at 0s.*report: go tool distkit report (\S+)\n.*PASS\n`, "-test.v", "DIST_ARTIFACTS_KEEP=always")
+	m := s.run("fixed", `1 trial, .*\n +1\. at 0s.*report: go tool distkit report '?([^'\n]+)'?\n.*PASS\n`, "-test.v", "DIST_ARTIFACTS_KEEP=always")
 	if _, err := os.Stat(filepath.Join(m[1], "events.jsonl")); err != nil {
 		t.Errorf("no artifacts: %v", err)
 	}

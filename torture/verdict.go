@@ -16,7 +16,7 @@ import (
 var explanations = map[string]*regexp.Regexp{
 	"disk":        regexp.MustCompile(`DIST-DIR-FULL|no space left on device`),
 	"descriptors": regexp.MustCompile(`DIST-LIMIT-FILES|DIST-SIZE-MACHINE|too many open files`),
-	"processes":   regexp.MustCompile(`DIST-LIMIT-PROCESSES|serves the disk .* has ended|DIST-SIZE-MACHINE|[Rr]esource temporarily unavailable|open /dev/fuse: permission denied`), // the limit needs a user that is not root
+	"processes":   regexp.MustCompile(`DIST-LIMIT-PROCESSES|serves the disk .* has ended|DIST-SIZE-MACHINE|[Rr]esource temporarily unavailable`),
 }
 
 // What a test may say whose node, program or owner was killed by a stranger.
@@ -84,6 +84,9 @@ func judge(s schedule, o outcome, stderr string, ended map[string]bool) (wrong [
 		}
 	}
 	for _, test := range slices.Sorted(maps.Keys(o.skipped)) {
+		if test == "TestDisks" && strings.Contains(o.text[test], "cannot have disks") {
+			continue
+		}
 		if test != "TestOptional" || !slices.ContainsFunc(allowed, func(e *regexp.Regexp) bool { return e.MatchString(o.text[test]) }) {
 			wrong = append(wrong, test+" was skipped")
 		}

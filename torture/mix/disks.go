@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/runtime/volume"
 )
 
 func init() { dist.Register(save) }
@@ -36,6 +37,9 @@ func save(ctx context.Context, text string) (string, error) {
 // RunDisks has nodes whose disks fail, that lose their power, and that crash at file operations. What they
 // have saved is there until they are replaced.
 func RunDisks(t *testing.T, c *dist.Cluster) {
+	if err := volume.Try(); err != nil {
+		t.Skip(err)
+	}
 	m := &mixer{t, c, Rand(t)}
 	has := make([]string, c.Size())
 	must := m.must

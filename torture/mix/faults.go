@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/clock"
 )
 
 func init() { dist.Register(now) }
@@ -57,8 +58,20 @@ func (m *mixer) replaced(n *dist.Node) {
 	}
 }
 
+// hasClocks reports whether nodes can have clocks of their own here, and logs why not.
+func (m *mixer) hasClocks() bool {
+	err := clock.Try()
+	if err != nil {
+		m.Logf("no clock fault: %v", err)
+	}
+	return err == nil
+}
+
 // skewed changes the clock of a node, which keeps that through a restart. The others keep theirs.
 func (m *mixer) skewed(n *dist.Node) {
+	if !m.hasClocks() {
+		return
+	}
 	const day = 24 * time.Hour // far more than a fast clock gains meanwhile
 	check := func(days int) {
 		for _, other := range m.c.Nodes() {

@@ -81,7 +81,9 @@ func RunKV(t *testing.T, c *dist.Cluster, shared bool) {
 			m.replaced(n)
 			has[n.Index()] = "none"
 		}, func(n *dist.Node) {
-			m.must(n.Clock().Step(time.Hour)) // and never healed: the cluster has to do that
+			if m.hasClocks() {
+				m.must(n.Clock().Step(time.Hour)) // and never healed: the cluster has to do that
+			}
 		})
 	}
 	for range steps() {
