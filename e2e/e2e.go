@@ -91,7 +91,7 @@ func (b *Binary) Path() (string, error) {
 			args = append(args, "-race")
 		}
 		build := exec.Command("go", append(args, "./"+b.dir)...)
-		build.Dir = root()
+		build.Dir, build.Env = root(), append(os.Environ(), testenv.LazyGC)
 		if out, err := build.CombinedOutput(); err != nil {
 			b.err = fmt.Errorf("build %s: %w\n%s", b.dir, err, out)
 		}

@@ -8,6 +8,8 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
+func init() { testenv.SetParallel(6) } // trials mostly wait for their faults to end
+
 var discardArtifacts = testenv.TempArtifacts()
 
 func TestMain(m *testing.M) { os.Exit(discardArtifacts(dist.Main(m))) }

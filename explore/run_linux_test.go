@@ -141,7 +141,8 @@ func TestRunShowsItsOneTrial(t *testing.T) {
 }
 
 func TestRunRefusesFaultsWithoutClients(t *testing.T) {
-	newSubject(t).run("checks too early", `no operation ran during the faults.*\nFAIL\n`, "DIST_EXPLORE=1ms", "DIST_EXPLORE_PARALLEL=1")
+	const shortPlan = "DIST_SEED=15" // each step waits in vain for answers
+	newSubject(t).run("checks too early", `no operation ran during the faults.*\nFAIL\n`, "DIST_EXPLORE=1ms", "DIST_EXPLORE_PARALLEL=1", shortPlan)
 }
 
 func TestRunRefusesPlanThatHitsNothing(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/cmd/internal/script"
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func TestMain(m *testing.M) {
@@ -37,7 +38,7 @@ func TestScript(t *testing.T) {
 		Condition:           script.Condition,
 		Setup: func(e *testscript.Env) error {
 			e.Vars = append(e.Vars, "REPO="+root,
-				"GOFLAGS=-mod=mod", "GOPROXY=off", "GOWORK=off", "GOTOOLCHAIN=local")
+				"GOFLAGS=-mod=mod", "GOPROXY=off", "GOWORK=off", "GOTOOLCHAIN=local", testenv.LazyGC)
 			e.Vars = append(e.Vars, goenv...)
 			// For scripts that take PATH away to have no go command.
 			distgen, err := exec.LookPath("distgen")

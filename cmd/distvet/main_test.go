@@ -9,6 +9,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/distkit/dist/cmd/internal/script"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func TestMain(m *testing.M) {
@@ -25,14 +26,15 @@ func TestScripts(t *testing.T) {
 	}
 	cache := script.GoEnv(t, "GOCACHE")
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata/script",
+		Dir:       "testdata/script",
+		Condition: script.Condition,
 		Setup: func(env *testscript.Env) error {
 			// The scripts' modules need no network, and share the build cache. Not with
 			// -trimpath: go vet would answer with the file names of an earlier run.
 			env.Setenv("GOFLAGS", "-mod=mod -buildvcs=false")
 			env.Setenv("GOPROXY", "off")
 			env.Setenv("GOWORK", "off")
-			env.Vars = append(env.Vars, cache...)
+			env.Vars = append(append(env.Vars, cache...), testenv.LazyGC)
 			env.Setenv("GOPATH", filepath.Join(env.WorkDir, "gopath"))
 			env.Setenv("DISTVET", distvet)
 			for _, name := range []string{"dist.go", "requirement/requirement.go", "runtime/runtime.go"} {

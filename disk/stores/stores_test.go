@@ -212,7 +212,8 @@ func TestSchedule(t *testing.T) {
 	c := require(t)
 	last := make([]int, c.Size())
 	err := nemesis.Run(t, c, nemesis.Options{
-		Rounds: 6,
+		Rounds:  6,
+		Lasting: [2]time.Duration{time.Millisecond, 20 * time.Millisecond},
 		During: func(ctx context.Context) error {
 			for i, n := range c.Nodes() {
 				if !n.Running() {

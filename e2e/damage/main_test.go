@@ -8,6 +8,8 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
+func init() { testenv.SetParallel(4) } // clients mostly wait for their timeouts
+
 var discardArtifacts = testenv.TempArtifacts()
 
 func TestMain(m *testing.M) { os.Exit(discardArtifacts(dist.Main(m))) }

@@ -28,6 +28,10 @@ func NeedExtended(t testing.TB) {
 	}
 }
 
+// LazyGC is a variable for the go command and its tools. They do not live long enough to need
+// much garbage collection, and this saves about a tenth of their CPU time.
+const LazyGC = "GOGC=400"
+
 // AllowInterrupt lets SIGINT reach the processes that are started from now on.
 //
 // A shell starts a background job with SIGINT ignored, and children inherit that. They do

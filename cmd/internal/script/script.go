@@ -19,7 +19,7 @@ import (
 // debug information, and go test does not vet: both take time, and neither is what the
 // sessions are about. It sets nothing that changes how packages are compiled, such as
 // CGO_ENABLED or -trimpath, or all of them would be compiled a second time.
-var Offline = []string{"GOFLAGS=-mod=mod -ldflags=-s -vet=off", "GOPROXY=off", "GOSUMDB=off", "GOWORK=off", "GOTOOLCHAIN=local"}
+var Offline = []string{"GOFLAGS=-mod=mod -ldflags=-s -vet=off", "GOPROXY=off", "GOSUMDB=off", "GOWORK=off", "GOTOOLCHAIN=local", testenv.LazyGC}
 
 // GoEnv returns variables of the go command's environment, as os.Environ does,
 // which a script with a home directory of its own would not find.
@@ -80,7 +80,9 @@ func Build(t testing.TB, packages ...string) string {
 	t.Helper()
 	dir := t.TempDir()
 	args := append([]string{"build", "-buildvcs=false", "-ldflags=-s", "-o", dir}, packages...)
-	if out, err := exec.CommandContext(t.Context(), "go", args...).CombinedOutput(); err != nil {
+	build := exec.CommandContext(t.Context(), "go", args...)
+	build.Env = append(os.Environ(), testenv.LazyGC)
+	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", packages, err, out)
 	}
 	return dir
