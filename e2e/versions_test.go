@@ -9,11 +9,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // TestVersions upgrades a cluster node by node from one tag of a repository to the next,
 // while what is in the working tree does not even build.
 func TestVersions(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(Programs.Dir())); err != nil {

@@ -15,6 +15,8 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 var record = flag.Bool("record", false, "write what was generated into testdata/golden instead of comparing")
@@ -90,7 +92,7 @@ func readCase(t *testing.T, file string) *goldenCase {
 
 // golden generates for cases that share a module.
 func golden(t *testing.T, cases []*goldenCase) {
-	dir := t.TempDir()
+	dir := testenv.StableDir(t, "golden-"+cases[0].name)
 	for _, c := range cases {
 		for _, f := range c.archive.Files {
 			write(t, filepath.Join(dir, c.name, f.Name), f.Data)

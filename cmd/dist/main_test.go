@@ -43,10 +43,12 @@ func TestScript(t *testing.T) {
 		"OUTER_" + goenv[3], "REPO=" + repo, "DIST=" + dist, "TERM=",
 		"PATH=" + bin + string(filepath.ListSeparator) + os.Getenv("PATH"),
 	})
-	shared := &fixture{dir: t.TempDir(), repo: repo, distgen: filepath.Join(bin, "distgen"), env: env}
+	work := testenv.StableDir(t, "scripts-of-distkit")
+	shared := &fixture{dir: work, repo: repo, distgen: filepath.Join(bin, "distgen"), env: env}
 
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
+		WorkdirRoot:         work,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Condition:           script.Condition,

@@ -33,6 +33,7 @@ func TestScript(t *testing.T) {
 	remembered := make(map[string]os.FileInfo)
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
+		WorkdirRoot:         testenv.StableDir(t, "scripts-of-distgen"),
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Condition:           script.Condition,

@@ -5,6 +5,7 @@ package testenv
 import (
 	"crypto/rand"
 	"flag"
+	"fmt"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -66,4 +67,22 @@ func TempArtifacts() (discard func(code int) int) {
 		}
 		return code
 	}
+}
+
+// StableDir is like t.TempDir, but returns the same path in every run unless runs overlap. The
+// go command caches what it compiles by directory, so a module there is compiled only once.
+func StableDir(t testing.TB, name string) string {
+	t.Helper()
+	for i := range 100 {
+		dir := filepath.Join(os.TempDir(), fmt.Sprintf("%s-%d", name, i))
+		if os.Mkdir(dir, 0o700) == nil {
+			t.Cleanup(func() {
+				if err := os.RemoveAll(dir); err != nil {
+					t.Error(err)
+				}
+			})
+			return dir
+		}
+	}
+	return t.TempDir()
 }

@@ -275,6 +275,7 @@ func TestBuildBroken(t *testing.T) {
 
 // TestBuildWhere has what a program is made of where not all is in its own module.
 func TestBuildWhere(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	lib := map[string]string{"lib/go.mod": "module example.com/lib\n\ngo 1.26\n", "lib/lib.go": "package lib\n\nconst Name = \"lib\"\n"}
 	server := "package main\n\nimport \"example.com/lib\"\n\nfunc main() { println(lib.Name) }\n"

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func TestModuleFlags(t *testing.T) {
@@ -38,6 +39,7 @@ func TestModuleFlags(t *testing.T) {
 
 // TestBuildModfile has a program that only the file of -modfile has the module for.
 func TestBuildModfile(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	dir := module(t, map[string]string{
 		"go.mod":        "module example.com/m\n\ngo 1.26.0\n",

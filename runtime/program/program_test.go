@@ -314,21 +314,21 @@ func TestListensEverywhere(t *testing.T) {
 // A stranger is not taken for a program that is slow.
 func TestAddressTakenFromSlow(t *testing.T) {
 	t.Parallel()
-	s := spec(t, "listen-when-told", func(p *config.Program) { p.Ready.TCP = "client" })
-	stranger, err := net.Listen("tcp", s.View.Nodes[0].Addr["client"])
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { stranger.Close() })
 	for _, told := range []bool{false, true} {
 		t.Run(fmt.Sprintf("told=%v", told), func(t *testing.T) {
-			e := newEngine(t)
+			t.Parallel()
+			e, s := newEngine(t), spec(t, "listen-when-told", func(p *config.Program) { p.Ready.TCP = "client" })
+			stranger, err := net.Listen("tcp", s.View.Nodes[0].Addr["client"])
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer stranger.Close()
 			s.Ready = 2 * time.Second
 			if told {
 				s.Ready = patience
 				time.AfterFunc(1500*time.Millisecond, func() { os.WriteFile(filepath.Join(s.node().Dir, "told"), nil, 0o600) })
 			}
-			_, err := Start(t.Context(), e, s)
+			_, err = Start(t.Context(), e, s)
 			wantError(t, err, diagnostics.AddrInUse, stranger.Addr().String())
 		})
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/stamp"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -67,6 +68,7 @@ func names(t testing.TB, dir string) (names []string) {
 }
 
 func TestRevision(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	top := repository(t)
 	write(t, top, map[string]string{"lib/lib.go": "package lib\n\nconst Version = \"not yet committed\"\n"})
@@ -115,6 +117,7 @@ func TestRevision(t *testing.T) {
 }
 
 func TestRevisionErrors(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	top := repository(t)
 	shallow := filepath.Join(t.TempDir(), "clone")

@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 var leases = flag.Int("leases", 200, "leases of reused nodes; a tenth of it of fresh ones and of ones with faults, a twentieth of programs")
@@ -171,16 +172,19 @@ const perLease = 400
 
 //dist:nodes=2 reuse
 func TestReused(t *testing.T) {
+	testenv.NeedExtended(t)
 	growing(t, *leases, func(t *testing.T, i int) { use(t, dist.Require(t), i) })
 }
 
 //dist:nodes=2 ports=a
 func TestFresh(t *testing.T) {
+	testenv.NeedExtended(t)
 	growing(t, max(*leases/10, 1), func(t *testing.T, i int) { use(t, dist.Require(t), i) })
 }
 
 //dist:nodes=2 ports=a
 func TestFaults(t *testing.T) {
+	testenv.NeedExtended(t)
 	growing(t, max(*leases/10, 1), func(t *testing.T, i int) {
 		c := dist.Require(t)
 		if err := c.Isolate(c.Node(0)); err != nil {
@@ -194,6 +198,7 @@ func TestFaults(t *testing.T) {
 
 //dist:nodes=2 program=kv
 func TestPrograms(t *testing.T) {
+	testenv.NeedExtended(t)
 	growing(t, max(*leases/20, 1), func(t *testing.T, i int) {
 		c := dist.Require(t)
 		if i%3 == 0 {

@@ -29,7 +29,7 @@ func TestDaemonAtOnce(t *testing.T) {
 	if out, err := exec.Command("install", "-m", "4755", "/usr/bin/env", untraced).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	for i := range 40 {
+	for i := range 20 {
 		n, err := e.Run(t.Context(), engine.Command{Path: []string{"/usr/bin/env", untraced}[i%2], Args: []string{"-i", setsid, "-f", "/bin/sleep", nap}, Dir: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/host"
 )
 
@@ -153,6 +154,8 @@ func (p *portable) awaitNothingLeft() {
 	empty(p.T, p.tmp, filepath.Join(p.cache, "dist", "runs"))
 	p.await("no process is left", func() bool { return len(p.processes()) == 0 })
 }
+
+func init() { testenv.SetParallel(4) } // the cases below mostly wait
 
 func TestPortableCleanUp(t *testing.T) {
 	binary := buildPortable(t)

@@ -800,6 +800,9 @@ func TestNoDescriptorToReach(t *testing.T) {
 // Connections that are more than there are descriptors for end, also those that nobody
 // could accept.
 func TestMoreThanDescriptors(t *testing.T) {
+	usual := scarcePatience
+	t.Cleanup(func() { scarcePatience = usual })
+	scarcePatience = 100 * time.Millisecond
 	w := newWorld(t, 2)
 	const many, room = 40, 6
 	at := addrPort(w.listeners[1].Addr())

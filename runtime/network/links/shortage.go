@@ -19,10 +19,9 @@ type shortage struct {
 }
 
 // While descriptors are missing, each who needs one tries again after scarcePause.
-const (
-	scarcePatience = time.Second
-	scarcePause    = 10 * time.Millisecond
-)
+const scarcePause = 10 * time.Millisecond
+
+var scarcePatience = time.Second // a test shortens it
 
 // scarce reports whether an error is about what there is not enough of now.
 func scarce(err error) bool {

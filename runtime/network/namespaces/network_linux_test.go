@@ -300,7 +300,6 @@ func testCutAndHeal(t *testing.T) {
 // What a node has sent before it closed a connection arrives, however long the
 // other takes to read it.
 func TestClosedAndUnread(t *testing.T) {
-	t.Parallel()
 	n := open(t, 2)
 	f := n.Host(1).bind(t, unix.SOCK_STREAM)
 	if err := unix.Listen(int(f.Fd()), 1); err != nil {
@@ -326,7 +325,9 @@ func TestClosedAndUnread(t *testing.T) {
 		t.Fatal(err)
 	}
 	reset := []unix.PollFd{{Fd: int32(in)}} // of which a poll tells unasked
-	for until := time.Now().Add(4 * time.Second); time.Now().Before(until); {
+	until := time.Now().Add(4 * time.Second)
+	t.Parallel() // the other tests run meanwhile
+	for time.Now().Before(until) {
 		if n, err := unix.Poll(reset, int(time.Until(until).Milliseconds())+1); err != unix.EINTR && n != 0 {
 			t.Errorf("a connection that was closed and not read: %+v, %v", reset, err)
 			break
