@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"sync/atomic"
 	"syscall"
 
@@ -20,6 +21,7 @@ var gatekeeper = launcher.Role{Env: "DIST_CLOCK_LAUNCH", Purpose: "to wait for a
 
 type launch struct {
 	Path string
+	Dir  string
 	User *syscall.Credential
 }
 
@@ -33,6 +35,9 @@ func init() {
 	if _, err := passfd.Receive(socket, &struct{}{}); err == nil {
 		if l.User != nil {
 			err = launcher.Become(l.User)
+		}
+		if err == nil && l.Dir != "" {
+			err = syscall.Chdir(l.Dir)
 		}
 		if err == nil {
 			err = syscall.Exec(l.Path, os.Args, os.Environ())
@@ -56,6 +61,12 @@ func NewGate(cmd *exec.Cmd) (g *Gate, err error) {
 	l := launch{Path: cmd.Path}
 	if attr := cmd.SysProcAttr; attr != nil { // that user may not be allowed to run this binary
 		l.User, attr.Credential = attr.Credential, nil
+	}
+	// Some of this binary's init functions run before the gate, and may read files of their package.
+	// A directory that does not exist is left for Start to report.
+	if info, err := os.Stat(cmd.Dir); err == nil && info.IsDir() && filepath.IsAbs(cmd.Dir) {
+		l.Dir = cmd.Dir
+		cmd.Dir, _ = os.Getwd()
 	}
 	g = &Gate{path: cmd.Path}
 	g.ours, g.theirs, err = gatekeeper.Prepare(cmd, l)

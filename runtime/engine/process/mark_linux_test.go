@@ -1,6 +1,7 @@
 package process
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -24,11 +25,7 @@ func TestDaemonAtOnce(t *testing.T) {
 	e := New()
 	defer e.Close()
 	nap := fmt.Sprint(100000 + os.Getpid())
-	// A setuid program is started as all are where ptrace is forbidden.
-	untraced := filepath.Join(t.TempDir(), "env")
-	if out, err := exec.Command("install", "-m", "4755", "/usr/bin/env", untraced).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	untraced := untracedEnv(t)
 	for i := range 20 {
 		n, err := e.Run(t.Context(), engine.Command{Path: []string{"/usr/bin/env", untraced}[i%2], Args: []string{"-i", setsid, "-f", "/bin/sleep", nap}, Dir: t.TempDir()})
 		if err != nil {
@@ -49,6 +46,39 @@ func TestDaemonAtOnce(t *testing.T) {
 			t.Errorf("%s is left", what)
 			syscall.Kill(pid, syscall.SIGKILL)
 		}
+	}
+}
+
+// untracedEnv returns a setuid copy of env, which is started as all programs are where ptrace is forbidden.
+func untracedEnv(t *testing.T) string {
+	path := filepath.Join(t.TempDir(), "env")
+	if out, err := exec.Command("install", "-m", "4755", "/usr/bin/env", path).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return path
+}
+
+func TestUntracedStart(t *testing.T) {
+	state(t)
+	e, env := open(t), untracedEnv(t)
+	dir := filepath.Dir(env)
+	n, err := e.Run(t.Context(), engine.Command{Path: env, Args: []string{"/bin/sh", "-c", `echo "$WORD"; ls`}, Env: []string{"WORD=hello"}, Dir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	<-n.Done()
+	if got := strings.Join(engine.LogTail(n), " "); got != "hello env" {
+		t.Errorf("the program printed %q, want its variable and the file in its directory", got)
+	}
+
+	if err := os.WriteFile(env, []byte("no executable"), 0); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chmod(env, 0o755|os.ModeSetuid); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := e.Run(t.Context(), engine.Command{Path: env, Dir: dir}); !errors.Is(err, syscall.ENOEXEC) {
+		t.Errorf("starting a text file: %v", err)
 	}
 }
 
