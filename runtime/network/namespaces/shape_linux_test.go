@@ -191,6 +191,14 @@ func testDatagramDelay(t *testing.T) {
 	if took := there.took(t); took < delay {
 		t.Errorf("a datagram after %v in spite of a delay of %v", took, delay)
 	}
+	// Unlike links, namespaces delay the segments of TCP's handshake too.
+	listen(t, b)
+	begin := time.Now()
+	conn, err := a.Dial(t.Context(), "tcp", b.at())
+	if took := time.Since(begin); err != nil || took < delay {
+		t.Fatalf("a handshake after %v in spite of a delay of %v: %v", took, delay, err)
+	}
+	defer conn.Close()
 	for what, p := range map[string]*path{"back": newPath(t, b, a), "from another node": newPath(t, c, b)} {
 		if d := quickest(t, p.took); d > delay/2 {
 			t.Errorf("a datagram %s took %v", what, d)
@@ -200,7 +208,7 @@ func testDatagramDelay(t *testing.T) {
 	for i := range 50 {
 		there.send(t, uint32(i), 100)
 	}
-	begin := time.Now()
+	begin = time.Now()
 	n.mustSet(t, nil)
 	t.Logf("the delay ended in %v", time.Since(begin))
 	for i := range 50 {

@@ -101,8 +101,15 @@ func (b Backend) testBandwidth(t *testing.T) {
 		t.Errorf("an existing connection took %v, want %v at least", took, least)
 	}
 	newClient, newServer := n.Connect(1)
-	if took := transfer(t, newClient, newServer, size); took < least {
-		t.Errorf("a new connection took %v, want %v at least", took, least)
+	begin := time.Now()
+	go func() { // the close must not overtake the data
+		newClient.Write(make([]byte, size))
+		newClient.Close()
+	}()
+	newServer.SetReadDeadline(begin.Add(timeout))
+	got, err := io.Copy(io.Discard, newServer)
+	if took := time.Since(begin); got != size || err != nil || took < least {
+		t.Errorf("a new connection delivered %d bytes in %v (%v), want %d in %v at least", got, took, err, size, least)
 	}
 	wantFaster(t, "a connection to another node", beside, other, size, least/2)
 
