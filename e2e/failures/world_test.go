@@ -90,6 +90,13 @@ func (w *world) run(b *e2e.Binary) *e2e.Run {
 		r.Cmd.Env = append(r.Cmd.Env, name+"="+w.env[name])
 	}
 	if w.uid != 0 {
+		if w.cwd == "" { // the checkout may be out of that user's reach
+			w.cwd = filepath.Join(w.dir, "package")
+			if err := os.CopyFS(w.cwd, os.DirFS(b.Dir())); err != nil {
+				w.Fatal(err)
+			}
+			r.Cmd.Dir = w.cwd
+		}
 		r.Cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(w.uid), Gid: uint32(w.uid)}}
 	}
 	return r
