@@ -32,7 +32,8 @@
 // several tries. -race builds everything with the race detector. Only processes with
 // the round's mark are killed, each held by a pidfd while it is looked at.
 //
-// go test ./torture runs four rounds that are the same every time.
+// go test ./torture runs four rounds that are the same every time. Like the next, it is
+// an extended test: set DISTKIT_TEST_EXTENDED=1.
 //
 // # Leaks, flakes, fuzzing
 //

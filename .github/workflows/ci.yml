@@ -31,7 +31,9 @@ jobs:
         if: failure()
         with:
           name: artifacts-go${{ matrix.go }}
-          path: ~/.cache/dist/artifacts
+          path: |
+            ~/.cache/dist/artifacts
+            /tmp/artifacts-*
           if-no-files-found: ignore
 
   checks:

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"testing"
 )
@@ -43,11 +44,11 @@ func AllowInterrupt() {
 	}
 }
 
-// SetParallel sets the default of -parallel, for packages whose tests mostly wait. Call it
+// SetParallel raises the default of -parallel to n, for packages whose tests mostly wait. Call it
 // before the flags are parsed, from TestMain or an init function.
 func SetParallel(n int) {
 	testing.Init()
-	flag.Lookup("test.parallel").Value.Set(strconv.Itoa(n))
+	flag.Lookup("test.parallel").Value.Set(strconv.Itoa(max(n, runtime.GOMAXPROCS(0))))
 }
 
 // TempArtifacts is for packages whose tests provoke failures, the artifacts of which would pile
@@ -77,6 +78,9 @@ func StableDir(t testing.TB, name string) string {
 		dir := filepath.Join(os.TempDir(), fmt.Sprintf("%s-%d", name, i))
 		if os.Mkdir(dir, 0o700) == nil {
 			t.Cleanup(func() {
+				if keep := flag.Lookup("testwork"); keep != nil && keep.Value.String() == "true" { // testscript's flag
+					return
+				}
 				if err := os.RemoveAll(dir); err != nil {
 					t.Error(err)
 				}

@@ -37,6 +37,7 @@ runs:
         mkdir "$out"
         sudo git ls-files -z --others -- '*testdata/dist/*' | sudo xargs -0r cp --parents -t "$out"
         if sudo test -d /root/.cache/dist/artifacts; then sudo cp -r /root/.cache/dist/artifacts "$out"; fi
+        sudo find /tmp -maxdepth 1 -name 'artifacts-*' -exec cp -r -t "$out" {} +
         sudo chown -R "$USER" "$out"
     - uses: actions/upload-artifact@v6
       if: failure()
