@@ -296,7 +296,7 @@ var failures = []failure{
 		remedy: `move the file to another file system`, follow: func(w *world, _ string) { w.commands(w.copyOf(w.executable(), "server")) },
 	}, {
 		name: "program built on a noexec mount", test: "TestServer", cause: func(w *world) {
-			w.module("package main\n\nfunc main() { select {} }\n")
+			w.module(sleeper)
 			w.cache = w.mount("noexec", "")
 		},
 		code: "DIST-EXEC-NOEXEC-MOUNT", says: `mount is mounted noexec`,
@@ -306,7 +306,7 @@ var failures = []failure{
 			w.module("package main\n\nfunc main() { undefined() }\n")
 		},
 		code: "DIST-PROGRAM-BUILD", says: `main\.go:3:15: undefined`,
-		remedy: `build the program by hand`, follow: func(w *world, _ string) { w.module("package main\n\nfunc main() { select {} }\n") }, person: "to correct the program",
+		remedy: `build the program by hand`, follow: func(w *world, _ string) { w.module(sleeper) }, person: "to correct the program",
 	},
 
 	// Programs: what they do.
@@ -519,6 +519,9 @@ var (
 	firstCode   = regexp.MustCompile(`\[(DIST-[A-Z-]+)\]`)
 	firstRemedy = regexp.MustCompile(`(?m)^ +remedy: +(.*)$`)
 )
+
+// sleeper is a program that runs until it is stopped. An empty select would crash it as a deadlock.
+const sleeper = "package main\n\nimport \"time\"\n\nfunc main() { time.Sleep(time.Hour) }\n"
 
 // TestFailures has each failure happen, and looks at what is told first. Then
 // it does as the first remedy says, and the same run has to pass.
