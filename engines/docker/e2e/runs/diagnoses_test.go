@@ -113,6 +113,10 @@ func TestNoDaemon(t *testing.T) {
 		}
 		r := starts(t)
 		r.Cmd.Env = append(r.Cmd.Env, "DIST_ENGINE_DOCKER="+bin)
+		r.Cmd.Dir = filepath.Join(dir, "package") // the checkout may be out of that user's reach
+		if err := os.CopyFS(r.Cmd.Dir, os.DirFS(tests.Dir())); err != nil {
+			t.Fatal(err)
+		}
 		other := uint32(1<<20 + os.Getpid())
 		for _, dir := range []string{r.Cache, r.Tmp} {
 			for d := dir; d != os.TempDir(); d = filepath.Dir(d) {
