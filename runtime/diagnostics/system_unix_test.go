@@ -181,7 +181,7 @@ func TestProgramWithoutSpace(t *testing.T) {
 		"write " + data + "/wal: no space left on device":       "no space left for " + data + "/wal",
 		"cp: '" + data + "/wal': No space left on device":       "no space left for " + data + "/wal",
 		"write " + data + "/my db/wal: no space left on device": "no space left for " + data + "/my db/wal",
-		"copy " + data + "/a to /b/c: no space left on device":  "no space left for " + data + "/a",
+		"copy /a to /b/c: no space left on device":              "no space left for /a",
 		"could not extend a file: No space left on device":      "a file system is full",
 	} {
 		f := Failure{Phase: PhaseHandshake, Path: "/usr/bin/db", Exit: &Exit{Code: 1}, Log: []string{words}}
