@@ -262,7 +262,7 @@ func TestEnds(t *testing.T) {
 		code  diagnostics.Code
 		texts []string
 	}{
-		{"exit", diagnostics.NodeExitEarly, []string{"exited during startup (exit status 3)", "its last message: cannot find the database", "command: " + diagnostics.CommandLine(os.Args[:1])}},
+		{"exit", diagnostics.NodeExitEarly, []string{"exited during startup (exit status 3)", "its last message: cannot find the database", "command: " + shell(os.Args[0], nil)}},
 		{"panic", diagnostics.NodePanic, []string{"no configuration", "| panic: no configuration"}},
 		{"killed", diagnostics.NodeSignal, []string{"| about to be killed"}},
 		{"usage", diagnostics.NodeFlags, []string{"-colour"}},
@@ -594,7 +594,7 @@ func TestReset(t *testing.T) {
 		t.Error(err)
 	}
 	s.Program.Reset.Exec[1] = "fail"
-	wantError(t, Reset(t.Context(), e, s), diagnostics.ProgramReset, "exit status 5", "its last message: cannot wipe node-1", "command: "+diagnostics.CommandLine(os.Args[:1])+" fail")
+	wantError(t, Reset(t.Context(), e, s), diagnostics.ProgramReset, "exit status 5", "its last message: cannot wipe node-1", "command: "+shell(os.Args[0], nil)+" fail")
 	s.Program.Reset.Exec[0] = "no-such-command-kv"
 	wantError(t, Reset(t.Context(), e, s), diagnostics.ProgramReset, "no-such-command-kv: executable file not found")
 	s.Program.Reset.Exec = nil
