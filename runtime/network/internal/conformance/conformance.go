@@ -143,22 +143,20 @@ func (b Backend) testReset(t *testing.T) {
 // Running out of descriptors, at whichever step, must not pass for a lack of support.
 func (b Backend) testNoDescriptors(t *testing.T) {
 	b.Open(t, false).Close()
-	open, err := os.ReadDir("/proc/self/fd")
-	if err != nil {
-		t.Fatal(err)
-	}
 	var was unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &was); err != nil {
 		t.Fatal(err)
 	}
-	defer unix.Setrlimit(unix.RLIMIT_NOFILE, &was)
 	const lowest = 3
-	enough := len(open) + 60
-	for limit := lowest; limit <= enough; limit++ {
-		if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: uint64(limit), Max: was.Max}); err != nil {
+	open := countDescriptors(t)
+	for limit := lowest; limit <= open+60; limit++ {
+		// Package syscall leaks a pipe when it fails to fork into a user namespace.
+		leaked := max(countDescriptors(t)-open, 0)
+		if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: uint64(limit + leaked), Max: was.Max}); err != nil {
 			t.Fatal(err)
 		}
 		n, err := b.New()
+		unix.Setrlimit(unix.RLIMIT_NOFILE, &was)
 		if err == nil {
 			n.Close()
 			if limit == lowest {
@@ -167,10 +165,19 @@ func (b Backend) testNoDescriptors(t *testing.T) {
 			return
 		}
 		if _, unsupported := errors.AsType[*network.Unsupported](err); unsupported || !errors.Is(err, unix.EMFILE) {
-			t.Fatalf("with %d descriptors: %v", limit, err)
+			t.Fatalf("with %d descriptors: %v", limit+leaked, err)
 		}
 	}
-	t.Errorf("%d descriptors are not enough, with %d in use", enough, len(open))
+	t.Error("60 free descriptors are not enough")
+}
+
+func countDescriptors(t *testing.T) int {
+	t.Helper()
+	open, err := os.ReadDir("/proc/self/fd")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return len(open)
 }
 
 // set applies a condition to what node 0 sends to node 1. The zero condition heals it.
