@@ -83,6 +83,10 @@ func runningTests(stacks string) (tests []string) {
 		if runner < 2 || strings.Contains(goroutine, "\ntesting.(*T).Parallel(") {
 			continue
 		}
+		// After Skip or Fatal, a test's frames are still there when the next test starts.
+		if strings.Contains(goroutine, "\nruntime.Goexit(") && !strings.Contains(goroutine, "\ntesting.(*common).runCleanup(") {
+			continue
+		}
 		// kv.TestPut(0x…), kv.TestPut.func1(0x…)
 		called, _, _ := strings.Cut(lines[runner-2], "(")
 		if parts := strings.Split(stack.ShortName(called), "."); len(parts) > 1 && strings.HasPrefix(parts[1], "Test") && !slices.Contains(tests, parts[1]) {

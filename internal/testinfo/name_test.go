@@ -23,6 +23,18 @@ example.com/kv.TestPaused(0xc)
 testing.tRunner(0xc, 0xd)
 	/go/src/testing/testing.go:1 +0x1
 
+goroutine 9 [runnable]:
+testing.tRunner.func1()
+	/go/src/testing/testing.go:1 +0x1
+runtime.Goexit()
+	/go/src/runtime/panic.go:1 +0x1
+testing.(*common).SkipNow(0xc)
+	/go/src/testing/testing.go:1 +0x1
+example.com/kv.TestSkipped(0xc)
+	/kv/kv_test.go:1 +0x1
+testing.tRunner(0xc, 0xd)
+	/go/src/testing/testing.go:1 +0x1
+
 goroutine 8 [chan receive]:
 gopkg.in/kv%2ev2.TestPut.func1.2(0xc)
 	/kv/a_test.go:1 +0x1
