@@ -2,7 +2,7 @@
 // /dev/fuse and run setuid programs: the situation on Ubuntu 24.04. It needs root, and changes nothing
 // outside its own mount namespace.
 //
-//	nouserns [-deny=create|mount] [-hide=FILE] [-ptrace=false] command [argument ...]
+//	nouserns [-deny=create|mount|nothing] [-hide=FILE] [-ptrace=false] command [argument ...]
 //
 // With -deny=create -hide=/dev/fuse -ptrace=false, it is the situation in a locked-down container.
 //
@@ -29,7 +29,7 @@ import (
 )
 
 var (
-	deny   = flag.String("deny", "mount", "what fails: to `create` a user namespace, or to mount in it, as under AppArmor")
+	deny   = flag.String("deny", "mount", "what fails: to `create` a user namespace, to mount in it, as under AppArmor, or nothing")
 	hide   = flag.String("hide", "", "a `file` to cover with an empty one that only root can open")
 	ptrace = flag.Bool("ptrace", true, "let processes trace each other")
 )
@@ -41,7 +41,7 @@ const (
 
 func main() {
 	flag.Parse()
-	if flag.NArg() == 0 || *deny != "create" && *deny != "mount" {
+	if flag.NArg() == 0 || *deny != "create" && *deny != "mount" && *deny != "nothing" {
 		flag.Usage()
 		os.Exit(2)
 	}
@@ -91,10 +91,13 @@ func setUp(dir string) error {
 			return err
 		}
 	}
-	if *deny == "create" {
+	switch *deny {
+	case "create":
 		return errors.Join(refuse(unix.SYS_CLONE, 0, unix.CLONE_NEWUSER, unix.EPERM), refuse(unix.SYS_UNSHARE, 0, unix.CLONE_NEWUSER, unix.EPERM))
+	case "mount":
+		return refuse(unix.SYS_MOUNT, 3, unix.MS_SLAVE, unix.EACCES) // the first mount in a namespace
 	}
-	return refuse(unix.SYS_MOUNT, 3, unix.MS_SLAVE, unix.EACCES) // the first mount in a namespace
+	return nil
 }
 
 // refuse makes a system call fail if an argument has a flag, or always if the flag is 0. Root needs
