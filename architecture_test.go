@@ -35,7 +35,7 @@ var layers = []struct{ name, packages string }{
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/antithesis internal/cause internal/damage internal/goflags internal/mux internal/nettrace internal/sockets
 		internal/clock internal/clock/realtime internal/clock/vdso
-		internal/fusermount internal/launcher internal/lineage internal/nodefiles internal/spelling internal/stack internal/stamp internal/testenv internal/testflag internal/unattended internal/untracked
+		internal/fusermount internal/launch internal/launcher internal/lineage internal/nodefiles internal/spelling internal/stack internal/stamp internal/testenv internal/testflag internal/unattended internal/untracked
 		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/procfs internal/procgroup runtime/procstat`},
 	{"faults", "internal/oplog internal/fault internal/nodeset internal/plural internal/private"},
 }

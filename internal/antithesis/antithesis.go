@@ -6,7 +6,6 @@ package antithesis
 import (
 	"bufio"
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -96,28 +95,20 @@ type output struct {
 	node string
 }
 
-// Add creates the file for a process of a node in dir, which must not be on a disk that has faults. The
-// result tells [File] of it.
-func (o *Outputs) Add(ctx context.Context, dir, node string) (context.Context, error) {
+// Add creates the file for a process of a node in dir, which must not be on a disk that has faults. It
+// returns the file's name, or "" after Close.
+func (o *Outputs) Add(dir, node string) (string, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.closed {
-		return ctx, nil
+		return "", nil
 	}
 	f, err := os.CreateTemp(dir, node+".assertions-")
 	if err != nil {
-		return ctx, err
+		return "", err
 	}
 	o.files = append(o.files, output{f, node})
-	return context.WithValue(ctx, fileKey{}, f.Name()), f.Chmod(0o622) // the node may run as another user
-}
-
-type fileKey struct{}
-
-// File returns the file for the process that is started with ctx; "" if there is none.
-func File(ctx context.Context) string {
-	name, _ := ctx.Value(fileKey{}).(string)
-	return name
+	return f.Name(), f.Chmod(0o622) // the node may run as another user
 }
 
 // Read returns what all processes have written so far.

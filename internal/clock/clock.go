@@ -1,7 +1,6 @@
 package clock
 
 import (
-	"context"
 	"errors"
 	"sync"
 
@@ -144,21 +143,4 @@ func (c *Clock) now() timeline {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.timeline
-}
-
-type contextKey struct{}
-
-// With returns a context under which an engine starts processes with c, or with the machine's clock
-// if c is nil. A context gets through the engine's interface, which cannot grow.
-func With(ctx context.Context, c *Clock) context.Context {
-	if c == From(ctx) {
-		return ctx
-	}
-	return context.WithValue(ctx, contextKey{}, c)
-}
-
-// From returns the clock of [With], or nil.
-func From(ctx context.Context) *Clock {
-	c, _ := ctx.Value(contextKey{}).(*Clock)
-	return c
 }

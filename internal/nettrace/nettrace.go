@@ -8,23 +8,12 @@
 // Requests made through io_uring, and programs for another architecture, are not seen.
 package nettrace
 
-import "context"
-
 // Enabled reports whether nodes are traced here, given the value of trace in [network].
 func Enabled(setting string) bool { return setting != "off" && Available() == nil }
 
-type launchKey struct{}
-
-// With returns a context under which [Launch] starts processes through launch, or directly if
-// that is nil. A context gets through the engine's interface, which cannot grow.
-func With(ctx context.Context, launch func(start func())) context.Context {
-	return context.WithValue(ctx, launchKey{}, launch)
-}
-
-// Launch calls start, which starts the executable at path, in the way that ctx asks for. An
+// Launch calls start, which starts the executable at path, through launch unless that is nil. An
 // executable that would lose its privileges is not traced. path may be empty.
-func Launch[T any](ctx context.Context, path string, start func() (T, error)) (process T, err error) {
-	launch, _ := ctx.Value(launchKey{}).(func(func()))
+func Launch[T any](launch func(start func()), path string, start func() (T, error)) (process T, err error) {
 	if launch == nil || gainsPrivileges(path) {
 		return start()
 	}

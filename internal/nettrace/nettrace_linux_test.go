@@ -87,8 +87,8 @@ func TestSetuidIsNotTraced(t *testing.T) {
 			t.Fatal(err)
 		}
 		traced := false
-		ctx := With(t.Context(), func(start func()) { traced = true; start() })
-		if started, _ := Launch(ctx, path, func() (bool, error) { return true, nil }); !started || traced != want {
+		launch := func(start func()) { traced = true; start() }
+		if started, _ := Launch(launch, path, func() (bool, error) { return true, nil }); !started || traced != want {
 			t.Errorf("%v: started %t, traced %t", mode, started, traced)
 		}
 	}

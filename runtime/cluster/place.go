@@ -156,17 +156,6 @@ func (c *cluster) attachment(node int) attachment {
 	return attachment{l, node, nettrace.Enabled(c.ask.Network.Trace)}
 }
 
-// prepare readies the links for the node's next process, and returns the context to start it with.
-func (a attachment) prepare(ctx context.Context) context.Context {
-	if a.links == nil {
-		return ctx
-	}
-	if launch := a.links.Prepare(a.node); a.traced {
-		return nettrace.With(ctx, launch)
-	}
-	return ctx
-}
-
 // leave gives back what the nodes, which have ended, had.
 func (p *place) leave() {
 	if p.network != nil {
@@ -178,4 +167,14 @@ func (p *place) leave() {
 	if p.addrs != nil {
 		p.addrs.Release()
 	}
+}
+
+func (a attachment) prepare() (trace func(func())) {
+	if a.links == nil {
+		return nil
+	}
+	if launch := a.links.Prepare(a.node); a.traced {
+		return launch
+	}
+	return nil
 }

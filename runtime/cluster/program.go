@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/launch"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -91,21 +91,22 @@ func (r *runsProgram) start(ctx context.Context) (engine.Node, error) {
 	if err := r.beginFailpoints(); err != nil {
 		return nil, err
 	}
-	ctx = r.n.c.attachment(r.n.place).prepare(ctx)
+	o := launch.Options{Clock: r.n.clock.Load().ForStart(), Trace: r.n.c.attachment(r.n.place).prepare()}
 	r.n.c.place.addrs.Free(r.listens()...)
 	spec := r.spec()
 	spec.Spawned = r.n.spawned
 	if tr := private.Get(&r.n.c.ask); tr != nil && spec.Program.Image == "" && spec.Away == nil {
 		err := os.MkdirAll(r.n.c.dir, 0o700)
 		if err == nil {
-			ctx, err = tr.Assertions.Add(ctx, r.n.c.dir, r.n.name)
+			o.Assertions, err = tr.Assertions.Add(r.n.c.dir, r.n.name)
 		}
 		if err != nil {
 			return nil, prepareError("create the file for the assertions of "+r.n.name, r.n.c.dir, err)
 		}
 	}
 	began := time.Now()
-	p, err := program.Start(clock.With(ctx, r.n.clock.Load().ForStart()), r.engine, spec)
+	spec.Launch = launch.Seal(o)
+	p, err := program.Start(ctx, r.engine, spec)
 	r.n.recordStart(p, began, time.Since(began), err)
 	if err == nil && r.n.c.events != nil {
 		go func() {

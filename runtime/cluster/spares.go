@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/launch"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/manager/allowance"
 	"github.com/distkit/dist/runtime/network/namespaces"
@@ -106,7 +107,7 @@ func (p *Spares) start(env []string, print uint64, timeout time.Duration, at loc
 	p.going.Go(func() {
 		defer cancel()
 		defer close(s.settled)
-		n, err := p.engine.Start(clock.With(at.link.prepare(ctx), at.clock.ForStart()), engine.Spec{Env: env, Host: host, Disk: disk, Away: at.away, Log: log, Handler: s.inbox.handle, Ended: s.inbox.ended, Spawned: func(n engine.Node) {
+		n, err := p.engine.Start(ctx, engine.Spec{Launch: launch.Seal(launch.Options{Clock: at.clock.ForStart(), Trace: at.link.prepare()}), Env: env, Host: host, Disk: disk, Away: at.away, Log: log, Handler: s.inbox.handle, Ended: s.inbox.ended, Spawned: func(n engine.Node) {
 			s.process = n
 			close(s.spawned)
 		}})

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/launch"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/namespaces"
@@ -74,6 +75,8 @@ type Spec struct {
 	// Ended, if not nil, is called when the node has ended, just before Done is
 	// closed. Its Exit is valid then.
 	Ended func(Node)
+
+	Launch launch.Sealed `cbor:"-"` // set by dist; an engine that wraps another passes it on
 }
 
 // A Command is what an engine must know to start a program.
@@ -92,6 +95,8 @@ type Command struct {
 
 	Container *Container // that it runs in; nil: none
 	Away      *Away      // where it is started; nil: on this machine
+
+	Launch launch.Sealed `cbor:"-"` // as in Spec
 }
 
 // Away is where a node is that is not on this machine.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/antithesis"
-	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/launch"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"
@@ -49,6 +49,8 @@ type Spec struct {
 
 	// Spawned, if not nil, is called when the process has started, long before it is ready.
 	Spawned func(engine.Node)
+
+	Launch launch.Sealed // set by dist, for the node's own process
 }
 
 func (s *Spec) node() *config.NodeView { return &s.View.Nodes[s.View.Index] }
@@ -183,11 +185,11 @@ func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
 	if s.Gofail != "" {
 		env = append(env, "GOFAIL_HTTP="+s.Gofail)
 	}
-	if file := antithesis.File(ctx); file != "" {
+	if file := launch.Open(s.Launch).Assertions; file != "" {
 		env = slices.DeleteFunc(env, func(v string) bool { return strings.HasPrefix(v, antithesis.Env+"=") })
 		env = append(env, antithesis.Env+"="+file)
 	}
-	node, err := run(ctx, e, engine.Command{Path: cmp.Or(entrypoint, s.Executable.Path), Args: args, Env: env, Dir: dir, Log: s.Log, Host: s.Host, Disk: s.Disk, User: user, Container: s.container(false), Away: s.Away})
+	node, err := run(ctx, e, engine.Command{Path: cmp.Or(entrypoint, s.Executable.Path), Args: args, Env: env, Dir: dir, Log: s.Log, Host: s.Host, Disk: s.Disk, User: user, Container: s.container(false), Away: s.Away, Launch: s.Launch})
 	if err != nil {
 		if ee, ok := errors.AsType[*engine.Error](err); ok {
 			ee.Node, ee.Name, ee.Image = s.node().Name, s.Program.Name, s.Program.Image
@@ -198,7 +200,6 @@ func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
 		}
 		return nil, s.timedOut(err, s.slow("starting"))
 	}
-	ctx = clock.With(ctx, nil) // readiness commands are not the node's processes
 	st.spawn, st.begin = time.Since(st.begin), time.Now()
 	if s.Spawned != nil {
 		s.Spawned(node)

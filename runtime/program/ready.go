@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -279,7 +278,7 @@ var (
 // run makes the check by the command of ready, or the HEALTHCHECK.
 func (c *check) run(ctx context.Context) error {
 	c.executed = true
-	r, err := command(nettrace.With(ctx, nil), c.engine, c.exec) // a probe is not part of the node
+	r, err := command(ctx, c.engine, c.exec)
 	said := ""
 	if n := len(r.said); n > 0 {
 		said = ": " + r.said[n-1]

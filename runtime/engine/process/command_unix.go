@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/launch"
 	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -32,7 +33,8 @@ func (e *Engine) Run(ctx context.Context, c engine.Command) (engine.Node, error)
 	// does not know, nothing but the reaper knows of it.
 	r.enter()
 	e.Guard()
-	return nettrace.Launch(ctx, c.Path, func() (*node, error) { return e.command(r, e.seq.Add(1), c, clock.From(ctx)) })
+	o := launch.Open(c.Launch)
+	return nettrace.Launch(o.Trace, c.Path, func() (*node, error) { return e.command(r, e.seq.Add(1), c, o.Clock) })
 }
 
 // command starts the process.

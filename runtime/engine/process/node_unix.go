@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/launch"
 	"github.com/distkit/dist/internal/lineage"
 	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -78,7 +79,8 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 	begin := time.Now()
 	seq := e.seq.Add(1)
 	hello := make(chan struct{})
-	n, err := nettrace.Launch(ctx, "", func() (*node, error) { return e.spawn(r, seq, s, clock.From(ctx), hello) })
+	o := launch.Open(s.Launch)
+	n, err := nettrace.Launch(o.Trace, "", func() (*node, error) { return e.spawn(r, seq, s, o.Clock, hello) })
 	if err != nil {
 		return nil, err
 	}
@@ -225,8 +227,8 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, c *clock.Clock, hello c
 	return n, nil
 }
 
-// A launch is a process that waits to become a node's program.
-type launch interface {
+// A gate is a process that waits to become a node's program.
+type gate interface {
 	Run() error
 	Cancel()
 }
@@ -234,13 +236,13 @@ type launch interface {
 // begin has start start the process, and returns when that is on its way to the node's program,
 // on a disk of its own if it is to have one, and with the clock c unless that is nil.
 func (n *node) begin(c *clock.Clock, start func() error) (err error) {
-	var launch launch
+	var gate gate
 	switch {
 	case n.disk != nil:
 		n.mounted, err = n.disk.Prepare(n.cmd)
-		launch = n.mounted
+		gate = n.mounted
 	case c != nil:
-		launch, err = clock.NewGate(n.cmd)
+		gate, err = clock.NewGate(n.cmd)
 	default:
 		return start()
 	}
@@ -248,16 +250,16 @@ func (n *node) begin(c *clock.Clock, start func() error) (err error) {
 		return err
 	}
 	if err := start(); err != nil {
-		launch.Cancel()
+		gate.Cancel()
 		return err
 	}
 	if c != nil {
 		err = n.UseClock(c)
 	}
 	if err == nil {
-		err = launch.Run()
+		err = gate.Run()
 	} else {
-		launch.Cancel()
+		gate.Cancel()
 	}
 	if err != nil {
 		unix.Kill(-n.cmd.Process.Pid, unix.SIGKILL)

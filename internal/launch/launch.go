@@ -1,0 +1,22 @@
+// Package launch passes the options of a node's process from its supervisor to the process engine.
+// They travel in structs that are released, so their type there is opaque, and they can still grow.
+package launch
+
+import "github.com/distkit/dist/internal/clock"
+
+// Options apply to the node's own process, and not to commands that run beside it. The zero value
+// starts it like any other.
+type Options struct {
+	Clock      *clock.Clock       // nil: the machine's
+	Trace      func(start func()) // calls start so that its network calls are traced; nil: they are not
+	Assertions string             // the file for the output of Antithesis' SDK; "": it gets none
+}
+
+// Sealed holds Options that only this module can read.
+type Sealed struct{ options Options }
+
+// Seal hides options from other modules.
+func Seal(o Options) Sealed { return Sealed{o} }
+
+// Open returns the options that were sealed.
+func Open(s Sealed) Options { return s.options }
