@@ -28,7 +28,7 @@ var layers = []struct{ name, packages string }{
 	{"node side", "internal/node internal/leak"},
 	{"both sides", "internal/capture internal/eventually internal/functions internal/profile internal/testinfo"},
 	{"clusters", "runtime/cluster internal/logwatch"},
-	{"engines", "runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
+	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
 		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
 	{"services", `config internal/teardown internal/trial runtime/artifacts runtime/diagnostics runtime/events runtime/inspect

@@ -7,7 +7,7 @@ import (
 	"reflect"
 
 	"github.com/distkit/dist/internal/node"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -24,7 +24,7 @@ func Emit[T any](ctx context.Context, v T) error {
 		body, err = wire.Marshal(v)
 	}
 	if err == nil {
-		err = l.Emit(ctx, cluster.Emission{Type: kindOf(t), Body: body})
+		err = l.Emit(ctx, nodeproto.Emission{Type: kindOf(t), Body: body})
 	}
 	if err != nil {
 		return fmt.Errorf("emit a %v: %w", t, err)

@@ -13,12 +13,12 @@ import (
 
 	"github.com/distkit/dist/internal/call"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/internal/tenant"
 	"github.com/distkit/dist/internal/trial"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -132,7 +132,7 @@ func (h *Held) logHang(text string) {
 }
 
 // say puts what a node says into its test's log, now. It works during the release, too.
-func (h *Held) say(node string, w cluster.Words) error {
+func (h *Held) say(node string, w nodeproto.Words) error {
 	if h == nil {
 		return errors.New("the test does not have the cluster yet")
 	}

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/node"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/spelling"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -25,7 +25,7 @@ type Local node.Lease
 // those of node.Lease stay internal.
 func (l *Local) lease() *node.Lease { return (*node.Lease)(l) }
 
-func (l *Local) id() *cluster.Identity { return l.lease().Identity() }
+func (l *Local) id() *nodeproto.Identity { return l.lease().Identity() }
 
 // Self returns the node that a function runs on. ctx must be the context that
 // the function was given, or a context derived from it. Any other context makes
@@ -64,7 +64,7 @@ func (l *Local) Group(name string) *LocalGroup {
 }
 
 // A LocalGroup is a group of nodes as the functions on any node of the cluster see it.
-type LocalGroup struct{ id *cluster.GroupIdentity }
+type LocalGroup struct{ id *nodeproto.GroupIdentity }
 
 // Size returns the number of nodes in the group.
 func (g *LocalGroup) Size() int { return g.id.Size }
@@ -133,7 +133,7 @@ func (l *Local) addrs(method, port string) []string {
 // askForPort is what to do about a port of the test binary's nodes.
 const askForPort = "add it to ports= in the directive, or to dist.Ports"
 
-func unknownPort(method, port string, g *cluster.GroupIdentity) {
+func unknownPort(method, port string, g *nodeproto.GroupIdentity) {
 	var known []string
 	for name := range g.Addrs {
 		known = append(known, name)
@@ -186,8 +186,8 @@ func (l *Local) Cleanup(f func()) { l.lease().Cleanup(f) }
 
 // See package dist.
 type (
-	BarrierError = cluster.BarrierError
-	Missing      = cluster.Missing
+	BarrierError = nodeproto.BarrierError
+	Missing      = nodeproto.Missing
 )
 
 // Barrier waits until every node of this node's group has called Barrier with this

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/manager"
@@ -70,7 +70,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	var held atomic.Pointer[Held]
 	leased, err := s.Acquire(ctx, need,
 		func(reason string) { announce(t, reason) },
-		func(node string, w cluster.Words) error { return held.Load().say(node, w) })
+		func(node string, w nodeproto.Words) error { return held.Load().say(node, w) })
 	if err != nil {
 		return refuse(t, r, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/functions"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -22,7 +23,7 @@ func One[In, Out any](ctx context.Context, n *manager.Node, f *functions.Functio
 	if err != nil {
 		return zero, fmt.Errorf("%s: encode the argument: %w", op, err)
 	}
-	result, err := n.Call(ctx, op, cluster.MethodFunc+f.Name, body)
+	result, err := n.Call(ctx, op, nodeproto.MethodFunc+f.Name, body)
 	if err != nil {
 		lost, told := (*cluster.LostError)(nil), (*diagnostics.Diagnosis)(nil)
 		if errors.As(err, &lost) || errors.As(err, &told) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/cause"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/wire"
@@ -24,7 +25,7 @@ func (e *callErrors) Error() string   { return e.text }
 func (e *callErrors) Unwrap() []error { return e.errs }
 
 // isBarrier reports whether an error says that others did not come to a barrier.
-func isBarrier(err error) bool { return errors.Is(err, cluster.ErrBarrier) }
+func isBarrier(err error) bool { return errors.Is(err, nodeproto.ErrBarrier) }
 
 // rank says how likely it is that an error is but what another node's has led
 // to, from 0.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/wire"
@@ -14,16 +15,16 @@ import (
 // Profile has a node make a profile.
 func Profile(ctx context.Context, n *manager.Node, name string, d time.Duration) ([]byte, error) {
 	op := fmt.Sprintf("make a %s profile of %s", name, n.Name())
-	body, err := wire.Marshal(cluster.ProfileRequest{Name: name, For: d})
+	body, err := wire.Marshal(nodeproto.ProfileRequest{Name: name, For: d})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", op, err)
 	}
-	return ask(ctx, n, op, cluster.MethodProfile, body)
+	return ask(ctx, n, op, nodeproto.MethodProfile, body)
 }
 
 // Goroutines has a node print the stacks of its goroutines.
 func Goroutines(ctx context.Context, n *manager.Node) ([]byte, error) {
-	return ask(ctx, n, "ask "+n.Name()+" for its goroutines", cluster.MethodStacks, nil)
+	return ask(ctx, n, "ask "+n.Name()+" for its goroutines", nodeproto.MethodStacks, nil)
 }
 
 func ask(ctx context.Context, n *manager.Node, op, method string, body []byte) ([]byte, error) {

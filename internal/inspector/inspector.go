@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/call"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/profile"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/tenant"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/inspect"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -105,7 +105,7 @@ func (i *Inspector) inspect(ctx context.Context, q inspect.Request) inspect.Answ
 		d := n.Dump(ctx, 0)
 		return inspect.Answer{Lines: d.Lines(), Data: []byte(d.Stacks)}
 	case q.Do == inspect.Profile && n == nil:
-		b, err := profile.Record(ctx, cluster.ProfileRequest{Name: q.Profile, For: q.For})
+		b, err := profile.Record(ctx, nodeproto.ProfileRequest{Name: q.Profile, For: q.For})
 		if err != nil {
 			return fail(fmt.Errorf("make a %s profile of the test process: %w", q.Profile, err))
 		}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/node/nodeproto"
 )
 
 // A Baseline is what a node consisted of when a lease began. A node is clean if
@@ -63,7 +63,7 @@ func (b *Baseline) Restore() error {
 
 // Compare notes what is there now and was not then. What is just ending gets a
 // moment to end.
-func (b *Baseline) Compare(ctx context.Context, r *cluster.EndReport) {
+func (b *Baseline) Compare(ctx context.Context, r *nodeproto.EndReport) {
 	for pause := 20 * time.Microsecond; ; pause *= 2 {
 		r.Goroutines = r.Goroutines[:0]
 		for id, stack := range goroutines() {

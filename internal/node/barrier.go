@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/distkit/dist/internal/cause"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/wire"
 )
 
@@ -26,7 +26,7 @@ func (l *Lease) Barrier(ctx context.Context, name string) error {
 
 func (l *Lease) meet(ctx context.Context, name string) error {
 	op := fmt.Sprintf("wait at barrier %q", name)
-	r := cluster.BarrierRequest{ID: arrivals.Add(1), Name: name}
+	r := nodeproto.BarrierRequest{ID: arrivals.Add(1), Name: name}
 	if c, ok := ctx.Value(callKey{}).(*callContext); ok {
 		r.Step = c.step
 	}
@@ -39,21 +39,21 @@ func (l *Lease) meet(ctx context.Context, name string) error {
 	}
 	// That ctx ends is told to the test side, which decides whether that was
 	// before all had met: the answer is the same for everybody.
-	leave := func() { l.conn.Call(context.WithoutCancel(ctx), cluster.MethodBarrierLeave, body) }
+	leave := func() { l.conn.Call(context.WithoutCancel(ctx), nodeproto.MethodBarrierLeave, body) }
 	defer context.AfterFunc(ctx, leave)()
 	defer context.AfterFunc(l.ctx, leave)() // the node is being stopped
-	b, err := l.conn.Call(context.WithoutCancel(ctx), cluster.MethodBarrier, body)
+	b, err := l.conn.Call(context.WithoutCancel(ctx), nodeproto.MethodBarrier, body)
 	if err != nil {
 		return fmt.Errorf("%s: %w", op, err)
 	}
-	answer, err := wire.Unmarshal[cluster.BarrierAnswer](b)
+	answer, err := wire.Unmarshal[nodeproto.BarrierAnswer](b)
 	if err != nil {
 		return fmt.Errorf("%s: decode the answer: %w", op, err)
 	}
 	if !answer.Failed {
 		return nil
 	}
-	e := &cluster.BarrierError{Name: name, Arrived: answer.Arrived, Missing: answer.Missing}
+	e := &nodeproto.BarrierError{Name: name, Arrived: answer.Arrived, Missing: answer.Missing}
 	if answer.GaveUp {
 		if e.Err = ctx.Err(); e.Err == nil {
 			e.Err = fmt.Errorf("the lease of this node has ended: %w", context.Canceled)
@@ -67,7 +67,7 @@ func (l *Lease) meet(ctx context.Context, name string) error {
 func withCause(err error) (tagged error) {
 	tagged = err
 	defer func() { recover() }() // the methods of a user's error may panic, as on a nil pointer
-	if e, ok := errors.AsType[*cluster.BarrierError](err); ok {
+	if e, ok := errors.AsType[*nodeproto.BarrierError](err); ok {
 		_, appended, _ := strings.Cut(err.Error(), e.Error())
 		tagged = cause.With(err, cause.Key(fmt.Sprintf("%q%s", e.Missing, appended)))
 	}

@@ -10,13 +10,13 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/cause"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/wire"
 )
 
 func TestBarrierCauseCrossesTheWire(t *testing.T) {
 	missed := func(missing string, arrived ...string) error {
-		return &cluster.BarrierError{Name: "b", Arrived: arrived, Missing: []cluster.Missing{{Node: missing}}}
+		return &nodeproto.BarrierError{Name: "b", Arrived: arrived, Missing: []nodeproto.Missing{{Node: missing}}}
 	}
 	errs := map[string]error{
 		"first":        missed("node-3", "node-1"),

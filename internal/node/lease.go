@@ -7,13 +7,13 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/wire"
 )
 
 // A Lease is a node's state while one test has it. It is safe for concurrent use.
 type Lease struct {
-	id     cluster.Identity
+	id     nodeproto.Identity
 	conn   *wire.Conn // to the test side
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -36,14 +36,14 @@ func Self(ctx context.Context) *Lease {
 	return l
 }
 
-func newLease(id cluster.Identity, c *wire.Conn) *Lease {
+func newLease(id nodeproto.Identity, c *wire.Conn) *Lease {
 	l := &Lease{id: id, conn: c}
 	l.ctx, l.cancel = context.WithCancel(context.WithValue(context.Background(), localKey{}, l))
 	return l
 }
 
 // Identity says which node this is. The caller must not modify it.
-func (l *Lease) Identity() *cluster.Identity { return &l.id }
+func (l *Lease) Identity() *nodeproto.Identity { return &l.id }
 
 // Context is canceled when the lease begins to end.
 func (l *Lease) Context() context.Context { return l.ctx }
@@ -56,10 +56,10 @@ func (l *Lease) Ended() bool {
 }
 
 // Emit sends an encoded value to the test.
-func (l *Lease) Emit(ctx context.Context, e cluster.Emission) error {
+func (l *Lease) Emit(ctx context.Context, e nodeproto.Emission) error {
 	body, err := wire.Marshal(e)
 	if err == nil {
-		_, err = l.conn.Call(ctx, cluster.MethodEmit, body)
+		_, err = l.conn.Call(ctx, nodeproto.MethodEmit, body)
 	}
 	return err
 }

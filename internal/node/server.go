@@ -16,9 +16,9 @@ import (
 	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/functions"
 	"github.com/distkit/dist/internal/leak"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/profile"
 	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -94,16 +94,16 @@ type nodeSide struct {
 }
 
 func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]byte, error) {
-	if name, ok := strings.CutPrefix(method, cluster.MethodFunc); ok {
+	if name, ok := strings.CutPrefix(method, nodeproto.MethodFunc); ok {
 		return n.call(ctx, name, body)
 	}
 	switch method {
-	case cluster.MethodPing:
+	case nodeproto.MethodPing:
 		if len(body) > 0 {
-			wire.Unmarshal[cluster.Identity](body) // a rehearsal, see Identity
+			wire.Unmarshal[nodeproto.Identity](body) // a rehearsal, see Identity
 		}
 		return nil, nil
-	case cluster.MethodReset:
+	case nodeproto.MethodReset:
 		report := n.end()
 		n.mu.Lock()
 		base := n.base
@@ -118,17 +118,17 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 			return nil, errors.New("a failure has not reached its test")
 		}
 		return wire.Marshal(report)
-	case cluster.MethodProfile:
-		r, err := wire.Unmarshal[cluster.ProfileRequest](body)
+	case nodeproto.MethodProfile:
+		r, err := wire.Unmarshal[nodeproto.ProfileRequest](body)
 		if err != nil {
 			return nil, fmt.Errorf("decode the request for a profile: %w", err)
 		}
 		return profile.Record(ctx, r)
-	case cluster.MethodExit:
-		os.Exit(cluster.ExitKilled)
-	case cluster.MethodStacks:
+	case nodeproto.MethodExit:
+		os.Exit(nodeproto.ExitKilled)
+	case nodeproto.MethodStacks:
 		return stack.All(), nil
-	case cluster.MethodStop:
+	case nodeproto.MethodStop:
 		n.stopped.Store(true)
 		n.conn.Finish()
 		return wire.Marshal(n.end())
@@ -138,14 +138,14 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 
 // hear is told who the node is from now on.
 func (n *nodeSide) hear(method string, body []byte) {
-	id, err := wire.Unmarshal[cluster.Identity](body)
-	if method != cluster.MethodAssign || err != nil {
+	id, err := wire.Unmarshal[nodeproto.Identity](body)
+	if method != nodeproto.MethodAssign || err != nil {
 		panic(fmt.Sprintf("a node was told %q, which it does not understand: %v", method, err)) // by the same binary: cannot happen
 	}
 	n.assign(id)
 }
 
-func (n *nodeSide) assign(id cluster.Identity) {
+func (n *nodeSide) assign(id nodeproto.Identity) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch {
@@ -166,7 +166,7 @@ func (n *nodeSide) assign(id cluster.Identity) {
 }
 
 func (n *nodeSide) call(ctx context.Context, name string, body []byte) ([]byte, error) {
-	name, joined, _ := strings.Cut(name, cluster.StepMark)
+	name, joined, _ := strings.Cut(name, nodeproto.StepMark)
 	step, _ := strconv.ParseUint(joined, 10, 64)
 	f := functions.Named(name)
 	if f == nil {
@@ -211,16 +211,16 @@ func (c *callContext) Value(key any) any {
 }
 
 // end ends the lease, waiting a little for calls that have been cancelled.
-func (n *nodeSide) end() cluster.EndReport {
+func (n *nodeSide) end() nodeproto.EndReport {
 	n.mu.Lock()
 	l, profiler := n.local, n.profile
 	n.profile = nil
 	n.mu.Unlock()
 	if l == nil {
-		return cluster.EndReport{} // a spare that nobody used
+		return nodeproto.EndReport{} // a spare that nobody used
 	}
 	defer profiler.Finish()
-	report := cluster.EndReport{Errors: l.end()}
+	report := nodeproto.EndReport{Errors: l.end()}
 	for pause := 10 * time.Microsecond; l.running() > 0 && pause < 50*time.Millisecond; pause *= 2 {
 		time.Sleep(realtime.Local(pause))
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/profile"
-	"github.com/distkit/dist/runtime/cluster"
 )
 
 // TestFlags: a node has the values of the test side for the flags that it knows,
@@ -44,8 +44,8 @@ func TestAssignedTwice(t *testing.T) {
 	flag.Set("test.cpuprofile", filepath.Join(dir, "cpu.out")) // package testing has looked at it already
 	defer flag.Set("test.cpuprofile", "")
 	n := &nodeSide{}
-	n.assign(cluster.Identity{Name: "node-1", Test: "TestX"})
-	n.assign(cluster.Identity{Name: "node-2", Test: "TestX"})
+	n.assign(nodeproto.Identity{Name: "node-1", Test: "TestX"})
+	n.assign(nodeproto.Identity{Name: "node-2", Test: "TestX"})
 	n.end()
 	files, err := os.ReadDir(dir)
 	if err != nil || len(files) != 1 || !strings.Contains(files[0].Name(), "node-2") {

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/capture"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/wire"
 )
 
@@ -56,9 +56,9 @@ func (t *nodeT) say(text string, fails bool) {
 		}
 		undelivered.Store(&text, nil)
 	}
-	body, err := wire.Marshal(cluster.Words{Text: text, Fails: fails})
+	body, err := wire.Marshal(nodeproto.Words{Text: text, Fails: fails})
 	if err == nil {
-		_, err = t.l.conn.Call(context.WithoutCancel(t.ctx), cluster.MethodSay, body)
+		_, err = t.l.conn.Call(context.WithoutCancel(t.ctx), nodeproto.MethodSay, body)
 	}
 	if err != nil { // the test has ended
 		fmt.Println(text)
@@ -244,9 +244,9 @@ func (t *nodeT) Output() io.Writer { return output{t} }
 type output struct{ t *nodeT }
 
 func (o output) Write(p []byte) (int, error) {
-	body, err := wire.Marshal(cluster.Words{Text: strings.TrimSuffix(string(p), "\n")})
+	body, err := wire.Marshal(nodeproto.Words{Text: strings.TrimSuffix(string(p), "\n")})
 	if err == nil {
-		_, err = o.t.l.conn.Call(context.WithoutCancel(o.t.ctx), cluster.MethodSay, body)
+		_, err = o.t.l.conn.Call(context.WithoutCancel(o.t.ctx), nodeproto.MethodSay, body)
 	}
 	if err != nil {
 		return 0, err

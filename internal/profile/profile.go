@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/testflag"
-	"github.com/distkit/dist/runtime/cluster"
 )
 
 // profileFlags are go test's, each with what it asks for. Nodes do as the test
@@ -35,7 +35,7 @@ func Requested() bool {
 
 // A Profiler is what a node records during a lease.
 type Profiler struct {
-	id    cluster.Identity
+	id    nodeproto.Identity
 	cpu   *bytes.Buffer // nil if it is not recorded
 	trace *os.File
 }
@@ -65,7 +65,7 @@ func SetRates() {
 
 // Start begins to record what takes time. Whatever fails is told in the
 // node's log: no test is to fail for it.
-func Start(id cluster.Identity) *Profiler {
+func Start(id nodeproto.Identity) *Profiler {
 	if !Requested() {
 		return nil
 	}
@@ -155,7 +155,7 @@ func (p *Profiler) file(name string) string {
 
 // profileFile is beside the file of the test process: cpu.TestLeader.node-1.out
 // beside cpu.out. A node's second process in a test is node-1-2.
-func profileFile(file, outputDir string, id cluster.Identity) string {
+func profileFile(file, outputDir string, id nodeproto.Identity) string {
 	if outputDir != "" && !filepath.IsAbs(file) {
 		file = filepath.Join(outputDir, file)
 	}
@@ -179,7 +179,7 @@ func pathless(test string) string {
 
 // Record makes a profile of this process, for the test side or dist dump, by a
 // name of package runtime/pprof, or "cpu" or "trace".
-func Record(ctx context.Context, r cluster.ProfileRequest) ([]byte, error) {
+func Record(ctx context.Context, r nodeproto.ProfileRequest) ([]byte, error) {
 	var b bytes.Buffer
 	wait := func() {
 		select {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/plans"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/profile"
@@ -134,7 +135,7 @@ func (s *Session) configured(ctx context.Context, test string) (*config.Config, 
 
 // Acquire waits for the cluster that a test needs. It calls announce with the reason for a long
 // wait. During the lease, say receives what nodes log by dist.T.
-func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason string), say func(node string, w cluster.Words) error) (*tenant.Tenant, error) {
+func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason string), say func(node string, w nodeproto.Words) error) (*tenant.Tenant, error) {
 	name, tr := n.request.Path, n.request.Trial
 	began := time.Now()
 	s.inspector.ListenSoon(s.plans.Package())

@@ -222,10 +222,6 @@ func (b *runsBinary) kill(p engine.Node) error {
 	return p.Kill()
 }
 
-// ExitKilled is the exit status of a node that is killed but first has to write its
-// coverage. It is the status that a shell reports for SIGKILL.
-const ExitKilled = 137
-
 // exitTime bounds the wait for a node that is asked to exit rather than killed.
 const exitTime = 2 * time.Second
 

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,11 +25,6 @@ type group struct {
 	nodes    []*node
 	barriers *barriers // of nodes of the test binary; groups do not wait for each other
 	missing  int       // nodes that did not start the last time
-}
-
-// NodeName returns the name of a node by its index in a group.
-func NodeName(group string, index int) string {
-	return fmt.Sprintf("%s-%d", cmp.Or(group, "node"), index+1)
 }
 
 // beginsAnew reports whether the group's nodes have fresh data because they start again.

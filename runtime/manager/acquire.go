@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/logwatch"
 	"github.com/distkit/dist/internal/nettrace"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/internal/trial"
@@ -40,7 +41,7 @@ type Request struct {
 	Profiled        bool          // nodes write profiles when the lease ends
 
 	// Say, if not nil, puts what a node says into the test's log.
-	Say func(node string, w cluster.Words) error
+	Say func(node string, w nodeproto.Words) error
 
 	// Announce, if not nil, is called with the reason when the test waits for longer
 	// than a second.

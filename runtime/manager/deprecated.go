@@ -1,15 +1,18 @@
 package manager
 
-import "github.com/distkit/dist/runtime/cluster"
+import (
+	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/runtime/cluster"
+)
 
 // Deprecated: Use [cluster.BarrierAnswer].
-type BarrierAnswer = cluster.BarrierAnswer
+type BarrierAnswer = nodeproto.BarrierAnswer
 
 // Deprecated: Use [cluster.BarrierError].
-type BarrierError = cluster.BarrierError
+type BarrierError = nodeproto.BarrierError
 
 // Deprecated: Use [cluster.BarrierRequest].
-type BarrierRequest = cluster.BarrierRequest
+type BarrierRequest = nodeproto.BarrierRequest
 
 // Deprecated: Use [cluster.Debug].
 type Debug = cluster.Debug
@@ -18,16 +21,16 @@ type Debug = cluster.Debug
 type Dump = cluster.Dump
 
 // Deprecated: Use [cluster.EndReport].
-type EndReport = cluster.EndReport
+type EndReport = nodeproto.EndReport
 
 // Deprecated: Use [cluster.Identity].
-type Identity = cluster.Identity
+type Identity = nodeproto.Identity
 
 // Deprecated: Use [cluster.LostError].
 type LostError = cluster.LostError
 
 // Deprecated: Use [cluster.Missing].
-type Missing = cluster.Missing
+type Missing = nodeproto.Missing
 
 // Deprecated: Use [cluster.Pending].
 type Pending = cluster.Pending
@@ -36,46 +39,46 @@ type Pending = cluster.Pending
 type Problem = cluster.Problem
 
 // Deprecated: Use [cluster.ProfileRequest].
-type ProfileRequest = cluster.ProfileRequest
+type ProfileRequest = nodeproto.ProfileRequest
 
 // Deprecated: Use [cluster.ExitKilled].
-const ExitKilled = cluster.ExitKilled
+const ExitKilled = nodeproto.ExitKilled
 
 // Deprecated: Use [cluster.MethodAssign].
-const MethodAssign = cluster.MethodAssign
+const MethodAssign = nodeproto.MethodAssign
 
 // Deprecated: Use [cluster.MethodBarrier].
-const MethodBarrier = cluster.MethodBarrier
+const MethodBarrier = nodeproto.MethodBarrier
 
 // Deprecated: Use [cluster.MethodBarrierLeave].
-const MethodBarrierLeave = cluster.MethodBarrierLeave
+const MethodBarrierLeave = nodeproto.MethodBarrierLeave
 
 // Deprecated: Use [cluster.MethodExit].
-const MethodExit = cluster.MethodExit
+const MethodExit = nodeproto.MethodExit
 
 // Deprecated: Use [cluster.MethodFunc].
-const MethodFunc = cluster.MethodFunc
+const MethodFunc = nodeproto.MethodFunc
 
 // Deprecated: Use [cluster.MethodPing].
-const MethodPing = cluster.MethodPing
+const MethodPing = nodeproto.MethodPing
 
 // Deprecated: Use [cluster.MethodProfile].
-const MethodProfile = cluster.MethodProfile
+const MethodProfile = nodeproto.MethodProfile
 
 // Deprecated: Use [cluster.MethodReset].
-const MethodReset = cluster.MethodReset
+const MethodReset = nodeproto.MethodReset
 
 // Deprecated: Use [cluster.MethodStacks].
-const MethodStacks = cluster.MethodStacks
+const MethodStacks = nodeproto.MethodStacks
 
 // Deprecated: Use [cluster.MethodStop].
-const MethodStop = cluster.MethodStop
+const MethodStop = nodeproto.MethodStop
 
 // Deprecated: Use [cluster.QuitTime].
 const QuitTime = cluster.QuitTime
 
 // Deprecated: Use [cluster.TheTest].
-const TheTest = cluster.TheTest
+const TheTest = nodeproto.TheTest
 
 // Exists reports whether the node's process exists, paused or not.
 //

@@ -18,8 +18,8 @@ import (
 	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/fusermount"
 	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/procfs"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/forkexec"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/wire"
@@ -163,16 +163,16 @@ func (p *process) call(j Job) (started bool, failure error) {
 	ctx := context.Background() // watch ends the process
 	id, err := wire.Marshal(j.Node.Identity)
 	if err == nil {
-		err = p.conn.Tell(cluster.MethodAssign, id)
+		err = p.conn.Tell(nodeproto.MethodAssign, id)
 	}
 	if err == nil {
-		_, err = p.conn.Call(ctx, cluster.MethodPing, nil)
+		_, err = p.conn.Call(ctx, nodeproto.MethodPing, nil)
 	}
 	if err != nil {
 		return false, err
 	}
-	_, failure = wire.Ask[struct{}](ctx, p.conn, cluster.MethodFunc+j.Function, j.Acked)
-	report, err := wire.Ask[cluster.EndReport](ctx, p.conn, cluster.MethodStop, struct{}{})
+	_, failure = wire.Ask[struct{}](ctx, p.conn, nodeproto.MethodFunc+j.Function, j.Acked)
+	report, err := wire.Ask[nodeproto.EndReport](ctx, p.conn, nodeproto.MethodStop, struct{}{})
 	if len(report.Errors) > 0 {
 		err = errors.New(report.Errors[0])
 	}
@@ -181,10 +181,10 @@ func (p *process) call(j Job) (started bool, failure error) {
 
 // handle answers what the function asks of the test.
 func (p *process) handle(_ context.Context, method string, body []byte) ([]byte, error) {
-	if method != cluster.MethodSay {
+	if method != nodeproto.MethodSay {
 		return nil, errors.New("verify runs outside the cluster, so it has no barriers and cannot emit: return an error, or use dist.T")
 	}
-	words, err := wire.Unmarshal[cluster.Words](body)
+	words, err := wire.Unmarshal[nodeproto.Words](body)
 	fmt.Fprintln(&p.output, words.Text)
 	if words.Fails {
 		p.mu.Lock()

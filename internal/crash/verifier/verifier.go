@@ -3,12 +3,12 @@ package verifier
 import (
 	"time"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/node/nodeproto"
 )
 
 // A Node is what a verifier has in common with the node that it stands in for.
 type Node struct {
-	Identity cluster.Identity
+	Identity nodeproto.Identity
 	Env      []string
 	WorkDir  string
 }
