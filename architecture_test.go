@@ -33,7 +33,7 @@ var layers = []struct{ name, packages string }{
 		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
 	{"services", `config internal/teardown internal/trial runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
-	{"base", `requirement requirement/directive internal/antithesis internal/cause internal/damage internal/goflags internal/mux internal/nettrace internal/sockets
+	{"base", `requirement requirement/directive internal/antithesis internal/cause internal/crashlog internal/damage internal/goflags internal/mux internal/nettrace internal/sockets
 		internal/clock internal/clock/realtime internal/clock/vdso
 		internal/fusermount internal/launch internal/launcher internal/lineage internal/nodefiles internal/spelling internal/stack internal/stamp internal/testenv internal/testflag internal/unattended internal/untracked
 		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/procfs internal/procgroup runtime/procstat`},

@@ -1,0 +1,113 @@
+package crashlog
+
+import (
+	"slices"
+	"strings"
+)
+
+var (
+	goBanner    = lazy(`^(?:panic: |fatal error: |runtime/cgo: pthread_create failed|SIG(?:ABRT|BUS|FPE|ILL|SEGV|SYS|TRAP): )`)
+	goRecovered = lazy(` \[recovered(?:, repanicked)?\]$`)
+	goroutine   = lazy(`^goroutine (\d+) .*\[.*\]:$`)
+	goPosition  = lazy(`^\t(.+):(\d+)(?: |$)`)
+	goRegister  = lazy(`^[a-z]\w{1,6} +0x[0-9a-f]+$`)
+	// goForeign lists the standard library, because a module's path need not have a dot either.
+	goForeign = lazy(`^(?:panic$|_cgo|(?:bufio|bytes|cmp|compress|container|context|crypto|database|encoding|errors|fmt|hash|internal|io|iter|` +
+		`log|maps|math|net|os|path|reflect|regexp|runtime|slices|sort|strconv|strings|sync|syscall|testing|text|time|unicode)[./]|` +
+		`go\.uber\.org/zap|k8s\.io/klog|github\.com/(?:sirupsen/logrus|rs/zerolog|golang/glog|coreos/pkg/capnslog))`)
+)
+
+// goCrash reads a panic, a fatal error or a signal, with the goroutine that it hit.
+func goCrash(lines []string, i int, _ entry) (entry, bool) {
+	if !goBanner().MatchString(lines[i]) {
+		return entry{}, false
+	}
+	e := entry{Cause: Cause{Message: goRecovered().ReplaceAllString(lines[i], ""), From: i}, rank: fatal, end: i + 1}
+	e.echo = strings.HasPrefix(lines[i], "SIGABRT")
+	for k := i + 1; k < min(len(lines), i+2*maxShown); k++ {
+		if goBanner().MatchString(lines[k]) && k > i+1 {
+			break // this one had no stack; right after it, another goroutine has hit the same
+		}
+		m := goroutine().FindStringSubmatch(lines[k])
+		if m == nil {
+			continue
+		}
+		stack, end := goStack(lines, k+1)
+		if e.To, e.end, e.rank = end, skipGoroutines(lines, end), crash; m[1] == "0" { // the scheduler's, in a crash of C code
+			continue
+		}
+		if e.setGoStack(stack); len(stack) > 0 && stack[0].function == "runtime/debug.Stack" {
+			e.rank = hint // the program has recovered, and printed this itself
+		}
+		break
+	}
+	return e, true
+}
+
+// goStacks reads goroutines that the runtime has not printed for a crash: those of a recovered
+// panic, of a dump, or of a crash whose beginning is cut off.
+func goStacks(lines []string, i int, before entry) (entry, bool) {
+	if !goroutine().MatchString(lines[i]) {
+		return entry{}, false
+	}
+	stack, end := goStack(lines, i+1)
+	e := entry{Cause: Cause{From: i, To: end}, end: skipGoroutines(lines, end)}
+	if before.end > 0 && slices.ContainsFunc(stack, isPanicking) {
+		e.From, e.Message, e.rank = before.From, before.Message, hint
+		if before.rank == fatal || before.final {
+			e.rank = fatal
+		}
+		e.setGoStack(stack)
+	}
+	return e, true
+}
+
+func isPanicking(f frame) bool { return f.function == "panic" || f.function == "runtime.gopanic" }
+
+// setGoStack is setStack for a goroutine. If a deferred function has panicked again, the site is that
+// of the first panic, whose message Go prints first.
+func (c *Cause) setGoStack(stack []frame) {
+	c.setStack(stack)
+	for i, f := range stack {
+		if isPanicking(f) {
+			c.Site = site(stack[i+1:], c.Message)
+		}
+	}
+}
+
+// goStack reads the frames from lines[i] on. The runtime writes them piece by piece, so it tolerates
+// a line of another goroutine in between.
+func goStack(lines []string, i int) (stack []frame, end int) {
+	for end = i; i < len(lines) && lines[i] != "" && i-end < 2 && !goBanner().MatchString(lines[i]); i++ {
+		line, at := lines[i], goPosition().FindStringSubmatch(lineAt(lines, i+1))
+		args := strings.LastIndexByte(line, '(')
+		switch {
+		case strings.HasPrefix(line, "\t"), strings.HasPrefix(line, "created by "), strings.HasPrefix(line, "..."):
+		case args > 0 && strings.HasSuffix(line, ")") && !strings.Contains(line[:args], " "):
+			f := frame{function: line[:args], foreign: goForeign().MatchString(line[:args])}
+			if at != nil {
+				f.file, f.line = at[1], at[2]
+			}
+			stack = append(stack, f)
+		default:
+			continue
+		}
+		end = i + 1
+	}
+	return stack, end
+}
+
+// skipGoroutines returns the index after the goroutines and registers from lines[i] on.
+func skipGoroutines(lines []string, i int) int {
+	for i < len(lines) {
+		switch {
+		case goroutine().MatchString(lines[i]):
+			_, i = goStack(lines, i+1)
+		case lines[i] == "", goRegister().MatchString(lines[i]):
+			i++
+		default:
+			return i
+		}
+	}
+	return i
+}
