@@ -113,7 +113,7 @@ func diagnosed(d *diagnostics.Diagnosis) Finding {
 	case strings.HasPrefix(code, "DIST-LIMIT-"), d.Code == diagnostics.DirFull:
 		return Finding{Unusable, code}
 	case exit != "": // the code says when the exit was noticed, which varies
-		return Finding{Violation, "a node exited: " + gist(exit)}
+		return Finding{Violation, "a node exited: " + exit}
 	case slices.Contains(timeouts, d.Code):
 		return Finding{Timeout, code}
 	case slices.Contains(violations, d.Code):

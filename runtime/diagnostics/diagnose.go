@@ -35,7 +35,7 @@ func Diagnose(f Failure) *Diagnosis {
 		return &d
 	}
 
-	log := readLog(f.Log)
+	log := readLog(f.Log, f.Exit)
 	r := find(classify(&f, log))
 	if r == nil {
 		r = find(Unknown)
@@ -74,7 +74,7 @@ func Diagnose(f Failure) *Diagnosis {
 		Err:        f.Err,
 	}
 	if f.Exit != nil {
-		d.exitMessage = private.Wrap(cmp.Or(log.panic, log.race, log.last, f.Exit.String()))
+		d.exitMessage = private.Wrap(log.signature(f.Exit))
 	}
 	typed := commandWords(known)
 	for _, rem := range r.remedies {
@@ -562,7 +562,13 @@ func known(f *Failure, r *row, log *logTail) map[string]string {
 	set("race", log.race)
 	set("flag", log.flag)
 	set("initfunc", log.initFunc)
-	set("lastlog", log.last)
+	set("lastlog", cmp.Or(log.cause.Message, log.last))
+	set("crash", log.crash())
+	when("explained", log.cause.Message != "")
+	m["fate"] = "was killed externally"
+	if log.cause.Message != "" && !f.Exit.killed() {
+		m["fate"] = "crashed"
+	}
 	when("ran", log.ranTests)
 
 	if x := f.Facts.Executable; x != nil {

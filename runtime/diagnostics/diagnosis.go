@@ -32,7 +32,7 @@ type Diagnosis struct {
 	exitMessage
 }
 
-// exitMessage holds the panic or last message of a node that has exited; "" for any other diagnosis.
+// exitMessage holds the signature of a node's exit: its cause and site, or else its status; "" for any other diagnosis.
 type exitMessage = private.Field[string]
 
 // Unwrap returns what the system, or the layer below, said.

@@ -122,7 +122,7 @@ func (ps *probeList) limits(name string, measure func(context.Context) ([]Limit,
 
 // probes chooses what is worth measuring.
 func probes(f *Failure) []probe {
-	log := readLog(f.Log)
+	log := readLog(f.Log, f.Exit)
 	c := conditionOf(f.Err)
 	if c == "" && f.Exit != nil {
 		c = log.condition

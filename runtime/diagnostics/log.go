@@ -1,23 +1,27 @@
 package diagnostics
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/distkit/dist/internal/crashlog"
 )
 
 // A logTail is what the last lines of a node's log tell, read the way the Go
 // runtime, the race detector and package flag write.
 type logTail struct {
 	lines      []string
-	panic      string // "runtime error: index out of range [5]", "fatal error: …"
-	panicFrom  int    // index of the line it begins on, -1 if none
-	panicTo    int    // index after its first goroutine
-	initFunc   string // "example.com/p.init.0", if the panic was in package initialization
-	inTestMain bool   // the panic was in TestMain
-	race       string // "Write at … by goroutine 7: example.com/p.f()"
+	cause      crashlog.Cause // of the exit; zero if the process still runs, or the log names none
+	panic      string         // "runtime error: index out of range [5]", "fatal error: …"
+	panicFrom  int            // index of the line it begins on, -1 if none
+	panicTo    int            // index after its first goroutine
+	initFunc   string         // "example.com/p.init.0", if the panic was in package initialization
+	inTestMain bool           // the panic was in TestMain
+	race       string         // "Write at … by goroutine 7: example.com/p.f()"
 	raceFrom   int
 	flag       string // "-foo", if a flag was not known
 	ranTests   bool   // it ran tests instead of becoming a node
@@ -46,7 +50,8 @@ const (
 )
 
 // readLog never fails: what it does not recognize it leaves as lines.
-func readLog(lines []string) *logTail {
+// exit is nil if the process has not exited.
+func readLog(lines []string, exit *Exit) *logTail {
 	l := &logTail{panicFrom: -1, raceFrom: -1}
 	for _, line := range lines {
 		line = strings.TrimRight(line, "\r\n")
@@ -55,6 +60,7 @@ func readLog(lines []string) *logTail {
 		}
 		l.lines = append(l.lines, line)
 	}
+	l.readCause(lines, exit)
 	asked := false // for its stacks, which are not its own words
 	for i, line := range l.lines {
 		quit := strings.HasPrefix(line, "SIGQUIT: ")
@@ -65,11 +71,9 @@ func readLog(lines []string) *logTail {
 		switch {
 		case l.panicFrom < 0 && quit:
 			l.readStacks(i)
-		case l.panicFrom < 0 && isPanic(line):
-			l.readPanic(i)
 		case l.raceFrom < 0 && strings.HasPrefix(line, "WARNING: DATA RACE"):
 			l.readRace(i)
-		case l.panicFrom < 0 && (line == "PASS" || line == "FAIL" || strings.HasPrefix(line, "--- FAIL") || line == "testing: warning: no tests to run"):
+		case (l.panicFrom < 0 || i < l.panicFrom) && (line == "PASS" || line == "FAIL" || strings.HasPrefix(line, "--- FAIL") || line == "testing: warning: no tests to run"):
 			l.ranTests = true
 		}
 		for _, words := range []string{"flag provided but not defined: ", "unknown flag: "} { // package flag's, and pflag's
@@ -92,15 +96,18 @@ func readLog(lines []string) *logTail {
 }
 
 // readConditions looks for what the system answered, in the words that were the
-// last, or that came with the panic: earlier ones may have been got over.
+// last, or that came with the cause: earlier ones may have been got over.
 func (l *logTail) readConditions() {
 	from := max(0, len(l.lines)-lastWords)
 	if l.panicFrom >= 0 {
 		from = min(from, max(0, l.panicFrom-beforePanic))
 	}
-	for i, line := range l.lines[from:] {
-		if l.panicFrom >= 0 && from+i >= l.panicTo {
+	for i, line := range l.lines {
+		if l.panicFrom >= 0 && i >= l.panicTo {
 			break
+		}
+		if i < from && (i < l.cause.From || i >= l.cause.To) {
+			continue
 		}
 		if m := lookup().FindStringSubmatch(line); m != nil {
 			l.condition, l.hostname, l.resolve = nameUnknown, m[1], strings.TrimSpace(m[0])
@@ -189,34 +196,63 @@ func addressIn(text string) string {
 	return ""
 }
 
+// readCause finds the cause of an exit. A panic of Go counts however the process has ended, and even
+// if it has not yet.
+func (l *logTail) readCause(lines []string, exit *Exit) {
+	if i := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "SIGQUIT: ") }); i >= 0 {
+		lines, exit = lines[:i], nil // it was asked for its stacks
+	}
+	c := crashlog.Find(lines)
+	switch {
+	case c.Message == "":
+	case isPanic(lines[c.From]):
+		l.cause, l.panicFrom, l.panicTo = c, c.From, c.To
+		l.panic = strings.TrimPrefix(c.Message, "panic: ")
+		for _, frame := range c.Frames {
+			function, _, _ := strings.Cut(frame, " ")
+			l.readFrame(function)
+		}
+	case exit != nil && explains(c, exit):
+		l.cause = c
+	}
+}
+
+// isPanic reports whether a cause that begins with this line is a report of the Go runtime.
 func isPanic(line string) bool {
 	return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") ||
 		strings.HasPrefix(line, "SIGSEGV: ") || strings.HasPrefix(line, "SIGABRT: ") ||
 		strings.HasPrefix(line, "runtime/cgo: pthread_create failed") // and SIGABRT
 }
 
-// readPanic reads the panic that begins on line i: its message, and its first
-// goroutine, which ends at an empty line.
-func (l *logTail) readPanic(i int) {
-	l.panicFrom = i
-	l.panic = strings.TrimPrefix(l.lines[i], "panic: ")
-	end := len(l.lines)
-	inStack := false
-	for k := i + 1; k < len(l.lines); k++ {
-		line := l.lines[k]
-		switch {
-		case strings.HasPrefix(line, "goroutine "):
-			inStack = true
-		case inStack && strings.TrimSpace(line) == "":
-			end = k
-		case inStack && !strings.HasPrefix(line, "\t") && !strings.HasPrefix(line, "created by "):
-			l.readFrame(line)
-		}
-		if end == k {
-			break // SIGQUIT and GOTRACEBACK=all go on with the others
-		}
+// explains reports whether what a process has logged can be the reason for how it ended. An error
+// just before a signal from outside is a coincidence, and so is one before a bad memory access.
+func explains(c crashlog.Cause, exit *Exit) bool {
+	switch signalName(exit.Signal) {
+	case "":
+		return !exit.killed() && exit.Cause == ""
+	case "SIGABRT":
+		return true
+	case "SIGSEGV", "SIGBUS", "illegal instruction", "floating point exception", "trace/breakpoint trap":
+		return len(c.Frames) > 0
 	}
-	l.panicTo = end
+	return false
+}
+
+// crash returns the cause with its site, if it is a panic, an exception or the like.
+func (l *logTail) crash() string {
+	if len(l.cause.Frames) == 0 || l.cause.Site == "" {
+		return ""
+	}
+	return l.cause.Message + " (" + l.cause.Site + ")"
+}
+
+// signature is equal for exits that have the same cause. If the log names none, only the status is
+// left: the last line is whatever some thread happened to log.
+func (l *logTail) signature(exit *Exit) string {
+	if l.race != "" && l.panic == "" && (exit.Code == 66 || l.cause.Message == "") {
+		return crashlog.Cause{Message: l.race}.Signature()
+	}
+	return cmp.Or(l.cause.Signature(), exit.String())
 }
 
 // readStacks reads what the Go runtime prints of all goroutines when it is asked
@@ -309,8 +345,8 @@ func (l *logTail) readRace(i int) {
 	}
 }
 
-// excerpt is what to show of the log: the panic or race if there is one, else
-// its end. What is left out is counted.
+// excerpt is what to show of the log: the panic, race or other cause if there is
+// one, else its end. What is left out is counted.
 func (l *logTail) excerpt() []string {
 	var from, to int
 	switch {
@@ -318,8 +354,14 @@ func (l *logTail) excerpt() []string {
 		from, to = l.panicFrom, min(l.panicTo, l.panicFrom+maxStack)
 	case l.raceFrom >= 0:
 		from, to = l.raceFrom, min(len(l.lines), l.raceFrom+maxStack)
+	case len(l.cause.Frames) > 0:
+		from, to = l.cause.From, l.cause.To
 	default:
 		out, before := Latest(l.lines, maxTail)
+		if l.cause.Message != "" && l.cause.From < before {
+			from, to = l.cause.From, min(len(l.lines), l.cause.From+maxTail)
+			break
+		}
 		if before > 0 {
 			out = slices.Insert(out, 0, fmt.Sprintf("… (%d lines before)", before))
 		}

@@ -301,7 +301,7 @@ var table = sync.OnceValue(func() []*row {
 			code:     NodeExitEarly,
 			title:    "a node exited during startup",
 			problem:  "{node} exited during startup ({exit})",
-			causes:   []string{"it exited on its own; its last message: {lastlog}", "it exited on its own before it became ready, and logged nothing"},
+			causes:   []string{"it crashed: {crash}", "it exited on its own; its last message: {lastlog}", "it exited on its own before it became ready, and logged nothing"},
 			explain:  "The process started but exited before it became ready. For a node of the test binary, that means during package initialization, flag parsing or TestMain. A program usually logs why it exited.",
 			evidence: "exit status or signal, how long it ran, the last lines of its log",
 			remedies: always(
@@ -405,7 +405,7 @@ var table = sync.OnceValue(func() []*row {
 			code:     NodeExit,
 			title:    "a node exited while it was in use",
 			problem:  "{node} exited ({exit})",
-			causes:   []string{"it exited without a panic: os.Exit, log.Fatal, or main returned; its last message: {lastlog}", "it exited without a panic: os.Exit, log.Fatal, or main returned"},
+			causes:   []string{"it crashed: {crash}", "it exited without a panic: os.Exit, log.Fatal, or main returned; its last message: {lastlog}", "it exited without a panic: os.Exit, log.Fatal, or main returned"},
 			explain:  "The node's process exited on its own while the test was still using it. Code under test that calls os.Exit or log.Fatal terminates the whole node, and so does runtime.Goexit in the last goroutine.",
 			evidence: "exit status, the last lines of the node's log",
 			remedies: always(
@@ -415,9 +415,9 @@ var table = sync.OnceValue(func() []*row {
 		}, {
 			code:     NodeSignal,
 			title:    "a node was killed by a signal",
-			problem:  "{node} was killed externally ({exit})",
-			causes:   []string{"it received {signal}, which dist did not send; the kernel's OOM killer has killed processes ({oomkills} so far), possibly including this one", "it received {signal}, which dist did not send", "{exit}"},
-			explain:  "The test did not ask for this signal. It may come from a kill command, the kernel's OOM killer, or a container shutting down. SIGSEGV and SIGBUS indicate a crash outside Go's control (cgo).",
+			problem:  "{node} {fate} ({exit})",
+			causes:   []string{"it received {signal}, which dist did not send; the kernel's OOM killer has killed processes ({oomkills} so far), possibly including this one", "it crashed with {signal}: {crash}", "it crashed with {signal}; its last message: {lastlog}{if-explained}", "it received {signal}, which dist did not send", "{exit}"},
+			explain:  "The test did not ask for this signal. It may come from a kill command, the kernel's OOM killer, or a container shutting down. SIGSEGV and SIGBUS indicate a crash outside Go's control (cgo). A program raises SIGABRT itself, for example after a failed assertion.",
 			evidence: "the signal, the number of OOM kills, memory limits and usage",
 			remedies: []remedy{
 				{"linux", "look for the reason in the kernel's log: dmesg | tail, journalctl -k -n 20"},
@@ -503,7 +503,7 @@ var table = sync.OnceValue(func() []*row {
 			code:     NodeExitUnnoticed,
 			title:    "a node exited without the test noticing",
 			problem:  "{node} had exited ({exit}) before the test ended",
-			causes:   []string{"it panicked between calls: {panic}", "it exited between calls; its last message: {lastlog}", "it exited between calls, and the test did not use it afterwards"},
+			causes:   []string{"it panicked between calls: {panic}", "it crashed between calls: {crash}", "it exited between calls; its last message: {lastlog}", "it exited between calls, and the test did not use it afterwards"},
 			explain:  "A node exited on its own during the test, and the test did not use it again. dist reports this because the test proved less than it appears to: it ran with fewer nodes than it asked for. If the test called Node.Restart, the node is running again, but the earlier exit is still reported.",
 			evidence: "exit status or signal, the last lines of the node's log, whether the node was restarted",
 			remedies: always(

@@ -1,0 +1,48 @@
+package diagnostics
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/internal/private"
+)
+
+func TestCauseOfExit(t *testing.T) {
+	stack := slices.Repeat([]string{"\tat a.Server.load(Server.java:5)"}, 40)
+	var chatter []string
+	for i := range 25 {
+		chatter = append(chatter, "INFO closing "+strings.Repeat("x", i))
+	}
+	const assertion = "kv: log.c:9: apply: Assertion `term > 0' failed."
+	for _, tt := range []struct {
+		name      string
+		exit      Exit
+		log       []string
+		signature string
+		want      []string // in the text
+	}{
+		{"exception", Exit{Code: 1}, slices.Concat([]string{"java.io.IOException: no snapshot"}, stack, chatter), "java.io.IOException no snapshot @ a.Server.load at Server.java:5",
+			[]string{"it crashed: java.io.IOException: no snapshot (a.Server.load at Server.java:5)", "| java.io.IOException"}},
+		{"fatal line", Exit{Code: 1}, slices.Concat([]string{"FATAL no quorum"}, chatter), "FATAL no quorum", []string{"message: FATAL: no quorum", "| FATAL no quorum"}},
+		{"no cause", Exit{Code: 14}, []string{"looking for a leader"}, "exit status 14", []string{"its last message: looking for a leader"}},
+		{"panic", Exit{Code: 2}, []string{"panic: x", "", "goroutine 7 [running]:", "main.f()", "\t/src/a.go:3 +0x1"}, "panic x @ main.f at a.go:3", []string{string(NodePanic)}},
+		{"abort", Exit{Code: -1, Signal: "aborted"}, []string{assertion}, "assertion failed term @ log.c:9",
+			[]string{"a node crashed (signal: aborted)", "it crashed with SIGABRT: assertion failed: term > 0 (log.c:9)"}},
+		{"killed after an error", Exit{Code: -1, Signal: "killed"}, []string{"ERROR no quorum"}, "signal: killed", []string{"was killed externally", "which dist did not send"}},
+		{"fault after an error", Exit{Code: -1, Signal: "segmentation fault"}, []string{"ERROR no quorum"}, "signal: segmentation fault", nil},
+	} {
+		d := Diagnose(Failure{Phase: PhaseCall, Exit: &tt.exit, Log: tt.log})
+		if got := private.Get(d); got != tt.signature {
+			t.Errorf("%s: the signature is %q, want %q", tt.name, got, tt.signature)
+		}
+		for _, want := range tt.want {
+			if !strings.Contains(d.Error(), want) {
+				t.Errorf("%s: no %q in\n%v", tt.name, want, d)
+			}
+		}
+	}
+
+	log := slices.Concat([]string{"java.net.BindException: Address already in use"}, stack)
+	check(t, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 1}, Log: log}, AddrInUse, "")
+}
