@@ -260,7 +260,7 @@ func (e *exploration) pursue(ctx context.Context, t testing.TB, r *tally, elapse
 		}
 	}
 	save(faultplan.File{Plan: failure.plan, Tries: unmeasuredTries})
-	say("%s: %s", f.headline, firstLine(failure.failure))
+	say("%s: %s", f.headline, failure.summary())
 	if f.path != "" {
 		say("saved %s; shrinking %s for at most %v, or until ^C", f.path, plural.Of(len(failure.plan.Steps), "step"), budget)
 	}

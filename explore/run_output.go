@@ -6,6 +6,7 @@ import (
 
 	"github.com/distkit/dist/internal/faultplan"
 	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // A finding is what the output says of a failure. It fits one screen.
@@ -27,7 +28,8 @@ const maxSteps = 12
 
 func (f finding) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "explore: %s:\n%s\n", f.headline, excerpt(f.failure.failure, "  "))
+	shown := excerpt(f.failure.failure, "  ")
+	fmt.Fprintf(&b, "explore: %s:\n%s\n%s", f.headline, shown, f.failure.otherDiagnoses(shown))
 	if f.failure.timedOut {
 		b.WriteString("It also timed out with no other trial running.\n")
 	}
@@ -56,7 +58,7 @@ func (f finding) String() string {
 		b.WriteString("\n" + f.repeats)
 	}
 	if f.other != nil {
-		fmt.Fprintf(&b, "\nshrinking also met another failure: %s", firstLine(f.other.failure))
+		fmt.Fprintf(&b, "\nshrinking also met another failure: %s", f.other.summary())
 	}
 	if f.notSaved != nil {
 		fmt.Fprintf(&b, "\ncannot save the plan: %v; its file would be:\n%s", f.notSaved, strings.TrimSpace(string(faultplan.File{Plan: f.plan, Tries: unmeasuredTries}.Format())))
@@ -68,6 +70,39 @@ func (f finding) String() string {
 		b.WriteString(reportLine("first failure", f.first))
 	}
 	return b.String()
+}
+
+// maxDiagnoses is how many diagnoses are shown besides the failure.
+const maxDiagnoses = 3
+
+// otherDiagnoses returns two lines for each diagnosis of the trial whose cause is not in shown.
+func (o outcome) otherDiagnoses(shown string) (lines string) {
+	n := 0
+	for _, d := range o.diagnoses {
+		cause := firstLine(d.Cause)
+		// A long line is cut off, and earlier behind a label.
+		if strings.Contains(shown, fmt.Sprintf("%.*s", maxLine/2, cause)) {
+			continue
+		}
+		if n++; n <= maxDiagnoses {
+			lines += fmt.Sprintf("also:   %s   [%s]\n  cause: %s\n", firstLine(d.Problem), d.Code, cause)
+		}
+	}
+	if n > maxDiagnoses {
+		lines += fmt.Sprintf("  … and %d more in the trial's log\n", n-maxDiagnoses)
+	}
+	return diagnostics.Printable(lines)
+}
+
+// summary returns the failure in one line. For a diagnosis it adds the cause, because the first lines
+// of two different crashes are alike.
+func (o outcome) summary() string {
+	for _, d := range o.diagnoses {
+		if strings.Contains(o.failure, d.Error()) {
+			return firstLine(o.failure) + ": " + diagnostics.Printable(firstLine(d.Cause))
+		}
+	}
+	return firstLine(o.failure)
 }
 
 // stepLines returns a numbered line, after a newline, for each step.

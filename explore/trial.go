@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/faultplan"
 	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // A spec says which trial to run.
@@ -53,6 +54,8 @@ type outcome struct {
 	failure   string // "file:line: message" that decided the verdict; the reason, if it was skipped
 	log       string // all that it logged, indented as package testing does
 	artifacts string // the directory, which is this trial's alone; "" if nothing was kept
+
+	diagnoses []*diagnostics.Diagnosis // the distinct ones that it logged, whether or not they failed it
 
 	setup      time.Duration    // spent on building, waiting for capacity, starting and stopping the cluster
 	operations int              // of the clients of workloads and histories

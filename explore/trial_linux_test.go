@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/history"
 	"github.com/distkit/dist/internal/faultplan"
 	"github.com/distkit/dist/nemesis"
+	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/workload"
@@ -283,6 +284,37 @@ func TestTrialOfCrash(t *testing.T) {
 		t.Errorf("the signatures are %q and %q, and of another crash %q", a.signature, b.signature, other.signature)
 	}
 	wantOutcome(t, tryOnce(t, func(t *T) { dist.Require(t, dist.Nodes(Choose(t, 4000))) }), unusable, "DIST-")
+}
+
+func TestOutputShowsCauses(t *testing.T) {
+	stack := slices.Repeat([]string{"\tat com.example.Server.load(Server.java:5)"}, 40)
+	crashed := diagnostics.Diagnose(diagnostics.Failure{
+		Phase: diagnostics.PhaseStop, Node: "node-1", Exit: &diagnostics.Exit{Code: 1}, Log: append([]string{"java.io.IOException: no snapshot"}, stack...),
+	})
+	killed := func(node string) error {
+		return diagnostics.Diagnose(diagnostics.Failure{Code: diagnostics.ProgramStop, Node: node, Name: "kv", Limit: time.Second})
+	}
+	for name, c := range map[string]struct {
+		body func(*T)
+		want string
+		also int
+	}{
+		"crash":             {func(t *T) { t.Error(crashed) }, "| java.io.IOException: no snapshot", 0},
+		"after a long text": {func(t *T) { t.Errorf("%s%v", strings.Repeat("\n", maxLines), crashed) }, "no snapshot (com.example.Server.load at Server.java:5)", 1},
+		"killed": {func(t *T) {
+			t.Error("the write is lost")
+			t.Logf("%v", killed("node-1"))
+			t.Log(killed("node-2"))
+		}, "node-1 did not stop and was killed   [DIST-PROGRAM-STOP]\n  cause: program kv did not exit within 1s", 1},
+	} {
+		out := finding{failure: tryOnce(t, c.body)}.String()
+		if !strings.Contains(out, c.want) || strings.Count(out, "\nalso: ") != c.also {
+			t.Errorf("%s: want %q and %d other diagnoses:\n%s", name, c.want, c.also, out)
+		}
+	}
+	if got := tryOnce(t, func(t *T) { t.Error(crashed) }).summary(); !strings.Contains(got, "no snapshot") {
+		t.Errorf("the summary has no cause: %s", got)
+	}
 }
 
 //dist:nodes=1 reuse

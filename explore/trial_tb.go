@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // A T is the [testing.TB] of one trial. Pass it wherever a test would pass its *testing.T. A failure, or
@@ -180,6 +183,20 @@ func (t *T) record(at, text string, f trial.Finding) {
 	}
 }
 
+// noteDiagnoses keeps the diagnoses among the arguments of a message. The search shows only one failure
+// of a trial, and the reason for it may be in another message, even in one that fails nothing.
+func (t *T) noteDiagnoses(args []any) {
+	for _, arg := range args {
+		err, _ := arg.(error)
+		d, _ := errors.AsType[*diagnostics.Diagnosis](err)
+		t.mu.Lock()
+		if d != nil && !t.over && !slices.ContainsFunc(t.out.diagnoses, d.Same) {
+			t.out.diagnoses = append(t.out.diagnoses, d)
+		}
+		t.mu.Unlock()
+	}
+}
+
 // write appends to the log. t.mu is held.
 func (t *T) write(text string) {
 	if len(t.log) > 2*maxLog {
@@ -286,10 +303,14 @@ func (t *T) Helper() {
 }
 
 // Log adds to the trial's log, which is kept only if the trial fails.
-func (t *T) Log(args ...any) { t.record(t.site(), fmt.Sprintln(args...), trial.Finding{}) }
+func (t *T) Log(args ...any) {
+	t.noteDiagnoses(args)
+	t.record(t.site(), fmt.Sprintln(args...), trial.Finding{})
+}
 
 // Logf is Log with a format.
 func (t *T) Logf(format string, args ...any) {
+	t.noteDiagnoses(args)
 	t.record(t.site(), fmt.Sprintf(format, args...), trial.Finding{})
 }
 
@@ -345,11 +366,13 @@ func (t *T) goexit() {
 
 // Error is Log followed by Fail.
 func (t *T) Error(args ...any) {
+	t.noteDiagnoses(args)
 	t.record(t.site(), fmt.Sprintln(args...), trial.Classify(trial.Assertion, args...))
 }
 
 // Errorf is Logf followed by Fail.
 func (t *T) Errorf(format string, args ...any) {
+	t.noteDiagnoses(args)
 	t.record(t.site(), fmt.Sprintf(format, args...), trial.Classify(trial.Assertion, args...))
 }
 
