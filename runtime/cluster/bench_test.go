@@ -1,6 +1,6 @@
 //go:build unix
 
-package cluster
+package cluster_test
 
 import (
 	"fmt"
@@ -9,20 +9,21 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/program"
 )
 
 // BenchmarkLease is a shared lease of a cluster that is up, from finding it to
-// the end: "look" is what a test waits for without the build, which is apart.
+// the end: "find" includes the build, which is also measured apart.
 func BenchmarkLease(b *testing.B) {
 	b.Setenv("XDG_CACHE_HOME", b.TempDir())
 	for _, nodes := range []int{3, 16} {
 		b.Run(fmt.Sprintf("nodes=%d", nodes), func(b *testing.B) {
 			e := process.New()
 			defer e.Close()
-			k := New(e)
-			s, err := Listen(k, Options{Kind: "dist up", Open: true})
+			k := cluster.New(e)
+			s, err := cluster.Listen(k, cluster.Options{Kind: "dist up", Open: true})
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -30,13 +31,13 @@ func BenchmarkLease(b *testing.B) {
 			wg.Go(func() { s.Serve(b.Context()) })
 			defer wg.Wait()
 			defer s.Close()
-			a := Ask{
-				Who: "bench", Groups: []Group{testGroup(nodes)}, Dir: "/", Env: os.Environ(), Shared: true, Network: config.Default().Network,
+			a := cluster.Ask{
+				Who: "bench", Groups: []cluster.Group{testGroup(nodes)}, Dir: "/", Env: os.Environ(), Shared: true, Network: config.Default().Network,
 			}
 			if _, err := k.Up(b.Context(), a); err != nil {
 				b.Fatal(err)
 			}
-			f := &Finder{}
+			f := &cluster.Finder{}
 			defer f.Close()
 			b.Run("build", func(b *testing.B) {
 				for b.Loop() {
@@ -47,10 +48,8 @@ func BenchmarkLease(b *testing.B) {
 			})
 			b.Run("find", func(b *testing.B) {
 				for b.Loop() {
-					var found Found
-					_, offers := f.survey(b.Context(), &found)
-					if best, _ := choose(&a, offers, ""); best < 0 {
-						b.Fatal(found)
+					if found, err := f.Find(b.Context(), a); err != nil || found.Owner == nil {
+						b.Fatal(found, err)
 					}
 				}
 			})

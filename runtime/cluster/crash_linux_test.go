@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/host"
 )
 
@@ -22,12 +23,12 @@ func init() {
 	}
 }
 
-func fails(r Report) bool {
-	return slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.Fails })
+func fails(r cluster.Report) bool {
+	return slices.ContainsFunc(r.Problems, func(p cluster.Problem) bool { return p.Fails })
 }
 
 // scriptAsk asks for a shell script, in which $0 is a Go program that panics on SIGTERM.
-func scriptAsk(t *testing.T, script, stop string) Ask {
+func scriptAsk(t *testing.T, script, stop string) cluster.Ask {
 	a := testAsk(t, 1)
 	p := a.Groups[0].Program
 	p.Command, p.Args = []string{"sh", "-c", "ulimit -c 0; " + script + "; echo ready; sleep 1000 & wait", p.Command[0]}, nil
@@ -37,7 +38,7 @@ func scriptAsk(t *testing.T, script, stop string) Ask {
 }
 
 func TestCrashAtStop(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, _ *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, _ *cluster.Keeper) {
 		for _, test := range []struct {
 			script, stop string
 			crash        bool
@@ -55,8 +56,8 @@ func TestCrashAtStop(t *testing.T) {
 			{`printf 'panic: recovered\ngoroutine 1 [running]:\n'; trap 'exit 1' TERM`, "SIGTERM", false},
 		} {
 			l := mustLease(t, o, scriptAsk(t, test.script, test.stop))
-			act(t, l, 0, Restart)
-			act(t, l, 0, Kill)
+			act(t, l, 0, cluster.Restart)
+			act(t, l, 0, cluster.Kill)
 			if r, err := l.Release(t.Context(), false, nil); err != nil || fails(r) != test.crash {
 				t.Errorf("%s on %s: %v, %v; want a failure: %v", test.script, test.stop, r.Problems, err, test.crash)
 			}
@@ -66,8 +67,8 @@ func TestCrashAtStop(t *testing.T) {
 
 // The fault comes as soon as the process exits, often before the engine has noticed.
 func TestExitJustBeforeFault(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, _ *Keeper) {
-		for _, a := range slices.Repeat([]Action{Kill, Stop}, 5) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, _ *cluster.Keeper) {
+		for _, a := range slices.Repeat([]cluster.Action{cluster.Kill, cluster.Stop}, 5) {
 			l := mustLease(t, o, scriptAsk(t, `trap 'exit 3' USR1`, "SIGTERM"))
 			pid := l.Info().Nodes[0].PID
 			if err := syscall.Kill(pid, syscall.SIGUSR1); err != nil {

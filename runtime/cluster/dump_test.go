@@ -1,11 +1,14 @@
-package cluster
+package cluster_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/distkit/dist/runtime/cluster"
 )
 
 // What the Go runtime prints, cut to a few goroutines.
@@ -88,35 +91,39 @@ created by github.com/distkit/dist/runtime/wire.(*Conn).request in goroutine 1
 `
 
 func TestDumpLines(t *testing.T) {
-	now := time.Now()
-	pending := []Pending{{Op: "call startReplica on node-1", Since: now.Add(-2 * time.Second)}}
+	elapsed := regexp.MustCompile(`for 2h0m[\d.]+s$`)
+	pending := []cluster.Pending{{Op: "call startReplica on node-1", Since: time.Now().Add(-2 * time.Hour)}}
 	for _, test := range []struct {
 		name string
-		d    Dump
+		d    cluster.Dump
 		want []string
 	}{
-		{"answers", Dump{Node: "node-1", PID: 7, Pending: pending, Stacks: someStacks}, []string{
+		{"answers", cluster.Dump{Node: "node-1", PID: 7, Pending: pending, Stacks: someStacks}, []string{
 			"node-1 (pid 7) answers:",
-			"    call startReplica on node-1 has not returned for 2s",
+			"    call startReplica on node-1 has not returned for 2h",
 			"    raft.startReplica is at /src/wait/leader.go:33 [chan receive, 2 minutes], in wait.(*Leader).Until",
 			"    raft.step is at /src/raft/b_test.go:7 [sleep]",
 			"    a cleanup is at /src/raft/raft_test.go:70 [semacquire]",
 			"    bank.(*Bank).Receive waits for a lock at /src/bank/bank_test.go:32 [sync.Mutex.Lock, 2 minutes]",
 		}},
-		{"after a signal", Dump{Node: "node-1", Stacks: "SIGQUIT: quit\nPC=0x1 m=0\n\n" + someStacks[strings.Index(someStacks, "goroutine 25"):]}, []string{
+		{"after a signal", cluster.Dump{Node: "node-1", Stacks: "SIGQUIT: quit\nPC=0x1 m=0\n\n" + someStacks[strings.Index(someStacks, "goroutine 25"):]}, []string{
 			"node-1 answers:",
 			"    raft.step is at /src/raft/b_test.go:7 [sleep]",
 			"    a cleanup is at /src/raft/raft_test.go:70 [semacquire]",
 			"    bank.(*Bank).Receive waits for a lock at /src/bank/bank_test.go:32 [sync.Mutex.Lock, 2 minutes]",
 		}},
-		{"idle", Dump{Node: "node-1", PID: 7, Stacks: "goroutine 1 [running]:\nmain.main()\n\t/x.go:1 +0x1\n"}, []string{"node-1 (pid 7) answers; no call is running on it"}},
-		{"silent", Dump{Node: "node-1", PID: 7, Silent: "was paused by the test and is not responding", Pending: pending, Log: []string{"last"}}, []string{
+		{"idle", cluster.Dump{Node: "node-1", PID: 7, Stacks: "goroutine 1 [running]:\nmain.main()\n\t/x.go:1 +0x1\n"}, []string{"node-1 (pid 7) answers; no call is running on it"}},
+		{"silent", cluster.Dump{Node: "node-1", PID: 7, Silent: "was paused by the test and is not responding", Pending: pending, Log: []string{"last"}}, []string{
 			"node-1 (pid 7) was paused by the test and is not responding:",
-			"    call startReplica on node-1 has not returned for 2s",
+			"    call startReplica on node-1 has not returned for 2h",
 			"    | last",
 		}},
 	} {
-		if diff := cmp.Diff(test.want, test.d.lines(now)); diff != "" {
+		got := test.d.Lines()
+		for i := range got {
+			got[i] = elapsed.ReplaceAllString(got[i], "for 2h")
+		}
+		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", test.name, diff)
 		}
 	}
@@ -154,15 +161,18 @@ created by github.com/distkit/dist/runtime/engine/process.New in goroutine 1
 	/dist/runtime/engine/process/node.go:9 +0x1
 `
 	want := []string{"dist.Events in kv.TestEvents", "dist.(*Node).Wait at /src/kv/wait.go:5"}
-	if diff := cmp.Diff(want, Waits(stacks)); diff != "" {
+	if diff := cmp.Diff(want, cluster.Waits(stacks)); diff != "" {
 		t.Error(diff)
+	}
+	if !cluster.IsCalled(stacks, "kv.TestEvents") || cluster.IsCalled(stacks, "kv.Test") {
+		t.Error("IsCalled does not match whole function names")
 	}
 }
 
 // Go 1.27 prints a goroutine's pprof labels after its state.
 func TestStateWithLabels(t *testing.T) {
-	gs := parseStacks("goroutine 7 [chan receive] {shard: \"[a]\"}:\nmain.f()\n\t/x/main.go:3 +0x1d\n")
-	if len(gs) != 1 || gs[0].state != "chan receive" {
-		t.Errorf("got %+v, want one goroutine in state chan receive", gs)
+	d := cluster.Dump{Stacks: strings.Replace(someStacks, "[sleep]:", `[sleep] {shard: "[a]"}:`, 1)}
+	if got := d.Stuck(); len(got) != 4 || got[1].State != "sleep" {
+		t.Errorf("got %+v, want the second of four in state sleep", got)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package cluster
+package cluster_test
 
 import (
 	"errors"
@@ -9,12 +9,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/runtime/cluster"
 )
 
 // TestUnknownGroup: a template that names a group which the cluster does not have is told
 // before any node starts, also where its program would start last.
 func TestUnknownGroup(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		started := filepath.Join(t.TempDir(), "started")
 		a := testAsk(t, 1)
 		a.Groups = append(a.Groups, testGroup(2))
@@ -32,7 +34,7 @@ func TestUnknownGroup(t *testing.T) {
 		if _, err := os.Stat(started); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("the broker was started: %v", err)
 		}
-		if infos := k.Clusters(); len(infos)+len(k.list()) > 0 {
+		if infos := allClusters(k); len(infos) > 0 {
 			t.Errorf("clusters: %+v", infos)
 		}
 		worker.Program.Env["BROKER"] = `{{join ((.Group "broker").Addrs "main") ","}}`

@@ -1,6 +1,6 @@
 //go:build unix
 
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/process"
@@ -24,40 +25,58 @@ import (
 // patience is for what takes milliseconds on a machine that has time.
 const patience = 60 * time.Second
 
-func testGroup(nodes int) Group {
-	return Group{Program: testProgram(), Nodes: nodes, Ports: []string{"main"}, Start: patience, Ready: patience, Grace: patience}
+// settleTime is how long a Keeper waits for reused nodes to become healthy.
+const settleTime = 5 * time.Second
+
+func testGroup(nodes int) cluster.Group {
+	return cluster.Group{Program: testProgram(), Nodes: nodes, Ports: []string{"main"}, Start: patience, Ready: patience, Grace: patience}
 }
 
-func testAsk(t *testing.T, nodes int) Ask {
-	return Ask{
-		Who: t.Name(), Groups: []Group{testGroup(nodes)}, Dir: "/", Env: os.Environ(), Network: config.Default().Network,
+func testAsk(t *testing.T, nodes int) cluster.Ask {
+	return cluster.Ask{
+		Who: t.Name(), Groups: []cluster.Group{testGroup(nodes)}, Dir: "/", Env: os.Environ(), Network: config.Default().Network,
 	}
 }
 
-// bothWays runs a test with a Keeper itself and, at the same time, with one over a
-// socket.
-func bothWays(t *testing.T, test func(t *testing.T, o Owner, k *Keeper)) {
-	home(t)
+// newKeeper returns a Keeper that is closed at the end of the test, and its engine.
+func newKeeper(t *testing.T) (*cluster.Keeper, engine.Engine) {
+	e := process.New()
+	k := cluster.New(e)
+	t.Cleanup(func() {
+		k.Close(context.Background())
+		if err := e.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return k, e
+}
+
+// bothWays runs a test with a Keeper itself and with one over a socket, in parallel with
+// other tests.
+func bothWays(t *testing.T, test func(t *testing.T, o cluster.Owner, k *cluster.Keeper)) {
+	t.Parallel()
 	t.Run("here", func(t *testing.T) {
 		t.Parallel()
-		e := process.New()
-		k := New(e)
-		t.Cleanup(func() {
-			k.Close(context.Background())
-			if err := e.Close(); err != nil {
-				t.Error(err)
-			}
-		})
+		k, _ := newKeeper(t)
 		test(t, k, k)
 	})
 	t.Run("socket", func(t *testing.T) {
 		t.Parallel()
-		s, k := serve(t, Options{Kind: "dist up", Open: true})
+		s, k := serve(t, cluster.Options{Kind: "dist test"})
 		test(t, dial(t, s.File()), k)
 	})
 }
 
-func mustLease(t *testing.T, o Owner, a Ask) Lease {
+// allClusters is like k.Clusters, but includes those that have no nodes.
+func allClusters(k *cluster.Keeper) (infos []cluster.Info) {
+	k.Retire(context.Background(), func(i cluster.Info) bool {
+		infos = append(infos, i)
+		return false
+	})
+	return infos
+}
+
+func mustLease(t *testing.T, o cluster.Owner, a cluster.Ask) cluster.Lease {
 	t.Helper()
 	l, err := o.Lease(t.Context(), a)
 	if err != nil {
@@ -67,7 +86,7 @@ func mustLease(t *testing.T, o Owner, a Ask) Lease {
 	return l
 }
 
-func mustRelease(t *testing.T, l Lease) Report {
+func mustRelease(t *testing.T, l cluster.Lease) cluster.Report {
 	t.Helper()
 	r, err := l.Release(t.Context(), true, nil)
 	if err != nil {
@@ -76,7 +95,7 @@ func mustRelease(t *testing.T, l Lease) Report {
 	return r
 }
 
-func mustTalk(t *testing.T, n NodeInfo, command string) string {
+func mustTalk(t *testing.T, n cluster.NodeInfo, command string) string {
 	t.Helper()
 	s, err := talk(n, command)
 	if err != nil {
@@ -85,7 +104,7 @@ func mustTalk(t *testing.T, n NodeInfo, command string) string {
 	return s
 }
 
-func act(t *testing.T, l Lease, node int, a Action) State {
+func act(t *testing.T, l cluster.Lease, node int, a cluster.Action) cluster.State {
 	t.Helper()
 	s, err := l.Act(t.Context(), node, a)
 	if err != nil {
@@ -110,11 +129,11 @@ func eventually(t *testing.T, lacks func() string) {
 	}
 }
 
-func waitingFor(k *Keeper, n int) func() string {
+func waitingFor(k *cluster.Keeper, n int) func() string {
 	return func() string {
 		var waiting []string
-		for _, c := range k.list() {
-			waiting = append(waiting, c.info().Waiting...)
+		for _, c := range k.Clusters() {
+			waiting = append(waiting, c.Waiting...)
 		}
 		if len(waiting) == n {
 			return ""
@@ -126,7 +145,7 @@ func waitingFor(k *Keeper, n int) func() string {
 // TestExclusive: leases are given in order, one at a time, and each begins with
 // fresh data and healthy nodes.
 func TestExclusive(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		first := mustLease(t, o, testAsk(t, 2))
 		if i := first.Info(); i.Reused || len(i.Nodes) != 2 || i.Program != "kv" || i.Build == "" || !i.Nodes[1].Up {
 			t.Errorf("the first lease's cluster: %+v", i)
@@ -163,8 +182,8 @@ func TestExclusive(t *testing.T) {
 					t.Errorf("not the same cluster: %+v", l.Info())
 				}
 				if i == 1 { // a broken one is mended for the next
-					act(t, l, 0, Kill)
-					act(t, l, 1, Pause)
+					act(t, l, 0, cluster.Kill)
+					act(t, l, 1, cluster.Pause)
 				}
 				mu.Lock()
 				holds--
@@ -188,7 +207,7 @@ func TestExclusive(t *testing.T) {
 // TestShared: those that say so have the cluster together, with the data that
 // are there, and no longer than nobody before them wants it alone.
 func TestShared(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		shared := testAsk(t, 2)
 		shared.Shared = true
 		a := mustLease(t, o, shared)
@@ -200,7 +219,7 @@ func TestShared(t *testing.T) {
 		if got := mustTalk(t, b.Info().Nodes[0], "get"); got != "kept" {
 			t.Errorf("data %q, want those of the other lease", got)
 		}
-		for _, action := range []Action{Kill, Stop, Restart, Pause, Resume} {
+		for _, action := range []cluster.Action{cluster.Kill, cluster.Stop, cluster.Restart, cluster.Pause, cluster.Resume} {
 			if _, err := b.Act(t.Context(), 0, action); err == nil || !strings.Contains(err.Error(), "must not be marked shared") {
 				t.Errorf("%s of a shared node: %v", action, err)
 			}
@@ -237,9 +256,10 @@ func TestShared(t *testing.T) {
 // TestReset: how an exclusive lease comes by fresh data is the program's to
 // say.
 func TestReset(t *testing.T) {
+	t.Parallel()
 	for mode, want := range map[string]string{"restart": "", "exec": "", "none": "old"} {
 		t.Run(mode, func(t *testing.T) {
-			bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+			bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 				a := testAsk(t, 2)
 				a.Groups[0].Program.Reset = config.Reset{Mode: mode}
 				if mode == "exec" {
@@ -264,7 +284,7 @@ func TestReset(t *testing.T) {
 // TestResetFails: a reset command that fails at healthy nodes is told. One that
 // fails because a node is broken is none of the test's business.
 func TestResetFails(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		works := filepath.Join(t.TempDir(), "works")
 		a := testAsk(t, 2)
 		a.Groups[0].Program.Reset = config.Reset{Mode: "exec", Exec: []string{"cat", works}}
@@ -276,7 +296,6 @@ func TestResetFails(t *testing.T) {
 		} else if code(err) != diagnostics.ProgramReset {
 			t.Errorf("with a reset command that fails: %v", err)
 		}
-		k.settle = 100 * time.Millisecond
 		mustTalk(t, l.Info().Nodes[0], "deaf")
 		l = mustLease(t, o, a) // of other nodes
 		mustRelease(t, l)
@@ -290,7 +309,7 @@ func TestResetFails(t *testing.T) {
 // TestUp: a cluster that is only started has fresh data for the first that
 // leases it, and is not started again for that.
 func TestUp(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		i, err := k.Up(t.Context(), testAsk(t, 2))
 		if err != nil || len(i.Leases) > 0 {
 			t.Fatalf("Up() = %+v, %v", i, err)
@@ -323,23 +342,23 @@ func TestUp(t *testing.T) {
 // TestBroken: a lease of a cluster with nodes that are killed, paused, stopped,
 // crashed or deaf is of a healthy one.
 func TestBroken(t *testing.T) {
-	breaks := map[string]func(t *testing.T, l Lease){
-		"killed":  func(t *testing.T, l Lease) { act(t, l, 0, Kill) },
-		"stopped": func(t *testing.T, l Lease) { act(t, l, 0, Stop) },
-		"paused":  func(t *testing.T, l Lease) { act(t, l, 0, Pause) },
-		"crashed": func(t *testing.T, l Lease) { talk(l.Info().Nodes[0], "exit 4") },
-		"stopped by a stranger": func(t *testing.T, l Lease) {
+	t.Parallel()
+	breaks := map[string]func(t *testing.T, l cluster.Lease){
+		"killed":  func(t *testing.T, l cluster.Lease) { act(t, l, 0, cluster.Kill) },
+		"stopped": func(t *testing.T, l cluster.Lease) { act(t, l, 0, cluster.Stop) },
+		"paused":  func(t *testing.T, l cluster.Lease) { act(t, l, 0, cluster.Pause) },
+		"crashed": func(t *testing.T, l cluster.Lease) { talk(l.Info().Nodes[0], "exit 4") },
+		"stopped by a stranger": func(t *testing.T, l cluster.Lease) {
 			syscall.Kill(l.Info().Nodes[0].PID, syscall.SIGSTOP)
 		},
-		"deaf": func(t *testing.T, l Lease) { mustTalk(t, l.Info().Nodes[0], "deaf") },
-		"killed by a stranger": func(t *testing.T, l Lease) {
+		"deaf": func(t *testing.T, l cluster.Lease) { mustTalk(t, l.Info().Nodes[0], "deaf") },
+		"killed by a stranger": func(t *testing.T, l cluster.Lease) {
 			syscall.Kill(l.Info().Nodes[0].PID, syscall.SIGKILL)
 		},
 	}
 	for name, broke := range breaks {
 		t.Run(name, func(t *testing.T) {
-			bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
-				k.settle = 100 * time.Millisecond
+			bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 				l := mustLease(t, o, testAsk(t, 2))
 				mustTalk(t, l.Info().Nodes[0], "put kept")
 				broke(t, l)
@@ -370,20 +389,20 @@ func TestBroken(t *testing.T) {
 // TestGroups: a cluster of several programs is one cluster, whose groups start in their order,
 // know each other's addresses, and begin anew together.
 func TestGroups(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		order := filepath.Join(t.TempDir(), "order")
-		ask := func() Ask {
+		ask := func() cluster.Ask {
 			a := testAsk(t, 1)
 			first, second := a.Groups[0], testGroup(2)
 			first.Name, first.Program.Name = "first", "one"
 			second.Name, second.Program.Name, second.Program.After = "second", "two", []string{"first", "absent"}
-			for _, g := range []*Group{&first, &second} {
+			for _, g := range []*cluster.Group{&first, &second} {
 				g.Program.Init = [][]string{{"sh", "-c", `printf "%s " "$1" >>"$0"`, order, "{{.Name}}"}}
 			}
 			second.Program.Env["FIRST"] = `{{join ((.Group "first").Addrs "main") ","}}`
 			second.Program.Files = map[string]string{"peers": "peers"}
 			second.Program.Texts = map[string]string{"peers": `{{len (.Group "second").Nodes}}`}
-			a.Groups = []Group{second, first} // whatever the order of the directives
+			a.Groups = []cluster.Group{second, first} // whatever the order of the directives
 			return a
 		}
 		began := func(want ...string) {
@@ -404,7 +423,7 @@ func TestGroups(t *testing.T) {
 		if i.Program != "two+one" || len(i.Nodes) != 3 || i.Nodes[2].Name != "first-1" || i.Nodes[2].Group != "first" || i.Nodes[1].Index != 1 {
 			t.Errorf("Info() = %+v", i)
 		}
-		if s := act(t, l, 2, Kill); s.Up || mustTalk(t, i.Nodes[0], "get") != "" {
+		if s := act(t, l, 2, cluster.Kill); s.Up || mustTalk(t, i.Nodes[0], "get") != "" {
 			t.Errorf("a node of one group is killed, and now %+v", s)
 		}
 		mustTalk(t, i.Nodes[1], "put old")
@@ -431,52 +450,39 @@ func TestGroups(t *testing.T) {
 // TestSlow: what a node takes to start again is none of the time it has to become
 // healthy.
 func TestSlow(t *testing.T) {
-	home(t)
-	e := process.New()
-	t.Cleanup(func() { e.Close() })
-	// A busy machine may need more time than a node has to become healthy.
-	for settle := 200 * time.Millisecond; ; settle *= 5 {
-		k := New(e)
-		k.settle = settle
-		a := testAsk(t, 2)
-		a.Groups[0].Program.Env["DIST_TEST_SLOW"] = (settle + settle/10).String()
-		a.Shared = true // or a restart mends it
-		l := mustLease(t, k, a)
-		talk(l.Info().Nodes[0], "exit 4")
-		eventually(t, func() string {
-			if k.Clusters()[0].Nodes[0].Up {
-				return "the node has not exited"
-			}
-			return ""
-		})
-		_, err := k.Lease(t.Context(), a)
-		k.Close(context.Background())
-		if err == nil {
-			return
+	t.Parallel()
+	k, _ := newKeeper(t)
+	a := testAsk(t, 2)
+	a.Shared = true // or a restart mends it
+	l := mustLease(t, k, a)
+	mustTalk(t, l.Info().Nodes[0], "put slow to load")
+	talk(l.Info().Nodes[0], "exit 4")
+	eventually(t, func() string {
+		if k.Clusters()[0].Nodes[0].Up {
+			return "the node has not exited"
 		}
-		if settle >= settleTime {
-			t.Fatal(err)
-		}
-	}
+		return ""
+	})
+	mustLease(t, k, a)
 }
 
 // TestStuck: nodes that do not become ready on the data that a lease has left them
 // make room for a new cluster, also where they take all the time that a start has.
 func TestStuck(t *testing.T) {
-	home(t)
+	t.Parallel()
 	e := process.New()
 	t.Cleanup(func() { e.Close() })
 	// What does not become ready takes all the time that there is, which is to be
 	// enough for the others: more of it, where the machine is busy.
 	for limit := 500 * time.Millisecond; ; limit *= 5 {
-		k := New(e)
+		k := cluster.New(e)
 		a := testAsk(t, 2)
 		a.Groups[0].Program.Reset.Mode = "none"
 		a.Groups[0].Start, a.Groups[0].Ready = limit, limit
 		l, err := k.Lease(t.Context(), a)
 		if err == nil {
 			mustTalk(t, l.Info().Nodes[0], "put of another version")
-			act(t, l, 0, Stop)
+			act(t, l, 0, cluster.Stop)
 			mustRelease(t, l)
 			l, err = k.Lease(t.Context(), a)
 		}
@@ -499,10 +505,10 @@ func TestStuck(t *testing.T) {
 // TestMended: what a lease has left broken is mended when it has ended, not
 // only when the next one comes.
 func TestMended(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		l := mustLease(t, o, testAsk(t, 3))
-		act(t, l, 0, Kill)
-		act(t, l, 1, Pause)
+		act(t, l, 0, cluster.Kill)
+		act(t, l, 1, cluster.Pause)
 		if s, err := l.State(t.Context(), 1); err != nil || !s.Paused || !s.Up {
 			t.Errorf("State() = %+v, %v", s, err)
 		}
@@ -520,14 +526,15 @@ func TestMended(t *testing.T) {
 
 // TestRestartAs has nodes run another program, for as long as the lease lasts.
 func TestRestartAs(t *testing.T) {
+	t.Parallel()
 	for _, reset := range []string{"restart", "none"} {
 		t.Run(reset, func(t *testing.T) {
-			bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+			bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 				a := testAsk(t, 2)
 				a.Groups[0].Program.Reset.Mode = reset
 				l := mustLease(t, o, a)
-				next := As{Dir: "/", Ready: patience, Grace: patience}
-				as := func(p *config.Program) (State, error) {
+				next := cluster.As{Dir: "/", Ready: patience, Grace: patience}
+				as := func(p *config.Program) (cluster.State, error) {
 					next.Program = p
 					s, _, err := l.RestartAs(t.Context(), 0, next)
 					return s, err
@@ -555,8 +562,8 @@ func TestRestartAs(t *testing.T) {
 				if v, data := mustTalk(t, n, "version"), mustTalk(t, n, "get"); v != "2" || data != "kept" {
 					t.Errorf("it is version %q with data %q", v, data)
 				}
-				act(t, l, 0, Kill)
-				if s := act(t, l, 0, Restart); s.As != "next" || mustTalk(t, n, "version") != "2" {
+				act(t, l, 0, cluster.Kill)
+				if s := act(t, l, 0, cluster.Restart); s.As != "next" || mustTalk(t, n, "version") != "2" {
 					t.Errorf("restarted: %+v", s)
 				}
 				mustRelease(t, l)
@@ -591,39 +598,39 @@ func TestRestartAs(t *testing.T) {
 
 // TestActs does to nodes all that can be done.
 func TestActs(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		l := mustLease(t, o, testAsk(t, 2))
 		n := l.Info().Nodes[0]
 		mustTalk(t, n, "put kept")
-		if s := act(t, l, 0, Kill); s.Up || s.Reason != "killed by the test" {
+		if s := act(t, l, 0, cluster.Kill); s.Up || s.Reason != "killed by the test" {
 			t.Errorf("killed: %+v", s)
 		}
 		if _, err := talk(n, "get"); err == nil {
 			t.Error("a killed node answers")
 		}
-		if _, err := l.Act(t.Context(), 0, Pause); err == nil || !strings.Contains(err.Error(), "killed by the test") {
+		if _, err := l.Act(t.Context(), 0, cluster.Pause); err == nil || !strings.Contains(err.Error(), "killed by the test") {
 			t.Errorf("a killed node is paused: %v", err)
 		}
 		if errs, err := l.Health(t.Context(), nil); err != nil || errs[0] == nil || errs[1] != nil {
 			t.Errorf("Health() = %v, %v", errs, err)
 		}
-		if s := act(t, l, 0, Restart); !s.Up || s.PID == n.PID {
+		if s := act(t, l, 0, cluster.Restart); !s.Up || s.PID == n.PID {
 			t.Errorf("restarted: %+v", s)
 		}
 		if got := mustTalk(t, n, "get"); got != "kept" {
 			t.Errorf("a restarted node has the data %q", got)
 		}
-		if s := act(t, l, 0, Pause); !s.Up || !s.Paused {
+		if s := act(t, l, 0, cluster.Pause); !s.Up || !s.Paused {
 			t.Errorf("paused: %+v", s)
 		}
-		if s := act(t, l, 0, Resume); !s.Up || s.Paused {
+		if s := act(t, l, 0, cluster.Resume); !s.Up || s.Paused {
 			t.Errorf("resumed: %+v", s)
 		}
-		act(t, l, 0, Pause)
-		if s := act(t, l, 0, Restart); !s.Up || s.Paused { // a paused one stops gracefully, too
+		act(t, l, 0, cluster.Pause)
+		if s := act(t, l, 0, cluster.Restart); !s.Up || s.Paused { // a paused one stops gracefully, too
 			t.Errorf("restarted: %+v", s)
 		}
-		if s := act(t, l, 1, Stop); s.Up || s.Reason != "stopped by the test" {
+		if s := act(t, l, 1, cluster.Stop); s.Up || s.Reason != "stopped by the test" {
 			t.Errorf("stopped: %+v", s)
 		}
 		if _, err := l.State(t.Context(), 2); err == nil {
@@ -641,7 +648,7 @@ func TestActs(t *testing.T) {
 		if _, err := l.State(t.Context(), 0); err == nil {
 			t.Error("State() after Release")
 		}
-		if _, err := l.Act(t.Context(), 0, Kill); err == nil {
+		if _, err := l.Act(t.Context(), 0, cluster.Kill); err == nil {
 			t.Error("Act() after Release")
 		}
 		if _, err := l.Health(t.Context(), nil); err == nil {
@@ -653,7 +660,7 @@ func TestActs(t *testing.T) {
 // TestUnnoticed: a node that ends by itself is told of at the end of the lease,
 // unless the test has waited for it; in each lease anew. To look is not enough.
 func TestUnnoticed(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		a := testAsk(t, 1)
 		a.Groups[0].Program.Reset.Mode = "none"
 		for round := range 3 {
@@ -690,7 +697,7 @@ func TestUnnoticed(t *testing.T) {
 // TestLost: what is asked of a node that has ended by itself fails with the
 // diagnosis, whoever asks; then the end is no surprise any more.
 func TestLost(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		a := testAsk(t, 1)
 		ended := func(want string) {
 			t.Helper()
@@ -702,21 +709,21 @@ func TestLost(t *testing.T) {
 			})
 		}
 		for _, how := range []struct {
-			end   func(t *testing.T, l Lease)
+			end   func(t *testing.T, l cluster.Lease)
 			exit  string
 			code  diagnostics.Code
 			cause string
 		}{
-			{func(t *testing.T, l Lease) { kill9(t, l.Info().Nodes[0].PID) }, "signal: killed", diagnostics.NodeSignal, "SIGKILL, which dist did not send"},
-			{func(t *testing.T, l Lease) { talk(l.Info().Nodes[0], "exit 4") }, "exit status 4", diagnostics.NodeExit, "exited without a panic"},
+			{func(t *testing.T, l cluster.Lease) { kill9(t, l.Info().Nodes[0].PID) }, "signal: killed", diagnostics.NodeSignal, "SIGKILL, which dist did not send"},
+			{func(t *testing.T, l cluster.Lease) { talk(l.Info().Nodes[0], "exit 4") }, "exit status 4", diagnostics.NodeExit, "exited without a panic"},
 		} {
 			for _, ask := range []struct {
 				what string
-				ask  func(l Lease) error
+				ask  func(l cluster.Lease) error
 			}{
-				{"pause node-1", func(l Lease) error { _, err := l.Act(t.Context(), 0, Pause); return err }},
-				{"resume node-1", func(l Lease) error { _, err := l.Act(t.Context(), 0, Resume); return err }},
-				{"ask node-1 whether it is healthy", func(l Lease) error {
+				{"pause node-1", func(l cluster.Lease) error { _, err := l.Act(t.Context(), 0, cluster.Pause); return err }},
+				{"resume node-1", func(l cluster.Lease) error { _, err := l.Act(t.Context(), 0, cluster.Resume); return err }},
+				{"ask node-1 whether it is healthy", func(l cluster.Lease) error {
 					errs, err := l.Health(t.Context(), nil)
 					return errors.Join(append(errs, err)...)
 				}},
@@ -739,8 +746,8 @@ func TestLost(t *testing.T) {
 			}
 		}
 		l := mustLease(t, o, a)
-		act(t, l, 0, Kill)
-		if _, err := l.Act(t.Context(), 0, Pause); err == nil || err.Error() != "pause node-1: the node is gone: killed by the test" {
+		act(t, l, 0, cluster.Kill)
+		if _, err := l.Act(t.Context(), 0, cluster.Pause); err == nil || err.Error() != "pause node-1: the node is gone: killed by the test" {
 			t.Errorf("pause after Kill: %v", err)
 		}
 	})
@@ -749,7 +756,7 @@ func TestLost(t *testing.T) {
 // TestUnnoticedBefore: that a node has ended by itself is told of, too, where it
 // has been started, killed or stopped since.
 func TestUnnoticedBefore(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		ended := func() {
 			t.Helper()
 			eventually(t, func() string { // without the holder's seeing it
@@ -759,7 +766,7 @@ func TestUnnoticedBefore(t *testing.T) {
 				return ""
 			})
 		}
-		check := func(t *testing.T, what string, problems []Problem, want ...string) {
+		check := func(t *testing.T, what string, problems []cluster.Problem, want ...string) {
 			t.Helper()
 			if len(problems) != 1 || problems[0].Diagnosis.Code != diagnostics.NodeExitUnnoticed || !problems[0].Fails {
 				t.Fatalf("%s: problems: %+v", what, problems)
@@ -770,12 +777,12 @@ func TestUnnoticedBefore(t *testing.T) {
 				}
 			}
 		}
-		for _, a := range []Action{Restart, Kill, Stop} {
+		for _, a := range []cluster.Action{cluster.Restart, cluster.Kill, cluster.Stop} {
 			l := mustLease(t, o, testAsk(t, 1))
 			talk(l.Info().Nodes[0], "exit 4")
 			ended()
 			act(t, l, 0, a)
-			if a == Restart {
+			if a == cluster.Restart {
 				act(t, l, 0, a) // only once
 			}
 			check(t, string(a), mustRelease(t, l).Problems, "exit status 4")
@@ -784,17 +791,17 @@ func TestUnnoticedBefore(t *testing.T) {
 		for range 5 {
 			l := mustLease(t, o, testAsk(t, 1))
 			kill9(t, l.Info().Nodes[0].PID)
-			act(t, l, 0, Restart)
+			act(t, l, 0, cluster.Restart)
 			check(t, "killed", mustRelease(t, l).Problems, "signal: killed", "listening on")
 		}
 		// Whoever knows is told no more.
 		l := mustLease(t, o, testAsk(t, 1))
 		kill9(t, l.Info().Nodes[0].PID)
 		ended()
-		if _, err := l.Act(t.Context(), 0, Pause); err == nil {
+		if _, err := l.Act(t.Context(), 0, cluster.Pause); err == nil {
 			t.Error("a node that was killed is paused")
 		}
-		act(t, l, 0, Restart)
+		act(t, l, 0, cluster.Restart)
 		if r := mustRelease(t, l); len(r.Problems) > 0 {
 			t.Errorf("told twice: %+v", r.Problems)
 		}
@@ -816,11 +823,10 @@ func TestUnnoticedBefore(t *testing.T) {
 	})
 }
 
-// kill9 kills a process, as a stranger would.
 // TestUnnoticedTogether: all who share a node are told that it has ended, although
 // one of them has seen it, and another one has had it started again.
 func TestUnnoticedTogether(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		a := testAsk(t, 1)
 		a.Shared = true
 		sees, sleeps := mustLease(t, o, a), mustLease(t, o, a)
@@ -839,7 +845,7 @@ func TestUnnoticedTogether(t *testing.T) {
 			}
 			return ""
 		})
-		for who, l := range map[string]Lease{"sees": sees, "sleeps": sleeps} {
+		for who, l := range map[string]cluster.Lease{"sees": sees, "sleeps": sleeps} {
 			p := mustRelease(t, l).Problems
 			if len(p) != 1 || p[0].Diagnosis.Code != diagnostics.NodeExitUnnoticed || !p[0].Fails || !strings.Contains(p[0].Diagnosis.Error(), "signal: killed") {
 				t.Errorf("%s: problems: %+v", who, p)
@@ -851,6 +857,7 @@ func TestUnnoticedTogether(t *testing.T) {
 	})
 }
 
+// kill9 kills a process, as a stranger would.
 func kill9(t *testing.T, pid int) {
 	t.Helper()
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
@@ -860,10 +867,10 @@ func kill9(t *testing.T, pid int) {
 
 // TestStray: what has left its node's process group ends with the lease.
 func TestStray(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		l := mustLease(t, o, testAsk(t, 1))
 		pid := mustTalk(t, l.Info().Nodes[0], "stray")
-		act(t, l, 0, Kill)
+		act(t, l, 0, cluster.Kill)
 		if r := mustRelease(t, l); len(r.Left) != 1 || !strings.Contains(r.Left[0], "process "+pid) {
 			t.Errorf("left %q, want process %s", r.Left, pid)
 		}
@@ -873,7 +880,7 @@ func TestStray(t *testing.T) {
 // TestAbandoned: whoever does not wait any more is told who was in the way, and
 // is in nobody's way.
 func TestAbandoned(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		l := mustLease(t, o, testAsk(t, 1))
 		announced := make(chan string, 1)
 		impatient := testAsk(t, 1)
@@ -910,7 +917,7 @@ func TestAbandoned(t *testing.T) {
 // TestStartFails: without one node there is no cluster, and whoever was next
 // tries anew.
 func TestStartFails(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		broken := filepath.Join(t.TempDir(), "broken")
 		a := testAsk(t, 3)
 		a.Groups[0].Program.Env["DIST_TEST_BROKEN"] = broken
@@ -925,7 +932,7 @@ func TestStartFails(t *testing.T) {
 		if d := time.Since(begin); d > patience/2 {
 			t.Errorf("it took %v", d)
 		}
-		if infos := k.Clusters(); len(infos)+len(k.list()) > 0 {
+		if infos := allClusters(k); len(infos) > 0 {
 			t.Errorf("clusters: %+v", infos)
 		}
 		os.Remove(broken)
@@ -936,21 +943,10 @@ func TestStartFails(t *testing.T) {
 	})
 }
 
-func diagnosed(err error) string {
-	return faultText(faultOf(err))
-}
-
-func faultText(f *fault) string {
-	if d := diagnosisOf(f.Diagnosis); d != nil {
-		return d.Error()
-	}
-	return f.Text
-}
-
 // TestAbandonedStart: a start that its lease gives up leaves nothing, and the
 // next lease has a cluster.
 func TestAbandonedStart(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		a := testAsk(t, 2)
 		a.Groups[0].Program.Env["DIST_TEST_SLOW"] = "1h"
 		ctx, cancel := context.WithCancel(t.Context())
@@ -971,7 +967,7 @@ func TestAbandonedStart(t *testing.T) {
 			t.Error("there is a lease")
 		}
 		eventually(t, func() string {
-			if n := len(k.list()); n > 0 {
+			if n := len(allClusters(k)); n > 0 {
 				return fmt.Sprintf("%d clusters are left", n)
 			}
 			return ""
@@ -988,8 +984,8 @@ func TestAbandonedStart(t *testing.T) {
 
 // TestDown: a cluster is ended on demand, but not under somebody's hands.
 func TestDown(t *testing.T) {
-	home(t)
-	s, k := serve(t, Options{Kind: "dist test"})
+	t.Parallel()
+	s, k := serve(t, cluster.Options{Kind: "dist test"})
 	c := dial(t, s.File())
 	l := mustLease(t, c, testAsk(t, 1))
 	other := testAsk(t, 2)
@@ -1015,7 +1011,7 @@ func TestDown(t *testing.T) {
 	if st, err := l.State(t.Context(), 0); err != nil || st.Up || st.Reason != "stopped: its cluster has ended" {
 		t.Errorf("State() = %+v, %v", st, err)
 	}
-	if _, err := l.Act(t.Context(), 0, Restart); code(err) != diagnostics.ClusterGone {
+	if _, err := l.Act(t.Context(), 0, cluster.Restart); code(err) != diagnostics.ClusterGone {
 		t.Errorf("a node of a cluster that has ended is restarted: %v", err)
 	}
 	mustRelease(t, l)
@@ -1026,7 +1022,7 @@ func TestDown(t *testing.T) {
 }
 
 // reasonOf has s serve, and gets why it has ended.
-func reasonOf(t *testing.T, s *Server) <-chan string {
+func reasonOf(t *testing.T, s *cluster.Server) <-chan string {
 	served := make(chan string, 1)
 	go func() {
 		reason, err := s.Serve(t.Context())
@@ -1042,8 +1038,8 @@ func reasonOf(t *testing.T, s *Server) <-chan string {
 func TestDownLast(t *testing.T) {
 	dir := home(t)
 	e := process.New()
-	k := New(e)
-	s, err := Listen(k, Options{Kind: "dist up", Open: true})
+	k := cluster.New(e)
+	s, err := cluster.Listen(k, cluster.Options{Kind: "dist up", Open: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -1069,8 +1065,8 @@ func TestDownLast(t *testing.T) {
 func TestDownBeside(t *testing.T) {
 	home(t)
 	e := process.New()
-	k := New(e)
-	s, err := Listen(k, Options{Kind: "dist up", Open: true})
+	k := cluster.New(e)
+	s, err := cluster.Listen(k, cluster.Options{Kind: "dist up", Open: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -1088,7 +1084,7 @@ func TestDownBeside(t *testing.T) {
 	}
 	c := dial(t, s.File())
 	type result struct {
-		ended []Ended
+		ended []cluster.Ended
 		err   error
 	}
 	down := make(chan result, 1)
@@ -1105,7 +1101,7 @@ func TestDownBeside(t *testing.T) {
 	if ended, err := c.Down(t.Context(), []string{quick.ID}, false); err != nil || len(ended) != 1 || ended[0].Refused != "" {
 		t.Errorf("Down() = %+v, %v", ended, err)
 	}
-	if _, err := c.offers(t.Context()); err != nil {
+	if _, err := c.Clusters(t.Context()); err != nil {
 		t.Errorf("the owner has ended with a node that runs: %v", err)
 	}
 	if err := os.WriteFile(mayEnd, nil, 0o600); err != nil {
@@ -1125,11 +1121,11 @@ func TestDownBeside(t *testing.T) {
 
 // TestIdleLeased: an owner does not end as long as somebody has a cluster.
 func TestIdleLeased(t *testing.T) {
-	home(t)
+	t.Parallel()
 	e := process.New()
 	defer e.Close()
-	k := New(e)
-	s, err := Listen(k, Options{Kind: "dist up", Open: true, Idle: 100 * time.Millisecond})
+	k := cluster.New(e)
+	s, err := cluster.Listen(k, cluster.Options{Kind: "dist up", Idle: 100 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -1148,7 +1144,7 @@ func TestIdleLeased(t *testing.T) {
 
 // TestClose ends a Keeper under everybody's hands.
 func TestClose(t *testing.T) {
-	bothWays(t, func(t *testing.T, o Owner, k *Keeper) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, k *cluster.Keeper) {
 		l := mustLease(t, o, testAsk(t, 2))
 		waits := make(chan error, 1)
 		go func() {
@@ -1180,7 +1176,7 @@ func TestClose(t *testing.T) {
 				t.Errorf("%s still runs", n.Name)
 			}
 		}
-		if _, err := l.Act(t.Context(), 0, Restart); code(err) != diagnostics.ClusterGone {
+		if _, err := l.Act(t.Context(), 0, cluster.Restart); code(err) != diagnostics.ClusterGone {
 			t.Errorf("Restart: %v", err)
 		}
 		mustRelease(t, l)
@@ -1193,11 +1189,11 @@ func TestClose(t *testing.T) {
 // TestFind looks for owners as a test binary does.
 func TestFind(t *testing.T) {
 	home(t)
-	up, upKeeper := serve(t, Options{Kind: "dist up", Open: true})
-	run, _ := serve(t, Options{Kind: "dist test"})
-	f := &Finder{}
+	up, upKeeper := serve(t, cluster.Options{Kind: "dist up", Open: true})
+	run, _ := serve(t, cluster.Options{Kind: "dist test"})
+	f := &cluster.Finder{}
 	defer f.Close()
-	find := func(a Ask) Found {
+	find := func(a cluster.Ask) cluster.Found {
 		t.Helper()
 		found, err := f.Find(t.Context(), a)
 		if err != nil {
@@ -1261,7 +1257,7 @@ func TestFind(t *testing.T) {
 // TestBuild: another build of the same program is not leased.
 func TestBuild(t *testing.T) {
 	home(t)
-	_, k := serve(t, Options{Kind: "dist up", Open: true})
+	_, k := serve(t, cluster.Options{Kind: "dist up", Open: true})
 	self, err := os.ReadFile(testProgram().Command[0])
 	if err != nil {
 		t.Fatal(err)
@@ -1276,7 +1272,7 @@ func TestBuild(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &Finder{}
+	f := &cluster.Finder{}
 	defer f.Close()
 	if found, err := f.Find(t.Context(), a); err != nil || found.Ask.Cluster != i.ID {
 		t.Errorf("Find() = %+v, %v", found, err)

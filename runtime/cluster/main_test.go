@@ -1,10 +1,11 @@
 //go:build unix
 
-package cluster
+package cluster_test
 
 import (
 	"bufio"
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -20,6 +21,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	distruntime "github.com/distkit/dist/runtime"
+	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/engine/process"
 )
 
 // The test binary plays all parts: the tests, owners, clients, and what nodes
@@ -36,8 +40,23 @@ func TestMain(m *testing.M) {
 		roles[role]()
 		os.Exit(1)
 	}
+	if process.Inherited() != nil { // a node of the test binary
+		os.Exit(distruntime.Main(m))
+	}
 	os.Setenv("GORACE", "atexit_sleep_ms=0") // or each end of a child takes a second under -race
-	os.Exit(m.Run())
+	// Parallel tests share this registry. Only TestMute may have an open owner in it.
+	dir, err := os.MkdirTemp("", "cluster-")
+	if err != nil {
+		panic(err)
+	}
+	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "TMPDIR"} {
+		os.Setenv(name, dir)
+	}
+	// Several tests only wait for a timeout of 5 s, which must not keep the others from running.
+	flag.Set("test.parallel", "16")
+	status := m.Run()
+	os.RemoveAll(dir)
+	os.Exit(status)
 }
 
 // testProgram is this binary as a small server, see runProgram.
@@ -87,6 +106,9 @@ func runProgram(addr, dir string) {
 		time.Sleep(d)
 	}
 	data := filepath.Join(dir, "data")
+	if b, err := os.ReadFile(data); err == nil && string(b) == "slow to load" {
+		time.Sleep(settleTime + settleTime/10)
+	}
 	if b, err := os.ReadFile(data); err == nil && string(b) == "of another version" {
 		time.Sleep(time.Hour)
 	}
@@ -137,7 +159,7 @@ func runProgram(addr, dir string) {
 }
 
 // talk tells a node what to do and returns what it says.
-func talk(n NodeInfo, command string) (string, error) {
+func talk(n cluster.NodeInfo, command string) (string, error) {
 	c, err := net.DialTimeout("tcp", n.Addr["main"], 30*time.Second)
 	if err != nil {
 		return "", err

@@ -1,6 +1,6 @@
 //go:build linux
 
-package cluster
+package cluster_test
 
 import (
 	"bufio"
@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/lockfile"
@@ -40,8 +41,8 @@ func die(v ...any) {
 // An ownerTask is what an owner process reads, as JSON, before it does
 // anything. The end of its standard input ends it.
 type ownerTask struct {
-	Options Options
-	Up      []Ask
+	Options cluster.Options
+	Up      []cluster.Ask
 }
 
 // runOwner is an owner as dist up is one. It says where it is in the registry
@@ -53,8 +54,8 @@ func runOwner() {
 		die(err)
 	}
 	e := process.New()
-	k := New(e)
-	s, err := Listen(k, task.Options)
+	k := cluster.New(e)
+	s, err := cluster.Listen(k, task.Options)
 	if err != nil {
 		die(err)
 	}
@@ -83,7 +84,7 @@ func runOwner() {
 // A clientTask is what a client process reads.
 type clientTask struct {
 	Run    string // see Finder
-	Ask    Ask
+	Ask    cluster.Ask
 	Leases int
 	Hold   bool // the first lease, for good
 	Seed   uint64
@@ -97,7 +98,7 @@ func runClient() {
 		die(err)
 	}
 	r := rand.New(rand.NewPCG(task.Seed, 0))
-	f := &Finder{Run: task.Run}
+	f := &cluster.Finder{Run: task.Run}
 	ctx := context.Background()
 	for i := range task.Leases {
 		a := task.Ask
@@ -121,7 +122,7 @@ func runClient() {
 		}
 		fmt.Println("leased", l.Info().ID)
 		if task.Hold {
-			<-f.clients[found.Owner.(*Client).record.File].Done()
+			<-found.Owner.(*cluster.Client).Done()
 			_, err := l.State(ctx, 0)
 			fmt.Println("lost", code(err))
 			break
@@ -131,7 +132,7 @@ func runClient() {
 			break
 		} else if err != nil {
 			select {
-			case <-found.Owner.(*Client).Done(): // killed with its nodes, which is how it was noticed
+			case <-found.Owner.(*cluster.Client).Done(): // killed with its nodes, which is how it was noticed
 				fmt.Println("gone")
 				os.Exit(0)
 			case <-time.After(patience):
@@ -147,7 +148,7 @@ func runClient() {
 }
 
 // use finds out whether a lease is what it is to be.
-func use(ctx context.Context, r *rand.Rand, l Lease, shared bool) error {
+func use(ctx context.Context, r *rand.Rand, l cluster.Lease, shared bool) error {
 	errs, err := l.Health(ctx, nil)
 	if err != nil {
 		return err
@@ -171,7 +172,7 @@ func use(ctx context.Context, r *rand.Rand, l Lease, shared bool) error {
 	}
 	if r.IntN(2) == 0 {
 		for i := range l.Info().Nodes {
-			if _, err := l.Act(ctx, i, []Action{Kill, Pause, Restart, Stop}[r.IntN(4)]); err != nil {
+			if _, err := l.Act(ctx, i, []cluster.Action{cluster.Kill, cluster.Pause, cluster.Restart, cluster.Stop}[r.IntN(4)]); err != nil {
 				return err
 			}
 		}
@@ -199,9 +200,9 @@ func runStranger() {
 		os.Exit(0)
 	}
 	c.SetDeadline(time.Now().Add(patience))
-	var w welcome
-	err = wire.Greet(c, hello{Protocol: protocol, Secret: secret})
-	if err == nil {
+	var w greeting
+	err = wire.Greet(c, greeting{Secret: secret})
+	if err == nil { // its own user is answered whatever the version
 		err = wire.Greeted(c, &w)
 	}
 	fmt.Println("greeted:", err)
@@ -292,7 +293,7 @@ func (c *child) finish(t *testing.T) {
 // mark is a variable that all nodes of a test have in their environment.
 const envMark = "DIST_TEST_MARK"
 
-func markedAsk(t *testing.T, nodes int) (a Ask, mark string) {
+func markedAsk(t *testing.T, nodes int) (a cluster.Ask, mark string) {
 	mark = usersocket.Random()
 	a = testAsk(t, nodes)
 	a.Env = append(os.Environ(), envMark+"="+mark)
@@ -338,9 +339,9 @@ func isEmpty(dir string) func() string {
 func TestOwnerKilled(t *testing.T) {
 	dir := home(t)
 	a, mark := markedAsk(t, 3)
-	owner := startChild(t, "owner", ownerTask{Options{Kind: "dist up", Open: true}, []Ask{a}})
+	owner := startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{a}})
 	file := owner.line(t)
-	record, err := ReadRecord(file)
+	record, err := cluster.ReadRecord(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -374,7 +375,7 @@ func TestOwnerKilled(t *testing.T) {
 		t.Errorf("who has it: %q", got)
 	}
 	held.finish(t)
-	if records, notes, err := Records(); len(records)+len(notes) > 0 || err != nil {
+	if records, notes, err := cluster.Records(); len(records)+len(notes) > 0 || err != nil {
 		t.Errorf("Records() = %+v, %q, %v", records, notes, err)
 	}
 	if left := isEmpty(dir)(); left != "" {
@@ -383,7 +384,7 @@ func TestOwnerKilled(t *testing.T) {
 	if _, err := os.Stat(record.Socket); err == nil {
 		t.Error("its socket is still there")
 	}
-	next := startChild(t, "owner", ownerTask{Options{Kind: "dist up", Open: true}, []Ask{a}})
+	next := startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{a}})
 	next.line(t)
 	client := startChild(t, "client", clientTask{Ask: a, Leases: 2})
 	client.finish(t)
@@ -399,7 +400,7 @@ func TestOwnerKilled(t *testing.T) {
 func TestClientKilled(t *testing.T) {
 	home(t)
 	a, mark := markedAsk(t, 2)
-	owner := startChild(t, "owner", ownerTask{Options{Kind: "dist up", Open: true}, []Ask{a}})
+	owner := startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{a}})
 	c := dial(t, owner.line(t))
 	leased := func(n int) func() string {
 		return func() string {
@@ -418,7 +419,7 @@ func TestClientKilled(t *testing.T) {
 	eventually(t, leased(3))
 	second.kill()
 	eventually(t, leased(2))
-	act(t, l, 0, Kill)
+	act(t, l, 0, cluster.Kill)
 	mustRelease(t, l)
 	if got := first.line(t); !strings.HasPrefix(got, "leased") {
 		t.Fatalf("client: %q, %s", got, &first.stderr)
@@ -441,18 +442,18 @@ func TestTwoOwners(t *testing.T) {
 	home(t)
 	a, _ := markedAsk(t, 1)
 	b := a
-	b.Groups = []Group{testGroup(2)}
-	one := startChild(t, "owner", ownerTask{Options{Kind: "dist up", Open: true}, []Ask{a}})
-	two := startChild(t, "owner", ownerTask{Options{Kind: "dist up", Open: true}, []Ask{b}})
+	b.Groups = []cluster.Group{testGroup(2)}
+	one := startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{a}})
+	two := startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{b}})
 	fileOne, fileTwo := one.line(t), two.line(t)
-	if records, _, err := Records(); len(records) != 2 || err != nil {
+	if records, _, err := cluster.Records(); len(records) != 2 || err != nil {
 		t.Fatalf("Records() = %+v, %v", records, err)
 	}
-	f := &Finder{}
+	f := &cluster.Finder{}
 	defer f.Close()
-	for ask, file := range map[*Ask]string{&a: fileOne, &b: fileTwo} {
+	for ask, file := range map[*cluster.Ask]string{&a: fileOne, &b: fileTwo} {
 		found, err := f.Find(t.Context(), *ask)
-		if err != nil || found.Owner == nil || found.Owner.(*Client).record.File != file || len(found.Passed) != 1 {
+		if err != nil || found.Owner == nil || found.Owner.(*cluster.Client).Record().File != file || len(found.Passed) != 1 {
 			t.Errorf("Find(%d nodes) = %+v, %v", ask.Size(), found, err)
 		}
 	}
@@ -494,16 +495,17 @@ func TestOtherUser(t *testing.T) {
 		}
 	}
 	t.Setenv("XDG_CACHE_HOME", cache)
-	s, _ := serve(t, Options{Kind: "dist up", Open: true})
-	if !strings.HasPrefix(s.record.Socket, cache) {
-		t.Fatalf("the socket is %s", s.record.Socket)
+	s, _ := serve(t, cluster.Options{Kind: "dist up", Open: true})
+	record := recordOf(t, s)
+	if !strings.HasPrefix(record.Socket, cache) {
+		t.Fatalf("the socket is %s", record.Socket)
 	}
 	dir, err := lockfile.Dir(registry)
 	if err != nil {
 		t.Fatal(err)
 	}
 	stranger := func() string {
-		cmd := exec.Command(binary, dir, s.File(), s.record.Socket, s.record.Secret)
+		cmd := exec.Command(binary, dir, s.File(), record.Socket, record.Secret)
 		cmd.Env = append(os.Environ(), envRole+"=stranger")
 		cmd.Dir = "/"
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
@@ -522,7 +524,7 @@ func TestOtherUser(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := os.Chmod(s.record.Socket, 0o777); err != nil {
+	if err := os.Chmod(record.Socket, 0o777); err != nil {
 		t.Fatal(err)
 	}
 	// How a closed connection shows itself is a matter of timing.

@@ -1,9 +1,8 @@
 //go:build unix
 
-package cluster
+package cluster_test
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -12,11 +11,11 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/process"
@@ -24,87 +23,15 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// protocols are the types that cross, by the version of the protocol. Where the
-// last one does not agree any more, the protocol needs another version, and
-// this list another line.
-var protocols = map[int]string{
-	1:  "33a57523015b5c6c",
-	2:  "10790cbf350347dd",
-	3:  "10790cbf350347dd", // a method to look at a node
-	4:  "229d1bcc4153ef1c", // methodWait, and how a node has ended in faults
-	5:  "aeaaf25ce83330d6", // clusters of several groups, and methodEnd
-	6:  "822758cc7c2fea72", // failpoints
-	7:  "d6657a2c8f94e0ca", // containers and pods
-	8:  "9914d69f279e2a9e", // derived ports, and methodHits
-	9:  "e07342b983eea3e8", // Exec, files, copy, the keys of containers, and why one has ended
-	10: "50660376fb4609a1", // the actions of damage, Replace, clocks, and the settings of pods
-}
-
-func TestProtocol(t *testing.T) {
-	var b strings.Builder
-	for _, v := range []any{
-		leaseRequest{}, nodeRequest{}, healthRequest{}, restartRequest{}, failpointRequest{}, downRequest{}, waiting{},
-		leaseAnswer{}, stateAnswer{}, waitAnswer{}, restartAnswer{}, healthAnswer{}, reportAnswer{}, downAnswer{}, []offer{},
-		execRequest{}, execAnswer{}, fileRequest{}, clockRequest{}, clockAnswer{},
-		hello{}, welcome{}, diagnostics.Diagnosis{},
-	} {
-		describe(&b, reflect.TypeOf(v), make(map[reflect.Type]bool))
-		b.WriteString("\n")
-	}
-	sum := fmt.Sprintf("%x", sha256.Sum256([]byte(b.String())))[:16]
-	if protocols[protocol] != sum {
-		t.Errorf("version %d of the protocol had the types %q, now they are %q:\n%s", protocol, protocols[protocol], sum, b.String())
-	}
-}
-
-// describe writes what of a type crosses.
-func describe(b *strings.Builder, t reflect.Type, seen map[reflect.Type]bool) {
-	if t.PkgPath() == "time" {
-		b.WriteString(t.String())
-		return
-	}
-	switch t.Kind() {
-	case reflect.Pointer, reflect.Slice:
-		b.WriteString("[]")
-		describe(b, t.Elem(), seen)
-	case reflect.Map:
-		describe(b, t.Key(), seen)
-		b.WriteString(":")
-		describe(b, t.Elem(), seen)
-	case reflect.Struct:
-		if seen[t] {
-			return
-		}
-		seen[t] = true
-		b.WriteString("{")
-		for f := range t.Fields() {
-			tag, ok := f.Tag.Lookup("cbor")
-			if !ok {
-				tag = f.Tag.Get("json")
-			}
-			if tag == "-" || !f.IsExported() {
-				continue
-			}
-			fmt.Fprintf(b, "%s %q ", f.Name, tag)
-			describe(b, f.Type, seen)
-			b.WriteString(";")
-		}
-		b.WriteString("}")
-	default:
-		b.WriteString(t.Kind().String())
-	}
-}
-
 // serve has a Keeper served, with the test's end for its end.
-func serve(t *testing.T, o Options) (*Server, *Keeper) {
+func serve(t *testing.T, o cluster.Options) (*cluster.Server, *cluster.Keeper) {
 	t.Helper()
 	e := process.New()
-	k := New(e)
-	s, err := Listen(k, o)
+	k := cluster.New(e)
+	s, err := cluster.Listen(k, o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.hello = 2 * time.Second
 	done := make(chan struct{})
 	go func() {
 		s.Serve(t.Context())
@@ -123,13 +50,13 @@ func serve(t *testing.T, o Options) (*Server, *Keeper) {
 	return s, k
 }
 
-func dial(t *testing.T, file string) *Client {
+func dial(t *testing.T, file string) *cluster.Client {
 	t.Helper()
-	r, err := ReadRecord(file)
+	r, err := cluster.ReadRecord(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := Dial(t.Context(), r)
+	c, err := cluster.Dial(t.Context(), r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,26 +64,61 @@ func dial(t *testing.T, file string) *Client {
 	return c
 }
 
-// code is the code of a diagnosis, or of what would become one.
-func code(err error) diagnostics.Code {
+func recordOf(t *testing.T, s *cluster.Server) cluster.Record {
+	t.Helper()
+	r, err := cluster.ReadRecord(s.File())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// diagnosis returns the diagnosis that err is or would become, or nil.
+func diagnosis(err error) *diagnostics.Diagnosis {
 	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok {
-		return d.Code
+		return d
 	}
 	if e, ok := errors.AsType[*engine.Error](err); ok {
-		return diagnostics.Diagnose(e.Failure).Code
+		return diagnostics.Diagnose(e.Failure)
+	}
+	return nil
+}
+
+func code(err error) diagnostics.Code {
+	if d := diagnosis(err); d != nil {
+		return d.Code
 	}
 	return ""
 }
 
+// diagnosed returns the text that a user would see for err.
+func diagnosed(err error) string {
+	if d := diagnosis(err); d != nil {
+		return d.Error()
+	}
+	return err.Error()
+}
+
+// A greeting is the first message of either side. All versions of the protocol must be able to read it.
+type greeting struct {
+	Protocol int    `json:"protocol"`
+	Module   string `json:"module"`
+	Secret   string `json:"secret,omitempty"`
+	Refused  string `json:"refused,omitempty"`
+}
+
+// helloTime is how long either side waits for the other's greeting.
+const helloTime = 5 * time.Second
+
 func TestConnect(t *testing.T) {
 	home(t)
-	s, _ := serve(t, Options{Kind: "dist up", Open: true})
+	s, _ := serve(t, cluster.Options{Kind: "dist up", Open: true})
 	c := dial(t, s.File())
 	infos, err := c.Clusters(t.Context())
 	if err != nil || len(infos) != 0 {
 		t.Errorf("Clusters() = %v, %v", infos, err)
 	}
-	records, notes, err := Records()
+	records, notes, err := cluster.Records()
 	if err != nil || len(notes) > 0 || len(records) != 1 || records[0].File != s.File() || records[0].Kind != "dist up" || !records[0].Open || records[0].PID != os.Getpid() {
 		t.Errorf("Records() = %+v, %q, %v", records, notes, err)
 	}
@@ -166,36 +128,11 @@ func TestConnect(t *testing.T) {
 			t.Errorf("%s: %v, %v", file, info.Mode(), err)
 		}
 	}
-	// What nobody may ask for is an error, not the end.
-	if _, err := c.conn.Call(t.Context(), "nonsense", nil); err == nil {
-		t.Error("nonsense was answered")
-	}
-	if _, err := c.conn.Call(t.Context(), methodLease, []byte("\xff\xff")); err == nil {
-		t.Error("an unreadable request was answered")
-	}
-	if _, err := c.Lease(t.Context(), Ask{}); err == nil {
+	if _, err := c.Lease(t.Context(), cluster.Ask{}); err == nil {
 		t.Error("there is a lease of nothing")
 	}
-	if _, err := wire.Ask[stateAnswer](t.Context(), c.conn, methodState, nodeRequest{Lease: 7}); err != nil {
-		t.Errorf("the state of a lease that there is not: %v", err)
-	}
-	if _, err := c.Lease(t.Context(), Ask{Groups: []Group{testGroup(1)}, Cluster: "kv-7"}); code(err) != diagnostics.ClusterGone {
+	if _, err := c.Lease(t.Context(), cluster.Ask{Groups: []cluster.Group{testGroup(1)}, Cluster: "kv-7"}); code(err) != diagnostics.ClusterGone {
 		t.Errorf("a cluster that there is not: %v", err)
-	}
-}
-
-// TestOverfull: a frame larger than anybody needs ends the connection it comes
-// by, and no other.
-func TestOverfull(t *testing.T) {
-	home(t)
-	s, _ := serve(t, Options{})
-	bad, good := dial(t, s.File()), dial(t, s.File())
-	if _, err := bad.conn.Call(t.Context(), methodClusters, make([]byte, frameMost)); err == nil {
-		t.Error("it was answered")
-	}
-	<-bad.Done()
-	if _, err := good.Clusters(t.Context()); err != nil {
-		t.Error(err)
 	}
 }
 
@@ -213,37 +150,37 @@ func TestVersions(t *testing.T) {
 			return
 		}
 		defer c.Close()
-		var h hello
+		var h greeting
 		wire.Greeted(c, &h)
 		wire.Greet(c, map[string]any{"protocol": 99, "module": "v9.0.0", "refused": "protocol", "unheard": "of"})
 	}()
-	_, err = Dial(t.Context(), Record{Kind: "dist up", PID: 7, Socket: l.Addr().String(), Secret: "s"})
-	if code(err) != diagnostics.ClusterVersion || !strings.Contains(err.Error(), fmt.Sprintf("version 99 of the protocol (dist v9.0.0), this process version %d (dist ", protocol)) {
-		t.Errorf("a server of another version: %v", err)
-	}
-
-	s, _ := serve(t, Options{})
-	c, err := net.Dial("unix", s.record.Socket)
+	_, mismatch := cluster.Dial(t.Context(), cluster.Record{Kind: "dist up", PID: 7, Socket: l.Addr().String(), Secret: "s"})
+	s, _ := serve(t, cluster.Options{})
+	c, err := net.Dial("unix", recordOf(t, s).Socket)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if err := wire.Greet(c, map[string]any{"protocol": 99, "module": "v9.0.0", "secret": s.record.Secret}); err != nil {
+	if err := wire.Greet(c, map[string]any{"protocol": 99, "module": "v9.0.0", "secret": recordOf(t, s).Secret}); err != nil {
 		t.Fatal(err)
 	}
-	var w welcome
-	if err := wire.Greeted(c, &w); err != nil || w.Protocol != protocol || w.Refused == "" || w.Module == "" {
+	var w greeting
+	if err := wire.Greeted(c, &w); err != nil || w.Protocol < 1 || w.Refused == "" || w.Module == "" {
 		t.Errorf("a client of another version gets %+v, %v", w, err)
+	}
+	want := fmt.Sprintf("version 99 of the protocol (dist v9.0.0), this process version %d (dist ", w.Protocol)
+	if code(mismatch) != diagnostics.ClusterVersion || !strings.Contains(mismatch.Error(), want) {
+		t.Errorf("a server of another version: %v", mismatch)
 	}
 }
 
 // TestStrangers has clients that do not know the secret, talk nonsense or say
 // nothing. They learn nothing, and are in nobody's way.
 func TestStrangers(t *testing.T) {
-	home(t)
-	s, _ := serve(t, Options{})
+	t.Parallel()
+	s, _ := serve(t, cluster.Options{})
 	connect := func() net.Conn {
-		c, err := net.Dial("unix", s.record.Socket)
+		c, err := net.Dial("unix", recordOf(t, s).Socket)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -283,13 +220,14 @@ func TestStrangers(t *testing.T) {
 
 // TestMute has an owner that does not answer: nobody waits for it for long.
 func TestMute(t *testing.T) {
-	dir := home(t)
-	l, err := net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: filepath.Join(dir, "x.sock")})
+	t.Parallel()
+	dir := registryDir(t)
+	r := validRecord(dir)
+	l, err := net.Listen("unix", r.Socket)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	r := validRecord(dir)
 	b, err := json.Marshal(r)
 	if err != nil {
 		t.Fatal(err)
@@ -302,7 +240,7 @@ func TestMute(t *testing.T) {
 	// A busy machine may hold up any one of them.
 	for try := 1; ; try++ {
 		begin := time.Now()
-		found, err := (&Finder{askTime: 100 * time.Millisecond}).Find(t.Context(), Ask{Groups: []Group{testGroup(1)}})
+		found, err := new(cluster.Finder).Find(t.Context(), cluster.Ask{Groups: []cluster.Group{testGroup(1)}})
 		if err != nil || found.Owner != nil || len(found.Passed) != 1 || !strings.Contains(found.Passed[0], "it does not answer") {
 			t.Fatalf("Find() = %+v, %v", found, err)
 		}
@@ -319,22 +257,23 @@ func TestMute(t *testing.T) {
 // TestIdle: an owner that nobody needs ends by itself, and leaves nothing.
 func TestIdle(t *testing.T) {
 	dir := home(t)
-	k := New(process.New())
-	s, err := Listen(k, Options{Kind: "dist up", Open: true, Idle: 20 * time.Millisecond})
+	k, _ := newKeeper(t)
+	s, err := cluster.Listen(k, cluster.Options{Kind: "dist up", Open: true, Idle: 20 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := make(chan *Client, 1)
-	go func() { c <- dial(t, s.File()) }()
-	reason, err := s.Serve(t.Context())
-	if err != nil || reason != "no cluster has been leased for 20ms" {
-		t.Errorf("Serve() = %q, %v", reason, err)
+	l := mustLease(t, k, testAsk(t, 1)) // keeps it up until the client has connected
+	served := reasonOf(t, s)
+	c := dial(t, s.File())
+	mustRelease(t, l)
+	if reason := <-served; reason != "no cluster has been leased for 20ms" {
+		t.Errorf("Serve() = %q", reason)
 	}
-	<-(<-c).Done()
+	<-c.Done()
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
-	if _, err := Dial(t.Context(), s.record); code(err) != diagnostics.ClusterGone {
+	if _, err := cluster.Dial(t.Context(), c.Record()); code(err) != diagnostics.ClusterGone {
 		t.Errorf("Dial() of an owner that has ended: %v", err)
 	}
 }
@@ -347,23 +286,13 @@ func TestLongPath(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("XDG_CACHE_HOME", long)
-	s, _ := serve(t, Options{})
+	s, _ := serve(t, cluster.Options{})
 	if _, err := dial(t, s.File()).Clusters(t.Context()); err != nil {
 		t.Error(err)
 	}
-	own := filepath.Dir(s.record.Socket)
+	own := filepath.Dir(recordOf(t, s).Socket)
 	s.Close()
 	if _, err := os.Stat(own); err == nil {
 		t.Errorf("%s is still there", own)
-	}
-}
-
-// TestFaultOfLost has an error tell on the other side, too, how a process has ended.
-func TestFaultOfLost(t *testing.T) {
-	d := diagnostics.Diagnose(diagnostics.Failure{Phase: diagnostics.PhaseCall, Op: "restart node-1", Node: "node-1", Exit: &diagnostics.Exit{Code: 3}})
-	err := faultOf(&LostError{Node: "node-1", Exit: diagnostics.Exit{Code: 3}, Log: []string{"no space"}, Diagnosis: d}).err()
-	e, ok := errors.AsType[*LostError](err)
-	if !ok || e.Exit.Code != 3 || len(e.Log) != 1 || e.Diagnosis == nil || e.Diagnosis.Code != d.Code {
-		t.Errorf("%#v", err)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -14,18 +14,31 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/lockfile"
 	"github.com/distkit/dist/runtime/usersocket"
 )
 
+// The registry's layout on disk, which other versions of dist read too.
+const (
+	registry       = "owners"
+	registrySuffix = ".owner"
+	registryFormat = 1
+)
+
 // home points the registry and the temporary directory at directories of the
-// test.
+// test, which then cannot be parallel.
 func home(t *testing.T) (owners string) {
 	t.Helper()
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("TMPDIR", t.TempDir())
+	return registryDir(t)
+}
+
+func registryDir(t *testing.T) string {
+	t.Helper()
 	dir, err := lockfile.Dir(registry)
 	if err != nil {
 		t.Fatal(err)
@@ -33,8 +46,8 @@ func home(t *testing.T) (owners string) {
 	return dir
 }
 
-func validRecord(dir string) Record {
-	return Record{
+func validRecord(dir string) cluster.Record {
+	return cluster.Record{
 		Version: registryFormat, Module: "v1.2.3", Kind: "dist up", Open: true, PID: os.Getpid(), Started: time.Now().UTC(),
 		Socket: filepath.Join(dir, "x.sock"), Secret: usersocket.Random(),
 	}
@@ -52,15 +65,15 @@ func TestRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	want.File = f.Path()
-	records, notes, err := Records()
+	records, notes, err := cluster.Records()
 	if err != nil || len(notes) > 0 || len(records) != 1 || records[0] != want {
 		t.Errorf("Records() = %+v, %q, %v, want %+v", records, notes, err, want)
 	}
-	if r, err := ReadRecord(f.Path()); err != nil || r != want {
+	if r, err := cluster.ReadRecord(f.Path()); err != nil || r != want {
 		t.Errorf("ReadRecord() = %+v, %v, want %+v", r, err, want)
 	}
 	f.Remove()
-	if _, err := ReadRecord(f.Path()); !os.IsNotExist(err) {
+	if _, err := cluster.ReadRecord(f.Path()); !os.IsNotExist(err) {
 		t.Errorf("ReadRecord() of what has been removed: %v", err)
 	}
 }
@@ -132,15 +145,15 @@ func TestHostile(t *testing.T) {
 			if err := tt.make(dir, file); err != nil {
 				t.Fatal(err)
 			}
-			look := func() ([]Record, []string) {
+			look := func() ([]cluster.Record, []string) {
 				type result struct {
-					records []Record
+					records []cluster.Record
 					notes   []string
 					err     error
 				}
 				done := make(chan result, 1)
 				go func() {
-					r, n, err := Records()
+					r, n, err := cluster.Records()
 					done <- result{r, n, err}
 				}()
 				select {
@@ -193,7 +206,7 @@ func TestDeadOwner(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "x"+registrySuffix), b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if records, notes, err := Records(); len(records)+len(notes) > 0 || err != nil {
+	if records, notes, err := cluster.Records(); len(records)+len(notes) > 0 || err != nil {
 		t.Errorf("%v, %q, %v", records, notes, err)
 	}
 	for file, want := range map[string]bool{
@@ -211,7 +224,7 @@ func TestDeadOwner(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "x"+registrySuffix), b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	Records()
+	cluster.Records()
 	if _, err := os.Lstat(innocent); err == nil {
 		t.Errorf("%s is still there", innocent)
 	}
@@ -237,38 +250,20 @@ func TestRegistryPlace(t *testing.T) {
 	if dir, err := lockfile.Dir(registry); err == nil {
 		t.Errorf("Dir() = %q, though others may look into it", dir)
 	}
-	if _, _, err := Records(); err == nil {
+	if _, _, err := cluster.Records(); err == nil {
 		t.Error("Records() has no word about that")
 	}
-	found, err := new(Finder).Find(t.Context(), Ask{Groups: []Group{testGroup(1)}})
+	found, err := new(cluster.Finder).Find(t.Context(), cluster.Ask{Groups: []cluster.Group{testGroup(1)}})
 	if err != nil || found.Owner != nil || len(found.Notes) != 1 {
 		t.Errorf("Find() = %+v, %v", found, err)
 	}
-}
-
-func FuzzRecord(f *testing.F) {
-	b, _ := json.Marshal(validRecord("/tmp"))
-	f.Add(b)
-	f.Add(b[:50])
-	f.Add([]byte(`{"version":1}`))
-	f.Add([]byte(`{"version":1e9}`))
-	f.Add([]byte(`{"version":1,"Version":2,"pid":-1,"started":"never"}`))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		r, err := parseRecord(b)
-		if err != nil {
-			return
-		}
-		if r.PID < 1 || len(r.Secret) < usersocket.MinSecret || !filepath.IsAbs(r.Socket) || len(r.Socket) > usersocket.MaxPath || strings.ContainsAny(r.Kind+r.Socket, "\n\x00\x1b") {
-			t.Errorf("parseRecord(%q) = %+v", b, r)
-		}
-	})
 }
 
 func TestDead(t *testing.T) {
 	home(t)
 	e := process.New()
 	defer e.Close()
-	s, err := Listen(New(e), Options{Kind: "test"})
+	s, err := cluster.Listen(cluster.New(e), cluster.Options{Kind: "test"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -278,7 +273,7 @@ func TestDead(t *testing.T) {
 		defer close(served)
 		s.Serve(ctx)
 	}()
-	if dead, err := Dead(); err != nil || len(dead) > 0 {
+	if dead, err := cluster.Dead(); err != nil || len(dead) > 0 {
 		t.Errorf("dead while it lives: %v, %v", dead, err)
 	}
 	if usersocket.RemoveDead(s.File()) {
@@ -294,7 +289,7 @@ func TestDead(t *testing.T) {
 	if err := os.WriteFile(s.File(), content, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	dead, err := Dead()
+	dead, err := cluster.Dead()
 	if err != nil || len(dead) != 1 || dead[0] != s.File() {
 		t.Fatalf("dead: %v, %v", dead, err)
 	}

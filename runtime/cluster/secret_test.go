@@ -1,6 +1,6 @@
 //go:build unix
 
-package cluster
+package cluster_test
 
 import (
 	"fmt"
@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/runtime/cluster"
 )
 
 // TestSecretStaysInside: whoever can see processes or logs does not learn by
@@ -18,12 +20,12 @@ func TestSecretStaysInside(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux shows processes as files")
 	}
-	home(t)
-	s, _ := serve(t, Options{Kind: "dist up", Open: true})
+	t.Parallel()
+	s, _ := serve(t, cluster.Options{Kind: "dist up"})
 	o := dial(t, s.File())
 	l := mustLease(t, o, testAsk(t, 2))
 	holds := func(what, text string) {
-		if strings.Contains(text, s.record.Secret) {
+		if strings.Contains(text, o.Record().Secret) {
 			t.Errorf("%s has the secret", what)
 		}
 	}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package cluster
+package cluster_test
 
 import (
 	"flag"
@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/runtime/cluster"
 )
 
 var (
@@ -31,15 +33,15 @@ func TestTorture(t *testing.T) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	var (
 		owner *child
-		c     *Client
-		a     Ask
+		c     *cluster.Client
+		a     cluster.Ask
 		mark  string
 	)
 	var kills [2]int // of clients, of owners
 	for round := range *rounds {
 		if owner == nil {
 			a, mark = markedAsk(t, 2)
-			owner = startChild(t, "owner", ownerTask{Options{Kind: "dist up", Open: true}, []Ask{a}})
+			owner = startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{a}})
 			file := owner.line(t)
 			if file == "" {
 				<-owner.ended
@@ -84,7 +86,7 @@ func TestTorture(t *testing.T) {
 		} else {
 			owner = nil
 			<-c.Done()
-			if records, notes, err := Records(); len(records)+len(notes) > 0 || err != nil {
+			if records, notes, err := cluster.Records(); len(records)+len(notes) > 0 || err != nil {
 				t.Errorf("Records() = %+v, %q, %v", records, notes, err)
 			}
 			if left := isEmpty(dir)(); left != "" {
