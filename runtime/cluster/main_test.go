@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/textproto"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -32,6 +33,7 @@ const envRole = "DIST_TEST_ROLE"
 
 var roles = map[string]func(){
 	"program": func() { runProgram(os.Args[1], os.Args[2]) },
+	"quitter": func() { os.Exit(3) },
 	"sleeper": func() { time.Sleep(time.Hour) },
 }
 
@@ -93,8 +95,12 @@ func runProgram(addr, dir string) {
 	}
 	terms := make(chan os.Signal, 1)
 	signal.Notify(terms, syscall.SIGTERM)
+	onStop := make(chan func(), 1)
 	go func() {
 		<-terms
+		if len(onStop) > 0 {
+			(<-onStop)()
+		}
 		for until := os.Getenv("DIST_TEST_LINGER"); until != ""; time.Sleep(2 * time.Millisecond) {
 			if _, err := os.Stat(until); err == nil {
 				break
@@ -111,6 +117,9 @@ func runProgram(addr, dir string) {
 	}
 	if b, err := os.ReadFile(data); err == nil && string(b) == "of another version" {
 		time.Sleep(time.Hour)
+	}
+	if addr := os.Getenv("GOFAIL_HTTP"); addr != "" {
+		go serveFailpoints(addr)
 	}
 	fmt.Println("listening on", addr) // before it is ready, and may be killed
 	l, err := plain.Listen(context.Background(), "tcp", addr)
@@ -145,6 +154,12 @@ func runProgram(addr, dir string) {
 			case "exit":
 				code, _ := strconv.Atoi(arg)
 				os.Exit(code)
+			case "now":
+				fmt.Fprint(c, time.Now().Format(time.RFC3339))
+			case "panic-at-stop":
+				onStop <- func() { panic("at stop") }
+			case "hang-at-stop":
+				onStop <- func() { l.Close(); time.Sleep(time.Hour) }
 			case "deaf":
 				l.Close()
 			case "stray": // leaves the process group
@@ -155,6 +170,31 @@ func runProgram(addr, dir string) {
 				fmt.Fprint(c, cmd.Process.Pid)
 			}
 		}()
+	}
+}
+
+// serveFailpoints answers as gofail would for a program with one failpoint, which has had 7 hits.
+func serveFailpoints(addr string) {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		panic(err)
+	}
+	for {
+		c, err := l.Accept()
+		if err != nil {
+			panic(err)
+		}
+		r := textproto.NewReader(bufio.NewReader(c))
+		request, _ := r.ReadLine()
+		header, _ := r.ReadMIMEHeader()
+		length, _ := strconv.Atoi(header.Get("Content-Length"))
+		r.R.Discard(length)
+		answer := "7"
+		if strings.HasPrefix(request, "GET / ") {
+			answer = "beforeSave=\n"
+		}
+		fmt.Fprint(c, "HTTP/1.0 200 OK\r\n\r\n", answer)
+		c.Close()
 	}
 }
 
