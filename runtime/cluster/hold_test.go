@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	_ "github.com/distkit/dist/disk" // the server of disks
 	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"

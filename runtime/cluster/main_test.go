@@ -5,7 +5,6 @@ package cluster_test
 import (
 	"bufio"
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -22,6 +21,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/testenv"
 	distruntime "github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/engine/process"
@@ -55,7 +55,7 @@ func TestMain(m *testing.M) {
 		os.Setenv(name, dir)
 	}
 	// Several tests only wait for a timeout of 5 s, which must not keep the others from running.
-	flag.Set("test.parallel", "16")
+	testenv.SetParallel(8)
 	status := m.Run()
 	os.RemoveAll(dir)
 	os.Exit(status)
@@ -67,8 +67,12 @@ func testProgram() *config.Program {
 	if err != nil {
 		panic(err)
 	}
+	env := map[string]string{envRole: "program"}
+	if dir := os.Getenv("GOCOVERDIR"); dir != "" { // a Client drops it, and then the program logs a warning
+		env["GOCOVERDIR"] = dir
+	}
 	return &config.Program{
-		Name: "kv", Command: []string{self}, Env: map[string]string{envRole: "program"}, Ports: []string{"main"},
+		Name: "kv", Command: []string{self}, Env: env, Ports: []string{"main"},
 		Args:  []string{`{{.Listen "main"}}`, `{{.Dir}}`},
 		Ready: config.Ready{TCP: "main"}, Stop: config.Stop{Signal: "SIGTERM"}, Reset: config.Reset{Mode: "restart"},
 	}
