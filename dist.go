@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/spelling"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -548,7 +548,7 @@ type (
 	PanicError = runtime.PanicError
 	// LostError says that the node was gone before the function returned. It has
 	// the exit status and the last lines of the node's log.
-	LostError = cluster.LostError
+	LostError = supervisor.LostError
 )
 
 // Call runs fn on a node and returns what fn returns. fn is a package-level

@@ -13,17 +13,19 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/runtime/engine/process"
 )
 
 // A kept is a program's cluster that is up, as after distkit up.
 type kept struct {
 	engine *process.Engine
-	server *cluster.Server
+	server *remote.Server
 	served sync.WaitGroup
-	ask    cluster.Ask
-	info   cluster.Info
+	ask    lease.Request
+	info   lease.Info
 }
 
 // newKept starts a cluster of a program that a directory of this module, or of
@@ -48,14 +50,14 @@ func newKept(ctx context.Context, where string) (_ *kept, err error) {
 			k.remove()
 		}
 	}()
-	keep := cluster.New(k.engine)
-	if k.server, err = cluster.Listen(keep, cluster.Options{Kind: "bench"}); err != nil {
+	keep := pool.New(k.engine)
+	if k.server, err = remote.Listen(keep, remote.Options{Kind: "bench"}); err != nil {
 		return nil, err
 	}
 	k.served.Go(func() { k.server.Serve(context.WithoutCancel(ctx)) })
-	k.ask = cluster.Ask{
+	k.ask = lease.Request{
 		Who: "bench", Dir: filepath.Dir(c.File), Shared: true, Env: os.Environ(), Network: c.Network,
-		Groups: []cluster.Group{{Program: p, Nodes: 3, Ports: p.Ports, Start: time.Minute, Ready: time.Minute, Grace: c.Grace(p.Stop)}},
+		Groups: []lease.Group{{Program: p, Nodes: 3, Ports: p.Ports, Start: time.Minute, Ready: time.Minute, Grace: c.Grace(p.Stop)}},
 	}
 	k.info, err = keep.Up(ctx, k.ask)
 	if err != nil {
@@ -83,15 +85,15 @@ func leaseKept(ctx context.Context, p *place, _ int) (s sample, err error) {
 	}
 	k := p.kept
 	begin := time.Now()
-	records, _, err := cluster.Records()
+	records, _, err := remote.Records()
 	if err != nil {
 		return s, err
 	}
-	i := slices.IndexFunc(records, func(r cluster.Record) bool { return r.File == k.server.File() })
+	i := slices.IndexFunc(records, func(r remote.Record) bool { return r.File == k.server.File() })
 	if i < 0 {
 		return s, errors.New("the owner is not in the registry")
 	}
-	c, err := cluster.Dial(ctx, records[i])
+	c, err := remote.Dial(ctx, records[i])
 	if err != nil {
 		return s, err
 	}
@@ -102,7 +104,7 @@ func leaseKept(ctx context.Context, p *place, _ int) (s sample, err error) {
 	}
 	a := k.ask
 	a.Cluster = up[0].ID
-	l, err := c.Lease(ctx, a)
+	l, err := c.Acquire(ctx, a)
 	if err != nil {
 		return s, err
 	}

@@ -16,9 +16,9 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/faultplan"
 	"github.com/distkit/dist/internal/oplog"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/events"
 
 	// The test cache does not see what the go command builds for tests.
@@ -150,7 +150,7 @@ func TestReleasedFiles(t *testing.T) {
 	if err := os.WriteFile(owner, []byte(text), 0o600); err != nil { // as it was, and no checkout is
 		t.Fatal(err)
 	}
-	record, err := cluster.ReadRecord(owner)
+	record, err := remote.ReadRecord(owner)
 	if err != nil {
 		t.Fatal(err)
 	}

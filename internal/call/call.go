@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/distkit/dist/internal/core/calls"
+	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/wire"
@@ -25,7 +26,7 @@ func One[In, Out any](ctx context.Context, n *manager.Node, f *functions.Functio
 	}
 	result, err := n.Call(ctx, op, nodeproto.MethodFunc+f.Name, body)
 	if err != nil {
-		lost, told := (*cluster.LostError)(nil), (*diagnostics.Diagnosis)(nil)
+		lost, told := (*supervisor.LostError)(nil), (*diagnostics.Diagnosis)(nil)
 		if errors.As(err, &lost) || errors.As(err, &told) {
 			return zero, err // says what was called, and where
 		}
@@ -41,13 +42,13 @@ func One[In, Out any](ctx context.Context, n *manager.Node, f *functions.Functio
 // All runs a function of the table on several nodes at once.
 func All[In, Out any](ctx context.Context, nodes []*manager.Node, f *functions.Function, in In) ([]Out, error) {
 	outs, errs, names := make([]Out, len(nodes)), make([]error, len(nodes)), make([]string, len(nodes))
-	ctx = cluster.WithStep(ctx)
+	ctx = calls.WithStep(ctx)
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		names[i] = n.Name()
 		wg.Go(func() {
 			outs[i], errs[i] = One[In, Out](ctx, n, f, in)
-			if lost, ok := errors.AsType[*cluster.LostError](errs[i]); ok && lost.Diagnosis == nil && n.HasLeft() {
+			if lost, ok := errors.AsType[*supervisor.LostError](errs[i]); ok && lost.Diagnosis == nil && n.HasLeft() {
 				errs[i] = nil // the test has let it go, and ended it
 			}
 		})

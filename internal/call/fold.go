@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/cause"
+	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -30,7 +30,7 @@ func isBarrier(err error) bool { return errors.Is(err, nodeproto.ErrBarrier) }
 // rank says how likely it is that an error is but what another node's has led
 // to, from 0.
 func rank(err error) int {
-	lost, isLost := errors.AsType[*cluster.LostError](err)
+	lost, isLost := errors.AsType[*supervisor.LostError](err)
 	_, isPanic := errors.AsType[*wire.PanicError](err)
 	switch {
 	case isLost && lost.Diagnosis != nil:
@@ -67,8 +67,8 @@ func foldCalls(names []string, errs []error) error {
 			return d
 		}
 		// Of nodes that were lost together the first to go is the cause.
-		x, ok1 := errors.AsType[*cluster.LostError](a.err)
-		y, ok2 := errors.AsType[*cluster.LostError](b.err)
+		x, ok1 := errors.AsType[*supervisor.LostError](a.err)
+		y, ok2 := errors.AsType[*supervisor.LostError](b.err)
 		if ok1 && ok2 {
 			return x.At.Compare(y.At)
 		}
@@ -114,8 +114,8 @@ func foldCalls(names []string, errs []error) error {
 
 // sameError reports whether two nodes have failed alike.
 func sameError(a error, nodeA string, b error, nodeB string) bool {
-	x, ok1 := errors.AsType[*cluster.LostError](a)
-	y, ok2 := errors.AsType[*cluster.LostError](b)
+	x, ok1 := errors.AsType[*supervisor.LostError](a)
+	y, ok2 := errors.AsType[*supervisor.LostError](b)
 	if ok1 && ok2 && x.Diagnosis != nil && y.Diagnosis != nil {
 		return diagnostics.SameOn(x.Diagnosis, nodeA, y.Diagnosis, nodeB)
 	}

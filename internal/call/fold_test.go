@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cause"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -20,12 +20,12 @@ func TestFoldCalls(t *testing.T) {
 	crashed := func(node, why string, at time.Time) error {
 		exit := diagnostics.Exit{Code: 2}
 		op := "call f on " + node
-		return &cluster.LostError{Node: node, Op: op, At: at, Exit: exit, Diagnosis: diagnostics.Diagnose(diagnostics.Failure{
+		return &supervisor.LostError{Node: node, Op: op, At: at, Exit: exit, Diagnosis: diagnostics.Diagnose(diagnostics.Failure{
 			Phase: diagnostics.PhaseCall, Op: op, Node: node, Exit: &exit, Log: []string{"panic: " + why, "", "goroutine 1 [running]:", "p.f()", "\t/p.go:1"},
 		})}
 	}
 	killed := func(node string) error {
-		return &cluster.LostError{Node: node, Op: "call f on " + node, Reason: "killed by the test"}
+		return &supervisor.LostError{Node: node, Op: "call f on " + node, Reason: "killed by the test"}
 	}
 	said := func(node, what string) error {
 		return fmt.Errorf("call f on %s: %w", node, errors.New(what))

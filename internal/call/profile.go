@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -32,7 +32,7 @@ func ask(ctx context.Context, n *manager.Node, op, method string, body []byte) (
 		return nil, fmt.Errorf("%s: the node runs program %s, and dist.Node can ask only nodes of the test binary; if the program serves net/http/pprof, use the command go tool distkit dump", op, program)
 	}
 	b, err := n.Call(ctx, op, method, body)
-	if lost := (*cluster.LostError)(nil); err == nil || errors.As(err, &lost) {
+	if lost := (*supervisor.LostError)(nil); err == nil || errors.As(err, &lost) {
 		return b, err
 	}
 	return nil, fmt.Errorf("%s: %w", op, err)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -25,12 +25,12 @@ func Schedule(begin, deadline, now time.Time, nodes int) (after, answer, quit ti
 	total, left := deadline.Sub(begin), deadline.Sub(now)
 	margin := min(total/hungPart, hungMost) + time.Duration(nodes)*hungPerNode
 	margin = max(min(margin, left/2), 0)
-	quit = min(cluster.QuitTime, margin/3)
+	quit = min(dump.QuitTime, margin/3)
 	return left - margin, margin - 2*quit, quit
 }
 
 // Describe is what dumps say, without the stacks, and where the test process waits by its own.
-func Describe(dumps []cluster.Dump, own string) string {
+func Describe(dumps []dump.Dump, own string) string {
 	var b strings.Builder
 	pending := 0
 	for _, d := range dumps {
@@ -39,7 +39,7 @@ func Describe(dumps []cluster.Dump, own string) string {
 			b.WriteString("    " + line + "\n")
 		}
 	}
-	if waits := cluster.Waits(own); pending == 0 && len(waits) > 0 {
+	if waits := dump.Waits(own); pending == 0 && len(waits) > 0 {
 		fmt.Fprintf(&b, "    the test is blocked in %s\n", strings.Join(waits, ", and in "))
 	} else if pending == 0 {
 		b.WriteString("    the test is not blocked in a call: see its own goroutines for what it is waiting on\n")
@@ -48,7 +48,7 @@ func Describe(dumps []cluster.Dump, own string) string {
 }
 
 // StacksFile is all of the dumps, for a file.
-func StacksFile(h *manager.Lease, dumps []cluster.Dump) []byte {
+func StacksFile(h *manager.Lease, dumps []dump.Dump) []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, cluster %s, %s\n", h.Test(), h.ID, time.Now().Format(time.RFC3339Nano))
 	for _, d := range dumps {

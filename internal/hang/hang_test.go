@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/dump"
 )
 
 func TestHungTime(t *testing.T) {
@@ -20,7 +20,7 @@ func TestHungTime(t *testing.T) {
 		now := begin.Add(test.gone)
 		left := test.total - test.gone
 		after, answer, quit := Schedule(begin, begin.Add(test.total), now, test.nodes)
-		if margin := left - after; left > 0 && (after < left/2 || answer <= 0 || quit <= 0 || quit > cluster.QuitTime || answer+quit > margin*2/3+2 && answer+quit > margin-cluster.QuitTime || margin > test.total/hungPart+time.Duration(test.nodes)*hungPerNode || margin > 11*time.Second) {
+		if margin := left - after; left > 0 && (after < left/2 || answer <= 0 || quit <= 0 || quit > dump.QuitTime || answer+quit > margin*2/3+2 && answer+quit > margin-dump.QuitTime || margin > test.total/hungPart+time.Duration(test.nodes)*hungPerNode || margin > 11*time.Second) {
 			t.Errorf("%v of %v gone, %d nodes: asked after %v, for %v", test.gone, test.total, test.nodes, after, answer)
 		}
 		if left < 0 && answer > 0 {

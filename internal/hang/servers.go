@@ -3,7 +3,7 @@ package hang
 import (
 	"fmt"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/dump"
 )
 
 // What belongs to a test ends before its nodes do: first what it has deferred, then its
@@ -22,7 +22,7 @@ var patientServers = map[string]string{
 // test's nodes; "" if none does, by the stacks of the test process.
 func adviseServer(stacks string) string {
 	for function, name := range patientServers {
-		if cluster.IsCalled(stacks, function) {
+		if dump.IsCalled(stacks, function) {
 			return fmt.Sprintf("    the test is blocked in %s, possibly on connections held by its nodes, which stop only after the test: register this function with t.Cleanup before dist.Require so that it runs after the nodes have stopped\n", name)
 		}
 	}

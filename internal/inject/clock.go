@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
 )
 
@@ -75,7 +76,7 @@ func (k *clocks) Execute(ctx context.Context, c fault.Change) (r fault.Result, e
 	if c.Op.Kind == fault.ClockRate && !c.Op.IsRepair() && before.NotGo != nil {
 		r.Detail = withoutRate(before.NotGo)
 	}
-	state, _ := k.lease.state(node)
+	state, _ := k.lease.Look(node)
 	r.PID = state.PID
 	return r, nil
 }
@@ -98,7 +99,7 @@ func (k *clocks) Close() error {
 	defer k.mu.Unlock()
 	var errs []error
 	for _, node := range slices.Sorted(maps.Keys(k.touched)) {
-		name := k.lease.Info().Nodes[node].Name
+		name := k.lease.Info.Nodes[node].Name
 		status, _ := k.lease.clock(context.Background(), clock.Request{Node: node, Set: new(clock.Setting)}) // the process is replaced in any case
 		if status.Bypassed != "" {
 			errs = append(errs, fault.Ineffective(fmt.Errorf("a process of %s bypassed its clock fault: %s", name, status.Bypassed)))
@@ -117,11 +118,6 @@ func (l Lease) probeClock(ctx context.Context, e fault.Entry) error {
 }
 
 func (l Lease) clock(ctx context.Context, r clock.Request) (clock.Status, error) {
-	owner, ok := l.Lease.(interface {
-		Clock(context.Context, clock.Request) (clock.Status, error)
-	})
-	if !ok {
-		return clock.Status{}, errors.ErrUnsupported
-	}
-	return owner.Clock(ctx, r)
+	reply, err := l.Do(ctx, lease.Op{Kind: lease.Clock, Node: r.Node, Clock: r})
+	return reply.Clock, err
 }

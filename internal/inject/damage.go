@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/damage"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/volume"
 )
@@ -15,8 +16,8 @@ import (
 // that no restart happens meanwhile.
 func (p processes) damage(ctx context.Context, c fault.Change) (fault.Result, error) {
 	node, args := c.Node(), c.Op.Args
-	info := p.Info().Nodes[node]
-	if _, err := p.Act(ctx, node, cluster.Quiesce); err != nil {
+	info := p.Info.Nodes[node]
+	if _, err := p.Act(ctx, node, lease.Quiesce); err != nil {
 		return fault.Result{}, err
 	}
 	choose, amount := damage.FlipBits, args.Bits
@@ -34,7 +35,7 @@ func (p processes) damage(ctx context.Context, c fault.Change) (fault.Result, er
 		err = fault.Missed(err)
 	}
 	if err == nil { // first: the owner of the cluster has to know, even if this process is killed
-		_, err = p.Act(ctx, node, cluster.MarkDamaged)
+		_, err = p.Act(ctx, node, lease.MarkDamaged)
 	}
 	if err != nil {
 		return fault.Result{}, failed(c, err)
@@ -51,7 +52,7 @@ func excuse(c fault.Change, err error) error {
 	d, diagnosed := errors.AsType[*diagnostics.Diagnosis](err)
 	notReady := diagnosed && d.Code == diagnostics.ProgramNotReady ||
 		c.Op.Kind == fault.Restart && errors.Is(err, context.DeadlineExceeded) // all that arrives from an owner in another process
-	if c.Damaged && c.Op.Kind != fault.Replace && (notReady || errors.As(err, new(*cluster.LostError))) {
+	if c.Damaged && c.Op.Kind != fault.Replace && (notReady || errors.As(err, new(*supervisor.LostError))) {
 		return fault.Excused(err)
 	}
 	return err

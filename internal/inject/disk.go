@@ -12,9 +12,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fusermount"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -79,24 +79,21 @@ func diskFault(op fault.Op, dir string) volume.Fault {
 
 func (d *disks) Execute(_ context.Context, c fault.Change) (r fault.Result, err error) {
 	node, id := c.Node(), c.Op.ID
-	dir := d.lease.Info().Nodes[node].Dir
+	dir := d.lease.Info.Nodes[node].Dir
 	var faults []volume.Fault
 	for _, op := range c.After.On(fault.Disk, node) {
 		faults = append(faults, diskFault(op, dir))
 	}
-	err = d.lease.onDisk(func(own *cluster.Hold) error {
-		r.Count = func() int64 { return own.DiskHits(node, id) }
-		if c.Op.Kind == fault.KillAt || c.Op.Kind == fault.PowerOffAt {
-			t := trigger{own, node, id}
-			r.Trigger, r.Count = t, t.hits
-		}
-		return own.SetDiskFaults(node, faults)
-	})
+	r.Count = func() int64 { return d.lease.diskHits(node, id) }
+	if c.Op.Kind == fault.KillAt || c.Op.Kind == fault.PowerOffAt {
+		t := trigger{d.lease, node, id}
+		r.Trigger, r.Count = t, t.hits
+	}
+	reply, err := d.lease.onDisk(lease.Op{Kind: lease.SetDiskFaults, Node: node, DiskFaults: faults})
 	if err != nil {
 		return r, failed(c, err)
 	}
-	state, _ := d.lease.state(node)
-	r.PID = state.PID
+	r.PID = reply.State.PID
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.faulty == nil {
@@ -117,20 +114,16 @@ func (d *disks) Execute(_ context.Context, c fault.Change) (r fault.Result, err 
 func (d *disks) checkPattern(pattern string) error {
 	var found []string
 	for _, node := range d.unmatched[pattern] {
-		var names []string
-		name := d.lease.Info().Nodes[node].Name
-		err := d.lease.onDisk(func(own *cluster.Hold) (err error) {
-			d.matched[pattern], names, err = own.DiskMatch(node, pattern)
-			return err
-		})
+		name := d.lease.Info.Nodes[node].Name
+		r, err := d.lease.onDisk(lease.Op{Kind: lease.DiskMatch, Node: node, Name: pattern})
 		if err != nil {
 			return fmt.Errorf("check whether Files(%q) matched a file of %s: %w", pattern, name, err)
 		}
-		if d.matched[pattern] {
+		if d.matched[pattern] = r.Found; r.Found {
 			delete(d.unmatched, pattern)
 			return nil
 		}
-		found = append(found, name+" had "+cmp.Or(strings.Join(names, ", "), "no files"))
+		found = append(found, name+" had "+cmp.Or(strings.Join(r.Names, ", "), "no files"))
 	}
 	return fault.Missed(fmt.Errorf("Files(%q) matched no file at any point in the test, so its disk fault tested nothing: correct the pattern (one with a slash starts at the node's directory), or run until the file exists; %s", pattern, strings.Join(found, "; ")))
 }
@@ -143,8 +136,8 @@ func (d *disks) Close() error {
 		if !faulty {
 			continue
 		}
-		if err := d.lease.onDisk(func(own *cluster.Hold) error { return own.SetDiskFaults(node, nil) }); err != nil {
-			errs = append(errs, fmt.Errorf("the disk of %s still has its faults: %w", d.lease.Info().Nodes[node].Name, err))
+		if _, err := d.lease.onDisk(lease.Op{Kind: lease.SetDiskFaults, Node: node}); err != nil {
+			errs = append(errs, fmt.Errorf("the disk of %s still has its faults: %w", d.lease.Info.Nodes[node].Name, err))
 		}
 	}
 	for _, pattern := range slices.Sorted(maps.Keys(d.unmatched)) {
@@ -153,14 +146,21 @@ func (d *disks) Close() error {
 	return errors.Join(errs...)
 }
 
-// onDisk calls f if this process owns the cluster: no other cluster has disks.
-func (l Lease) onDisk(f func(*cluster.Hold) error) error {
-	err := cluster.ErrNoDisks
-	if own, ok := l.Lease.(*cluster.Hold); ok {
-		err = f(own)
+// onDisk executes an operation that needs a disk, and says what to do if the nodes have none.
+func (l Lease) onDisk(op lease.Op) (lease.Reply, error) {
+	r, err := l.Do(context.Background(), op)
+	if errors.Is(err, lease.ErrNoDisks) {
+		return r, fault.Unprepared(fmt.Errorf("%w: run go generate; if that does not help, distgen cannot see the call, because it goes through an interface or a function value: name the method in the test: _ = (*dist.Node).PowerOff", err))
 	}
-	if errors.Is(err, cluster.ErrNoDisks) {
-		return fault.Unprepared(fmt.Errorf("%w: run go generate; if that does not help, distgen cannot see the call, because it goes through an interface or a function value: name the method in the test: _ = (*dist.Node).PowerOff", err))
-	}
-	return err
+	return r, err
+}
+
+func (l Lease) diskHits(node, id int) int64 {
+	return l.Hits(context.Background(), lease.Op{Kind: lease.DiskHits, Node: node, Fault: id})
+}
+
+// diskNames returns some of the names that a node's disk has had, the least deep first.
+func (l Lease) diskNames(node int) ([]string, error) {
+	r, err := l.onDisk(lease.Op{Kind: lease.DiskMatch, Node: node, Name: "/"}) // which matches nothing
+	return r.Names, err
 }

@@ -28,7 +28,7 @@ func (f *failpoints) Execute(ctx context.Context, c fault.Change) (fault.Result,
 	if c.Op.Kind != fault.Failpoint {
 		return f.processes.Execute(ctx, c)
 	}
-	log, name := f.Info().Nodes[c.Node()].Log, c.Op.Args.Name
+	log, name := f.Info.Nodes[c.Node()].Log, c.Op.Args.Name
 	from := engine.LogSize(log)
 	f.mu.Lock()
 	if _, ok := f.since[c.Node()]; !ok {
@@ -56,7 +56,7 @@ func (f *failpoints) Close() error {
 	defer f.mu.Unlock()
 	errs := []error{f.processes.Close()}
 	for _, node := range slices.Sorted(maps.Keys(f.since)) {
-		n := f.Info().Nodes[node]
+		n := f.Info.Nodes[node]
 		if line, found, _ := logwatch.Find(n.Log, new(f.since[node]), badType().MatchString); found {
 			m := badType().FindStringSubmatch(line)
 			errs = append(errs, fault.Ineffective(fmt.Errorf("failpoint %s of %s did nothing: it takes a value of type %s, and the terms return %s, of type %s", m[1], n.Name, m[4], m[2], m[3])))

@@ -3,22 +3,20 @@
 package inject
 
 import (
-	"context"
 	"fmt"
-	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/runtime/cluster"
 )
 
 // A Lease is the cluster that ops are executed on.
 type Lease struct {
-	cluster.Lease
+	*lease.Lease
 	Config *config.Config
 	Shared bool // with other tests
-	// NoNetwork is the error of network faults if the cluster has no network for them.
-	NoNetwork error
+	// Unprepared is the error of network faults if the cluster has no network for them.
+	Unprepared error
 	// Adapt, if not nil, adds to a program the arguments and variables that the test gave a node.
 	Adapt func(node int, p *config.Program) *config.Program
 }
@@ -34,7 +32,7 @@ func Executors(l Lease) map[fault.Layer]fault.Executor {
 }
 
 // Nodes describes the nodes of a cluster for package fault.
-func Nodes(info cluster.Info, inPods bool) []fault.Node {
+func Nodes(info lease.Info, inPods bool) []fault.Node {
 	nodes := make([]fault.Node, len(info.Nodes))
 	for i, n := range info.Nodes {
 		nodes[i] = fault.Node{Name: n.Name, Program: n.Program, Place: fault.InProcess}
@@ -46,16 +44,6 @@ func Nodes(info cluster.Info, inPods bool) []fault.Node {
 		}
 	}
 	return nodes
-}
-
-// askTime is the timeout for what the owner of a cluster answers at once.
-const askTime = 10 * time.Second
-
-// state asks even if the op's context has ended. Its error is that of an owner that is gone.
-func (l Lease) state(node int) (cluster.State, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), askTime)
-	defer cancel()
-	return l.State(ctx, node)
 }
 
 // failed names the op in an error.

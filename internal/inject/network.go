@@ -15,7 +15,6 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/private"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/backend"
 	"github.com/distkit/dist/runtime/network/namespaces"
@@ -58,8 +57,8 @@ func conditions(active fault.Ledger) map[network.Pair]network.Condition {
 }
 
 func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error) {
-	net, err := l.lease.Network()
-	if err == l.lease.NoNetwork && c.Op.Kind == fault.Heal { // distgen prepares no cluster for that alone
+	net, err := l.lease.Faults()
+	if err == l.lease.Unprepared && c.Op.Kind == fault.Heal { // distgen prepares no cluster for that alone
 		return fault.Result{}, nil
 	}
 	if err != nil {
@@ -116,7 +115,7 @@ func (l *links) resetSevered(net network.Faults, next map[network.Pair]network.C
 }
 
 func (l *links) Close() error {
-	net, err := l.lease.Network()
+	net, err := l.lease.Faults()
 	if err != nil {
 		return nil // then it has no faults either
 	}
@@ -126,17 +125,15 @@ func (l *links) Close() error {
 	return nil
 }
 
-// Network returns what injects network faults, or why the cluster cannot have any.
-func (l Lease) Network() (network.Faults, error) {
+// Faults returns what injects network faults, or why the cluster cannot have any.
+func (l Lease) Faults() (network.Faults, error) {
 	if l.Shared { // the owner of the cluster refuses all other faults
 		return nil, errors.New("the cluster is shared, and the fault would affect the other tests that use it")
 	}
-	if own, ok := l.Lease.(*cluster.Hold); ok {
-		if net, err := own.Faults(); net != nil || err != nil {
-			return net, err
-		}
+	if l.Network == nil {
+		return nil, cmp.Or(l.NoNetwork, l.Unprepared)
 	}
-	return nil, l.NoNetwork
+	return l.Network, nil
 }
 
 // byKernel reports whether the kernel makes the faults of any of these links, and not a proxy.
@@ -175,7 +172,7 @@ func (l *links) withNames(err error) error {
 	if err == nil {
 		return nil
 	}
-	nodes := l.lease.Info().Nodes
+	nodes := l.lease.Info.Nodes
 	return &namedError{err, placeName().ReplaceAllStringFunc(err.Error(), func(name string) string {
 		if n, err := strconv.Atoi(strings.TrimPrefix(name, "node-")); err == nil && 1 <= n && n <= len(nodes) {
 			return nodes[n-1].Name

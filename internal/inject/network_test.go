@@ -5,19 +5,14 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/runtime/network"
 )
 
-type namedNodes struct{ cluster.Lease }
-
-func (namedNodes) Info() cluster.Info {
-	return cluster.Info{Nodes: []cluster.NodeInfo{{Name: "a-1"}, {Name: "b-1"}, {Name: "b-2"}}}
-}
-
 // TestWithNames has errors of the network, which counts nodes, call them by their names.
 func TestWithNames(t *testing.T) {
-	l := &links{lease: Lease{Lease: namedNodes{}}}
+	info := lease.Info{Nodes: []lease.NodeInfo{{Name: "a-1"}, {Name: "b-1"}, {Name: "b-2"}}}
+	l := &links{lease: Lease{Lease: &lease.Lease{Info: info}}}
 	err := l.withNames(fmt.Errorf("node-1 reaches node-3, but no node-7: %w", &network.Unsupported{Fault: "this"}))
 	if want := "a-1 reaches b-2, but no node-7: "; err.Error()[:len(want)] != want || !errors.As(err, new(*network.Unsupported)) {
 		t.Errorf("%v", err)

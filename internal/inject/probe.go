@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/network/backend"
 	proxies "github.com/distkit/dist/runtime/network/links"
 	"github.com/distkit/dist/runtime/network/namespaces"
@@ -24,25 +24,26 @@ func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 	node, args := e.Targets[0].From, e.Op.Args
 	switch {
 	case e.Kind.Needs&fault.NeedDisk != 0:
-		return l.onDisk(func(own *cluster.Hold) error { return own.CheckDisk(node) })
+		_, err := l.onDisk(lease.Op{Kind: lease.CheckDisk, Node: node})
+		return err
 	case e.Kind.Needs&fault.NeedClock != 0:
 		return l.probeClock(ctx, e)
 	case e.Kind.Needs&fault.NeedFailpoints != 0:
 		// Only the process knows its names. Switching off one that is off changes nothing.
-		if s, err := l.state(node); err == nil && s.Up && !s.Paused && len(s.Failpoints) == 0 {
-			err := l.Failpoint(ctx, node, args.Name, "off")
+		if s, err := l.Look(node); err == nil && s.Up && !s.Paused && len(s.Failpoints) == 0 {
+			_, err := l.Do(ctx, lease.Op{Kind: lease.SetFailpoint, Node: node, Name: args.Name})
 			return cmp.Or(errors.Unwrap(err), err) // without the name of the op
 		}
 	case args.Program != "" && l.Config.Programs[args.Program] == nil:
 		return fmt.Errorf("%s has no [program.%s]", l.Config.File, args.Program)
-	case args.Program != "" && l.Info().Nodes[node].Program == "":
+	case args.Program != "" && l.Info.Nodes[node].Program == "":
 		return errors.New("the node runs the test binary: use program= in the directive")
 	}
 	return nil
 }
 
 func (l Lease) probeNetwork(e fault.Entry) error {
-	net, err := l.Network()
+	net, err := l.Faults()
 	if err != nil || e.Kind.Needs&fault.NeedShaping == 0 || e.Op.IsRepair() {
 		return err
 	}

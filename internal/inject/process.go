@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/program"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // processes executes the ops on a node's processes.
@@ -21,40 +21,40 @@ type processes struct{ Lease }
 
 func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result, err error) {
 	node, args := c.Node(), c.Op.Args
-	before, _ := p.state(node) // without an owner the op fails, too, and says why
+	before, _ := p.Look(node) // without an owner the op fails, too, and says why
 	switch c.Op.Kind {
 	case fault.Kill:
 		r.Hits = p.count(node, before)
-		_, err = p.Act(ctx, node, cluster.Kill)
+		_, err = p.Act(ctx, node, lease.Kill)
 	case fault.Pause:
 		r.Hits = p.count(node, before)
-		_, err = p.Act(ctx, node, cluster.Pause)
+		_, err = p.Act(ctx, node, lease.Pause)
 	case fault.Resume:
-		_, err = p.Act(ctx, node, cluster.Resume)
+		_, err = p.Act(ctx, node, lease.Resume)
 	case fault.Stop:
 		if before.Up {
 			r.Hits = 1
 		}
-		_, err = p.Act(ctx, node, cluster.Stop)
+		_, err = p.Act(ctx, node, lease.Stop)
 	case fault.Restart:
 		r.Hits = 1
-		_, err = p.Act(ctx, node, cluster.Restart)
+		_, err = p.Act(ctx, node, lease.Restart)
 	case fault.RestartAs:
 		r.Hits, err = 1, p.restartAs(ctx, c)
 	case fault.Failpoint:
 		r.Count = func() int64 { return p.evaluations(node, args.Name) }
-		err = p.Failpoint(ctx, node, args.Name, args.Terms)
+		_, err = p.Do(ctx, lease.Op{Kind: lease.SetFailpoint, Node: node, Name: args.Name, Terms: args.Terms})
 	case fault.PowerOff:
-		r, err = p.powerOff(ctx, c)
+		r, err = p.powerOff(c)
 	case fault.FlipBits, fault.Truncate:
 		return p.damage(ctx, c)
 	case fault.Replace:
 		r.Hits = 1
-		_, err = p.Act(ctx, node, cluster.Replace)
+		_, err = p.Act(ctx, node, lease.Replace)
 	default:
 		return r, failed(c, errors.ErrUnsupported)
 	}
-	after, unknown := p.state(node)
+	after, unknown := p.Look(node)
 	r.PID = after.PID
 	// A restart that fails has still ended the old process, and its faults.
 	r.Anyway = c.Kind.Needs&fault.NeedRunning == 0 && unknown == nil && before.Up && !after.Up
@@ -71,11 +71,11 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 func (processes) Close() error { return nil }
 
 // count returns how many processes a signal to a node is about to reach.
-func (p processes) count(node int, s cluster.State) int64 {
+func (p processes) count(node int, s lease.State) int64 {
 	switch {
 	case !s.Up:
 		return 0
-	case p.Info().Nodes[node].In != "":
+	case p.Info.Nodes[node].In != "":
 		return fault.Unknown
 	}
 	return groupSize(s.PID)
@@ -90,31 +90,25 @@ func (p processes) restartAs(ctx context.Context, c fault.Change) error {
 	if p.Adapt != nil {
 		as = p.Adapt(c.Node(), as)
 	}
-	_, inputs, err := p.RestartAs(ctx, c.Node(), cluster.As{
+	r, err := p.Do(ctx, lease.Op{Kind: lease.RestartAs, Node: c.Node(), As: lease.As{
 		Program: as, Dir: filepath.Dir(cfg.File), Ready: cfg.ReadyTimeout(as.Ready), Grace: cfg.Grace(as.Stop),
-	})
-	program.Touch(inputs)
+	}})
+	program.Touch(r.Inputs)
 	return err
 }
 
+// countTimeout limits the request to a process for the hits of a failpoint.
+const countTimeout = 10 * time.Second
+
 func (p processes) evaluations(node int, name string) int64 {
-	counter, ok := p.Lease.Lease.(interface {
-		FailpointHits(ctx context.Context, node int, name string) int64
-	})
-	if !ok {
-		return fault.Unknown
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), askTime)
+	ctx, cancel := context.WithTimeout(context.Background(), countTimeout)
 	defer cancel()
-	return counter.FailpointHits(ctx, node, name)
+	return p.Hits(ctx, lease.Op{Kind: lease.FailpointHits, Node: node, Name: name})
 }
 
-func (p processes) powerOff(ctx context.Context, c fault.Change) (r fault.Result, err error) {
-	var lost volume.Lost
-	err = p.onDisk(func(own *cluster.Hold) (err error) {
-		lost, err = own.PowerOff(ctx, c.Node(), c.Op.Seed)
-		return err
-	})
+func (p processes) powerOff(c fault.Change) (r fault.Result, err error) {
+	reply, err := p.onDisk(lease.Op{Kind: lease.PowerOff, Node: c.Node(), Seed: c.Op.Seed})
+	lost := reply.Lost
 	if err != nil {
 		return fault.Result{Hits: fault.Unknown}, failed(c, err)
 	}

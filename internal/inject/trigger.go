@@ -6,21 +6,23 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/plural"
-	"github.com/distkit/dist/runtime/cluster"
 )
 
 // A trigger is an op that crashes a node at a file operation. The disk's server does that by itself.
 type trigger struct {
-	own      *cluster.Hold
+	lease    Lease
 	node, id int
 }
 
-func (t trigger) name() string { return t.own.Info().Nodes[t.node].Name }
+func (t trigger) name() string { return t.lease.Info.Nodes[t.node].Name }
 
 func (t trigger) Fired() (fault.Firing, bool) {
-	crash, fired := t.own.DiskCrash(t.node, t.id)
+	r, _ := t.lease.onDisk(lease.Op{Kind: lease.DiskCrash, Node: t.node, Fault: t.id})
+	crash, fired := r.Crash, r.Found
 	f := fault.Firing{At: crash.Time, PID: crash.PID, Detail: crash}
 	if crash.Err != "" {
 		f.Err = fmt.Errorf("undo what %s had not synced: %s", t.name(), crash.Err)
@@ -36,8 +38,8 @@ func (t trigger) hits() int64 {
 }
 
 func (t trigger) Missed() (int64, error) {
-	seen := t.own.DiskHits(t.node, t.id)
-	_, names, err := t.own.DiskMatch(t.node, "/") // which matches nothing
+	seen := t.lease.diskHits(t.node, t.id)
+	names, err := t.lease.diskNames(t.node)
 	if err != nil {
 		return seen, fmt.Errorf("count the file operations of %s: %w", t.name(), err)
 	}
@@ -47,6 +49,6 @@ func (t trigger) Missed() (int64, error) {
 // crashedAtStart reports whether a trigger has ended the process that an op has started. Any other
 // exit at that time has a diagnosis.
 func crashedAtStart(c fault.Change, err error) bool {
-	lost, ok := errors.AsType[*cluster.LostError](err)
+	lost, ok := errors.AsType[*supervisor.LostError](err)
 	return ok && lost.Diagnosis == nil && (c.Op.Kind == fault.Restart || c.Op.Kind == fault.RestartAs || c.Op.Kind == fault.Replace)
 }

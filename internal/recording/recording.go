@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/functions"
 	"github.com/distkit/dist/internal/hang"
 	"github.com/distkit/dist/internal/summary"
 	"github.com/distkit/dist/internal/tenant"
 	"github.com/distkit/dist/internal/testflag"
 	"github.com/distkit/dist/runtime/artifacts"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/manager"
@@ -176,7 +176,7 @@ func (r *Recording) Failing(h *tenant.Tenant, output []events.Event) (running []
 	ctx, cancel := context.WithTimeout(context.Background(), stacksTime)
 	defer cancel()
 	dumps := h.Dump(ctx, 0)
-	if slices.ContainsFunc(dumps, func(d cluster.Dump) bool { return d.Stacks != "" }) {
+	if slices.ContainsFunc(dumps, func(d dump.Dump) bool { return d.Stacks != "" }) {
 		r.store.Write(h.Test()+".stacks.txt", hang.StacksFile(h.Lease, dumps))
 	}
 	var places []string
@@ -199,7 +199,7 @@ func (r *Recording) Failing(h *tenant.Tenant, output []events.Event) (running []
 }
 
 // recordStuck notes where a node is, and returns that.
-func (r *Recording) recordStuck(h *tenant.Tenant, d cluster.Dump) []cluster.Stuck {
+func (r *Recording) recordStuck(h *tenant.Tenant, d dump.Dump) []dump.Stuck {
 	all := d.Stuck()
 	for _, s := range all {
 		r.events.Add(events.Event{
@@ -211,7 +211,7 @@ func (r *Recording) recordStuck(h *tenant.Tenant, d cluster.Dump) []cluster.Stuc
 
 // Hung keeps what can be had of a test that -timeout is about to end with all of
 // the test binary.
-func (r *Recording) Hung(h *tenant.Tenant, dumps []cluster.Dump) {
+func (r *Recording) Hung(h *tenant.Tenant, dumps []dump.Dump) {
 	for _, d := range dumps {
 		r.recordStuck(h, d)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/plans"
 	"github.com/distkit/dist/internal/private"
@@ -16,7 +17,6 @@ import (
 	"github.com/distkit/dist/internal/tenant"
 	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/program"
@@ -150,7 +150,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	request := manager.Request{
 		Test: name, Package: s.plans.Package(), Requirement: n.merged, Faults: n.faults, Disks: n.disks, Config: n.config, Short: testing.Short(), OwnTestMain: s.plans.OwnMain(),
 		Flags: flags(testing.CoverMode()), CoverDir: s.cover.Nodes, ProgramCoverDir: s.cover.Programs, Profiled: profile.Requested(),
-		Debug: cluster.Debug{Nodes: n.Debugged, Tell: tell},
+		Debug: lease.Debug{Nodes: n.Debugged, Tell: tell},
 		Say:   say, Stalled: stalled,
 		Announce: func(reason string) {
 			report.Waits(name, reason)
@@ -158,7 +158,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 			announce(reason)
 		},
 	}
-	private.Set(&request, tr)
+	private.Set(&request, termsOf(tr))
 	lease, err := s.manager.Acquire(ctx, request)
 	if err == nil {
 		s.stalls.leases(tr).Add(1)

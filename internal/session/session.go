@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/coverage"
 	"github.com/distkit/dist/internal/forecast"
 	"github.com/distkit/dist/internal/inspector"
@@ -22,7 +23,6 @@ import (
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/artifacts"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -127,8 +127,8 @@ func (s *Session) prepare(short bool) {
 // there is none. Like a report it is of no concern to Go's test cache, nor to a
 // nested go test.
 func runsOwner() string {
-	file := os.Getenv(cluster.EnvOwner)
-	os.Unsetenv(cluster.EnvOwner)
+	file := os.Getenv(pool.EnvOwner)
+	os.Unsetenv(pool.EnvOwner)
 	return file
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -48,11 +48,11 @@ func (o *told) text(test string, skip bool, err error) string {
 // foldProblems puts what went wrong on several nodes at the end of a lease in
 // the order in which one is likely to have led to another, and joins what is the
 // same.
-func foldProblems(problems []cluster.Problem) []cluster.Problem {
-	var folded []cluster.Problem
+func foldProblems(problems []lease.Problem) []lease.Problem {
+	var folded []lease.Problem
 	var alike [][]string
 	for _, p := range problems {
-		i := slices.IndexFunc(folded, func(q cluster.Problem) bool {
+		i := slices.IndexFunc(folded, func(q lease.Problem) bool {
 			return p.Fails == q.Fails && diagnostics.SameOn(p.Diagnosis, p.Node, q.Diagnosis, q.Node)
 		})
 		if i < 0 {
@@ -71,6 +71,6 @@ func foldProblems(problems []cluster.Problem) []cluster.Problem {
 			folded[i].Diagnosis = &d
 		}
 	}
-	slices.SortStableFunc(folded, func(p, q cluster.Problem) int { return diagnostics.Order(p.Diagnosis, q.Diagnosis) })
+	slices.SortStableFunc(folded, func(p, q lease.Problem) int { return diagnostics.Order(p.Diagnosis, q.Diagnosis) })
 	return folded
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -39,21 +39,21 @@ func TestToldOnce(t *testing.T) {
 }
 
 func TestFoldProblems(t *testing.T) {
-	problem := func(node string, f diagnostics.Failure) cluster.Problem {
+	problem := func(node string, f diagnostics.Failure) lease.Problem {
 		f.Phase, f.Node, f.Op = diagnostics.PhaseStop, node, "end "+node
-		return cluster.Problem{Node: node, Diagnosis: diagnostics.Diagnose(f), Fails: true}
+		return lease.Problem{Node: node, Diagnosis: diagnostics.Diagnose(f), Fails: true}
 	}
-	left := func(node string) cluster.Problem {
+	left := func(node string) lease.Problem {
 		return problem(node, diagnostics.Failure{Code: diagnostics.NodeExitUnnoticed, Exit: &diagnostics.Exit{Code: 1}})
 	}
 	panicked := problem("node-3", diagnostics.Failure{Code: diagnostics.NodePanic, Err: errors.New("a cleanup panicked: x")})
-	got := foldProblems([]cluster.Problem{left("node-1"), left("node-2"), panicked})
+	got := foldProblems([]lease.Problem{left("node-1"), left("node-2"), panicked})
 	if len(got) != 2 || got[0].Node != "node-3" || got[1].Node != "node-1" || !strings.Contains(got[1].Diagnosis.Error(), "the same on node-2") {
 		t.Errorf("got %v", got)
 	}
 	told := left("node-2")
 	told.Fails = false
-	if got := foldProblems([]cluster.Problem{left("node-1"), told}); len(got) != 2 {
+	if got := foldProblems([]lease.Problem{left("node-1"), told}); len(got) != 2 {
 		t.Errorf("what fails the test and what does not are one: %v", got)
 	}
 }

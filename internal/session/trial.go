@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/recording"
@@ -27,6 +28,18 @@ func (s *Session) adaptToTrial(n *Need) error {
 		}
 	}
 	return nil
+}
+
+// termsOf returns the terms of a trial's cluster, or those of an ordinary test for nil.
+func termsOf(t *trial.Trial) lease.Terms {
+	if t == nil {
+		return lease.Terms{}
+	}
+	sinks := new(lease.Sinks)
+	if r := t.Recording(); r != nil {
+		sinks.Events, sinks.Logs = r.Sinks()
+	}
+	return lease.Terms{Disposable: true, MayMiss: true, Sinks: sinks, Assertions: &t.Assertions}
 }
 
 // countHits tells a trial what its faults have hit.

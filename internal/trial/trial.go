@@ -13,7 +13,7 @@ import (
 )
 
 // A Trial is one run of the function that explore.Run was given. It is safe for concurrent use.
-// A nil Trial stands for an ordinary test, and has the methods Pause, Sinks and Operation.
+// A nil Trial stands for an ordinary test, and has the methods Pause and Operation.
 type Trial struct {
 	Name    string // "TestX/trial-3"; no other running trial has it
 	Seed    uint64
@@ -113,18 +113,6 @@ func (t *Trial) Recording() Recording {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.recording
-}
-
-// Sinks returns those of the trial's recording; nil if it has none. For an ordinary test, it returns
-// the shared ones that it is given.
-func (t *Trial) Sinks(shared *events.Recorder, sharedLogs *events.Logs) (*events.Recorder, *events.Logs) {
-	if t == nil {
-		return shared, sharedLogs
-	}
-	if r := t.Recording(); r != nil {
-		return r.Sinks()
-	}
-	return nil, nil
 }
 
 // Counts say what a trial has covered.

@@ -3,15 +3,17 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"io/fs"
+	"slices"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/runtime/program"
+	"github.com/distkit/dist/runtime/volume"
 )
-
-// EnvOwner names the registry file of the owner that a run's test binaries
-// lease from, for whoever runs them (dist test) to set.
-const EnvOwner = "DIST_OWNER"
 
 // An Owner leases clusters.
 type Owner interface {
@@ -20,91 +22,33 @@ type Owner interface {
 	Lease(ctx context.Context, a Ask) (Lease, error)
 }
 
-// A Lease is somebody's hold on a cluster. Other than Info, its methods may be
-// called at any time and from any goroutine; after Release they fail. Nodes are numbered over
-// all groups.
+// A Lease is somebody's use of a cluster. It is safe for concurrent use, and after Release its
+// methods fail. Nodes are numbered over all groups.
 //
-// An error of a method that does something to a node is a *LostError if the node's process has
-// ended by itself. Its holder knows of the end from then on, and Release tells nothing of it.
+// An operation that needs a process which has exited returns a *LostError. Release does not report
+// that exit again.
 type Lease interface {
-	// Info is the cluster as it was when the lease began.
+	// Info returns the cluster as it was when the lease began.
 	Info() Info
-	// State is what a node is doing now.
+	// State returns what a node is doing now.
 	State(ctx context.Context, node int) (State, error)
-	// Wait returns how the process that a node has now ended, as soon as it has. The lease's
-	// holder knows of the end from then on.
+	// Wait returns how a node's current process has exited, as soon as it has.
 	Wait(ctx context.Context, node int) (diagnostics.Exit, error)
-	// Act does something to a node and returns when it is done.
+	// Act does something to a node, and returns when that is done.
 	Act(ctx context.Context, node int, a Action) (State, error)
-	// RestartAs has a node run another program from now on, until the lease ends. It returns
-	// the files that the program is made of, too.
+	// RestartAs makes a node run another program until the lease ends. It also returns the files
+	// that the program is built from.
 	RestartAs(ctx context.Context, node int, as As) (State, []string, error)
-	// Failpoint has a failpoint of a node's program do what the terms say, until the process
-	// or the lease ends; "off" ends it before.
+	// Failpoint makes a failpoint of a node's program do what the terms say, until the process or
+	// the lease ends. "off" ends it earlier.
 	Failpoint(ctx context.Context, node int, name, terms string) error
-	// Health tries nodes once, all with nil, and returns what is wrong in their order; nil
-	// where nothing is.
+	// Health probes nodes once, all of them with nil, and returns an error or nil for each.
 	Health(ctx context.Context, nodes []int) ([]error, error)
-	// Release ends the lease, and says what went wrong on the nodes meanwhile. It calls look,
-	// if not nil, when nothing more happens to the nodes, and before others can have them.
-	// With keep = false a cluster of this process does not stay for others. Programs that crash
-	// as it stops are appended to the problems that look saw. Release does nothing the second time.
+	// Release ends the lease, and reports what happened to the nodes. It calls look, if not nil,
+	// when nothing more happens to them, and before others can have them. Without keep, a cluster of
+	// this process is stopped, and its crashes follow the problems that look saw. A second Release
+	// does nothing.
 	Release(ctx context.Context, keep bool, look func(Report)) (Report, error)
-}
-
-// An As is what a node is restarted as.
-type As struct {
-	Program *config.Program
-	Dir     string        // of distributed.toml
-	Ready   time.Duration // as those of a Group
-	Grace   time.Duration
-}
-
-// Info describes a cluster.
-type Info struct {
-	ID      string      `json:"id"`
-	Program string      `json:"program"` // "redis+sentinel" if its groups run several
-	Nodes   []NodeInfo  `json:"nodes"`
-	Reused  bool        `json:"reused"`          // it had been leased before
-	Inputs  []string    `json:"-" cbor:"inputs"` // files that the programs are made of, see program.Touch
-	Build   string      `json:"build"`           // tells builds of the programs apart
-	Started time.Time   `json:"started"`
-	Leases  []LeaseInfo `json:"leases"`
-	Waiting []string    `json:"waiting,omitempty"` // who wants it next, in order
-	Over    int         `json:"-" cbor:"-"`        // how many nodes there are beyond what may run at once on this machine
-}
-
-// A LeaseInfo is one hold on a cluster.
-type LeaseInfo struct {
-	Who    string    `json:"who"`
-	Since  time.Time `json:"since"`
-	Shared bool      `json:"shared"`
-}
-
-// NodeInfo describes a node of a cluster.
-type NodeInfo struct {
-	Name    string            `json:"name"` // "node-1"
-	Index   int               `json:"-" cbor:"index"`
-	Group   string            `json:"group,omitempty"`   // "" if the cluster has one without a name
-	Program string            `json:"program,omitempty"` // "" for the test binary
-	Addr    map[string]string `json:"addr"`              // host:port by the name of a port
-	Dir     string            `json:"dir"`               // its data; made when somebody wants it; "" if they are not on this machine
-	In      string            `json:"in,omitempty"`      // "a container of redis:8", "a pod"; "": the node is a process of this machine
-	Log     string            `json:"log"`               // file with its output
-	Used    bool              `json:"-" cbor:"used"`     // an earlier lease had it
-	State
-}
-
-// State is what a node is doing.
-type State struct {
-	PID    int    `json:"pid"`              // of its process, the last one if it has ended
-	Up     bool   `json:"up"`               // the process exists, paused or not
-	Paused bool   `json:"paused,omitempty"` // by Pause
-	Reason string `json:"reason,omitempty"` // why it is not up: "killed by the test", "exit status 2"
-	As     string `json:"as,omitempty"`     // the program it has been restarted as; "": its group's
-	From   int64  `json:"-" cbor:"from"`    // where in the log its output begins, in bytes
-
-	Failpoints []string `json:"failpoints,omitempty"` // that are set: "beforeSave=panic"
 }
 
 // An Action is something that is done to a node.
@@ -112,75 +56,192 @@ type Action string
 
 // Actions.
 const (
-	Kill    Action = "kill"    // SIGKILL to all of its processes
-	Stop    Action = "stop"    // as it should end; killed if ctx ends first
-	Restart Action = "restart" // stopped if it runs, then started with the same name, addresses and data
-	Pause   Action = "pause"   // SIGSTOP to all of its processes
-	Resume  Action = "resume"  // SIGCONT
-	Replace Action = "replace" // killed if it runs, then started with the same name and addresses, and the data of a new node
-
-	// Quiesce precedes damage to a node's files. It fails unless the node is down, and waits for its last writes.
-	Quiesce Action = "damage"
-	// MarkDamaged excuses the exits of the node's later processes, until Replace. The next lease gets a new cluster.
-	MarkDamaged Action = "mark as damaged"
+	Kill        Action = "kill"            // SIGKILL to all of its processes
+	Stop        Action = "stop"            // a graceful shutdown; it is killed if ctx ends first
+	Restart     Action = "restart"         // Stop, and a start with the same name, addresses and data
+	Pause       Action = "pause"           // SIGSTOP to all of its processes
+	Resume      Action = "resume"          // SIGCONT
+	Replace     Action = "replace"         // Kill, and a start with the data of a new node
+	Quiesce     Action = "damage"          // fails unless the node is down, and waits for its last writes
+	MarkDamaged Action = "mark as damaged" // excuses later exits, until Replace; the cluster is not reused
 )
 
-// setFailpoint is no Action, but refused in the same words.
-const setFailpoint Action = "set a failpoint of"
-
-// past is an Action as something that happened.
-func (a Action) past() string {
-	return map[Action]string{Kill: "killed", Stop: "stopped", Restart: "restarted", Pause: "paused", Resume: "resumed", Replace: "replaced", Quiesce: "damaged", MarkDamaged: "damaged", setFailpoint: "fail", changeClock: "run on changed clocks", powerOff: "without power", failDisk: "fail"}[a]
+// UntilHealthy probes nodes of a lease, all of them with nil, until every one is healthy or ctx ends.
+// It returns what is wrong with each. It keeps waiting for a program that the test has ended.
+func UntilHealthy(ctx context.Context, l Lease, nodes []int) []error {
+	return lease.UntilHealthy(ctx, l.Info(), nodes, l.Health)
 }
 
-// A Report is what there is to say at the end of a lease.
-type Report struct {
-	Problems []Problem
-	Left     []string  // processes that had left their process groups, now gone
-	Notes    []string  // for the test's log
-	Kept     int       // nodes of the test binary that stay for others
-	Replaced int       // nodes that were to be kept for others and could not be
-	Ended    []Process `json:"-" cbor:"-"` // those that nodes have had during the lease and that have ended since
+// leased is the Lease of a Client or an Attached, and a part of a Hold.
+type leased struct{ core *lease.Lease }
+
+// Info implements Lease.
+func (l leased) Info() Info { return l.core.Info }
+
+// State implements Lease. That of a Hold can be called inside synctest.Test.
+func (l leased) State(ctx context.Context, node int) (State, error) {
+	return l.core.Act(ctx, node, lease.Look)
 }
 
-// A Process is one that a node has had.
-type Process struct {
-	Node string
-	PID  int
-	Exit diagnostics.Exit
+// Wait implements Lease.
+func (l leased) Wait(ctx context.Context, node int) (diagnostics.Exit, error) {
+	r, err := l.core.Do(ctx, lease.Op{Kind: lease.Wait, Node: node})
+	return r.Exit, err
 }
 
-// A Problem is something that went wrong on a node and that the test has to
-// hear of.
-type Problem struct {
-	Node      string
-	Diagnosis *diagnostics.Diagnosis
-	Fails     bool   // the test; otherwise it is only told
-	Stacks    string // of the node's goroutines, where it did not stop
-}
-
-// A LostError says that a node was gone before it answered.
-type LostError struct {
-	Node      string
-	Op        string
-	Reason    string // "killed by the test", where the test itself ended it
-	Exit      diagnostics.Exit
-	At        time.Time              // when its end was seen
-	Log       []string               // last lines
-	Diagnosis *diagnostics.Diagnosis `cbor:"-"` // nil where the test itself ended it
-}
-
-func (e *LostError) Error() string {
-	if e.Diagnosis != nil {
-		return e.Diagnosis.Error()
+// Act implements Lease.
+func (l leased) Act(ctx context.Context, node int, a Action) (State, error) {
+	if !slices.Contains([]Action{Kill, Stop, Restart, Pause, Resume, Replace, Quiesce, MarkDamaged}, a) {
+		s, _ := l.State(ctx, node)
+		return s, fmt.Errorf("unknown action %q", a)
 	}
-	return fmt.Sprintf("%s: the node is gone: %s", e.Op, e.Reason)
+	return l.core.Act(ctx, node, lease.Kind(a))
 }
 
-// Unwrap returns the diagnosis, where there is one.
-func (e *LostError) Unwrap() error {
-	if e.Diagnosis == nil {
-		return nil
-	}
-	return e.Diagnosis
+// RestartAs implements Lease.
+func (l leased) RestartAs(ctx context.Context, node int, as As) (State, []string, error) {
+	r, err := l.core.Do(ctx, lease.Op{Kind: lease.RestartAs, Node: node, As: as})
+	return r.State, r.Inputs, err
 }
+
+// Failpoint implements Lease.
+func (l leased) Failpoint(ctx context.Context, node int, name, terms string) error {
+	_, err := l.core.Do(ctx, lease.Op{Kind: lease.SetFailpoint, Node: node, Name: name, Terms: terms})
+	return err
+}
+
+// Health implements Lease.
+func (l leased) Health(ctx context.Context, nodes []int) ([]error, error) {
+	return l.core.Health(ctx, nodes)
+}
+
+// Release implements Lease.
+func (l leased) Release(ctx context.Context, keep bool, look func(Report)) (Report, error) {
+	return l.core.Release(ctx, keep, look)
+}
+
+// FailpointHits returns how often a node's process has evaluated the terms that a failpoint has now;
+// -1 if that is not known. If the failpoint has ended the process, the count is a lower bound.
+func (l leased) FailpointHits(ctx context.Context, node int, name string) int64 {
+	return l.core.Hits(ctx, lease.Op{Kind: lease.FailpointHits, Node: node, Name: name})
+}
+
+// Clock serves dist's clock faults, and returns the status of the node's clock afterwards.
+func (l leased) Clock(ctx context.Context, request clock.Request) (clock.Status, error) {
+	r, err := l.core.Do(ctx, lease.Op{Kind: lease.Clock, Node: request.Node, Clock: request})
+	return r.Clock, err
+}
+
+// Exec runs a command in a node's place; see program.Exec. The end of the lease kills it.
+func (l leased) Exec(ctx context.Context, node int, argv []string) (program.Output, error) {
+	r, err := l.core.Do(ctx, lease.Op{Kind: lease.Exec, Node: node, Argv: argv})
+	return r.Output, err
+}
+
+// ReadFile returns the contents of a node's file; see engine.FileEngine.
+func (l leased) ReadFile(ctx context.Context, node int, name string) ([]byte, error) {
+	r, err := l.core.Do(ctx, lease.Op{Kind: lease.ReadFile, Node: node, Name: name})
+	return r.Data, err
+}
+
+// WriteFile creates or replaces a node's file; see engine.FileEngine.
+func (l leased) WriteFile(ctx context.Context, node int, name string, data []byte, perm fs.FileMode) error {
+	_, err := l.core.Do(ctx, lease.Op{Kind: lease.WriteFile, Node: node, Name: name, Data: data, Perm: perm})
+	return err
+}
+
+// A Hold is the Lease of a Keeper. It also has the cluster's network and disks, and the functions and
+// barriers of nodes that run the test binary.
+type Hold struct{ leased }
+
+// Abandon gives up a cluster whose Release does not return, so that nobody waits for it or its room.
+func (l *Hold) Abandon() { l.core.Abandon() }
+
+// Faults returns what injects network faults, or why the cluster cannot have any. Both are nil if it
+// was not asked to.
+func (l *Hold) Faults() (network.Faults, error) { return l.core.Network, l.core.NoNetwork }
+
+// FailpointNames returns the failpoints of a node's program; nil if it has none, or cannot be asked now.
+func (l *Hold) FailpointNames(ctx context.Context, node int) []string {
+	r, _ := l.core.Do(ctx, lease.Op{Kind: lease.FailpointNames, Node: node})
+	return r.Names
+}
+
+// PowerOff ends a node as a power failure does, and returns the unsynced writes that were lost.
+// Where a disk could keep one thing or another, the seed chooses.
+func (l *Hold) PowerOff(ctx context.Context, node int, seed uint64) (volume.Lost, error) {
+	r, err := l.core.Do(ctx, lease.Op{Kind: lease.PowerOff, Node: node, Seed: seed})
+	return r.Lost, err
+}
+
+// CheckDisk returns why the disk of a node cannot have faults; nil if it can.
+func (l *Hold) CheckDisk(node int) error {
+	_, err := l.core.Act(context.Background(), node, lease.CheckDisk)
+	return err
+}
+
+// SetDiskFaults replaces the faults of a node's disk.
+func (l *Hold) SetDiskFaults(node int, faults []volume.Fault) error {
+	_, err := l.core.Do(context.Background(), lease.Op{Kind: lease.SetDiskFaults, Node: node, DiskFaults: faults})
+	return err
+}
+
+// DiskHits returns how many file operations the disk fault with an ID has failed or delayed; -1 if
+// that is not known.
+func (l *Hold) DiskHits(node, id int) int64 {
+	return l.core.Hits(context.Background(), lease.Op{Kind: lease.DiskHits, Node: node, Fault: id})
+}
+
+// DiskMatch reports whether a pattern selects a file that a node's disk has or has had. If not, it
+// returns some of the names that it has had.
+func (l *Hold) DiskMatch(node int, pattern string) (ok bool, names []string, err error) {
+	r, err := l.core.Do(context.Background(), lease.Op{Kind: lease.DiskMatch, Node: node, Name: pattern})
+	return r.Found, r.Names, err
+}
+
+// DiskCrash returns the crash that the trigger with an ID has caused, after waiting for the rollback.
+func (l *Hold) DiskCrash(node, id int) (crash volume.Crash, fired bool) {
+	r, _ := l.core.Do(context.Background(), lease.Op{Kind: lease.DiskCrash, Node: node, Fault: id})
+	return r.Crash, r.Found
+}
+
+// Debug returns when a node of the test binary has continued under a debugger, or with ctx's error.
+func (l *Hold) Debug(ctx context.Context, node int) error {
+	_, err := l.core.Act(ctx, node, lease.AwaitDebugger)
+	return err
+}
+
+// Call sends a request to a node of the test binary. op names it in errors. Besides the errors of
+// wire.Conn.Call, it returns a *LostError if the node exits first.
+func (l *Hold) Call(ctx context.Context, node int, op, method string, body []byte) ([]byte, error) {
+	return l.core.Calls.Call(ctx, node, op, method, body)
+}
+
+// Next returns the next value of a type that a node has emitted. ok is false if there is none, and
+// ctx, the lease or the node's current process has ended.
+func (l *Hold) Next(ctx context.Context, node int, kind string) (body []byte, ok bool) {
+	return l.core.Calls.Next(ctx, node, kind)
+}
+
+// Dump says what a node is doing. If one of the test binary has not answered when ctx ends, and quit
+// is positive, it gets SIGQUIT and that long to print its stacks and exit.
+func (l *Hold) Dump(ctx context.Context, node int, quit time.Duration) Dump {
+	return l.core.Dump(ctx, node, quit)
+}
+
+// RecordPending records an event for each call that has not returned.
+func (l *Hold) RecordPending() { l.core.Calls.RecordPending() }
+
+// Barrier makes the test wait at a barrier of a group.
+func (l *Hold) Barrier(ctx context.Context, group, name string) error {
+	return l.core.Calls.Barrier(ctx, group, name)
+}
+
+// Join makes the nodes of a group wait for the test at these barriers.
+func (l *Hold) Join(group string, names ...string) error { return l.core.Calls.Join(group, names...) }
+
+// Leave makes barriers no longer wait for these nodes.
+func (l *Hold) Leave(places ...int) { l.core.Calls.Leave(places...) }
+
+// HasLeft reports whether Leave was called for a node.
+func (l *Hold) HasLeft(place int) bool { return l.core.Calls.HasLeft(place) }

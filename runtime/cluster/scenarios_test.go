@@ -22,15 +22,6 @@ import (
 	"github.com/distkit/dist/runtime/program"
 )
 
-// Known differences between a local and a remote owner. While one is false, the comparison ignores it.
-const (
-	notesCross   = false // the remote Report has no Notes
-	endedCrosses = false // the remote Report has no Ended
-	overCrosses  = false // after Release, remote errors are not ErrOver, and have other texts
-	causesCross  = false // a remote error of Exec does not wrap its cause, for errors.Is
-	cancelWaits  = false // a canceled remote Act returns the context's error, without waiting for the owner's
-)
-
 // scenarios are played on a lease of one node, which is then released. want has a line for each
 // step, and for each part of the report.
 var scenarios = []struct {
@@ -175,7 +166,7 @@ var scenarios = []struct {
 		s.wait()
 		s.read("data")
 	}, want: `
-		eat: error: eat node-1: unknown action "eat"
+		eat: error: unknown action "eat"
 		failpoint: error: set failpoint beforeSave of node-1: program kv was not started for that: add failpoints = true to [program.kv]
 		state: error: node 1 of a cluster of 1
 		wait: error: node 1 of a cluster of 1
@@ -273,24 +264,18 @@ func TestScenarios(t *testing.T) {
 			if diff := cmp.Diff(strings.Split(strings.TrimSpace(tt.want), "\n\t\t"), got); diff != "" {
 				t.Errorf("local owner (-want +got):\n%s", diff)
 			}
-			if diff := cmp.Diff(withoutKnown(local), withoutKnown(remote)); diff != "" {
+			if diff := cmp.Diff(exceptCancel(local), exceptCancel(remote)); diff != "" {
 				t.Errorf("owners differ (-local +remote):\n%s", diff)
 			}
 		})
 	}
 }
 
-// withoutKnown removes the known differences.
-func withoutKnown(steps []step) (rest []step) {
+// exceptCancel removes the one difference between owners: a client whose context is canceled does not
+// wait for the owner's own words on that.
+func exceptCancel(steps []step) (rest []step) {
 	for _, s := range steps {
-		switch {
-		case !notesCross && s.What == "note", !endedCrosses && s.What == "ended":
-			continue
-		case !overCrosses && (s.Result == "is ErrOver" || strings.HasSuffix(s.Result, "has been released")):
-			s.Result, s.Detail = "", ""
-		case !causesCross && s.What == "exec" && strings.Contains(s.Detail, "/no/such/command"):
-			s.Result = ""
-		case !cancelWaits && s.What == "canceled stop":
+		if s.What == "canceled stop" {
 			s.Detail = ""
 		}
 		rest = append(rest, s)

@@ -6,49 +6,36 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/program"
 )
 
-// An accessor is a cluster.Lease whose nodes dist has started, here or in another process.
-type accessor interface {
-	Exec(ctx context.Context, node int, argv []string) (program.Output, error)
-	ReadFile(ctx context.Context, node int, name string) ([]byte, error)
-	WriteFile(ctx context.Context, node int, name string, data []byte, perm fs.FileMode) error
-}
-
-// access calls f, and adds op to its error.
-func (n *Node) access(ctx context.Context, op string, f func(accessor) error) error {
-	if err := n.lease.usable(op); err != nil {
-		return err
+// access executes an operation in the node's place. name begins its error.
+func (n *Node) access(ctx context.Context, name string, op lease.Op) (lease.Reply, error) {
+	if err := n.lease.usable(name); err != nil {
+		return lease.Reply{}, err
 	}
-	a, ok := n.lease.held.(accessor)
-	if !ok {
-		return fmt.Errorf("%s: the node belongs to the attached cluster %s, of which dist knows only the addresses", op, n.lease.ID)
+	op.Node = n.place
+	r, err := n.lease.held.Do(ctx, op)
+	if err == nil && r.Output.Exit != (diagnostics.Exit{}) {
+		err = &exitError{r.Output.Exit}
 	}
-	err := f(a)
 	switch {
 	case err == nil:
-		return nil
+		return r, nil
 	case n.lease.Ended():
 		err = n.lease.endedError()
 	case ctx.Err() != nil:
 		err = ctx.Err()
 	}
-	return fmt.Errorf("%s: %w", op, err)
+	return r, fmt.Errorf("%s: %w", name, err)
 }
 
 // Exec runs a command in the node's place and returns its standard output. See dist.Node.Exec.
 func (n *Node) Exec(ctx context.Context, argv []string) ([]byte, error) {
-	var out program.Output
-	err := n.access(ctx, fmt.Sprintf("exec `%s` on %s", diagnostics.CommandLine(argv), n.Name()), func(a accessor) (err error) {
-		out, err = a.Exec(ctx, n.place, argv)
-		if err == nil && out.Exit != (diagnostics.Exit{}) {
-			err = &exitError{out.Exit}
-		}
-		return err
-	})
+	r, err := n.access(ctx, fmt.Sprintf("exec `%s` on %s", diagnostics.CommandLine(argv), n.Name()), lease.Op{Kind: lease.Exec, Argv: argv})
+	out := r.Output
 	if err != nil && len(out.Stderr) > 0 {
 		err = fmt.Errorf("%w\n\t%s", err, strings.Join(out.Stderr, "\n\t"))
 	}
@@ -65,19 +52,16 @@ func (e *exitError) ExitCode() int { return e.exit.Code }
 
 // ReadFile returns the contents of one of the node's files. See dist.Node.ReadFile.
 func (n *Node) ReadFile(ctx context.Context, name string) (data []byte, err error) {
-	err = n.access(ctx, fmt.Sprintf("read %q of %s", name, n.Name()), func(a accessor) (err error) {
-		data, err = a.ReadFile(ctx, n.place, name)
-		return err
-	})
-	return data, err
+	r, err := n.access(ctx, fmt.Sprintf("read %q of %s", name, n.Name()), lease.Op{Kind: lease.ReadFile, Name: name})
+	return r.Data, err
 }
 
 // WriteFile creates or replaces one of the node's files. See dist.Node.WriteFile.
 func (n *Node) WriteFile(ctx context.Context, name string, data []byte, perm fs.FileMode) error {
-	return n.access(ctx, fmt.Sprintf("write %q of %s", name, n.Name()), func(a accessor) error {
-		if len(data) > nodefiles.MaxSize {
-			return fmt.Errorf("the data are %w: use copy in distributed.toml", nodefiles.ErrTooLarge)
-		}
-		return a.WriteFile(ctx, n.place, name, data, perm)
-	})
+	op := fmt.Sprintf("write %q of %s", name, n.Name())
+	if len(data) > nodefiles.MaxSize {
+		return fmt.Errorf("%s: the data are %w: use copy in distributed.toml", op, nodefiles.ErrTooLarge)
+	}
+	_, err := n.access(ctx, op, lease.Op{Kind: lease.WriteFile, Name: name, Data: data, Perm: perm})
+	return err
 }

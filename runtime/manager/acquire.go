@@ -10,16 +10,15 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/attached"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/logwatch"
 	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/spelling"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/network/backend"
 	"github.com/distkit/dist/runtime/program"
 )
@@ -37,7 +36,7 @@ type Request struct {
 	Flags           program.Flags // to build a program with
 	CoverDir        string        // where nodes of the test binary write coverage; "": they do not
 	ProgramCoverDir string        // the same for programs
-	Debug           cluster.Debug // what is to be debugged
+	Debug           lease.Debug   // what is to be debugged
 	Profiled        bool          // nodes write profiles when the lease ends
 
 	// Say, if not nil, puts what a node says into the test's log.
@@ -52,14 +51,13 @@ type Request struct {
 	// test never waits for room while this process has a cluster.
 	Stalled func() bool
 
-	events *events.Recorder
-	logs   *events.Logs
+	sinks lease.Sinks
 	//lint:ignore U1000 private.Get and private.Set use it
-	ofTrial
+	terms
 }
 
-// ofTrial holds the trial of explore.Run that asks; nil for an ordinary test.
-type ofTrial = private.Field[*trial.Trial]
+// terms is how the packages of this module ask for what no ordinary test needs.
+type terms = private.Field[lease.Terms]
 
 // Decide is the decision that Acquire would take now.
 func (m *Manager) Decide(r Request) Decision {
@@ -70,21 +68,21 @@ func (m *Manager) Decide(r Request) Decision {
 // decide looks at the situation and decides. found says where to lease a cluster of
 // programs. The error is that of a program's build, without which no such cluster can be
 // found.
-func (m *Manager) decide(ctx context.Context, r Request) (Decision, cluster.Found, error) {
+func (m *Manager) decide(ctx context.Context, r Request) (Decision, finding, error) {
 	s := Situation{Requirement: r.Requirement, Config: r.Config, Short: r.Short, Machine: machine()}
 	if !r.Requirement.RunsPrograms() {
 		if reusable(r.Requirement, r.Config) && r.Requirement.Programs() == nil && !r.apart() {
 			s.Clean = m.spares.Clean()
 		}
-		return Decide(s), cluster.Found{}, nil
+		return Decide(s), finding{}, nil
 	}
-	var found cluster.Found
+	var found finding
 	var err error
 	if !slices.ContainsFunc(r.Requirement.Programs(), func(name string) bool { return r.Config.Programs[name] == nil }) {
 		found, err = m.find(ctx, s, r)
 	}
-	if found.Ask.Cluster != "" {
-		s.Up = []Up{{found.Ask.Cluster, found.Ask.Size(), spelling.Command(found.Kind)}}
+	if found.Cluster != "" {
+		s.Up = []Up{{found.Cluster, found.size, spelling.Command(found.Owner.Record.Kind)}}
 	}
 	d := Decide(s)
 	if d.Row == "start" || d.Row == "reduced" || d.Row == "manual" {
@@ -137,7 +135,10 @@ func spares(t requirement.Test, c *config.Config, short bool, machine Limit) int
 // for a long time.
 func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	begin := time.Now()
-	r.events, r.logs = private.Get(r).Sinks(m.keeper.Events, m.keeper.Logs)
+	r.sinks = m.pool.Sinks
+	if own := private.Get(r).Sinks; own != nil {
+		r.sinks.Events, r.sinks.Logs = own.Events, own.Logs
+	}
 	d, found, err := m.decide(ctx, r)
 	r.recordDecision(d)
 	if d.Row == "manual" && found.Err != nil { // that owner may have had a cluster
@@ -169,7 +170,7 @@ func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 }
 
 // lease is an attempt at a cluster of whoever has it, or else of this process.
-func (m *Manager) lease(found cluster.Found) attempt {
+func (m *Manager) lease(found finding) attempt {
 	return func(ctx context.Context, r Request, d Decision, size int) (*Lease, int, error) {
 		l, failed, err := m.leaseFrom(ctx, r, d, found, size)
 		if err != nil && whatIs(err).Code == diagnostics.ClusterGone && r.Config.Cluster.Mode != "manual" {
@@ -182,57 +183,51 @@ func (m *Manager) lease(found cluster.Found) attempt {
 	}
 }
 
-func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found cluster.Found, size int) (_ *Lease, failed int, err error) {
-	owner, ask := found.Owner, m.ask(r, size, d.Action == Reuse)
-	if a := m.attached(r); a != nil {
-		owner = &cluster.Attached{Attach: a, Engine: m.engine, Timeout: r.timeout()}
-	}
-	if owner == nil {
-		owner = m.keeper
-	}
-	if found.Ask.Cluster != "" {
-		ask.Cluster, ask.Flags = found.Ask.Cluster, found.Ask.Flags
+func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found finding, size int) (_ *Lease, failed int, err error) {
+	ask := m.ask(r, size, d.Action == Reuse)
+	if found.Cluster != "" {
+		ask.Cluster, ask.Flags = found.Cluster, withoutCoverage(ask.Flags)
 	}
 	if r.Stalled != nil {
 		ask.Stuck = func() bool { return m.deadlocked(r.Stalled) }
 	}
-	var held cluster.Lease
-	if owner == found.Owner && ask.Stuck != nil && r.Config.Cluster.Mode != "manual" {
-		if held, err = leaseUnlessStuck(ctx, owner, ask); err == errStuck {
-			d.Action, d.Reason = Start, "by the test, because waiting for "+spelling.Command(found.Kind)+" would deadlock"
-			return m.leaseFrom(ctx, r, d, cluster.Found{}, size)
+	var held *lease.Lease
+	switch a := m.attached(r); {
+	case a != nil:
+		held, err = attached.Owner{Attach: a, Engine: m.engine, Timeout: r.timeout()}.Acquire(ctx, ask)
+	case found.Owner == nil:
+		held, err = m.pool.Acquire(ctx, ask)
+	case ask.Stuck == nil || r.Config.Cluster.Mode == "manual":
+		held, err = found.Owner.Acquire(ctx, ask)
+	default:
+		if held, err = leaseUnlessStuck(ctx, found.Owner, ask); err == errStuck {
+			d.Action, d.Reason = Start, "by the test, because waiting for "+spelling.Command(found.Owner.Record.Kind)+" would deadlock"
+			return m.leaseFrom(ctx, r, d, finding{}, size)
 		}
-	} else {
-		held, err = owner.Lease(ctx, ask)
 	}
 	if err != nil {
 		failed = size
-		if e, ok := errors.AsType[*cluster.Incomplete](err); ok {
+		if e, ok := errors.AsType[*lease.Incomplete](err); ok {
 			failed = e.Missing
 		} else if whatIs(err).Reduce {
 			failed = 1 // fewer may do
 		}
 		return nil, failed, err
 	}
-	info := held.Info()
+	info := held.Info
 	program.Touch(info.Inputs)
 	l := &Lease{ID: info.ID, request: r, Decision: d, held: held}
-	l.own, _ = held.(*cluster.Hold)
 	for i, n := range info.Nodes {
 		l.Nodes = append(l.Nodes, &Node{lease: l, place: i, info: n})
 		l.Nodes[i].logSource = private.Wrap[logwatch.Source](logOf{l.Nodes[i]})
-		if l.own == nil { // of its own clusters the Keeper follows the logs
-			r.logs.Follow(n.Log, r.Test, n.Name)
-		}
 	}
 	l.prepareFaults(info)
 	l.explain(info)
-	l.recordStarts(info)
 	return l, 0, nil
 }
 
 // explain completes the reason for the decision by what turned out when it was carried out.
-func (l *Lease) explain(info cluster.Info) {
+func (l *Lease) explain(info lease.Info) {
 	d, r := &l.Decision, &l.request
 	if info.Reused {
 		if d.Action == Start {
@@ -247,7 +242,7 @@ func (l *Lease) explain(info cluster.Info) {
 	if info.Over > 0 {
 		d.Reason += fmt.Sprintf("; %d over this machine's capacity, because the tests holding the other nodes may be waiting for this one", info.Over)
 	}
-	if f, err := l.target().Network(); err == nil {
+	if f, err := l.target().Faults(); err == nil {
 		d.Reason += fmt.Sprintf("; network faults by %v", f)
 	}
 }

@@ -8,9 +8,11 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/program"
 )
 
@@ -28,25 +30,25 @@ func programs(r requirement.Requirement) string { return strings.Join(r.Programs
 
 // ask is the request to an owner of clusters that corresponds to a Request for size nodes.
 // used says that nodes of the test binary may have served earlier tests.
-func (m *Manager) ask(r Request, size int, used bool) cluster.Ask {
-	a := cluster.Ask{
+func (m *Manager) ask(r Request, size int, used bool) lease.Request {
+	a := lease.Request{
 		Who: r.who(), Dir: filepath.Dir(r.Config.File), Flags: r.Flags, Shared: r.Requirement.Shared, Network: r.Config.Network,
-		AtOnce: r.Config.Resources.MaxNodesOnMachine,
-		Test:   r.Test, Package: r.Package, Faults: r.Faults, Disks: r.Disks, Announce: r.Announce,
+		Quota: r.Config.Resources.MaxNodesOnMachine,
+		Local: lease.Local{Test: r.Test, Package: r.Package, Faults: r.Faults, Disks: r.Disks, Announce: r.Announce, Terms: private.Get(r)},
 	}
-	private.Set(&a, private.Get(r))
+	a.Sinks = new(r.sinks)
 	if isAway(r.Config) {
-		a.Engine, a.Kubernetes = r.Config.Cluster.Engine, r.Config.Kubernetes
+		a.Pods = new(r.Config.Kubernetes)
 	}
 	if r.Requirement.Programs() != nil {
 		a.Env = nodeEnv(m.envOf())
 	}
-	if a.AtOnce > 0 {
-		a.Source = AtOnce(r.Config).Source
+	if a.Quota > 0 {
+		a.QuotaSource = AtOnce(r.Config).Source
 	}
 	groups, sizes := groupsOf(r.Requirement, size)
 	for i, g := range groups {
-		part := cluster.Group{Name: g.Name, Nodes: sizes[i], Ports: g.Ports, Late: g.Late, Start: r.startTimeout(g.Program)}
+		part := lease.Group{Name: g.Name, Nodes: sizes[i], Ports: g.Ports, Late: g.Late, Start: r.startTimeout(g.Program)}
 		if p := r.Config.Programs[g.Program]; p != nil {
 			part.Program, part.Ports = adapted(p, g), p.Ports
 			part.Ready, part.Grace = r.Config.ReadyTimeout(p.Ready), r.Config.Grace(p.Stop)
@@ -54,7 +56,7 @@ func (m *Manager) ask(r Request, size int, used bool) cluster.Ask {
 		a.Groups = append(a.Groups, part)
 	}
 	if !r.Requirement.RunsPrograms() {
-		a.Binary = &cluster.Binary{
+		a.Binary = &lease.Binary{
 			Used: used, Reuse: reusable(r.Requirement, r.Config), Stop: r.Config.StopTimeout(), CoverDir: r.CoverDir, Debug: r.Debug, Say: r.Say,
 		}
 	}
@@ -104,29 +106,39 @@ func (r *Request) who() string {
 // find finds another process from which to lease a cluster of programs. There is none in three
 // cases: the configuration asks for fresh clusters, the test has changed the environment
 // of its nodes, or the test may make faults of networks or disks, which only an owner can do.
-func (m *Manager) find(ctx context.Context, s Situation, r Request) (cluster.Found, error) {
+func (m *Manager) find(ctx context.Context, s Situation, r Request) (finding, error) {
 	late := slices.ContainsFunc(r.Requirement.Groups, func(g requirement.Group) bool { return g.Late }) // such a cluster is one test's
-	if late || r.Config.Cluster.Reuse == "never" || m.spares.IsChanged() || r.Faults || r.Disks {
-		return cluster.Found{}, nil
+	if late || r.Config.Cluster.Reuse == "never" || m.spares.EnvChanged() || r.Faults || r.Disks {
+		return finding{}, nil
 	}
 	whatever := *r.Config
 	whatever.Cluster.Mode = "auto" // for its size, which is not decided where it cannot be started
 	s.Config = &whatever
 	size := Decide(s).Nodes
 	if size == 0 {
-		return cluster.Found{}, nil
+		return finding{}, nil
 	}
 	ask := m.ask(r, size, false)
 	covered := ask.Flags.Has("-cover")
-	// A cluster that is up should be used even if it was not built for coverage.
-	ask.Flags.Args = slices.DeleteFunc(slices.Clone(ask.Flags.Args), func(arg string) bool {
-		return arg == "-cover" || strings.HasPrefix(arg, "-covermode=")
-	})
-	found, err := m.finder.Find(ctx, ask)
-	if covered && found.Ask.Cluster == "" {
+	ask.Flags = withoutCoverage(ask.Flags)
+	found, err := m.finder.Find(ctx, &ask, m.run, m.pool.Host.Builder())
+	if covered && found.Cluster == "" {
 		found.Owner = nil // lines count if the nodes end before the tests of this binary do
 	}
-	return found, err
+	return finding{found, ask.Size()}, err
+}
+
+// A finding says where to lease a cluster of size nodes.
+type finding struct {
+	remote.Found
+	size int
+}
+
+// withoutCoverage returns the flags for a cluster that is up, which should be used even if it was
+// not built for coverage.
+func withoutCoverage(f program.Flags) program.Flags {
+	f.Args = slices.DeleteFunc(slices.Clone(f.Args), func(arg string) bool { return arg == "-cover" || strings.HasPrefix(arg, "-covermode=") })
+	return f
 }
 
 // attached is the owner of the attached cluster that a test asks for; nil if it asks for none.
@@ -144,7 +156,7 @@ func (m *Manager) touch(ctx context.Context, r Request) {
 		return
 	}
 	a := m.ask(r, 0, false)
-	built, _ := a.Build(ctx, m.engine.Root, nil)
+	built, _ := placement.Builder{Root: m.engine.Root}.BuildAll(ctx, &a)
 	for _, x := range built {
 		if x != nil {
 			program.Touch(x.Inputs)

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/lease"
 )
 
 // counted returns the ids of the processes that have written their coverage into a
@@ -36,7 +36,7 @@ func (l *Lease) programOf(node string) string {
 }
 
 // uncovered says whose coverage is lost, of the processes that have ended.
-func (l *Lease) uncovered(ended []cluster.Process) (notes []string) {
+func (l *Lease) uncovered(ended []lease.Process) (notes []string) {
 	r := &l.request
 	built := func(program string) bool { // by dist, and for coverage
 		p := r.Config.Programs[program]
@@ -46,7 +46,7 @@ func (l *Lease) uncovered(ended []cluster.Process) (notes []string) {
 		_, version := p.Source()
 		return version == "" // lines of another version would mix with present ones
 	}
-	if l.own == nil {
+	if l.held.Remote {
 		for _, n := range l.Nodes {
 			if built(n.Program()) {
 				notes = append(notes, fmt.Sprintf("coverage of %s (pid %d) is lost: cluster %s was already up, and its program was not built for coverage (go tool distkit down %s stops the cluster)", n.Name(), n.info.PID, l.ID, l.ID))
@@ -79,7 +79,7 @@ const raceExit = 66
 
 // unprofiled says which processes have ended without writing the profiles that the test
 // binary's flags ask for.
-func (l *Lease) unprofiled(ended []cluster.Process) (notes []string) {
+func (l *Lease) unprofiled(ended []lease.Process) (notes []string) {
 	for _, p := range ended {
 		if l.request.Profiled && l.programOf(p.Node) == "" && p.Exit.Code != 0 && p.Exit.Code != raceExit {
 			notes = append(notes, fmt.Sprintf("profiles of %s (pid %d) are lost: a node writes its profiles when the test ends or stops it, and this node ended by %v", p.Node, p.PID, &p.Exit))

@@ -1,83 +1,85 @@
 package manager
 
 import (
+	"github.com/distkit/dist/internal/core/dump"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/runtime/cluster"
 )
 
-// Deprecated: Use [cluster.BarrierAnswer].
+// Deprecated: It is a detail of the runtime.
 type BarrierAnswer = nodeproto.BarrierAnswer
 
-// Deprecated: Use [cluster.BarrierError].
+// Deprecated: Use dist.BarrierError.
 type BarrierError = nodeproto.BarrierError
 
-// Deprecated: Use [cluster.BarrierRequest].
+// Deprecated: It is a detail of the runtime.
 type BarrierRequest = nodeproto.BarrierRequest
 
-// Deprecated: Use [cluster.Debug].
-type Debug = cluster.Debug
+// Deprecated: It is a detail of the runtime.
+type Debug = lease.Debug
 
-// Deprecated: Use [cluster.Dump].
-type Dump = cluster.Dump
+// Deprecated: It is a detail of the runtime.
+type Dump = dump.Dump
 
-// Deprecated: Use [cluster.EndReport].
+// Deprecated: It is a detail of the runtime.
 type EndReport = nodeproto.EndReport
 
-// Deprecated: Use [cluster.Identity].
+// Deprecated: It is a detail of the runtime.
 type Identity = nodeproto.Identity
 
-// Deprecated: Use [cluster.LostError].
-type LostError = cluster.LostError
+// Deprecated: Use dist.LostError.
+type LostError = supervisor.LostError
 
-// Deprecated: Use [cluster.Missing].
+// Deprecated: Use dist.Missing.
 type Missing = nodeproto.Missing
 
-// Deprecated: Use [cluster.Pending].
-type Pending = cluster.Pending
+// Deprecated: It is a detail of the runtime.
+type Pending = dump.Pending
 
-// Deprecated: Use [cluster.Problem].
-type Problem = cluster.Problem
+// Deprecated: It is a detail of the runtime.
+type Problem = lease.Problem
 
-// Deprecated: Use [cluster.ProfileRequest].
+// Deprecated: It is a detail of the runtime.
 type ProfileRequest = nodeproto.ProfileRequest
 
-// Deprecated: Use [cluster.ExitKilled].
+// Deprecated: It is a detail of the runtime.
 const ExitKilled = nodeproto.ExitKilled
 
-// Deprecated: Use [cluster.MethodAssign].
+// Deprecated: It is a detail of the runtime.
 const MethodAssign = nodeproto.MethodAssign
 
-// Deprecated: Use [cluster.MethodBarrier].
+// Deprecated: It is a detail of the runtime.
 const MethodBarrier = nodeproto.MethodBarrier
 
-// Deprecated: Use [cluster.MethodBarrierLeave].
+// Deprecated: It is a detail of the runtime.
 const MethodBarrierLeave = nodeproto.MethodBarrierLeave
 
-// Deprecated: Use [cluster.MethodExit].
+// Deprecated: It is a detail of the runtime.
 const MethodExit = nodeproto.MethodExit
 
-// Deprecated: Use [cluster.MethodFunc].
+// Deprecated: It is a detail of the runtime.
 const MethodFunc = nodeproto.MethodFunc
 
-// Deprecated: Use [cluster.MethodPing].
+// Deprecated: It is a detail of the runtime.
 const MethodPing = nodeproto.MethodPing
 
-// Deprecated: Use [cluster.MethodProfile].
+// Deprecated: It is a detail of the runtime.
 const MethodProfile = nodeproto.MethodProfile
 
-// Deprecated: Use [cluster.MethodReset].
+// Deprecated: It is a detail of the runtime.
 const MethodReset = nodeproto.MethodReset
 
-// Deprecated: Use [cluster.MethodStacks].
+// Deprecated: It is a detail of the runtime.
 const MethodStacks = nodeproto.MethodStacks
 
-// Deprecated: Use [cluster.MethodStop].
+// Deprecated: It is a detail of the runtime.
 const MethodStop = nodeproto.MethodStop
 
-// Deprecated: Use [cluster.QuitTime].
-const QuitTime = cluster.QuitTime
+// Deprecated: It is a detail of the runtime.
+const QuitTime = dump.QuitTime
 
-// Deprecated: Use [cluster.TheTest].
+// Deprecated: It is a detail of the runtime.
 const TheTest = nodeproto.TheTest
 
 // Exists reports whether the node's process exists, paused or not.

@@ -3,8 +3,8 @@
 // a machine have room. It leases the cluster to the test, and takes it back.
 //
 // The decision is a pure function of the requirement, the configuration, the
-// machine and the running clusters (decide.go). Acting is separate from deciding: package
-// cluster starts and ends nodes.
+// machine and the running clusters (decide.go). Acting is separate from deciding: the
+// packages under internal/core start and end nodes.
 //
 // # The size of a cluster
 //

@@ -3,14 +3,14 @@ package manager
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/core/attached"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/inject"
 	"github.com/distkit/dist/internal/private"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/network"
@@ -21,7 +21,7 @@ import (
 type injector = private.Field[*fault.Injector]
 
 // prepareFaults gives the lease its injector.
-func (l *Lease) prepareFaults(info cluster.Info) {
+func (l *Lease) prepareFaults(info lease.Info) {
 	l.injector = private.Wrap(fault.New(fault.Cluster{
 		Test:      l.Test(),
 		Ready:     l.WaitHealthy,
@@ -37,13 +37,13 @@ func (l *Lease) prepareFaults(info cluster.Info) {
 }
 
 func (l *Lease) target() inject.Lease {
-	return inject.Lease{Lease: l.held, Config: l.request.Config, Shared: l.request.Requirement.Shared, NoNetwork: l.request.unprepared(), Adapt: l.adapt}
+	return inject.Lease{Lease: l.held, Config: l.request.Config, Shared: l.request.Requirement.Shared, Unprepared: l.request.unprepared(), Adapt: l.adapt}
 }
 
 // allowFault returns why the test cannot inject any fault now.
 func (l *Lease) allowFault(do string) error {
-	if l.Decision.Row == "attached" {
-		return fmt.Errorf("%s: the node belongs to the attached cluster %s, and dist does not inject faults into attached clusters: a test that needs faults must use a [program.NAME]", do, l.ID)
+	if l.held.Attached {
+		return attached.NoFaults(do, l.ID)
 	}
 	return l.usable(do)
 }
@@ -57,9 +57,9 @@ func (r *Request) unprepared() error {
 }
 
 // endFaults heals the network and the disks, which the nodes' cleanups may need.
-func (l *Lease) endFaults() (notes []string, problems []cluster.Problem) {
+func (l *Lease) endFaults() (notes []string, problems []lease.Problem) {
 	for _, err := range private.Get(l).Close() {
-		if !errors.Is(err, fault.ErrIneffective) || private.Get(l.request) != nil && errors.Is(err, fault.ErrMissed) {
+		if !errors.Is(err, fault.ErrIneffective) || private.Get(l.request).MayMiss && errors.Is(err, fault.ErrMissed) {
 			notes = append(notes, err.Error())
 			continue
 		}
@@ -67,7 +67,7 @@ func (l *Lease) endFaults() (notes []string, problems []cluster.Problem) {
 			Phase: diagnostics.PhaseStop, Code: diagnostics.FaultIneffective, Op: "trust the result of " + l.Test(),
 			Err: err, Details: strings.Split(err.Error(), "\n")[1:],
 		})
-		problems = append(problems, cluster.Problem{Diagnosis: d, Fails: true})
+		problems = append(problems, lease.Problem{Diagnosis: d, Fails: true})
 	}
 	return notes, problems
 }
@@ -84,7 +84,7 @@ func (l *Lease) recordOp(f fault.Event) {
 		e.Node, e.Peer = op.Nodes[0], op.Peers[0]
 	}
 	if f.Ended {
-		e.Kind, e.At, e.Hits = events.FaultDone, l.request.events.Since(f.Began), &f.Hits
+		e.Kind, e.At, e.Hits = events.FaultDone, l.request.sinks.Events.Since(f.Began), &f.Hits
 		l.record(e)
 		return
 	}

@@ -10,9 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/core/dump"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/teardown"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/network"
@@ -27,9 +29,8 @@ type Lease struct {
 	Tried    []Try         // starts that had failed before
 
 	request Request
-	held    cluster.Lease
-	own     *cluster.Hold // held, if the cluster is this process's; nil otherwise
-	began   time.Time     // Acquire
+	held    *lease.Lease
+	began   time.Time // Acquire
 	ended   atomic.Bool
 	injector
 
@@ -58,7 +59,7 @@ func (l *Lease) Engines() []string {
 	for _, g := range groups {
 		name := c.Cluster.Engine
 		if p := c.Programs[g.Program]; p != nil && p.Image != "" {
-			name = cluster.EngineOfImages
+			name = placement.ImageEngine
 		}
 		if !slices.Contains(all, name) {
 			all = append(all, name)
@@ -118,7 +119,7 @@ func (l *Lease) WaitHealthy(ctx context.Context, places []int) error {
 	}
 	var lines []string
 	var first error
-	errs := cluster.UntilHealthy(ctx, l.held, places)
+	errs := lease.UntilHealthy(ctx, l.held.Info, places, l.held.Health)
 	for i, err := range errs {
 		if err == nil {
 			continue
@@ -156,11 +157,8 @@ func (l *Lease) Barrier(ctx context.Context, group, name string) error {
 	if err := l.usable(op); err != nil {
 		return err
 	}
-	if l.own == nil {
-		return fmt.Errorf("%s: cluster %s: %w", op, l.ID, cluster.ErrNoBarriers)
-	}
-	err := l.own.Barrier(ctx, group, name)
-	if errors.Is(err, cluster.ErrOver) {
+	err := l.held.Calls.Barrier(ctx, group, name)
+	if errors.Is(err, lease.ErrOver) {
 		return fmt.Errorf("%s: %w", op, l.endedError())
 	}
 	return err
@@ -172,24 +170,17 @@ func (l *Lease) Join(group string, names ...string) error {
 	if err := l.usable(op); err != nil {
 		return err
 	}
-	if l.own == nil {
-		return fmt.Errorf("%s: cluster %s: %w", op, l.ID, cluster.ErrNoBarriers)
-	}
-	return l.own.Join(group, names...)
+	return l.held.Calls.Join(group, names...)
 }
 
 // Leave has the nodes at these places no longer be waited for at barriers.
-func (l *Lease) Leave(places ...int) {
-	if l.own != nil {
-		l.own.Leave(places...)
-	}
-}
+func (l *Lease) Leave(places ...int) { l.held.Calls.Leave(places...) }
 
 // Dump asks all nodes at once what they are doing. If a node of the test binary has
 // not answered when ctx ends, it gets SIGQUIT: it prints its goroutines and ends.
 // quit is how long it may take for that. With quit = 0 no node gets SIGQUIT.
-func (l *Lease) Dump(ctx context.Context, quit time.Duration) []cluster.Dump {
-	dumps := make([]cluster.Dump, len(l.Nodes))
+func (l *Lease) Dump(ctx context.Context, quit time.Duration) []dump.Dump {
+	dumps := make([]dump.Dump, len(l.Nodes))
 	var wg sync.WaitGroup
 	for i, n := range l.Nodes {
 		wg.Go(func() { dumps[i] = n.Dump(ctx, quit) })
@@ -214,7 +205,7 @@ func (l *Lease) Debug(ctx context.Context) error {
 		}
 		names = slices.Delete(names, at, at+1)
 		if n.Program() == "" {
-			wg.Go(func() { errs[i] = l.own.Debug(ctx, i) })
+			wg.Go(func() { _, errs[i] = l.held.Act(ctx, i, lease.AwaitDebugger) })
 			continue
 		}
 		tell(fmt.Sprintf("%s of %s runs program %s (pid %d) and does not wait for a debugger. Attach one at any time:\n\n    dlv attach %[4]d", n.Name(), l.request.Test, n.Program(), n.PID()))
@@ -240,12 +231,8 @@ func (l *Lease) Mark() {
 		return
 	}
 	for i, n := range l.Nodes {
-		m := mark{said: engine.LogSize(n.Log())}
-		if l.own != nil { // another process would have to be asked
-			s, err := l.own.State(context.Background(), i)
-			m.down = err == nil && !s.Up
-		}
-		l.marks = append(l.marks, m)
+		s, err := l.held.Look(i)
+		l.marks = append(l.marks, mark{said: engine.LogSize(n.Log()), down: err == nil && !s.Up})
 	}
 }
 
@@ -291,7 +278,7 @@ func (l *Lease) lastLines() []Said {
 
 // A Report is what there is to say at the end of a lease.
 type Report struct {
-	Problems []cluster.Problem
+	Problems []lease.Problem
 	Left     []string // processes that had left their process groups, now gone
 	Logs     []Said   // nil unless wanted
 	Notes    []string // what else the test's log is to have
@@ -318,7 +305,7 @@ func (m *Manager) Release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 		m.freed.Add(1)
 	}
 	network.SeedOver(l.request.Test)
-	m.spares.WarmNow()
+	m.spares.Flush()
 	timeout := l.request.Config.StopTimeout()
 	grace := time.Duration(0) // which nodes of programs have to themselves
 	for _, name := range l.request.Requirement.Programs() {
@@ -333,12 +320,12 @@ func (m *Manager) Release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 	if hang == nil {
 		return r
 	}
-	if l.own != nil {
-		l.own.Abandon()
+	if l.held.Abandon != nil {
+		l.held.Abandon()
 	}
 	p := problemOf(hang)
 	l.recordDiagnosis("", p.Diagnosis)
-	return Report{Problems: []cluster.Problem{p}}
+	return Report{Problems: []lease.Problem{p}}
 }
 
 func (m *Manager) release(ctx context.Context, l *Lease, keep bool, wantLogs func(problems bool) bool) Report {
@@ -346,13 +333,13 @@ func (m *Manager) release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 	r.Notes, r.Problems = l.endFaults()
 	keep = keep && l.request.Config.Cluster.Reuse != "never"
 	seen := 0
-	ended, err := l.held.Release(ctx, keep, func(found cluster.Report) {
+	ended, err := l.held.Release(ctx, keep, func(found lease.Report) {
 		seen = len(found.Problems)
 		r.Problems, r.Left = append(found.Problems, r.Problems...), found.Left
 		for _, n := range l.Nodes {
-			l.request.logs.Finish(n.Log())
+			l.request.sinks.Logs.Finish(n.Log())
 		}
-		if wantLogs(slices.ContainsFunc(r.Problems, func(p cluster.Problem) bool { return p.Fails })) {
+		if wantLogs(slices.ContainsFunc(r.Problems, func(p lease.Problem) bool { return p.Fails })) {
 			r.Logs = l.lastLines()
 		}
 	})
@@ -366,10 +353,13 @@ func (m *Manager) release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 		}
 		f.Op = "give back cluster " + l.ID
 		diagnostics.Gather(context.Background(), &f)
-		r.Problems = append(r.Problems, cluster.Problem{Diagnosis: diagnostics.Diagnose(f), Fails: true})
+		r.Problems = append(r.Problems, lease.Problem{Diagnosis: diagnostics.Diagnose(f), Fails: true})
 	}
-	if d, ok := errors.AsType[*diagnostics.Diagnosis](l.unasked); ok {
-		r.Problems = append(r.Problems, cluster.Problem{Diagnosis: d, Fails: true})
+	l.mu.Lock()
+	unasked := l.unasked
+	l.mu.Unlock()
+	if d, ok := errors.AsType[*diagnostics.Diagnosis](unasked); ok {
+		r.Problems = append(r.Problems, lease.Problem{Diagnosis: d, Fails: true})
 	}
 	r.Notes = slices.Concat(r.Notes, ended.Notes, l.unprofiled(ended.Ended))
 	r.Kept, r.Replaced = ended.Kept, ended.Replaced

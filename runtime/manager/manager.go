@@ -7,8 +7,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/cluster"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/core/warm"
 	"github.com/distkit/dist/internal/teardown"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/manager/allowance"
@@ -19,12 +23,13 @@ type Manager struct {
 	engine engine.Engine
 	envOf  func() []string      // of programs
 	room   *allowance.Allowance // of this machine, over all test binaries; nil: somebody else has asked for us
-	spares *cluster.Spares
-	keeper *cluster.Keeper // of the clusters of this test binary
-	finder cluster.Finder  // of those that others own
-	owner  int             // process id of the owner that LeaseFrom has named; 0: there is none
-	held   atomic.Int32    // leases that have not been released
-	freed  atomic.Int64    // leases that have been
+	spares *warm.Pool
+	pool   *pool.Pool    // of the clusters of this test binary
+	finder remote.Finder // of those that others own
+	run    string        // the registry file that LeaseFrom has named
+	owner  int           // process id of the owner that LeaseFrom has named; 0: there is none
+	held   atomic.Int32  // leases that have not been released
+	freed  atomic.Int64  // leases that have been
 
 	mu     sync.Mutex
 	stats  Stats
@@ -47,14 +52,11 @@ type Stats struct {
 // New returns a Manager that starts nodes by an engine, with the environment
 // that env returns at the time.
 func New(e engine.Engine, env func() []string) *Manager {
-	m := &Manager{engine: e, envOf: env, keeper: cluster.New(e)}
-	m.spares = cluster.NewSpares(e, func() []string { return nodeEnv(env()) })
-	m.keeper.Spares, m.spares.Unused = m.spares, unused
-	if e != nil { // with nil, the Manager only decides
-		m.finder.Root, m.finder.Containers = e.Root, m.keeper.Containers
-	}
-	if m.room = newAllowance(m.spares.GiveUp); m.room != nil {
-		m.spares.Room, m.keeper.Room = m.room, m.wait
+	m := &Manager{engine: e, envOf: env, pool: pool.New(e)}
+	m.spares = warm.New(e, func() []string { return nodeEnv(env()) })
+	m.pool.Warm, m.spares.Fit = m.spares, unused
+	if m.room = newAllowance(m.spares.Clear); m.room != nil {
+		m.spares.Quota, m.pool.Quota = m.room, m.wait
 	}
 	return m
 }
@@ -67,8 +69,8 @@ func (m *Manager) Programs(env func() []string) { m.envOf = env }
 // this owner, which starts them if necessary. LeaseFrom must be called before any cluster
 // is acquired.
 func (m *Manager) LeaseFrom(file string) {
-	if m.finder.Run = file; file != "" {
-		record, _ := cluster.ReadRecord(file) // the first lease tells what is wrong with it
+	if m.run = file; file != "" {
+		record, _ := remote.ReadRecord(file) // the first lease tells what is wrong with it
 		m.owner = record.PID
 	}
 }
@@ -96,10 +98,10 @@ func (m *Manager) Warm(n int, c *config.Config) { m.warm(n, c, false) }
 
 // WarmFirst starts the first of the nodes that a test is going to need. Warm has to follow, or
 // GiveUp.
-func (m *Manager) WarmFirst(c *config.Config) { m.spares.WarmFirst(c.StartTimeout()) }
+func (m *Manager) WarmFirst(c *config.Config) { m.spares.StartFirst(c.StartTimeout()) }
 
 // GiveUp ends the spare nodes.
-func (m *Manager) GiveUp() { m.spares.GiveUp() }
+func (m *Manager) GiveUp() { m.spares.Clear() }
 
 // WarmSoon is Warm a moment later. It is for the time when a test has just got its
 // cluster: new processes would compete with the test's first calls. When a lease ends, the
@@ -108,7 +110,7 @@ func (m *Manager) WarmSoon(n int, c *config.Config) { m.warm(n, c, true) }
 
 func (m *Manager) warm(n int, c *config.Config, soon bool) {
 	limit, _ := Situation{Config: c, Machine: machine()}.limit()
-	m.spares.Warm(min(n, limit.Nodes), AtOnce(c).Nodes, c.StartTimeout(), soon)
+	m.spares.Refill(min(n, limit.Nodes), AtOnce(c).Nodes, c.StartTimeout(), soon)
 }
 
 // Prepare looks up the limits of the machine in the background. The first decision needs
@@ -149,19 +151,19 @@ func (m *Manager) count(l *Lease, retried int) {
 // Close ends all nodes, and closes the engine. All leases must have been released. It returns
 // the problems that used nodes reported when they ended. A step that hangs is given up a minute
 // after ctx's deadline, or after the grace of the programs, and is a problem, too.
-func (m *Manager) Close(ctx context.Context) (problems []cluster.Problem) {
+func (m *Manager) Close(ctx context.Context) (problems []lease.Problem) {
 	var limit time.Duration
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = max(time.Until(deadline), 0)
 	}
-	var ofSpares []cluster.Problem
-	if hang := teardown.Run("stop the idle nodes of this run", limit, func() { ofSpares = m.keeper.EndSpares(ctx) }); hang != nil {
+	var ofSpares []lease.Problem
+	if hang := teardown.Run("stop the idle nodes of this run", limit, func() { ofSpares = cluster.CloseWarm(ctx, m.spares, m.engine) }); hang != nil {
 		problems = append(problems, problemOf(hang))
 	} else {
 		problems = ofSpares
 	}
-	m.keeper.Close(context.WithoutCancel(ctx)) // each node has the grace of its program
-	if crash := m.keeper.Crash(); crash != nil {
+	m.pool.Close(context.WithoutCancel(ctx)) // each node has the grace of its program
+	if crash := m.pool.Crash(); crash != nil {
 		problems = append(problems, *crash)
 	}
 	if hang := teardown.Run("clean up after this run", 0, func() {
@@ -176,6 +178,6 @@ func (m *Manager) Close(ctx context.Context) (problems []cluster.Problem) {
 	return problems
 }
 
-func problemOf(hang *teardown.Hang) cluster.Problem {
-	return cluster.Problem{Diagnosis: diagnostics.Diagnose(hang.Failure), Fails: true, Stacks: hang.Stacks}
+func problemOf(hang *teardown.Hang) lease.Problem {
+	return lease.Problem{Diagnosis: diagnostics.Diagnose(hang.Failure), Fails: true, Stacks: hang.Stacks}
 }

@@ -9,7 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/dump"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -19,7 +20,7 @@ import (
 type Node struct {
 	lease *Lease
 	place int // among all nodes of the lease
-	info  cluster.NodeInfo
+	info  lease.NodeInfo
 	logSource
 }
 
@@ -65,23 +66,16 @@ func (n *Node) Dir() (string, error) {
 	return n.info.Dir, os.MkdirAll(n.info.Dir, 0o700)
 }
 
-// stateTimeout is the limit for requests that an owner answers at once.
-const stateTimeout = 10 * time.Second
-
 // look returns the state of the node. If its owner does not answer, it returns the state at
 // the beginning of the lease.
-func (n *Node) look() cluster.State {
-	ctx := context.Background()
-	if n.info.Program != "" && n.lease.Decision.Row != "attached" { // the owner may be another process
+func (n *Node) look() lease.State {
+	if n.info.Program != "" && !n.lease.held.Attached { // the owner may be another process
 		if err := InBubble("look at " + n.Name()); err != nil {
 			n.lease.cannotLook(err)
 			return n.info.State
 		}
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, stateTimeout)
-		defer cancel()
 	}
-	if s, err := n.lease.held.State(ctx, n.place); err == nil {
+	if s, err := n.lease.held.Look(n.place); err == nil {
 		return s
 	}
 	return n.info.State
@@ -101,24 +95,24 @@ func (n *Node) Wait(ctx context.Context) (diagnostics.Exit, error) {
 	if err := n.lease.usable(op); err != nil {
 		return diagnostics.Exit{}, err
 	}
-	exit, err := n.lease.held.Wait(ctx, n.place)
+	r, err := n.lease.held.Do(ctx, lease.Op{Kind: lease.Wait, Node: n.place})
 	if err != nil && n.lease.Ended() {
 		err = n.lease.endedError()
 	}
 	if err != nil {
-		return exit, fmt.Errorf("%s: %w", op, err)
+		return r.Exit, fmt.Errorf("%s: %w", op, err)
 	}
-	return exit, nil
+	return r.Exit, nil
 }
 
 // Call asks a node of the test binary something. Besides the errors of
-// wire.Conn.Call it returns a *cluster.LostError if the node was gone before it
+// wire.Conn.Call it returns a *dist.LostError if the node was gone before it
 // answered. op says what is done, for errors: "call startReplica on node-2".
 func (n *Node) Call(ctx context.Context, op, method string, body []byte) ([]byte, error) {
 	l := n.lease
 	if n.info.Program != "" {
 		what := "runs program " + n.info.Program
-		if l.Decision.Row == "attached" {
+		if l.held.Attached {
 			what = "belongs to the attached cluster " + l.ID
 		}
 		return nil, fmt.Errorf("%s %s: functions run on nodes of the test binary only", n.Name(), what)
@@ -129,8 +123,8 @@ func (n *Node) Call(ctx context.Context, op, method string, body []byte) ([]byte
 	if err := InBubble(op); err != nil {
 		return nil, err
 	}
-	result, err := l.own.Call(ctx, n.place, op, method, body)
-	if err != nil && l.Ended() && errors.Is(err, cluster.ErrOver) {
+	result, err := l.held.Calls.Call(ctx, n.place, op, method, body)
+	if err != nil && l.Ended() && errors.Is(err, lease.ErrOver) {
 		return nil, l.endedError()
 	}
 	l.recordError(n.Name(), err)
@@ -138,24 +132,15 @@ func (n *Node) Call(ctx context.Context, op, method string, body []byte) ([]byte
 }
 
 // HasLeft reports whether the test has let the node go, by Leave.
-func (n *Node) HasLeft() bool { return n.lease.own != nil && n.lease.own.HasLeft(n.place) }
+func (n *Node) HasLeft() bool { return n.lease.held.Calls.HasLeft(n.place) }
 
 // Next returns the next value of a type that the node has emitted; ok is false when there will be
-// none. See cluster.Hold.Next.
+// none.
 func (n *Node) Next(ctx context.Context, kind string) (body []byte, ok bool) {
-	if n.lease.own == nil {
-		return nil, false
-	}
-	return n.lease.own.Next(ctx, n.place, kind)
+	return n.lease.held.Calls.Next(ctx, n.place, kind)
 }
 
 // Dump says what the node is doing. See Lease.Dump.
-func (n *Node) Dump(ctx context.Context, quit time.Duration) cluster.Dump {
-	switch l := n.lease; {
-	case l.own != nil:
-		return l.own.Dump(ctx, n.place, quit)
-	case l.Decision.Row == "attached":
-		return cluster.Dump{Node: n.Name(), Silent: "belongs to the attached cluster " + l.ID + ", and dist knows nothing about its processes"}
-	}
-	return cluster.DumpOf(n.info, n.look())
+func (n *Node) Dump(ctx context.Context, quit time.Duration) dump.Dump {
+	return n.lease.held.Dump(ctx, n.place, quit)
 }

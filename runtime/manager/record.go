@@ -2,10 +2,9 @@ package manager
 
 import (
 	"errors"
-	"slices"
 	"time"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/events"
 )
@@ -14,58 +13,34 @@ import (
 // what a function was asked, and what it answered. Record must be called before any cluster is
 // acquired.
 func (m *Manager) Record(r *events.Recorder, logs *events.Logs, show func(function string, in, out []byte) (string, string)) {
-	m.keeper.Events, m.keeper.Logs, m.keeper.Show = r, logs, show
+	m.pool.Sinks = lease.Sinks{Events: r, Logs: logs, Show: show}
 }
 
 // record hands on an event of a cluster. All of them come by here.
 func (l *Lease) record(e events.Event) {
 	e.Test, e.Cluster = l.Test(), l.ID
-	l.request.events.Add(e)
+	l.request.sinks.Events.Add(e)
 }
 
 // recordDone is record for what has come to an end, with an error or without.
 func (l *Lease) recordDone(e events.Event, began time.Time, err error) {
-	l.record(cluster.Done(l.request.events, e, began, err))
+	l.record(lease.Done(l.request.sinks.Events, e, began, err))
 }
 
 func (r *Request) recordDecision(d Decision) {
-	r.events.Add(events.Event{Kind: events.Decision, Test: r.Test, Size: d.Nodes, Outcome: string(d.Action), Reason: d.Reason})
+	r.sinks.Events.Add(events.Event{Kind: events.Decision, Test: r.Test, Size: d.Nodes, Outcome: string(d.Action), Reason: d.Reason})
 }
 
 func (r *Request) recordRetry(t Try) {
-	r.events.Add(events.Event{Kind: events.Retry, Test: r.Test, At: r.events.Now() - t.Pause, Dur: t.Pause, Reason: t.Why, Code: string(t.diagnosis.Code)})
-}
-
-// recordStarts tells of a program's nodes that were up before the lease. Of those that started
-// for it the cluster tells, if it is this process's.
-func (l *Lease) recordStarts(info cluster.Info) {
-	if l.Decision.Row == "attached" || l.own != nil && !info.Reused {
-		return
-	}
-	began := max(l.request.events.Since(info.Started), 1)
-	for _, n := range info.Nodes {
-		if n.Program == "" {
-			continue
-		}
-		e := events.Event{Kind: events.Start, At: began, Node: n.Name, PID: n.PID, What: n.Program, Outcome: events.OK, Reused: info.Reused}
-		for port, addr := range n.Addr {
-			e.Addrs = append(e.Addrs, port+"="+addr)
-		}
-		slices.Sort(e.Addrs)
-		l.record(e)
-	}
+	r.sinks.Events.Add(events.Event{Kind: events.Retry, Test: r.Test, At: r.sinks.Events.Now() - t.Pause, Dur: t.Pause, Reason: t.Why, Code: string(t.diagnosis.Code)})
 }
 
 // RecordPending tells of the calls that have not returned.
-func (l *Lease) RecordPending() {
-	if l.own != nil {
-		l.own.RecordPending()
-	}
-}
+func (l *Lease) RecordPending() { l.held.Calls.RecordPending() }
 
 // recordLease tells of a lease that has ended.
 func (l *Lease) recordLease(left []string) {
-	e := events.Event{Kind: events.Lease, At: l.request.events.Since(l.began), Dur: time.Since(l.began), Size: l.Size(), Reused: l.Reused(), Reason: l.Decision.Reason}
+	e := events.Event{Kind: events.Lease, At: l.request.sinks.Events.Since(l.began), Dur: time.Since(l.began), Size: l.Size(), Reused: l.Reused(), Reason: l.Decision.Reason}
 	for _, n := range l.Nodes {
 		e.Nodes = append(e.Nodes, n.Name())
 	}

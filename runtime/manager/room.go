@@ -17,7 +17,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/legacy"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/manager/allowance"
@@ -35,12 +36,12 @@ func newAllowance(giveUp func()) *allowance.Allowance {
 
 // wait returns when this machine has room for a cluster of this test binary. Only the test
 // itself limits the wait: by its deadline, and by its timeout, if it has one.
-func (m *Manager) wait(ctx context.Context, a *cluster.Ask) (*allowance.Grant, error) {
+func (m *Manager) wait(ctx context.Context, a *lease.Request) (*allowance.Grant, error) {
 	g, err := acquire(ctx, m.room, a, m.owner, func() int {
 		if a.Binary == nil {
 			return 0
 		}
-		return m.spares.Usable(a.Spares(), a.Binary.Used)
+		return m.spares.Usable(a.Warm(), a.Binary.Used)
 	})
 	if err != nil {
 		return nil, err
@@ -57,16 +58,16 @@ func (m *Manager) wait(ctx context.Context, a *cluster.Ask) (*allowance.Grant, e
 }
 
 // RoomFor makes the clusters of a Keeper take their room from an allowance.
-func RoomFor(room *allowance.Allowance) func(context.Context, *cluster.Ask) (*allowance.Grant, error) {
-	return func(ctx context.Context, a *cluster.Ask) (*allowance.Grant, error) {
-		return acquire(ctx, room, a, 0, nil)
+func RoomFor(room *allowance.Allowance) func(context.Context, *legacy.Ask) (*allowance.Grant, error) {
+	return func(ctx context.Context, a *legacy.Ask) (*allowance.Grant, error) {
+		return acquire(ctx, room, legacy.Request(a), 0, nil)
 	}
 }
 
 // acquire asks for the room of a cluster. owner is the process id of the owner of this run's
 // clusters, or 0.
-func acquire(ctx context.Context, room *allowance.Allowance, a *cluster.Ask, owner int, usable func() int) (*allowance.Grant, error) {
-	limit := Limit{a.AtOnce, a.Source}
+func acquire(ctx context.Context, room *allowance.Allowance, a *lease.Request, owner int, usable func() int) (*allowance.Grant, error) {
+	limit := Limit{a.Quota, a.QuotaSource}
 	if limit.Nodes == 0 {
 		limit = machineAtOnce()
 	}
@@ -92,7 +93,7 @@ var errStuck = errors.New("the tests in this process are waiting for each other"
 
 // leaseUnlessStuck leases from another process, which cannot see that the tests of this one are
 // deadlocked. If they are while the lease waits, it withdraws and returns errStuck.
-func leaseUnlessStuck(ctx context.Context, owner cluster.Owner, a cluster.Ask) (cluster.Lease, error) {
+func leaseUnlessStuck(ctx context.Context, owner lease.Owner, a lease.Request) (*lease.Lease, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var waits atomic.Bool
 	announce := a.Announce
@@ -116,7 +117,7 @@ func leaseUnlessStuck(ctx context.Context, owner cluster.Owner, a cluster.Ask) (
 			}
 		}
 	})
-	l, err := owner.Lease(ctx, a)
+	l, err := owner.Acquire(ctx, a)
 	if err != nil && context.Cause(ctx) == errStuck {
 		return nil, errStuck
 	}

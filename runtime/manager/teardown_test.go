@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/teardown"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
@@ -61,7 +61,7 @@ func TestTeardownIsBounded(t *testing.T) {
 		}
 		return l
 	}
-	hung := func(t *testing.T, problems []cluster.Problem) {
+	hung := func(t *testing.T, problems []lease.Problem) {
 		t.Helper()
 		if len(problems) != 1 {
 			t.Fatalf("problems: %v", problems)

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"regexp"
 
+	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/logwatch"
 	"github.com/distkit/dist/internal/private"
-	"github.com/distkit/dist/runtime/cluster"
 )
 
 // WaitLog returns the first line that the node's present process has printed and that matches, as
-// soon as there is one. It returns a *cluster.LostError if the process has ended by itself without.
+// soon as there is one. It returns a *dist.LostError if the process has ended by itself without.
 func (n *Node) WaitLog(ctx context.Context, pattern *regexp.Regexp) (string, error) {
 	_, line, err := logwatch.Current(n.Name(), pattern, logOf{n}).Next(ctx)
 	return line, err
@@ -25,7 +25,7 @@ type logSource = private.Field[logwatch.Source]
 type logOf struct{ *Node }
 
 func (n logOf) File(op string) (string, error) {
-	if n.lease.Decision.Row == "attached" {
+	if n.lease.held.Attached {
 		return "", fmt.Errorf("%s: the node belongs to the attached cluster %s, and dist does not have its log", op, n.lease.ID)
 	}
 	return n.Log(), n.lease.usable(op)
@@ -41,7 +41,7 @@ func (n logOf) Lost(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, lost := errors.AsType[*cluster.LostError](errs[0]); !lost { // it is being restarted
+	if _, lost := errors.AsType[*supervisor.LostError](errs[0]); !lost { // it is being restarted
 		return nil
 	}
 	n.lease.recordError(n.Name(), errs[0])

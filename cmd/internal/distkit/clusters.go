@@ -10,8 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/spelling"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -19,10 +20,10 @@ import (
 // An owned cluster is one that some process on this machine has, and the
 // connection to that process. Its JSON form is documented in docs/dist.md.
 type owned struct {
-	cluster.Info
+	lease.Info
 	Owner owner `json:"owner"`
 
-	client *cluster.Client
+	client *remote.Client
 }
 
 type owner struct {
@@ -36,7 +37,7 @@ type owner struct {
 type survey struct {
 	clusters []owned
 	notes    []string // owners that could not be asked, files that do not belong there
-	clients  []*cluster.Client
+	clients  []*remote.Client
 }
 
 func (v *survey) close() {
@@ -50,7 +51,7 @@ const surveyTime = 5 * time.Second
 
 // lookAround asks all owners of this user what clusters they have.
 func lookAround(ctx context.Context) (*survey, error) {
-	records, notes, err := cluster.Records()
+	records, notes, err := remote.Records()
 	if err != nil {
 		return nil, fmt.Errorf("look for clusters that are up: %w", err)
 	}
@@ -63,8 +64,8 @@ func lookAround(ctx context.Context) (*survey, error) {
 	)
 	for _, r := range records {
 		wg.Go(func() {
-			c, err := cluster.Dial(ctx, r)
-			var infos []cluster.Info
+			c, err := remote.Dial(ctx, r)
+			var infos []lease.Info
 			if err == nil {
 				infos, err = c.Clusters(ctx)
 			}
@@ -144,7 +145,7 @@ func explain(err error) error {
 }
 
 // addresses are those of a node by port: "client=127.1.2.3:7000".
-func addresses(n cluster.NodeInfo) []string {
+func addresses(n lease.NodeInfo) []string {
 	var all []string
 	for port, addr := range n.Addr {
 		all = append(all, port+"="+addr)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/plugin"
@@ -55,13 +55,13 @@ func askDaemon(ctx context.Context, cfg *config.Config) *daemon {
 // lastEngine returns the executable of the engine that was built last; "" if there is none.
 func lastEngine() (path string) {
 	cache, _ := os.UserCacheDir()
-	builds := filepath.Join(escapeGlob(cache), "dist", "build", cluster.EngineOfImages+"-*")
-	all, _ := filepath.Glob(filepath.Join(builds, "*", cluster.EngineOfImages))
+	builds := filepath.Join(escapeGlob(cache), "dist", "build", placement.ImageEngine+"-*")
+	all, _ := filepath.Glob(filepath.Join(builds, "*", placement.ImageEngine))
 	var last time.Time
 	for _, built := range all {
 		// A user's program may have the same name, and must not be started.
 		info, err := buildinfo.ReadFile(built)
-		if err != nil || !strings.HasSuffix(info.Path, "/dist/engines/"+cluster.EngineOfImages) {
+		if err != nil || !strings.HasSuffix(info.Path, "/dist/engines/"+placement.ImageEngine) {
 			continue
 		}
 		if stat, err := os.Stat(built); err == nil && stat.ModTime().After(last) {
@@ -79,7 +79,7 @@ func (d *daemon) survey(ctx context.Context, remove bool) (plugin.Survey, error)
 	}
 	defer os.RemoveAll(dir)
 	defer lock.Remove()
-	e := plugin.New(cluster.EngineOfImages, func() (string, error) { return dir, nil })
+	e := plugin.New(placement.ImageEngine, func() (string, error) { return dir, nil })
 	defer e.Close()
 	e.From(plugin.Source{Dir: d.dir})
 	return e.Survey(ctx, remove)

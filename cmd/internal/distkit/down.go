@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/spelling"
-	"github.com/distkit/dist/runtime/cluster"
 )
 
 const downHelp = `usage: go tool distkit down [-force] [-json] cluster ...
@@ -118,23 +119,23 @@ func (v *survey) choose(names []string, force bool) (chosen []owned, wrong []str
 const farewell = 10 * time.Second
 
 // down ends clusters, and waits for owners that end with them.
-func down(ctx context.Context, chosen []owned, force bool) ([]cluster.Ended, error) {
-	byOwner := make(map[*cluster.Client][]string)
-	var order []*cluster.Client
+func down(ctx context.Context, chosen []owned, force bool) ([]lease.Ended, error) {
+	byOwner := make(map[*remote.Client][]string)
+	var order []*remote.Client
 	for _, c := range chosen {
 		if byOwner[c.client] == nil {
 			order = append(order, c.client)
 		}
 		byOwner[c.client] = append(byOwner[c.client], c.ID)
 	}
-	ended := []cluster.Ended{}
+	ended := []lease.Ended{}
 	for _, c := range order {
 		done, err := c.Down(ctx, byOwner[c], force)
 		ended = append(ended, done...)
 		if err != nil {
 			return ended, explain(err)
 		}
-		if rest, err := c.Clusters(ctx); err == nil && len(rest) > 0 || !c.Record().Open {
+		if rest, err := c.Clusters(ctx); err == nil && len(rest) > 0 || !c.Record.Open {
 			continue
 		}
 		select {

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/nodefiles"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/inspect"
 	"github.com/distkit/dist/runtime/lockfile"
@@ -63,7 +63,7 @@ func findLeftovers(ctx context.Context, d *daemon) ([]*leftover, error) {
 		found = append(found, &leftover{Kind: "run", Path: path, Processes: r.Processes, remove: unlessInUse(r.Remove)})
 	}
 	found = append(found, deadTests()...)
-	owners, ownersErr := cluster.Dead()
+	owners, ownersErr := remote.Dead()
 	for _, file := range owners {
 		found = append(found, &leftover{Kind: "owner", Path: file, remove: unlessInUse(func() bool { return usersocket.RemoveDead(file) })})
 	}

@@ -13,7 +13,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/remote"
 )
 
 const logsHelp = `usage: go tool distkit logs [-f] [-n N] [-json] [cluster] [node]
@@ -89,7 +90,7 @@ type logLine struct {
 }
 
 // chooseNodes finds what the arguments of dist logs mean.
-func (v *survey) chooseNodes(args []string) (owned, []cluster.NodeInfo, error) {
+func (v *survey) chooseNodes(args []string) (owned, []lease.NodeInfo, error) {
 	clusters := v.clusters
 	if len(args) > 0 {
 		named := v.named(args[0])
@@ -111,7 +112,7 @@ func (v *survey) chooseNodes(args []string) (owned, []cluster.NodeInfo, error) {
 	if len(args) < 2 {
 		return c, c.Nodes, nil
 	}
-	i := slices.IndexFunc(c.Nodes, func(n cluster.NodeInfo) bool { return n.Name == args[1] })
+	i := slices.IndexFunc(c.Nodes, func(n lease.NodeInfo) bool { return n.Name == args[1] })
 	if i < 0 {
 		return owned{}, nil, fmt.Errorf("cluster %s has no node %q, only node-1 to node-%d", c.ID, args[1], len(c.Nodes))
 	}
@@ -236,7 +237,7 @@ const longestLine = 1 << 20
 const followEvery = 50 * time.Millisecond
 
 // followLogs prints lines as they come, until the owner is gone or ctx ends.
-func followLogs(ctx context.Context, c *cluster.Client, logs []*nodeLog, print func(*nodeLog, []byte), out *bufio.Writer) error {
+func followLogs(ctx context.Context, c *remote.Client, logs []*nodeLog, print func(*nodeLog, []byte), out *bufio.Writer) error {
 	ticks := time.NewTicker(followEvery)
 	defer ticks.Stop()
 	for over := false; ; {

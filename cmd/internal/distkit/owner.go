@@ -2,13 +2,13 @@ package distkit
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/distkit/dist/generator"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/legacy"
+	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/manager/allowance"
@@ -19,10 +19,10 @@ import (
 type runOwner struct {
 	engine *process.Engine
 	room   *allowance.Allowance
-	keeper *cluster.Keeper
-	server *cluster.Server
+	keeper *pool.Pool
+	server *remote.Server
 	stop   context.CancelFunc
-	served chan error
+	served chan struct{}
 }
 
 // ownClusters makes the owner of a run's clusters, which starts none before it
@@ -35,10 +35,10 @@ func ownClusters(packages []*generator.Package) (*runOwner, error) {
 		return nil, nil
 	}
 	e := process.New()
-	k := cluster.New(e)
+	k := pool.New(e)
 	room := allowance.New("distkit test", allowance.Place, nil)
-	k.Room = manager.RoomFor(room)
-	s, err := cluster.Listen(k, cluster.Options{Kind: "dist test"})
+	k.Quota = legacy.Quota(manager.RoomFor(room))
+	s, err := remote.Listen(k, remote.Options{Kind: "dist test"})
 	if err != nil {
 		room.Close()
 		e.Close()
@@ -47,10 +47,10 @@ func ownClusters(packages []*generator.Package) (*runOwner, error) {
 	// Not under the context of the command: when that is asked to end, the tests
 	// still have to end their leases.
 	ctx, stop := context.WithCancel(context.Background())
-	o := &runOwner{engine: e, room: room, keeper: k, server: s, stop: stop, served: make(chan error, 1)}
+	o := &runOwner{engine: e, room: room, keeper: k, server: s, stop: stop, served: make(chan struct{})}
 	go func() {
-		_, err := s.Serve(ctx)
-		o.served <- err
+		defer close(o.served)
+		s.Serve(ctx)
 	}()
 	return o, nil
 }
@@ -58,9 +58,9 @@ func ownClusters(packages []*generator.Package) (*runOwner, error) {
 // environ is the environment of the tests that may lease from o: env without
 // any other owner. A nil o is no owner.
 func (o *runOwner) environ(env []string) []string {
-	env = slices.DeleteFunc(slices.Clone(env), func(v string) bool { return strings.HasPrefix(v, cluster.EnvOwner+"=") })
+	env = pool.Without(env, pool.EnvOwner)
 	if o != nil {
-		env = append(env, cluster.EnvOwner+"="+o.server.File())
+		env = append(env, pool.EnvOwner+"="+o.server.File())
 	}
 	return env
 }
@@ -71,9 +71,10 @@ func (o *runOwner) end() error {
 		return nil
 	}
 	o.stop()
-	err := <-o.served
+	<-o.served
+	var err error
 	if crash := o.keeper.Crash(); crash != nil {
-		err = errors.Join(err, crash.Diagnosis)
+		err = crash.Diagnosis
 	}
 	o.room.Close()
 	if closeErr := o.engine.Close(); err == nil {

@@ -11,8 +11,11 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/cluster"
 )
 
 // Ten clients, as ten packages would be, share one cluster of the run; it ends
@@ -21,10 +24,10 @@ func TestRunOwner(t *testing.T) {
 	home := t.TempDir()
 	t.Setenv("HOME", home)
 	t.Setenv("XDG_CACHE_HOME", filepath.Join(home, "cache"))
-	t.Setenv(cluster.EnvOwner, "another run's")
+	t.Setenv(pool.EnvOwner, "another run's")
 	if o, err := ownClusters([]*generator.Package{{Tests: make([]generator.Test, 1)}}); o != nil || err != nil {
 		t.Fatalf("an owner for no program: %v, %v", o, err)
-	} else if env := o.environ(os.Environ()); strings.Contains(strings.Join(env, "\n"), cluster.EnvOwner+"=") {
+	} else if env := o.environ(os.Environ()); strings.Contains(strings.Join(env, "\n"), pool.EnvOwner+"=") {
 		t.Error("tests without a program are told of another run's owner")
 	}
 
@@ -33,12 +36,12 @@ func TestRunOwner(t *testing.T) {
 		t.Fatal(err)
 	}
 	env := o.environ(os.Environ())
-	if n := strings.Count(strings.Join(env, "\n"), cluster.EnvOwner+"="); n != 1 || env[len(env)-1] != cluster.EnvOwner+"="+o.server.File() {
+	if n := strings.Count(strings.Join(env, "\n"), pool.EnvOwner+"="); n != 1 || env[len(env)-1] != pool.EnvOwner+"="+o.server.File() {
 		t.Errorf("%d owners in the environment, the last %q", n, env[len(env)-1])
 	}
 	cfg := config.Default()
-	ask := cluster.Ask{
-		Groups: []cluster.Group{{
+	ask := lease.Request{
+		Groups: []lease.Group{{
 			Program: &config.Program{Name: "tail", Command: []string{"tail", "-f", "/dev/null"}, Stop: config.Stop{Signal: "SIGTERM"}, Reset: config.Reset{Mode: "none"}},
 			Nodes:   2, Start: cfg.StartTimeout(), Ready: cfg.StartTimeout(), Grace: cfg.StopTimeout(),
 		}},
@@ -51,20 +54,20 @@ func TestRunOwner(t *testing.T) {
 	)
 	for range 10 {
 		wg.Go(func() {
-			f := cluster.Finder{Run: o.server.File()}
+			var f remote.Finder
 			defer f.Close()
-			found, err := f.Find(t.Context(), ask)
+			found, err := f.Find(t.Context(), &ask, o.server.File(), placement.Builder{})
 			if err != nil || found.Owner == nil {
 				t.Errorf("no owner: %v, %+v", err, found)
 				return
 			}
-			l, err := found.Owner.Lease(t.Context(), found.Ask)
+			l, err := found.Owner.Acquire(t.Context(), ask)
 			if err != nil {
 				t.Error(err)
 				return
 			}
 			mu.Lock()
-			ids[l.Info().ID]++
+			ids[l.Info.ID]++
 			mu.Unlock()
 			if _, err := l.Release(t.Context(), true, nil); err != nil {
 				t.Error(err)

@@ -4,15 +4,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/lease"
 )
 
 func TestPrintNodes(t *testing.T) {
 	set := []string{"beforeSave=panic", "beforeSend=sleep(300)"}
-	c := &owned{Info: cluster.Info{Nodes: []cluster.NodeInfo{
-		{Name: "node-1", Addr: map[string]string{"http": "127.1.2.3:80"}, State: cluster.State{PID: 7, Up: true, Failpoints: set}},
-		{Name: "node-2", State: cluster.State{PID: 8, Up: true, Paused: true}},
-		{Name: "node-3", State: cluster.State{PID: 9, Reason: "ended by failpoint beforeSave", Failpoints: set}},
+	c := &owned{Info: lease.Info{Nodes: []lease.NodeInfo{
+		{Name: "node-1", Addr: map[string]string{"http": "127.1.2.3:80"}, State: lease.State{PID: 7, Up: true, Failpoints: set}},
+		{Name: "node-2", State: lease.State{PID: 8, Up: true, Paused: true}},
+		{Name: "node-3", State: lease.State{PID: 9, Reason: "ended by failpoint beforeSave", Failpoints: set}},
 		{Name: "node-4"},
 	}}}
 	var b strings.Builder

@@ -17,8 +17,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/legacy"
+	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/plural"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
@@ -176,19 +179,19 @@ func (u *upping) names() string {
 }
 
 // ask is what the cluster is to be: shared, since nobody in particular wants it.
-func (u *upping) ask(cfg *config.Config) (cluster.Ask, error) {
-	a := cluster.Ask{
+func (u *upping) ask(cfg *config.Config) (lease.Request, error) {
+	a := lease.Request{
 		Who: "distkit up", Dir: filepath.Dir(cfg.File), Flags: program.Flags{Args: u.build}, Shared: true, Network: cfg.Network,
 	}
 	if n := cfg.Resources.MaxNodesOnMachine; n > 0 {
-		a.AtOnce, a.Source = n, manager.AtOnce(cfg).Source
+		a.Quota, a.QuotaSource = n, manager.AtOnce(cfg).Source
 	}
 	for _, w := range u.programs {
 		p, err := u.find(cfg, w.name)
 		if err != nil {
 			return a, err
 		}
-		g := cluster.Group{Nodes: w.nodes, Program: p, Ports: p.Ports, Start: cfg.ProgramTimeout(p), Ready: cfg.ReadyTimeout(p.Ready), Grace: cfg.Grace(p.Stop)}
+		g := lease.Group{Nodes: w.nodes, Program: p, Ports: p.Ports, Start: cfg.ProgramTimeout(p), Ready: cfg.ReadyTimeout(p.Ready), Grace: cfg.Grace(p.Stop)}
 		if len(u.programs) > 1 {
 			g.Name = w.name
 		}
@@ -220,14 +223,14 @@ func (u *upping) find(cfg *config.Config, name string) (*config.Program, error) 
 }
 
 // isUp tells of a cluster that fits, if one is up.
-func (u *upping) isUp(ctx context.Context, a cluster.Ask) (bool, error) {
+func (u *upping) isUp(ctx context.Context, a lease.Request) (bool, error) {
 	e := process.New()
 	defer e.Close()
-	k := cluster.New(e) // for its engine, which knows what the name of an image stands for now
+	k := pool.New(e) // for its engine, which knows what the name of an image stands for now
 	defer k.Close(ctx)
-	f := cluster.Finder{Root: e.Root, Containers: k.Containers}
+	var f remote.Finder
 	defer f.Close()
-	found, err := f.Find(ctx, a)
+	found, err := f.Find(ctx, &a, "", k.Host.Builder())
 	if err != nil {
 		return false, u.trouble(err)
 	}
@@ -242,7 +245,7 @@ func (u *upping) isUp(ctx context.Context, a cluster.Ask) (bool, error) {
 		return false, err
 	}
 	defer v.close()
-	for _, c := range v.named(found.Ask.Cluster) {
+	for _, c := range v.named(found.Cluster) {
 		return true, u.tell(c, "is already up")
 	}
 	return false, nil // it has just ended
@@ -274,10 +277,10 @@ func (u *upping) trouble(err error) error {
 // own starts the cluster and keeps it, until ctx ends, somebody ends it, or
 // nobody has had it for too long. ready is told when it is up; nil for a process
 // that somebody looks at.
-func (u *upping) own(ctx context.Context, cfg *config.Config, a cluster.Ask, ready func(owned, string) error) error {
+func (u *upping) own(ctx context.Context, cfg *config.Config, a lease.Request, ready func(owned, string) error) error {
 	// A terminal that closes ends what is shown there. What is in the background
 	// has none.
-	for _, v := range []string{cluster.EnvOwner, "GOCOVERDIR"} {
+	for _, v := range []string{pool.EnvOwner, "GOCOVERDIR"} {
 		os.Unsetenv(v)
 	}
 	e := process.New()
@@ -286,26 +289,19 @@ func (u *upping) own(ctx context.Context, cfg *config.Config, a cluster.Ask, rea
 	if err != nil {
 		return u.trouble(err)
 	}
-	k := cluster.New(e)
+	k := pool.New(e)
 	room := allowance.New("distkit up", allowance.Place, nil)
 	defer room.Close()
-	k.Room = manager.RoomFor(room)
-	s, err := cluster.Listen(k, cluster.Options{Kind: "dist up", Open: true, Idle: u.idle})
+	k.Quota = legacy.Quota(manager.RoomFor(room))
+	s, err := remote.Listen(k, remote.Options{Kind: "dist up", Open: true, Idle: u.idle})
 	if err != nil {
 		k.Close(ctx)
 		return err
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	type end struct {
-		reason string
-		err    error
-	}
-	served := make(chan end, 1)
-	go func() {
-		reason, err := s.Serve(ctx)
-		served <- end{reason, err}
-	}()
+	served := make(chan string, 1)
+	go func() { served <- s.Serve(ctx) }()
 	a.Announce = func(reason string) { fmt.Fprintf(u.err, "distkit up: waits: %s\n", reason) }
 	i, err := k.Up(ctx, a)
 	if err != nil {
@@ -325,12 +321,9 @@ func (u *upping) own(ctx context.Context, cfg *config.Config, a cluster.Ask, rea
 		<-served
 		return err
 	}
-	over := <-served
-	if over.err != nil {
-		return over.err
-	}
-	if over.reason != "" {
-		fmt.Fprintf(u.err, "distkit up: %s has ended: %s\n", c.ID, over.reason)
+	reason := <-served
+	if reason != "" {
+		fmt.Fprintf(u.err, "distkit up: %s has ended: %s\n", c.ID, reason)
 	}
 	return nil
 }

@@ -1,0 +1,102 @@
+package calls
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/distkit/dist/internal/core/dump"
+	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/engine"
+)
+
+func (e *endpoint) dump(ctx context.Context, quit time.Duration) dump.Dump {
+	p := e.node.Current()
+	if p == nil {
+		return dump.Dump{Node: e.node.Name(), Silent: "has not been started"}
+	}
+	pending := e.pendingCalls()
+	d := Inspect(ctx, e.node.Name(), p, quit)
+	if d.Pending = pending; d.Stacks == "" {
+		d.Log = engine.Tail(p.Node.LogFile(), dump.LogLines)
+	}
+	return d
+}
+
+// Inspect asks a process of the test binary for its stacks. If there is no answer before ctx ends,
+// and quit is positive, the process gets SIGQUIT and that long to print them and exit.
+func Inspect(ctx context.Context, node string, p *supervisor.Process, quit time.Duration) dump.Dump {
+	d := dump.Dump{Node: node, PID: p.Node.PID()}
+	if p.Paused() {
+		d.Silent = "was paused by the test and is not responding"
+		return d
+	}
+	if stacks, err := p.Node.Conn().Call(ctx, nodeproto.MethodStacks, nil); err == nil {
+		d.Stacks = string(stacks)
+		return d
+	}
+	if !engine.Alive(p.Node) {
+		d.Silent = fmt.Sprintf("has exited (%v)", new(p.Node.Exit()))
+		return d
+	}
+	d.Silent = "is not responding"
+	f := diagnostics.Failure{Code: diagnostics.NodeHung, PID: d.PID}
+	diagnostics.Gather(context.Background(), &f)
+	if info := f.Facts.Process; info != nil {
+		d.Silent += fmt.Sprintf(" (%s, %d threads, %v of processor time)", info.State, info.Threads, info.CPU)
+		if info.Stopped { // a signal would wait
+			return d
+		}
+	}
+	before := engine.LogSize(p.Node.LogFile())
+	if quit <= 0 || !p.Quit("ended by SIGQUIT, because it was not responding") {
+		return d
+	}
+	select {
+	case <-p.Node.Done():
+		if d.Stacks = readFrom(p.Node.LogFile(), before); d.Stacks != "" {
+			d.Silent += "; dist got its stacks by SIGQUIT"
+		}
+	case <-time.After(quit):
+	}
+	return d
+}
+
+// readFrom returns up to 16 MiB of a file from an offset; "" if it cannot be read.
+func readFrom(file string, offset int64) string {
+	f, err := os.Open(file)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	b, _ := io.ReadAll(io.NewSectionReader(f, offset, 16<<20))
+	return string(b)
+}
+
+// whereabouts says what a node is doing, for those who wait for it at a barrier.
+func (e *endpoint) whereabouts(ctx context.Context) (where []string, stack string) {
+	p := e.node.Current()
+	switch exit := p.Exit(); {
+	case exit != nil && exit.Reason != "":
+		return []string{exit.Reason}, ""
+	case exit != nil:
+		return []string{"it has ended (" + exit.Status.String() + ")"}, ""
+	case p.Paused():
+		return []string{"paused by the test"}, ""
+	}
+	d := Inspect(ctx, e.node.Name(), p, 0)
+	if d.Silent != "" {
+		return []string{"it " + d.Silent}, ""
+	}
+	for _, s := range d.Stuck() {
+		where = append(where, s.String())
+	}
+	if where == nil {
+		return []string{"no function is running on it"}, ""
+	}
+	return where, dump.CallStacks(d.Stacks)
+}

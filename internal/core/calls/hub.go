@@ -1,0 +1,288 @@
+// Package calls is the test's end of the control channels to nodes of the test binary: function
+// calls, barriers, emitted values and stack dumps. Package node is the other end.
+package calls
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/internal/core/dump"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/unattended"
+	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+// A Config describes a cluster with nodes of the test binary, which has only one lease.
+type Config struct {
+	Who      string
+	Groups   []lease.Group
+	Nodes    []*supervisor.Supervisor // of all groups, in order
+	Recorder *lease.Recorder
+	Say      func(node string, w nodeproto.Words) error // may be nil
+
+	// Guard makes the engine guard what nodes do outside their process groups. The channel is
+	// closed when it does.
+	Guard func() <-chan struct{}
+}
+
+// A Hub implements [lease.Calls].
+type Hub struct {
+	config    Config
+	endpoints []*endpoint
+	barriers  map[string]*barriers // by group; nil for a program's. Groups do not wait for each other.
+	ctx       context.Context      // ends with the lease
+	cancel    context.CancelFunc
+	noticed   func(*supervisor.Process)
+	watching  atomic.Bool // a timer is going to look for long calls
+}
+
+// NewHub returns the hub of a cluster whose nodes have not been started.
+func NewHub(c Config) *Hub {
+	h := &Hub{config: c, barriers: make(map[string]*barriers)}
+	h.ctx, h.cancel = context.WithCancel(context.Background())
+	for _, g := range c.Groups {
+		first := len(h.endpoints)
+		for i := range g.Nodes {
+			e := &endpoint{node: c.Nodes[first+i], group: g.Name, index: i}
+			if g.Program != nil {
+				e.program = g.Program.Name
+			}
+			h.endpoints = append(h.endpoints, e)
+		}
+		if h.barriers[g.Name] = nil; g.Program == nil {
+			h.barriers[g.Name] = newBarriers(h.ctx, h.endpoints[first:], c.Recorder)
+		}
+	}
+	return h
+}
+
+// Open begins the lease. noticed is called for each process whose exit the test has been told of.
+func (h *Hub) Open(noticed func(*supervisor.Process)) { h.noticed = noticed }
+
+// Close ends the lease, and with it all waits.
+func (h *Hub) Close() { h.cancel() }
+
+// lastWords is how long after its deadline a call still waits for the function's own error. At a
+// barrier, for example, that error says who was missing.
+const lastWords = 300 * time.Millisecond
+
+// Call implements [lease.Calls].
+func (h *Hub) Call(ctx context.Context, node int, op, method string, body []byte) ([]byte, error) {
+	e := h.endpoints[node]
+	if e.program != "" {
+		return nil, lease.NoFunctions(e.node.Name(), e.program)
+	}
+	c := &call{Pending: dump.Pending{Op: op, Since: time.Now()}, argument: body, step: stepOf(ctx)}
+	if function, ok := strings.CutPrefix(method, nodeproto.MethodFunc); ok {
+		c.function = function
+	}
+	if c.step != nil {
+		method += nodeproto.StepMark + strconv.FormatUint(c.step.id, 10)
+	}
+	// First, so that either the end of the lease sees the call and does not reuse the process, or
+	// the call sees the end.
+	e.begin(c)
+	p := e.node.Current()
+	switch {
+	case p == nil:
+		e.finish(c)
+		return nil, supervisor.ErrNotStarted
+	case h.ctx.Err() != nil:
+		e.finish(c)
+		return nil, lease.Over(h.config.Who)
+	}
+	h.watchLongCalls()
+	result, err := h.send(ctx, e, p, c, method)
+	id := e.finish(c)
+	if c.step != nil {
+		if text := c.step.returned(e, err); err != nil {
+			e.setFailure(text)
+		}
+		h.barriers[e.group].review()
+	}
+	h.recordCall(e, c, id, result, err)
+	return result, err
+}
+
+func (h *Hub) send(ctx context.Context, e *endpoint, p *supervisor.Process, c *call, method string) ([]byte, error) {
+	guarded := h.config.Guard()
+	var late time.Duration
+	if _, ok := ctx.Deadline(); ok && !p.Paused() {
+		late = lastWords
+	}
+	result, err := p.Node.Conn().CallLate(ctx, method, c.argument, late)
+	<-guarded
+	switch {
+	case err == nil:
+	case errors.Is(err, wire.ErrClosed):
+		result, err = nil, e.node.Disconnected(ctx, p, c.Op, err)
+		if errors.As(err, new(*supervisor.LostError)) && unattended.Of(ctx) == nil {
+			h.noticed(p)
+		}
+	case errors.As(err, new(*wire.PanicError)):
+		if report := unattended.Of(ctx); report != nil && !e.node.DiskFailed(p) {
+			report(fmt.Errorf("%s: %w", c.Op, err))
+		}
+	}
+	return result, err
+}
+
+// Pending returns the calls on a node that have not returned, the oldest first.
+func (h *Hub) Pending(node int) []dump.Pending { return h.endpoints[node].pendingCalls() }
+
+// Next implements [lease.Calls].
+func (h *Hub) Next(ctx context.Context, node int, kind string) (body []byte, ok bool) {
+	e := h.endpoints[node]
+	if e.program != "" {
+		return nil, false
+	}
+	values := e.emitted(kind)
+	var exited <-chan struct{}
+	if p := e.node.Current(); p != nil {
+		exited = p.Exited()
+	}
+	select {
+	case body = <-values:
+		return body, true
+	case <-ctx.Done():
+	case <-h.ctx.Done():
+	case <-exited:
+	}
+	select { // it may have come just before
+	case body = <-values:
+		return body, true
+	default:
+		return nil, false
+	}
+}
+
+// Dump implements [lease.Calls].
+func (h *Hub) Dump(ctx context.Context, node int, quit time.Duration) dump.Dump {
+	return h.endpoints[node].dump(ctx, quit)
+}
+
+// Barrier implements [lease.Calls].
+func (h *Hub) Barrier(ctx context.Context, group, name string) error {
+	op := fmt.Sprintf("wait at barrier %q", name)
+	b, err := h.barriersOf(group)
+	if err != nil {
+		return fmt.Errorf("%s: %w", op, err)
+	}
+	err = b.wait(ctx, theTest, name, nil)
+	if err == errLeaseOver {
+		return fmt.Errorf("%s: %w", op, lease.Over(h.config.Who))
+	}
+	if failed, ok := errors.AsType[*nodeproto.BarrierError](err); ok && unattended.Of(ctx) == nil {
+		for _, m := range failed.Missing {
+			for _, e := range b.members {
+				if p := e.node.Current(); e.node.Name() == m.Node && !p.Running() {
+					h.noticed(p)
+				}
+			}
+		}
+	}
+	return err
+}
+
+// Join implements [lease.Calls].
+func (h *Hub) Join(group string, names ...string) error {
+	b, err := h.barriersOf(group)
+	if err != nil {
+		return fmt.Errorf("join barriers %q: %w", names, err)
+	}
+	b.join(names)
+	return nil
+}
+
+// Leave implements [lease.Calls].
+func (h *Hub) Leave(nodes ...int) {
+	for _, node := range nodes {
+		if e := h.endpoints[node]; e.program == "" {
+			e.left.Store(true)
+			h.barriers[e.group].review()
+		}
+	}
+}
+
+// HasLeft implements [lease.Calls].
+func (h *Hub) HasLeft(node int) bool { return h.endpoints[node].left.Load() }
+
+func (h *Hub) barriersOf(group string) (*barriers, error) {
+	b, ok := h.barriers[group]
+	switch {
+	case b != nil:
+		return b, nil
+	case ok:
+		return nil, lease.ErrNoBarriers
+	}
+	var names []string
+	for _, g := range h.config.Groups {
+		names = append(names, g.Name)
+	}
+	return nil, fmt.Errorf("each group has barriers of its own, and the cluster has the groups %s: use Cluster.Group", strings.Join(names, ", "))
+}
+
+// longCall is how long a call lasts before its beginning is recorded. Shorter ones get one event.
+const longCall = 100 * time.Millisecond
+
+// watchLongCalls arms the timer that records long calls. While no call is pending it is not armed.
+func (h *Hub) watchLongCalls() {
+	if h.config.Recorder.Events != nil && !h.watching.Load() && h.watching.CompareAndSwap(false, true) {
+		time.AfterFunc(longCall, func() {
+			h.watching.Store(false)
+			if h.recordPending(longCall) {
+				h.watchLongCalls()
+			}
+		})
+	}
+}
+
+// RecordPending implements [lease.Calls].
+func (h *Hub) RecordPending() { h.recordPending(0) }
+
+// recordPending records the beginning of the calls that have lasted for minAge, and reports whether
+// there are younger ones.
+func (h *Hub) recordPending(minAge time.Duration) (younger bool) {
+	r := h.config.Recorder
+	for _, e := range h.endpoints {
+		e.eachCall(func(c *call) {
+			switch {
+			case c.function == "" || c.eventID != 0:
+			case time.Since(c.Since) < minAge:
+				younger = true
+			default:
+				c.eventID = r.Events.ID()
+				event := events.Event{Kind: events.Call, At: r.Events.Since(c.Since), ID: c.eventID, Node: e.node.Name(), What: stack.ShortName(c.function)}
+				if r.Show != nil {
+					event.In, _ = r.Show(c.function, c.argument, nil)
+				}
+				r.Add(event)
+			}
+		})
+	}
+	return younger
+}
+
+func (h *Hub) recordCall(e *endpoint, c *call, id uint64, result []byte, err error) {
+	r := h.config.Recorder
+	if c.function == "" || r.Events == nil {
+		return
+	}
+	event := events.Event{Kind: events.CallDone, ID: id, Node: e.node.Name(), What: stack.ShortName(c.function), Bytes: len(c.argument) + len(result)}
+	if r.Show != nil {
+		event.In, event.Out = r.Show(c.function, c.argument, result)
+	}
+	if lost, ok := errors.AsType[*supervisor.LostError](err); ok && lost.Diagnosis != nil {
+		event.Code = string(lost.Diagnosis.Code)
+	}
+	r.Done(event, c.Since, err)
+}

@@ -1,0 +1,59 @@
+package calls
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/distkit/dist/internal/node/nodeproto"
+)
+
+// A step is the calls of one CallAll. Once one of them has returned, the others wait in vain for its
+// node at a barrier.
+type step struct {
+	id uint64
+
+	mu      sync.Mutex
+	results map[*endpoint]result
+}
+
+// A result is how a function of a step has returned. The zero value is of one that is still running.
+type result struct {
+	text        string
+	consequence bool // it failed at a barrier, because of another node
+}
+
+var stepIDs atomic.Uint64
+
+type stepKey struct{}
+
+// WithStep returns a context whose calls form one step.
+func WithStep(ctx context.Context) context.Context {
+	return context.WithValue(ctx, stepKey{}, &step{id: stepIDs.Add(1), results: make(map[*endpoint]result)})
+}
+
+func stepOf(ctx context.Context) *step {
+	s, _ := ctx.Value(stepKey{}).(*step)
+	return s
+}
+
+// returned notes that the function on a node has returned, and says how.
+func (s *step) returned(e *endpoint, err error) string {
+	r := result{"its function returned without reaching the barrier", errors.Is(err, nodeproto.ErrBarrier)}
+	if err != nil {
+		line, _, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
+		r.text = "its function failed: " + line
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.results[e] = r
+	return r.text
+}
+
+func (s *step) result(e *endpoint) result {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.results[e]
+}

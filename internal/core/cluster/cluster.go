@@ -1,0 +1,272 @@
+// Package cluster puts nodes together: it starts their groups in order, resets and repairs them
+// between leases, and executes the operations of a lease. Package pool decides who gets a cluster.
+package cluster
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+
+	"github.com/distkit/dist/internal/core/calls"
+	"github.com/distkit/dist/internal/core/dump"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/core/runner"
+	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/manager/allowance"
+	"github.com/distkit/dist/runtime/program"
+	"github.com/distkit/dist/runtime/volume"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+// A Spec describes a cluster to be created.
+type Spec struct {
+	ID       string
+	Dir      string // for the directories of its nodes, and the logs of programs
+	Request  *lease.Request
+	Built    []*program.Executable // by group
+	Recorder *lease.Recorder
+	Retired  context.Context // ends when the cluster is to be stopped, and cancels what is done to its nodes
+
+	Host  *placement.Host
+	Warm  *warm.Pool       // needed if a group runs the test binary
+	Grant *allowance.Grant // its quota; may be nil
+}
+
+// A Cluster is a fixed set of nodes. The methods that start or stop all of them must not overlap;
+// the others are safe for concurrent use.
+type Cluster struct {
+	spec      Spec
+	placement *placement.Placement
+	groups    []*group
+	nodes     []*node    // of all groups
+	hub       *calls.Hub // nil if no group runs the test binary
+	damaged   atomic.Bool
+
+	mu      sync.Mutex
+	crashes []lease.Problem // see TakeCrashes
+}
+
+// New places a cluster, and starts no node yet. The caller has to Remove it.
+func New(ctx context.Context, s Spec) (*Cluster, error) {
+	r := s.Request
+	var reserved []*warm.Process
+	if n := r.Warm(); n > 0 { // first: they go on starting while the cluster is placed
+		reserved = s.Warm.Take(n, r.Binary.Used, binaryGroup(r).Start, s.Grant)
+	}
+	defer func() {
+		for _, p := range reserved {
+			s.Warm.Return(p)
+		}
+	}()
+	if r.Pods != nil || r.Containers() > 0 { // no local process will start the guard
+		s.Host.Guard()
+	}
+	c := &Cluster{spec: s}
+	var populated atomic.Bool
+	var err error
+	c.placement, err = s.Host.Place(ctx, placement.Cluster{ID: s.ID, Request: r, Built: s.Built, PIDs: func() []int {
+		pids := make([]int, r.Size())
+		if populated.Load() {
+			for i, n := range c.nodes {
+				pids[i] = n.supervisor.PID()
+			}
+		}
+		return pids
+	}})
+	if err != nil {
+		return nil, err
+	}
+	c.layOut()
+	reserved, err = c.populate(reserved)
+	populated.Store(true)
+	if err != nil {
+		c.Abort(ctx)
+		c.Remove()
+		return nil, err
+	}
+	return c, nil
+}
+
+func binaryGroup(r *lease.Request) lease.Group {
+	for _, g := range r.Groups {
+		if g.Program == nil {
+			return g
+		}
+	}
+	return lease.Group{}
+}
+
+// layOut gives each node its name, site and directory.
+func (c *Cluster) layOut() {
+	r := c.spec.Request
+	noDisk := lease.ErrNoDisks
+	if r.Pods != nil {
+		noDisk = errors.New(`nodes in pods have no disks that can fail: set engine = "process" in [cluster]`)
+	} else if r.Disks {
+		noDisk = volume.Try() // without disks the cluster starts all the same, and their faults are refused
+	}
+	for _, spec := range r.Groups {
+		g := &group{Group: spec}
+		for index := range spec.Nodes {
+			name := nodeproto.NodeName(spec.Name, index)
+			n := &node{index: index, noDisk: noDisk, Node: runner.Node{
+				Name: name, Dir: filepath.Join(c.spec.Dir, name), Site: c.placement.Site(len(c.nodes), spec.Ports),
+				Group: spec, Request: r, Host: c.spec.Host,
+			}}
+			if noDisk == nil && !n.Site.Local() {
+				n.noDisk = lease.ErrNoDisks
+			} else if noDisk == nil {
+				n.Disk = volume.New(n.Dir)
+				n.Dir = n.Disk.Dir()
+			}
+			g.nodes, c.nodes = append(g.nodes, n), append(c.nodes, n)
+		}
+		c.groups = append(c.groups, g)
+	}
+}
+
+// populate gives each node its runner and its supervisor, and returns the processes that it has no
+// use for. The error says what is wrong with the templates of a program, before any node starts.
+func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, err error) {
+	var supervisors []*supervisor.Supervisor
+	peers := c.peers()
+	for i, g := range c.groups {
+		for _, n := range g.nodes {
+			log, place := "", len(supervisors)
+			if g.Program != nil {
+				log = filepath.Join(c.spec.Dir, n.Name+".log")
+				p, invalid := runner.NewProgram(n.Node, c.spec.Built[i], peers.view(i, n), log)
+				if n.runner, g.programs = p, append(g.programs, p); err == nil {
+					err = invalid
+				}
+			} else {
+				var first *warm.Process
+				if g.Late { // the test learns the name now, and the directory is created only on demand
+					log = c.spec.Dir + "." + n.Name + ".log"
+				} else if len(reserved) > 0 && n.Site.Plain() {
+					first, reserved = reserved[0], reserved[1:]
+				}
+				b := runner.NewBinary(n.Node, peers.identity(i, n), c.spec.Warm, first, runner.Channel{
+					Handler: func() wire.Handler { return c.hub.Handler(place) },
+					Pending: func() []dump.Pending { return c.hub.Pending(place) },
+				})
+				n.runner, g.binaries = b, append(g.binaries, b)
+			}
+			n.supervise(c.spec.Recorder, log)
+			supervisors = append(supervisors, n.supervisor)
+		}
+	}
+	if r := c.spec.Request; r.Binary != nil {
+		c.hub = calls.NewHub(calls.Config{
+			Who: r.Who, Groups: r.Groups, Nodes: supervisors, Recorder: c.spec.Recorder, Say: r.Binary.Say, Guard: c.spec.Host.Guard,
+		})
+	}
+	return reserved, err
+}
+
+// Start starts all nodes but the late ones. After an error the caller has to Abort. The error is a
+// *lease.Incomplete if only nodes of the test binary have failed.
+func (c *Cluster) Start(ctx context.Context) error { return c.inOrder(ctx, (*group).start) }
+
+// Abort ends the nodes after Start has failed.
+func (c *Cluster) Abort(ctx context.Context) {
+	c.commandAll(c.nodes, func(n *node, control *supervisor.Control) error {
+		n.runner.Abort(ctx, control)
+		return nil
+	})
+	c.sweep()
+}
+
+// Stop stops all nodes for good. Those that do not exit in time are killed.
+func (c *Cluster) Stop(ctx context.Context) {
+	const why = "stopped: its cluster has ended"
+	c.commandAll(c.nodes, func(_ *node, control *supervisor.Control) error {
+		defer control.Close()
+		if c.spec.Request.Disposable {
+			return control.Discard(ctx, why)
+		}
+		return control.Stop(ctx, why)
+	})
+	c.sweep()
+}
+
+// Remove deletes the network, the disks and the files, after Stop or Abort.
+func (c *Cluster) Remove() {
+	c.placement.Close()
+	for _, n := range c.nodes {
+		if n.Disk != nil {
+			n.Disk.Close()
+		}
+		n.runner.Remove(n.supervisor.LogFile())
+	}
+	c.spec.Host.Engine.Discard(c.spec.Dir)
+}
+
+// command runs a command of the cluster's own on a node. No lease answers for a process that
+// crashes as the command stops it, so the cluster keeps that.
+func (c *Cluster) command(n *node, f func(*supervisor.Control) error) error {
+	return n.supervisor.Do(func(control *supervisor.Control) error {
+		p := control.Current()
+		if !p.Running() {
+			return f(control)
+		}
+		err := f(control)
+		if e := p.Exit(); e != nil && e.Verdict == supervisor.CrashedStopping {
+			problem, _ := problemOf(n.supervisor, e, supervisor.Holder{Test: c.spec.Recorder.Test()})
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.crashes = append(c.crashes, problem)
+		}
+		return err
+	})
+}
+
+func (c *Cluster) commandAll(nodes []*node, f func(*node, *supervisor.Control) error) error {
+	return each(nodes, func(i int) error {
+		return c.command(nodes[i], func(control *supervisor.Control) error { return f(nodes[i], control) })
+	})
+}
+
+// TakeCrashes returns, once, the nodes that have crashed while the cluster itself stopped them.
+func (c *Cluster) TakeCrashes() (crashes []lease.Problem) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	crashes, c.crashes = c.crashes, nil
+	return crashes
+}
+
+// sweep kills what exited nodes have left outside their process groups, and describes it.
+func (c *Cluster) sweep() []string {
+	var exited []engine.Node
+	for _, n := range c.nodes {
+		exited = append(exited, n.supervisor.Unswept()...)
+	}
+	if exited == nil {
+		return nil
+	}
+	return c.placement.Engine.Sweep(exited)
+}
+
+// Damaged reports whether a lease has damaged the files of a node. Other nodes may have copied
+// them, so no reset can be trusted.
+func (c *Cluster) Damaged() bool { return c.damaged.Load() }
+
+// Describe returns the cluster's programs and nodes as they are now.
+func (c *Cluster) Describe() lease.Info {
+	info := lease.Info{ID: c.spec.ID, Program: c.spec.Request.Programs(), Build: lease.BuildID(c.spec.Built)}
+	for _, x := range c.spec.Built {
+		if x != nil {
+			info.Inputs = append(info.Inputs, x.Inputs...)
+		}
+	}
+	for _, n := range c.nodes {
+		info.Nodes = append(info.Nodes, n.describe())
+	}
+	return info
+}

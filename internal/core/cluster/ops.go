@@ -1,0 +1,298 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+
+	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/program"
+)
+
+// A handler executes one kind of operation.
+type handler struct {
+	// changed completes "a test that has its nodes", for an operation that changes a node.
+	changed string
+	run     func(context.Context, *operation) error
+}
+
+var handlers = map[lease.Kind]handler{
+	lease.Kill:          {"killed", command(kill)},
+	lease.Stop:          {"stopped", command(stop)},
+	lease.Restart:       {"restarted", command(restart)},
+	lease.RestartAs:     {"restarted", restartAs},
+	lease.Replace:       {"replaced", command(replace)},
+	lease.Pause:         {"paused", noticing(command(pause))},
+	lease.Resume:        {"resumed", noticing(command(resume))},
+	lease.Quiesce:       {"damaged", command(quiesce)},
+	lease.MarkDamaged:   {"damaged", command(markDamaged)},
+	lease.PowerOff:      {"without power", onDisk(powerOff)},
+	lease.SetDiskFaults: {"fail", onDisk(setDiskFaults)},
+	lease.SetFailpoint:  {"fail", noticing(setFailpoint)},
+	lease.Clock:         {"run on changed clocks", changeClock},
+
+	lease.Wait:           {"", wait},
+	lease.Probe:          {"", noticing(probe)},
+	lease.Exec:           {"", execute},
+	lease.ReadFile:       {"", accessFile},
+	lease.WriteFile:      {"", accessFile},
+	lease.FailpointHits:  {"", failpointHits},
+	lease.FailpointNames: {"", failpointNames},
+	lease.CheckDisk:      {"", onDisk(func(*operation) error { return nil })},
+	lease.DiskHits:       {"", onDisk(diskHits)},
+	lease.DiskMatch:      {"", onDisk(diskMatch)},
+	lease.DiskCrash:      {"", onDisk(diskCrash)},
+	lease.AwaitDebugger:  {"", command(awaitDebugger)},
+}
+
+// An operation is an Op that is being executed.
+type operation struct {
+	lease.Op
+	node    *node
+	tenancy *Tenancy
+	reply   *lease.Reply
+}
+
+// failed returns the error for the test. name is that of the operation: "restart node-1".
+func (o *operation) failed(name string, err error) error {
+	e, undiagnosed := errors.AsType[*engine.Error](err)
+	switch {
+	case err == nil, errors.As(err, new(*supervisor.LostError)), failure.Diagnosable(err) && !undiagnosed:
+		return err
+	case !undiagnosed:
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	f := e.Failure
+	if f.Op = name; f.Exit == nil {
+		return failure.Diagnose(f)
+	}
+	f.Node = o.node.Name
+	return supervisor.LostBy(f, failure.Diagnose(f))
+}
+
+// command runs f as a command of the node's supervisor.
+func command(f func(context.Context, *operation, *supervisor.Control) error) func(context.Context, *operation) error {
+	return func(ctx context.Context, o *operation) error {
+		err := o.node.supervisor.Do(func(c *supervisor.Control) error { return f(ctx, o, c) })
+		return o.failed(string(o.Kind)+" "+o.node.Name, err)
+	}
+}
+
+// noticing is for an operation that needs a running process, and so tells the test if that has exited.
+func noticing(f func(context.Context, *operation) error) func(context.Context, *operation) error {
+	return func(ctx context.Context, o *operation) error {
+		err := f(ctx, o)
+		if errors.As(err, new(*supervisor.LostError)) && !o.Unattended {
+			o.tenancy.notice(o.node.supervisor.Current())
+		}
+		return err
+	}
+}
+
+// onDisk is for an operation that needs a disk of the node's own.
+func onDisk(f func(*operation) error) func(context.Context, *operation) error {
+	return func(_ context.Context, o *operation) error {
+		if o.node.Disk == nil {
+			return o.node.noDisk
+		}
+		return f(o)
+	}
+}
+
+func kill(_ context.Context, _ *operation, c *supervisor.Control) error {
+	return c.Kill("killed by the test")
+}
+
+func stop(ctx context.Context, o *operation, c *supervisor.Control) error {
+	const why = "stopped by the test"
+	o.tenancy.overtake(c.Current(), why)
+	return c.Stop(ctx, why)
+}
+
+func restart(ctx context.Context, o *operation, c *supervisor.Control) error {
+	const why = "restarted by the test"
+	o.tenancy.overtake(c.Current(), why)
+	if err := c.Stop(ctx, why); err != nil {
+		return err
+	}
+	return c.Start(ctx)
+}
+
+func restartAs(ctx context.Context, o *operation) (err error) {
+	if o.As.Program == nil {
+		return errors.New("no program to restart the node as")
+	}
+	o.reply.Inputs, err = o.node.runner.RestartAs(ctx, o.node.supervisor, o.As)
+	return o.failed("restart "+o.node.Name+" as "+o.As.Program.Name, err)
+}
+
+func replace(ctx context.Context, o *operation, c *supervisor.Control) error {
+	o.tenancy.overtake(c.Current(), "replaced by the test")
+	if err := kill(ctx, o, c); err != nil {
+		return err
+	}
+	if err := c.Quiesce(); err != nil {
+		return err
+	}
+	c.SetDamaged(false)
+	if err := o.node.runner.Wipe(ctx, c); err != nil {
+		return err
+	}
+	return c.Start(ctx)
+}
+
+func pause(_ context.Context, _ *operation, c *supervisor.Control) error   { return c.Pause() }
+func resume(_ context.Context, _ *operation, c *supervisor.Control) error  { return c.Resume() }
+func quiesce(_ context.Context, _ *operation, c *supervisor.Control) error { return c.Quiesce() }
+
+func markDamaged(_ context.Context, o *operation, c *supervisor.Control) error {
+	c.SetDamaged(true)
+	o.tenancy.cluster.damaged.Store(true)
+	return nil
+}
+
+func awaitDebugger(ctx context.Context, o *operation, c *supervisor.Control) error {
+	return o.node.runner.AwaitDebugger(ctx, c)
+}
+
+func wait(ctx context.Context, o *operation) error {
+	p := o.node.supervisor.Current()
+	if p == nil {
+		return supervisor.ErrNotStarted
+	}
+	if p.Running() { // an exit that is known already counts even if ctx has ended
+		select {
+		case <-p.Exited():
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	if !o.Unattended {
+		o.tenancy.notice(p)
+	}
+	o.reply.Exit, o.reply.Verdict = p.Exit().Status, p.Exit().Verdict
+	return nil
+}
+
+func probe(ctx context.Context, o *operation) error {
+	err := o.node.supervisor.Probe(ctx)
+	if failure.Diagnosable(err) {
+		return o.failed("ask "+o.node.Name+" whether it is healthy", err)
+	}
+	return err
+}
+
+func changeClock(_ context.Context, o *operation) (err error) {
+	s := o.node.supervisor
+	switch {
+	case o.Clock.Check != nil:
+		err = clock.Check(*o.Clock.Check, s.PID())
+	case o.Clock.Set != nil:
+		err = s.SetClock(*o.Clock.Set)
+	}
+	o.reply.Clock = s.Clock().Status()
+	return err
+}
+
+func setFailpoint(ctx context.Context, o *operation) error {
+	err := o.node.supervisor.Do(func(c *supervisor.Control) error {
+		points, err := o.node.runner.Failpoints()
+		if err != nil {
+			return err
+		}
+		return points.Set(ctx, c, o.Name, o.Terms)
+	})
+	return o.failed("set failpoint "+o.Name+" of "+o.node.Name, err)
+}
+
+func failpointHits(ctx context.Context, o *operation) error {
+	points, err := o.node.runner.Failpoints()
+	if err == nil {
+		o.reply.Hits = points.Hits(ctx, o.node.supervisor, o.Name)
+	}
+	return err
+}
+
+func failpointNames(ctx context.Context, o *operation) error {
+	return o.node.supervisor.TryDo(func(c *supervisor.Control) error {
+		points, err := o.node.runner.Failpoints()
+		if err == nil {
+			o.reply.Names, err = points.Names(ctx, c)
+		}
+		return err
+	})
+}
+
+func powerOff(o *operation) error {
+	return o.node.supervisor.Do(func(c *supervisor.Control) (err error) {
+		o.reply.Lost, err = c.PowerOff("powered off by the test", o.Seed)
+		return err
+	})
+}
+
+func setDiskFaults(o *operation) error { return o.node.supervisor.SetDiskFaults(o.DiskFaults) }
+
+func diskHits(o *operation) (err error) {
+	o.reply.Hits, err = o.node.Disk.Hits(o.Fault)
+	return err
+}
+
+func diskMatch(o *operation) (err error) {
+	o.reply.Found, o.reply.Names, err = o.node.Disk.Match(o.Name)
+	return err
+}
+
+func diskCrash(o *operation) error {
+	for _, crash := range o.node.Disk.Crashes() {
+		if crash.Fault == o.Fault {
+			o.reply.Crash, o.reply.Found = crash, true
+		}
+	}
+	return nil
+}
+
+// workspace returns where commands and file operations run in the node's place.
+func (o *operation) workspace(ctx context.Context) (engine.Engine, program.Spec, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, program.Spec{}, err
+	}
+	e, spec, err := o.node.runner.Workspace(ctx, o.node.supervisor)
+	return e, spec, o.failed("prepare "+o.node.Name, err)
+}
+
+func execute(ctx context.Context, o *operation) error {
+	e, spec, err := o.workspace(ctx)
+	if err == nil {
+		o.reply.Output, err = program.Exec(ctx, e, spec, o.Argv)
+	}
+	return err
+}
+
+func accessFile(ctx context.Context, o *operation) error {
+	e, spec, err := o.workspace(ctx)
+	if err != nil {
+		return err
+	}
+	dir, err := spec.Directory()
+	files, ok := e.(engine.FileEngine)
+	switch {
+	case err != nil:
+		return err
+	case !ok:
+		return errors.New("the node's engine gives no access to files")
+	case path.IsAbs(o.Name) && dir.Image == "":
+		return errors.New("only a container's files have absolute names: give the name relative to the node's directory")
+	case !path.IsAbs(o.Name) && !filepath.IsLocal(o.Name):
+		return errors.New("the name is not in the node's directory")
+	case o.Kind == lease.WriteFile:
+		return files.WriteFile(ctx, dir, o.Name, o.Data, o.Perm)
+	}
+	o.reply.Data, err = files.ReadFile(ctx, dir, o.Name)
+	return err
+}

@@ -1,0 +1,148 @@
+package cluster
+
+import (
+	"context"
+	"sync"
+
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/runner"
+	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/engine"
+)
+
+// A process is one that a node has had during a lease.
+type process struct {
+	node string
+	*supervisor.Process
+}
+
+// End ends the lease, and reports what happened to the nodes. Those of the test binary exit, or with
+// keep may stay for another cluster. Programs keep running. A second End reports nothing.
+func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
+	t.mu.Lock()
+	again := t.ended
+	t.ended = true
+	t.mu.Unlock()
+	if again {
+		return r
+	}
+	c := t.cluster
+	if t.cancel(); c.hub != nil {
+		c.hub.Close()
+	}
+	t.active.Wait()
+
+	ends := make([]lease.Report, len(c.nodes))
+	if c.hub != nil {
+		each(c.nodes, func(i int) error {
+			ends[i] = c.nodes[i].runner.EndLease(ctx, c.nodes[i].supervisor, keep)
+			return nil
+		})
+	}
+	for _, n := range c.nodes {
+		if !t.shared { // what others do to a node at this moment is not this test's concern
+			n.supervisor.Settle(ctx)
+		}
+	}
+	r.Left = c.sweep()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i, n := range c.nodes {
+		r.Kept, r.Replaced = r.Kept+ends[i].Kept, r.Replaced+ends[i].Replaced
+		r.Problems = append(r.Problems, ends[i].Problems...)
+		t.review(n, t.marks[i], &r)
+	}
+	return r
+}
+
+// raceStatus is the exit status of a process in which the race detector has found a race.
+const raceStatus = 66
+
+// review adds to a report the exits and races of a node since a mark. t.mu is held.
+func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
+	var race []string
+	if n.Request.Flags.Has("-race") { // it is charged to this lease even if the process serves another
+		race = engine.RaceReport(n.supervisor.LogFile(), since.log)
+	}
+	processes := since.cursor.Processes()
+	for i, p := range processes {
+		t.processes = append(t.processes, process{n.Name, p})
+		e := p.Exit()
+		if e == nil {
+			continue
+		}
+		if note := e.Note(); note != "" {
+			r.Notes = append(r.Notes, note)
+		}
+		if t.noticed[p] || race != nil && e.Status.Code == raceStatus {
+			continue
+		}
+		var afterwards []string
+		if t.overtaken[p] != "" {
+			afterwards = []string{t.overtaken[p]}
+		} else if i < len(processes)-1 && e.Request == supervisor.NoRequest {
+			afterwards = []string{"it was started again afterwards"}
+		}
+		if problem, ok := problemOf(n.supervisor, e, t.holder, afterwards...); ok {
+			r.Problems = append(r.Problems, problem)
+		}
+	}
+	if race != nil {
+		f := diagnostics.Failure{Phase: diagnostics.PhaseCall, Code: diagnostics.NodeRace, Op: "trust the result of " + t.holder.Who, Log: race}
+		if p := n.supervisor.Current(); p != nil && !p.Running() {
+			f.Exit, f.PID = new(p.Exit().Status), p.Exit().PID
+		}
+		r.Problems = append(r.Problems, lease.Problem{Node: n.Name, Diagnosis: n.supervisor.Diagnose(f), Fails: true})
+	}
+	if n.Disk != nil {
+		// Any request finds out whether the disk's server has died. The node has only seen ECONNABORTED.
+		if _, err := n.Disk.Hits(0); err != nil {
+			r.Notes = append(r.Notes, n.Name+": "+err.Error())
+		}
+	}
+}
+
+// problemOf returns what a holder has to be told of an exit that it has not noticed, if anything.
+func problemOf(s *supervisor.Supervisor, e *supervisor.Exit, h supervisor.Holder, details ...string) (_ lease.Problem, ok bool) {
+	f, fails := e.Failure(h)
+	if f == nil {
+		return lease.Problem{}, false
+	}
+	f.Details = append(f.Details, details...)
+	return lease.Problem{Node: e.Node, Diagnosis: s.Diagnose(*f), Fails: fails}, true
+}
+
+// Exited returns the processes of a lease that has ended, as far as they have exited by now. Each has
+// the status that the system has reported.
+func (t *Tenancy) Exited() (all []lease.Process) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range t.processes {
+		if !p.Running() {
+			all = append(all, lease.Process{Node: p.node, PID: p.Node.PID(), Exit: p.Node.Exit()})
+		}
+	}
+	return all
+}
+
+// CloseWarm ends the processes of a warm pool, and returns what goes wrong on those that have served tests.
+func CloseWarm(ctx context.Context, pool *warm.Pool, e engine.Engine) (problems []lease.Problem) {
+	var mu sync.Mutex
+	var exited []engine.Node
+	pool.Close(func(p *warm.Process) {
+		r, s, holder := runner.Idle(p)
+		found := r.EndLease(ctx, s, false).Problems
+		if exit := s.Current().Exit(); exit != nil {
+			if problem, ok := problemOf(s, exit, holder); ok {
+				found = append(found, problem)
+			}
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		problems, exited = append(problems, found...), append(exited, p.Node())
+	})
+	e.Sweep(exited)
+	return problems
+}

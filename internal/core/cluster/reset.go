@@ -1,0 +1,127 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/runner"
+	"github.com/distkit/dist/internal/core/supervisor"
+)
+
+// This file has what happens between leases, so it concerns only clusters of programs.
+
+// resetsByRestart reports whether a group gets fresh data by starting over.
+func resetsByRestart(g lease.Group) bool {
+	return g.Program == nil || !slices.Contains([]string{"none", "exec", "send"}, g.Program.Reset.Mode)
+}
+
+// ResetsByRestart reports whether Reset starts all nodes of a cluster over, on empty directories.
+func ResetsByRestart(r *lease.Request) bool {
+	return !slices.ContainsFunc(r.Groups, func(g lease.Group) bool { return !resetsByRestart(g) })
+}
+
+// Reset gives the nodes fresh data, as reset of each program says:
+//
+//   - "restart": all nodes stop, within half a second, and start over on empty directories.
+//   - A command or a request: it is run for one node after the other, and they keep running.
+//   - "none": the data stays.
+func (c *Cluster) Reset(ctx context.Context) error {
+	var restarting []*node
+	for _, g := range c.groups {
+		if resetsByRestart(g.Group) {
+			restarting = append(restarting, g.nodes...)
+		}
+	}
+	err := c.commandAll(restarting, func(_ *node, control *supervisor.Control) error {
+		return control.Discard(ctx, "stopped: its cluster is being reset")
+	})
+	if err != nil {
+		return err
+	}
+	c.sweep()
+	return c.inOrder(ctx, func(g *group, ctx context.Context) error {
+		switch {
+		case resetsByRestart(g.Group):
+			return c.commandPrograms(ctx, g, (*runner.Program).StartOver)
+		case g.Program.Reset.Mode == "none":
+			return nil
+		}
+		if err := c.commandPrograms(ctx, g, (*runner.Program).Repair); err != nil {
+			return err
+		}
+		for _, p := range g.programs { // not at once: a command may concern the whole cluster
+			if err := p.RunReset(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (c *Cluster) commandPrograms(ctx context.Context, g *group, f func(*runner.Program, context.Context, *supervisor.Control) error) error {
+	return allOrNone(ctx, g.nodes, func(ctx context.Context, i int) error {
+		return c.command(g.nodes[i], func(control *supervisor.Control) error { return f(g.programs[i], ctx, control) })
+	})
+}
+
+// NeedsRepair reports whether a node is down or paused, runs another program, or has failpoints or a
+// clock of its own.
+func (c *Cluster) NeedsRepair() bool {
+	return slices.ContainsFunc(c.nodes, func(n *node) bool {
+		s := n.state()
+		return !s.Up || s.Paused || s.As != "" || s.Failpoints != nil || n.supervisor.Clock() != nil
+	})
+}
+
+// Repair undoes what NeedsRepair looks for. The data stays.
+func (c *Cluster) Repair(ctx context.Context) error {
+	return c.inOrder(ctx, func(g *group, ctx context.Context) error {
+		return c.commandPrograms(ctx, g, (*runner.Program).Repair)
+	})
+}
+
+// Probe checks each node once.
+func (c *Cluster) Probe(ctx context.Context) error {
+	return each(c.nodes, func(i int) error { return c.nodes[i].supervisor.Probe(ctx) })
+}
+
+// probeInterval is the time between two probes of nodes that are recovering.
+const probeInterval = 50 * time.Millisecond
+
+// Recover repairs the nodes until all are healthy. It gives up when timeout has passed since the
+// first repair: what that takes is a start, and no time to recover.
+func (c *Cluster) Recover(ctx context.Context, timeout time.Duration) error {
+	if err := c.Repair(ctx); err != nil {
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, timeout) // a stopped process accepts connections, and never answers
+	defer cancel()
+	for {
+		err := c.Probe(limited)
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-time.After(probeInterval):
+		case <-limited.Done():
+			return err
+		}
+		if err := c.Repair(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// Restart restarts all nodes, on their data.
+func (c *Cluster) Restart(ctx context.Context) error {
+	return c.inOrder(ctx, func(g *group, ctx context.Context) error {
+		return c.commandPrograms(ctx, g, func(_ *runner.Program, ctx context.Context, control *supervisor.Control) error {
+			if err := control.Stop(ctx, "restarted: it was not healthy"); err != nil {
+				return err
+			}
+			return control.Start(ctx)
+		})
+	})
+}

@@ -1,0 +1,146 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/runtime/engine"
+)
+
+// A Tenancy is the cluster's side of a lease. It executes the lease's operations, and knows which
+// exits its test has noticed. It is safe for concurrent use.
+type Tenancy struct {
+	cluster *Cluster
+	holder  supervisor.Holder
+	shared  bool
+	marks   []mark // by node
+	ctx     context.Context
+	cancel  context.CancelFunc // ends ctx, with the lease
+	active  sync.WaitGroup     // operations
+
+	mu        sync.Mutex
+	ended     bool
+	noticed   map[*supervisor.Process]bool
+	overtaken map[*supervisor.Process]string // what the test did after a crash that it had not noticed
+	processes []process                      // of the whole lease, once that has ended
+}
+
+// A mark is where a node was when the lease began.
+type mark struct {
+	cursor supervisor.Cursor
+	log    int64 // bytes
+}
+
+// Lease begins a lease, for a request of the same shape as the cluster's. The caller has to set the
+// lease's Backend, which passes operations on to the Tenancy, and to complete its Info.
+func (c *Cluster) Lease(r *lease.Request) (*lease.Lease, *Tenancy) {
+	t := &Tenancy{
+		cluster: c, holder: supervisor.Holder{Who: r.Who, Test: r.Test}, shared: r.Shared,
+		noticed: make(map[*supervisor.Process]bool), overtaken: make(map[*supervisor.Process]string),
+	}
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	recorder := c.spec.Recorder
+	recorder.SetTest(r.Test)
+	for _, n := range c.nodes {
+		m := mark{cursor: n.supervisor.Cursor()}
+		if n.Group.Program != nil { // the log of the test binary has only this test's output
+			m.log = engine.LogSize(n.supervisor.LogFile())
+		}
+		t.marks = append(t.marks, m)
+		n.supervisor.ForgetDiskFaults()
+		recorder.Logs.Follow(n.supervisor.LogFile(), r.Test, n.Name)
+	}
+	l := &lease.Lease{Info: c.Describe(), Who: r.Who}
+	l.Network, l.NoNetwork = c.placement.Faults()
+	if l.Calls = lease.NoCalls(l.Info.Nodes); c.hub != nil {
+		c.hub.Open(t.notice)
+		l.Calls = c.hub
+	}
+	return l, t
+}
+
+// Do executes an operation on a node.
+func (t *Tenancy) Do(ctx context.Context, op lease.Op) (r lease.Reply, err error) {
+	if op.Node < 0 || op.Node >= len(t.cluster.nodes) {
+		return r, fmt.Errorf("node %d of a cluster of %d", op.Node, len(t.cluster.nodes))
+	}
+	n := t.cluster.nodes[op.Node]
+	if op.Kind == lease.Look { // without a WaitGroup or a context, which a synctest bubble would claim
+		r.State = n.state()
+		return r, nil
+	}
+	h, ok := handlers[op.Kind]
+	switch {
+	case !ok:
+		return r, fmt.Errorf("unknown action %q", op.Kind)
+	case h.changed != "" && t.shared:
+		return r, fmt.Errorf("%s %s: other tests may be using the node at the same time: a test that has its nodes %s must not be marked shared", op.Kind, n.Name, h.changed)
+	}
+	ctx, done, err := t.begin(ctx, h.changed != "")
+	if err != nil {
+		return r, err
+	}
+	defer done()
+	err = h.run(ctx, &operation{Op: op, node: n, tenancy: t, reply: &r})
+	if h.changed != "" {
+		r.State = n.state()
+	} else if err != nil && t.ctx.Err() != nil {
+		err = lease.Over(t.holder.Who)
+	}
+	return r, err
+}
+
+// abortTimeout is how long the end of a lease waits for an operation that it has cancelled. A command
+// should be gone before the next test has the node, but an engine may hang.
+const abortTimeout = 5 * time.Second
+
+// begin keeps the lease from ending until done is called. The end of the lease waits for a change of
+// a node, and cancels any other operation.
+func (t *Tenancy) begin(ctx context.Context, change bool) (_ context.Context, done func(), err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ended {
+		return nil, nil, lease.Over(t.holder.Who)
+	}
+	t.active.Add(1)
+	leave := sync.OnceFunc(t.active.Done)
+	ctx, cancel := context.WithCancel(ctx)
+	var stop func() bool
+	if change {
+		stop = context.AfterFunc(t.cluster.spec.Retired, cancel)
+	} else {
+		stop = context.AfterFunc(t.ctx, func() {
+			cancel()
+			time.AfterFunc(abortTimeout, leave)
+		})
+	}
+	return ctx, func() {
+		stop()
+		cancel()
+		leave()
+	}, nil
+}
+
+// notice records that the test has been told of the exit of p. That excuses a crash, unless the
+// cluster is shared: the test cannot have meant to crash a node that others use.
+func (t *Tenancy) notice(p *supervisor.Process) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if e := p.Exit(); e != nil && e.Request == supervisor.NoRequest && !t.shared && t.overtaken[p] == "" {
+		t.noticed[p] = true
+	}
+}
+
+// overtake records that the test has stopped or restarted a node, if p has exited already. It is too
+// late to notice that exit then.
+func (t *Tenancy) overtake(p *supervisor.Process, why string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p != nil && !p.Running() && t.overtaken[p] == "" {
+		t.overtaken[p] = "afterwards it was " + why
+	}
+}

@@ -1,0 +1,55 @@
+package cluster
+
+import (
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/node/nodeproto"
+)
+
+// peers is what nodes are told about the groups of their cluster. It is built once and shared,
+// since it grows with the square of the cluster's size otherwise.
+type peers struct {
+	cluster    string
+	beside     string // the directory of distributed.toml
+	views      []config.GroupView
+	own        [][]config.NodeView // by group: with what only its own nodes see
+	identities []nodeproto.GroupIdentity
+}
+
+func (c *Cluster) peers() *peers {
+	p := &peers{cluster: c.spec.ID, beside: c.spec.Request.Dir}
+	for _, g := range c.groups {
+		view := config.GroupView{Name: g.Name}
+		id := nodeproto.GroupIdentity{Group: g.Name, Size: g.Nodes, Addrs: make(map[string][]string)}
+		var own []config.NodeView
+		for _, n := range g.nodes {
+			view.Nodes = append(view.Nodes, config.NodeView{Name: n.Name, Addr: n.Site.Addr})
+			own = append(own, config.NodeView{Name: n.Name, Addr: n.Site.Addr, Listen: n.Site.Listen, Dir: n.Dir})
+			for _, port := range g.Ports {
+				id.Addrs[port] = append(id.Addrs[port], n.Site.Addr[port])
+			}
+		}
+		p.views, p.own, p.identities = append(p.views, view), append(p.own, own), append(p.identities, id)
+	}
+	return p
+}
+
+// view returns what the templates of a program's node see.
+func (p *peers) view(group int, n *node) config.View {
+	v := config.View{Cluster: p.cluster, Beside: p.beside, Nodes: p.own[group], Index: n.index}
+	if n.Group.Name != "" {
+		v.Groups = p.views
+	}
+	return v
+}
+
+// identity returns what a node of the test binary is told.
+func (p *peers) identity(group int, n *node) nodeproto.Identity {
+	id := nodeproto.Identity{
+		Cluster: p.cluster, Name: n.Name, Index: n.index, Dir: n.Dir, Test: n.Request.Test, Listen: n.Site.Listen,
+		GroupIdentity: p.identities[group], Baseline: n.Request.Binary.Reuse,
+	}
+	if n.Group.Name != "" {
+		id.Groups = p.identities
+	}
+	return id
+}

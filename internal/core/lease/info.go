@@ -1,0 +1,99 @@
+package lease
+
+import (
+	"time"
+
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// Released packages have aliases of the types in this file, so their fields and JSON are permanent.
+
+// Info describes a cluster.
+type Info struct {
+	ID      string     `json:"id"`
+	Program string     `json:"program"` // "redis+sentinel" if its groups run several
+	Nodes   []NodeInfo `json:"nodes"`
+	Reused  bool       `json:"reused"`          // it had been leased before
+	Inputs  []string   `json:"-" cbor:"inputs"` // the files that its programs are built from; see program.Touch
+	Build   string     `json:"build"`           // identifies the build of its programs
+	Started time.Time  `json:"started"`
+	Leases  []Holder   `json:"leases"`
+	Waiting []string   `json:"waiting,omitempty"` // who has queued for it, in order
+	Over    int        `json:"-" cbor:"over"`     // by how many nodes it exceeds the machine's quota
+}
+
+// A Holder describes one lease of a cluster.
+type Holder struct {
+	Who    string    `json:"who"`
+	Since  time.Time `json:"since"`
+	Shared bool      `json:"shared"`
+}
+
+// NodeInfo describes a node.
+type NodeInfo struct {
+	Name    string            `json:"name"`              // "node-1"
+	Index   int               `json:"-" cbor:"index"`    // in its group
+	Group   string            `json:"group,omitempty"`   // "" if the cluster has one without a name
+	Program string            `json:"program,omitempty"` // "" for the test binary
+	Addr    map[string]string `json:"addr"`              // host:port, by port name
+	Dir     string            `json:"dir"`               // for its data, created on demand; "" if that is not on this machine
+	In      string            `json:"in,omitempty"`      // "a container of redis:8", "a pod"; "" for a process of this machine
+	Log     string            `json:"log"`               // the file with its output
+	Used    bool              `json:"-" cbor:"used"`     // it has served an earlier lease
+	State
+}
+
+// State is what a node is doing.
+type State struct {
+	PID    int    `json:"pid"`              // of its latest process
+	Up     bool   `json:"up"`               // that process exists, paused or not
+	Paused bool   `json:"paused,omitempty"` // by Pause
+	Reason string `json:"reason,omitempty"` // why it is not up: "killed by the test", "exit status 2"
+	As     string `json:"as,omitempty"`     // the program that it has been restarted as; "": its group's
+	From   int64  `json:"-" cbor:"from"`    // the offset in the log where that process's output begins, in bytes
+
+	Failpoints []string `json:"failpoints,omitempty"` // that are set: "beforeSave=panic"
+}
+
+// A Report says what happened to the nodes during a lease.
+type Report struct {
+	Problems []Problem
+	Left     []string  // processes that had left their process groups, and have been killed
+	Notes    []string  // for the test's log
+	Kept     int       // nodes of the test binary that stay for other tests
+	Replaced int       // those that should have stayed, and could not
+	Ended    []Process `json:"-" cbor:"ended"` // the processes of the lease that have exited
+}
+
+// A Process is one that has exited.
+type Process struct {
+	Node string
+	PID  int
+	Exit diagnostics.Exit
+}
+
+// A Problem is something that went wrong on a node, and that the test has to be told.
+type Problem struct {
+	Node      string
+	Diagnosis *diagnostics.Diagnosis `cbor:"-"`
+	Fails     bool                   // the test; otherwise it is only logged
+	Stacks    string                 // of the goroutines that did not stop
+}
+
+// Ended is the outcome of a request to stop a cluster.
+type Ended struct {
+	Cluster string `json:"cluster"`
+	Refused string `json:"refused,omitempty"` // why it is still up; "" if it has been stopped
+}
+
+// An Incomplete is the error of a start in which only nodes of the test binary have failed. The
+// others may be enough for the test.
+type Incomplete struct {
+	Missing int
+	Err     error
+}
+
+func (e *Incomplete) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *Incomplete) Unwrap() error { return e.Err }

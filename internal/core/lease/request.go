@@ -1,0 +1,168 @@
+package lease
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/antithesis"
+	"github.com/distkit/dist/internal/nettrace"
+	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/runtime/network/backend"
+	"github.com/distkit/dist/runtime/program"
+)
+
+// A Request describes the cluster that a test needs.
+type Request struct {
+	Who     string             // for those who queue behind it: "TestFailover of example.com/kv"
+	Cluster string             // the ID of the only cluster that will do; "": any that fits, or a new one
+	Groups  []Group            // one without a name if all nodes are of one kind
+	Dir     string             // of distributed.toml, which the packages of programs are relative to
+	Flags   program.Flags      // of the test binary, to build programs with
+	Shared  bool               // other tests may use it at the same time, and its data is not reset
+	Network config.Network     // where addresses come from
+	Env     []string           // the base of the programs' environment; nil: the owner's own
+	Pods    *config.Kubernetes // nil: the nodes run on this machine
+
+	Quota       int    // how many nodes may run at once on this machine; 0: the owner decides
+	QuotaSource string // the setting that says so
+
+	Local `json:"-" cbor:"-"`
+}
+
+// Local is the part of a Request that only an owner in the same process receives.
+type Local struct {
+	Test    string
+	Package string
+	Faults  bool    // the network between the nodes must support faults
+	Disks   bool    // the nodes need disks that can fail
+	Binary  *Binary // nil if no group runs the test binary
+	Terms
+
+	Announce func(reason string) // is told why the request waits, after a second; may be nil
+	Stuck    func() bool         // see allowance.Request
+}
+
+// Terms set a request apart from that of an ordinary test, whose terms are the zero value.
+type Terms struct {
+	// Disposable asks for a new cluster, which is removed afterwards without a long wait for its nodes.
+	Disposable bool
+	// MayMiss says that a fault which happens to hit nothing is only logged.
+	MayMiss bool
+
+	Sinks      *Sinks              // nil: those of the owner
+	Assertions *antithesis.Outputs // collects what programs assert; may be nil
+}
+
+// A Group is the nodes of one kind in a cluster.
+type Group struct {
+	Name    string          // "" if the cluster has no other
+	Nodes   int             // exactly
+	Program *config.Program // nil: the nodes run the test binary
+	Ports   []string
+	Late    bool          // its nodes start only when the test restarts them
+	Start   time.Duration // the timeout for all of its nodes to become ready, once it is their turn
+	Ready   time.Duration // the same for one node of a program
+	Grace   time.Duration // how long a node of a program may take to stop
+}
+
+// Binary has the options of nodes that run the test binary.
+type Binary struct {
+	Used     bool          // processes that have served earlier tests will do
+	Reuse    bool          // later tests may have the processes, if they are clean
+	Stop     time.Duration // how long a node may take to stop, for its diagnosis
+	CoverDir string        // where nodes write coverage; "": they do not
+	Debug    Debug
+
+	// Say, if not nil, writes to the test's log for a node.
+	Say func(node string, w nodeproto.Words) error
+}
+
+// A Debug selects nodes to be debugged.
+type Debug struct {
+	Nodes []string          // by name
+	Tell  func(text string) // prints to the user's terminal at once
+}
+
+// Size returns the number of nodes.
+func (r *Request) Size() int { return r.count(func(Group) bool { return true }) }
+
+// Containers returns the number of nodes that run an image.
+func (r *Request) Containers() int {
+	return r.count(func(g Group) bool { return g.Program != nil && g.Program.Image != "" })
+}
+
+// Warm returns how many nodes can be processes of the test binary that were started ahead of time.
+// Those cannot move to a network of their own, be traced, or get a disk.
+func (r *Request) Warm() int {
+	n := r.count(func(g Group) bool { return g.Program == nil && !g.Late })
+	if n > 0 && (r.Disks || r.Pods != nil || r.Linked() && (backend.Apart(r.Network.Faults) || nettrace.Enabled(r.Network.Trace))) {
+		return 0
+	}
+	return n
+}
+
+func (r *Request) count(match func(Group) bool) (nodes int) {
+	for _, g := range r.Groups {
+		if match(g) {
+			nodes += g.Nodes
+		}
+	}
+	return nodes
+}
+
+// SingleUse reports whether the cluster ends with its first lease.
+func (r *Request) SingleUse() bool {
+	return r.Binary != nil || r.Disposable || slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Late })
+}
+
+// KeepsData reports whether tests may count on the data that earlier tests have left.
+func (r *Request) KeepsData() bool {
+	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Program != nil && g.Program.Reset.Mode == "none" })
+}
+
+// Linked reports whether the cluster needs a network that supports faults.
+func (r *Request) Linked() bool { return r.Faults && len(r.Ports()) > 0 }
+
+// Ports returns the names of the ports of all groups.
+func (r *Request) Ports() (all []string) {
+	for _, g := range r.Groups {
+		for _, p := range g.Ports {
+			if !slices.Contains(all, p) {
+				all = append(all, p)
+			}
+		}
+	}
+	return all
+}
+
+// Programs names what the groups run: "redis+sentinel". It is "" for the test binary alone.
+func (r *Request) Programs() string {
+	var names []string
+	for _, g := range r.Groups {
+		if g.Program != nil && !slices.Contains(names, g.Program.Name) {
+			names = append(names, g.Program.Name)
+		}
+	}
+	return strings.Join(names, "+")
+}
+
+// StartTimeout returns how long all groups may take to start, one after the other; 0 for no limit.
+func (r *Request) StartTimeout() (sum time.Duration) {
+	for _, g := range r.Groups {
+		if g.Start <= 0 {
+			return 0
+		}
+		sum += g.Start
+	}
+	return sum
+}
+
+// Grace returns the longest time that a node of a program may take to stop.
+func (r *Request) Grace() (longest time.Duration) {
+	for _, g := range r.Groups {
+		longest = max(longest, g.Grace)
+	}
+	return longest
+}

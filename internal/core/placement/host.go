@@ -1,0 +1,147 @@
+// Package placement decides where the nodes of a cluster run, and how they reach each other: their
+// engines, their addresses, and the network between them.
+package placement
+
+import (
+	"context"
+	"os"
+	"sync"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/engine/plugin"
+	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/runtime/program"
+)
+
+// ImageEngine is the name of the engine that starts containers.
+const ImageEngine = "docker"
+
+// A Host has what the clusters of one process share. It starts nothing before that is needed, and is
+// safe for concurrent use.
+type Host struct {
+	Engine     engine.Engine  // for processes of this machine; Close leaves it open
+	Containers *plugin.Engine // may be replaced before the first use
+
+	// Guard makes Engine guard what nodes do outside their process groups. That takes about as long
+	// as a first call, and the channel is closed when it is done.
+	Guard func() <-chan struct{}
+
+	pods *pods
+
+	mu         sync.Mutex
+	allocators map[[2]string]*network.Allocator // by their settings
+}
+
+// NewHost returns a Host with an engine, which may be nil if nothing is ever started.
+func NewHost(e engine.Engine) *Host {
+	root := func() (string, error) { return e.Root() }
+	return &Host{
+		Engine: e, Containers: plugin.New(ImageEngine, root), pods: newPods(root),
+		allocators: make(map[[2]string]*network.Allocator),
+		Guard: sync.OnceValue(func() <-chan struct{} {
+			guarded := make(chan struct{})
+			go func() {
+				defer close(guarded)
+				e.Guard()
+			}()
+			return guarded
+		}),
+	}
+}
+
+// Allocator returns the source of addresses for a configuration.
+func (h *Host) Allocator(c config.Network) (*network.Allocator, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	key := [2]string{c.Addresses, c.Range}
+	if a := h.allocators[key]; a != nil {
+		return a, nil
+	}
+	a, err := network.New(c.Addresses, c.Range)
+	if err != nil {
+		return nil, &engine.Error{Failure: diagnostics.Failure{Phase: diagnostics.PhaseConfig, Op: "choose addresses", Code: diagnostics.ConfigInvalid, Err: err}}
+	}
+	h.allocators[key] = a
+	return a, nil
+}
+
+// Close removes the containers and pods that are left. All clusters must have been stopped.
+func (h *Host) Close() {
+	h.Containers.Close()
+	h.pods.engine.Close()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, a := range h.allocators {
+		a.Close()
+	}
+	clear(h.allocators)
+}
+
+// Builder returns what builds programs for the host's clusters.
+func (h *Host) Builder() Builder {
+	return Builder{Root: func() (string, error) { return h.Engine.Root() }, Images: h.Containers}
+}
+
+// A Builder builds programs, and pulls or builds images.
+type Builder struct {
+	Root   func() (string, error) // a directory to build in if the user's cache cannot be written
+	Images *plugin.Engine         // nil: images are not looked at
+}
+
+// BuildAll builds the programs of a request, all at once. The result has an element for each group,
+// which is nil for the test binary. After an error it still names the inputs that are known.
+func (b Builder) BuildAll(ctx context.Context, r *lease.Request) ([]*program.Executable, error) {
+	built := make([]*program.Executable, len(r.Groups))
+	errs := make([]error, len(r.Groups))
+	var wg sync.WaitGroup
+	for i, g := range r.Groups {
+		if g.Program != nil {
+			wg.Go(func() { built[i], errs[i] = b.Build(ctx, r, g.Program, r.Dir) })
+		}
+	}
+	wg.Wait()
+	for _, err := range errs {
+		if err != nil {
+			return built, err
+		}
+	}
+	return built, nil
+}
+
+// Build builds a program with the flags and the environment of a request. dir is that of the
+// distributed.toml which defines it.
+func (b Builder) Build(ctx context.Context, r *lease.Request, p *config.Program, dir string) (*program.Executable, error) {
+	return program.Build(ctx, p, program.Options{
+		Dir: dir, Env: r.Env, Flags: r.Flags, Root: b.Root,
+		Image: func(ctx context.Context, _ string) (*program.Executable, error) {
+			return b.image(ctx, p, plugin.Source{Dir: dir, Env: r.Env}, r.Announce)
+		},
+	})
+}
+
+func (b Builder) image(ctx context.Context, p *config.Program, source plugin.Source, announce func(string)) (*program.Executable, error) {
+	if b.Images == nil {
+		return &program.Executable{}, nil
+	}
+	for _, name := range []string{"DOCKER_HOST", "DOCKER_CONTEXT", "CONTAINER_HOST"} {
+		os.Getenv(name) // for Go's test cache, which does not see what the engine reads
+	}
+	b.Images.From(source)
+	var image plugin.Image
+	var err error
+	if p.Dockerfile != "" {
+		image, err = b.Images.Build(ctx, plugin.BuildRequest{Name: p.Image, Dockerfile: p.Dockerfile, Context: p.Context, Args: p.BuildArgs}, announce)
+	} else {
+		image, err = b.Images.Image(ctx, p.Image, announce)
+	}
+	if err != nil {
+		return &program.Executable{}, err
+	}
+	if image.Volatile {
+		image.Inputs = append(image.Inputs, program.Uncached)
+	}
+	return &program.Executable{Key: image.ID, Ports: image.Ports, Health: image.Health, Inputs: image.Inputs}, nil
+}

@@ -1,0 +1,191 @@
+package placement
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/engine/away"
+	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/runtime/network/backend"
+	"github.com/distkit/dist/runtime/network/links"
+	"github.com/distkit/dist/runtime/program"
+)
+
+// A Placement has the addresses and the network of one cluster. Nodes are numbered over all groups.
+type Placement struct {
+	Engine engine.Engine // runs the nodes that are no containers
+
+	request    *lease.Request
+	addrs      *network.Lease    // on this machine
+	containers *containerNetwork // nil if no node is a container
+	pods       *away.Network     // nil if the nodes are on this machine
+	podEnv     func([]string) []string
+	network    *backend.Network // nil if nodes are reached directly
+	noNetwork  error            // why they are, although faults were requested
+}
+
+// A Cluster is what a placement is made for.
+type Cluster struct {
+	ID      string
+	Request *lease.Request
+	Built   []*program.Executable // by group
+	PIDs    func() []int          // of the nodes' processes at the time; 0 for a node that is down
+}
+
+// Place allocates addresses for a cluster, and creates its network. The caller has to close the result.
+func (h *Host) Place(ctx context.Context, c Cluster) (*Placement, error) {
+	p := &Placement{Engine: h.Engine, request: c.Request}
+	if err := p.connect(ctx, h, c); err != nil {
+		p.Close()
+		return nil, err
+	}
+	return p, nil
+}
+
+// A leaser leases addresses on this machine.
+type leaser func(nodes int, ports []string) (*network.Lease, error)
+
+func (p *Placement) connect(ctx context.Context, h *Host, c Cluster) error {
+	r := c.Request
+	alloc, err := h.Allocator(r.Network)
+	if err != nil {
+		return err
+	}
+	derived, err := derivedPorts(r.Groups)
+	if err != nil {
+		return failure.Prepare("choose ports", "", err)
+	}
+	lease := func(nodes int, ports []string) (*network.Lease, error) {
+		l, err := alloc.LeaseDerived(nodes, ports, derived)
+		if err != nil {
+			return nil, engine.Unaddressed(failure.Prepare("find free addresses", "", err), r.Network.Range)
+		}
+		return l, nil
+	}
+	size, ports, linked := r.Size(), r.Ports(), r.Linked() || r.Pods != nil
+	if r.Containers() > 0 {
+		if r.Pods != nil {
+			return failure.Prepare("start a container", "", errors.New(`an image runs on this machine only, not in the pods of engine = "kubernetes"`))
+		}
+		if p.containers, err = joinContainers(ctx, h.Containers, r, c.Built, lease); err != nil {
+			return err
+		}
+		ports = append(ports, p.containers.exposed...)
+		linked = len(ports) > 0 && (r.Faults || p.containers.needsLinks())
+	}
+	count := size
+	if linked {
+		count *= 2 // an address that others dial, and one that the node binds
+	}
+	if p.addrs, err = p.containers.leaseApart(count, ports, lease); err != nil {
+		return err
+	}
+	addrs := p.addrs
+	nodes := backend.Nodes{
+		Count: size, Ports: ports, PIDs: c.PIDs, HostPorts: r.Network.HostPorts,
+		Addr: addrs.Addr, Behind: func(i int, port string) string { return addrs.Addr(size+i, port) },
+	}
+	switch {
+	case r.Pods != nil:
+		if p.pods, err = h.pods.join(ctx, c.ID, r, nodes); err != nil {
+			return err
+		}
+		p.Engine, p.network = h.pods.engine, backend.Of(p.pods, nodes)
+		p.podEnv = func(env []string) []string { return h.pods.environment(env, *r.Pods) }
+	case p.containers != nil:
+		if linked {
+			if err := p.containers.describe(&nodes, derived); err != nil {
+				return engine.Unaddressed(failure.Prepare("find free ports for links to containers", "", err), r.Network.Range)
+			}
+			if err := p.link(nodes); err != nil {
+				return err
+			}
+		}
+		return p.containers.wire(ctx, r, p.network, nodes)
+	case linked:
+		return p.link(nodes)
+	}
+	return nil
+}
+
+// derivedPorts returns those of all groups. Groups share the number of a port with the same name,
+// so they must not derive it differently.
+func derivedPorts(groups []lease.Group) (map[string]network.DerivedPort, error) {
+	all := make(map[string]network.DerivedPort)
+	for _, g := range groups {
+		if g.Program == nil {
+			continue
+		}
+		for name, d := range g.Program.DerivedPorts {
+			if other, ok := all[name]; ok && other != network.DerivedPort(d) {
+				return nil, fmt.Errorf("program %s derives port %s differently from another program of the cluster: rename the port in one of them", g.Program.Name, name)
+			}
+			all[name] = network.DerivedPort(d)
+		}
+	}
+	return all, nil
+}
+
+// link creates the network between the nodes. If this machine cannot have one, and the nodes can do
+// without, the cluster starts all the same, and network faults are refused.
+func (p *Placement) link(nodes backend.Nodes) (err error) {
+	by := p.request.Network.Faults
+	if !p.request.Faults { // it is there for containers, which need links
+		by = links.Backend
+	}
+	p.network, err = backend.New(by, nodes)
+	if errors.As(err, new(*network.Unsupported)) && !p.containers.needsLinks() {
+		p.noNetwork = err
+	} else if err != nil {
+		return failure.Prepare("make the network between the nodes", "", err)
+	}
+	return nil
+}
+
+// Faults returns what injects network faults. If that is nil, the error says why it could not be
+// created, or is nil because nobody has asked for it.
+func (p *Placement) Faults() (network.Faults, error) {
+	if p.network == nil {
+		return nil, p.noNetwork
+	}
+	return p.network, nil
+}
+
+// addr returns the address at which others reach a port of a node.
+func (p *Placement) addr(node int, port string) string {
+	switch {
+	case p.network == nil:
+		return p.listen(node, port)
+	case p.containers != nil && p.containers.gateway != nil:
+		return p.containers.gateway.Addr(node, port)
+	}
+	return p.addrs.Addr(node, port)
+}
+
+// listen returns the address that a node binds. It differs from addr if a link listens there.
+func (p *Placement) listen(node int, port string) string {
+	switch {
+	case p.containers.has(node):
+		return p.containers.listen(node, port).String()
+	case p.network != nil:
+		return p.network.Listen(node, port)
+	}
+	return p.addrs.Addr(node, port)
+}
+
+// Close removes the network, and frees the addresses. All nodes must have exited.
+func (p *Placement) Close() {
+	if p.network != nil {
+		p.network.Close()
+	}
+	if p.containers != nil {
+		p.containers.leave()
+	}
+	if p.addrs != nil {
+		p.addrs.Release()
+	}
+}

@@ -1,0 +1,65 @@
+package placement
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/engine"
+)
+
+// alwaysPassed are sent to pods whatever pass_env says: dist's own variables, and the Go runtime's.
+var alwaysPassed = []string{"DIST_*", "GODEBUG", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GORACE", "GOTRACEBACK"}
+
+// environment returns the part of env that is sent to pods. Without pass_env, it logs each variable
+// that looks like a secret the first time that it is sent.
+func (p *pods) environment(env []string, settings config.Kubernetes) []string {
+	env = engine.Elsewhere(env)
+	if settings.PassEnv != nil {
+		return passed(env, slices.Concat(alwaysPassed, *settings.PassEnv))
+	}
+	names := slices.DeleteFunc(secretNames(env), func(name string) bool {
+		_, logged := p.logged.LoadOrStore(name, true)
+		return logged
+	})
+	if len(names) > 0 {
+		fmt.Fprintf(os.Stderr, "dist: variables that look like secrets are sent to the pods: %s; list the ones that nodes need in pass_env of [kubernetes] in distributed.toml\n", strings.Join(names, ", "))
+	}
+	return env
+}
+
+// passed returns the variables that match one of the patterns of pass_env. The result is never
+// nil, which would mean the environment of this process to package program.
+func passed(env, patterns []string) []string {
+	kept := []string{}
+	for _, v := range env {
+		name, _, _ := strings.Cut(v, "=")
+		if slices.ContainsFunc(patterns, func(pattern string) bool {
+			prefix, wild := strings.CutSuffix(pattern, "*")
+			return name == pattern || wild && strings.HasPrefix(name, prefix)
+		}) {
+			kept = append(kept, v)
+		}
+	}
+	return kept
+}
+
+// secretNames returns the sorted names of the variables that look like secrets: by what diagnoses
+// would mask, or by a word of the name that is too short to look for in arbitrary text.
+func secretNames(env []string) (names []string) {
+	isSecretWord := func(word string) bool { return slices.Contains([]string{"AUTH", "KEY", "PASS", "PAT"}, word) }
+	for _, v := range env {
+		name, value, _ := strings.Cut(v, "=")
+		if value == "" || name == "OLDPWD" || name == "SSH_AUTH_SOCK" { // paths that most shells have
+			continue
+		}
+		if string(diagnostics.Hide([]byte(name), []byte(value))) != value || slices.ContainsFunc(strings.Split(strings.ToUpper(name), "_"), isSecretWord) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}

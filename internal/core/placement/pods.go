@@ -1,0 +1,64 @@
+package placement
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/testflag"
+	"github.com/distkit/dist/runtime/engine/away"
+	"github.com/distkit/dist/runtime/engine/plugin"
+	"github.com/distkit/dist/runtime/network/backend"
+)
+
+// pods are those of one process.
+type pods struct {
+	plugin   *plugin.Engine
+	engine   *away.Engine
+	settings atomic.Pointer[config.Kubernetes] // of the latest cluster
+	logged   sync.Map                          // the names of the secret-looking variables that have been logged
+}
+
+func newPods(root func() (string, error)) *pods {
+	p := &pods{plugin: plugin.New("kubernetes", root)}
+	p.settings.Store(new(config.Kubernetes))
+	p.engine = away.New(plugin.PodMaker{Engine: p.plugin, Settings: p.request}, root)
+	return p
+}
+
+func (p *pods) request() plugin.PodRequest {
+	s := p.settings.Load()
+	return plugin.PodRequest{
+		Image: s.Image, Namespace: s.Namespace, CPU: s.CPU, Memory: s.Memory, Deadline: podDeadline(time.Now(), testflag.Value).Unix(),
+		CPURequest: s.CPURequest, MemoryRequest: s.MemoryRequest, ScheduleTimeout: s.ScheduleTimeout,
+	}
+}
+
+// join creates the network of a cluster in pods.
+func (p *pods) join(ctx context.Context, cluster string, r *lease.Request, n backend.Nodes) (*away.Network, error) {
+	p.settings.Store(r.Pods)
+	p.plugin.From(plugin.Source{Dir: r.Dir, Env: r.Env})
+	return p.engine.Join(ctx, away.Nodes{
+		Cluster: cluster, Pods: r.Pods.Pods, Count: n.Count, Ports: n.Ports, Addr: n.Addr, Behind: n.Behind, HostPorts: n.HostPorts,
+	})
+}
+
+// processStart is close to the time from which -timeout counts.
+var processStart = time.Now()
+
+const (
+	podMargin  = time.Minute    // how long a pod outlives -timeout
+	maxPodLife = 12 * time.Hour // without a -timeout
+)
+
+// podDeadline returns when a pod that is created now has to end. flag returns a flag of go test.
+func podDeadline(now time.Time, flag func(name string) string) time.Time {
+	// -timeout does not apply to benchmarks and fuzzing, which run after the tests.
+	if d, err := time.ParseDuration(flag("timeout")); err == nil && d > 0 && flag("bench") == "" && flag("fuzz") == "" {
+		return processStart.Add(d + podMargin)
+	}
+	return now.Add(maxPodLife)
+}

@@ -1,0 +1,89 @@
+package placement
+
+import (
+	"context"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+
+	"github.com/distkit/dist/internal/nettrace"
+	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/runtime/network/links"
+	"github.com/distkit/dist/runtime/network/namespaces"
+)
+
+// A Site is where one node runs.
+type Site struct {
+	Engine engine.Engine
+	Addr   map[string]string // what others dial, by port name
+	Listen map[string]string // what the node binds
+
+	Namespace *namespaces.Host // nil: the network of this process
+	Pod       *engine.Away     // nil: this machine
+	Container netip.Addr       // zero: it is no container
+
+	// Dial reaches what a container binds, if this process cannot do that directly.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+
+	index  int
+	addrs  *network.Lease
+	links  *links.Network // nil unless it is a process of this machine behind links
+	traced bool
+	podEnv func([]string) []string
+}
+
+// Site returns the site of a node that has these ports.
+func (p *Placement) Site(node int, ports []string) Site {
+	s := Site{
+		Engine: p.Engine, Addr: make(map[string]string), Listen: make(map[string]string), Namespace: p.network.Host(node),
+		index: node, addrs: p.addrs, podEnv: p.podEnv,
+	}
+	for _, port := range ports {
+		s.Addr[port], s.Listen[port] = p.addr(node, port), p.listen(node, port)
+	}
+	switch {
+	case p.pods != nil:
+		s.Pod = p.pods.Away(node)
+	case p.containers.has(node):
+		s.Engine, s.Container = p.containers.engine, p.containers.nodes[node].addr
+		if p.containers.relayed {
+			s.Dial = p.containers.engine.Dial
+		}
+	case p.network != nil:
+		s.links, _ = p.network.Faults.(*links.Network)
+		s.traced = s.links != nil && nettrace.Enabled(p.request.Network.Trace)
+	}
+	return s
+}
+
+// Plain reports whether any process of this machine could be the node, wherever it was started.
+func (s *Site) Plain() bool { return s.Namespace == nil && s.Pod == nil && !s.traced }
+
+// Local reports whether the node's directory is on this machine.
+func (s *Site) Local() bool { return s.Pod == nil && !s.Container.IsValid() }
+
+// Env returns the part of an environment that the node gets.
+func (s *Site) Env(env []string) []string {
+	if s.podEnv != nil {
+		return s.podEnv(env)
+	}
+	return env
+}
+
+// PrepareLinks readies the links for the node's next process, and returns its launch.Options.Trace.
+func (s *Site) PrepareLinks() (trace func(start func())) {
+	if s.links != nil {
+		if launch := s.links.Prepare(s.index); s.traced {
+			return launch
+		}
+	}
+	return nil
+}
+
+// HoldPorts keeps other processes from taking the ports of a node that is down.
+func (s *Site) HoldPorts() { s.addrs.Hold(slices.Collect(maps.Values(s.Listen))...) }
+
+// FreePorts lets the node bind its ports again.
+func (s *Site) FreePorts() { s.addrs.Free(slices.Collect(maps.Values(s.Listen))...) }

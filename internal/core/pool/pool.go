@@ -1,0 +1,249 @@
+// Package pool owns the clusters of one process, and decides which one a request gets.
+//
+// Clusters of programs stay between leases, because their start takes seconds. There are as many of
+// a kind as tests use at once, within the machine's quota, and idle ones are evicted. A cluster with
+// nodes of the test binary has only one lease.
+//
+// A request waits in at most three places, all in acquire.go: in the queue of its cluster, for the
+// machine's quota, and for its turn to start nodes.
+package pool
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/teardown"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/manager/allowance"
+)
+
+// A Pool is a [lease.Owner]. It is safe for concurrent use. Its exported fields must be set before
+// the first request.
+type Pool struct {
+	Host  *placement.Host
+	Warm  *warm.Pool  // nil: it has no clusters of the test binary
+	Sinks lease.Sinks // for requests that bring none
+
+	// Quota, if not nil, waits until the machine has capacity for a cluster. Without it, nothing
+	// would bound the pool, so requests for the same kind of cluster queue for one.
+	Quota func(context.Context, *lease.Request) (*allowance.Grant, error)
+
+	table  table
+	starts chan struct{} // holds one element for each cluster of programs that is starting or resetting
+	seq    atomic.Int64
+	crash  atomic.Pointer[lease.Problem]
+}
+
+// New returns a Pool that starts nodes with an engine, which it does not close.
+func New(e engine.Engine) *Pool {
+	// More starts at once would only share the processors, and all time out together.
+	p := &Pool{Host: placement.NewHost(e), starts: make(chan struct{}, 2*max(runtime.GOMAXPROCS(0), 2))}
+	p.table.leaving, p.table.lastUsed = make(map[*slot]bool), time.Now()
+	p.table.evicted = func(s *slot) { p.bounded(s, 0, func() { p.stop(context.Background(), s) }) }
+	return p
+}
+
+// An Offer describes a running cluster to somebody who looks for one that fits.
+type Offer struct {
+	Info  lease.Info
+	Shape lease.Shape
+}
+
+// Offers returns the clusters that have nodes, by ID.
+func (p *Pool) Offers() []Offer {
+	offers := []Offer{}
+	for _, s := range p.table.list() {
+		if info := p.describe(s); info.Nodes != nil {
+			offers = append(offers, Offer{info, s.request.Shape()})
+		}
+	}
+	slices.SortFunc(offers, func(a, b Offer) int { return strings.Compare(a.Info.ID, b.Info.ID) })
+	return offers
+}
+
+func (p *Pool) describe(s *slot) (info lease.Info) {
+	if c := s.occupant.cluster.Load(); c != nil {
+		info = c.Describe()
+	}
+	p.table.describe(s, &info)
+	return info
+}
+
+// IdleFor returns how long nobody has had a lease, or waited for one.
+func (p *Pool) IdleFor() time.Duration { return p.table.idleFor() }
+
+// Empty reports whether the pool has no cluster, not even one that is being stopped.
+func (p *Pool) Empty() bool { return p.table.empty() }
+
+// Down stops the clusters that match, and says what became of each, by ID. Without force it leaves
+// those alone that somebody has or waits for.
+func (p *Pool) Down(ctx context.Context, match func(lease.Info) bool, force bool) []lease.Ended {
+	slots := slices.DeleteFunc(p.table.list(), func(s *slot) bool { return !match(p.describe(s)) })
+	ended := make([]lease.Ended, len(slots))
+	var wg sync.WaitGroup
+	for i, s := range slots {
+		wg.Go(func() {
+			if ended[i].Cluster = s.id; p.table.retire(s, force) {
+				p.stop(ctx, s)
+			} else {
+				ended[i].Refused = users(p.describe(s))
+			}
+		})
+	}
+	wg.Wait()
+	slices.SortFunc(ended, func(a, b lease.Ended) int { return strings.Compare(a.Cluster, b.Cluster) })
+	return ended
+}
+
+// ByID returns a function for Down that matches these IDs, or all clusters if ids is nil.
+func ByID(ids []string) func(lease.Info) bool {
+	return func(info lease.Info) bool { return ids == nil || slices.Contains(ids, info.ID) }
+}
+
+// users says who has a cluster or waits for it.
+func users(info lease.Info) string {
+	var who []string
+	for _, l := range info.Leases {
+		who = append(who, l.Who)
+	}
+	switch {
+	case who != nil:
+		return "leased to " + strings.Join(who, ", ")
+	case info.Waiting != nil:
+		return "asked for by " + strings.Join(info.Waiting, ", ")
+	}
+	return "about to be leased"
+}
+
+// Close stops all clusters, leased or not: gracefully, or by force when ctx ends. It gives up a
+// minute after the longest grace period of a program, and Crash says so then.
+func (p *Pool) Close(ctx context.Context) {
+	slots := p.table.close()
+	var grace time.Duration
+	for _, s := range slots {
+		grace = max(grace, s.request.Grace())
+	}
+	p.Bounded("stop the clusters of this run", grace, func() {
+		var wg sync.WaitGroup
+		for _, s := range slots {
+			wg.Go(func() {
+				p.table.retire(s, true)
+				p.stop(ctx, s)
+			})
+		}
+		wg.Wait()
+		p.Host.Close()
+	})
+}
+
+// Crash returns the first problem that no test answers for, or nil: a program that crashed when it
+// was stopped between leases, or a teardown that hung. Ask after Close, which stops the last nodes.
+func (p *Pool) Crash() *lease.Problem { return p.crash.Load() }
+
+// Bounded runs a teardown that no test answers for. If that takes a minute longer than limit, it is
+// given up: Crash reports it, and the error is an *engine.Error.
+func (p *Pool) Bounded(op string, limit time.Duration, f func()) error {
+	hang := teardown.Run(op, limit, f)
+	if hang == nil {
+		return nil
+	}
+	p.crash.CompareAndSwap(nil, &lease.Problem{Diagnosis: diagnostics.Diagnose(hang.Failure), Fails: true, Stacks: hang.Stacks})
+	return &engine.Error{Failure: hang.Failure}
+}
+
+// bounded is Bounded for stopping the nodes of one slot, which is abandoned if that hangs.
+func (p *Pool) bounded(s *slot, extra time.Duration, f func()) error {
+	err := p.Bounded("stop cluster "+s.id, s.request.Grace()+extra, f)
+	if err != nil {
+		p.abandon(s)
+	}
+	return err
+}
+
+// abandon makes nobody wait for a slot any more: no request, no quota, and not Close.
+func (p *Pool) abandon(s *slot) {
+	s.occupant.hung.Store(true)
+	p.table.retire(s, true)
+	p.table.forget(s)
+}
+
+// stop stops the cluster of a retired slot, for no test in particular.
+func (p *Pool) stop(ctx context.Context, s *slot) { p.charge(s, p.vacate(ctx, s)) }
+
+// vacate stops the cluster of a retired slot, and returns the crashes that this has caused.
+func (p *Pool) vacate(ctx context.Context, s *slot) []lease.Problem {
+	s.occupant.lock(context.Background()) // whatever has it is being cancelled
+	defer s.occupant.unlock()
+	defer p.table.forget(s)
+	return s.occupant.remove(ctx)
+}
+
+// remove stops and removes the cluster, if there is one, and returns its crashes. o is locked.
+func (o *occupant) remove(ctx context.Context) []lease.Problem {
+	c := o.cluster.Load()
+	if c == nil {
+		return nil
+	}
+	c.Stop(ctx)
+	o.cluster.Store(nil)
+	c.Remove()
+	return c.TakeCrashes()
+}
+
+// charge makes the run fail for crashes that no test answers for.
+func (p *Pool) charge(s *slot, crashes []lease.Problem) {
+	for _, crash := range crashes {
+		p.crash.CompareAndSwap(nil, &crash)
+		after := ""
+		if test := s.recorder.Test(); test != "" {
+			after = " after " + test
+		}
+		fmt.Fprintf(os.Stderr, "dist: %s of cluster %s crashed when it was stopped%s\n", crash.Node, s.id, after)
+	}
+}
+
+// leave ends a claim, and returns the crashes of a cluster that has been stopped for that. What the
+// claim has broken in one that stays is repaired in the background.
+func (p *Pool) leave(ctx context.Context, c *claim, keep bool) []lease.Problem {
+	switch p.table.leave(c, keep) {
+	case retired:
+		return p.vacate(ctx, c.slot)
+	case idle:
+		p.repair(c.slot)
+	}
+	return nil
+}
+
+// repair starts to repair an idle cluster. The next lease would do it, too, but would have to wait.
+func (p *Pool) repair(s *slot) {
+	o := &s.occupant
+	c := o.cluster.Load()
+	if c == nil || c.Damaged() || !c.NeedsRepair() {
+		return
+	}
+	o.abortRepair()
+	ctx, cancel := s.until(context.Background())
+	o.cancelRepair.Store(&cancel)
+	go func() {
+		defer cancel()
+		if o.lock(ctx) != nil {
+			return
+		}
+		defer o.unlock()
+		if o.cluster.Load() == c && p.table.holders(s) == 0 { // or it would undo the faults of a lease that came first
+			o.repairErr = c.Repair(ctx)
+			p.charge(s, c.TakeCrashes())
+		}
+	}()
+}

@@ -1,0 +1,346 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/calls"
+	"github.com/distkit/dist/internal/core/dump"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/launch"
+	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/program"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+// A Channel is the test's end of a node's control channel.
+type Channel struct {
+	Handler func() wire.Handler   // returns what answers a new process
+	Pending func() []dump.Pending // returns the calls that have not returned
+}
+
+// A Binary runs the test binary as a node. The node has only one lease.
+type Binary struct {
+	node     Node
+	identity nodeproto.Identity
+	pool     *warm.Pool
+	channel  Channel
+	debugger debugger
+	reserved *warm.Process // for the first start; only commands use it
+
+	mu       sync.Mutex
+	current  *warm.Process
+	clean    bool // current can serve another lease
+	problems []lease.Problem
+}
+
+// NewBinary returns the runner of a node. reserved, if not nil, is a process for its first start.
+func NewBinary(n Node, id nodeproto.Identity, pool *warm.Pool, reserved *warm.Process, c Channel) *Binary {
+	debug := n.Request.Binary.Debug
+	id.Debug = slices.Contains(debug.Nodes, n.Name)
+	return &Binary{
+		node: n, identity: id, pool: pool, channel: c, reserved: reserved,
+		debugger: debugger{node: n.Name, test: n.Request.Test, tell: debug.Tell, engine: n.Host.Engine},
+	}
+}
+
+// Instant reports whether the first start only has to tell a process which node it is.
+func (r *Binary) Instant() bool {
+	return r.reserved != nil && r.reserved.Ready() && !r.identity.Debug
+}
+
+func (r *Binary) process() *warm.Process {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.current
+}
+
+// Traits implements [Runner].
+func (r *Binary) Traits() supervisor.Traits {
+	t := supervisor.Traits{Debugged: r.identity.Debug}
+	if r.node.Request.Binary.CoverDir != "" {
+		t.KillStatus = nodeproto.ExitKilled
+	}
+	// An earlier test may be why the process exits: a clean one can still have a timer.
+	if p := r.process(); p != nil && len(p.Served) > 0 {
+		t.History = []string{"the node had served earlier tests: " + strings.Join(p.Served, ", ")}
+	}
+	return t
+}
+
+// Start implements [Runner].
+func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Started, error) {
+	site := &r.node.Site
+	spawn := func(log string) *warm.Process {
+		return r.pool.StartDedicated(site.Engine, engine.Spec{
+			Env: site.Env(r.pool.Env()), Log: log, Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod,
+			Launch: launch.Seal(launch.Options{Clock: l.Clock.ForStart(), Trace: site.PrepareLinks()}),
+		}, r.node.Group.Start)
+	}
+	id := r.identity
+	id.Life = l.Life
+	p := r.reserved
+	if r.reserved = nil; p == nil {
+		p = spawn(l.Log)
+	}
+	err := p.Assign(ctx, id, r.channel.Handler(), l.Spawned)
+	if err != nil && p.Ready() && ctx.Err() == nil { // it has died since it answered
+		r.pool.Return(p)
+		p = spawn(l.Log)
+		err = p.Assign(ctx, id, r.channel.Handler(), l.Spawned)
+	}
+	if err == nil && l.Life > 0 && r.identity.Debug {
+		err = r.debugger.await(ctx, p.Node())
+	}
+	started := supervisor.Started{Node: p.Node(), Began: p.Began, Took: p.Took(), Reused: len(p.Served) > 0}
+	if err != nil {
+		r.pool.Return(p)
+		return started, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.current = p
+	return started, nil
+}
+
+// Probe implements [Runner].
+func (r *Binary) Probe(ctx context.Context, p *supervisor.Process) error {
+	_, err := p.Node.Conn().Call(ctx, nodeproto.MethodPing, nil)
+	return err
+}
+
+// Exiting implements [Runner]. The control channel tells of an exit early enough.
+func (r *Binary) Exiting(context.Context, *supervisor.Process) bool { return false }
+
+// exitTimeout is how long an exit may take to be seen. This process may be the slow one, or have
+// been suspended.
+const exitTimeout = 2 * time.Second
+
+// Kill implements [Runner]. A killed process writes no coverage, so one that has some is first asked
+// to call os.Exit. To all others that looks like a kill a few milliseconds later.
+func (r *Binary) Kill(p *supervisor.Process) error {
+	r.debugger.detach() // a killed process is gone only when its debugger has noticed
+	if r.node.Request.Binary.CoverDir != "" && !p.Paused() {
+		ctx, cancel := context.WithTimeout(context.Background(), exitTimeout)
+		defer cancel()
+		if _, err := p.Node.Conn().Call(ctx, nodeproto.MethodExit, nil); err != nil {
+			select {
+			case <-p.Node.Done():
+			case <-ctx.Done():
+			}
+		}
+	}
+	return p.Node.Kill()
+}
+
+// Stop implements [Runner]. With discard, a process that does not stop is diagnosed as hung.
+func (r *Binary) Stop(ctx context.Context, p *supervisor.Process, discard bool) (s supervisor.Shutdown, err error) {
+	if p.Paused() {
+		p.Resume()
+	}
+	defer r.debugger.detach()
+	_, unanswered := r.runCleanups(ctx, p, nodeproto.MethodStop)
+	if unanswered == nil {
+		p.Node.Conn().Close() // until then, a node with running calls waits for them
+	}
+	select {
+	case <-p.Node.Done():
+		return supervisor.Shutdown{Unanswered: unanswered != nil && ctx.Err() == nil}, nil
+	case <-ctx.Done():
+	}
+	r.debugger.detach()
+	select {
+	case <-p.Node.Done():
+		return s, nil
+	case <-time.After(exitTimeout):
+	}
+	if err = overdue(ctx); discard {
+		r.reportHang(p, err)
+	}
+	p.Node.Kill()
+	return supervisor.Shutdown{Forced: true, Interrupted: true}, err
+}
+
+// runCleanups ends the lease on the node, by MethodStop or MethodReset, and reports those that panic.
+func (r *Binary) runCleanups(ctx context.Context, p *supervisor.Process, method string) (end nodeproto.EndReport, err error) {
+	body, err := p.Node.Conn().Call(ctx, method, nil)
+	if err == nil {
+		end, err = wire.Unmarshal[nodeproto.EndReport](body)
+	}
+	for _, text := range end.Errors {
+		r.report(diagnostics.Failure{
+			Code: diagnostics.NodePanic, Op: r.ending(), Err: errors.New(text), Log: engine.Tail(p.Node.LogFile(), engine.LogLines),
+		}, lease.Problem{Fails: true})
+	}
+	return end, err
+}
+
+func (r *Binary) ending() string { return "end " + r.node.Name + " after " + r.node.Request.Test }
+
+// report completes a problem with the diagnosis of f, and keeps it for the end of the lease.
+func (r *Binary) report(f diagnostics.Failure, p lease.Problem) {
+	f.Phase, f.Node = diagnostics.PhaseStop, r.node.Name
+	p.Node, p.Diagnosis = r.node.Name, diagnostics.Diagnose(f)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.problems = append(r.problems, p)
+}
+
+// reportHang finds out what a process is doing that is about to be killed.
+func (r *Binary) reportHang(p *supervisor.Process, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), dump.QuitTime)
+	defer cancel()
+	f := diagnostics.Failure{
+		Phase: diagnostics.PhaseStop, Code: diagnostics.NodeHung, Op: r.ending(), Err: fmt.Errorf("stop %s: %w", r.node.Name, err),
+		PID: p.Node.PID(), Limit: r.node.Request.Binary.Stop,
+	}
+	diagnostics.Gather(context.Background(), &f)
+	d := calls.Inspect(ctx, r.node.Name, p, dump.QuitTime)
+	f.Details, f.Log = d.Lines(), engine.LogTail(p.Node)
+	if stuck := d.Stuck(); len(stuck) > 0 {
+		f.Doing = stuck[0].String()
+	}
+	r.report(f, lease.Problem{Fails: true, Stacks: d.Stacks})
+}
+
+// EndLease implements [Runner]. The process exits, or is kept if it is provably clean.
+func (r *Binary) EndLease(ctx context.Context, s *supervisor.Supervisor, keep bool) (report lease.Report) {
+	n := &r.node
+	keep = keep && n.Request.Binary.Reuse && n.Site.Plain() && n.Disk == nil && s.Clock() == nil && r.process() != nil
+	s.Do(func(c *supervisor.Control) error {
+		if keep && r.reset(ctx, c.Current()) {
+			report.Kept = 1
+			c.Detach()
+			return nil
+		}
+		if keep {
+			report.Replaced = 1
+		}
+		c.Discard(ctx, "stopped: its lease has ended")
+		c.Close()
+		r.debugger.detach()
+		return nil
+	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.clean, report.Problems, r.problems = report.Kept > 0, r.problems, nil
+	return report
+}
+
+// reset ends the lease on a process that stays, and reports whether that is clean.
+func (r *Binary) reset(ctx context.Context, p *supervisor.Process) bool {
+	if !p.Running() || p.Signaled() || r.process().Dedicated || r.debugger.used.Load() {
+		return false
+	}
+	end, err := r.runCleanups(ctx, p, nodeproto.MethodReset)
+	if err != nil {
+		return false
+	}
+	if end.Clean() { // but a call may still be on its way to the node
+		for _, c := range r.channel.Pending() {
+			end.Goroutines = append(end.Goroutines, c.Op+": the test did not wait for this call")
+		}
+	}
+	leaked := func(code diagnostics.Code, what []string) {
+		if len(what) > 0 {
+			r.report(diagnostics.Failure{
+				Code: code, Op: "use " + r.node.Name + " again after " + r.node.Request.Test, Details: what, PID: p.Node.PID(), Log: []string{},
+			}, lease.Problem{})
+		}
+	}
+	leaked(diagnostics.LeftGoroutine, end.Goroutines)
+	leaked(diagnostics.LeftListener, end.Listeners)
+	leaked(diagnostics.LeftChild, end.Children)
+	// After a race it would exit with the detector's status, and blame a later test.
+	return end.Clean() && !(r.node.Request.Flags.Has("-race") && engine.RaceReport(p.Node.LogFile(), 0) != nil)
+}
+
+// Abort implements [Runner]. No function has run, so the processes return to the pool.
+func (r *Binary) Abort(_ context.Context, c *supervisor.Control) {
+	c.Detach()
+	r.mu.Lock()
+	unused := []*warm.Process{r.reserved, r.current}
+	r.reserved, r.current = nil, nil
+	r.mu.Unlock()
+	for _, p := range unused {
+		if p != nil {
+			r.pool.Return(p)
+		}
+	}
+}
+
+// Remove implements [Runner]. The directory goes with that of the cluster.
+func (r *Binary) Remove(log string) {
+	r.mu.Lock()
+	p, clean := r.current, r.clean
+	r.current = nil
+	r.mu.Unlock()
+	switch {
+	case p == nil:
+	case clean:
+		os.Truncate(log, 0) // the log of the next test begins here
+		r.pool.Return(p, r.node.Request.Test)
+	default:
+		os.Remove(log)
+	}
+}
+
+// Workspace implements [Runner].
+func (r *Binary) Workspace(context.Context, *supervisor.Supervisor) (engine.Engine, program.Spec, error) {
+	n := &r.node
+	return n.Site.Engine, program.Spec{
+		Program: new(config.Program), View: config.View{Nodes: []config.NodeView{{Name: n.Name, Dir: n.Dir}}},
+		Env: n.Site.Env(r.pool.Env()), Host: n.Site.Namespace, Away: n.Site.Pod,
+	}, nil
+}
+
+// Wipe implements [Runner].
+func (r *Binary) Wipe(ctx context.Context, _ *supervisor.Control) error {
+	e, spec, _ := r.Workspace(ctx, nil)
+	return program.Prepare(ctx, e, spec)
+}
+
+// RestartAs implements [Runner]. It fails.
+func (r *Binary) RestartAs(context.Context, *supervisor.Supervisor, lease.As) ([]string, error) {
+	return nil, errors.New("the node runs the test binary, and only a node that runs a program can be restarted as another program: use program= in the directive, or dist.Program")
+}
+
+// Failpoints implements [Runner]. It fails.
+func (r *Binary) Failpoints() (*Failpoints, error) {
+	return nil, errors.New("the node runs the test binary, and only programs have failpoints: let it run one with failpoints = true in its [program.NAME]")
+}
+
+// AwaitDebugger implements [Runner].
+func (r *Binary) AwaitDebugger(ctx context.Context, c *supervisor.Control) error {
+	p := c.Current()
+	if p == nil {
+		return supervisor.ErrNotStarted
+	}
+	return r.debugger.await(ctx, p.Node)
+}
+
+// Idle puts a used process that no lease has under supervision, so that it can be stopped and judged
+// like any other. The holder names the tests that it has served.
+func Idle(p *warm.Process) (*Binary, *supervisor.Supervisor, supervisor.Holder) {
+	const name = "a reused node"
+	tests := strings.Join(p.Served, ", ")
+	request := &lease.Request{Local: lease.Local{Test: tests, Binary: new(lease.Binary)}}
+	r := &Binary{node: Node{Name: name, Request: request}, current: p}
+	s := supervisor.New(supervisor.Config{Name: name, Runner: r})
+	s.Do(func(c *supervisor.Control) error {
+		c.Adopt(p.Node())
+		return nil
+	})
+	return r, s, supervisor.Holder{Who: tests, Test: tests}
+}

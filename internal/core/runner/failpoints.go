@@ -1,0 +1,173 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/runtime/program"
+)
+
+// Failpoints are those of a program's current process. They end with it.
+type Failpoints struct {
+	node Node
+
+	// Only commands of the supervisor use these.
+	addr  *network.Lease // at which the program serves gofail's API; nil until one does
+	names []string       // all that the process has; nil until somebody needs them
+
+	mu    sync.Mutex
+	spec  program.Spec      // of the process
+	terms map[string]string // of those that are set, by name
+	hits  map[string]int64  // by name, when the process was last asked
+}
+
+// begin resets the failpoints for a new process, and returns its program.Spec.Gofail.
+func (f *Failpoints) begin(spec program.Spec) (addr string, err error) {
+	if spec.Program.Failpoints {
+		if spec.Gofail, err = f.address(); err != nil {
+			return "", err
+		}
+	}
+	f.names = nil
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.spec, f.terms, f.hits = spec, make(map[string]string), make(map[string]int64)
+	return spec.Gofail, nil
+}
+
+func (f *Failpoints) address() (string, error) {
+	const port = "gofail"
+	if f.addr == nil {
+		settings := f.node.Request.Network
+		alloc, err := f.node.Host.Allocator(settings)
+		if err != nil {
+			return "", err
+		}
+		if f.addr, err = alloc.Lease(1, []string{port}); err != nil {
+			return "", engine.Unaddressed(failure.Prepare("find a free address for the failpoints of "+f.node.Name, "", err), settings.Range)
+		}
+	}
+	addr := f.addr.Addr(0, port)
+	if f.node.Site.Namespace != nil { // which has no other address, but all ports
+		_, number, _ := net.SplitHostPort(addr)
+		addr = net.JoinHostPort("127.0.0.1", number)
+	}
+	return addr, nil
+}
+
+func (f *Failpoints) close() {
+	if f.addr != nil {
+		f.addr.Release()
+	}
+}
+
+func (f *Failpoints) process() *program.Spec {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return new(f.spec)
+}
+
+// list returns those that are set, as "beforeSave=panic".
+func (f *Failpoints) list() (all []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for name, terms := range f.terms {
+		all = append(all, name+"="+terms)
+	}
+	slices.Sort(all)
+	return all
+}
+
+// Names returns all failpoints of the node's process; nil if that cannot be asked.
+func (f *Failpoints) Names(ctx context.Context, c *supervisor.Control) (_ []string, err error) {
+	if p := c.Current(); f.names == nil && p.Running() && !p.Paused() {
+		f.names, err = f.process().Failpoints(ctx)
+	}
+	return slices.Clone(f.names), err
+}
+
+// Set makes a failpoint do what the terms say. "off", or none, ends that.
+func (f *Failpoints) Set(ctx context.Context, c *supervisor.Control, name, terms string) error {
+	op := "set failpoint " + name + " of " + f.node.Name
+	p, err := c.Running(op)
+	if err != nil {
+		return err
+	}
+	if p.Paused() {
+		return errors.New("the node is paused: resume it first")
+	}
+	names, err := f.Names(ctx, c)
+	if err == nil {
+		name, err = program.FindFailpoint(name, names)
+	}
+	if err == nil {
+		terms = cmp.Or(strings.TrimSpace(terms), "off")
+		before := f.swap(name, terms) // first: a panic may come before the answer
+		if err = f.process().SetFailpoint(ctx, name, terms); err != nil {
+			f.swap(name, cmp.Or(before, "off"))
+		}
+	}
+	if err != nil {
+		return c.Explain(ctx, op, err)
+	}
+	return nil
+}
+
+func (f *Failpoints) swap(name, terms string) (before string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	before = f.terms[name]
+	delete(f.hits, name)
+	if f.terms[name] = terms; terms == "off" {
+		delete(f.terms, name)
+	}
+	return before
+}
+
+// disable tries to switch all failpoints off. They still count as set.
+func (f *Failpoints) disable(ctx context.Context) {
+	for _, point := range f.list() {
+		name, _, _ := strings.Cut(point, "=")
+		f.process().SetFailpoint(ctx, name, "off")
+	}
+}
+
+// Hits returns how often the process has evaluated the terms that a failpoint has now, or
+// lease.UnknownHits. If the failpoint has ended the process, the count is a lower bound.
+func (f *Failpoints) Hits(ctx context.Context, s *supervisor.Supervisor, name string) int64 {
+	p := s.Current()
+	f.mu.Lock()
+	name, err := program.FindFailpoint(name, slices.Collect(maps.Keys(f.terms)))
+	counts := f.hits
+	last, counted := counts[name]
+	f.mu.Unlock()
+	switch {
+	case err != nil, p.Paused() && !counted:
+		return lease.UnknownHits
+	case p.Paused():
+		return last
+	case p.Running():
+		if hits, err := f.process().FailpointHits(ctx, name, f.node.Request.Flags.Has("-race")); err == nil {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			counts[name] = hits
+			return hits
+		}
+	}
+	s.Settle(ctx)
+	if e := p.Exit(); e != nil && e.FailpointPanic && slices.Equal(e.Failpoints, []string{name}) {
+		return max(last, 1)
+	}
+	return lease.UnknownHits
+}

@@ -1,0 +1,160 @@
+package supervisor
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// A Verdict says what the exit of a process means.
+type Verdict string
+
+// The verdicts. Only the last two can fail a test.
+const (
+	Requested       Verdict = "requested"        // dist killed the process, or it stopped when asked to
+	Overdue         Verdict = "overdue"          // it did not stop in time, and dist killed it
+	Injected        Verdict = "injected"         // a disk trigger or a failpoint ended it
+	Tolerated       Verdict = "tolerated"        // it exited after a disk error, or on damaged files
+	Crashed         Verdict = "crashed"          // it exited by itself, with any status
+	CrashedStopping Verdict = "crashed stopping" // it failed while it was shutting down
+)
+
+// IsCrash reports whether neither dist nor a fault accounts for the exit.
+func (v Verdict) IsCrash() bool { return v == Crashed || v == CrashedStopping }
+
+// A Request is what dist has done to end a process.
+type Request int
+
+// The requests.
+const (
+	NoRequest   Request = iota
+	KillRequest         // SIGKILL
+	StopRequest         // a graceful shutdown
+	QuitRequest         // SIGQUIT, for the stacks of a process that does not respond
+)
+
+// A Shutdown is what a Runner has observed while it stopped a process.
+type Shutdown struct {
+	Signal      string        // the stop signal of a program: "SIGTERM"
+	Grace       time.Duration // how long a program had to exit
+	Discarded   bool          // the node's data was about to be removed
+	Exiting     bool          // it was already exiting when it was asked to
+	Unanswered  bool          // the test binary did not confirm that its cleanups had run
+	Forced      bool          // it had to be killed
+	Interrupted bool          // the caller's context ended first, and the caller got that error
+}
+
+// Evidence is all that is known about the exit of a process.
+type Evidence struct {
+	Status  diagnostics.Exit
+	Program string // "" for the test binary
+
+	Request  Request
+	Why      string   // of the request: "killed by the test"
+	Shutdown Shutdown // of a StopRequest
+
+	Trigger   string // how a trigger of its disk has crashed it; "" if none has
+	DiskFault string // "its disk had failed"; "" if no fault has touched its files
+
+	Failpoints     []string // those that are set to panic
+	FailpointPanic bool     // it has died of the panic of some failpoint
+
+	StopLog   []string // the last lines that it printed after a StopRequest
+	LastPanic string   // the first line of the Go runtime's last crash report, if the status is 2
+}
+
+// Classify returns the verdict on an exit, and why the process was expected to exit. The reason is
+// empty if it was not.
+func Classify(e Evidence) (verdict Verdict, reason string) {
+	verdict = e.withoutFaults()
+	switch {
+	case !verdict.IsCrash():
+	case e.Trigger != "":
+		return Injected, cmp.Or(e.Why, e.Trigger)
+	case e.DiskFault != "":
+		return Tolerated, cmp.Or(e.Why, "ended after "+e.DiskFault)
+	case e.FailpointPanic && e.Request != NoRequest: // it may just have been switched off
+		return Injected, e.Why
+	case e.FailpointPanic && len(e.Failpoints) > 0:
+		return Injected, "ended by failpoint " + strings.Join(e.Failpoints, " or ")
+	}
+	return verdict, e.Why
+}
+
+// withoutFaults returns the verdict if no fault had been injected.
+func (e *Evidence) withoutFaults() Verdict {
+	switch {
+	case e.Request == NoRequest, e.Request == KillRequest && !e.killed():
+		return Crashed
+	case e.Request != StopRequest:
+		return Requested
+	case e.Program == "":
+		return e.ofStoppedBinary()
+	}
+	return e.ofStoppedProgram()
+}
+
+// ofStoppedBinary relies on the test binary's protocol: it answers the request, and exits with 0.
+func (e *Evidence) ofStoppedBinary() Verdict {
+	switch {
+	case e.Shutdown.Forced:
+		return Overdue
+	case e.Status.Code > 0:
+		return CrashedStopping
+	case e.Status.Signal != "", e.Shutdown.Unanswered:
+		return Crashed
+	}
+	return Requested
+}
+
+// ofStoppedProgram does not judge by the exit status alone: many correct servers exit with 1 or 143.
+func (e *Evidence) ofStoppedProgram() Verdict {
+	s := e.Shutdown
+	switch {
+	case s.Interrupted:
+		return Overdue
+	case s.Exiting, e.killed() && !s.Forced && s.Signal != "SIGKILL":
+		return Crashed
+	case e.aborted():
+		return CrashedStopping
+	case s.Forced:
+		return Overdue
+	}
+	return Requested
+}
+
+func (e *Evidence) killed() bool { return e.Status.Signal == syscall.SIGKILL.String() }
+
+// fatalSignals are those that a process brings upon itself.
+var fatalSignals = map[string]syscall.Signal{
+	"SIGABRT": syscall.SIGABRT, "SIGBUS": syscall.SIGBUS, "SIGFPE": syscall.SIGFPE,
+	"SIGILL": syscall.SIGILL, "SIGSEGV": syscall.SIGSEGV, "SIGTRAP": syscall.SIGTRAP,
+}
+
+// panicReport matches what the runtimes of Go and Rust print before they abort a process.
+var panicReport = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^(panic|fatal error|SIG(?:ABRT|BUS|FPE|ILL|SEGV|TRAP)): (?s:.*)^goroutine \d+ |^thread 'main'.* panicked at `)
+})
+
+// aborted reports whether a program has died of a panic, or of a fatal signal other than its stop signal.
+func (e *Evidence) aborted() bool {
+	stop := e.Shutdown.Signal
+	for name, sig := range fatalSignals {
+		if e.Status.Signal == sig.String() || e.Status.Code == 128+int(sig) { // the latter from a shell
+			return name != stop
+		}
+	}
+	if e.Status.Code == 0 {
+		return false
+	}
+	if m := panicReport().FindStringSubmatch(strings.Join(e.StopLog, "\n")); m != nil {
+		return stop == "" || m[1] != stop
+	}
+	// The report may have begun before the signal, or be longer than the log's tail.
+	return e.Status.Code == 2 && stop != "SIGQUIT" && e.LastPanic != ""
+}
