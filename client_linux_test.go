@@ -351,7 +351,9 @@ func TestClientReplay(t *testing.T) {
 	if err := json.Unmarshal(saved, &ops); err != nil {
 		t.Fatal(err)
 	}
-	private.Get(c).Replay(t.Context(), ops)
+	for _, op := range ops {
+		private.Get(c).Apply(t.Context(), op)
+	}
 	s := open(t, "tcp", n.Addr("tcp")).say("request").hangs()
 	wantNoArrival(t, n, "request")
 	private.Get(c).Apply(t.Context(), ops[0].Undo())

@@ -16,8 +16,6 @@ import (
 const (
 	// turnTimeout is how long a step waits for a node that is restarting, before it spares that node.
 	turnTimeout = 500 * time.Millisecond
-	// exitTimeout is how long a step waits to see the exit of a node that a trigger has crashed.
-	exitTimeout = 10 * time.Second
 	// startedTimeout limits a call of the function of Started.
 	startedTimeout = 30 * time.Second
 	// damagedTimeout limits the start of a node with damaged files, which may never become ready.
@@ -104,17 +102,17 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 	case fault.KillAt, fault.PowerOffAt:
 		op, _ := x.apply(ctx, op)
 		unlock()
-		x.armed(func() bool {
-			x.in.Settle()
-			return !x.in.IsActive(op.ID)
+		x.armed(func(ctx context.Context) { // it may fire in a process that has yet to start
+			x.poll(faultplan.ArmedFor, slowPoll, func() bool {
+				x.in.Settle()
+				return !x.in.IsActive(op.ID) || ctx.Err() != nil
+			})
 		})
 		x.undo(op)
 		_, hit := x.in.Progress(op.ID) // which waits if another step has noticed the crash, and is recording it
 		if x.t.spec.files.learn(op.Args.Files, hit); !hit {
 			return nothing, false
 		}
-		// The disk knows of the crash before the node's owner does, and a node that seems to run is not restarted.
-		x.poll(exitTimeout, time.Millisecond, func() bool { return !m.Running() })
 		m.lock()
 		defer m.unlock()
 		m.holds++
@@ -126,7 +124,7 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 		}
 		m.holds++
 		unlock()
-		x.armed(func() bool { return !m.Running() })
+		x.armed(func(ctx context.Context) { x.in.AwaitExit(ctx, m.Name()) })
 		// Only a restart is sure to end it: the panic may be under way.
 		return func() { release(true) }, !m.Running()
 	}
@@ -134,11 +132,18 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 	return func() { x.undo(op) }, ok
 }
 
-// armed keeps the clients busy until a fault has fired, or is given up.
-func (x *executor) armed(fired func() bool) {
+// armed keeps the clients busy while await waits for a fault to fire. Its context ends when the fault
+// is given up.
+func (x *executor) armed(await func(context.Context)) {
 	defer x.t.trial.Pace.Hurry()()
+	ctx, cancel := context.WithTimeout(x.ctx, faultplan.ArmedFor)
+	defer cancel()
 	enough := x.t.answers() + faultplan.ArmedAnswers
-	x.poll(faultplan.ArmedFor, slowPoll, func() bool { return fired() || x.t.answers() >= enough })
+	go func() {
+		defer cancel()
+		x.t.awaitAnswers(ctx, enough)
+	}()
+	await(ctx)
 }
 
 // flipBack gives a node that has refused its damaged files another chance, so that a later step can try
@@ -184,7 +189,7 @@ func (x *executor) hasHit(op fault.Op) bool {
 
 // restart brings a node back if no step keeps it down. m is locked.
 func (x *executor) restart(m *member) {
-	if m.holds == 0 && (m.stale || !m.Running()) && x.ctx.Err() == nil {
+	if m.holds == 0 && (m.stale || x.in.NeedsRestart(m.Name())) && x.ctx.Err() == nil {
 		x.start(m, fault.Restart)
 	}
 }

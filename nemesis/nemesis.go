@@ -329,7 +329,7 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	if err := s.strike(ctx, strike, scene.targets, lasting); err != nil {
 		return fmt.Errorf("%s: %w", strike.Name, err)
 	}
-	defer s.revive(ctx, scene.mayExit)(&err)
+	defer s.keepUp(ctx, scene.mayExit)(&err)
 	if s.o.After != nil {
 		return s.call(ctx, s.o.After)
 	}
@@ -365,36 +365,17 @@ func (s *schedule) strike(ctx context.Context, strike Strike, targets []targets,
 	return sleep(ctx, lasting)
 }
 
-// revive restarts those of some nodes that exit by themselves, until stop is called. stop adds
+// keepUp restarts those of some nodes that exit by themselves, until stop is called. stop adds
 // any error to the one that it is given.
-func (s *schedule) revive(ctx context.Context, nodes []*dist.Node) (stop func(*error)) {
-	if len(nodes) == 0 {
-		return func(*error) {}
-	}
-	watching, cancel := context.WithCancel(ctx)
-	earlier := len(private.Get(s.c).Applied())
-	var wg sync.WaitGroup
-	errs := make([]error, len(nodes))
-	for i, n := range nodes {
-		wg.Go(func() {
-			// Not by Node.Wait, which would excuse any crash.
-			for n.Running() {
-				if sleep(watching, 10*time.Millisecond) != nil {
-					return
-				}
-			}
-			if private.Get(n).Touched(n.Name(), earlier) { // the test has ended it
-				return
-			}
-			ctx, cancel := toTheEnd(ctx, s.t)
-			defer cancel()
-			errs[i] = s.restart(ctx, n)
-		})
-	}
+func (s *schedule) keepUp(ctx context.Context, nodes []*dist.Node) (stop func(*error)) {
+	names := namesOf(nodes)
+	done := private.Get(s.c).KeepUp(ctx, names, func(name string) error {
+		ctx, cancel := toTheEnd(ctx, s.t)
+		defer cancel()
+		return s.restart(ctx, nodes[slices.Index(names, name)])
+	})
 	return func(err *error) {
-		cancel()
-		wg.Wait()
-		if failed := errors.Join(errs...); failed != nil {
+		if failed := done(); failed != nil {
 			*err = errors.Join(*err, faultError{failed})
 		}
 	}

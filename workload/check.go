@@ -93,23 +93,23 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 	if w.faults.Heal(long) != nil {
 		return nil, errors.New("liveness: not checked: the faults could not be healed")
 	}
-	// A node may exit because of a fault just after it was seen running, hence a second round.
-	for round := range 2 {
-		restarted := 0
-		if !w.noRestart {
-			var failed error
-			if restarted, failed = w.faults.Revive(long); failed != nil {
-				return nil, errors.New("liveness: a node did not restart")
-			}
-		}
-		if round > 0 && restarted == 0 {
-			break
-		}
+	var programs []string
+	if !w.noRestart {
+		programs = w.faults.Programs()
+	}
+	restart := func(name string) error { return w.faults.Restart(long, name) }
+	failed := w.faults.Revive(programs, restart)
+	if failed == nil {
+		intact := namesOf(w.intact(w.nodes))
+		stop := w.faults.KeepUp(long, slices.DeleteFunc(programs, func(name string) bool { return !slices.Contains(intact, name) }), restart)
 		ctx, cancel := eventually.Context(w.t, w.liveness)
-		err = w.faults.Ready(unattended.With(ctx, w.fail), namesOf(w.intact(w.nodes)))
-		if cancel(); err == nil {
-			break
-		}
+		defer cancel()
+		err = w.faults.Ready(unattended.With(ctx, w.fail), intact)
+		failed = stop()
+	}
+	if failed != nil {
+		w.faults.Fail(failed)
+		return nil, errors.New("liveness: a node did not restart")
 	}
 	if err != nil {
 		return nil, unavailable{fmt.Errorf("liveness: nodes did not become ready after healing: %w", err)}

@@ -292,8 +292,10 @@ func TestReplayAt(t *testing.T) {
 		}
 		ops = append(ops, op)
 	}
-	if err := in.Replay(t.Context(), ops); err != nil {
-		t.Fatal(err)
+	for _, op := range ops {
+		if _, err := in.Apply(t.Context(), op); fault.UnlessExcused(err) != nil {
+			t.Fatal(err)
+		}
 	}
 	outcome := func(n *dist.Node) string {
 		return fmt.Sprint(crash(t, n, save, job{Store: store{Wrong: "does not sync"}}), n.Disk().Lost(), listing(t, n))

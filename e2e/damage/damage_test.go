@@ -73,9 +73,10 @@ func TestRepeats(t *testing.T) {
 				if err := json.Unmarshal(saved, &ops[1]); err != nil {
 					t.Fatal(err)
 				}
-				in.Replay(t.Context(), ops[1:]) // skipped: the node is running
 			}
-			in.Replay(t.Context(), ops)
+			for _, op := range ops {
+				in.Apply(t.Context(), op)
+			}
 			if saved == nil {
 				saved, _ = json.Marshal(in.Applied()[1].Op)
 			}

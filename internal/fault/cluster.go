@@ -17,6 +17,9 @@ type Cluster struct {
 	// Probe returns why the cluster lacks something that an op needs, for Check.
 	Probe   func(context.Context, Entry) error
 	Running func(node int) bool
+	// Exit returns why a node is down, and AwaitExit waits until it is. Neither tells the test.
+	Exit      func(node int) Exit
+	AwaitExit func(ctx context.Context, node int) error
 	// Inventory returns what a node has that ops can select.
 	Inventory func(ctx context.Context, node int) Inventory
 	// Ready waits until some nodes answer, or are ready if they run a program.

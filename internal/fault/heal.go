@@ -68,42 +68,6 @@ func (in *Injector) Heal(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Revive restarts the programs that are down and may be so because of a fault, all at once: none
-// may become ready without the others. It leaves out late nodes, and nodes of the test binary, where
-// only the test knows what to start. Errors have been logged as those of Apply are.
-func (in *Injector) Revive(ctx context.Context) (restarted int, err error) {
-	in.log.T.Helper()
-	hit := make(map[string]bool)
-	for _, a := range in.Applied() {
-		switch a.Op.Kind {
-		case Kill, Stop, FlipBits, Truncate, DiskFull, DiskFail:
-			hit[a.Op.Nodes[0]] = hit[a.Op.Nodes[0]] || a.Hits != 0
-		case KillAt, PowerOffAt:
-			hit[a.Op.Nodes[0]] = hit[a.Op.Nodes[0]] || a.Hits != 0
-		case PowerOff, Failpoint: // their hits do not tell
-			hit[a.Op.Nodes[0]] = true
-		}
-	}
-	var down []string
-	for i, n := range in.cluster.Nodes {
-		if n.Program != "" && hit[n.Name] && !in.cluster.Running(i) {
-			down = append(down, n.Name)
-		}
-	}
-	later := in.Logging(Log{T: noTest{}, Logf: in.log.Logf, Fail: func(error) {}})
-	errs := make([]error, len(down))
-	in.Concurrently(down, func(i int) {
-		_, err := later.Apply(ctx, Op{Kind: Restart, Nodes: []string{down[i]}})
-		errs[i] = UnlessExcused(err)
-	})
-	for _, err := range errs {
-		if err != nil && in.log.Fail != nil {
-			in.log.Fail(err)
-		}
-	}
-	return len(down), errors.Join(errs...)
-}
-
 // Ready waits until those of the named nodes that are running are ready.
 func (in *Injector) Ready(ctx context.Context, names []string) error {
 	return in.Healthy(ctx, slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !in.cluster.Running(in.topology().index[name]) }))

@@ -271,13 +271,6 @@ func (in *Injector) IsActive(id int) bool {
 	return slices.ContainsFunc(in.active(), func(e Entry) bool { return e.Op.ID == id })
 }
 
-// Touched reports whether the process of a node has had an op since n ops had been applied. It
-// waits for one that is under way.
-func (in *Injector) Touched(node string, n int) bool {
-	in.lock(lane{Process, in.topology().index[node]})()
-	return slices.ContainsFunc(in.Applied()[n:], func(a Applied) bool { return Lookup(a.Op.Kind).Layer == Process && a.Op.Nodes[0] == node })
-}
-
 // count brings the hits of some ops up to date.
 func (in *Injector) count(ops []Op) {
 	for _, op := range ops {
@@ -335,21 +328,7 @@ func (in *Injector) Applied() []Applied {
 	return all
 }
 
-// Replay applies ops of another run, in order, and stops at the first error. It skips an op
-// whose node is not in the state for it, such as the pause of a node that is down: the op that
-// led to that state may have been deleted.
-func (in *Injector) Replay(ctx context.Context, ops []Op) error {
-	in.log.T.Helper()
-	for _, op := range ops {
-		if state := in.obstacle(op); state != "" {
-			in.log.Logf("dist: skipped op %d (%s): %s is %s", op.ID, op.Kind, op.Subject(), state)
-		} else if _, err := in.Apply(ctx, op); UnlessExcused(err) != nil {
-			return err
-		}
-	}
-	return nil
-}
-
+// obstacle returns the state of its node that keeps an op from working; "" if there is none.
 func (in *Injector) obstacle(op Op) string {
 	k := Lookup(op.Kind)
 	if k == nil || k.Needs&(NeedRunning|NeedDown) == 0 {

@@ -86,7 +86,7 @@ func (l leased) State(ctx context.Context, node int) (State, error) {
 // Wait implements Lease.
 func (l leased) Wait(ctx context.Context, node int) (diagnostics.Exit, error) {
 	r, err := l.core.Do(ctx, lease.Op{Kind: lease.Wait, Node: node})
-	return r.Exit, err
+	return r.Exit.Status, err
 }
 
 // Act implements Lease.

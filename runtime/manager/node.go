@@ -100,9 +100,9 @@ func (n *Node) Wait(ctx context.Context) (diagnostics.Exit, error) {
 		err = n.lease.endedError()
 	}
 	if err != nil {
-		return r.Exit, fmt.Errorf("%s: %w", op, err)
+		return r.Exit.Status, fmt.Errorf("%s: %w", op, err)
 	}
-	return r.Exit, nil
+	return r.Exit.Status, nil
 }
 
 // Call asks a node of the test binary something. Besides the errors of

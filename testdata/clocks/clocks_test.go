@@ -402,7 +402,9 @@ func TestUndoAndReplay(t *testing.T) {
 	})
 	t.Run("replay", func(t *testing.T) {
 		c := dist.Require(t)
-		private.Get(c).Replay(t.Context(), saved[:3])
+		for _, op := range saved[:3] {
+			private.Get(c).Apply(t.Context(), op)
+		}
 		wantSkew(t, c.Node(0), 2*day)
 	})
 }

@@ -176,7 +176,7 @@ func wait(ctx context.Context, o *operation) error {
 	if !o.Unattended {
 		o.tenancy.notice(p)
 	}
-	o.reply.Exit, o.reply.Verdict = p.Exit().Status, p.Exit().Verdict
+	o.reply.Exit = o.tenancy.exitOf(p)
 	return nil
 }
 
@@ -252,6 +252,13 @@ func diskCrash(o *operation) error {
 	for _, crash := range o.node.Disk.Crashes() {
 		if crash.Fault == o.Fault {
 			o.reply.Crash, o.reply.Found = crash, true
+		}
+	}
+	// The disk knows of a crash first, and whoever hears of it expects the node to be down.
+	if p := o.node.supervisor.Current(); o.reply.Found && p != nil && p.Node.PID() == o.reply.Crash.PID {
+		select {
+		case <-p.Exited():
+		case <-o.tenancy.ctx.Done():
 		}
 	}
 	return nil

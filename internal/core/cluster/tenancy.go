@@ -70,7 +70,7 @@ func (t *Tenancy) Do(ctx context.Context, op lease.Op) (r lease.Reply, err error
 	}
 	n := t.cluster.nodes[op.Node]
 	if op.Kind == lease.Look { // without a WaitGroup or a context, which a synctest bubble would claim
-		r.State = n.state()
+		r.State, r.Exit = n.state(), t.exitOf(n.supervisor.Current())
 		return r, nil
 	}
 	h, ok := handlers[op.Kind]
@@ -133,6 +133,18 @@ func (t *Tenancy) notice(p *supervisor.Process) {
 	if e := p.Exit(); e != nil && e.Request == supervisor.NoRequest && !t.shared && t.overtaken[p] == "" {
 		t.noticed[p] = true
 	}
+}
+
+// exitOf describes the exit of p, which may be nil or running.
+func (t *Tenancy) exitOf(p *supervisor.Process) lease.Exit {
+	if p == nil || p.Running() {
+		return lease.Exit{}
+	}
+	e := p.Exit()
+	_, fails := e.Failure(t.holder)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return lease.Exit{Status: e.Status, Verdict: e.Verdict, Requested: e.Request != supervisor.NoRequest, Fails: fails && !t.noticed[p]}
 }
 
 // overtake records that the test has stopped or restarted a node, if p has exited already. It is too

@@ -156,13 +156,24 @@ const lookTimeout = 10 * time.Second
 
 // Look returns the state of a node. It cannot be cancelled, and fails if the owner is gone.
 func (l *Lease) Look(node int) (State, error) {
+	r, err := l.look(node)
+	return r.State, err
+}
+
+// LastExit is like Look, for the exit of the node's current process. That does not count as noticed.
+func (l *Lease) LastExit(node int) (Exit, error) {
+	r, err := l.look(node)
+	return r.Exit, err
+}
+
+func (l *Lease) look(node int) (Reply, error) {
 	ctx := context.Background()
 	if l.Remote { // a timer is not allowed in every synctest bubble
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, lookTimeout)
 		defer cancel()
 	}
-	return l.Act(ctx, node, Look)
+	return l.Do(ctx, Op{Kind: Look, Node: node})
 }
 
 // Dump says what a node is doing; see [Calls]. A program is not asked: not every one survives that.

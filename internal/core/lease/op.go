@@ -35,8 +35,8 @@ const (
 
 // Operations that any lease may do.
 const (
-	Look           Kind = "look at"                // → State; it also works inside a synctest bubble
-	Wait           Kind = "wait for the end of"    // its current process → Exit, Verdict
+	Look           Kind = "look at"                // → State, Exit; it also works inside a synctest bubble
+	Wait           Kind = "wait for the end of"    // its current process → Exit
 	Probe          Kind = "check the health of"    // once; the error says what is wrong
 	Exec           Kind = "run a command on"       // Op.Argv → Output
 	ReadFile       Kind = "read a file of"         // Op.Name → Data
@@ -80,19 +80,26 @@ type Op struct {
 
 // A Reply is the result of an Op. An operation that fails may still have filled in a part of it.
 type Reply struct {
-	State   State
-	Exit    diagnostics.Exit
-	Verdict supervisor.Verdict
-	Inputs  []string // the files that a program is built from
-	Lost    volume.Lost
-	Crash   volume.Crash
-	Clock   clock.Status
-	Output  program.Output
-	Data    []byte
-	Hits    int64 // UnknownHits if they cannot be counted
-	Found   bool
-	Names   []string
-	Report  Report
+	State  State
+	Exit   Exit
+	Inputs []string // the files that a program is built from
+	Lost   volume.Lost
+	Crash  volume.Crash
+	Clock  clock.Status
+	Output program.Output
+	Data   []byte
+	Hits   int64 // UnknownHits if they cannot be counted
+	Found  bool
+	Names  []string
+	Report Report
+}
+
+// An Exit is how the current process of a node has ended. It is zero while that runs.
+type Exit struct {
+	Status    diagnostics.Exit
+	Verdict   supervisor.Verdict
+	Requested bool // dist was ending the process at the time
+	Fails     bool // as things stand, the end of the lease is going to fail the test for it
 }
 
 // UnknownHits stands for a count that is not available.

@@ -1,0 +1,112 @@
+package fault
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+)
+
+// This file has the one policy by which schedules, searches and workloads restart nodes.
+
+// An Exit says why a node is down.
+type Exit int
+
+// The kinds of Exit.
+const (
+	NoExit       Exit = iota // it is running, or has never been started
+	ExitByOp                 // an op has killed or stopped it
+	ExitByFault              // a trigger or a failpoint has ended it, or it gave up on a faulty disk
+	ExitByCrash              // it has crashed, which is going to fail the test
+	ExitOfItsOwn             // it has finished, or the test has seen it crash, and may have meant that
+)
+
+// NeedsRestart reports whether a node is down, and should run again once the faults are over. That
+// includes one that has crashed, so that the test fails for the crash, and not after a long wait for
+// the node. One that the test has let go stays down, unless a fault may be behind that.
+func (in *Injector) NeedsRestart(name string) bool {
+	switch in.cluster.Exit(in.topology().index[name]) {
+	case NoExit:
+		return false
+	case ExitOfItsOwn:
+		return slices.ContainsFunc(in.Applied(), func(a Applied) bool { return a.mayEnd() && a.Op.Nodes[0] == name })
+	}
+	return true
+}
+
+// mayEnd reports whether an op may have made a process exit, sooner or later.
+func (a Applied) mayEnd() bool {
+	switch a.Op.Kind {
+	case Kill, Stop, FlipBits, Truncate, DiskFull, DiskFail, KillAt, PowerOffAt:
+		return a.Hits != 0
+	case PowerOff, Failpoint: // their hits do not tell
+		return true
+	}
+	return false
+}
+
+// AwaitExit returns true when a node's current process has exited, or false when ctx ends. Unlike
+// dist.Node.Wait, it excuses no crash.
+func (in *Injector) AwaitExit(ctx context.Context, name string) bool {
+	return in.cluster.AwaitExit(ctx, in.topology().index[name]) == nil
+}
+
+// Programs returns the names of the nodes that run a program. Any other would do nothing after a restart.
+func (in *Injector) Programs() (names []string) {
+	for _, n := range in.cluster.Nodes {
+		if n.Program != "" {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// Restart restarts a node, on any goroutine. It logs no error, and returns none that is excused.
+func (in *Injector) Restart(ctx context.Context, name string) error {
+	quiet := in.Logging(Log{T: noTest{}, Logf: in.log.Logf, Fail: func(error) {}})
+	_, err := quiet.Apply(ctx, Op{Kind: Restart, Nodes: []string{name}})
+	return UnlessExcused(err)
+}
+
+// Fail fails the test with an error of Restart, as Apply would have.
+func (in *Injector) Fail(err error) {
+	if in.log.T.Helper(); in.log.Fail != nil {
+		in.log.Fail(err)
+	}
+}
+
+// Revive calls restart for those of the named nodes that need it, all at once: none may become ready
+// without the others.
+func (in *Injector) Revive(names []string, restart func(name string) error) error {
+	in.log.T.Helper()
+	down := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !in.NeedsRestart(name) })
+	errs := make([]error, len(down))
+	in.Concurrently(down, func(i int) { errs[i] = restart(down[i]) })
+	return errors.Join(errs...)
+}
+
+// KeepUp is Revive for the next exit of each node, until ctx ends or stop is called: a fault may
+// take its toll long after it has been undone. What an op ends is left to whoever applied that. stop
+// waits for the restarts, and returns their errors.
+func (in *Injector) KeepUp(ctx context.Context, names []string, restart func(name string) error) (stop func() error) {
+	ctx, cancel := context.WithCancel(ctx)
+	errs := make([]error, len(names))
+	var wg sync.WaitGroup
+	for i, name := range names {
+		wg.Go(func() {
+			if !in.AwaitExit(ctx, name) {
+				return
+			}
+			node := in.topology().index[name]
+			in.lock(lane{Process, node})() // an op may be restarting it
+			if in.cluster.Exit(node) != ExitByOp && in.NeedsRestart(name) {
+				errs[i] = restart(name)
+			}
+		})
+	}
+	return func() error {
+		cancel()
+		wg.Wait()
+		return errors.Join(errs...)
+	}
+}
