@@ -1,0 +1,204 @@
+package remote
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+// protocols are the types that cross, by the version of the protocol. Where the
+// last one does not agree any more, the protocol needs another version, and
+// this list another line.
+var protocols = map[int]string{
+	1:  "33a57523015b5c6c",
+	2:  "10790cbf350347dd",
+	3:  "10790cbf350347dd", // a method to look at a node
+	4:  "229d1bcc4153ef1c", // methodWait, and how a node has ended in faults
+	5:  "aeaaf25ce83330d6", // clusters of several groups, and methodEnd
+	6:  "822758cc7c2fea72", // failpoints
+	7:  "d6657a2c8f94e0ca", // containers and pods
+	8:  "9914d69f279e2a9e", // derived ports, and methodHits
+	9:  "e07342b983eea3e8", // Exec, files, copy, the keys of containers, and why one has ended
+	10: "50660376fb4609a1", // the actions of damage, Replace, clocks, and the settings of pods
+	11: "87caf27c25230d2f", // one Op and one Reply for all operations on a lease
+}
+
+func TestProtocol(t *testing.T) {
+	var b strings.Builder
+	for _, v := range []any{
+		acquireRequest{}, acquireReply{}, doRequest{}, doReply{}, downRequest{}, waiting{}, []pool.Offer{}, []lease.Ended{},
+		hello{}, welcome{}, diagnostics.Diagnosis{},
+	} {
+		describe(&b, reflect.TypeOf(v), make(map[reflect.Type]bool))
+		b.WriteString("\n")
+	}
+	sum := fmt.Sprintf("%x", sha256.Sum256([]byte(b.String())))[:16]
+	if protocols[protocol] != sum {
+		t.Errorf("version %d of the protocol had the types %q, now they are %q:\n%s", protocol, protocols[protocol], sum, b.String())
+	}
+}
+
+// describe writes what of a type crosses.
+func describe(b *strings.Builder, t reflect.Type, seen map[reflect.Type]bool) {
+	if t.PkgPath() == "time" {
+		b.WriteString(t.String())
+		return
+	}
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice:
+		b.WriteString("[]")
+		describe(b, t.Elem(), seen)
+	case reflect.Map:
+		describe(b, t.Key(), seen)
+		b.WriteString(":")
+		describe(b, t.Elem(), seen)
+	case reflect.Struct:
+		if seen[t] {
+			return
+		}
+		seen[t] = true
+		b.WriteString("{")
+		for f := range t.Fields() {
+			tag, ok := f.Tag.Lookup("cbor")
+			if !ok {
+				tag = f.Tag.Get("json")
+			}
+			if tag == "-" || !f.IsExported() {
+				continue
+			}
+			fmt.Fprintf(b, "%s %q ", f.Name, tag)
+			describe(b, f.Type, seen)
+			b.WriteString(";")
+		}
+		b.WriteString("}")
+	default:
+		b.WriteString(t.Kind().String())
+	}
+}
+
+// TestRoundTrip fails for a field of an Op or a Reply that does not cross, whatever its tag says.
+func TestRoundTrip(t *testing.T) {
+	var op lease.Op
+	var reply lease.Reply
+	n := 0
+	fill(t, reflect.ValueOf(&op).Elem(), &n)
+	fill(t, reflect.ValueOf(&reply).Elem(), &n)
+
+	gotOp := cross(t, doRequest{Op: op}).Op
+	op.DiskFaults = nil // only a cluster in the same process has disks
+	if diff := cmp.Diff(op, gotOp); diff != "" {
+		t.Errorf("Op (-sent +received):\n%s", diff)
+	}
+
+	gotReply, err := cross(t, encodeReply(reply, nil)).decode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	byText := cmp.FilterPath( // a *Diagnosis is an error, too, and is compared by its fields
+		func(p cmp.Path) bool { return p.Last().Type() == reflect.TypeFor[error]() },
+		cmp.Comparer(func(a, b error) bool { return fmt.Sprint(a) == fmt.Sprint(b) }),
+	)
+	if diff := cmp.Diff(reply, gotReply, byText, cmpopts.IgnoreUnexported(diagnostics.Diagnosis{})); diff != "" {
+		t.Errorf("Reply (-sent +received):\n%s", diff)
+	}
+}
+
+// cross returns what the other side receives of v.
+func cross[T any](t *testing.T, v T) T {
+	t.Helper()
+	b, err := wire.Marshal(v)
+	if err == nil {
+		v, err = wire.Unmarshal[T](b)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return v
+}
+
+// fill sets all that is exported in v to values other than zero. The counter n makes them differ.
+func fill(t *testing.T, v reflect.Value, n *int) {
+	*n++
+	small := *n%127 + 1 // fits any type
+	switch typ := v.Type(); {
+	case typ == reflect.TypeFor[time.Time]():
+		v.Set(reflect.ValueOf(time.Unix(int64(*n), 1)))
+	case typ == reflect.TypeFor[error]():
+		v.Set(reflect.ValueOf(fmt.Errorf("error %d", *n)))
+	case v.CanInt(), v.CanUint(), v.CanFloat():
+		v.Set(reflect.ValueOf(small).Convert(typ))
+	case v.Kind() == reflect.Bool:
+		v.SetBool(true)
+	case v.Kind() == reflect.String:
+		v.SetString(fmt.Sprint("text ", *n))
+	case v.Kind() == reflect.Pointer:
+		v.Set(reflect.New(typ.Elem()))
+		fill(t, v.Elem(), n)
+	case v.Kind() == reflect.Slice:
+		v.Set(reflect.MakeSlice(typ, 2, 2))
+		fill(t, v.Index(0), n)
+		fill(t, v.Index(1), n)
+	case v.Kind() == reflect.Map:
+		key, elem := reflect.New(typ.Key()).Elem(), reflect.New(typ.Elem()).Elem()
+		fill(t, key, n)
+		fill(t, elem, n)
+		v.Set(reflect.MakeMap(typ))
+		v.SetMapIndex(key, elem)
+	case v.Kind() == reflect.Struct:
+		for f, field := range v.Fields() {
+			if f.IsExported() || f.Anonymous {
+				fill(t, field, n)
+			}
+		}
+	}
+	if v.CanSet() && v.IsZero() { // an embedded struct may have nothing exported
+		t.Fatalf("cannot fill a %v", v.Type())
+	}
+}
+
+// TestFaultOfLost has an error tell on the other side, too, how a process has ended.
+func TestFaultOfLost(t *testing.T) {
+	d := diagnostics.Diagnose(diagnostics.Failure{Phase: diagnostics.PhaseCall, Op: "restart node-1", Node: "node-1", Exit: &diagnostics.Exit{Code: 3}})
+	err := encodeError(&supervisor.LostError{Node: "node-1", Exit: diagnostics.Exit{Code: 3}, Log: []string{"no space"}, Diagnosis: d}).decode()
+	e, ok := errors.AsType[*supervisor.LostError](err)
+	if !ok || e.Exit.Code != 3 || len(e.Log) != 1 || e.Diagnosis == nil || e.Diagnosis.Code != d.Code {
+		t.Errorf("%#v", err)
+	}
+}
+
+// FuzzFault reads a diagnosis that another version of this module has sent.
+func FuzzFault(f *testing.F) {
+	f.Add("text", []byte(`{"Code":"start","Evidence":["x"]}`))
+	f.Add("", []byte("null"))
+	f.Add("text", []byte("{"))
+	f.Add("text", []byte(`{"Code":1}`))
+	f.Add("text", []byte{})
+	f.Fuzz(func(t *testing.T, text string, diagnosis []byte) {
+		err := (&wireError{Text: text, Diagnosis: diagnosis}).decode()
+		if err == nil {
+			t.Fatal("an error is decoded as nil")
+		}
+		if len(diagnosis) == 0 && err.Error() != text {
+			t.Errorf("%q becomes %q", text, err)
+		}
+		d := doReply{Diagnoses: [][]byte{diagnosis}}
+		d.Reply.Report.Problems = []lease.Problem{{Node: "node-1", Fails: true}}
+		r, _ := d.decode()
+		if p := r.Report.Problems; len(p) != 1 || p[0].Diagnosis == nil || !p[0].Fails {
+			t.Errorf("%q: a problem is lost: %+v", diagnosis, r.Report)
+		}
+	})
+}
