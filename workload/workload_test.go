@@ -208,6 +208,7 @@ func TestNoRecovery(t *testing.T) {
 		t.Run(bug, func(t *testing.T) {
 			t.Parallel()
 			c, j := dist.Require(t, dist.Nodes(2)), &judge{TB: t}
+			c.Node(1).Pause() // first, or the stale read that is reported may precede it
 			var stuck atomic.Bool
 			w := register(j, c, hooked{RegisterClient: adapter{c.Node(0), bug}, before: func(write bool) error {
 				if write && stuck.Load() {
@@ -215,7 +216,6 @@ func TestNoRecovery(t *testing.T) {
 				}
 				return nil
 			}}, short)
-			c.Node(1).Pause()
 			w.Await(500)(t.Context())
 			stuck.Store(true)
 			w.Check()

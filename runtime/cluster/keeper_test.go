@@ -1004,7 +1004,21 @@ func TestDown(t *testing.T) {
 	if infos := k.Clusters(); len(infos) != 1 || infos[0].ID == i.ID {
 		t.Errorf("left: %+v", infos)
 	}
+	command := make(chan error, 1)
+	go func() {
+		_, err := l.(fullLease).Exec(t.Context(), 0, []string{"sh", "-c", "touch running; exec sleep 1000"})
+		command <- err
+	}()
+	eventually(t, func() string {
+		if _, err := os.Stat(filepath.Join(l.Info().Nodes[0].Dir, "running")); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
 	ended, err = c.Down(t.Context(), []string{l.Info().ID}, true)
+	if err := <-command; !errors.Is(err, context.Canceled) {
+		t.Errorf("a command in a cluster that has ended: %v", err)
+	}
 	if err != nil || len(ended) != 1 || ended[0].Refused != "" {
 		t.Errorf("Down() = %+v, %v", ended, err)
 	}

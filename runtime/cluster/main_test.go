@@ -192,7 +192,9 @@ func serveFailpoints(addr string) {
 		request, _ := r.ReadLine()
 		header, _ := r.ReadMIMEHeader()
 		length, _ := strconv.Atoi(header.Get("Content-Length"))
-		r.R.Discard(length)
+		if terms, _ := r.R.Peek(length); strings.Contains(string(terms), "panic") {
+			panic("failpoint panic: {beforeSave}")
+		}
 		answer := "7"
 		if strings.HasPrefix(request, "GET / ") {
 			answer = "beforeSave=\n"

@@ -137,6 +137,20 @@ var scenarios = []struct {
 		restart as: DIST-NODE-EXIT-EARLY, lost (exit status 3)
 		restart: up, new process
 		ended: node-1, exit status 0`},
+	{name: "exit before a failed restart as", play: func(s *scene) { s.exit(4); s.restartAs(envRole, "quitter"); s.wait() }, want: `
+		state: down, exit status 4
+		restart as: DIST-NODE-EXIT-EARLY, lost (exit status 3)
+		wait: exit status 4
+		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
+		ended: node-1, exit status 4`},
+	{name: "failpoint panics before it answers", ask: func(a *cluster.Ask) { a.Groups[0].Program.Failpoints = true }, play: func(s *scene) {
+		s.l.Failpoint(s.ctx, 0, "beforeSave", "panic")
+		s.wait()
+		s.state()
+	}, want: `
+		wait: exit status 2
+		state: down, ended by failpoint beforeSave
+		ended: node-1, exit status 2`},
 	{name: "exec", play: func(s *scene) {
 		s.talk("put kept")
 		s.exec("sh", "-c", "cat data; echo oops >&2; exit 5")

@@ -231,8 +231,12 @@ func (l *Lease) Mark() {
 		return
 	}
 	for i, n := range l.Nodes {
-		s, err := l.held.Look(i)
-		l.marks = append(l.marks, mark{said: engine.LogSize(n.Log()), down: err == nil && !s.Up})
+		m := mark{said: engine.LogSize(n.Log())}
+		if !l.held.Remote { // the release would have to wait for another process
+			s, err := l.held.Look(i)
+			m.down = err == nil && !s.Up
+		}
+		l.marks = append(l.marks, m)
 	}
 }
 

@@ -234,7 +234,7 @@ const failurePatience = 50 * time.Millisecond
 func (b *barriers) returned(r *round, index int) (found result) {
 	m := b.members[index]
 	for _, s := range r.steps {
-		if got := s.result(m); got.text != "" && (found.text == "" || found.consequence) {
+		if got := s.result(m.node.Name()); got.text != "" && (found.text == "" || found.consequence) {
 			found = got
 		}
 	}

@@ -104,7 +104,7 @@ func (h *Hub) Call(ctx context.Context, node int, op, method string, body []byte
 	result, err := h.send(ctx, e, p, c, method)
 	id := e.finish(c)
 	if c.step != nil {
-		if text := c.step.returned(e, err); err != nil {
+		if text := c.step.returned(e.node.Name(), err); err != nil {
 			e.setFailure(text)
 		}
 		h.barriers[e.group].review()

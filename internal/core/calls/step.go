@@ -16,7 +16,7 @@ type step struct {
 	id uint64
 
 	mu      sync.Mutex
-	results map[*endpoint]result
+	results map[string]result // by node
 }
 
 // A result is how a function of a step has returned. The zero value is of one that is still running.
@@ -31,7 +31,7 @@ type stepKey struct{}
 
 // WithStep returns a context whose calls form one step.
 func WithStep(ctx context.Context) context.Context {
-	return context.WithValue(ctx, stepKey{}, &step{id: stepIDs.Add(1), results: make(map[*endpoint]result)})
+	return context.WithValue(ctx, stepKey{}, &step{id: stepIDs.Add(1), results: make(map[string]result)})
 }
 
 func stepOf(ctx context.Context) *step {
@@ -40,7 +40,7 @@ func stepOf(ctx context.Context) *step {
 }
 
 // returned notes that the function on a node has returned, and says how.
-func (s *step) returned(e *endpoint, err error) string {
+func (s *step) returned(node string, err error) string {
 	r := result{"its function returned without reaching the barrier", errors.Is(err, nodeproto.ErrBarrier)}
 	if err != nil {
 		line, _, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
@@ -48,12 +48,12 @@ func (s *step) returned(e *endpoint, err error) string {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.results[e] = r
+	s.results[node] = r
 	return r.text
 }
 
-func (s *step) result(e *endpoint) result {
+func (s *step) result(node string) result {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.results[e]
+	return s.results[node]
 }

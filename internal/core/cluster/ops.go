@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
 )
@@ -61,11 +62,11 @@ type operation struct {
 
 // failed returns the error for the test. name is that of the operation: "restart node-1".
 func (o *operation) failed(name string, err error) error {
-	e, undiagnosed := errors.AsType[*engine.Error](err)
+	e, ok := errors.AsType[*engine.Error](err)
 	switch {
-	case err == nil, errors.As(err, new(*supervisor.LostError)), failure.Diagnosable(err) && !undiagnosed:
+	case err == nil, errors.As(err, new(*supervisor.LostError)), errors.As(err, new(*diagnostics.Diagnosis)) && !ok:
 		return err
-	case !undiagnosed:
+	case !ok:
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	f := e.Failure
@@ -110,25 +111,34 @@ func kill(_ context.Context, _ *operation, c *supervisor.Control) error {
 }
 
 func stop(ctx context.Context, o *operation, c *supervisor.Control) error {
-	const why = "stopped by the test"
+	return o.stop(ctx, c, "stopped by the test")
+}
+
+func (o *operation) stop(ctx context.Context, c *supervisor.Control, why string) error {
 	o.tenancy.overtake(c.Current(), why)
 	return c.Stop(ctx, why)
 }
 
 func restart(ctx context.Context, o *operation, c *supervisor.Control) error {
-	const why = "restarted by the test"
-	o.tenancy.overtake(c.Current(), why)
-	if err := c.Stop(ctx, why); err != nil {
+	if err := o.stop(ctx, c, "restarted by the test"); err != nil {
 		return err
 	}
 	return c.Start(ctx)
 }
 
-func restartAs(ctx context.Context, o *operation) (err error) {
+func restartAs(ctx context.Context, o *operation) error {
 	if o.As.Program == nil {
 		return errors.New("no program to restart the node as")
 	}
-	o.reply.Inputs, err = o.node.runner.RestartAs(ctx, o.node.supervisor, o.As)
+	start, inputs, err := o.node.runner.Successor(ctx, o.As) // first: if it fails, the node runs on
+	if o.reply.Inputs = inputs; err == nil {
+		err = o.node.supervisor.Do(func(c *supervisor.Control) error {
+			if err := o.stop(ctx, c, "restarted by the test as "+o.As.Program.Name); err != nil {
+				return err
+			}
+			return start(c)
+		})
+	}
 	return o.failed("restart "+o.node.Name+" as "+o.As.Program.Name, err)
 }
 

@@ -41,11 +41,13 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 			return nil
 		})
 	}
+	var wg sync.WaitGroup
 	for _, n := range c.nodes {
-		if !t.shared { // what others do to a node at this moment is not this test's concern
-			n.supervisor.Settle(ctx)
+		if !t.shared && n.supervisor.Current().Running() { // what others do to a shared node is not this test's concern
+			wg.Go(func() { n.supervisor.Settle(ctx) })
 		}
 	}
+	wg.Wait()
 	r.Left = c.sweep()
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -80,7 +80,7 @@ func (t *Tenancy) Do(ctx context.Context, op lease.Op) (r lease.Reply, err error
 	case h.changed != "" && t.shared:
 		return r, fmt.Errorf("%s %s: other tests may be using the node at the same time: a test that has its nodes %s must not be marked shared", op.Kind, n.Name, h.changed)
 	}
-	ctx, done, err := t.begin(ctx, h.changed != "")
+	ctx, done, err := t.begin(ctx, op.Kind, h.changed != "")
 	if err != nil {
 		return r, err
 	}
@@ -100,7 +100,7 @@ const abortTimeout = 5 * time.Second
 
 // begin keeps the lease from ending until done is called. The end of the lease waits for a change of
 // a node, and cancels any other operation.
-func (t *Tenancy) begin(ctx context.Context, change bool) (_ context.Context, done func(), err error) {
+func (t *Tenancy) begin(ctx context.Context, kind lease.Kind, change bool) (_ context.Context, done func(), err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ended {
@@ -109,17 +109,19 @@ func (t *Tenancy) begin(ctx context.Context, change bool) (_ context.Context, do
 	t.active.Add(1)
 	leave := sync.OnceFunc(t.active.Done)
 	ctx, cancel := context.WithCancel(ctx)
-	var stop func() bool
-	if change {
-		stop = context.AfterFunc(t.cluster.spec.Retired, cancel)
-	} else {
-		stop = context.AfterFunc(t.ctx, func() {
+	withCluster, withLease := func() bool { return false }, func() bool { return false }
+	if kind != lease.Wait { // which gets the exit of a node that is stopped with its cluster
+		withCluster = context.AfterFunc(t.cluster.spec.Retired, cancel)
+	}
+	if !change {
+		withLease = context.AfterFunc(t.ctx, func() {
 			cancel()
 			time.AfterFunc(abortTimeout, leave)
 		})
 	}
 	return ctx, func() {
-		stop()
+		withCluster()
+		withLease()
 		cancel()
 		leave()
 	}, nil

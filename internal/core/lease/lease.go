@@ -207,7 +207,8 @@ func (l *Lease) Release(ctx context.Context, keep bool, look func(Report)) (Repo
 	if look != nil {
 		look(r)
 	}
-	if err != nil {
+	if err != nil { // ctx may have ended, and others are waiting for the cluster
+		go l.Backend.Do(context.WithoutCancel(ctx), Op{Kind: GiveBack, Keep: keep})
 		return r, err
 	}
 	since, err := l.Backend.Do(ctx, Op{Kind: GiveBack, Keep: keep})

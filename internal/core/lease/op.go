@@ -14,6 +14,7 @@ import (
 )
 
 // A Kind selects an operation. Followed by the name of a node, it names the operation in errors.
+// The values also cross the wire, so changing one makes a new version of the owner's protocol.
 type Kind string
 
 // Operations that change a node, and that a shared lease refuses. Each replies with the node's State.

@@ -50,7 +50,7 @@ func New(e engine.Engine) *Pool {
 	// More starts at once would only share the processors, and all time out together.
 	p := &Pool{Host: placement.NewHost(e), starts: make(chan struct{}, 2*max(runtime.GOMAXPROCS(0), 2))}
 	p.table.leaving, p.table.lastUsed = make(map[*slot]bool), time.Now()
-	p.table.evicted = func(s *slot) { p.bounded(s, 0, func() { p.stop(context.Background(), s) }) }
+	p.table.evicted = func(s *slot) { p.boundedStop(s, 0, func() { p.stop(context.Background(), s) }) }
 	return p
 }
 
@@ -162,8 +162,8 @@ func (p *Pool) Bounded(op string, limit time.Duration, f func()) error {
 	return &engine.Error{Failure: hang.Failure}
 }
 
-// bounded is Bounded for stopping the nodes of one slot, which is abandoned if that hangs.
-func (p *Pool) bounded(s *slot, extra time.Duration, f func()) error {
+// boundedStop is Bounded for stopping the nodes of one slot, which is abandoned if that hangs.
+func (p *Pool) boundedStop(s *slot, extra time.Duration, f func()) error {
 	err := p.Bounded("stop cluster "+s.id, s.request.Grace()+extra, f)
 	if err != nil {
 		p.abandon(s)
@@ -179,14 +179,17 @@ func (p *Pool) abandon(s *slot) {
 }
 
 // stop stops the cluster of a retired slot, for no test in particular.
-func (p *Pool) stop(ctx context.Context, s *slot) { p.charge(s, p.vacate(ctx, s)) }
+func (p *Pool) stop(ctx context.Context, s *slot) {
+	p.vacate(ctx, s, func(crashes []lease.Problem) { p.charge(s, crashes) })
+}
 
-// vacate stops the cluster of a retired slot, and returns the crashes that this has caused.
-func (p *Pool) vacate(ctx context.Context, s *slot) []lease.Problem {
+// vacate stops the cluster of a retired slot, and reports the crashes that this has caused. Close
+// waits for that, too.
+func (p *Pool) vacate(ctx context.Context, s *slot, report func(crashes []lease.Problem)) {
 	s.occupant.lock(context.Background()) // whatever has it is being cancelled
 	defer s.occupant.unlock()
 	defer p.table.forget(s)
-	return s.occupant.remove(ctx)
+	report(s.occupant.remove(ctx))
 }
 
 // remove stops and removes the cluster, if there is one, and returns its crashes. o is locked.
@@ -215,14 +218,14 @@ func (p *Pool) charge(s *slot, crashes []lease.Problem) {
 
 // leave ends a claim, and returns the crashes of a cluster that has been stopped for that. What the
 // claim has broken in one that stays is repaired in the background.
-func (p *Pool) leave(ctx context.Context, c *claim, keep bool) []lease.Problem {
+func (p *Pool) leave(ctx context.Context, c *claim, keep bool) (crashes []lease.Problem) {
 	switch p.table.leave(c, keep) {
 	case retired:
-		return p.vacate(ctx, c.slot)
+		p.vacate(ctx, c.slot, func(found []lease.Problem) { crashes = found })
 	case idle:
 		p.repair(c.slot)
 	}
-	return nil
+	return crashes
 }
 
 // repair starts to repair an idle cluster. The next lease would do it, too, but would have to wait.

@@ -43,7 +43,7 @@ func (p *preparation) run(ctx context.Context) (*lease.Lease, error) {
 				return nil, err
 			}
 		}
-		if err := p.pool.bounded(s, 0, func() { p.pool.charge(s, o.remove(ctx)) }); err != nil {
+		if err := p.pool.boundedStop(s, 0, func() { p.pool.charge(s, o.remove(ctx)) }); err != nil {
 			return nil, err
 		}
 	}
@@ -85,9 +85,9 @@ func (p *preparation) start(ctx context.Context) error {
 		return err
 	}
 	s.occupant.cluster.Store(c)
-	err = p.bounded(func() error { return c.Start(ctx) })
+	err = p.boundedStart(func() error { return c.Start(ctx) })
 	if err != nil && !s.occupant.hung.Load() {
-		pool.bounded(s, 0, func() {
+		pool.boundedStop(s, 0, func() {
 			c.Abort(ctx)
 			s.occupant.cluster.Store(nil)
 			c.Remove()
@@ -98,15 +98,15 @@ func (p *preparation) start(ctx context.Context) error {
 	return err
 }
 
-// bounded runs a start or a reset. Those of programs have a timeout, but they stop nodes, too: those of
+// boundedStart runs a start or a reset. Those of programs have a timeout, but they stop nodes, too: those of
 // the last lease, and those that do not become ready.
-func (p *preparation) bounded(f func() error) error {
+func (p *preparation) boundedStart(f func() error) error {
 	timeout := p.claim.StartTimeout()
 	if p.claim.Programs() == "" || timeout == 0 {
 		return f()
 	}
 	var err error
-	if hang := p.pool.bounded(p.claim.slot, timeout, func() { err = f() }); hang != nil {
+	if hang := p.pool.boundedStop(p.claim.slot, timeout, func() { err = f() }); hang != nil {
 		return hang
 	}
 	return err
@@ -125,7 +125,7 @@ func (p *preparation) reuse(ctx context.Context, c *cluster.Cluster) (replace bo
 	defer cancel()
 	err, s.occupant.repairErr = s.occupant.repairErr, nil
 	if !p.blockedByData(err) || p.hasCompany() { // otherwise it would wait in vain again
-		err = p.bounded(func() error { return p.refresh(limited, c) })
+		err = p.boundedStart(func() error { return p.refresh(limited, c) })
 	}
 	done()
 	p.pool.charge(s, c.TakeCrashes())

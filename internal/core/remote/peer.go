@@ -73,7 +73,7 @@ func (p *peer) handle(ctx context.Context, method string, body []byte) ([]byte, 
 		})
 	case methodWithdraw:
 		return answer(body, func(id uint64) struct{} {
-			p.lookUp(id, false)
+			p.withdraw(id)
 			return struct{}{}
 		})
 	case methodDo:
@@ -130,23 +130,35 @@ func (p *peer) acquire(ctx context.Context, r acquireRequest) (lease.Info, error
 	return lease.Info{}, err
 }
 
-// lookUp returns a lease that has been granted, and with forget does so for the last time. If the
-// peer still waits for it, the request is withdrawn, and the result is nil.
-func (p *peer) lookUp(id uint64, forget bool) *lease.Lease {
+// withdraw cancels the request for a lease, if that has not been granted yet.
+func (p *peer) withdraw(id uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if g := p.leases[id]; g != nil {
+		g.withdraw()
+	}
+}
+
+// granted returns a lease, and with forget does so for the last time; nil if the peer does not have it.
+func (p *peer) granted(id uint64, forget bool) *lease.Lease {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	g := p.leases[id]
-	if g == nil {
+	if g == nil || g.lease == nil {
 		return nil
 	}
-	if g.withdraw(); forget && g.lease != nil {
+	if forget {
 		delete(p.leases, id)
 	}
 	return g.lease
 }
 
 func (p *peer) do(ctx context.Context, r doRequest) (lease.Reply, error) {
-	l := p.lookUp(r.Lease, r.Op.Kind == lease.GiveBack)
+	last := r.Op.Kind == lease.GiveBack
+	if last {
+		p.withdraw(r.Lease) // a client that has given up does not know whether it has the lease
+	}
+	l := p.granted(r.Lease, last)
 	if l == nil {
 		return lease.Reply{}, lease.Over("this client")
 	}

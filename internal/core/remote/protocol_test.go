@@ -33,7 +33,7 @@ var protocols = map[int]string{
 	8:  "9914d69f279e2a9e", // derived ports, and methodHits
 	9:  "e07342b983eea3e8", // Exec, files, copy, the keys of containers, and why one has ended
 	10: "50660376fb4609a1", // the actions of damage, Replace, clocks, and the settings of pods
-	11: "87caf27c25230d2f", // one Op and one Reply for all operations on a lease
+	11: "c9a10001f5bb1af5", // one Op and one Reply for all operations on a lease
 }
 
 func TestProtocol(t *testing.T) {

@@ -41,7 +41,8 @@ type Binary struct {
 
 	mu       sync.Mutex
 	current  *warm.Process
-	clean    bool // current can serve another lease
+	history  []string // of current
+	clean    bool     // current can serve another lease
 	problems []lease.Problem
 }
 
@@ -72,11 +73,19 @@ func (r *Binary) Traits() supervisor.Traits {
 	if r.node.Request.Binary.CoverDir != "" {
 		t.KillStatus = nodeproto.ExitKilled
 	}
-	// An earlier test may be why the process exits: a clean one can still have a timer.
-	if p := r.process(); p != nil && len(p.Served) > 0 {
-		t.History = []string{"the node had served earlier tests: " + strings.Join(p.Served, ", ")}
-	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t.History = r.history
 	return t
+}
+
+// historyOf names the tests that have had a process. One of them may be why it exits: a clean
+// process can still have a timer.
+func historyOf(p *warm.Process) []string {
+	if len(p.Served) == 0 {
+		return nil
+	}
+	return []string{"the node had served earlier tests: " + strings.Join(p.Served, ", ")}
 }
 
 // Start implements [Runner].
@@ -110,7 +119,7 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Sta
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.current = p
+	r.current, r.history = p, historyOf(p)
 	return started, nil
 }
 
@@ -311,9 +320,9 @@ func (r *Binary) Wipe(ctx context.Context, _ *supervisor.Control) error {
 	return program.Prepare(ctx, e, spec)
 }
 
-// RestartAs implements [Runner]. It fails.
-func (r *Binary) RestartAs(context.Context, *supervisor.Supervisor, lease.As) ([]string, error) {
-	return nil, errors.New("the node runs the test binary, and only a node that runs a program can be restarted as another program: use program= in the directive, or dist.Program")
+// Successor implements [Runner]. It fails.
+func (r *Binary) Successor(context.Context, lease.As) (func(*supervisor.Control) error, []string, error) {
+	return nil, nil, errors.New("the node runs the test binary, and only a node that runs a program can be restarted as another program: use program= in the directive, or dist.Program")
 }
 
 // Failpoints implements [Runner]. It fails.
@@ -336,7 +345,7 @@ func Idle(p *warm.Process) (*Binary, *supervisor.Supervisor, supervisor.Holder) 
 	const name = "a reused node"
 	tests := strings.Join(p.Served, ", ")
 	request := &lease.Request{Local: lease.Local{Test: tests, Binary: new(lease.Binary)}}
-	r := &Binary{node: Node{Name: name, Request: request}, current: p}
+	r := &Binary{node: Node{Name: name, Request: request}, current: p, history: historyOf(p)}
 	s := supervisor.New(supervisor.Config{Name: name, Runner: r})
 	s.Do(func(c *supervisor.Control) error {
 		c.Adopt(p.Node())

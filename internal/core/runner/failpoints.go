@@ -29,6 +29,7 @@ type Failpoints struct {
 	mu    sync.Mutex
 	spec  program.Spec      // of the process
 	terms map[string]string // of those that are set, by name
+	armed map[string]bool   // those that were ever set to panic: one may be unwinding while it is switched off
 	hits  map[string]int64  // by name, when the process was last asked
 }
 
@@ -43,6 +44,7 @@ func (f *Failpoints) begin(spec program.Spec) (addr string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.spec, f.terms, f.hits = spec, make(map[string]string), make(map[string]int64)
+	f.armed = make(map[string]bool)
 	return spec.Gofail, nil
 }
 
@@ -89,6 +91,22 @@ func (f *Failpoints) list() (all []string) {
 	return all
 }
 
+// mayPanic returns the names of those that are set to panic or, if none is, that ever were.
+func (f *Failpoints) mayPanic() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var now, ever []string
+	for _, name := range slices.Sorted(maps.Keys(f.armed)) {
+		if ever = append(ever, name); strings.Contains(f.terms[name], "panic") {
+			now = append(now, name)
+		}
+	}
+	if now != nil {
+		return now
+	}
+	return ever
+}
+
 // Names returns all failpoints of the node's process; nil if that cannot be asked.
 func (f *Failpoints) Names(ctx context.Context, c *supervisor.Control) (_ []string, err error) {
 	if p := c.Current(); f.names == nil && p.Running() && !p.Paused() {
@@ -113,10 +131,7 @@ func (f *Failpoints) Set(ctx context.Context, c *supervisor.Control, name, terms
 	}
 	if err == nil {
 		terms = cmp.Or(strings.TrimSpace(terms), "off")
-		before := f.swap(name, terms) // first: a panic may come before the answer
-		if err = f.process().SetFailpoint(ctx, name, terms); err != nil {
-			f.swap(name, cmp.Or(before, "off"))
-		}
+		err = f.send(ctx, name, terms)
 	}
 	if err != nil {
 		return c.Explain(ctx, op, err)
@@ -124,15 +139,23 @@ func (f *Failpoints) Set(ctx context.Context, c *supervisor.Control, name, terms
 	return nil
 }
 
-func (f *Failpoints) swap(name, terms string) (before string) {
+// send sets a failpoint, whose panic may come before the answer.
+func (f *Failpoints) send(ctx context.Context, name, terms string) error {
+	if strings.Contains(terms, "panic") {
+		f.mu.Lock()
+		f.armed[name] = true
+		f.mu.Unlock()
+	}
+	if err := f.process().SetFailpoint(ctx, name, terms); err != nil {
+		return err
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	before = f.terms[name]
 	delete(f.hits, name)
 	if f.terms[name] = terms; terms == "off" {
 		delete(f.terms, name)
 	}
-	return before
+	return nil
 }
 
 // disable tries to switch all failpoints off. They still count as set.

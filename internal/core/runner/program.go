@@ -50,7 +50,7 @@ func (r *Program) spec() program.Spec {
 
 // Traits implements [Runner].
 func (r *Program) Traits() supervisor.Traits {
-	t := supervisor.Traits{Program: r.own.Program.Name, Failpoints: r.failpoints.list()}
+	t := supervisor.Traits{Program: r.own.Program.Name, Failpoints: r.failpoints.list(), MayPanic: r.failpoints.mayPanic()}
 	if as := r.as.Load(); as != nil {
 		t.Program, t.As = as.Program.Name, as.Program.Name
 	}
@@ -156,28 +156,25 @@ func (r *Program) Wipe(ctx context.Context, _ *supervisor.Control) error {
 	return r.dir.wipe(ctx, r.spec())
 }
 
-// RestartAs implements [Runner].
-func (r *Program) RestartAs(ctx context.Context, s *supervisor.Supervisor, as lease.As) ([]string, error) {
+// Successor implements [Runner].
+func (r *Program) Successor(ctx context.Context, as lease.As) (func(*supervisor.Control) error, []string, error) {
 	if err := canReplace(r.own.Program, as.Program); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	built, err := r.node.Host.Builder().Build(ctx, r.node.Request, as.Program, as.Dir)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	spec := r.own
 	spec.Program, spec.Executable, spec.Ready, spec.Grace = as.Program, built, as.Ready, as.Grace
-	return built.Inputs, s.Do(func(c *supervisor.Control) error {
-		if err := c.Stop(ctx, "restarted by the test as "+as.Program.Name); err != nil {
-			return err
-		}
+	return func(c *supervisor.Control) error {
 		before := r.as.Swap(&spec)
 		err := c.Start(ctx)
 		if err != nil { // a Restart is to start what did run
 			r.as.Store(before)
 		}
 		return err
-	})
+	}, built.Inputs, nil
 }
 
 // canReplace returns why a node of one program cannot run another.

@@ -22,9 +22,9 @@ type Runner interface {
 	Workspace(ctx context.Context, s *supervisor.Supervisor) (engine.Engine, program.Spec, error)
 	// Wipe gives a node that is down the directory of a new one.
 	Wipe(ctx context.Context, c *supervisor.Control) error
-	// RestartAs makes the node run another program until the lease ends, and returns the files that
-	// this is built from. It finds out what cannot work before it stops the node.
-	RestartAs(ctx context.Context, s *supervisor.Supervisor, as lease.As) (inputs []string, err error)
+	// Successor builds another program for the node, and returns the files that it is built from.
+	// start starts it on the node, which must be down, and it stays until the lease ends.
+	Successor(ctx context.Context, as lease.As) (start func(*supervisor.Control) error, inputs []string, err error)
 	// Failpoints returns those of the node, or why it cannot have any.
 	Failpoints() (*Failpoints, error)
 	// AwaitDebugger returns when the node has continued under a debugger.

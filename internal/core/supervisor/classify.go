@@ -61,7 +61,7 @@ type Evidence struct {
 	Trigger   string // how a trigger of its disk has crashed it; "" if none has
 	DiskFault string // "its disk had failed"; "" if no fault has touched its files
 
-	Failpoints     []string // those that are set to panic
+	Failpoints     []string // those that the test has set to panic
 	FailpointPanic bool     // it has died of the panic of some failpoint
 
 	StopLog   []string // the last lines that it printed after a StopRequest
@@ -78,7 +78,7 @@ func Classify(e Evidence) (verdict Verdict, reason string) {
 		return Injected, cmp.Or(e.Why, e.Trigger)
 	case e.DiskFault != "":
 		return Tolerated, cmp.Or(e.Why, "ended after "+e.DiskFault)
-	case e.FailpointPanic && e.Request != NoRequest: // it may just have been switched off
+	case e.FailpointPanic && e.Request != NoRequest:
 		return Injected, e.Why
 	case e.FailpointPanic && len(e.Failpoints) > 0:
 		return Injected, "ended by failpoint " + strings.Join(e.Failpoints, " or ")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -80,11 +79,7 @@ func (n *node) judge(p *Process) *Exit {
 	if e.Request == KillRequest && traits.KillStatus != 0 && e.Status.Code == traits.KillStatus {
 		e.Status = diagnostics.Exit{Code: -1, Signal: syscall.SIGKILL.String()}
 	}
-	for _, point := range traits.Failpoints {
-		if name, terms, _ := strings.Cut(point, "="); strings.Contains(terms, "panic") {
-			e.Failpoints = append(e.Failpoints, name)
-		}
-	}
+	e.Failpoints = traits.MayPanic
 	e.Trigger = n.disk.trigger(p.Node)
 	if p.damaged {
 		e.DiskFault = "its files had been damaged"
@@ -134,7 +129,7 @@ func (n *node) lost(p *Process, op string, cause error) error {
 
 func (n *node) settle(ctx context.Context) {
 	p := n.current()
-	if !p.awaitVerdict() || p.Paused() {
+	if !p.stillRunning() || p.Paused() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, exitTimeout)

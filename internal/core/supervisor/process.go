@@ -84,14 +84,19 @@ func (p *Process) announce(r *request) bool {
 	return true
 }
 
-// awaitVerdict waits for the verdict if the process is gone, and reports whether it is still running.
-func (p *Process) awaitVerdict() (running bool) {
+// awaitVerdict waits for the verdict if the process is gone. p may be nil.
+func (p *Process) awaitVerdict() {
 	if p != nil && !engine.Alive(p.Node) {
 		select {
 		case <-p.exited:
 		case <-p.detached:
 		}
 	}
+}
+
+// stillRunning is Running, but does not lag behind the engine.
+func (p *Process) stillRunning() bool {
+	p.awaitVerdict()
 	return p.Running()
 }
 

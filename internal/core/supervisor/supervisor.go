@@ -1,8 +1,8 @@
 // Package supervisor runs the processes of one node. It is the only code that starts, signals or
 // judges them.
 //
-// Commands change the node, one at a time: see [Supervisor.Do]. Reading its state changes nothing,
-// and takes no lock.
+// Commands change the node, one at a time: see [Supervisor.Do]. Reading its state, by
+// [Supervisor.Current], changes nothing and takes no lock.
 //
 // One goroutine waits for each process. It collects the [Evidence], has [Classify] judge it, and
 // publishes the [Exit]. Until then the process counts as running, so everybody sees the same verdict.
@@ -117,7 +117,7 @@ func (s *Supervisor) Probe(ctx context.Context) error {
 	if p == nil && n.Late {
 		return nil
 	}
-	if !p.awaitVerdict() {
+	if !p.stillRunning() {
 		err := s.TryDo(func(*Control) error {
 			if p = n.current(); p.Running() {
 				return nil
@@ -136,7 +136,7 @@ func (s *Supervisor) Probe(ctx context.Context) error {
 	switch err := n.Runner.Probe(ctx, p); {
 	case errors.Is(err, wire.ErrClosed):
 		return s.Disconnected(ctx, p, op, err)
-	case err != nil && !p.awaitVerdict():
+	case err != nil && !p.stillRunning():
 		return n.lost(p, op, err)
 	default:
 		return err
@@ -156,7 +156,7 @@ func (s *Supervisor) Disconnected(ctx context.Context, p *Process, op string, ca
 	case <-time.After(exitTimeout):
 		p.Node.Kill()
 	}
-	if p.awaitVerdict() {
+	if p.stillRunning() {
 		return fmt.Errorf("%s: %w", op, cause)
 	}
 	return s.node.lost(p, op, cause)
@@ -190,7 +190,7 @@ func (s *Supervisor) ForgetDiskFaults() {
 func (s *Supervisor) Unswept() (exited []engine.Node) {
 	for e := s.node.unswept.Load(); e != nil; e = e.next.Load() {
 		s.node.unswept.Store(e)
-		if p := e.process; p != nil && !p.awaitVerdict() && !p.swept.Swap(true) {
+		if p := e.process; p != nil && !p.stillRunning() && !p.swept.Swap(true) {
 			exited = append(exited, p.Node)
 		}
 	}
