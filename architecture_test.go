@@ -32,7 +32,7 @@ var layers = []struct{ name, packages string }{
 	{"runners", "internal/core/runner"},
 	{"parts of a cluster", "internal/core/calls internal/core/placement internal/core/warm"},
 	{"lease", "internal/core/lease"},
-	{"supervisor", "internal/core/supervisor internal/core/dump internal/core/failure"},
+	{"supervisor", "internal/core internal/core/supervisor internal/core/dump internal/core/failure"},
 	{"node side", "internal/node internal/leak"},
 	{"both sides", "internal/capture internal/eventually internal/functions internal/logwatch internal/profile internal/testinfo"},
 	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},

@@ -1,0 +1,14 @@
+// Package core has no code. The packages below it run clusters, and lease them to tests:
+//
+//	remote, attached   lease a cluster of another process, or one that dist has not started
+//	pool               decides which cluster a request gets, and how long it waits
+//	cluster            starts, resets and repairs groups of nodes, and executes operations
+//	runner             runs one node as a program, or as the test binary
+//	placement          gives nodes their addresses, network and engine
+//	warm, calls        start the test binary ahead of time, and talk to it
+//	lease              requests, operations and reports, as plain data
+//	supervisor         starts, signals and judges the processes of one node
+//
+// Imports point down this list. No released name reaches a type here that has state, so all of those
+// can change. The tests of this package keep it that way.
+package core
