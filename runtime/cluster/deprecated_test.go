@@ -19,6 +19,7 @@ example.com/raft.background()
 	if !slices.ContainsFunc(d.Stuck(), func(s cluster.Stuck) bool { return s.Lock }) {
 		t.Fatal("no goroutine waits for a lock")
 	}
+	//lint:ignore SA1019 it is the subject
 	got := strings.Join(d.Running(), "\n")
 	if !strings.Contains(got, "raft.startReplica is at ") || strings.Contains(got, "raft.background") {
 		t.Errorf("Running() = %s", got)

@@ -7,6 +7,7 @@ package keeper
 import (
 	"context"
 
+	//lint:ignore SA1019 this package forwards to that one
 	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/engine"
 )
