@@ -83,3 +83,16 @@ func TestExitJustBeforeFault(t *testing.T) {
 		}
 	})
 }
+
+// The lease ends before the process has had a processor to die on.
+func TestKilledAsLeaseEnds(t *testing.T) {
+	bothWays(t, func(t *testing.T, o cluster.Owner, _ *cluster.Keeper) {
+		for range 10 {
+			l := mustLease(t, o, scriptAsk(t, ":", "SIGTERM"))
+			kill9(t, l.Info().Nodes[0].PID)
+			if !fails(mustRelease(t, l)) {
+				t.Error("the end of the lease has hidden a kill")
+			}
+		}
+	})
+}

@@ -2,8 +2,11 @@ package runner
 
 import (
 	"context"
+	"strconv"
+	"syscall"
 
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/procfs"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"
 )
@@ -13,8 +16,24 @@ func (r *Program) Exiting(_ context.Context, p *supervisor.Process) bool {
 	if p.Node.PID() == 0 { // a container that this machine does not see
 		return false
 	}
+	if fatalSignalPending(p.Node.PID()) { // first: once that is delivered, the process is exiting
+		return true
+	}
 	s, ok := host.Stat(p.Node.PID())
 	return !ok || s.Exiting || s.Zombie()
+}
+
+// fatalSignalPending reports whether somebody has sent a process a signal that is likely to end it,
+// and it has not had a processor since, or is dumping core.
+func fatalSignalPending(pid int) bool {
+	const fatal = 1<<(syscall.SIGKILL-1) | 1<<(syscall.SIGSEGV-1) | 1<<(syscall.SIGABRT-1) | 1<<(syscall.SIGBUS-1) |
+		1<<(syscall.SIGFPE-1) | 1<<(syscall.SIGILL-1) | 1<<(syscall.SIGQUIT-1) | 1<<(syscall.SIGTERM-1)
+	status, err := host.Read(procfs.ThreadFile(pid, pid, "status"))
+	if err != nil {
+		return false
+	}
+	pending, _ := strconv.ParseUint(host.Value(status, "ShdPnd:"), 16, 64)
+	return pending&fatal != 0 || host.Value(status, "CoreDumping:") == "1"
 }
 
 // pastSignals reports whether a process is certainly too far into its exit to react to a signal. A
