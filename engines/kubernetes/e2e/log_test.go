@@ -68,7 +68,8 @@ func TestPodLog(t *testing.T) {
 
 	// The log is written asynchronously. Once it has grown by the padding, it has all of the above.
 	const padding = 1 << 20
-	before := len(get(t, pod+"/log"))
+	var before int // the API refuses until the kubelet has reported the container as running
+	dist.Eventually(t, time.Minute, func(t testing.TB) { before = len(get(t, pod+"/log")) })
 	if _, err := dist.Call(t.Context(), n, echo, strings.Repeat("padding\n", padding/4)); err != nil {
 		t.Fatal(err)
 	}
