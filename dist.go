@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"

@@ -7,7 +7,6 @@ package dist_test
 import (
 	"os"
 	"testing"
-	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
@@ -18,104 +17,9 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist_test",
 		Config:  "distributed.toml",
-		Tests: []requirement.Test{
-			{Name: "TestBarrier", Requirement: requirement.Requirement{Nodes: 3}},
-			{Name: "TestBarrierWithTheTest", Requirement: requirement.Requirement{Nodes: 3}},
-			{Name: "TestBarrierEndsWithContext", Requirement: requirement.Requirement{Nodes: 5}},
-			{Name: "TestBarrierWithoutNode", Requirement: requirement.Requirement{Nodes: 3}},
-			{Name: "TestBarrierNodeEndsThere", Requirement: requirement.Requirement{Nodes: 2}},
-			{Name: "TestBarrierAfterLease", Requirement: requirement.Requirement{Nodes: 2}},
-			{Name: "BenchmarkBarrier", Requirement: requirement.Requirement{Nodes: 3}},
-			{Name: "TestWait", Requirement: requirement.Requirement{Nodes: 2}},
-			{Name: "TestSelf", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp", "udp"}}},
-			{Name: "TestOutcomes", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}}},
-			{Name: "TestContextEndsOnTheNode", Requirement: requirement.Requirement{Nodes: 1}},
-			{Name: "TestKillDuringCall", Requirement: requirement.Requirement{Nodes: 1}},
-			{Name: "TestLargeAndMany", Requirement: requirement.Requirement{Nodes: 1}},
-			{Name: "TestRestartKeepsIdentity", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}}},
-			{Name: "TestEndsAtTheLastMoment", Requirement: requirement.Requirement{Nodes: 1}},
-			{Name: "TestAddressInUse", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}}},
-			{Name: "TestPaused", Requirement: requirement.Requirement{Nodes: 2}},
-			{Name: "TestEndOfLease", Requirement: requirement.Requirement{Nodes: 1}},
-			{Name: "TestReuse", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}, Reuse: true}},
-			{Name: "TestReuseWhereItWas", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
-			{Name: "TestTableOfFunctions", Requirement: requirement.Requirement{Nodes: 1}},
-			{Name: "TestNodesRunCommands", Requirement: requirement.Requirement{Nodes: 1}},
-			{Name: "BenchmarkCall", Requirement: requirement.Requirement{Nodes: 2}},
-			{Name: "TestDatagrams", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"gossip"}}, Faults: true},
-			{Name: "TestPortOfAnother", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"udp"}}, Faults: true},
-			{Name: "TestGroups", Requirement: requirement.Requirement{Reuse: true, Groups: []requirement.Group{{Name: "server", Nodes: 2, Ports: []string{"tcp"}}, {Name: "client", Nodes: 3}}}},
-			{Name: "TestGroupOptions", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "a", Nodes: 1, Ports: []string{"tcp"}}, {Name: "b", Nodes: 2}}}},
-			{Name: "TestNetworkOfGroups", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "left", Nodes: 2, Ports: []string{"tcp"}}, {Name: "right", Nodes: 2, Ports: []string{"tcp"}}}}, Faults: true},
-			{Name: "TestLate", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "member", Nodes: 2}, {Name: "late", Nodes: 1, Ports: []string{"http"}, Late: true}}}},
-			{Name: "TestNeverStarted", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "member", Nodes: 1}, {Name: "late", Nodes: 1, Late: true}}}},
-			{Name: "TestWatchLog", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "early", Nodes: 2}, {Name: "joiner", Nodes: 1, Late: true}}}},
-			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
-			{Name: "TestLink", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
-			{Name: "TestSever", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
-			{Name: "TestShapedLink", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
-			{Name: "TestPartitionAndProcesses", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
-			{Name: "TestPartitionEndsWithTheLease", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}, Reuse: true}, Faults: true},
-			{Name: "TestLargestClusterInTime", Requirement: requirement.Requirement{Nodes: 16, Ports: []string{"tcp"}, Timeout: 30 * time.Second}},
-			{Name: "TestNothingListensOutsideLoopback", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
-			{Name: "TestNodesDoNotListen", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}}},
-			{Name: "TestFilesArePrivate", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}}},
-			{Name: "TestT", Requirement: requirement.Requirement{Nodes: 1}},
-			{Name: "TestBarrierAndFailure", Requirement: requirement.Requirement{Nodes: 3}},
-			{Name: "TestLeave", Requirement: requirement.Requirement{Nodes: 3}},
-			{Name: "TestEvents", Requirement: requirement.Requirement{Nodes: 1}},
-			{Name: "TestWaitLog", Requirement: requirement.Requirement{Nodes: 1}},
-		},
-		Digest: "e51326f7b0a18766",
+		Digest:  "dfc651fbfc8a80b3",
 	})
-	runtime.Func("github.com/distkit/dist_test.answered", answered)                           // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.asTest", asTest)                               // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.atEnd", atEnd)                                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.block", block)                                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.connectionEnded", connectionEnded)             // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.countDatagrams", countDatagrams)               // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.dialAll", dialAll)                             // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.echo", echo)                                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.env", env)                                     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.exitSoon", exitSoon)                           // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.fail", fail)                                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.gotDatagram", gotDatagram)                     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.greet", greet)                                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.heardFrom", heardFrom)                         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.howBlockEnded", howBlockEnded)                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.howOftenMet", howOftenMet)                     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.identify", identify)                           // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.idle", idle)                                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.introduce", introduce)                         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.leak", leak)                                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.lingers", lingers)                             // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.meet", meet)                                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.meetOften", meetOften)                         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.meetUnless", meetUnless)                       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.miss", miss)                                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.missText", missText)                           // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.nameOf", nameOf)                               // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.names", names)                                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.nested", nested)                               // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.print", print)                                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.printAndExit", printAndExit)                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.reachable", reachable)                         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.read", read)                                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.received", received)                           // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.send", send)                                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.sendBack", sendBack)                           // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.sendDatagram", sendDatagram)                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.serveEcho", serveEcho)                         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.serveName", serveName)                         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.sizeOf", sizeOf)                               // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.startMesh", startMesh)                         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.startPostbox", startPostbox)                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.ticks", ticks)                                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.waitOn", waitOn)                               // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.wander", wander)                               // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.write", write)                                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.zero[int]", zero[int])                         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist_test.zero[map[string]bool]", zero[map[string]bool]) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist_test.greet", greet) // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

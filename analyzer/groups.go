@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 )
 
 // isGroupByName reports whether fn is Cluster.Group, or Local.Group, which package dist has

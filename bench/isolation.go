@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/isolation"
-	"github.com/distkit/dist/internal/isolation/simulated"
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/isolation"
+	"github.com/distkit/dist/internal/check/isolation/simulated"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 const transactions = 1_000_000

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 )
 
 // reserved tells whether a DIST_ variable is the runtime's own and no

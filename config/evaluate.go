@@ -10,7 +10,7 @@ import (
 	"strings"
 	ast "text/template/parse"
 
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 )
 
 // Templates are those of text/template, parsed by its parser. What they mean is

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 )
 
 // like returns a [program.NAME] section with the keys of the one that it is like, but for those

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 )
 
 // FileName is the name of the file that Load looks for.

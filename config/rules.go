@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/requirement"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/requirement"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/fusermount"
-	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/internal/sys/fusermount"
+	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/runtime/host"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/runtime/volume"
 )
 

@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"github.com/distkit/dist/internal/nettrace"
+	"github.com/distkit/dist/internal/sys/nettrace"
 )
 
 func TestBypass(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/clock"
-	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/internal/sys/launcher"
 )
 
 var clocks = Tests("testdata/clocks")

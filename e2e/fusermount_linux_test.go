@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/fusermount"
+	"github.com/distkit/dist/internal/sys/fusermount"
 )
 
 var (

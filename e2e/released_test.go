@@ -16,9 +16,9 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/internal/faultplan"
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/runtime/events"
 
 	// The test cache does not see what the go command builds for tests.

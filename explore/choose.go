@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/fault/faultplan"
 )
 
 // Choose returns one of the values, drawn by the trial's seed. Use it to vary the configuration:

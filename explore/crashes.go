@@ -15,10 +15,10 @@ import (
 	"github.com/distkit/dist/internal/crash/record"
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/functions"
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/runtime/network"
 )

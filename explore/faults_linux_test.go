@@ -17,7 +17,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/volume"
 )

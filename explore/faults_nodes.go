@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/trial"
 )
 

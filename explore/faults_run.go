@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/trial"
 )
 

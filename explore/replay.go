@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/crash"
-	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/wire"
 )
 

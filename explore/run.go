@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/faultplan"
-	"github.com/distkit/dist/internal/plural"
-	"github.com/distkit/dist/internal/testflag"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/gotest/testflag"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // Run searches for a trial in which body fails, shrinks it to the faults that matter, and saves it

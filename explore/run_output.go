@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/distkit/dist/internal/faultplan"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

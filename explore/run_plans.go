@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/fault/faultplan"
 )
 
 // Paths in this file are relative to packageDir, as the output shows them.

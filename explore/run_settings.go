@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/testflag"
+	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/network"
 )

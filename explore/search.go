@@ -6,8 +6,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/distkit/dist/internal/faultplan"
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 )
 
 // A searcher decides which trials to run. It knows a test only as a function from a spec to an

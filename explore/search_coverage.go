@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // coverage sums up the outcomes of trials. Its size does not depend on their number.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/fault/faultplan"
 )
 
 const (

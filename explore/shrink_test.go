@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/fault/faultplan"
 )
 
 var shrinkSeeds = flag.Int("shrink-seeds", 10, "simulated failures of each kind in TestShrinkFlaky")

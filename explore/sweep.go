@@ -16,8 +16,8 @@ import (
 
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/verifier"
-	"github.com/distkit/dist/internal/nodefiles"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // A sweep is one call of Crashes.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/diagnostics"

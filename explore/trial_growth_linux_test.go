@@ -19,8 +19,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/faultplan"
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/workload"

@@ -20,7 +20,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
-	"github.com/distkit/dist/internal/faultplan"
+	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/events"

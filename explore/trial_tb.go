@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/nodefiles"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

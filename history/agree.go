@@ -11,8 +11,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/eventually"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/internal/unattended"
 )

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distkit/dist/internal/eventually"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/trial"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // lastErrors lists the last error of each client, the most recent first and equal ones once, and

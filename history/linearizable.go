@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/eventually"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // Linearizable ends the clients, and fails the test unless one copy of the data could have

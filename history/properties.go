@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // Kept fails the test unless all writes that were acknowledged are there. It is for writes that no

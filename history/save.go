@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/historyfile"
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/historyfile"
+	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/testinfo"
 )

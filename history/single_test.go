@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 func TestSingleOperations(t *testing.T) {

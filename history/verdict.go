@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime"
 )

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/distkit/dist/internal/untracked"
+	"github.com/distkit/dist/internal/gotest/untracked"
 )
 
 // A callSite is where a test has called Run.

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // FlipBits kills nodes, flips n bits in a file of each that matches the pattern, and restarts them,

@@ -12,8 +12,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // PowerOff takes the power of nodes: they lose what they had written and not synced. A restart

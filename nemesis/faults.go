@@ -8,8 +8,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // Victims chooses the nodes that a fault strikes, among the nodes of

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/internal/trial"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // The network faults need what those of dist.Cluster and dist.Link need: nodes that talk over

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/report/internal/sample"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 // Limits of one witness. What is beyond them is counted below it.

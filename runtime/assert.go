@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/eventually"
+	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/node"
 )
 

@@ -3,7 +3,7 @@
 // those that ask (internal/session); on the node side it answers calls (internal/node) and
 // never runs a test.
 //
-// Both sides know the same table of functions (internal/functions), which the generated
+// Both sides know the same table of functions (internal/node/functions), which the generated
 // bootstrap fills through Load and Func. This package connects them with the test's
 // testing.TB; docs/architecture.md has the whole picture.
 //

@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/call"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/session"
-	"github.com/distkit/dist/internal/spelling"
-	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/session/call"
+	"github.com/distkit/dist/internal/session/tenant"
+	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/manager"
 )

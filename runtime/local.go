@@ -12,7 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/node"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/events"

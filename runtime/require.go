@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/testinfo"

@@ -1,8 +1,8 @@
 package runtime
 
 import (
-	"github.com/distkit/dist/internal/coverage"
-	"github.com/distkit/dist/internal/summary"
+	"github.com/distkit/dist/internal/recording/summary"
+	"github.com/distkit/dist/internal/session"
 )
 
 // EnvReport names the directory in which test binaries leave a Report each, for
@@ -17,7 +17,7 @@ const EventsFile = summary.EventsFile
 // EnvCoverDir names the directory in which programs leave their coverage, for
 // whoever runs the tests (dist test). What go test makes of its own directory is
 // of the test binary alone.
-const EnvCoverDir = coverage.EnvDir
+const EnvCoverDir = session.EnvCoverDir
 
 // An Event is a step on the way to a Report, as it happens, for dist test to show
 // meanwhile: also where nothing is recorded (package events), or not yet.

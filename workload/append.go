@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 // An AppendClient is the adapter of a database with transactions.

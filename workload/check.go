@@ -12,15 +12,15 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
-	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/eventually"
+	"github.com/distkit/dist/internal/check/historyfile"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/check/verdict"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/historyfile"
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/internal/unattended"
-	"github.com/distkit/dist/internal/verdict"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 // A client does one operation at a time on one node. One goroutine at a time uses it.

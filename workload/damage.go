@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/gotest/capture"
 )
 
 // A node with damaged files is asked like any other, and its answers are checked. It only need not answer.

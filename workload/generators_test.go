@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 // generate returns a history of a generator whose operations have the outcomes in turn.

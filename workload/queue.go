@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 // A QueueClient is the adapter of one queue.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 // A RegisterClient is the adapter of a key-value store. If it has this method, that is used, too:

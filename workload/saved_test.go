@@ -13,7 +13,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/runtime/events"
 )
 

@@ -15,15 +15,15 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/eventually"
+	"github.com/distkit/dist/internal/check/historyfile"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/check/verdict"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/historyfile"
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/internal/trial"
-	"github.com/distkit/dist/internal/verdict"
 	"github.com/distkit/dist/runtime/network"
 )
 

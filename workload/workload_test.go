@@ -16,8 +16,8 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/oplog"
-	"github.com/distkit/dist/internal/verdict"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/check/verdict"
 	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/workload"
 )

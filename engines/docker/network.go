@@ -15,7 +15,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"github.com/distkit/dist/engines/docker/internal/relay"
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/sockets"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/plugin"
 )

@@ -1,6 +1,6 @@
 package check
 
-import "github.com/distkit/dist/internal/oplog"
+import "github.com/distkit/dist/internal/check/oplog"
 
 // A Conclusion is the verdict on the history of a workload, with its evidence.
 type Conclusion struct {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 // findings has the first anomaly of each kind, and counts the others.

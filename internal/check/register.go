@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/oplog"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // The anomalies of registers.

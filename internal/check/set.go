@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/distkit/dist/internal/oplog"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // The anomalies of sets.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 // logOf parses operations that are separated by semicolons: "write 1", "cas 1 2", "list 1 2 3".

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/lineage"
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/sys/lineage"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/runtime/host"
 	"golang.org/x/sys/unix"
 )

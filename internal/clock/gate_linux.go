@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/clock/vdso"
-	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/runtime/passfd"
 )
 

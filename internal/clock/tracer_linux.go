@@ -11,8 +11,8 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/distkit/dist/internal/launcher"
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/sys/launcher"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/runtime/host"
 	"golang.org/x/sys/unix"
 )

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/lineage"
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/sys/lineage"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/runtime/host"
 )
 

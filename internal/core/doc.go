@@ -10,5 +10,5 @@
 //	supervisor         starts, signals and judges the processes of one node
 //
 // Imports point down this list. No released name reaches a type here that has state, so all of those
-// can change. The tests of this package keep it that way.
+// can change. The tests in e2e/repo keep it that way.
 package core

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/nodeset"
+	"github.com/distkit/dist/internal/fault/nodeset"
 )
 
 // An Op is a fault or a repair. Its JSON is part of recordings (docs/events.md), so fields

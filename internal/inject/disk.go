@@ -14,7 +14,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fusermount"
+	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/runtime/volume"
 )
 

@@ -2,7 +2,7 @@ package inject
 
 import (
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/internal/sys/lineage"
 )
 
 // groupSize counts a node's processes, given the first.

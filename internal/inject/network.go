@@ -13,8 +13,8 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/plural"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/backend"
 	"github.com/distkit/dist/runtime/network/namespaces"

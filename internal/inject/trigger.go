@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // A trigger is an op that crashes a node at a file operation. The disk's server does that by itself.

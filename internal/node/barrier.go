@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/distkit/dist/internal/cause"
+	"github.com/distkit/dist/internal/node/cause"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/wire"
 )

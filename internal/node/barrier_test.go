@@ -9,7 +9,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/distkit/dist/internal/cause"
+	"github.com/distkit/dist/internal/node/cause"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/wire"
 )

@@ -14,10 +14,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/clock/realtime"
-	"github.com/distkit/dist/internal/functions"
-	"github.com/distkit/dist/internal/leak"
+	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/profile"
+	"github.com/distkit/dist/internal/node/profile"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/wire"
@@ -87,8 +86,8 @@ func parseFlags(f *flag.FlagSet, args []string) {
 type nodeSide struct {
 	conn    *wire.Conn // to the test side
 	mu      sync.Mutex
-	local   *Lease         // of the current lease
-	base    *leak.Baseline // nil if the node cannot be kept
+	local   *Lease    // of the current lease
+	base    *baseline // nil if the node cannot be kept
 	profile *profile.Profiler
 	stopped atomic.Bool
 }
@@ -152,7 +151,7 @@ func (n *nodeSide) assign(id nodeproto.Identity) {
 	case !id.Baseline:
 		n.base = nil
 	case n.base == nil:
-		n.base = leak.NewBaseline()
+		n.base = newBaseline()
 	default:
 		// What was found clean at the end of a lease still is what it was at its
 		// beginning.

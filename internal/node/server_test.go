@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/profile"
+	"github.com/distkit/dist/internal/node/profile"
 )
 
 // TestFlags: a node has the values of the test side for the flags that it knows,

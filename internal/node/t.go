@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/distkit/dist/internal/capture"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/wire"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
-	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/runtime/events"
 )

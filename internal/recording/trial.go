@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/summary"
+	"github.com/distkit/dist/internal/recording/summary"
 	"github.com/distkit/dist/runtime/artifacts"
 	"github.com/distkit/dist/runtime/events"
 )

@@ -2,7 +2,7 @@ package session
 
 import (
 	"github.com/distkit/dist/internal/recording"
-	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/artifacts"
 )

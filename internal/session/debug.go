@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

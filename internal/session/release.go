@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/distkit/dist/internal/capture"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/private"
-	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/runtime/events"
 )
 

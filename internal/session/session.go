@@ -13,13 +13,10 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/pool"
-	"github.com/distkit/dist/internal/coverage"
-	"github.com/distkit/dist/internal/forecast"
-	"github.com/distkit/dist/internal/inspector"
-	"github.com/distkit/dist/internal/plans"
+	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/recording"
-	"github.com/distkit/dist/internal/summary"
-	"github.com/distkit/dist/internal/testflag"
+	"github.com/distkit/dist/internal/recording/summary"
+	"github.com/distkit/dist/internal/session/plans"
 	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/artifacts"
@@ -35,16 +32,16 @@ type Session struct {
 	prepared bool   // a test needs a cluster, or is going to
 	dir      string // the package's
 	manager  *manager.Manager
-	forecast *forecast.Forecast
+	forecast *forecast
 	report   *summary.Writer // nil unless somebody wants one
 	start    time.Time       // of this process, nearly
 
-	cover     coverage.Dirs
+	cover     coverDirs
 	artifacts artifacts.Store
 	recording *recording.Recording
 	stalls    stalls
 	told      told
-	inspector inspector.Inspector
+	inspector inspector
 
 	firstTrials sync.Map // of *trial.Trial, by the top-level test
 
@@ -75,7 +72,7 @@ func (s *Session) Begin() {
 	s.dir, _ = os.Getwd()
 	s.report = summary.Open(s.plans.All())
 	owner := runsOwner()
-	s.cover = coverage.Read()
+	s.cover = readCoverDirs()
 	s.manager = manager.New(process.New(), s.cover.NodeEnv)
 	s.manager.Programs(s.cover.ProgramEnv)
 	s.manager.LeaseFrom(owner)
@@ -84,7 +81,7 @@ func (s *Session) Begin() {
 	for _, p := range s.plans.All() {
 		tests = append(tests, p.Tests...)
 	}
-	s.forecast = forecast.New(tests)
+	s.forecast = forecastRun(tests)
 	if len(s.forecast.Tests()) > 0 {
 		short, _ := strconv.ParseBool(testflag.Value("short")) // testing.Short panics before flag.Parse
 		s.prepare(short)

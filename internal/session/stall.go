@@ -66,7 +66,7 @@ func (w *stalls) blocked(stacks string) bool {
 		case asks && !test:
 			return true
 		case asks: // the first is the caller; one that builds or starts waits for a WaitGroup, or under a bound
-			waits := strings.Contains(header, "[select") && !strings.Contains(frames, "/internal/teardown.Run(")
+			waits := strings.Contains(header, "[select") && !strings.Contains(frames, "/internal/core/teardown.Run(")
 			running = running || i > 0 && !waits
 		case test:
 			running = running || !strings.HasPrefix(frames, "testing.") || !strings.Contains(header, "[chan receive")

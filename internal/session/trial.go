@@ -8,8 +8,8 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/recording"
-	"github.com/distkit/dist/internal/summary"
-	"github.com/distkit/dist/internal/tenant"
+	"github.com/distkit/dist/internal/recording/summary"
+	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/trial"
 )
 

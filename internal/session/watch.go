@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distkit/dist/internal/hang"
+	"github.com/distkit/dist/internal/recording/hang"
+	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/internal/tenant"
 )
 
 // Watch asks a test's nodes what they are doing shortly before deadline, when -timeout ends the

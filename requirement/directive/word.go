@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/requirement"
 )
 

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/launch"
+	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/namespaces"

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/sys/procfs"
 )
 
 // A Process is what /proc/PID/stat tells of one.

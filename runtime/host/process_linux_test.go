@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/sys/procfs"
 )
 
 func TestStat(t *testing.T) {

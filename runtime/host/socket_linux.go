@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"golang.org/x/sys/unix"
 )
 

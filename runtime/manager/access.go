@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"

@@ -13,7 +13,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/teardown"
+	"github.com/distkit/dist/internal/core/teardown"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/process"

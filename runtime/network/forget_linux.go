@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/sockets"
 )
 
 // forget ends what the kernel still remembers of connections to a listener that

@@ -3,7 +3,7 @@
 package procstat
 
 import (
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/runtime/host"
 )
 

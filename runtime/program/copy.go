@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/nodefiles"
-	"github.com/distkit/dist/internal/stamp"
+	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/sys/stamp"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime/engine"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/goflags"
+	"github.com/distkit/dist/internal/gotest/goflags"
 )
 
 // moduleFlags returns the -mod and -modfile that the tests were built with: by the

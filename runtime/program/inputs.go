@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/goflags"
-	"github.com/distkit/dist/internal/stamp"
+	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/stamp"
 	"github.com/distkit/dist/runtime/forkexec"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/runtime/host"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/antithesis"
-	"github.com/distkit/dist/internal/launch"
+	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"

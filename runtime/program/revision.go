@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/goflags"
+	"github.com/distkit/dist/internal/gotest/goflags"
 )
 
 // revision finds the commit of which the package is, in the repository that distributed.toml

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/stamp"
+	"github.com/distkit/dist/internal/sys/stamp"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

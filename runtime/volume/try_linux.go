@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/fusermount"
-	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/internal/sys/fusermount"
+	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/runtime/forkexec"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/passfd"

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/launcher"
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/sys/launcher"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 )
 
 var diskServer = launcher.Role{Env: "DIST_DISK_SERVER", Purpose: "to serve a node's disk"}

@@ -20,7 +20,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
-	"github.com/distkit/dist/internal/fusermount"
+	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/runtime/host"
 )
 

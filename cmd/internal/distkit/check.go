@@ -16,9 +16,9 @@ import (
 	"time"
 
 	checker "github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/jepsen"
-	"github.com/distkit/dist/internal/oplog"
-	"github.com/distkit/dist/internal/verdict"
+	"github.com/distkit/dist/internal/check/jepsen"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/check/verdict"
 )
 
 const checkHelp = `usage: go tool distkit check -workload register|set|append|queue [-model M] [-initial V] FILE

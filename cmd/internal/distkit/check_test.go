@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/verdict"
+	"github.com/distkit/dist/internal/check/verdict"
 )
 
 // runCheck returns the exit status of distkit check, and all that it has printed.

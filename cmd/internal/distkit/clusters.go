@@ -12,7 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )

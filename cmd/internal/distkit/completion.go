@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/verdict"
+	"github.com/distkit/dist/internal/check/verdict"
 )
 
 const completionHelp = `usage: go tool distkit completion bash|zsh|fish

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fusermount"
+	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/volume"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/nettrace"
+	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/links"

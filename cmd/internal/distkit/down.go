@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 )
 
 const downHelp = `usage: go tool distkit down [-force] [-json] cluster ...

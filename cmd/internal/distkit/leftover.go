@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/inspect"
 	"github.com/distkit/dist/runtime/lockfile"

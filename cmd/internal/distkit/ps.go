@@ -9,8 +9,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/distkit/dist/internal/plural"
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime/manager/allowance"
 )
 

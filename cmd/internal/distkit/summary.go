@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/generator"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime"
 )
 

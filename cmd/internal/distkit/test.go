@@ -16,7 +16,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/generator"
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/inspect"
 	"github.com/distkit/dist/runtime/lockfile"

@@ -21,7 +21,7 @@ import (
 	"github.com/distkit/dist/internal/core/legacy"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/antithesis"
-	"github.com/distkit/dist/internal/nettrace"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/runtime/network/backend"
 	"github.com/distkit/dist/runtime/program"
 )

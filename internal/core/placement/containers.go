@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/sockets"
 	"github.com/distkit/dist/runtime/engine/plugin"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/backend"

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/distkit/dist/internal/nettrace"
+	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/links"

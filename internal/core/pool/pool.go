@@ -21,8 +21,8 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/core/teardown"
 	"github.com/distkit/dist/internal/core/warm"
-	"github.com/distkit/dist/internal/teardown"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/manager/allowance"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // A queue gives one cluster to tests in the order of their arrival: to an exclusive one alone, and

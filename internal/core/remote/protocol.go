@@ -18,7 +18,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/spelling"
+	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime/lockfile"
 	"github.com/distkit/dist/runtime/usersocket"
 )

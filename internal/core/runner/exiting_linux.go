@@ -6,7 +6,7 @@ import (
 	"syscall"
 
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"
 )

@@ -3,7 +3,7 @@ package runner
 import (
 	"strconv"
 
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/runtime/host"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/launcher"
 	"github.com/distkit/dist/internal/node"
+	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/runtime/wire"
 )
 

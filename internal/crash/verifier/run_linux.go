@@ -15,11 +15,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/capture"
-	"github.com/distkit/dist/internal/fusermount"
-	"github.com/distkit/dist/internal/launcher"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/sys/fusermount"
+	"github.com/distkit/dist/internal/sys/launcher"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/runtime/forkexec"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/wire"
@@ -80,7 +80,7 @@ func Run(ctx context.Context, j Job) (r Result, err error) {
 	case failure != nil && !errors.Is(failure, wire.ErrClosed):
 		r.Symptom = cmp.Or(strings.TrimSpace(failure.Error()), "an error without text")
 	case r.Hung:
-		r.Symptom, r.Detail = fmt.Sprintf("hang: it did not finish in %v", j.Timeout.Round(100*time.Millisecond)), goroutineIn(r.Output, "internal/functions.Run")
+		r.Symptom, r.Detail = fmt.Sprintf("hang: it did not finish in %v", j.Timeout.Round(100*time.Millisecond)), goroutineIn(r.Output, "internal/node/functions.Run")
 	case failure != nil || !exit.Success():
 		r.Symptom, r.Detail = lastWords(exit.String(), r.Output)
 	}

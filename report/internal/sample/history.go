@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/distkit/dist/internal/oplog"
+	"github.com/distkit/dist/internal/check/oplog"
 )
 
 // History returns n transactions, n >= 3, over ten seconds with a partition, a pause and a kill.

@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/mux"
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/sys/mux"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/process"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/mux"
+	"github.com/distkit/dist/internal/sys/mux"
 	"github.com/distkit/dist/runtime/wire"
 )
 

@@ -9,7 +9,7 @@
 // with it all processes of the pod. The stream has a sign of life every 10 seconds. What the agent writes
 // to it ends up in the pod's log, and is encrypted (cipher.go).
 //
-// Many streams share this one (internal/mux). The first is a control channel, with the requests of
+// Many streams share this one (internal/sys/mux). The first is a control channel, with the requests of
 // protocol.go. Each node of the test binary has one for its own control channel. The agent relays
 // the frames. What a node prints crosses as it is printed, into a file of the test process.
 //

@@ -4,7 +4,7 @@ import (
 	"context"
 	"io/fs"
 
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/engine"
 )
 

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/mux"
+	"github.com/distkit/dist/internal/sys/mux"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/links"
 	"github.com/distkit/dist/runtime/wire"

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/mux"
+	"github.com/distkit/dist/internal/sys/mux"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/wire"

@@ -6,7 +6,7 @@ import (
 	"net"
 	"sync/atomic"
 
-	"github.com/distkit/dist/internal/mux"
+	"github.com/distkit/dist/internal/sys/mux"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/wire"
 )

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/stamp"
+	"github.com/distkit/dist/internal/sys/stamp"
 	"github.com/distkit/dist/runtime/program"
 	"github.com/distkit/dist/runtime/wire"
 )

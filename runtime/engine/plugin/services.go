@@ -10,8 +10,8 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/distkit/dist/internal/mux"
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/mux"
+	"github.com/distkit/dist/internal/sys/sockets"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/runtime/host"
 )
 

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/clock"
-	"github.com/distkit/dist/internal/launch"
-	"github.com/distkit/dist/internal/nettrace"
+	"github.com/distkit/dist/internal/sys/launch"
+	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )

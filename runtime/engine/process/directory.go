@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/distkit/dist/internal/nodefiles"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/engine"
 )
 

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/clock"
-	"github.com/distkit/dist/internal/launcher"
-	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/internal/sys/launcher"
+	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/runtime/forkexec"
 )
 

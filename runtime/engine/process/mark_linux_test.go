@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"
 )

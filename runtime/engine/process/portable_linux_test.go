@@ -28,7 +28,7 @@ func buildPortable(t *testing.T) string {
 	here, _ := os.Getwd()
 	// These are not part of this test binary, so the test cache has to be told of them.
 	os.Stat("testdata/portable/main.go")
-	os.ReadDir("../../../internal/procgroup")
+	os.ReadDir("../../../internal/sys/procgroup")
 
 	binary := filepath.Join(t.TempDir(), "portable")
 	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-overlay", macOSOverlay(t, here), "-o", binary, "./testdata/portable")

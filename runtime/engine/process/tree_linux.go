@@ -1,6 +1,6 @@
 package process
 
-import "github.com/distkit/dist/internal/lineage"
+import "github.com/distkit/dist/internal/sys/lineage"
 
 // A tree is all processes of a node.
 type tree = *lineage.Tree

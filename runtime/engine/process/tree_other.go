@@ -11,7 +11,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/distkit/dist/internal/procgroup"
+	"github.com/distkit/dist/internal/sys/procgroup"
 )
 
 // A tree is all processes of a node.

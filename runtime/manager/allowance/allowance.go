@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // An Allowance is a process's part in what all may have. It is safe for

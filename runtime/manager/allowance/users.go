@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/distkit/dist/internal/plural"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/lockfile"
 )
 

@@ -22,7 +22,7 @@ import (
 	"net/netip"
 	"sync"
 
-	"github.com/distkit/dist/internal/nettrace"
+	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/links"
 	"github.com/distkit/dist/runtime/network/namespaces"

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/distkit/dist/internal/nettrace"
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/sys/sockets"
 	"github.com/distkit/dist/runtime/network"
 )
 

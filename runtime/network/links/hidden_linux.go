@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/procfs"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/runtime/host"
 )
 

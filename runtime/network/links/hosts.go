@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/sockets"
 	"github.com/distkit/dist/runtime/network"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/sockets"
 	"github.com/distkit/dist/runtime/network"
 )
 

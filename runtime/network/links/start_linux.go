@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/distkit/dist/internal/nettrace"
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/sys/sockets"
 )
 
 // Prepare readies the links for a new process of a node, whose previous one must have exited.

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/nettrace"
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/sys/sockets"
 )
 
 func TestRestartBehindCutWithoutReuseAddr(t *testing.T) {

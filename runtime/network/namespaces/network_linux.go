@@ -20,8 +20,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/launcher"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/links"

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/launcher"
-	"github.com/distkit/dist/internal/lineage"
+	"github.com/distkit/dist/internal/sys/launcher"
+	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/runtime/forkexec"
 	"github.com/distkit/dist/runtime/passfd"
 )

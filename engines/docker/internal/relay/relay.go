@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/mux"
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/mux"
+	"github.com/distkit/dist/internal/sys/sockets"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/wire"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/sockets"
 	"github.com/distkit/dist/runtime/network"
 )
 

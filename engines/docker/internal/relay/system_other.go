@@ -6,7 +6,7 @@ import (
 	"errors"
 	"net/netip"
 
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/sockets"
 )
 
 func addAliases(netip.Addr, []netip.Addr) error { return errors.ErrUnsupported }

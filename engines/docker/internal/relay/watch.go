@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/sockets"
 )
 
 // arrivals counts what reaches the inner end's network namespace from other containers. All that

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/sockets"
+	"github.com/distkit/dist/internal/sys/sockets"
 )
 
 // synOnly is a socket filter for IPv4 packets of TCP that passes the headers of connection requests.

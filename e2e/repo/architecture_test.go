@@ -1,0 +1,140 @@
+// Package repo_test checks the repository as a whole: its layers, its dependencies, and what its
+// documents claim.
+package repo_test
+
+import (
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const root = "../.."
+
+// layers has every library package, from top to bottom. A package may import from its own layer
+// and from those below. See docs/architecture.md.
+var layers = []struct{ name, packages string }{
+	{"tools", "analyzer generator report report/kept report/internal/sample"},
+	{"searches", "explore internal/fault/faultplan internal/crash/verifier"},
+	{"schedules and workloads", "nemesis workload"},
+	{"checkers", "history internal/check internal/check/historyfile internal/check/isolation internal/check/isolation/simulated internal/check/jepsen internal/check/verdict"},
+	{"API", "."},
+	{"runtime", "runtime"},
+	{"session", "internal/session"},
+	{"test side", `internal/session/call internal/recording/hang
+		internal/session/plans internal/recording internal/recording/summary internal/session/tenant`},
+	{"facade", "runtime/cluster runtime/manager/keeper"},
+	{"manager", "runtime/manager"},
+	{"executors of faults", "internal/inject"},
+	{"owners", "internal/core/attached internal/core/legacy internal/core/remote"},
+	{"pool", "internal/core/pool"},
+	{"cluster", "internal/core/cluster"},
+	{"runners", "internal/core/runner"},
+	{"parts of a cluster", "internal/core/calls internal/core/placement internal/core/warm"},
+	{"lease", "internal/core/lease"},
+	{"supervisor", "internal/core internal/core/supervisor internal/core/dump internal/core/failure"},
+	{"node side", "internal/node"},
+	{"both sides", "internal/gotest/capture internal/gotest/eventually internal/node/functions internal/logwatch internal/node/profile internal/testinfo"},
+	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
+	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
+		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
+	{"services", `config internal/core/teardown internal/trial runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
+		runtime/manager/allowance runtime/wire runtime/wire/ring`},
+	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/crashlog internal/inject/damage internal/gotest/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
+		internal/clock internal/clock/realtime internal/clock/vdso
+		internal/sys/fusermount internal/sys/launch internal/sys/launcher internal/sys/lineage internal/sys/nodefiles internal/text/spelling internal/stack internal/sys/stamp internal/testenv internal/gotest/testflag internal/unattended internal/gotest/untracked
+		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/sys/procfs internal/sys/procgroup runtime/procstat`},
+	{"faults", "internal/check/oplog internal/fault internal/fault/nodeset internal/text/plural internal/private"},
+}
+
+// notLibrary are the trees of commands and test suites, which may import anything.
+var notLibrary = []string{"bench", "cmd", "e2e", "torture"}
+
+// libraryFiles returns the library's Go files for all platforms, without tests, by directory.
+func libraryFiles(t *testing.T) map[string][]string {
+	t.Helper()
+	files := make(map[string][]string)
+	err := fs.WalkDir(os.DirFS("."), ".", func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil || name == ".":
+			return err
+		case d.IsDir():
+			_, err := os.Stat(path.Join(name, "go.mod"))
+			if err == nil || d.Name() == "testdata" || d.Name()[0] == '.' || slices.Contains(notLibrary, name) {
+				return fs.SkipDir
+			}
+		case strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go"):
+			files[path.Dir(name)] = append(files[path.Dir(name)], name)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+func TestImportsPointDown(t *testing.T) {
+	t.Chdir(root)
+	depth := make(map[string]int)
+	for i, l := range layers {
+		for pkg := range strings.FieldsSeq(l.packages) {
+			depth[pkg] = i
+		}
+	}
+	for pkg, files := range libraryFiles(t) {
+		from, ok := depth[pkg]
+		if !ok {
+			t.Errorf("package %s is in no layer: add it to the table", pkg)
+			continue
+		}
+		for _, file := range files {
+			f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ImportsOnly)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, spec := range f.Imports {
+				rest, ours := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`)+"/", "github.com/distkit/dist/")
+				if !ours {
+					continue
+				}
+				if to, ok := depth[path.Clean(rest)]; !ok {
+					t.Errorf("%s imports %s, which is in no layer", file, spec.Path.Value)
+				} else if to < from {
+					t.Errorf("%s (layer %q) imports %s from the higher layer %q", file, layers[from].name, spec.Path.Value, layers[to].name)
+				}
+			}
+		}
+	}
+}
+
+func TestRuntimeIsSmall(t *testing.T) {
+	t.Chdir(root)
+	const limit = 2000
+	lines := 0
+	for _, file := range libraryFiles(t)["runtime"] {
+		lines += strings.Count(readFile(t, file), "\n")
+	}
+	if lines == 0 || lines > limit {
+		t.Errorf("package runtime has %d lines without tests, want 1 to %d: give new work a package under internal/", lines, limit)
+	}
+}
+
+// A reader has to be able to take in a directory's listing at a glance.
+func TestTreeIsSmall(t *testing.T) {
+	t.Chdir(root)
+	for dir, limit := range map[string]int{".": 45, "internal": 25} {
+		entries, err := os.ReadDir(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name()[0] == '.' })
+		if len(entries) > limit {
+			t.Errorf("%s has %d entries, want at most %d: put a new package into the folder of its stage, and a black-box test into e2e/api", dir, len(entries), limit)
+		}
+	}
+}

@@ -1,0 +1,246 @@
+package repo_test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+const module = "github.com/distkit/dist/"
+
+// A file is a source file of the repository, without tests.
+type file struct {
+	*ast.File
+	name string // relative to the root
+}
+
+func (f file) in(dirs ...string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(f.name, dir+"/") })
+}
+
+func (f file) imports(prefix string) bool {
+	return slices.ContainsFunc(f.Imports, func(s *ast.ImportSpec) bool { return strings.HasPrefix(s.Path.Value, `"`+module+prefix) })
+}
+
+var parse = sync.OnceValues(func() (files []file, err error) {
+	root := os.DirFS(root)
+	err = fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && name != "." && (d.Name() == "testdata" || d.Name()[0] == '.'):
+			return fs.SkipDir
+		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
+			return nil
+		}
+		src, err := fs.ReadFile(root, name)
+		if err != nil {
+			return err
+		}
+		f, err := parser.ParseFile(token.NewFileSet(), name, src, parser.SkipObjectResolution)
+		files = append(files, file{f, name})
+		return err
+	})
+	return files, err
+})
+
+func sources(t *testing.T) []file {
+	files, err := parse()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// A coreType is a type that is declared under internal/core. Its name has the package: "pool.slot".
+type coreType struct {
+	fields, mutexes int
+	methods         map[string]bool
+	holds           []string // the names in its fields, except in those of functions
+	stateful        bool     // an interface, or a struct with unexported fields
+}
+
+// mentioned returns the qualified names in a type expression.
+func mentioned(pkg string, expr ast.Node, intoFuncs bool) (names []string) {
+	ast.Inspect(expr, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.FuncType:
+			return intoFuncs
+		case *ast.SelectorExpr:
+			names = append(names, types.ExprString(n))
+			return false
+		case *ast.Ident:
+			names = append(names, pkg+"."+n.Name)
+		}
+		return true
+	})
+	return names
+}
+
+func coreTypes(t *testing.T) map[string]*coreType {
+	all := make(map[string]*coreType)
+	get := func(name string) *coreType {
+		if all[name] == nil {
+			all[name] = &coreType{methods: make(map[string]bool)}
+		}
+		return all[name]
+	}
+	for _, f := range sources(t) {
+		if !f.in("internal/core") || f.in("internal/core/legacy") { // which is a part of the facade
+			continue
+		}
+		pkg := f.Name.Name
+		for n := range ast.Preorder(f.File) {
+			switch n := n.(type) {
+			case *ast.FuncDecl:
+				if n.Recv != nil {
+					get(mentioned(pkg, n.Recv.List[0].Type, false)[0]).methods[n.Name.Name] = true
+				}
+			case *ast.TypeSpec:
+				c := get(pkg + "." + n.Name.Name)
+				_, c.stateful = n.Type.(*ast.InterfaceType)
+				if s, ok := n.Type.(*ast.StructType); ok {
+					for _, field := range s.Fields.List {
+						count := max(len(field.Names), 1)
+						c.fields, c.holds = c.fields+count, append(c.holds, mentioned(pkg, field.Type, false)...)
+						if strings.HasSuffix(types.ExprString(field.Type), "Mutex") {
+							c.mutexes += count
+						}
+						c.stateful = c.stateful || len(field.Names) > 0 && !field.Names[0].IsExported()
+					}
+				}
+			}
+		}
+	}
+	if c := all["supervisor.Supervisor"]; c == nil || !c.stateful || len(c.methods) == 0 {
+		t.Fatal("the core has not been found")
+	}
+	return all
+}
+
+// reachable returns the core types that a value of a type may hold, through others too.
+func reachable(all map[string]*coreType, name string) (found []string) {
+	for queue := []string{name}; len(queue) > 0; queue = queue[1:] {
+		for _, next := range all[queue[0]].holds {
+			if all[next] != nil && next != queue[0] && !slices.Contains(found, next) { // a list may link to its like
+				found, queue = append(found, next), append(queue, next)
+			}
+		}
+	}
+	return found
+}
+
+func TestTypesStaySmall(t *testing.T) {
+	all := coreTypes(t)
+	for name, c := range all {
+		if c.fields > 15 || len(c.methods) > 25 || c.mutexes > 1 {
+			t.Errorf("%s has %d fields, %d methods and %d mutexes, want at most 15, 25 and 1: it has more than one job", name, c.fields, len(c.methods), c.mutexes)
+		}
+		if slices.Contains(reachable(all, name), name) {
+			t.Errorf("%s holds something that points back to it: pass that what it needs instead", name)
+		}
+	}
+}
+
+// What a released name reaches can never change again.
+func TestReleasedNamesReachOnlyData(t *testing.T) {
+	all := coreTypes(t)
+	for _, f := range sources(t) {
+		if strings.Contains(f.name, "internal/") || f.Name.Name == "main" || !f.imports("internal/core") {
+			continue
+		}
+		check := func(expr ast.Node) {
+			for _, name := range mentioned("", expr, true) {
+				if all[name] != nil && slices.ContainsFunc(append(reachable(all, name), name), func(n string) bool { return all[n].stateful }) {
+					t.Errorf("%s exports %s, which has state: wrap it", f.name, name)
+				}
+			}
+		}
+		ast.Inspect(f.File, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.FuncDecl:
+				if n.Name.IsExported() {
+					check(n.Type)
+				}
+				return false
+			case *ast.TypeSpec:
+				if s, ok := n.Type.(*ast.StructType); ok && n.Name.IsExported() {
+					for _, field := range s.Fields.List {
+						if len(field.Names) == 0 || field.Names[0].IsExported() {
+							check(field.Type)
+						}
+					}
+				} else if n.Name.IsExported() {
+					check(n.Type)
+				}
+			}
+			return true
+		})
+	}
+}
+
+func TestForbiddenImports(t *testing.T) {
+	for _, f := range sources(t) {
+		switch {
+		case f.imports(`runtime/cluster"`) && !f.in("runtime/manager/keeper"):
+			t.Errorf("%s imports the facade: use the packages under internal/core", f.name)
+		case f.imports("internal/trial") && f.in("internal/core", "internal/inject", "runtime/manager"):
+			t.Errorf("%s knows of trials: add what they need to lease.Terms", f.name)
+		case f.imports("internal/core") && f.in("internal/node", "internal/crash"):
+			t.Errorf("%s runs on nodes, and imports the core: use package nodeproto", f.name)
+		}
+	}
+}
+
+func TestNoDetours(t *testing.T) {
+	all := coreTypes(t)
+	for _, f := range sources(t) {
+		for n := range ast.Preorder(f.File) {
+			switch n := n.(type) {
+			case *ast.TypeAssertExpr:
+				if f.in("internal/core", "internal/inject", "runtime/manager") && isLeaseOrRunner(all, f, n) {
+					t.Errorf("%s downcasts %s: add an operation, or a method of runner.Runner", f.name, types.ExprString(n.X))
+				}
+			case *ast.CallExpr:
+				switch called := types.ExprString(n.Fun); {
+				case called == "context.WithValue" && f.in("internal/core", "internal/clock", "internal/sys/nettrace", "internal/antithesis", "runtime/engine", "runtime/program") && f.name != "internal/core/calls/step.go":
+					t.Errorf("%s passes a value in a context: add it to launch.Options", f.name)
+				case strings.HasSuffix(called, ".poll") && f.in("nemesis", "explore", "workload") && asksRunning(n):
+					t.Errorf("%s polls for an exit: use Injector.AwaitExit", f.name)
+				}
+			case *ast.ForStmt:
+				if n.Cond != nil && f.in("nemesis", "explore", "workload") && asksRunning(n.Cond) {
+					t.Errorf("%s polls for an exit: use Injector.AwaitExit", f.name)
+				}
+			}
+		}
+	}
+}
+
+// isLeaseOrRunner reports whether an assertion is about a lease, a backend or a runner, by its names.
+func isLeaseOrRunner(all map[string]*coreType, f file, n *ast.TypeAssertExpr) bool {
+	operand := strings.ToLower(path.Ext("." + types.ExprString(n.X)))
+	if slices.Contains([]string{".lease", ".held", ".backend", ".calls", ".runner"}, operand) {
+		return true
+	}
+	return n.Type != nil && slices.ContainsFunc(mentioned(f.Name.Name, n.Type, false), func(name string) bool {
+		return all[name] != nil && (all[name].methods["Do"] || all[name].methods["Traits"] || all[name].methods["Barrier"])
+	})
+}
+
+func asksRunning(n ast.Node) bool {
+	for n := range ast.Preorder(n) {
+		if s, ok := n.(*ast.SelectorExpr); ok && s.Sel.Name == "Running" {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,43 @@
+// Package historyfile prepares the histories of packages history and workload for a test's artifacts.
+// It is apart from package recording, which every test binary imports.
+package historyfile
+
+import (
+	"bytes"
+	"compress/gzip"
+	"time"
+
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/recording"
+)
+
+// maxPlain is the number of operations above which a file is compressed.
+const maxPlain = 20_000
+
+// Encode returns the file of a history. verdict is "" if it was not checked.
+func Encode(l *oplog.Log, anomalies []oplog.Anomaly, verdict string) recording.History {
+	var b bytes.Buffer // which takes every write
+	if len(l.Ops) <= maxPlain {
+		oplog.WriteTo(&b, l, anomalies)
+		return recording.History{Data: b.Bytes(), Ext: ".jsonl", Verdict: verdict}
+	}
+	z, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed)
+	oplog.WriteTo(z, l, anomalies)
+	z.Close()
+	return recording.History{Data: b.Bytes(), Ext: ".jsonl.gz", Verdict: verdict}
+}
+
+// Faults returns those of a cluster that have held since a history began, in the history's time.
+// Those that still hold end now.
+func Faults(in *fault.Injector, began time.Time) (faults []oplog.Fault) {
+	for _, s := range in.Spans() {
+		if s.To.IsZero() {
+			s.To = time.Now()
+		}
+		if s.To.After(began) {
+			faults = append(faults, oplog.Fault{Text: s.Text, From: max(s.From.Sub(began), 0), To: s.To.Sub(began)})
+		}
+	}
+	return faults
+}

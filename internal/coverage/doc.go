@@ -1,2 +1,0 @@
-// Package coverage decides where nodes and programs write their coverage data.
-package coverage

@@ -1,0 +1,272 @@
+package faultplan
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/text/spelling"
+)
+
+// Version is the version of the file format that this release writes, and the newest that it reads.
+const Version = 1
+
+// Limits of a file.
+const (
+	MaxSize  = 1 << 20 // bytes
+	MaxTries = 1000
+)
+
+// A File is a saved plan: JSON, with one line for each choice and each step.
+type File struct {
+	Plan
+	Failure string // what it was saved for, in one line; only for the reader
+	Repeats string // how often it repeated that, such as "4 of 5"; only for the reader
+	Tries   int    // how often a replay runs it before it passes
+
+	// Where Parse found the choices and the steps, from 1.
+	ChoiceLines, StepLines []int
+}
+
+// Format returns the contents of the file.
+func (f File) Format() []byte {
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "{\n  \"version\": %d,\n", Version)
+	if f.Failure != "" {
+		fmt.Fprintf(&b, "  \"failure\": %s,\n", oneLine(f.Failure))
+	}
+	if f.Repeats != "" {
+		fmt.Fprintf(&b, "  \"repeats\": %s,\n", oneLine(f.Repeats))
+	}
+	fmt.Fprintf(&b, "  \"tries\": %d,\n  \"seed\": %d,\n", max(f.Tries, 1), f.Seed)
+	fmt.Fprintf(&b, "  \"choices\": %s,\n  \"steps\": %s\n}\n", list(f.Choices), list(f.Steps))
+	return b.Bytes()
+}
+
+func list[E any](elements []E) string {
+	if len(elements) == 0 {
+		return "[]"
+	}
+	lines := make([]string, len(elements))
+	for i, e := range elements {
+		lines[i] = oneLine(e)
+	}
+	return "[\n    " + strings.Join(lines, ",\n    ") + "\n  ]"
+}
+
+func oneLine(v any) string {
+	var b strings.Builder
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(v); err != nil {
+		panic(err) // plans are plain data
+	}
+	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// Write creates or replaces the file at path, and its directory. A process that is killed meanwhile
+// leaves the old contents or the new, and perhaps a file whose name begins with a dot.
+func (f File) Write(path string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		return err
+	}
+	return nodefiles.Write(path, f.Format(), 0o644, -1, -1)
+}
+
+// Read reads a saved plan. Its errors begin with the path, and end with a remedy.
+func Read(dir fs.FS, path string) (File, error) {
+	if info, err := fs.Stat(dir, path); err == nil && (info.Size() > MaxSize || !info.Mode().IsRegular()) {
+		return File{}, fmt.Errorf("%s: not a plan, which is a regular file of at most %d MiB: move it out of this directory", path, MaxSize>>20)
+	}
+	data, err := fs.ReadFile(dir, path)
+	if err != nil {
+		return File{}, fmt.Errorf("%s: %w: make it readable, or delete it", path, err)
+	}
+	return Parse(path, data)
+}
+
+// Parse is [Read] for contents that are at hand. Errors have the form "name:line: problem: remedy".
+// It accepts a byte order mark, CRLF, and the comma that deleting a list's last line leaves.
+func Parse(name string, data []byte) (File, error) {
+	p := &parser{data: withoutTrailingCommas(bytes.TrimPrefix(data, []byte("\ufeff")))}
+	f, err := p.file()
+	if err != nil {
+		return File{}, fmt.Errorf("%s:%d: %w", name, p.line(), err)
+	}
+	return f, nil
+}
+
+// withoutTrailingCommas blanks the commas that are followed by the end of a list or an object.
+func withoutTrailingCommas(data []byte) []byte {
+	data = bytes.Clone(data)
+	for i, inString := 0, false; i < len(data); i++ {
+		switch c := data[i]; {
+		case c == '"':
+			inString = !inString
+		case c == '\\':
+			i++
+		case c == ',' && !inString:
+			if rest := bytes.TrimLeft(data[i+1:], space); len(rest) > 0 && (rest[0] == ']' || rest[0] == '}') {
+				data[i] = ' '
+			}
+		}
+	}
+	return data
+}
+
+const (
+	space  = " \t\r\n"
+	repair = "correct the file, restore it from version control, or delete it"
+)
+
+var fields = []string{"version", "failure", "repeats", "tries", "seed", "choices", "steps"}
+
+// A parser walks through the tokens of a file, because package json tells no lines.
+type parser struct {
+	data []byte
+	dec  *json.Decoder
+	at   int // the offset of what is being read
+}
+
+func (p *parser) line() int { return 1 + bytes.Count(p.data[:p.at], []byte("\n")) }
+
+// advance moves to the decoder's next token.
+func (p *parser) advance() {
+	p.at = len(p.data) - len(bytes.TrimLeft(p.data[p.dec.InputOffset():], space+",:"))
+}
+
+func (p *parser) file() (File, error) {
+	f := File{Tries: 1}
+	if err := p.checkWhole(); err != nil {
+		return f, err
+	}
+	p.dec = json.NewDecoder(bytes.NewReader(p.data))
+	p.dec.DisallowUnknownFields()
+	p.dec.Token() // checkWhole has seen an object
+	var seen []string
+	for p.dec.More() {
+		p.advance()
+		token, _ := p.dec.Token()
+		key, _ := token.(string)
+		if slices.Contains(seen, key) {
+			return f, fmt.Errorf("%q appears twice: remove one", key)
+		}
+		seen = append(seen, key)
+		if err := p.field(&f, key); err != nil {
+			return f, err
+		}
+	}
+	for _, key := range []string{"version", "seed", "steps"} {
+		if !slices.Contains(seen, key) {
+			p.advance()
+			return f, fmt.Errorf("%q is missing: %s", key, repair)
+		}
+	}
+	return f, nil
+}
+
+// checkWhole checks the encoding, the syntax and the version. The version comes before all fields,
+// since a newer file is likely to have unknown ones.
+func (p *parser) checkWhole() error {
+	if !utf8.Valid(p.data) || bytes.IndexByte(p.data, 0) >= 0 {
+		p.at = bytes.IndexFunc(p.data, func(r rune) bool { return r == utf8.RuneError || r == 0 })
+		return errors.New("not text in UTF-8: save it in that encoding, or delete it")
+	}
+	var object map[string]json.RawMessage
+	dec := json.NewDecoder(bytes.NewReader(p.data))
+	err := dec.Decode(&object)
+	rest := bytes.TrimLeft(p.data[dec.InputOffset():], space)
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		p.at = max(int(syntax.Offset)-1, 0)
+		return fmt.Errorf("not valid JSON: %v: %s", err, repair)
+	}
+	switch {
+	case err == io.EOF:
+		return errors.New("the file is empty: restore it from version control, or delete it")
+	case err == io.ErrUnexpectedEOF:
+		p.at = len(bytes.TrimRight(p.data, space))
+		return errors.New("the file is truncated: restore it from version control, or delete it")
+	case err != nil || object == nil:
+		return errors.New("not a plan, which is a JSON object: move the file out of this directory")
+	case len(rest) > 0:
+		p.at = len(p.data) - len(rest)
+		return errors.New("text after the end of the plan: remove it; a file holds one plan")
+	}
+	if version := 0; json.Unmarshal(object["version"], &version) == nil && version > Version {
+		p.at = max(bytes.Index(p.data, []byte(`"version"`)), 0)
+		return fmt.Errorf("the plan has version %d, and this release of dist reads up to version %d: upgrade github.com/distkit/dist, or delete the file", version, Version)
+	}
+	return nil
+}
+
+func (p *parser) field(f *File, key string) (err error) {
+	switch key {
+	case "version":
+		if version := 0; p.dec.Decode(&version) != nil || version < 1 {
+			return fmt.Errorf(`"version" is not a version: write %d`, Version)
+		}
+	case "failure", "repeats":
+		text := &f.Failure
+		if key == "repeats" {
+			text = &f.Repeats
+		}
+		if p.dec.Decode(text) != nil {
+			return fmt.Errorf("%q is not a string: put it in quotes, or remove it", key)
+		}
+	case "tries":
+		if f.Tries = 0; p.dec.Decode(&f.Tries) != nil || f.Tries < 1 || f.Tries > MaxTries {
+			return fmt.Errorf(`"tries" is out of range: write a number from 1 to %d`, MaxTries)
+		}
+	case "seed":
+		if p.dec.Decode(&f.Seed) != nil || f.Seed == 0 {
+			return errors.New(`"seed" is out of range: write a number from 1 to 18446744073709551615`)
+		}
+	case "choices":
+		f.Choices, f.ChoiceLines, err = elements(p, "choice", func(c Choice) error {
+			if c.Index < 0 {
+				return errors.New("the index is negative")
+			}
+			return nil
+		})
+	case "steps":
+		f.Steps, f.StepLines, err = elements(p, "step", Step.Validate)
+	default:
+		return fmt.Errorf("unknown field %q: %sa plan has %s", key, spelling.DidYouMean(key, fields), strings.Join(fields, ", "))
+	}
+	return err
+}
+
+// elements reads a list, and returns the line of each element.
+func elements[E any](p *parser, noun string, validate func(E) error) (all []E, lines []int, err error) {
+	if token, _ := p.dec.Token(); token != json.Delim('[') {
+		return nil, nil, fmt.Errorf(`"%ss" is not a list: write [] for none`, noun)
+	}
+	for p.dec.More() {
+		p.advance()
+		var e E
+		if err = p.dec.Decode(&e); err == nil {
+			err = validate(e)
+		}
+		if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+			err = fmt.Errorf("unexpected %s", mismatch.Value)
+			if mismatch.Field != "" {
+				err = fmt.Errorf("%w for %q", err, mismatch.Field)
+			}
+		}
+		if err != nil {
+			return nil, nil, fmt.Errorf("%s %d: %s: %s", noun, len(all)+1, strings.TrimPrefix(err.Error(), "json: "), repair)
+		}
+		all, lines = append(all, e), append(lines, p.line())
+	}
+	p.dec.Token()
+	return all, lines, nil
+}

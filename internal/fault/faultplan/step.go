@@ -1,0 +1,238 @@
+package faultplan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/text/plural"
+)
+
+// A Step is one fault: when it is injected, what it is, and when it is undone. No step refers to
+// another by name or number, so a plan stays valid when any of them is deleted.
+type Step struct {
+	// The trigger is these six, one after the other.
+	At     Duration `json:"at,omitempty"`     // since the faults began
+	With   bool     `json:"with,omitempty"`   // the step before this one has been triggered
+	Then   bool     `json:"then,omitempty"`   // the step before this one has taken effect, or was skipped
+	Healed bool     `json:"healed,omitempty"` // all steps before this one have been undone
+	On     Event    `json:"on,omitzero"`
+	After  Duration `json:"after,omitempty"` // a further wait
+
+	// Kind is a name in [fault.Kinds]. Those that crash a node at a file operation or a failpoint are
+	// armed at the trigger, and take effect when the node gets there.
+	Kind    string     `json:"kind"`
+	Nodes   []Target   `json:"nodes"`
+	Peers   []Target   `json:"peers,omitempty"` // the other end of links
+	Both    bool       `json:"both,omitempty"`  // the links from Peers to Nodes, too
+	Args    fault.Args `json:"args,omitzero"`
+	Reorder bool       `json:"reorder,omitempty"` // a power failure keeps some of what was not synced
+
+	// The step is undone after these two, one after the other. A node that it has ended restarts then.
+	Until Event    `json:"until,omitzero"`
+	For   Duration `json:"for,omitempty"`
+}
+
+// An Event is something that a step waits for. With both fields, the role comes first. The step goes
+// on without it after [Patience].
+type Event struct {
+	New     string `json:"new,omitempty"`     // this role gets a new holder
+	Answers int    `json:"answers,omitempty"` // clients get this many more answers; of a workload, only writes count
+}
+
+const (
+	// Patience is how long a step waits for each part of an Event. It covers an election of etcd.
+	Patience = 2 * time.Second
+	// ArmedFor and ArmedAnswers limit how long a step waits for a file operation or a failpoint.
+	ArmedFor     = time.Second
+	ArmedAnswers = 100
+	// MaxTime is the limit of each time in a step.
+	MaxTime = Duration(10 * time.Minute)
+)
+
+// A Duration is written as text in JSON: "250ms".
+type Duration time.Duration
+
+func (d Duration) String() string { return time.Duration(d).String() }
+
+// MarshalText implements [encoding.TextMarshaler].
+func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (d *Duration) UnmarshalText(text []byte) error {
+	parsed, err := time.ParseDuration(string(text))
+	if err != nil {
+		return fmt.Errorf(`%q is not a duration: write one such as "250ms"`, text)
+	}
+	*d = Duration(parsed)
+	return nil
+}
+
+// Kinds returns the names of the faults that a step can be, in the order of [fault.Kinds].
+func Kinds() (names []string) {
+	for _, k := range fault.Kinds {
+		// A step restarts the nodes that it has ended. Reordering is a part of a power failure.
+		if k.Hits != "" && k.Name != fault.Restart && k.Name != fault.RestartAs && k.Name != fault.DiskReorder {
+			names = append(names, k.Name)
+		}
+	}
+	return names
+}
+
+// OnLinks reports whether steps of a kind have Peers.
+func OnLinks(kind string) bool {
+	return fault.Lookup(kind).Layer == fault.Network && kind != fault.Isolate && kind != fault.Partition
+}
+
+// Armed reports whether steps of a kind wait for the node to reach a file operation or a failpoint.
+func Armed(kind string) bool {
+	return kind == fault.KillAt || kind == fault.PowerOffAt || kind == fault.Failpoint
+}
+
+// Harms reports whether a kind destroys data for good.
+func Harms(kind string) bool {
+	return kind == fault.FlipBits || kind == fault.Truncate || kind == fault.Replace
+}
+
+func losesPower(kind string) bool { return kind == fault.PowerOff || kind == fault.PowerOffAt }
+
+// Validate returns what is wrong with the step on any cluster.
+func (s Step) Validate() error {
+	if !slices.Contains(Kinds(), s.Kind) {
+		return fmt.Errorf("a step cannot be of kind %q: use one of %s", s.Kind, strings.Join(Kinds(), ", "))
+	}
+	switch {
+	case len(s.Nodes) == 0:
+		return errors.New(`the step has no targets: add "nodes", such as ["node-1"] or ["all"]`)
+	case OnLinks(s.Kind) && len(s.Peers) == 0:
+		return fmt.Errorf(`%s needs the other end of its links: add "peers", such as ["all"]`, s.Kind)
+	case !OnLinks(s.Kind) && (len(s.Peers) > 0 || s.Both):
+		return fmt.Errorf(`%s is not a fault of single links: remove "peers" and "both"`, s.Kind)
+	case s.Reorder && !losesPower(s.Kind):
+		return fmt.Errorf(`%s is not a power failure: remove "reorder"`, s.Kind)
+	case min(s.At, s.After, s.For) < 0 || max(s.At, s.After, s.For) > MaxTime:
+		return fmt.Errorf(`"at", "after" and "for" must be from 0s to %v`, MaxTime)
+	case min(s.On.Answers, s.Until.Answers) < 0:
+		return errors.New(`"answers" must not be negative`)
+	case s.Kind == fault.Failpoint && s.Args.Name == "":
+		return errors.New(`the failpoint has no name: add "args": {"name": …, "terms": "panic"}`)
+	}
+	for _, t := range slices.Concat(s.Nodes, s.Peers) {
+		if _, err := t.parse(); err != nil {
+			return err
+		}
+	}
+	op := fault.Op{Kind: s.Kind, Args: s.Args}
+	if op.IsRepair() {
+		return fmt.Errorf(`with these "args", %s does nothing: correct them, or delete the step`, s.Kind)
+	}
+	if err := op.CheckArgs(); err != nil {
+		return fmt.Errorf("%s: %w", s.Kind, err)
+	}
+	return nil
+}
+
+// String describes the step in one line: "at 300ms: sever leader ↔ all, for 200ms".
+func (s Step) String() string {
+	var when []string
+	if s.At > 0 || !s.With && !s.Then && !s.Healed {
+		when = append(when, "at "+s.At.String())
+	}
+	if s.Healed {
+		when = append(when, "once healed")
+	} else if s.Then {
+		when = append(when, "then")
+	} else if s.With {
+		when = append(when, "at the same time")
+	}
+	if s.On != (Event{}) {
+		when = append(when, "on "+s.On.String())
+	}
+	if s.After > 0 {
+		when = append(when, "after "+s.After.String())
+	}
+	what := s.Kind + " " + join(s.Nodes)
+	switch {
+	case s.Both:
+		what += " ↔ " + join(s.Peers)
+	case len(s.Peers) > 0:
+		what += " → " + join(s.Peers)
+	}
+	if details := s.details(); details != nil {
+		what += " (" + strings.Join(details, ", ") + ")"
+	}
+	switch {
+	case s.Until != Event{} && s.For > 0:
+		what += fmt.Sprintf(", until %v and %v more", s.Until, s.For)
+	case s.Until != Event{}:
+		what += ", until " + s.Until.String()
+	case s.For > 0:
+		what += ", for " + s.For.String()
+	}
+	return strings.Join(when, ", ") + ": " + what
+}
+
+func (s Step) details() (parts []string) {
+	a := s.Args
+	add := func(has bool, format string, args ...any) {
+		if has {
+			parts = append(parts, fmt.Sprintf(format, args...))
+		}
+	}
+	add(a.Name != "", "%s=%s", a.Name, a.Terms)
+	add(a.At != 0, "operation %d", a.At)
+	add(a.Reads, "reads")
+	add(a.Writes, "writes")
+	add(a.Syncs, "syncs")
+	add(a.Files != "", "files %s", a.Files)
+	add(a.Errno != 0, "%v", a.Errno)
+	add(a.Bits != 0, "%s", plural.Of(int(a.Bits), "bit"))
+	add(a.Bytes != 0, "%s", plural.Of(int(a.Bytes), "byte"))
+	add(a.Step != 0 || a.Delay != 0, "by %v", cmp.Or(a.Step, a.Delay))
+	add(a.Jitter != 0, "jitter %v", a.Jitter)
+	add(a.Factor != 0, "rate %v", a.Factor)
+	add(a.Rate != 0, "%d bytes a second", a.Rate)
+	add(a.Fraction != 0, "%.4g %%", 100*a.Fraction)
+	add(s.Reorder, "reordered")
+	return parts
+}
+
+func (e Event) String() string {
+	var parts []string
+	if e.New != "" {
+		parts = append(parts, "a new "+e.New)
+	}
+	if e.Answers > 0 {
+		parts = append(parts, plural.Of(e.Answers, "answer"))
+	}
+	return strings.Join(parts, " and ")
+}
+
+// Simpler returns valid steps that each differ from s in one respect, the greatest simplification
+// first. Repeating it comes to an end.
+func (s Step) Simpler() (steps []Step) {
+	try := func(applies bool, change func(*Step)) {
+		if simpler := s; applies {
+			change(&simpler)
+			steps = append(steps, simpler)
+		}
+	}
+	const short = Duration(200 * time.Millisecond)
+	half := func(d Duration) Duration { return Duration(time.Duration(d / 2).Round(time.Millisecond)) }
+	try(s.Kind == fault.KillAt, func(s *Step) { s.Kind, s.Args = fault.Kill, fault.Args{} })
+	try(s.Kind == fault.PowerOffAt, func(s *Step) { s.Kind, s.Args = fault.PowerOff, fault.Args{} })
+	try(s.Kind == fault.PowerOff && !s.Reorder, func(s *Step) { s.Kind = fault.Kill })
+	try(s.Reorder, func(s *Step) { s.Reorder = false })
+	try(s.On != Event{}, func(s *Step) { s.On = Event{} })
+	for i := range s.Nodes {
+		try(len(s.Nodes) > 1, func(s *Step) { s.Nodes = slices.Delete(slices.Clone(s.Nodes), i, i+1) })
+	}
+	try(s.After > short, func(s *Step) { s.After = half(s.After) })
+	try(s.At > 2*short, func(s *Step) { s.At = half(s.At) })
+	try(s.For > 2*short, func(s *Step) { s.For = half(s.For) })
+	return steps
+}

@@ -1,0 +1,145 @@
+package capture
+
+import (
+	"bytes"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/distkit/dist/internal/gotest/untracked"
+	"github.com/distkit/dist/internal/testinfo"
+	"github.com/distkit/dist/runtime/events"
+)
+
+// Output returns a test's log so far, as package testing prints it without -v. The error says why
+// the log cannot be captured under this release of Go, and what to do about it.
+func Output(t testing.TB) ([]byte, error) {
+	if tr := testinfo.TrialOf(t); tr != nil {
+		return tr.Output(), nil
+	}
+	tt, ok := t.(*testing.T)
+	if !ok {
+		return nil, nil
+	}
+	v := reflect.ValueOf(tt).Elem()
+	if !testing.Verbose() {
+		return buffered(v)
+	}
+	l, err := listen(v)
+	if err != nil {
+		return nil, err
+	}
+	return l.heard(tt.Name()), nil
+}
+
+// buffered returns the log that a testing.T keeps without -v. It only reads, so it is tried in any release.
+func buffered(t reflect.Value) ([]byte, error) {
+	mu, ok := place[sync.RWMutex](t, "mu")
+	output, ok2 := place[[]byte](t, "output")
+	if !ok || !ok2 {
+		return nil, errLayout()
+	}
+	mu.RLock()
+	defer mu.RUnlock()
+	return bytes.Clone(*output), nil
+}
+
+// Missing returns the event that stands in for the log of a test, given the error of [Output].
+func Missing(test string, err error) events.Event {
+	return events.Event{
+		Kind: events.Said, Test: test, File: "dist", Outcome: "unrecorded",
+		Text: "the test's own failure and log messages are only in the output of go test: " + err.Error(),
+	}
+}
+
+// Parse takes a test's log apart, as package testing prints it: each call of Log or Error begins
+// with its place, its further lines are indented by more, and so is all that subtests have said.
+// What dist says there is recorded already.
+func Parse(test string, log []byte, dir string) (all []events.Event) {
+	const step = 4
+	sources := make(map[string][]string)
+	of, depth := test, step
+	for line := range strings.Lines(string(log)) {
+		line = strings.TrimRight(line, "\n")
+		body := strings.TrimLeft(line, " ")
+		indent := len(line) - len(body)
+		if verdict, name, ok := strings.Cut(body, ": "); ok && (verdict == "--- FAIL" || verdict == "--- PASS" || verdict == "--- SKIP") {
+			of, _, _ = strings.Cut(name, " ")
+			depth = indent + step
+			continue
+		}
+		at, text, ok := saidAt(body)
+		switch {
+		case ok && (indent == depth || indent == step):
+			if indent < depth {
+				of, depth = test, step
+			}
+			all = append(all, events.Event{Kind: events.Said, Test: of, File: at, Text: text, Outcome: verdictOf(sources, dir, at)})
+		case len(all) > 0:
+			all[len(all)-1].Text += "\n" + line[min(indent, depth+step):]
+		}
+	}
+	all = slices.DeleteFunc(all, func(e events.Event) bool {
+		return strings.HasPrefix(e.Text, "dist: ") || isNote(e.Text)
+	})
+	// What a helper has said may be anything. It is the failure if nothing else is.
+	sure := slices.ContainsFunc(all, func(e events.Event) bool { return e.Outcome == events.Failed })
+	for i := range all {
+		e := &all[i]
+		e.Text = Plain(e.Text)
+		if e.Outcome == perhaps {
+			if e.Outcome = events.Failed; sure {
+				e.Outcome = ""
+			}
+		}
+	}
+	return all
+}
+
+// saidAt takes "x_test.go:12: text" apart.
+func saidAt(s string) (at, text string, ok bool) {
+	i := strings.Index(s, ".go:")
+	if i < 0 {
+		return "", "", false
+	}
+	end := i + len(".go:")
+	for end < len(s) && s[end] >= '0' && s[end] <= '9' {
+		end++
+	}
+	if end == i+len(".go:") || !strings.HasPrefix(s[end:], ":") || strings.ContainsAny(s[:i], " :") {
+		return "", "", false
+	}
+	return s[:end], strings.TrimPrefix(s[end+1:], " "), true
+}
+
+// perhaps is the outcome of a line of the source that neither logs nor fails, as far as one can see.
+const perhaps = "?"
+
+// verdictOf says whether the test's source fails at file:line, by what stands there. What a test says
+// does not tell whether it has failed by that.
+func verdictOf(sources map[string][]string, dir, at string) string {
+	file, number, _ := strings.Cut(at, ":")
+	lines, ok := sources[file]
+	if !ok {
+		lines = strings.Split(string(untracked.ReadFile(filepath.Join(dir, filepath.Base(file)))), "\n")
+		sources[file] = lines
+	}
+	n, err := strconv.Atoi(number)
+	if err != nil || n < 1 || n > len(lines) {
+		return perhaps
+	}
+	has := func(calls ...string) bool {
+		return slices.ContainsFunc(calls, func(call string) bool { return strings.Contains(lines[n-1], call) })
+	}
+	switch {
+	case has(".Error(", ".Errorf(", ".Fatal(", ".Fatalf(", "require.", "assert."):
+		return events.Failed
+	case has(".Log(", ".Logf(", ".Skip"):
+		return ""
+	}
+	return perhaps
+}

@@ -1,0 +1,158 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	goruntime "runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/node/nodeproto"
+)
+
+// A baseline is what a node consisted of when a lease began. A node is clean if
+// it is the same again at the end.
+type baseline struct {
+	goroutines map[string]bool // by id
+	sockets    map[string]bool // by inode
+	children   map[string]bool // by process id
+	forked     int64           // see forked
+	dir        string
+	env        []string
+}
+
+// newBaseline takes a snapshot of this process.
+func newBaseline() *baseline {
+	b := &baseline{goroutines: make(map[string]bool), sockets: make(map[string]bool), children: make(map[string]bool)}
+	for id := range goroutines() {
+		b.goroutines[id] = true
+	}
+	for _, inode := range sockets() {
+		b.sockets[inode] = true
+	}
+	for _, pid := range children() {
+		b.children[pid] = true
+	}
+	if b.forked = forked(); b.forked > 0 { // in an init
+		for _, pid := range orphans() {
+			b.children[pid] = true
+		}
+	}
+	b.dir, _ = os.Getwd()
+	b.env = os.Environ()
+	return b
+}
+
+// Restore puts back what is the process's, so that a test could only have undone
+// it by knowing what it was.
+func (b *baseline) Restore() error {
+	if !slices.Equal(os.Environ(), b.env) {
+		os.Clearenv()
+		for _, v := range b.env {
+			name, value, _ := strings.Cut(v, "=")
+			if err := os.Setenv(name, value); err != nil {
+				return err
+			}
+		}
+	}
+	return os.Chdir(b.dir)
+}
+
+// Compare notes what is there now and was not then. What is just ending gets a
+// moment to end.
+func (b *baseline) Compare(ctx context.Context, r *nodeproto.EndReport) {
+	for pause := 20 * time.Microsecond; ; pause *= 2 {
+		r.Goroutines = r.Goroutines[:0]
+		for id, stack := range goroutines() {
+			if !b.goroutines[id] && !isOurs(stack) {
+				r.Goroutines = append(r.Goroutines, describeGoroutine(stack))
+			}
+		}
+		r.Listeners = difference(sockets(), b.sockets)
+		r.Children = difference(children(), b.children)
+		ended := forked()
+		if len(r.Children) == 0 && ended != b.forked {
+			r.Children = difference(orphans(), b.children)
+		}
+		if len(r.Children) == 0 {
+			b.forked = ended
+		}
+		if r.Clean() || pause > 50*time.Millisecond || ctx.Err() != nil {
+			break
+		}
+		time.Sleep(pause)
+	}
+	// Only what is new is worth describing: the kernel's list of sockets takes
+	// milliseconds to read.
+	for i, inode := range r.Listeners {
+		r.Listeners[i] = describeSocket(inode)
+	}
+	for i, pid := range r.Children {
+		r.Children[i] = describeChild(pid)
+	}
+}
+
+// difference is what is there now and was not then, by id.
+func difference(now []string, then map[string]bool) (more []string) {
+	for _, id := range now {
+		if !then[id] {
+			more = append(more, id)
+		}
+	}
+	return more
+}
+
+// goroutines returns the stacks of all goroutines by id.
+func goroutines() map[string]string {
+	buf := make([]byte, 64<<10)
+	for {
+		n := goruntime.Stack(buf, true)
+		if n < len(buf) {
+			buf = buf[:n]
+			break
+		}
+		buf = make([]byte, 2*len(buf))
+	}
+	all := make(map[string]string)
+	for stack := range bytes.SplitSeq(buf, []byte("\n\n")) {
+		// goroutine 7 [running]:
+		if rest, ok := bytes.CutPrefix(stack, []byte("goroutine ")); ok {
+			id, _, _ := bytes.Cut(rest, []byte(" "))
+			all[string(id)] = string(stack)
+		}
+	}
+	return all
+}
+
+// isOurs recognises the goroutines that serve the control channel. They come and go
+// with requests. One that the test's code has started may be in there, too, at a
+// barrier, and goes on after it.
+func isOurs(stack string) bool {
+	_, by, _ := strings.Cut(stack, "\ncreated by ")
+	return strings.HasPrefix(by, "github.com/distkit/dist/runtime/wire.") && !strings.Contains(stack, "dist/internal/node.(*nodeSide).call")
+}
+
+// describeGoroutine is where a goroutine is and who started it, in one line.
+func describeGoroutine(stack string) string {
+	lines := strings.Split(stack, "\n")
+	at, created := "", ""
+	if len(lines) > 1 {
+		at, _, _ = strings.Cut(lines[1], "(0x")
+		at = strings.TrimSuffix(at, "(...)")
+	}
+	for i, line := range lines {
+		if by, ok := strings.CutPrefix(line, "created by "); ok {
+			by, _, _ = strings.Cut(by, " in goroutine")
+			created = ", started by " + by
+			if i+1 < len(lines) {
+				where, _, _ := strings.Cut(strings.TrimSpace(lines[i+1]), " +0x")
+				created += " (" + where + ")"
+			}
+		}
+	}
+	head := strings.TrimSuffix(lines[0], ":") // since Go 1.27, pprof labels have colons too
+	return fmt.Sprintf("%s in %s%s", head, at, created)
+}

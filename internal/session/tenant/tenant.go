@@ -1,0 +1,96 @@
+package tenant
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/session/plans"
+	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/requirement"
+	"github.com/distkit/dist/runtime/manager"
+)
+
+// A Tenant is a test's lease, and what the test asked for. Its fields do not change.
+type Tenant struct {
+	*manager.Lease
+	Options requirement.Requirement // of the plan and the Require, merged
+	At      string                  // file:line of the Require
+	Began   time.Time               // when the test asked
+	Config  *config.Config          // as the test had it
+	Trial   *trial.Trial            // nil for an ordinary test
+}
+
+// Admits says why a second Require by the same test cannot have the cluster
+// that is there; nil if it can.
+func (h *Tenant) Admits(o requirement.Requirement) error {
+	has := h.Options
+	if has.Groups != nil || o.Groups != nil {
+		return h.admitsGroups(o)
+	}
+	switch {
+	case o.Nodes != 0 && o.Nodes != h.Size() && o.Nodes != has.Nodes:
+		return fmt.Errorf("%d nodes asked for, the test's cluster has %d", o.Nodes, h.Size())
+	case o.Min > h.Size():
+		return fmt.Errorf("at least %d nodes asked for, the test's cluster has %d", o.Min, h.Size())
+	case o.Program != has.Program && o.Program != "":
+		return fmt.Errorf("program %q asked for, the test's cluster runs %q", o.Program, has.Program)
+	}
+	for _, p := range o.Ports {
+		// Those of a program are there without being asked for.
+		if h.Nodes[0].Addr(p) == "" {
+			return fmt.Errorf("port %q asked for, the test's cluster does not have it", p)
+		}
+	}
+	return nil
+}
+
+// admitsGroups is admits where the test's cluster has groups, or the call names some. The
+// call may leave out groups.
+func (h *Tenant) admitsGroups(o requirement.Requirement) error {
+	for _, g := range o.Groups {
+		has, ok := h.Options.Group(g.Name)
+		if !ok {
+			return fmt.Errorf("group %s asked for, the test's cluster has %s", g.Name, plans.Describe(h.Options, 0))
+		}
+		size := 0
+		for _, n := range h.Nodes {
+			if n.Group() == g.Name {
+				size++
+			}
+		}
+		switch {
+		case g.Nodes != 0 && g.Nodes != size && g.Nodes != has.Nodes:
+			return fmt.Errorf("group %s: %d nodes asked for, the test's cluster has %d", g.Name, g.Nodes, size)
+		case g.Min > size:
+			return fmt.Errorf("group %s: at least %d nodes asked for, the test's cluster has %d", g.Name, g.Min, size)
+		case g.Program != has.Program && g.Program != "":
+			return fmt.Errorf("group %s: program %q asked for, the test's cluster runs %q", g.Name, g.Program, has.Program)
+		}
+		for _, p := range g.Ports {
+			if !slices.Contains(has.Ports, p) {
+				return fmt.Errorf("group %s: port %q asked for, the test's cluster does not have it", g.Name, p)
+			}
+		}
+	}
+	if o.Nodes != 0 || o.Min != 0 || o.Program != "" || o.Ports != nil {
+		return fmt.Errorf("the test's cluster has groups: name the group of what is asked for, by dist.Group")
+	}
+	return nil
+}
+
+// PortsOf returns the names of the ports that a node has.
+func (h *Tenant) PortsOf(n *manager.Node) []string {
+	if p := h.Config.Programs[n.Program()]; p != nil {
+		return p.Ports
+	}
+	if a := h.Config.Attach[n.Program()]; a != nil && len(a.Nodes) > 0 {
+		return slices.Collect(maps.Keys(a.Nodes[0]))
+	}
+	if g, ok := h.Options.Group(n.Group()); ok {
+		return g.Ports
+	}
+	return h.Options.Ports
+}

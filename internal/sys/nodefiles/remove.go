@@ -1,0 +1,28 @@
+package nodefiles
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/distkit/dist/internal/sys/fusermount"
+)
+
+// RemoveAll is [os.RemoveAll], but also removes directories that their owner may not read or write.
+// It follows no symbolic link, and first unmounts the disks that fusermount3 has mounted there.
+func RemoveAll(path string) error {
+	if err := fusermount.UnmountBelow(path); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(path); !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	filepath.WalkDir(path, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.IsDir() {
+			os.Chmod(path, 0o700) // before WalkDir reads it
+		}
+		return nil
+	})
+	return os.RemoveAll(path)
+}
