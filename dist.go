@@ -12,9 +12,12 @@ import (
 
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/logwatch"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/text/spelling"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
@@ -49,13 +52,14 @@ func Require(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
 	r, err := required(opts)
 	if err != nil {
-		t.Fatalf("dist.Require: %v", trial.Mark(err, trial.Unusable, ""))
+		t.Fatalf("dist.Require: %v", finding.Mark(err, finding.Unusable, ""))
 	}
 	h := runtime.Require(t, r)
-	faults := private.Wrap(private.Get(h.Lease).Logging(fault.Log{T: h.T(), Logf: h.Logf, Fail: h.Fail}))
+	leased := tenant.Current.Get(scope.Named(h.Test()))
+	faults := private.Wrap(leased.Faults.Logging(fault.Log{T: h.T(), Logf: h.Logf, Fail: h.Fail}))
 	c := &Cluster{held: h, injector: faults, nodes: make([]*Node, len(h.Nodes))}
 	for i, n := range h.Nodes {
-		c.nodes[i] = &Node{held: h, injector: faults, node: n, place: i}
+		c.nodes[i] = &Node{held: h, injector: faults, node: n, log: leased.Logs[i], place: i}
 	}
 	return c
 }
@@ -319,6 +323,7 @@ type Missing = runtime.Missing
 type Node struct {
 	held  *runtime.Held
 	node  *manager.Node
+	log   logwatch.Source
 	place int // among all nodes of the test
 	injector
 }

@@ -6,7 +6,6 @@ import (
 	"regexp"
 
 	"github.com/distkit/dist/internal/logwatch"
-	"github.com/distkit/dist/internal/private"
 )
 
 // WaitLog is [Node.WaitLog] for any node of the cluster, and also returns the node that has
@@ -48,7 +47,7 @@ func watchLog(start func(string, *regexp.Regexp, ...logwatch.Source) *logwatch.W
 	}
 	var sources []logwatch.Source
 	for _, n := range nodes {
-		sources = append(sources, private.Get(n.node))
+		sources = append(sources, n.log)
 	}
 	return &LogWatch{nodes: nodes, watch: start(of, re, sources...)}
 }

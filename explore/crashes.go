@@ -17,9 +17,9 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/nodefiles"
-	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/runtime/network"
 )
 
@@ -83,7 +83,7 @@ func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.
 	if err != nil {
 		return err
 	}
-	s := &sweep{t: t, verify: f.Name, seed: cmp.Or(seed, 1), began: time.Now(), call: countCall(t)}
+	s := &sweep{t: t, verify: f.Name, seed: cmp.Or(seed, 1), began: time.Now(), call: sweeps.Next(t)}
 	if err := private.Get(n).Check(ctx, fault.Op{Kind: fault.PowerOff, Nodes: []string{n.Name()}}); err != nil {
 		return fmt.Errorf("record the disk of %s: %w", n.Name(), cmp.Or(errors.Unwrap(err), err))
 	}
@@ -127,7 +127,7 @@ func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.
 // beforeTimeout returns a context that leaves time to report, before dist begins to dump the nodes
 // of a test that -timeout is about to end.
 func beforeTimeout(t testing.TB) (context.Context, context.CancelFunc) {
-	deadline, ok := testinfo.Deadline(t)
+	deadline, ok := scope.Deadline(t)
 	if !ok {
 		return context.WithCancel(t.Context())
 	}

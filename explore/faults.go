@@ -109,9 +109,9 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 		}
 		steps = faultplan.Draw(t.spec.plan.Seed, space)
 	}
-	before := t.trial.Counts().Operations
+	before := t.scope.Tally.Counts().Operations
 	steps = x.run(steps)
-	t.addSteps(steps, t.trial.Counts().Operations-before)
+	t.addSteps(steps, t.scope.Tally.Counts().Operations-before)
 	x.conclude()
 }
 
@@ -183,7 +183,7 @@ const clientsTimeout = 100 * time.Millisecond
 func (x *executor) space() (faultplan.Space, error) {
 	s := faultplan.Space{Cluster: x.cluster, Kinds: make(map[string][]string)}
 	x.poll(clientsTimeout, fastPoll, func() bool {
-		s.Clients = x.t.trial.Counts().Operations > 0
+		s.Clients = x.t.scope.Tally.Counts().Operations > 0
 		return s.Clients
 	})
 	if slices.Contains(x.kinds(), fault.Failpoint) {

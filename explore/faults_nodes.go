@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/finding"
 )
 
 const (
@@ -75,7 +75,7 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 
 	case fault.FlipBits, fault.Truncate:
 		// If the others went on, they would send the node a snapshot, and the damage would be gone unseen.
-		resume := x.t.trial.Pace.Halt()
+		resume := x.t.scope.Pace.Halt()
 		m.holds++
 		x.apply(ctx, fault.Op{Kind: fault.Kill, Nodes: op.Nodes})
 		done, err := x.in.Apply(ctx, op) // it may find no file to damage
@@ -135,7 +135,7 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 // armed keeps the clients busy while await waits for a fault to fire. Its context ends when the fault
 // is given up.
 func (x *executor) armed(await func(context.Context)) {
-	defer x.t.trial.Pace.Hurry()()
+	defer x.t.scope.Pace.Hurry()()
 	ctx, cancel := context.WithTimeout(x.ctx, faultplan.ArmedFor)
 	defer cancel()
 	enough := x.t.answers() + faultplan.ArmedAnswers
@@ -219,9 +219,9 @@ func (x *executor) start(m *member, kind string) {
 		m.unstarted = true
 		x.t.Logf("explore: what ran on %s has not started during other faults, and gets another try after them: %v", m.Name(), err)
 	default:
-		f := trial.Finding{Kind: trial.Violation, Signature: "a node does not start again"}
+		f := finding.Finding{Kind: finding.Violation, Signature: "a node does not start again"}
 		if ctx.Err() != nil {
-			f.Kind = trial.Timeout
+			f.Kind = finding.Timeout
 		}
 		x.t.Error(f.Text(fmt.Sprintf("explore: start what ran on %s: %v", m.Name(), err)))
 		x.stop()

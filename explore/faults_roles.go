@@ -49,7 +49,7 @@ func (r *role) look(x *executor) holders {
 	h := &r.seen
 	if err == nil && (name != h.last || h.vacancy != nil) {
 		h.handovers++
-		x.t.trial.Pace.Refill()
+		x.t.scope.Pace.Refill()
 	}
 	if err == nil && name != h.last {
 		if h.former, h.last = h.last, name; h.former == "" {

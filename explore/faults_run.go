@@ -13,7 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/finding"
 )
 
 // An executor carries out the steps of one trial, each on a goroutine of its own. Every wait of a step
@@ -45,7 +45,7 @@ type progress struct {
 
 // run executes steps, and returns them with the file patterns that they were given.
 func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
-	defer x.t.trial.Pace.Limit()()
+	defer x.t.scope.Pace.Limit()()
 	steps = slices.Clone(steps)
 	all := make([]progress, len(steps))
 	for _, r := range x.roles { // a step may first ask when there is no holder
@@ -75,7 +75,7 @@ func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
 			x.expect(s.On, fastPoll)()
 			x.sleep(time.Duration(s.After))
 			p.trigger()
-			x.t.trial.Pace.Refill() // the fault is to meet operations
+			x.t.scope.Pace.Refill() // the fault is to meet operations
 			if s.Args.Files == faultplan.AnyFile {
 				s.Args.Files = x.pattern(i, *s)
 			}
@@ -130,7 +130,7 @@ func (x *executor) step(i int, s faultplan.Step, injected func()) {
 		wg.Go(func() {
 			until := x.expect(s.Until, slowPoll)
 			undo, struck := x.inject(op, s.Reorder)
-			defer x.t.trial.Pace.Refill()
+			defer x.t.scope.Pace.Refill()
 			defer undo()
 			// Of armed faults, the first that fires lets the next step go.
 			if left.Add(-1) == 0 || struck && faultplan.Armed(s.Kind) {
@@ -206,7 +206,7 @@ func (x *executor) expect(e faultplan.Event, every time.Duration) (wait func()) 
 // awaitAnswers waits until the clients have had n answers in all. It is more patient while they keep a
 // pace that will soon get there, so that a step means the same on a busy machine.
 func (x *executor) awaitAnswers(n int) {
-	defer x.t.trial.Pace.Hurry()()
+	defer x.t.scope.Pace.Hurry()()
 	for rounds := 2; rounds >= 0; rounds-- {
 		before := x.t.answers()
 		ctx, cancel := context.WithTimeout(x.ctx, faultplan.Patience)
@@ -247,7 +247,7 @@ func (x *executor) apply(ctx context.Context, op fault.Op) (fault.Op, bool) {
 // guard, if deferred, makes a failure of the panic of a function of the test.
 func (x *executor) guard(what string) {
 	if v := recover(); v != nil {
-		x.t.Error(trial.Finding{Kind: trial.Unusable}.Text(fmt.Sprintf("explore: %s has panicked: %v\n%s", what, v, debug.Stack())))
+		x.t.Error(finding.Finding{Kind: finding.Unusable}.Text(fmt.Sprintf("explore: %s has panicked: %v\n%s", what, v, debug.Stack())))
 		x.stop()
 	}
 }
@@ -261,7 +261,7 @@ func (x *executor) conclude() {
 	for _, r := range x.roles {
 		if h := r.seen; h.last == "" && h.vacancy != nil && !x.t.Failed() {
 			// Its steps were skipped. If that is the rule, the search fails for its unknown verdicts.
-			x.t.Error(trial.Finding{Kind: trial.Unknown}.Text(fmt.Sprintf("explore: not checked: role %s has never had a holder: %v", r.name, h.vacancy)))
+			x.t.Error(finding.Finding{Kind: finding.Unknown}.Text(fmt.Sprintf("explore: not checked: role %s has never had a holder: %v", r.name, h.vacancy)))
 			return
 		}
 	}

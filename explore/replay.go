@@ -10,11 +10,11 @@ import (
 	"regexp"
 	"runtime/debug"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -99,24 +99,8 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 	return true, nil
 }
 
-// calls counts the calls of Crashes in each running test, by its name.
-var calls = struct {
-	sync.Mutex
-	of map[string]int
-}{of: make(map[string]int)}
-
-func countCall(t testing.TB) int {
-	calls.Lock()
-	defer calls.Unlock()
-	name := t.Name()
-	t.Cleanup(func() {
-		calls.Lock()
-		defer calls.Unlock()
-		delete(calls.of, name)
-	})
-	calls.of[name]++
-	return calls.of[name]
-}
+// sweeps numbers the calls of Crashes in a test.
+var sweeps scope.Counter
 
 // goTest returns the command that runs only this test.
 func goTest(t testing.TB) string { return goTestNamed(t.Name()) }

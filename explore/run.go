@@ -151,7 +151,7 @@ func (e *exploration) replaySaved(t testing.TB, path string) {
 		if r.first != nil {
 			discard(*r.first)
 		}
-		t.Errorf("%s", finding{
+		t.Errorf("%s", discovery{
 			headline: fmt.Sprintf("the saved plan fails, after %s", plural.Either(r.trials(), "try", "tries")),
 			failure:  *r.end, plan: file.Plan, repeats: savedRepeats(file), path: path, command: e.command(path),
 		})
@@ -236,10 +236,10 @@ func conclude(t testing.TB, r *tally, say func(string, ...any), summary, doubt s
 }
 
 // pursue saves and shrinks the failure that a search has found.
-func (e *exploration) pursue(ctx context.Context, t testing.TB, r *tally, elapsed time.Duration) finding {
+func (e *exploration) pursue(ctx context.Context, t testing.TB, r *tally, elapsed time.Duration) discovery {
 	t.Helper()
 	failure := *r.end
-	f := finding{
+	f := discovery{
 		headline: fmt.Sprintf("found a failure in %s and %v", plural.Of(r.trials(), "trial"), elapsed.Round(100*time.Millisecond)),
 		failure:  failure, plan: failure.plan, first: cmp.Or(r.first, r.end).artifacts,
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// A finding is what the output says of a failure. It fits one screen.
-type finding struct {
+// A discovery is what the output says of a failure. It fits one screen.
+type discovery struct {
 	headline   string
 	failure    outcome
 	plan       faultplan.Plan
@@ -26,7 +26,7 @@ type finding struct {
 // maxSteps is how many steps of a saved plan are shown.
 const maxSteps = 12
 
-func (f finding) String() string {
+func (f discovery) String() string {
 	var b strings.Builder
 	shown := excerpt(f.failure.failure, "  ")
 	fmt.Fprintf(&b, "explore: %s:\n%s\n%s", f.headline, shown, f.failure.otherDiagnoses(shown))

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/testinfo"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -83,7 +83,7 @@ var errHung = errors.New("the trial's time is over")
 // that does not return then is abandoned.
 func runTrial(ctx context.Context, parent testing.TB, s spec, body func(*T)) outcome {
 	s.limit = cmp.Or(s.limit, defaultLimit)
-	if deadline, ok := testinfo.Deadline(parent); ok {
+	if deadline, ok := scope.Deadline(parent); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-abortMargin))
 		defer cancel()
@@ -98,12 +98,12 @@ func runTrial(ctx context.Context, parent testing.TB, s spec, body func(*T)) out
 	defer abort(nil)
 	defer context.AfterFunc(ctx, func() { abort(context.Cause(ctx)) })()
 	t.ctx, t.cancel = context.WithCancel(aborted)
-	t.trial = &trial.Trial{Name: parent.Name() + "/" + s.name, Seed: s.plan.Seed, Discard: s.discard, Aborted: aborted, Output: t.output}
-	t.trial.Begin(s.limit)
-	due, _ := t.trial.Deadline()
+	t.aborted = aborted
+	t.scope = scope.Begin(scope.Trial{Name: parent.Name() + "/" + s.name, Seed: s.plan.Seed, Limit: s.limit, Discard: s.discard, Aborted: aborted, Output: t.output})
+	due, _ := t.scope.Due()
 
 	t.supervise(body, abort)
-	extended, _ := t.trial.Deadline()
+	extended, _ := t.scope.Due()
 	t.mu.Lock()
 	t.out.setup = extended.Sub(due)
 	t.mu.Unlock()
@@ -122,11 +122,11 @@ func (t *T) supervise(body func(*T), abort context.CancelCauseFunc) {
 			return
 		case <-tick.C:
 		}
-		switch deadline, paused := t.trial.Deadline(); {
-		case t.trial.Aborted.Err() == nil && time.Now().After(deadline):
+		switch deadline, paused := t.scope.Due(); {
+		case t.aborted.Err() == nil && time.Now().After(deadline):
 			t.failHung()
 			abort(errHung)
-		case t.trial.Aborted.Err() == nil, paused:
+		case t.aborted.Err() == nil, paused:
 			alive = time.Now()
 		case time.Since(alive) > abortGrace:
 			done, alive = t.start(nil), time.Now()
@@ -143,20 +143,20 @@ func (t *T) conclude() outcome {
 	unchosen, wasSkipped := len(o.plan.Choices)-t.chosen, t.skipped
 	t.mu.Unlock()
 	defer t.leave()
-	t.trial.Assertions.Close()
+	t.scope.Assertions.Close()
 
-	counts := t.trial.Counts()
+	counts := t.scope.Tally.Counts()
 	o.operations, o.hits, o.sometimes = counts.Operations, counts.Hits, counts.Sometimes
 	switch {
-	case worst.Kind == trial.Violation, worst.Kind == trial.Assertion:
+	case worst.Kind == finding.Violation, worst.Kind == finding.Assertion:
 		o.verdict = failed
-	case worst.Kind == trial.Unusable:
+	case worst.Kind == finding.Unusable:
 		o.verdict = unusable
-	case interrupted && context.Cause(t.trial.Aborted) != errHung:
+	case interrupted && context.Cause(t.aborted) != errHung:
 		o.verdict, o.failure = canceled, ""
-	case worst.Kind == trial.Timeout:
+	case worst.Kind == finding.Timeout:
 		o.verdict, o.timedOut = failed, true
-	case worst.Kind == trial.Unknown:
+	case worst.Kind == finding.Unknown:
 		o.verdict = unknown
 	case wasSkipped:
 		o.verdict = skipped
@@ -195,15 +195,15 @@ func (t *T) leaveOut(what string) {
 }
 
 // answers returns how many operations of the trial's workloads and histories have succeeded so far.
-func (t *T) answers() int { return t.trial.Counts().Answers }
+func (t *T) answers() int { return t.scope.Tally.Counts().Answers }
 
 // awaitAnswers returns nil once answers is at least n, or else ctx's error.
-func (t *T) awaitAnswers(ctx context.Context, n int) error { return t.trial.AwaitAnswers(ctx, n) }
+func (t *T) awaitAnswers(ctx context.Context, n int) error { return t.scope.Tally.AwaitAnswers(ctx, n) }
 
 // refuse ends the trial as unusable, for a mistake of the test. Like Fatalf it does not return.
 func (t *T) refuse(format string, args ...any) {
 	t.Helper()
-	t.Fatal(trial.Finding{Kind: trial.Unusable}.Text(fmt.Sprintf(format, args...)))
+	t.Fatal(finding.Finding{Kind: finding.Unusable}.Text(fmt.Sprintf(format, args...)))
 }
 
 // misfit is refuse for a replayed plan that does not fit the test. The search adds the file and the remedy.

@@ -20,8 +20,8 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/workload"
 )
@@ -111,7 +111,7 @@ func TestTrialsDoNotGrow(t *testing.T) {
 	artifacts, config := t.TempDir(), filepath.Join(t.TempDir(), "distributed.toml")
 	t.Setenv("DIST_ARTIFACTS_DIR", artifacts)
 	t.Setenv("DIST_CONFIG", config)
-	root, err := trial.Root()
+	root, err := scope.TempRoot()
 	if err := errors.Join(err, os.WriteFile(config, []byte(`[program.idle]
 command = ["sh", "-c", "echo ready | tee state; exec sleep 1000"]
 ready = { log = "ready" }`), 0o600)); err != nil {

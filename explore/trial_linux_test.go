@@ -307,7 +307,7 @@ func TestOutputShowsCauses(t *testing.T) {
 			t.Log(killed("node-2"))
 		}, "node-1 did not stop and was killed   [DIST-PROGRAM-STOP]\n  cause: program kv did not exit within 1s", 1},
 	} {
-		out := finding{failure: tryOnce(t, c.body)}.String()
+		out := discovery{failure: tryOnce(t, c.body)}.String()
 		if !strings.Contains(out, c.want) || strings.Count(out, "\nalso: ") != c.also {
 			t.Errorf("%s: want %q and %d other diagnoses:\n%s", name, c.want, c.also, out)
 		}

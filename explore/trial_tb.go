@@ -18,9 +18,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/nodefiles"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -31,17 +33,18 @@ import (
 type T struct {
 	parent // only for the unexported method of testing.TB
 
-	spec   spec
-	trial  *trial.Trial
-	ctx    context.Context
-	cancel context.CancelFunc
+	spec    spec
+	scope   *scope.Scope
+	aborted context.Context // ends when the trial has to stop, cleanups included
+	ctx     context.Context
+	cancel  context.CancelFunc
 
 	helpers  sync.Map               // the names of functions that have called Helper
 	faultsAt atomic.Pointer[string] // the "file:line" of the call of Faults
 
 	mu          sync.Mutex
 	out         outcome
-	worst       trial.Finding // of the failure in out
+	worst       finding.Finding // of the failure in out
 	log         []byte
 	chosen      int // calls of Choose
 	cleanups    []cleanup
@@ -90,7 +93,7 @@ func (t *T) start(body func(*T)) (done <-chan struct{}) {
 func (t *T) cleanUp(goroutine string) {
 	t.mu.Lock()
 	n := len(t.cleanups)
-	t.interrupted = t.interrupted || t.trial.Aborted.Err() != nil
+	t.interrupted = t.interrupted || t.aborted.Err() != nil
 	if n == 0 || goroutine != t.goroutine && !t.over {
 		t.mu.Unlock()
 		return
@@ -118,7 +121,7 @@ func (t *T) leave() {
 		nodefiles.RemoveAll(t.tempDir)
 	}
 	if t.over && t.runners == 0 {
-		t.trial.End()
+		t.scope.End()
 	}
 }
 
@@ -133,9 +136,9 @@ func (t *T) guard(f func()) {
 		switch {
 		case v != nil:
 			at := panicSite()
-			t.record(at, fmt.Sprintf("panic: %v\n%s", v, debug.Stack()), trial.Finding{Kind: trial.Assertion, Signature: "panic at " + at})
+			t.record(at, fmt.Sprintf("panic: %v\n%s", v, debug.Stack()), finding.Finding{Kind: finding.Assertion, Signature: "panic at " + at})
 		case !expected:
-			t.record("", "the trial's goroutine has exited, probably by Fatal or Skip of the enclosing test: use the *explore.T in a trial", trial.Finding{Kind: trial.Unusable})
+			t.record("", "the trial's goroutine has exited, probably by Fatal or Skip of the enclosing test: use the *explore.T in a trial", finding.Finding{Kind: finding.Unusable})
 		}
 	}()
 	f()
@@ -153,14 +156,14 @@ func (t *T) failHung() {
 			text += "\n" + g
 		}
 	}
-	t.record("", text, trial.Finding{Kind: trial.Timeout, Signature: "the trial hangs"})
+	t.record("", text, finding.Finding{Kind: finding.Timeout, Signature: "the trial hangs"})
 }
 
 // maxLog is about how many bytes of a trial's log are kept: the last.
 const maxLog = 1 << 20
 
 // record logs a message. It fails the trial, unless f is zero. at is "file:line", or "".
-func (t *T) record(at, text string, f trial.Finding) {
+func (t *T) record(at, text string, f finding.Finding) {
 	text = strings.TrimSuffix(text, "\n")
 	if at != "" {
 		text = at + ": " + text
@@ -175,7 +178,7 @@ func (t *T) record(at, text string, f trial.Finding) {
 		return
 	}
 	t.failed = true
-	if t.trial.Aborted.Err() != nil { // which may be the cause
+	if t.aborted.Err() != nil { // which may be the cause
 		t.interrupted = true
 	} else if f.Kind.Outranks(t.worst.Kind) {
 		f.Signature = cmp.Or(f.Signature, at)
@@ -273,7 +276,7 @@ func place(f runtime.Frame) string {
 }
 
 // Name returns the name of the test, a slash, and the name of the trial.
-func (t *T) Name() string { return t.trial.Name }
+func (t *T) Name() string { return t.scope.Name }
 
 // Context returns a context that is canceled just before the cleanups run, or when the trial is aborted:
 // at its deadline, at the end of the search, or by ^C.
@@ -282,7 +285,7 @@ func (t *T) Context() context.Context { return t.ctx }
 // Deadline returns the time at which the trial fails as hung: five minutes after its start, not counting
 // the wait for its cluster. ok is always true.
 func (t *T) Deadline() (deadline time.Time, ok bool) {
-	deadline, _ = t.trial.Deadline()
+	deadline, _ = t.scope.Due()
 	return deadline, true
 }
 
@@ -305,13 +308,13 @@ func (t *T) Helper() {
 // Log adds to the trial's log, which is kept only if the trial fails.
 func (t *T) Log(args ...any) {
 	t.noteDiagnoses(args)
-	t.record(t.site(), fmt.Sprintln(args...), trial.Finding{})
+	t.record(t.site(), fmt.Sprintln(args...), finding.Finding{})
 }
 
 // Logf is Log with a format.
 func (t *T) Logf(format string, args ...any) {
 	t.noteDiagnoses(args)
-	t.record(t.site(), fmt.Sprintf(format, args...), trial.Finding{})
+	t.record(t.site(), fmt.Sprintf(format, args...), finding.Finding{})
 }
 
 // Output returns a writer to the trial's log that adds no file and line.
@@ -335,12 +338,12 @@ func (w logWriter) Write(p []byte) (int, error) {
 // Attr writes an attribute to the trial's log. Those of thousands of trials would flood go test -json.
 func (t *T) Attr(key, value string) {
 	if !strings.HasPrefix(key, "dist.") { // the log has these already
-		t.record("", "=== ATTR  "+key+" "+value, trial.Finding{})
+		t.record("", "=== ATTR  "+key+" "+value, finding.Finding{})
 	}
 }
 
 // Fail marks the trial as failed.
-func (t *T) Fail() { t.record(t.site(), "failed", trial.Finding{Kind: trial.Assertion}) }
+func (t *T) Fail() { t.record(t.site(), "failed", finding.Finding{Kind: finding.Assertion}) }
 
 // Failed reports whether the trial has failed.
 func (t *T) Failed() bool {
@@ -367,13 +370,13 @@ func (t *T) goexit() {
 // Error is Log followed by Fail.
 func (t *T) Error(args ...any) {
 	t.noteDiagnoses(args)
-	t.record(t.site(), fmt.Sprintln(args...), trial.Classify(trial.Assertion, args...))
+	t.record(t.site(), fmt.Sprintln(args...), finding.Classify(finding.Assertion, args...))
 }
 
 // Errorf is Logf followed by Fail.
 func (t *T) Errorf(format string, args ...any) {
 	t.noteDiagnoses(args)
-	t.record(t.site(), fmt.Sprintf(format, args...), trial.Classify(trial.Assertion, args...))
+	t.record(t.site(), fmt.Sprintf(format, args...), finding.Classify(finding.Assertion, args...))
 }
 
 // Fatal is Log followed by FailNow.
@@ -399,7 +402,7 @@ func (t *T) SkipNow() { t.skip("skipped") }
 
 func (t *T) skip(reason string) {
 	at := t.site()
-	t.record(at, reason, trial.Finding{})
+	t.record(at, reason, finding.Finding{})
 	t.mu.Lock()
 	if t.skipped = true; !t.failed {
 		t.out.failure = at + ": " + strings.TrimSuffix(reason, "\n")
@@ -452,7 +455,7 @@ const (
 
 // ownDir returns the directory that holds those of TempDir and ArtifactDir.
 func (t *T) ownDir() string {
-	root, err := trial.Root()
+	root, err := scope.TempRoot()
 	t.mu.Lock()
 	if t.tempDir == "" && err == nil {
 		t.tempDir, err = os.MkdirTemp(root, "trial-")
@@ -467,10 +470,7 @@ func (t *T) ownDir() string {
 
 // closeArtifacts ends the trial's recording, and returns its directory if that is kept.
 func (t *T) closeArtifacts(keep bool) (dir string) {
-	if r := t.trial.Recording(); r != nil {
-		dir = r.End(keep)
-	}
-	if dir == "" {
+	if dir = recording.EndOwn(t.scope, keep); dir == "" {
 		return ""
 	}
 	// As with all artifacts, an error here must not change the verdict.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/internal/unattended"
 )
 
@@ -56,12 +56,12 @@ func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dis
 			return
 		// A node may have gone on between its two answers, so one look proves nothing.
 		case verdict == check.Invalid && (slices.Equal(s.replicas, suspect) || ctx.Err() != nil):
-			failf(t, trial.Finding{Kind: trial.Violation, Signature: "convergence: replicas differ"}, "history: nodes at the same position have different state:%s", &s)
+			failf(t, finding.Finding{Kind: finding.Violation, Signature: "convergence: replicas differ"}, "history: nodes at the same position have different state:%s", &s)
 			return
 		case ctx.Err() != nil:
-			f := trial.Finding{Kind: trial.Timeout, Signature: "convergence: timeout"}
+			f := finding.Finding{Kind: finding.Timeout, Signature: "convergence: timeout"}
 			if still.proves(limit, time.Since(still.since)) {
-				f.Kind = trial.Violation
+				f.Kind = finding.Violation
 			}
 			failf(t, f, "history: %s within %v:%s", reason, context.Cause(ctx), &s)
 			return

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/internal/trial"
 )
 
 // Await returns a function that waits until the clients have n more answers, or until its context
@@ -85,7 +85,7 @@ func (h *History[In, Out]) await(ctx context.Context, n int) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-eventually.BeforeTimeout(h.t):
-			return trial.Finding{Kind: trial.Timeout}.Text("-timeout is about to expire")
+			return finding.Finding{Kind: finding.Timeout}.Text("-timeout is about to expire")
 		}
 	}
 }

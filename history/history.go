@@ -11,16 +11,15 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/internal/testinfo"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/internal/unattended"
 )
 
 // A History is what clients asked for, and what they were told. It is safe for concurrent use.
 type History[In, Out comparable] struct {
 	t      testing.TB
-	trial  *trial.Trial // nil in an ordinary test
+	scope  *scope.Scope
 	began  time.Time
 	owner  string          // the goroutine that called New
 	ctx    context.Context // ends with Stop
@@ -65,7 +64,7 @@ func (o Operation[In, Out]) String() string {
 
 // New returns a History for a test. Its clients end with the test at the latest.
 func New[In, Out comparable](t testing.TB) *History[In, Out] {
-	h := &History[In, Out]{t: t, trial: testinfo.TrialOf(t), began: time.Now()}
+	h := &History[In, Out]{t: t, scope: scope.Of(t), began: time.Now()}
 	t.Helper()
 	h.owner, _ = stack.Goroutine()
 	h.ctx, h.stop = context.WithCancel(context.WithoutCancel(t.Context()))
@@ -240,7 +239,7 @@ func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {
 
 // end records the outcome of an operation. h.mu is held.
 func (h *History[In, Out]) end(o Operation[In, Out], out Out, err error) {
-	h.trial.Operation(err == nil)
+	h.scope.Tally.Operation(err == nil)
 	switch {
 	case err == nil:
 		o.Out, o.Known = out, true

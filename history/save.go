@@ -8,7 +8,7 @@ import (
 	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/recording"
-	"github.com/distkit/dist/internal/testinfo"
+	"github.com/distkit/dist/internal/scope"
 )
 
 // A failure is a read that has failed, or a write that was refused. Checks need only their number.
@@ -38,7 +38,7 @@ func (h *History[In, Out]) offer() {
 	if h.saved.Load() {
 		return
 	}
-	if l := recording.LeaseOf(testinfo.Identify(h.t).Path); l != nil {
+	if l := recording.LeaseOf(scope.Identify(h.t).Path); l != nil {
 		h.saved.Store(true)
 		l.Add("history", h.began, func() recording.History { return h.encode(historyfile.Faults(l.Faults(), h.began)) })
 	}

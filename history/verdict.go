@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime"
 )
 
@@ -26,7 +26,7 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 	}
 	h.mu.Unlock()
 	if r.Verdict == check.Unknown {
-		failf(h.t, trial.Finding{Kind: trial.Unknown, Signature: checker + ": not checked"}, "history: %s: not checked: %s\n%v%s", checker, r.Reason, h.snapshot().Counts(), h.lastErrors())
+		failf(h.t, finding.Finding{Kind: finding.Unknown, Signature: checker + ": not checked"}, "history: %s: not checked: %s\n%v%s", checker, r.Reason, h.snapshot().Counts(), h.lastErrors())
 	}
 	for _, w := range r.Witnesses {
 		text, shown := explain(w)
@@ -37,7 +37,7 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 		for _, o := range shown {
 			runtime.Operation(h.t.Name(), o.Client, h.began.Add(o.Call), o.Return-o.Call, fmt.Sprintf("%+v", o.In), fmt.Sprintf("%+v", o.Out))
 		}
-		failf(h.t, trial.Finding{Kind: trial.Violation, Signature: checker + ": " + anomalies[checker]}, "history: %s%s", label(w.Key), text)
+		failf(h.t, finding.Finding{Kind: finding.Violation, Signature: checker + ": " + anomalies[checker]}, "history: %s%s", label(w.Key), text)
 	}
 	if r.More > 0 {
 		h.t.Errorf("history: and at least %s", plural.Of(r.More, "more key"))
@@ -46,10 +46,10 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 }
 
 // mistake is the meaning of a failure that is the test's own.
-var mistake = trial.Finding{Kind: trial.Unusable}
+var mistake = finding.Finding{Kind: finding.Unusable}
 
 // failf is t.Errorf that tells a trial of explore.Run what the failure means.
-func failf(t testing.TB, f trial.Finding, format string, args ...any) {
+func failf(t testing.TB, f finding.Finding, format string, args ...any) {
 	t.Helper()
 	t.Errorf("%v", f.Text(fmt.Sprintf(format, args...)))
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/finding"
 )
 
 // play records operations such as "x=1" and "x:1" one after the other. Those that end in "?" time
@@ -190,11 +190,11 @@ func TestCrashSeenByClient(t *testing.T) {
 // A kindJudge learns what a failure would mean to a trial.
 type kindJudge struct {
 	testing.TB
-	kind trial.Kind
+	kind finding.Kind
 }
 
 func (j *kindJudge) Errorf(_ string, args ...any) {
-	j.kind = trial.Classify(trial.Unknown, args...).Kind
+	j.kind = finding.Classify(finding.Unknown, args...).Kind
 }
 
 //dist:nodes=2
@@ -205,13 +205,13 @@ func TestAgreeTellsStuckFromSlow(t *testing.T) {
 		limit, latency  time.Duration
 		movesUntil      time.Duration
 		refusesSometime bool
-		want            trial.Kind
+		want            finding.Kind
 	}{
-		{"stuck", 9 * time.Second, 0, 2 * time.Second, false, trial.Violation},
-		{"catching up", 9 * time.Second, 0, 4 * time.Second, false, trial.Timeout},
-		{"slow answers", 9 * time.Second, 100 * time.Millisecond, 0, false, trial.Timeout},
-		{"errors", 9 * time.Second, 0, 0, true, trial.Timeout},
-		{"short wait", 4 * time.Second, 0, 0, false, trial.Timeout},
+		{"stuck", 9 * time.Second, 0, 2 * time.Second, false, finding.Violation},
+		{"catching up", 9 * time.Second, 0, 4 * time.Second, false, finding.Timeout},
+		{"slow answers", 9 * time.Second, 100 * time.Millisecond, 0, false, finding.Timeout},
+		{"errors", 9 * time.Second, 0, 0, true, finding.Timeout},
+		{"short wait", 4 * time.Second, 0, 0, false, finding.Timeout},
 	} {
 		inFakeTime(t, func(j *judge) {
 			k, began, looks := &kindJudge{TB: j}, time.Now(), 0

@@ -15,10 +15,10 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/private"
-	"github.com/distkit/dist/internal/testinfo"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/network"
@@ -34,7 +34,7 @@ const reportTime = time.Second
 // toTheEnd returns a context for what has to be finished even if ctx ends. A recovery may take as
 // long as the configuration allows, so only -timeout ends it.
 func toTheEnd(ctx context.Context, t testing.TB) (context.Context, context.CancelFunc) {
-	return testinfo.UntilEnd(context.WithoutCancel(ctx), t, reportTime, 0)
+	return scope.UntilEnd(context.WithoutCancel(ctx), t, reportTime, 0)
 }
 
 // A Fault is something that can be done to a cluster. Faults of your own work
@@ -186,7 +186,7 @@ func (o *Options) check(faults []Fault) error {
 func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 	t.Helper()
 	if err := o.check(faults); err != nil {
-		t.Errorf("nemesis.Run: %v", trial.Mark(err, trial.Unusable, ""))
+		t.Errorf("nemesis.Run: %v", finding.Mark(err, finding.Unusable, ""))
 		return fmt.Errorf("nemesis.Run: %w", err)
 	}
 	if err := manager.InBubble("make faults by a schedule"); err != nil {
@@ -195,7 +195,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 	}
 	seed, run, err := seedFor(t, o.Seed)
 	if err != nil {
-		t.Errorf("nemesis.Run: %v", trial.Mark(err, trial.Unusable, ""))
+		t.Errorf("nemesis.Run: %v", finding.Mark(err, finding.Unusable, ""))
 		return fmt.Errorf("nemesis.Run: %w", err)
 	}
 	ctx := o.Context
@@ -214,7 +214,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 		cancel()
 		<-over
 		stopAlarm()
-		if t.Failed() || testinfo.Panics(t) {
+		if t.Failed() || scope.Panics(t) {
 			capture.Notef(t, "%s", s.story())
 		}
 	})
@@ -224,7 +224,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 		capture.Notef(t, "nemesis: %s=%d", EnvSeed, seed)
 	}
 	if err := s.preflight(context.WithoutCancel(ctx)); err != nil {
-		return s.fail(fmt.Errorf("nemesis: before the first round: %w", trial.Mark(err, trial.Unusable, "")))
+		return s.fail(fmt.Errorf("nemesis: before the first round: %w", finding.Mark(err, finding.Unusable, "")))
 	}
 	return s.judge(ctx, s.rounds(ctx))
 }
@@ -232,8 +232,8 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 // tellIfHung prints the schedule shortly before -timeout ends the test binary, which loses the
 // test's log.
 func (s *schedule) tellIfHung() (stop func()) {
-	deadline, ok := testinfo.Deadline(s.t)
-	if !ok || testinfo.TrialOf(s.t) != nil { // whose log is not lost
+	deadline, ok := scope.Timeout(s.t)
+	if !ok {
 		return func() {}
 	}
 	alarm := time.AfterFunc(time.Until(deadline)-reportTime/2, func() { fmt.Fprintf(os.Stderr, "%s: %s\n", s.t.Name(), s.story()) })
@@ -422,36 +422,19 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// runs are how many schedules the tests that run have had so far, by name: each
-// has a chance of its own.
-var runs = struct {
-	sync.Mutex
-	of map[string]uint32
-}{of: make(map[string]uint32)}
+// schedules numbers those of a test, so that each draws differently.
+var schedules scope.Counter
 
 // seedFor returns the seed of a schedule, and which one of its test it is.
 func seedFor(t testing.TB, chosen uint64) (seed, run uint64, err error) {
 	if chosen != 0 {
 		return chosen, 0, nil
 	}
-	test := t.Name()
-	if seed, err = network.SeedOf(test); err != nil {
+	s := scope.Of(t)
+	if seed, err = s.Seed(); err != nil {
 		return 0, 0, err
 	}
-	runs.Lock()
-	defer runs.Unlock()
-	if runs.of[test]++; runs.of[test] == 1 {
-		t.Cleanup(func() {
-			network.SeedOver(test)
-			runs.Lock()
-			defer runs.Unlock()
-			delete(runs.of, test)
-		})
-	}
+	t.Cleanup(s.RetireSeed)
 	// Subtests may run at the same time, in any order. The checksum of none is 0.
-	_, sub, _ := strings.Cut(test, "/")
-	if testinfo.TrialOf(t) != nil { // its replay has another name
-		sub = ""
-	}
-	return seed, uint64(crc32.ChecksumIEEE([]byte(sub)) + runs.of[test]), nil
+	return seed, uint64(crc32.ChecksumIEEE([]byte(s.Subtest())) + uint32(schedules.Next(t))), nil
 }

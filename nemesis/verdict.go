@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/private"
-	"github.com/distkit/dist/internal/testinfo"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -65,8 +65,8 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 	case s.site.dropsResult(): // otherwise the error is the test's to judge: some end a schedule by one
 		s.fail(err)
 	}
-	if unreached := errors.Join(s.unreached(), s.outOfReach(), s.undamaged(), s.wasted()); unreached != nil && testinfo.TrialOf(s.t) != nil {
-		s.t.Log(unreached) // a search counts what has never hit
+	if unreached := errors.Join(s.unreached(), s.outOfReach(), s.undamaged(), s.wasted()); unreached != nil && scope.Of(s.t).MayMiss {
+		s.t.Log(unreached)
 	} else if unreached != nil {
 		return errors.Join(err, s.fail(unreached))
 	}
@@ -79,7 +79,7 @@ func (s *schedule) fail(err error) error {
 	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && s.t.Failed() { // the fault has printed all of it
 		text = strings.Replace(text, d.Error(), d.Line(""), 1)
 	}
-	s.t.Errorf("%v", trial.Classify(trial.Assertion, err).Text(text))
+	s.t.Errorf("%v", finding.Classify(finding.Assertion, err).Text(text))
 	return err
 }
 

@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/text/spelling"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -35,11 +36,11 @@ type Held struct {
 	over bool // the test has ended: t must not be used any more
 }
 
-// holders has the *Held of each test that has a cluster, by the test's name.
-var holders sync.Map
+// holder is set in each scope that has a cluster.
+var holder scope.Key[*Held]
 
 // recording returns where the test is recorded; nil if it is not.
-func (h *Held) recording() *recording.Recording { return theSession.Recording(h.request.Trial) }
+func (h *Held) recording() *recording.Recording { return theSession.Recording(h.request.Scope) }
 
 // NoPort fails the test that has asked a method for a port that a node does not have.
 func (h *Held) NoPort(method, port string, n *manager.Node) {
@@ -68,10 +69,10 @@ func (h *Held) NoPort(method, port string, n *manager.Node) {
 // may be called from a goroutine that outlives the test.
 func (h *Held) Errorf(format string, args ...any) {
 	h.t.Helper()
-	h.fail(trial.Classify(trial.Unusable, args...), fmt.Sprintf(format, args...))
+	h.fail(finding.Classify(finding.Unusable, args...), fmt.Sprintf(format, args...))
 }
 
-func (h *Held) fail(f trial.Finding, text string) {
+func (h *Held) fail(f finding.Finding, text string) {
 	h.t.Helper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -85,11 +86,11 @@ func (h *Held) fail(f trial.Finding, text string) {
 func (h *Held) Fail(err error) {
 	h.t.Helper()
 	text := "dist: " + strings.TrimPrefix(err.Error(), "dist: ")
-	if h.request.Trial != nil && errors.Is(err, fault.ErrMissed) {
+	if h.request.Scope.MayMiss && errors.Is(err, fault.ErrMissed) {
 		h.Logf("%s", text)
 		return
 	}
-	h.fail(trial.Classify(trial.Unusable, err), text)
+	h.fail(finding.Classify(finding.Unusable, err), text)
 }
 
 // Logf writes to the test's log, with the same care.
@@ -143,13 +144,10 @@ func (h *Held) say(node string, w nodeproto.Words) error {
 		return errors.New("the test has ended")
 	}
 	h.recording().Print(h.Test(), text)
-	if w.Fails && h.request.Trial != nil {
-		h.t.Error(trial.Said(w.Text).Text(text))
-		return nil
-	}
-	fmt.Fprintln(h.t.Output(), text) // Log would name a line of ours
 	if w.Fails {
-		h.t.Fail()
+		scope.FailVerbatim(h.t, finding.Said(w.Text).Text(text))
+	} else {
+		fmt.Fprintln(h.t.Output(), text) // Log would name a line of ours
 	}
 	return nil
 }

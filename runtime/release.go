@@ -4,9 +4,9 @@ import (
 	"context"
 	"strings"
 
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/testinfo"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -14,21 +14,21 @@ import (
 func (h *Held) release() {
 	t := h.t
 	t.Helper()
-	defer h.request.Trial.Pause()()
-	if !h.parallel && testinfo.IsParallel(t) {
+	defer h.request.Scope.Pause()()
+	if !h.parallel && scope.IsParallel(t) {
 		t.Error(h.request.LateParallel().Error())
 	}
-	holders.Delete(h.Test())
+	holder.Delete(h.request.Scope)
 	if h.alarm != nil {
 		h.alarm.Stop()
 	}
 	// Nodes of an aborted trial that got no time at all would be diagnosed as hung.
-	ctx, cancel := testinfo.UntilEnd(context.Background(), t, deadlineMargin/2, deadlineMargin/2)
+	ctx, cancel := scope.UntilEnd(context.Background(), t, deadlineMargin/2, deadlineMargin/2)
 	defer cancel()
 
 	broken := make(map[string]bool)
 	h.checkAssertions(broken)
-	failed := t.Failed() || testinfo.Panics(t)
+	failed := t.Failed() || scope.Panics(t)
 	if failed {
 		output, missing := capture.Output(t)
 		// A call whose time was over says no more than that.
@@ -39,7 +39,7 @@ func (h *Held) release() {
 	for _, m := range theSession.Release(ctx, h.tenant, failed, t.Failed) {
 		failed = failed || m.Fails
 		switch {
-		case m.Fails && testinfo.IsForeign(t):
+		case m.Fails && scope.IsForeign(t):
 			defer t.Errorf("%v", m.Body) // last: it may end the goroutine
 		case m.Fails:
 			t.Errorf("%v", m.Body)
@@ -56,7 +56,7 @@ func (h *Held) release() {
 	} else if t.Skipped() {
 		outcome = events.Skipped
 	}
-	if kept := theSession.Finish(h.tenant, outcome, failed && !t.Failed()); kept && (failed || !isQuiet(t)) && h.request.Trial == nil {
+	if kept := theSession.Finish(h.tenant, outcome, failed && !t.Failed()); kept && (failed || !isQuiet(t)) {
 		attribute(t, attrArtifacts, h.recording().Dir())
 		t.Log(h.recording().Note())
 	}
@@ -65,25 +65,22 @@ func (h *Held) release() {
 	h.mu.Unlock()
 }
 
-// checkAssertions fails a trial for the assertions of Antithesis' SDK that its programs have broken. It
+// checkAssertions fails the test for the assertions of Antithesis' SDK that its programs have broken. It
 // skips those in reported, and adds the others.
 func (h *Held) checkAssertions(reported map[string]bool) {
 	h.t.Helper()
-	tr := h.request.Trial
-	if tr == nil {
-		return
-	}
-	all, err := tr.Assertions.Read()
+	s := h.request.Scope
+	all, err := s.Assertions.Read()
 	if err != nil {
 		h.Errorf("dist: read the assertions of the nodes: %v", err)
 	}
 	for _, a := range all {
 		if is, held := a.Sometimes(); is {
-			tr.Sometimes(a.String(), held)
+			s.Tally.Sometimes(a.String(), held)
 		}
 		if a.Broken() && !reported[a.Message] {
 			reported[a.Message] = true
-			h.fail(trial.Finding{Kind: trial.Violation, Signature: "assertion: " + a.Message}, a.Failure())
+			h.fail(finding.Finding{Kind: finding.Violation, Signature: "assertion: " + a.Message}, a.Failure())
 		}
 	}
 }

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session"
-	"github.com/distkit/dist/internal/testinfo"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/events"
@@ -38,13 +38,13 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	}
 
 	// Who asks? The session gets this as data, and never t.
-	r := session.Request{ID: testinfo.Identify(t), Options: options, At: caller()}
+	r := session.Request{ID: scope.Identify(t), Options: options, At: caller()}
 	if err := s.Check(r); err != nil {
 		return refuse(t, r, err)
 	}
 
 	// A test shares the cluster that it, or a parent, already has.
-	if h, ok := testinfo.Inherit(&holders, r.Path).(*Held); ok {
+	if h := holder.Inherited(r.Scope); h != nil {
 		if err := r.Conflict(h.tenant); err != nil {
 			return refuse(t, r, err)
 		}
@@ -52,7 +52,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	}
 
 	// The wait for a cluster has limits of its own.
-	defer r.Trial.Pause()()
+	defer r.Scope.Pause()()
 
 	// Merge the plan, the options and the configuration.
 	need, err := s.Resolve(t.Context(), r)
@@ -65,7 +65,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 
 	// Wait for the cluster.
 	capture.Start(t)
-	ctx, cancel := testinfo.UntilEnd(t.Context(), t, deadlineMargin, 0)
+	ctx, cancel := scope.UntilEnd(t.Context(), t, deadlineMargin, 0)
 	defer cancel()
 	var held atomic.Pointer[Held]
 	leased, err := s.Acquire(ctx, need,
@@ -74,13 +74,13 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	if err != nil {
 		return refuse(t, r, err)
 	}
-	h := &Held{Lease: leased.Lease, t: t, request: r, tenant: leased, parallel: testinfo.IsParallel(t)}
+	h := &Held{Lease: leased.Lease, t: t, request: r, tenant: leased, parallel: scope.IsParallel(t)}
 	held.Store(h)
-	holders.Store(r.Path, h)
+	holder.Set(r.Scope, h)
 
 	// Tie the lease to the test. Nodes may write to t.TempDir until they exit, so its removal,
 	// which the first call registers, has to be registered before the release.
-	if s.UsesTempDir() && !testinfo.IsForeign(t) && r.Trial == nil { // ginkgo has a new one for each call
+	if s.UsesTempDir() && scope.IsStandard(t) { // ginkgo has a new one for each call
 		t.Cleanup(s.AdoptTempDir(leased, filepath.Dir(t.TempDir())))
 	}
 	t.Cleanup(func() {
@@ -88,8 +88,8 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 		h.release()
 	})
 	context.AfterFunc(t.Context(), h.Mark) // the context ends with the test function
-	deadline, ok := testinfo.Deadline(t)
-	if ok && !h.Debugged() && r.Trial == nil { // a trial that hangs fails, and is released
+	deadline, ok := scope.Timeout(t)
+	if ok && !h.Debugged() {
 		h.alarm = s.Watch(leased, deadline, h.isOver, h.logHang)
 	}
 
@@ -112,8 +112,8 @@ func refuse(t testing.TB, r session.Request, err error) *Held {
 	if skip {
 		t.Skip(text)
 	}
-	attribute(t, attrArtifacts, theSession.Recording(r.Trial).Dir())
-	t.Fatal(trial.Refusal(err).Text(text))
+	attribute(t, attrArtifacts, theSession.Recording(r.Scope).Dir())
+	t.Fatal(finding.Refusal(err).Text(text))
 	return nil
 }
 
@@ -121,7 +121,7 @@ func refuse(t testing.TB, r session.Request, err error) *Held {
 // only when it has ended, and failed.
 func announce(t testing.TB, reason string) {
 	fmt.Fprintf(t.Output(), "dist: waiting: %s\n", reason) // Logf would name a line of ours
-	if !testing.Verbose() && testinfo.TrialOf(t) == nil {  // trials wait for each other all the time
+	if !testing.Verbose() && !scope.Of(t).Quiet {
 		fmt.Fprintf(os.Stderr, "dist: %s waits: %s\n", t.Name(), reason)
 	}
 }

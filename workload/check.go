@@ -17,9 +17,9 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/internal/unattended"
 )
 
@@ -229,7 +229,7 @@ type catcher struct {
 }
 
 func (c *catcher) Errorf(format string, args ...any) {
-	c.err = trial.Classify(trial.Assertion, args...).Text("convergence: " + strings.TrimPrefix(fmt.Sprintf(format, args...), "history: "))
+	c.err = finding.Classify(finding.Assertion, args...).Text("convergence: " + strings.TrimPrefix(fmt.Sprintf(format, args...), "history: "))
 }
 
 // readFinally runs the final read for as long as it makes progress.
@@ -292,7 +292,7 @@ func unansweredSwaps(l *oplog.Log) error {
 	if min(swaps, puts) < 20 {
 		return nil
 	}
-	return trial.Mark(fmt.Errorf("not checked: all %d calls of CompareAndSwap returned an error: fix or remove that method: %s", swaps, failure), trial.Unusable, "")
+	return finding.Mark(fmt.Errorf("not checked: all %d calls of CompareAndSwap returned an error: fix or remove that method: %s", swaps, failure), finding.Unusable, "")
 }
 
 // conclude checks the history, and reports that together with the problems of the recovery.
@@ -345,15 +345,15 @@ func (w *Workload) conclude(problems []error) {
 }
 
 // meaning says what a failed Check means to a trial of explore.Run.
-func meaning(workload string, c check.Conclusion, problems []error) trial.Finding {
+func meaning(workload string, c check.Conclusion, problems []error) finding.Finding {
 	if c.Verdict == check.Invalid {
-		return trial.Finding{Kind: trial.Violation, Signature: workload + ": " + c.Anomalies[0].Name}
+		return finding.Finding{Kind: finding.Violation, Signature: workload + ": " + c.Anomalies[0].Name}
 	}
-	worst := trial.Finding{Kind: trial.Unknown, Signature: workload + ": not checked"}
+	worst := finding.Finding{Kind: finding.Unknown, Signature: workload + ": not checked"}
 	for _, err := range problems {
-		f := trial.Classify(trial.Unknown, err)
-		if f.Kind != trial.Violation && errors.As(err, new(unavailable)) {
-			f = trial.Finding{Kind: trial.Timeout, Signature: "liveness"}
+		f := finding.Classify(finding.Unknown, err)
+		if f.Kind != finding.Violation && errors.As(err, new(unavailable)) {
+			f = finding.Finding{Kind: finding.Timeout, Signature: "liveness"}
 		}
 		if f.Kind.Outranks(worst.Kind) {
 			worst = f

@@ -75,7 +75,7 @@ func (c *client) resting() bool {
 // pace waits while a trial has no use for the client's operations. A writer that waits is not stuck.
 func (c *client) pace(ctx context.Context) {
 	w := c.w
-	if w.trial == nil {
+	if w.scope.Pace == nil {
 		return
 	}
 	if !c.reader && c.standby == 0 {
@@ -88,7 +88,7 @@ func (c *client) pace(ctx context.Context) {
 		idle(+1)
 		defer idle(-1)
 	}
-	w.trial.Pace.Wait(ctx, !c.reader)
+	w.scope.Pace.Wait(ctx, !c.reader)
 }
 
 // run starts the clients in a phase. The end of ctx interrupts their operations. w.stop lets them
@@ -263,8 +263,8 @@ func (c *client) end(op *oplog.Op, store func(*oplog.Op, *oplog.Symbols), err er
 		w.nextID++
 	}
 	wrote := slices.ContainsFunc(op.Steps, writes)
-	if w.trial.Operation(op.Outcome == oplog.OK && wrote); op.Outcome == oplog.OK && w.trial != nil { // a deposed leader may answer reads
-		w.trial.Pace.Answered(wrote)
+	if w.scope.Tally.Operation(op.Outcome == oplog.OK && wrote); op.Outcome == oplog.OK { // a deposed leader may answer reads
+		w.scope.Pace.Answered(wrote)
 	}
 	w.log.Ops = append(w.log.Ops, *op)
 	w.steps += len(op.Steps)

@@ -19,11 +19,11 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/recording"
-	"github.com/distkit/dist/internal/testinfo"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/runtime/network"
 )
 
@@ -32,7 +32,7 @@ import (
 type Workload struct {
 	options
 	t      testing.TB
-	trial  *trial.Trial // nil in an ordinary test
+	scope  *scope.Scope
 	nodes  []*dist.Node
 	faults *fault.Injector
 	dial   func(*dist.Node) (any, error)
@@ -127,7 +127,7 @@ func newPrefix() string { return fmt.Sprintf("w%08x-", rand.Uint32()) }
 // start returns a running workload, or one that does nothing if it has failed the test.
 func start[C any](t testing.TB, c *dist.Cluster, name, model string, dial func(*dist.Node) (C, error), opts []Option, gen func(*options) generator) *Workload {
 	t.Helper()
-	w := &Workload{t: t, trial: testinfo.TrialOf(t), ctx: t.Context(), began: time.Now(), stop: func() {}, log: oplog.Log{Workload: name, Model: model, Initial: oplog.Nil}}
+	w := &Workload{t: t, scope: scope.Of(t), ctx: t.Context(), began: time.Now(), stop: func() {}, log: oplog.Log{Workload: name, Model: model, Initial: oplog.Nil}}
 	w.options = options{timeout: time.Second, liveness: 30 * time.Second}
 	for _, opt := range opts {
 		if w.require(opt != nil, "an option is nil"); opt != nil {
@@ -194,7 +194,7 @@ func (w *Workload) cleanup() {
 	w.over = true
 	checked := w.checked
 	w.mu.Unlock()
-	if !w.report() && !checked && !w.t.Failed() && !w.t.Skipped() && !testinfo.Panics(w.t) {
+	if !w.report() && !checked && !w.t.Failed() && !w.t.Skipped() && !scope.Panics(w.t) {
 		w.errorf("not checked: the test ended without calling Check")
 	}
 }
@@ -213,7 +213,7 @@ func (w *Workload) Await(n int) func(context.Context) error {
 		defer cancel(nil)
 		ended := errors.New("the clients stopped when the test function returned")
 		defer context.AfterFunc(w.ctx, func() { cancel(ended) })()
-		late := trial.Finding{Kind: trial.Timeout}.Text("-timeout is about to expire")
+		late := finding.Finding{Kind: finding.Timeout}.Text("-timeout is about to expire")
 		go func(timeout <-chan time.Time) {
 			select {
 			case <-timeout:
@@ -248,7 +248,7 @@ func (w *Workload) Await(n int) func(context.Context) error {
 		}
 		err = fmt.Errorf("workload: %s: clients received %d of %d responses: %w%s", w.log.Workload, w.answers-before, n, err, w.lastErrors())
 		if fails && !w.over {
-			w.t.Errorf("%v", trial.Mark(err, trial.Unusable, ""))
+			w.t.Errorf("%v", finding.Mark(err, finding.Unusable, ""))
 		}
 		return err
 	}
@@ -334,7 +334,7 @@ func (w *Workload) report() bool {
 // errorf fails the test for a mistake of its own, unless an error among args says otherwise.
 func (w *Workload) errorf(format string, args ...any) {
 	w.t.Helper()
-	w.t.Errorf("workload: %s: %v", w.log.Workload, trial.Classify(trial.Unusable, args...).Text(fmt.Sprintf(format, args...)))
+	w.t.Errorf("workload: %s: %v", w.log.Workload, finding.Classify(finding.Unusable, args...).Text(fmt.Sprintf(format, args...)))
 }
 
 func (w *Workload) encode() recording.History {

@@ -29,7 +29,7 @@ var layers = []struct{ name, packages string }{
 		internal/session/plans internal/recording internal/recording/summary internal/session/tenant`},
 	{"facade", "runtime/cluster runtime/manager/keeper"},
 	{"manager", "runtime/manager"},
-	{"executors of faults", "internal/inject"},
+	{"executors of faults", "internal/inject internal/logwatch"},
 	{"owners", "internal/core/attached internal/core/legacy internal/core/remote"},
 	{"pool", "internal/core/pool"},
 	{"cluster", "internal/core/cluster"},
@@ -38,11 +38,11 @@ var layers = []struct{ name, packages string }{
 	{"lease", "internal/core/lease"},
 	{"supervisor", "internal/core internal/core/supervisor internal/core/dump internal/core/failure"},
 	{"node side", "internal/node"},
-	{"both sides", "internal/gotest/capture internal/gotest/eventually internal/node/functions internal/logwatch internal/node/profile internal/testinfo"},
+	{"both sides", "internal/gotest/capture internal/gotest/eventually internal/node/functions internal/node/profile"},
 	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
 		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
-	{"services", `config internal/core/teardown internal/trial runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
+	{"services", `config internal/core/teardown internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/crashlog internal/inject/damage internal/gotest/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
 		internal/clock internal/clock/realtime internal/clock/vdso

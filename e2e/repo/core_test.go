@@ -187,12 +187,30 @@ func TestReleasedNamesReachOnlyData(t *testing.T) {
 	}
 }
 
+// belowScope are the trees that run clusters, whoever for.
+var belowScope = []string{"internal/core", "internal/inject", "internal/fault", "runtime/manager", "runtime/engine", "runtime/network", "runtime/program", "runtime/volume", "disk"}
+
+// Each hidden field is a detour around a released type.
+func TestFewHiddenFields(t *testing.T) {
+	var in []string
+	for _, f := range sources(t) {
+		for n := range ast.Preorder(f.File) {
+			if s, ok := n.(*ast.SelectorExpr); ok && types.ExprString(s) == "private.Field" {
+				in = append(in, f.name)
+			}
+		}
+	}
+	if len(in) == 0 || len(in) > 3 {
+		t.Errorf("private.Field is declared in %v, want 1 to 3 times: pass the value through an internal type", in)
+	}
+}
+
 func TestForbiddenImports(t *testing.T) {
 	for _, f := range sources(t) {
 		switch {
 		case f.imports(`runtime/cluster"`) && !f.in("runtime/manager/keeper"):
 			t.Errorf("%s imports the facade: use the packages under internal/core", f.name)
-		case f.imports("internal/trial") && f.in("internal/core", "internal/inject", "runtime/manager"):
+		case (f.imports("internal/scope") || f.imports("internal/finding")) && f.in(belowScope...) && f.name != "runtime/network/seed.go": // released forwarders
 			t.Errorf("%s knows of trials: add what they need to lease.Terms", f.name)
 		case f.imports("internal/core") && f.in("internal/node", "internal/crash"):
 			t.Errorf("%s runs on nodes, and imports the core: use package nodeproto", f.name)

@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/logwatch"
 )
 
 // A Lease is the cluster that ops are executed on.
@@ -19,6 +20,19 @@ type Lease struct {
 	Unprepared error
 	// Adapt, if not nil, adds to a program the arguments and variables that the test gave a node.
 	Adapt func(node int, p *config.Program) *config.Program
+}
+
+// Handles are what the released methods of a lease do not offer.
+type Handles struct {
+	Faults *fault.Injector
+	Logs   []logwatch.Source // by node
+}
+
+// Terms are how the session asks the manager for more than its released Request can say.
+type Terms struct {
+	lease.Terms
+	// Granted, if not nil, receives the handles before the lease is returned.
+	Granted func(Handles)
 }
 
 // Executors returns an executor for each layer.

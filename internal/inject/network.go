@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/backend"
+	proxies "github.com/distkit/dist/runtime/network/links"
 	"github.com/distkit/dist/runtime/network/namespaces"
 )
 
@@ -145,6 +146,9 @@ func byKernel(net network.Faults, targets []fault.Target) bool {
 func meterOf(net network.Faults) *fault.Meter {
 	if chosen, ok := net.(*backend.Network); ok {
 		net = chosen.Faults
+	}
+	if behind, ok := net.(interface{ Front() *proxies.Network }); ok {
+		net = behind.Front()
 	}
 	if h, ok := net.(private.Holder[*fault.Meter]); ok {
 		return private.Get(h)

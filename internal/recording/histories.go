@@ -8,14 +8,13 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/tenant"
-	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/runtime/events"
 )
 
-// leases has a *Lease for each test whose cluster is being recorded, by the test's name.
-var leases sync.Map
+// leases is set in each scope whose cluster is being recorded.
+var leases scope.Key[*Lease]
 
 // A Lease is a test's part of a recording, for packages that have the test but not the session.
 type Lease struct {
@@ -29,18 +28,15 @@ type Lease struct {
 // Began makes a test's lease known to LeaseOf, until Ended.
 func (r *Recording) Began(h *tenant.Tenant) {
 	if r != nil {
-		leases.Store(h.Test(), &Lease{r: r, tenant: h})
+		leases.Set(h.Scope, &Lease{r: r, tenant: h})
 	}
 }
 
 // LeaseOf returns the lease of a test or of a parent; nil if there is none, or nothing is kept of it.
-func LeaseOf(test string) *Lease {
-	l, _ := testinfo.Inherit(&leases, test).(*Lease)
-	return l
-}
+func LeaseOf(test string) *Lease { return leases.Inherited(scope.Named(test)) }
 
 // Faults returns the injector of the lease's cluster.
-func (l *Lease) Faults() *fault.Injector { return private.Get(l.tenant.Lease) }
+func (l *Lease) Faults() *fault.Injector { return l.tenant.Faults }
 
 // Mkdir creates a directory among the artifacts. Its name is the test's, a suffix and a number.
 func (l *Lease) Mkdir(suffix string) (string, error) {
@@ -93,7 +89,7 @@ func (l *Lease) Add(workload string, began time.Time, encode func() History) (sa
 }
 
 func saveHistories(h *tenant.Tenant) {
-	l := LeaseOf(h.Test())
+	l := leases.Get(h.Scope)
 	if l == nil {
 		return
 	}

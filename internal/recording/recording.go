@@ -34,6 +34,7 @@ type Recording struct {
 	logs   *events.Logs
 	store  *artifacts.Store
 	report *summary.Writer
+	own    bool // see NewOwn
 
 	dumped sync.Map    // the tenants whose stacks have been kept
 	leased atomic.Bool // a test has had a cluster
@@ -248,15 +249,15 @@ func (r *Recording) Collect(h *tenant.Tenant, dirs bool) (problems []error) {
 	return problems
 }
 
-// Ended records a test's outcome, and reports whether its artifacts are kept. If the test is
-// panicking, they are written at once: the process will not get to Close.
+// Ended records a test's outcome, and reports whether its artifacts are certain to be kept. If the
+// test is panicking, they are written at once: the process will not get to Close.
 func (r *Recording) Ended(h *tenant.Tenant, outcome string, panicking bool) (kept bool) {
 	if r == nil {
 		return false
 	}
 	r.events.Add(events.Event{Kind: events.Test, At: r.events.Since(h.Began), Dur: time.Since(h.Began), Test: h.Test(), Cluster: h.ID, Outcome: outcome})
 	r.dumped.Delete(h)
-	defer leases.Delete(h.Test())
+	defer leases.Delete(h.Scope)
 	if outcome != events.Failed && h.Config.Artifacts.Keep != "always" {
 		return false
 	}
@@ -267,7 +268,7 @@ func (r *Recording) Ended(h *tenant.Tenant, outcome string, panicking bool) (kep
 		r.describes.Wait()
 		r.merge()
 	}
-	return true
+	return !r.own
 }
 
 // describe writes facts.json, of the first test that has failed.

@@ -15,7 +15,7 @@ import (
 func (s *Session) CheckBubble(test string) error {
 	err := manager.InBubble("get a cluster for " + test)
 	if err != nil {
-		s.report.Refused(test, err)
+		s.shared.report.Refused(test, err)
 	}
 	return err
 }
@@ -23,23 +23,20 @@ func (s *Session) CheckBubble(test string) error {
 // Refuse records that a test gets no cluster. It returns the message for the test, and whether
 // the test is skipped rather than failed.
 func (s *Session) Refuse(r Request, err error) (text string, skip bool) {
-	test := r.Name
-	s.Recording(r.Trial).Refused(test, err)
+	test, o := r.Name, s.outletOf(r.Scope)
+	o.recording.Refused(test, err)
 	u, ok := errors.AsType[*manager.Unavailable](err)
 	skip = ok && u.Skip()
 	if skip {
-		s.reportOf(r.Trial).Skipped(test, u)
+		o.report.Skipped(test, u)
 	} else {
-		s.reportOf(r.Trial).Refused(test, err)
+		o.report.Refused(test, err)
 	}
-	if r.Trial != nil { // whose log may never be shown, so no other can refer to it
-		return err.Error(), skip
-	}
-	if text = s.told.text(test, skip, err); skip {
+	if text = o.told.text(test, skip, err); skip {
 		return text, true
 	}
-	if s.recording != nil && text == err.Error() { // those that refer to it need not say it again
-		text += "\n" + s.recording.Note()
+	if o.recording.IsShared() && text == err.Error() { // those that refer to it need not say it again
+		text += "\n" + o.recording.Note()
 	}
 	return text, false
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/runtime/events"
 )
@@ -22,7 +21,7 @@ func (s *Session) Failing(h *tenant.Tenant, output []byte, missing error) (runni
 	if missing != nil {
 		words = append(words, capture.Missing(h.Test(), missing))
 	}
-	s.reportOf(h.Trial).Fails(h.Test(), words)
+	s.outletOf(h.Scope).report.Fails(h.Test(), words)
 	if rec := s.recordingOf(h); rec != nil {
 		return rec.Failing(h, words)
 	}
@@ -40,7 +39,8 @@ type Message struct {
 func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, failed func() bool) (log []Message) {
 	logf := func(format string, args ...any) { log = append(log, Message{Body: fmt.Sprintf(format, args...)}) }
 	s.inspector.Remove(h)
-	report := s.reportOf(h.Trial)
+	o := s.outletOf(h.Scope)
+	report := o.report
 	// Coverage is written when a node exits, and counts if that is before the
 	// tests end.
 	reuse := testing.CoverMode() == ""
@@ -54,10 +54,8 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 		}
 		return bad
 	})
-	s.stalls.leases(h.Trial).Add(-1)
-	if h.Trial != nil {
-		countHits(h)
-	}
+	o.leases.Add(-1)
+	countHits(h)
 	if errs := uncollected.Load(); errs != nil {
 		for _, err := range *errs {
 			logf("dist: %v", err)
@@ -70,17 +68,15 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 			report.Fails(h.Test(), []events.Event{{Text: p.Diagnosis.Line(p.Node), Outcome: events.Failed}})
 		}
 		log = append(log, Message{p.Diagnosis, p.Fails})
-		if p.Stacks != "" && h.Trial != nil { // whose log is among its artifacts
-			logf("dist: %s", p.Stacks)
-		} else if p.Stacks != "" {
+		if p.Stacks != "" {
 			what := cmp.Or(p.Node, "cluster")
-			logf("dist: %s did not stop:\n%s", what, s.keep(h.Test()+"."+what+".stacks.txt", keep, []byte(p.Stacks)))
+			logf("dist: %s did not stop:\n%s", what, o.keep(h.Test()+"."+what+".stacks.txt", keep, []byte(p.Stacks)))
 		}
 	}
 	for _, what := range r.Left {
 		logf("dist: killed a process that had left its node's process group: %s", what)
 	}
-	if idle := fault.Idle(private.Get(h.Lease).Applied()); idle != "" {
+	if idle := fault.Idle(h.Faults.Applied()); idle != "" {
 		r.Notes = append(r.Notes, idle)
 		report.Idle(h.Test(), idle)
 	}
@@ -98,7 +94,20 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 
 // Finish records a test's outcome, after Release, and reports whether its artifacts are kept.
 func (s *Session) Finish(h *tenant.Tenant, outcome string, panicking bool) (kept bool) {
+	tenant.Current.Delete(h.Scope)
 	return s.recordingOf(h).Ended(h, outcome, panicking)
+}
+
+// countHits tells a scope what its faults have hit.
+func countHits(h *tenant.Tenant) {
+	for _, a := range h.Faults.Applied() {
+		if a.Op.Kind == fault.PowerOff { // its own hits are lost bytes, of which a careful store has none
+			a.Hits = 1
+		}
+		if !a.Op.IsRepair() {
+			h.Scope.Tally.Hit(a.Op.Kind, a.Hits)
+		}
+	}
 }
 
 func prefixed(name string, lines []string) string {

@@ -10,12 +10,13 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/inject"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/node/profile"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/plans"
 	"github.com/distkit/dist/internal/session/tenant"
-	"github.com/distkit/dist/internal/testinfo"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
@@ -24,7 +25,7 @@ import (
 
 // A Request is one call of Require.
 type Request struct {
-	testinfo.ID
+	scope.ID
 	Options requirement.Requirement
 	At      string // file:line of the call
 }
@@ -114,8 +115,8 @@ func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
 	if len(n.Debugged) > 0 {
 		n.config, n.merged.Timeout = patient(n.config), 0
 	}
-	if r.Trial != nil {
-		err = s.adaptToTrial(&n)
+	if r.Scope.Isolated {
+		err = s.isolate(&n)
 	}
 	return n, err
 }
@@ -136,12 +137,12 @@ func (s *Session) configured(ctx context.Context, test string) (*config.Config, 
 // Acquire waits for the cluster that a test needs. It calls announce with the reason for a long
 // wait. During the lease, say receives what nodes log by dist.T.
 func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason string), say func(node string, w nodeproto.Words) error) (*tenant.Tenant, error) {
-	name, tr := n.request.Path, n.request.Trial
+	name, o := n.request.Path, s.outletOf(n.request.Scope)
 	began := time.Now()
 	s.inspector.ListenSoon(s.plans.Package())
-	stalled, done := s.stalls.watch(tr)
+	stalled, done := o.watch()
 	defer done()
-	report := s.reportOf(tr)
+	report := o.report
 	report.Wants(name)
 	flags := program.OwnFlags
 	if n.merged.Programs() != nil {
@@ -154,14 +155,15 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 		Say:   say, Stalled: stalled,
 		Announce: func(reason string) {
 			report.Waits(name, reason)
-			s.Recording(tr).Print(name, "dist: waiting: "+reason)
+			o.recording.Print(name, "dist: waiting: "+reason)
 			announce(reason)
 		},
 	}
-	private.Set(&request, termsOf(tr))
+	h := &tenant.Tenant{Options: n.merged, At: n.request.At, Began: began, Config: n.config, Scope: n.request.Scope}
+	private.Set(&request, inject.Terms{Terms: o.terms, Granted: func(handles inject.Handles) { h.Handles = handles }})
 	lease, err := s.manager.Acquire(ctx, request)
 	if err == nil {
-		s.stalls.leases(tr).Add(1)
+		o.leases.Add(1)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -169,10 +171,11 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	if err != nil {
 		return nil, err
 	}
-	h := &tenant.Tenant{Lease: lease, Options: n.merged, At: n.request.At, Began: began, Config: n.config, Trial: tr}
+	h.Lease = lease
+	tenant.Current.Set(h.Scope, h)
 	s.inspector.Add(h)
 	s.warm(n.config, testing.Short(), s.manager.WarmSoon)
-	s.place(n.config.Artifacts.Dir)
+	s.shared.place(n.config.Artifacts.Dir, s.plans.Package())
 	s.recordingOf(h).Began(h)
 	s.recordingOf(h).OpenSoon()
 	report.Leased(lease)

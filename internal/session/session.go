@@ -16,10 +16,9 @@ import (
 	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/recording/summary"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/plans"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/artifacts"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -33,17 +32,12 @@ type Session struct {
 	dir      string // the package's
 	manager  *manager.Manager
 	forecast *forecast
-	report   *summary.Writer // nil unless somebody wants one
-	start    time.Time       // of this process, nearly
+	start    time.Time // of this process, nearly
 
 	cover     coverDirs
-	artifacts artifacts.Store
-	recording *recording.Recording
+	shared    outlet // of ordinary tests
 	stalls    stalls
-	told      told
 	inspector inspector
-
-	firstTrials sync.Map // of *trial.Trial, by the top-level test
 
 	usesTempDir func() bool // see UsesTempDir
 
@@ -70,13 +64,14 @@ func (s *Session) Begin() {
 	}
 	s.began, s.start = true, time.Now()
 	s.dir, _ = os.Getwd()
-	s.report = summary.Open(s.plans.All())
+	s.shared.report = summary.Open(s.plans.All())
+	s.shared.leases, s.shared.watch = &s.stalls.tests, s.stalls.watch
 	owner := runsOwner()
 	s.cover = readCoverDirs()
 	s.manager = manager.New(process.New(), s.cover.NodeEnv)
 	s.manager.Programs(s.cover.ProgramEnv)
 	s.manager.LeaseFrom(owner)
-	trial.Root = s.manager.Root
+	scope.TempRoot = s.manager.Root
 	var tests []requirement.Test
 	for _, p := range s.plans.All() {
 		tests = append(tests, p.Tests...)
@@ -110,9 +105,9 @@ func (s *Session) prepare(short bool) {
 		if slices.ContainsFunc(s.forecast.Tests(), func(t requirement.Test) bool { return manager.Needs(t, c, short) }) {
 			s.manager.WarmFirst(c)
 		}
-		if s.recording = recording.New(s.plans.Package(), c, &s.artifacts, s.report); s.recording != nil {
-			s.recording.Attach(s.manager)
-			s.place(c.Artifacts.Dir)
+		if s.shared.recording = recording.New(s.plans.Package(), c, &s.shared.artifacts, s.shared.report); s.shared.recording != nil {
+			s.shared.recording.Attach(s.manager)
+			s.shared.place(c.Artifacts.Dir, s.plans.Package())
 		}
 		if !s.warm(c, short, s.manager.Warm) {
 			s.manager.GiveUp()
@@ -167,13 +162,13 @@ func (s *Session) End(code int) int {
 	for _, p := range m.Close(ctx) {
 		fmt.Fprintf(os.Stderr, "%v\n", p.Diagnosis)
 		if p.Node == "" && p.Stacks != "" {
-			fmt.Fprintln(os.Stderr, s.keep("teardown.stacks.txt", c.Artifacts.Keep, []byte(p.Stacks)))
+			fmt.Fprintln(os.Stderr, s.shared.keep("teardown.stacks.txt", c.Artifacts.Keep, []byte(p.Stacks)))
 		}
 		if p.Fails && code == 0 {
 			code = 1
 		}
 	}
-	s.report.Close(m, s.recording.Close(code))
+	s.shared.report.Close(m, s.shared.recording.Close(code))
 	process.ForgetParent()
 	return code
 }

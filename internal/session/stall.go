@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/internal/trial"
 )
 
 // stalls tells those who wait for capacity when nobody is going to free any.
@@ -17,22 +16,15 @@ type stalls struct {
 	tests  atomic.Int32 // those of ordinary tests
 }
 
-// leases returns the count of the leases of trials or, if tr is nil, of ordinary tests.
-func (w *stalls) leases(tr *trial.Trial) *atomic.Int32 {
-	if tr != nil {
-		return &w.trials
-	}
-	return &w.tests
+// watchTrial is watch for a trial, which waits as long as another one is going to free capacity. Whoever
+// else has a cluster may be the enclosing test, or be waiting for it. To other tests, that test counts as running.
+func (w *stalls) watchTrial() (stalled func() bool, done func()) {
+	return func() bool { return w.trials.Load() == 0 && w.tests.Load() > 0 }, func() {}
 }
 
 // watch notes that the caller asks for a cluster, until done. stalled reports whether the tests of
 // this process are deadlocked unless one that waits gets its cluster. It is not safe for concurrent use.
-func (w *stalls) watch(tr *trial.Trial) (stalled func() bool, done func()) {
-	if tr != nil {
-		// A trial waits as long as another one is going to free capacity. Whoever else has a cluster
-		// may be the enclosing test, or be waiting for it. To other tests, that test counts as running.
-		return func() bool { return w.trials.Load() == 0 && w.tests.Load() > 0 }, func() {}
-	}
+func (w *stalls) watch() (stalled func() bool, done func()) {
 	id, _ := stack.Goroutine()
 	w.asking.Store(id, true)
 	// A look stops the world, so it is taken less and less often.

@@ -26,7 +26,7 @@ func (s *Session) Watch(h *tenant.Tenant, deadline time.Time, over func() bool, 
 		own := string(stack.All())
 		text := fmt.Sprintf("dist: %s is still running %v before -timeout expires; state of its nodes (collected in %v):\n%s",
 			h.Test(), time.Until(deadline).Round(time.Millisecond), time.Since(begin).Round(time.Millisecond), hang.Describe(dumps, own))
-		text += s.keep(h.Test()+".stacks.txt", h.Config.Artifacts.Keep, hang.StacksFile(h.Lease, dumps))
+		text += s.shared.keep(h.Test()+".stacks.txt", h.Config.Artifacts.Keep, hang.StacksFile(h.Lease, dumps))
 		rec := s.recordingOf(h)
 		if rec == nil {
 			log(text)

@@ -16,8 +16,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/distkit/dist/internal/private"
 )
 
 // Diagnose says what f means. It reads nothing but f: call Gather before, if
@@ -74,7 +72,7 @@ func Diagnose(f Failure) *Diagnosis {
 		Err:        f.Err,
 	}
 	if f.Exit != nil {
-		d.exitMessage = private.Wrap(log.signature(f.Exit))
+		d.Signature = log.signature(f.Exit)
 	}
 	typed := commandWords(known)
 	for _, rem := range r.remedies {

@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"time"
-
-	"github.com/distkit/dist/internal/private"
 )
 
 // A Code names one diagnosis for good: it is what people search for. The codes
@@ -29,11 +27,10 @@ type Diagnosis struct {
 	Skip       bool          `json:"skip"`               // asked for: the test is to be skipped, nothing went wrong
 	Err        error         `json:"-"`                  // what the system said, for errors.Is
 
-	exitMessage
+	// Signature is equal for exits of nodes that have the same cause at the same place, or else the same
+	// status. It is "" for any other diagnosis. Its text may change between releases.
+	Signature string `json:"signature,omitempty"`
 }
-
-// exitMessage holds the signature of a node's exit: its cause and site, or else its status; "" for any other diagnosis.
-type exitMessage = private.Field[string]
 
 // Unwrap returns what the system, or the layer below, said.
 func (d *Diagnosis) Unwrap() error { return d.Err }

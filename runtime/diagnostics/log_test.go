@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/distkit/dist/internal/private"
 )
 
 func TestCauseOfExit(t *testing.T) {
@@ -33,7 +31,7 @@ func TestCauseOfExit(t *testing.T) {
 		{"fault after an error", Exit{Code: -1, Signal: "segmentation fault"}, []string{"ERROR no quorum"}, "signal: segmentation fault", nil},
 	} {
 		d := Diagnose(Failure{Phase: PhaseCall, Exit: &tt.exit, Log: tt.log})
-		if got := private.Get(d); got != tt.signature {
+		if got := d.Signature; got != tt.signature {
 			t.Errorf("%s: the signature is %q, want %q", tt.name, got, tt.signature)
 		}
 		for _, want := range tt.want {

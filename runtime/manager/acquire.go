@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/attached"
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/logwatch"
+	"github.com/distkit/dist/internal/inject"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/sys/nettrace"
@@ -56,8 +56,7 @@ type Request struct {
 	terms
 }
 
-// terms is how the packages of this module ask for what no ordinary test needs.
-type terms = private.Field[lease.Terms]
+type terms = private.Field[inject.Terms]
 
 // Decide is the decision that Acquire would take now.
 func (m *Manager) Decide(r Request) Decision {
@@ -166,6 +165,9 @@ func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	l.Tried, l.Wait, l.began = tried, time.Since(begin), begin
 	m.held.Add(1)
 	m.count(l, len(tried))
+	if granted := private.Get(r).Granted; granted != nil {
+		granted(l.handles())
+	}
 	return l, nil
 }
 
@@ -219,7 +221,6 @@ func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found fi
 	l := &Lease{ID: info.ID, request: r, Decision: d, held: held}
 	for i, n := range info.Nodes {
 		l.Nodes = append(l.Nodes, &Node{lease: l, place: i, info: n})
-		l.Nodes[i].logSource = private.Wrap[logwatch.Source](logOf{l.Nodes[i]})
 	}
 	l.prepareFaults(info)
 	l.explain(info)

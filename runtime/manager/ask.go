@@ -34,7 +34,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	a := lease.Request{
 		Who: r.who(), Dir: filepath.Dir(r.Config.File), Flags: r.Flags, Shared: r.Requirement.Shared, Network: r.Config.Network,
 		Quota: r.Config.Resources.MaxNodesOnMachine,
-		Local: lease.Local{Test: r.Test, Package: r.Package, Faults: r.Faults, Disks: r.Disks, Announce: r.Announce, Terms: private.Get(r)},
+		Local: lease.Local{Test: r.Test, Package: r.Package, Faults: r.Faults, Disks: r.Disks, Announce: r.Announce, Terms: private.Get(r).Terms},
 	}
 	a.Sinks = new(r.sinks)
 	if isAway(r.Config) {

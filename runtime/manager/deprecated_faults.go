@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/volume"
@@ -15,7 +14,7 @@ import (
 // The faults of released versions of this package. Each builds an op, as package dist does.
 
 func (l *Lease) apply(ctx context.Context, op fault.Op) error {
-	_, err := private.Get(l).Apply(ctx, op)
+	_, err := l.faults.Apply(ctx, op)
 	return err
 }
 
@@ -198,6 +197,6 @@ func (k *Link) Loss(fraction float64) (seed uint64, err error) {
 func (k *Link) Reset() (int, error) {
 	op := k.op
 	op.Kind = fault.Reset
-	a, err := private.Get(k.lease).Apply(context.Background(), op)
+	a, err := k.lease.faults.Apply(context.Background(), op)
 	return int(a.Hits), err
 }

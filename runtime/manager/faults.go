@@ -17,12 +17,17 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// injector is how the packages of this module get at the faults of a Lease.
-type injector = private.Field[*fault.Injector]
+func (l *Lease) handles() inject.Handles {
+	h := inject.Handles{Faults: l.faults}
+	for _, n := range l.Nodes {
+		h.Logs = append(h.Logs, logOf{n})
+	}
+	return h
+}
 
 // prepareFaults gives the lease its injector.
 func (l *Lease) prepareFaults(info lease.Info) {
-	l.injector = private.Wrap(fault.New(fault.Cluster{
+	l.faults = fault.New(fault.Cluster{
 		Test:      l.Test(),
 		Ready:     l.WaitHealthy,
 		Nodes:     inject.Nodes(info, isAway(l.request.Config)),
@@ -35,7 +40,7 @@ func (l *Lease) prepareFaults(info lease.Info) {
 		AwaitExit: l.target().AwaitExit,
 		Seed:      func() (uint64, error) { return network.SeedOf(l.Test()) },
 		Record:    l.recordOp,
-	}))
+	})
 }
 
 func (l *Lease) target() inject.Lease {
@@ -60,7 +65,7 @@ func (r *Request) unprepared() error {
 
 // endFaults heals the network and the disks, which the nodes' cleanups may need.
 func (l *Lease) endFaults() (notes []string, problems []lease.Problem) {
-	for _, err := range private.Get(l).Close() {
+	for _, err := range l.faults.Close() {
 		if !errors.Is(err, fault.ErrIneffective) || private.Get(l.request).MayMiss && errors.Is(err, fault.ErrMissed) {
 			notes = append(notes, err.Error())
 			continue
@@ -116,7 +121,7 @@ func (l *Lease) endName(end int) string {
 
 // Lost is what the last power failure of the node has undone.
 func (n *Node) Lost() volume.Lost {
-	switch last := private.Get(n.lease).LastDetail(n.Name(), fault.PowerOff, fault.PowerOffAt).(type) {
+	switch last := n.lease.faults.LastDetail(n.Name(), fault.PowerOff, fault.PowerOffAt).(type) {
 	case volume.Lost:
 		return last
 	case volume.Crash:

@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/teardown"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -32,7 +33,7 @@ type Lease struct {
 	held    *lease.Lease
 	began   time.Time // Acquire
 	ended   atomic.Bool
-	injector
+	faults  *fault.Injector
 
 	mu      sync.Mutex
 	marks   []mark // what was known of each node when the test function ended; nil before

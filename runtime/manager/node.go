@@ -21,7 +21,6 @@ type Node struct {
 	lease *Lease
 	place int // among all nodes of the lease
 	info  lease.NodeInfo
-	logSource
 }
 
 // Name is "node-1", or "worker-1" in a group.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/logwatch"
-	"github.com/distkit/dist/internal/private"
 )
 
 // WaitLog returns the first line that the node's present process has printed and that matches, as
@@ -17,9 +16,6 @@ func (n *Node) WaitLog(ctx context.Context, pattern *regexp.Regexp) (string, err
 	_, line, err := logwatch.Current(n.Name(), pattern, logOf{n}).Next(ctx)
 	return line, err
 }
-
-// logSource is how package dist gets at the log of a Node.
-type logSource = private.Field[logwatch.Source]
 
 // logOf implements logwatch.Source.
 type logOf struct{ *Node }

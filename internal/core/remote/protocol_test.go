@@ -34,6 +34,7 @@ var protocols = map[int]string{
 	9:  "e07342b983eea3e8", // Exec, files, copy, the keys of containers, and why one has ended
 	10: "50660376fb4609a1", // the actions of damage, Replace, clocks, and the settings of pods
 	11: "c9a10001f5bb1af5", // one Op and one Reply for all operations on a lease
+	12: "6f2cb3fa4d33938c", // the signature of a diagnosis
 }
 
 func TestProtocol(t *testing.T) {

@@ -11,15 +11,15 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/gotest/untracked"
-	"github.com/distkit/dist/internal/testinfo"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/runtime/events"
 )
 
 // Output returns a test's log so far, as package testing prints it without -v. The error says why
 // the log cannot be captured under this release of Go, and what to do about it.
 func Output(t testing.TB) ([]byte, error) {
-	if tr := testinfo.TrialOf(t); tr != nil {
-		return tr.Output(), nil
+	if log, ok := scope.Of(t).Output(); ok {
+		return log, nil
 	}
 	tt, ok := t.(*testing.T)
 	if !ok {
@@ -84,7 +84,7 @@ func Parse(test string, log []byte, dir string) (all []events.Event) {
 		}
 	}
 	all = slices.DeleteFunc(all, func(e events.Event) bool {
-		return strings.HasPrefix(e.Text, "dist: ") || isNote(e.Text)
+		return strings.HasPrefix(e.Text, "dist: ") || isNote(test, e.Text)
 	})
 	// What a helper has said may be anything. It is the failure if nothing else is.
 	sure := slices.ContainsFunc(all, func(e events.Event) bool { return e.Outcome == events.Failed })

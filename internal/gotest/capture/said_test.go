@@ -59,7 +59,7 @@ func TestSayings(t *testing.T) {
 	}
 	// By a helper alone.
 	Notef(t, "checked %d operations", 7)
-	got := Parse("TestX", []byte("    x_test.go:4: checked 7 operations\n    node-1: output\n    x_test.go:4: wrong\n    x_test.go:3: a log\n"), dir)
+	got := Parse(t.Name(), []byte("    x_test.go:4: checked 7 operations\n    node-1: output\n    x_test.go:4: wrong\n    x_test.go:3: a log\n"), dir)
 	if len(got) != 2 || got[0].Text != "wrong" || got[0].Outcome != events.Failed || got[1].Outcome != "" {
 		t.Errorf("%+v", got)
 	}

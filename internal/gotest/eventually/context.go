@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/clock/realtime"
-	"github.com/distkit/dist/internal/testinfo"
+	"github.com/distkit/dist/internal/scope"
 )
 
 // Context returns the context of a helper that waits up to limit. Unlike t.Context, it works during
@@ -16,10 +16,8 @@ import (
 // that has less time, or because of -timeout. Its cause then completes the words "not within".
 // In a trial of explore.Run, it also ends when that is aborted.
 func Context(t testing.TB, limit time.Duration) (context.Context, context.CancelFunc) {
-	cause, parent := errors.New(limit.String()), context.WithoutCancel(t.Context())
-	if tr := testinfo.TrialOf(t); tr != nil {
-		parent = tr.Aborted
-	} else if left, ok := timeLeft(t); ok && left <= limit {
+	cause := errors.New(limit.String())
+	if left, ok := timeLeft(t, scope.Timeout); ok && left <= limit {
 		limit = usable(left)
 		cause = fmt.Errorf("%v (-timeout leaves less than %v)", limit.Round(time.Millisecond), cause)
 	}
@@ -27,13 +25,13 @@ func Context(t testing.TB, limit time.Duration) (context.Context, context.Cancel
 		limit = max(realtime.Until(d), 0)
 		cause = fmt.Errorf("%v (the remainder of an enclosing timeout)", limit.Round(time.Millisecond))
 	}
-	return context.WithTimeoutCause(parent, realtime.Local(limit), cause)
+	return context.WithTimeoutCause(scope.Lasting(t), realtime.Local(limit), cause)
 }
 
 // BeforeTimeout returns a channel that fires when a wait that begins now has to give up, so that
 // the test's cleanups run and its log is printed before -timeout. Without -timeout it is nil.
 func BeforeTimeout(t testing.TB) <-chan time.Time {
-	if left, ok := timeLeft(t); ok {
+	if left, ok := timeLeft(t, scope.Deadline); ok {
 		return time.After(usable(left))
 	}
 	return nil
@@ -42,8 +40,8 @@ func BeforeTimeout(t testing.TB) <-chan time.Time {
 // usable is how much of the time left may be spent waiting.
 func usable(left time.Duration) time.Duration { return left - min(left/5, 10*time.Second) }
 
-func timeLeft(t testing.TB) (left time.Duration, ok bool) {
+func timeLeft(t testing.TB, deadline func(testing.TB) (time.Time, bool)) (left time.Duration, ok bool) {
 	defer func() { _ = recover() }() // Deadline panics in a synctest bubble, where waiting takes no time
-	d, ok := testinfo.Deadline(t)
+	d, ok := deadline(t)
 	return time.Until(d), ok
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/clock/realtime"
-	"github.com/distkit/dist/internal/trial"
+	"github.com/distkit/dist/internal/finding"
 )
 
 // Pauses between two tries of Eventually.
@@ -24,7 +24,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	t.Helper()
 	ctx, cancel := Context(t, limit)
 	defer cancel()
-	last, late := "", trial.Finding{Kind: trial.Timeout}
+	last, late := "", finding.Finding{Kind: finding.Timeout}
 	for pause := firstPause; ; pause = min(2*pause, mostPause) {
 		try := &attempt{TB: t, ctx: ctx, over: make(chan struct{})}
 		go try.run(f)

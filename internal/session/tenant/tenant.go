@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/inject"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/plans"
-	"github.com/distkit/dist/internal/trial"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -20,8 +21,12 @@ type Tenant struct {
 	At      string                  // file:line of the Require
 	Began   time.Time               // when the test asked
 	Config  *config.Config          // as the test had it
-	Trial   *trial.Trial            // nil for an ordinary test
+	Scope   *scope.Scope
+	inject.Handles
 }
+
+// Current is set in each scope that has a lease.
+var Current scope.Key[*Tenant]
 
 // Admits says why a second Require by the same test cannot have the cluster
 // that is there; nil if it can.

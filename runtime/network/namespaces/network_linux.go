@@ -20,7 +20,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/network"
@@ -48,11 +47,11 @@ type Network struct {
 	proofTime  time.Duration                      // for what is to arrive after a change; 0: see proofTime
 
 	front *links.Network // how all that is not in a node's network reaches the nodes; nil in a trial
-	meter                // of the front
 	forwarders
 }
 
-type meter = private.Field[*fault.Meter]
+// Front returns the links through which the test's own client reaches the nodes.
+func (n *Network) Front() *links.Network { return n.front }
 
 // A Host is what a node has for a network.
 type Host struct {
@@ -108,7 +107,7 @@ func Between(nodes int, ports []string, addr func(node int, port string) string,
 		n.Close()
 		return nil, err
 	}
-	n.front, n.meter = front, private.Wrap(private.Get(front))
+	n.front = front
 	for i, h := range n.hosts {
 		for _, a := range all[i] {
 			if err := front.Serve(i, a.String(), a.String()); err != nil {

@@ -1,4 +1,5 @@
-package trial
+// Package finding says what a failure of a test means, so that a search never has to parse messages.
+package finding
 
 import (
 	"context"
@@ -10,7 +11,6 @@ import (
 	"unicode"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -107,13 +107,13 @@ func Said(text string) Finding {
 // diagnosed returns the meaning of a diagnosis in a cluster that has started.
 func diagnosed(d *diagnostics.Diagnosis) Finding {
 	code := string(d.Code)
-	switch exit := private.Get(d); {
+	switch {
 	case slices.Contains(accidents, d.Code):
 		return Finding{Unknown, code}
 	case strings.HasPrefix(code, "DIST-LIMIT-"), d.Code == diagnostics.DirFull:
 		return Finding{Unusable, code}
-	case exit != "": // the code says when the exit was noticed, which varies
-		return Finding{Violation, "a node exited: " + exit}
+	case d.Signature != "": // the code says when the exit was noticed, which varies
+		return Finding{Violation, "a node exited: " + d.Signature}
 	case slices.Contains(timeouts, d.Code):
 		return Finding{Timeout, code}
 	case slices.Contains(violations, d.Code):

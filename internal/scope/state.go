@@ -1,10 +1,8 @@
-package testinfo
+package scope
 
 import (
-	"context"
 	"reflect"
 	"testing"
-	"time"
 )
 
 // IsParallel reports whether t.Parallel has been called for a test. Package
@@ -31,26 +29,4 @@ func field(t testing.TB, name string) (value, known bool) {
 		}
 	}
 	return false, false
-}
-
-// Deadline is the time at which -timeout ends the test.
-func Deadline(t testing.TB) (time.Time, bool) {
-	if d, ok := t.(interface{ Deadline() (time.Time, bool) }); ok {
-		return d.Deadline()
-	}
-	return time.Time{}, false
-}
-
-// UntilEnd returns a context that ends when t has to stop: margin before -timeout ends the test
-// binary or, in a trial, grace after that is aborted.
-func UntilEnd(ctx context.Context, t testing.TB, margin, grace time.Duration) (context.Context, context.CancelFunc) {
-	if tr := TrialOf(t); tr != nil {
-		ctx, cancel := context.WithCancel(ctx)
-		stop := context.AfterFunc(tr.Aborted, func() { time.AfterFunc(grace, cancel) })
-		return ctx, func() { stop(); cancel() }
-	}
-	if d, ok := Deadline(t); ok {
-		return context.WithDeadline(ctx, d.Add(-margin))
-	}
-	return context.WithCancel(ctx)
 }

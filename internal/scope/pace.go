@@ -1,4 +1,4 @@
-package trial
+package scope
 
 import (
 	"context"
@@ -44,6 +44,9 @@ func (p *Pace) Refill() { p.change(func() { p.empty = time.Time{} }) }
 
 // Answered accounts for an operation that has succeeded.
 func (p *Pace) Answered(wrote bool) {
+	if p == nil {
+		return
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if full := time.Now().Add(-burst * tokenTime); p.empty.Before(full) || p.limits == 0 {

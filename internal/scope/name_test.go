@@ -1,4 +1,4 @@
-package testinfo
+package scope
 
 import (
 	"slices"

@@ -1,13 +1,11 @@
-package testinfo
+package scope
 
 import (
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/internal/trial"
 )
 
 // An ID identifies a test to code that has no access to its testing.TB.
@@ -16,31 +14,14 @@ type ID struct {
 	Path      string // "TestX/sub", the key of its lease; differs from Name only for a foreign TB
 	Top       string // the top-level test; "" if unknown
 	FuzzInput bool   // it runs inside f.Fuzz
-
-	Trial *trial.Trial // nil unless it is a trial of explore.Run
+	Scope     *Scope // by Path
 }
 
 // Identify returns the ID of t. For a foreign TB that costs a dump of all goroutines.
 func Identify(t testing.TB) ID {
 	path, top := nameOf(t)
 	_, isT := t.(*testing.T)
-	return ID{Name: t.Name(), Path: path, Top: top, FuzzInput: isT && path != top && strings.HasPrefix(top, "Fuzz"), Trial: TrialOf(t)}
-}
-
-// TrialOf returns the trial that t is, or wraps; nil for an ordinary test.
-func TrialOf(t testing.TB) *trial.Trial { return trial.Named(t.Name()) }
-
-// Inherit returns what byName has for a test, or else for its nearest parent; nil if there is nothing.
-// A trial inherits nothing.
-func Inherit(byName *sync.Map, test string) any {
-	for {
-		v, ok := byName.Load(test)
-		i := strings.LastIndexByte(test, '/')
-		if ok || i < 0 || trial.Named(test) != nil {
-			return v
-		}
-		test = test[:i]
-	}
+	return ID{Name: t.Name(), Path: path, Top: top, FuzzInput: isT && path != top && strings.HasPrefix(top, "Fuzz"), Scope: Named(path)}
 }
 
 // nameOf returns the name of whoever asks for a cluster, and of the top-level test it
@@ -66,12 +47,15 @@ func nameOf(t testing.TB) (name, top string) {
 
 // IsForeign reports whether t is neither of package testing nor a trial. The Errorf of such a t may
 // end the goroutine, as that of ginkgo does.
-func IsForeign(t testing.TB) bool {
+func IsForeign(t testing.TB) bool { return !IsStandard(t) && Of(t).trial == nil }
+
+// IsStandard reports whether t is of package testing.
+func IsStandard(t testing.TB) bool {
 	switch t.(type) {
 	case *testing.T, *testing.B, *testing.F:
-		return false
+		return true
 	}
-	return TrialOf(t) == nil
+	return false
 }
 
 // runningTests returns the top-level tests that run, by the stacks of all goroutines: what

@@ -1,0 +1,44 @@
+package recording
+
+import (
+	"errors"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/recording/summary"
+	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/runtime/artifacts"
+	"github.com/distkit/dist/runtime/events"
+)
+
+var own scope.Key[*Recording]
+
+// NewOwn begins a recording for one isolated scope, which EndOwn keeps or removes as a whole. It looks
+// like that of a run with one test, so the same tools read it. The result is nil if nothing is recorded.
+func NewOwn(s *scope.Scope, pkg string, c *config.Config, store *artifacts.Store, report *summary.Writer) *Recording {
+	r := New(pkg, c, store, report)
+	if r != nil {
+		r.own, r.report = true, nil // the report follows the events of the test binary
+		own.Set(s, r)
+	}
+	return r
+}
+
+// IsShared reports whether r is that of the test binary, which a failure is certain to keep.
+func (r *Recording) IsShared() bool { return r != nil && !r.own }
+
+// Sinks returns where events and the logs of nodes go.
+func (r *Recording) Sinks() (*events.Recorder, *events.Logs) { return r.events, r.logs }
+
+// EndOwn ends the recording of a scope, and returns its directory; "" if that has been removed, or
+// never existed.
+func EndOwn(s *scope.Scope, keep bool) (dir string) {
+	r := own.Get(s)
+	if r == nil {
+		return ""
+	}
+	defer r.store.Nowhere(errors.New("the recording has ended")) // or its timer would keep the store for half an hour
+	if r.keep.Store(keep); keep {
+		return r.Close(1)
+	}
+	return r.Close(0)
+}

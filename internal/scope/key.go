@@ -1,0 +1,81 @@
+package scope
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+// A Key lets a package keep a value of its own in each scope. The zero Key is ready, and must not be copied.
+type Key[T any] struct{ _ byte } // variables without a size may share an address
+
+// Get returns the value in s, or the zero value.
+func (k *Key[T]) Get(s *Scope) T {
+	v, _ := k.lookup(s)
+	return v
+}
+
+func (k *Key[T]) lookup(s *Scope) (T, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	v, ok := s.values[k].(T)
+	return v, ok
+}
+
+// Inherited returns the value in s, or else in its nearest parent that has one. An isolated scope
+// inherits nothing.
+func (k *Key[T]) Inherited(s *Scope) T {
+	for {
+		v, ok := k.lookup(s)
+		i := strings.LastIndexByte(s.Name, '/')
+		if ok || i < 0 || s.Isolated {
+			return v
+		}
+		s = Named(s.Name[:i])
+	}
+}
+
+// Set stores v in s.
+func (k *Key[T]) Set(s *Scope, v T) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.set(k, v)
+}
+
+// Default returns the value in s. If there is none, it stores v first.
+func (k *Key[T]) Default(s *Scope, v T) T {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if old, ok := s.values[k].(T); ok {
+		return old
+	}
+	s.set(k, v)
+	return v
+}
+
+// Delete removes the value from s.
+func (k *Key[T]) Delete(s *Scope) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.values, k)
+}
+
+func (s *Scope) set(key, value any) {
+	if s.values == nil {
+		s.values = make(map[any]any)
+	}
+	s.values[key] = value
+}
+
+// A Counter numbers the calls of a function within each run of a test. The zero Counter is ready.
+type Counter struct{ key Key[*atomic.Int32] }
+
+// Next returns the number of this call, from 1.
+func (c *Counter) Next(t testing.TB) int {
+	s := Of(t)
+	n := c.key.Default(s, new(atomic.Int32)).Add(1)
+	if n == 1 {
+		t.Cleanup(func() { c.key.Delete(s) })
+	}
+	return int(n)
+}

@@ -1,0 +1,135 @@
+// Package scope holds what dist knows about one test or trial: its seed, its time, its log, and what
+// other packages keep for it, such as its lease and its recording.
+//
+// A scope is found by the name of its testing.TB, which survives any wrapping of that. This package
+// alone tells a trial of explore.Run from an ordinary test: [Begin] lists the differences, and callers
+// ask the scope for what they need.
+package scope
+
+import (
+	"context"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/antithesis"
+)
+
+// A Scope is one test, subtest or trial. It is safe for concurrent use.
+type Scope struct {
+	Name string // "TestX/trial-3"
+	Terms
+
+	Pace       *Pace              // of its clients; nil if they run freely
+	Tally      Tally              // what it has covered
+	Assertions antithesis.Outputs // of its programs
+
+	trial *Trial // nil for an ordinary test
+	clock clock
+
+	mu     sync.Mutex
+	values map[any]any // by *Key
+}
+
+// Terms are the rules that a scope runs under. Those of an ordinary test are the zero value.
+type Terms struct {
+	// Isolated says that it shares nothing with the enclosing test: it has its own seed, a new cluster,
+	// and a recording that is kept or removed as a whole.
+	Isolated bool
+	// MayMiss says that a fault which hits nothing is only logged.
+	MayMiss bool
+	// Quiet keeps its progress off the terminal.
+	Quiet bool
+	// Discard says that it keeps no artifacts, even if it fails.
+	Discard bool
+}
+
+// scopes has each *Scope by name. That of a test stays, as its name does in package testing, and
+// serves its next run under -count.
+var scopes sync.Map
+
+// Of returns the scope of t.
+func Of(t testing.TB) *Scope { return Named(t.Name()) }
+
+// Named returns the scope of the test or running trial with this name.
+func Named(name string) *Scope {
+	s, ok := scopes.Load(name)
+	if !ok {
+		s, _ = scopes.LoadOrStore(name, &Scope{Name: name})
+	}
+	return s.(*Scope)
+}
+
+// A Trial describes one run of the function that explore.Run was given.
+type Trial struct {
+	Name    string
+	Seed    uint64
+	Limit   time.Duration   // how long it may run
+	Discard bool            // see Terms
+	Aborted context.Context // ends when it has to stop, cleanups included
+	Output  func() []byte   // returns its log so far, as package testing would print it
+}
+
+// Begin returns the scope of a trial, which is known by its name until End. If the name is taken, it
+// gets a number.
+func Begin(t Trial) *Scope {
+	s := &Scope{
+		Name: t.Name, Pace: new(Pace), trial: &t, clock: clock{deadline: time.Now().Add(t.Limit)},
+		// A search counts the faults that never hit, and its trials wait for each other all the time.
+		Terms: Terms{Isolated: true, MayMiss: true, Quiet: true, Discard: t.Discard},
+	}
+	for n := 2; ; n++ {
+		if _, taken := scopes.LoadOrStore(s.Name, s); !taken {
+			return s
+		}
+		s.Name = t.Name + "#" + strconv.Itoa(n)
+	}
+}
+
+// End frees the name of a trial.
+func (s *Scope) End() { scopes.CompareAndDelete(s.Name, s) }
+
+// Top returns the scope of the top-level test that s belongs to.
+func (s *Scope) Top() *Scope {
+	top, _, _ := strings.Cut(s.Name, "/")
+	return Named(top)
+}
+
+// Root returns the scope that runs and is repeated as a unit: the trial, or else the top-level test.
+func (s *Scope) Root() *Scope {
+	if s.Isolated {
+		return s
+	}
+	return s.Top()
+}
+
+// Subtest returns the name of s below its root; "" for the root itself.
+func (s *Scope) Subtest() string {
+	return strings.TrimPrefix(strings.TrimPrefix(s.Name, s.Root().Name), "/")
+}
+
+// Output returns the log so far, as package testing would print it. ok is false if package testing has it.
+func (s *Scope) Output() (log []byte, ok bool) {
+	if s.trial == nil {
+		return nil, false
+	}
+	return s.trial.Output(), true
+}
+
+// FailVerbatim fails t with a message that names its own file and line.
+func FailVerbatim(t testing.TB, message error) {
+	t.Helper()
+	if Of(t).trial != nil { // which needs the error to judge the failure
+		t.Error(message)
+		return
+	}
+	t.Output().Write([]byte(message.Error() + "\n")) // Error would name a line of ours
+	t.Fail()
+}
+
+// TempRoot returns the directory for the files of trials. The session sets it, before any test, to that
+// of the run, which is removed even if the test binary is killed.
+var TempRoot = func() (string, error) { return os.TempDir(), nil }

@@ -1,0 +1,88 @@
+package scope
+
+import (
+	"context"
+	"maps"
+	"sync"
+)
+
+// A Tally counts what a scope has covered. The zero Tally is ready, and safe for concurrent use.
+type Tally struct {
+	mu     sync.Mutex
+	counts Counts
+	more   chan struct{} // closed at the next answer; nil if nobody waits
+}
+
+// Counts say what a scope has covered.
+type Counts struct {
+	Operations int              // of clients, whatever their outcome
+	Answers    int              // operations that succeeded
+	Hits       map[string]int64 // by kind of fault that was injected; negative if they cannot be counted
+	Sometimes  map[string]bool  // whether each such assertion of the programs has held
+}
+
+// Counts returns the counts so far. Hits and Sometimes are known once the cluster has been released.
+func (t *Tally) Counts() Counts {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c := t.counts
+	c.Hits, c.Sometimes = maps.Clone(c.Hits), maps.Clone(c.Sometimes)
+	return c
+}
+
+// Operation counts an operation of a client.
+func (t *Tally) Operation(answered bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts.Operations++; !answered {
+		return
+	}
+	if t.counts.Answers++; t.more != nil {
+		close(t.more)
+		t.more = nil
+	}
+}
+
+// AwaitAnswers returns nil when clients have had n answers, or else ctx's error.
+func (t *Tally) AwaitAnswers(ctx context.Context, n int) error {
+	for {
+		t.mu.Lock()
+		if t.more == nil {
+			t.more = make(chan struct{})
+		}
+		more, done := t.more, t.counts.Answers >= n
+		t.mu.Unlock()
+		if done {
+			return nil
+		}
+		select {
+		case <-more:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// Hit counts the hits of one fault. They are negative if nobody can count them.
+func (t *Tally) Hit(kind string, hits int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts.Hits == nil {
+		t.counts.Hits = make(map[string]int64)
+	}
+	if sum := t.counts.Hits[kind]; sum > 0 || hits > 0 {
+		t.counts.Hits[kind] = max(sum, 0) + max(hits, 0)
+	} else {
+		t.counts.Hits[kind] = min(sum, hits)
+	}
+}
+
+// Sometimes notes an assertion that should hold at least once in a search.
+func (t *Tally) Sometimes(assertion string, held bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts.Sometimes == nil {
+		t.counts.Sometimes = make(map[string]bool)
+	}
+	t.counts.Sometimes[assertion] = t.counts.Sometimes[assertion] || held
+}

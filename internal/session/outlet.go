@@ -1,0 +1,102 @@
+package session
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/internal/recording/summary"
+	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/tenant"
+	"github.com/distkit/dist/runtime/artifacts"
+)
+
+// An outlet is where everything about a test goes. Ordinary tests share the session's, and an isolated
+// scope has its own.
+type outlet struct {
+	recording *recording.Recording // nil if nothing is recorded
+	artifacts artifacts.Store
+	report    *summary.Writer // nil unless distkit test wants to hear of it
+	told      told
+	leases    *atomic.Int32                             // counts those of its kind of scope
+	watch     func() (stalled func() bool, done func()) // see stalls
+	terms     lease.Terms
+}
+
+var (
+	ownOutlet  scope.Key[*outlet]
+	firstChild scope.Key[*scope.Scope] // in a top-level test: the first isolated scope below it
+)
+
+func (s *Session) outletOf(sc *scope.Scope) *outlet {
+	if !sc.Isolated {
+		return &s.shared
+	}
+	if o := ownOutlet.Get(sc); o != nil {
+		return o
+	}
+	o := &outlet{
+		leases: &s.stalls.trials, watch: s.stalls.watchTrial,
+		terms: lease.Terms{Disposable: true, MayMiss: sc.MayMiss, Sinks: new(lease.Sinks), Assertions: &sc.Assertions},
+	}
+	if firstChild.Default(sc.Top(), sc) == sc { // it stands for all the trials of its test
+		o.report = s.shared.report
+	}
+	return ownOutlet.Default(sc, o)
+}
+
+// Recording returns where a scope is recorded; nil if it is not.
+func (s *Session) Recording(sc *scope.Scope) *recording.Recording { return s.outletOf(sc).recording }
+
+// recordingOf returns the recording, or nil if the test's configuration keeps nothing.
+func (s *Session) recordingOf(h *tenant.Tenant) *recording.Recording {
+	if h.Config.Artifacts.Keep == "never" {
+		return nil
+	}
+	return s.Recording(h.Scope)
+}
+
+// isolate changes a need to new processes and empty directories, and gives its scope a recording.
+func (s *Session) isolate(n *Need) error {
+	sc := n.request.Scope
+	if name := n.merged.Program; n.config.Programs[name] == nil && n.config.Attach[name] != nil {
+		return fmt.Errorf("dist: get a cluster for %s: a trial needs new processes, but [attach.%s] is already running: use a [program.NAME]", sc.Name, name)
+	}
+	fresh := *n.config
+	fresh.Cluster.Reuse = "never"
+	if sc.Discard {
+		fresh.Artifacts.Keep = "never"
+	}
+	n.config, n.merged.Shared = &fresh, false
+	if o := s.outletOf(sc); o.recording == nil {
+		o.place(n.config.Artifacts.Dir, s.plans.Package())
+		if o.recording = recording.NewOwn(sc, s.plans.Package(), n.config, &o.artifacts, s.shared.report); o.recording != nil {
+			o.terms.Sinks.Events, o.terms.Sinks.Logs = o.recording.Sinks()
+		}
+	}
+	return nil
+}
+
+// place has the artifacts of a package go where the configuration says.
+func (o *outlet) place(dir, pkg string) {
+	base, err := artifacts.Base(dir)
+	if err != nil {
+		o.artifacts.Nowhere(err)
+		return
+	}
+	o.artifacts.Of(base, pkg)
+}
+
+// keep writes a file of stacks, if the setting lets it, and returns a line that says where it is, or
+// why it is not.
+func (o *outlet) keep(name, setting string, data []byte) string {
+	if setting == "never" {
+		return `    not kept: keep = "never" in [artifacts]`
+	}
+	file, err := o.artifacts.Write(name, data)
+	if err != nil {
+		return "    " + err.Error()
+	}
+	return "    all goroutines: " + file
+}
