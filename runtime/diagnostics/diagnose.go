@@ -564,7 +564,7 @@ func known(f *Failure, r *row, log *logTail) map[string]string {
 	set("crash", log.crash())
 	when("explained", log.cause.Message != "")
 	m["fate"] = "was killed externally"
-	if log.cause.Message != "" && !f.Exit.killed() {
+	if f.Exit.faulted() || log.cause.Message != "" && !f.Exit.killed() {
 		m["fate"] = "crashed"
 	}
 	when("ran", log.ranTests)

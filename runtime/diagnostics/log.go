@@ -232,10 +232,13 @@ func explains(c crashlog.Cause, exit *Exit) bool {
 		return !exit.killed() && exit.Cause == ""
 	case "SIGABRT":
 		return true
-	case "SIGSEGV", "SIGBUS", "illegal instruction", "floating point exception", "trace/breakpoint trap":
-		return len(c.Frames) > 0
 	}
-	return false
+	return exit.faulted() && len(c.Frames) > 0
+}
+
+// faulted reports whether the process died of a signal that processes bring on themselves. e may be nil.
+func (e *Exit) faulted() bool {
+	return e != nil && slices.Contains([]string{"SIGABRT", "SIGSEGV", "SIGBUS", "illegal instruction", "floating point exception", "trace/breakpoint trap"}, signalName(e.Signal))
 }
 
 // crash returns the cause with its site, if it is a panic, an exception or the like.

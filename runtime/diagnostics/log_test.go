@@ -28,7 +28,8 @@ func TestCauseOfExit(t *testing.T) {
 		{"abort", Exit{Code: -1, Signal: "aborted"}, []string{assertion}, "assertion failed term @ log.c:9",
 			[]string{"a node crashed (signal: aborted)", "it crashed with SIGABRT: assertion failed: term > 0 (log.c:9)"}},
 		{"killed after an error", Exit{Code: -1, Signal: "killed"}, []string{"ERROR no quorum"}, "signal: killed", []string{"was killed externally", "which dist did not send"}},
-		{"fault after an error", Exit{Code: -1, Signal: "segmentation fault"}, []string{"ERROR no quorum"}, "signal: segmentation fault", nil},
+		{"fault after an error", Exit{Code: -1, Signal: "segmentation fault"}, []string{"ERROR no quorum"}, "signal: segmentation fault", []string{"a node crashed (signal: segmentation fault)"}},
+		{"silent abort", Exit{Code: -1, Signal: "aborted"}, nil, "signal: aborted", []string{"a node crashed (signal: aborted)"}},
 	} {
 		d := Diagnose(Failure{Phase: PhaseCall, Exit: &tt.exit, Log: tt.log})
 		if got := d.Signature; got != tt.signature {
