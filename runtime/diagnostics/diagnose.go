@@ -497,6 +497,8 @@ func known(f *Failure, r *row, log *logTail) map[string]string {
 		set("err", firstLine(f.Err.Error()))
 		when("step", f.Err.Error() != context.DeadlineExceeded.Error())
 		when("cleanup", strings.HasPrefix(f.Err.Error(), "a cleanup "))
+		when("wrong-path", strings.Contains(f.Err.Error(), "HTTP 404") && !strings.Contains(f.Err.Error(), "does not speak gRPC"))
+		when("tls", strings.Contains(f.Err.Error(), "TLS failed"))
 	}
 	if f.Exit != nil {
 		m["exit"] = f.Exit.String()

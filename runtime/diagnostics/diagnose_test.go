@@ -289,6 +289,11 @@ func TestFirstRemedy(t *testing.T) {
 	unready := func(listens ...string) Failure {
 		return Failure{Phase: PhaseHandshake, Code: ProgramNotReady, Address: "127.1.1.1:80", OS: "linux", Facts: Facts{Listening: append([]string{}, listens...)}}
 	}
+	answers := func(text string) Failure {
+		f := unready("127.1.1.1:80")
+		f.Err = errors.New(text)
+		return f
+	}
 	size := func(source string) Failure {
 		return Failure{Phase: PhaseLimits, Code: SizeMachine, Asked: 5, Allowed: 2, Source: source, OS: "linux"}
 	}
@@ -306,6 +311,9 @@ func TestFirstRemedy(t *testing.T) {
 		{held(false), "if that process is not needed: kill 7"},
 		{unready("127.0.0.1:80"), "make the program listen on 127.1.1.1:80, which dist probes: {{.Listen"},
 		{unready("127.1.1.1:80"), "check its response and its log for what the program needs"},
+		{answers("HTTP 404 Not Found"), "correct `path` in `ready`"},
+		{answers("HTTP 404 from a server that does not speak gRPC"), "check its response"},
+		{answers("127.1.1.1:80: TLS failed: first record does not look like a TLS handshake"), "if the port does not use TLS"},
 		{unready(), "if the program is just slow"},
 		{size("the limit of 12 open files (ulimit -n)"), "raise the limit of open files: ulimit -n"},
 		{size("the limit of 12 processes (ulimit -u)"), "raise the limit of processes: ulimit -u"},

@@ -1025,6 +1025,8 @@ var table = sync.OnceValue(func() []*row {
 			remedies: always(
 				"make the program listen on {address}, which dist probes: {{.Listen \"PORT\"}} in its `args` is the address to bind{if-elsewhere}",
 				"if the program always listens on the same port, say which: ports = { NAME = NUMBER } in [program.{name}]{if-elsewhere}{if-container}",
+				"correct `path` in `ready` of distributed.toml: the program answers, but has no such page{if-wrong-path}",
+				"if the port does not use TLS, probe it with `http` instead of `https`; if it requires a client certificate, use `tcp`, `log` or `exec`{if-tls}",
 				"check its response and its log for what the program needs; if `ready` probes the wrong thing, change it: ready = { http = \"PORT\", path = \"/…\" }{if-answers}",
 				"check the log for what the program is waiting on, or whether it reports readiness in different words{if-spoke}",
 				"if the program is just slow, allow more time: timeout={longer} in the test's directive, or dist.Timeout{if-hurried}",
