@@ -449,3 +449,27 @@ func (c *counter) Read(p []byte) (int, error) {
 	c.n += n
 	return n, nil
 }
+
+func TestCloseLeavesHungAnswer(t *testing.T) {
+	home(t)
+	asked, release := make(chan struct{}), make(chan struct{})
+	defer close(release)
+	s := listen(t, func(context.Context, Request) Answer {
+		close(asked)
+		<-release
+		return Answer{}
+	})
+	go Ask(t.Context(), s.record, Request{Do: List})
+	<-asked
+	s.hello.Store(int64(time.Millisecond))
+	closed := make(chan struct{})
+	go func() {
+		s.Close()
+		close(closed)
+	}()
+	select {
+	case <-closed:
+	case <-time.After(20 * time.Second):
+		t.Error("Close waits for an answer that ignores its context")
+	}
+}

@@ -24,7 +24,7 @@ type Server struct {
 	record Record
 	listen *usersocket.Listener
 	answer func(context.Context, Request) Answer
-	hello  atomic.Int64 // nanoseconds that whoever connects may take to say what it wants
+	hello  atomic.Int64 // nanoseconds to wait for a request, for an answer to be read, and in Close
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -68,14 +68,23 @@ func Listen(pkg string, answer func(context.Context, Request) Answer) (*Server, 
 }
 
 // Close ends all answers and removes what there is in the file system. A nil
-// Server has nothing.
+// Server has nothing. An answer that ignores its context is abandoned after a few seconds, so
+// that it cannot keep the test binary from exiting.
 func (s *Server) Close() {
 	if s == nil {
 		return
 	}
 	s.cancel()
 	s.listen.Close()
-	s.wg.Wait()
+	done := make(chan struct{})
+	go func() {
+		s.wg.Wait()
+		close(done)
+	}()
+	select {
+	case <-done:
+	case <-time.After(time.Duration(s.hello.Load())):
+	}
 }
 
 func (s *Server) accept() {
