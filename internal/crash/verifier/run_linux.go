@@ -107,7 +107,13 @@ func startRouted(j Job, layout fusermount.Layout) (*process, error) {
 		return nil, err
 	}
 	state, aside := filepath.Join(parent, filepath.Base(layout.Plain)), parent+".aside"
-	if err := cmp.Or(os.Rename(parent, aside), os.Mkdir(parent, 0o700), os.Rename(aside, state)); err != nil {
+	if err := os.Rename(parent, aside); err != nil {
+		return nil, err
+	}
+	if err := os.Mkdir(parent, 0o700); err != nil {
+		return nil, err
+	}
+	if err := os.Rename(aside, state); err != nil {
 		return nil, err
 	}
 	return start(append(slices.Clip(j.Node.Env), fusermount.EnvState+"="+state), bind{WorkDir: j.Node.WorkDir}, launcher.Namespaces{})
