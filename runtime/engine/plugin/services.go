@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"syscall"
+	"time"
 
 	"github.com/distkit/dist/internal/sys/mux"
 	"github.com/distkit/dist/internal/sys/sockets"
@@ -173,7 +174,6 @@ func (e *Engine) Wire(ctx context.Context, w Wiring) error {
 // Dial connects through its relay to an address that a container binds. Where nobody listens, the
 // error is syscall.ECONNREFUSED.
 func (e *Engine) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
-	const op = "connect to a container"
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
 		return nil, err
@@ -182,6 +182,37 @@ func (e *Engine) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	// The request outlives ctx: the program may have passed a stream already, and only its answer
+	// says which one to close.
+	asking, giveUp := context.WithCancel(context.WithoutCancel(ctx))
+	var conn net.Conn
+	done := make(chan error)
+	go func() {
+		defer giveUp()
+		var err error
+		conn, err = c.dial(asking, to)
+		select {
+		case done <- err:
+		case <-ctx.Done():
+			if err == nil {
+				conn.Close()
+			}
+		}
+	}()
+	select {
+	case err := <-done:
+		return conn, err
+	case <-ctx.Done():
+		time.AfterFunc(actTime, giveUp)
+		return nil, ctx.Err()
+	}
+}
+
+func (c *connection) dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	const op = "connect to a container"
 	d, err := call[dialed](ctx, c.conn, methodDial, op, to)
 	switch {
 	case err != nil:
