@@ -22,20 +22,20 @@ import (
 // A daemon is what Docker or Podman has said about itself and the containers of dead runs.
 type daemon struct {
 	plugin.Survey
-	err   error
-	asked bool
-	image string // one that the configuration needs; "": it needs none
-	dir   string // of the configuration
+	err    error
+	asked  bool
+	image  string // one that the configuration needs; "": it needs none
+	source plugin.Source
 }
 
 // askDaemon asks if the configuration has an image, or if this user has run containers elsewhere.
 // Nobody else has to wait for a build of the engine. cfg may be nil.
 func askDaemon(ctx context.Context, cfg *config.Config) *daemon {
-	d := &daemon{dir: "."}
+	d := &daemon{source: plugin.Source{Dir: "."}}
 	if cfg != nil {
 		for _, name := range slices.Sorted(maps.Keys(cfg.Programs)) {
 			if image := cfg.Programs[name].Image; image != "" && d.image == "" {
-				d.image, d.dir = image, filepath.Dir(cfg.File)
+				d.image, d.source.Dir = image, filepath.Dir(cfg.File)
 			}
 		}
 	}
@@ -45,7 +45,7 @@ func askDaemon(ctx context.Context, cfg *config.Config) *daemon {
 		if built == "" {
 			return d
 		}
-		os.Setenv(variable, built)
+		d.source.Env = append(os.Environ(), variable+"="+built)
 	}
 	d.asked = true
 	d.Survey, d.err = d.survey(ctx, false)
@@ -81,7 +81,7 @@ func (d *daemon) survey(ctx context.Context, remove bool) (plugin.Survey, error)
 	defer lock.Remove()
 	e := plugin.New(placement.ImageEngine, func() (string, error) { return dir, nil })
 	defer e.Close()
-	e.From(plugin.Source{Dir: d.dir})
+	e.From(d.source)
 	return e.Survey(ctx, remove)
 }
 

@@ -25,7 +25,8 @@ import (
 // buildTime is how long it may take to build an engine, with all that it is to be downloaded of.
 const buildTime = 10 * time.Minute
 
-// A Source says where the program of an engine comes from.
+// A Source says where the program of an engine comes from. Nothing is built if DIST_ENGINE_NAME
+// names an executable, in this process's environment or else in Env.
 type Source struct {
 	Dir string   // in the module of the tests
 	Env []string // of the go command; nil: os.Environ()
@@ -37,7 +38,7 @@ const module = "github.com/distkit/dist"
 // is an *engine.Error, unless ctx ended.
 func (s Source) find(ctx context.Context, name string, root func() (string, error)) (string, error) {
 	variable := "DIST_ENGINE_" + strings.ToUpper(name)
-	if path, set := os.LookupEnv(variable); set && path != "" {
+	if path := cmp.Or(os.Getenv(variable), s.getenv(variable)); path != "" {
 		if !filepath.IsAbs(path) {
 			return "", failed("find the engine "+name, &Problem{Code: diagnostics.ConfigInvalid, Text: variable + " is " + path + ", not an absolute path"})
 		}

@@ -174,3 +174,13 @@ func TestFindRemedy(t *testing.T) {
 		}
 	}
 }
+
+func TestSourceNamesExecutable(t *testing.T) {
+	s := Source{Env: []string{"DIST_ENGINE_DOCKER=/of/source"}}
+	for own, want := range map[string]string{"": "/of/source", "/of/process": "/of/process"} {
+		t.Setenv("DIST_ENGINE_DOCKER", own)
+		if got, err := s.find(t.Context(), "docker", nil); got != want {
+			t.Errorf("with DIST_ENGINE_DOCKER=%s: found %q, %v; want %q", own, got, err, want)
+		}
+	}
+}
