@@ -19,6 +19,7 @@ import (
 	"github.com/google/renameio/v2/maybe"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/report"
 	"github.com/distkit/dist/report/kept"
 	"github.com/distkit/dist/runtime/artifacts"
@@ -206,11 +207,7 @@ func summaryOf(run *report.Run, a *report.Analysis) string {
 			first = fmt.Sprintf("; first in %s: %s", t.Name, t.Failures[0].Summary)
 		}
 	}
-	tests := fmt.Sprintf("%d tests", len(a.Tests))
-	if len(a.Tests) == 1 {
-		tests = "1 test"
-	}
-	return fmt.Sprintf("%s, %s with clusters, %d failed%s", cmp.Or(run.Package, "a run"), tests, failed, first)
+	return fmt.Sprintf("%s, %s with clusters, %d failed%s", cmp.Or(run.Package, "a run"), plural.Of(len(a.Tests), "test"), failed, first)
 }
 
 // nothingKept is why there is no run to be shown.
