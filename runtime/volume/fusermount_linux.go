@@ -1,11 +1,9 @@
 package volume
 
 import (
-	"crypto/rand"
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -82,7 +80,7 @@ func probeFusermount() (op string, err error) {
 	if fusermount.Path() == "" {
 		return opFusermount, errNotInstalled
 	}
-	dir := filepath.Join(os.TempDir(), "dist-"+strings.ToLower(rand.Text()[:16]))
+	dir := filepath.Join(os.TempDir(), nodefiles.RunPrefix+nodefiles.NewRunID())
 	lock, err := lockfile.MakeDir(dir)
 	if err != nil {
 		return opFusermount, err

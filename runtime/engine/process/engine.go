@@ -1,12 +1,9 @@
 package process
 
 import (
-	"crypto/rand"
-	"encoding/base32"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -188,7 +185,7 @@ func (e *Engine) open() (*run, error) {
 	if err != nil {
 		return nil, prepareError("find the temporary directory", os.TempDir(), err)
 	}
-	id := newID()
+	id := nodefiles.NewRunID()
 	dir := filepath.Join(tmp, dirPrefix+id)
 	own, err := lockfile.MakeDir(dir)
 	if err != nil {
@@ -227,16 +224,7 @@ func (r *run) close() error {
 // lease what another process owns.
 func WatchParent() { watchParent() }
 
-const (
-	dirPrefix = "dist-"
-	idLen     = 16
-)
-
-func newID() string {
-	var b [idLen * 5 / 8]byte // letters and digits
-	rand.Read(b[:])
-	return strings.ToLower(base32.StdEncoding.EncodeToString(b[:]))
-}
+const dirPrefix = nodefiles.RunPrefix
 
 // nodeID is what the environment of a node, and of all that it starts, says.
 func (r *run) nodeID(seq int64) string { return fmt.Sprintf("%s/%d", r.id, seq) }

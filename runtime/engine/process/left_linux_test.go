@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/lockfile"
 )
@@ -19,7 +20,7 @@ import (
 // run that is still going, and ending it frees the port.
 func TestAddressHeldByLeftover(t *testing.T) {
 	cache, _ := state(t)
-	run := newID() // of this test alone: others may run at once, and what a run leaves is looked for on the whole machine
+	run := nodefiles.NewRunID() // of this test alone: others may run at once, and what a run leaves is looked for on the whole machine
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

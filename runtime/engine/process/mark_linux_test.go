@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/sys/lineage"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"
 )
@@ -83,8 +84,8 @@ func TestUntracedStart(t *testing.T) {
 }
 
 func TestMarks(t *testing.T) {
-	run := newID()
-	of, others := ofRun(run), ofRun(newID())
+	run := nodefiles.NewRunID()
+	of, others := ofRun(run), ofRun(nodefiles.NewRunID())
 	for _, seq := range []int{0, 1, 1 << 21} {
 		id := fmt.Sprintf("%s/%d", run, seq)
 		mark := lineage.MarkFor(id)

@@ -101,7 +101,7 @@ func deadDirs(tmp string) (dirs []string) {
 	names, _ := f.Readdirnames(-1)
 	for _, name := range names {
 		run, ok := strings.CutPrefix(strings.TrimPrefix(name, "."), dirPrefix)
-		if !ok || len(run) != idLen || strings.Trim(run, "abcdefghijklmnopqrstuvwxyz234567") != "" {
+		if !ok || !nodefiles.IsRunID(run) {
 			continue
 		}
 		if place != "" {
