@@ -1,9 +1,11 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,6 +45,31 @@ func TestCommandThatNeverStartedIsNoSuccess(t *testing.T) {
 		exit := (&beside{client: c, id: "1"}).await(t.Context(), plugin.Command{Log: filepath.Join(t.TempDir(), "log")})
 		if exit.Code != want {
 			t.Errorf("%s gives %v, want the code %d", inspected, &exit, want)
+		}
+	}
+}
+
+// The daemon knows of a container's exit before the engine does.
+func TestExecAfterUnreportedExit(t *testing.T) {
+	for running, want := range map[bool]string{true: "no exec", false: "no helper container"} {
+		c := fakeDaemon(t, func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case strings.HasSuffix(r.URL.Path, "/containers/1/exec"):
+				http.Error(w, "no exec", http.StatusConflict)
+			case strings.HasSuffix(r.URL.Path, "/containers/1/json"):
+				fmt.Fprintf(w, `{"State": {"Running": %t}}`, running)
+			case strings.HasSuffix(r.URL.Path, "/containers/create"):
+				http.Error(w, "no helper container", http.StatusInternalServerError)
+			}
+		})
+		r := &run{
+			client: c,
+			dirs:   map[string]*directory{"/node-1": {container: "1", running: true, contents: contents{owner: new(owner)}}},
+			hosts:  map[netip.Addr]*host{{}: {endpoint: endpoint{bridge: new(bridge)}, sandbox: &sandbox{id: "2"}}},
+		}
+		_, err := r.Run(t.Context(), plugin.Command{Dir: "/node-1", Image: "x", Path: "true", Beside: true})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("running %t: got %v, want %q", running, err, want)
 		}
 	}
 }

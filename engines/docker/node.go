@@ -12,6 +12,7 @@ import (
 
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/client"
 
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/plugin"
@@ -116,7 +117,11 @@ func (r *run) Run(ctx context.Context, c plugin.Command) (plugin.Process, error)
 		if err != nil {
 			return nil, err
 		}
-		return r.exec(ctx, &n.besides, id, c)
+		p, err := r.exec(ctx, &n.besides, id, c)
+		if err == nil || !r.hasExited(ctx, id) {
+			return p, err
+		}
+		n.mu.Lock() // the node is down after all, so the command gets a container of its own
 	}
 	defer n.mu.Unlock()
 	if err := r.occupy(ctx, h, n, c.Log); err != nil {
@@ -126,6 +131,12 @@ func (r *run) Run(ctx context.Context, c plugin.Command) (plugin.Process, error)
 		return r.runHelper(ctx, h, n, c)
 	}
 	return r.runNode(ctx, h, n, c)
+}
+
+// hasExited asks the daemon, which knows of an exit before it has reported it.
+func (r *run) hasExited(ctx context.Context, id string) bool {
+	info, err := r.client.ContainerInspect(ctx, id, client.ContainerInspectOptions{})
+	return err == nil && info.Container.State != nil && !info.Container.State.Running
 }
 
 // occupy notes that a node is about to run at a host, and starts the sandboxes that it needs. A host
