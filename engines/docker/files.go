@@ -148,10 +148,20 @@ func (r *run) write(ctx context.Context, n *directory, id string, o owner, files
 	if err == nil && len(entries) > 0 {
 		err = r.upload(ctx, n, id, entries)
 	}
-	if err != nil {
-		return unreachable(fmt.Errorf("write files into the container of %s: %w", filepath.Base(n.Dir), err))
+	if err == nil {
+		return nil
 	}
-	return nil
+	// Only now, because asking about every file would slow down each start.
+	for _, e := range entries {
+		name := "/" + e.Name
+		if e.Typeflag == tar.TypeDir || !slices.ContainsFunc(files, file{path: name}.isAt) {
+			continue
+		}
+		if got, err := r.client.ContainerStatPath(ctx, id, client.ContainerStatPathOptions{Path: name}); err == nil && got.Stat.Mode.IsDir() {
+			return refused(fmt.Errorf("%s is a directory in the container, and a file cannot replace it: add the file's name to the path", name))
+		}
+	}
+	return unreachable(fmt.Errorf("write files into the container of %s: %w", filepath.Base(n.Dir), err))
 }
 
 // upload extracts entries at the root of a container.
