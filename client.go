@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
 )
 
 // A Client is the test as one more end of links. Its traffic is what the test process, and the
@@ -35,7 +36,7 @@ func (cl *Client) Links(to []*Node) *Link {
 	if err != nil {
 		return &Link{c: cl.c, err: fmt.Errorf("link of the client: %w", err)}
 	}
-	return &Link{c: cl.c, ends: &fault.Op{Nodes: []string{fault.ClientName}, Peers: namesOf(to)}}
+	return &Link{c: cl.c, ends: &fault.Op{Nodes: []string{fault.ClientName}, Peers: nodeset.Names(to)}}
 }
 
 // Replies returns the direction of a [Client]'s link that carries what the node sends back.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
 )
 
 // Partition splits the network into sides. From now on nodes reach only the
@@ -22,9 +23,9 @@ func (c *Cluster) Partition(sides ...[]*Node) error {
 	if err := c.owns(slices.Concat(sides...)...); err != nil {
 		return c.refuse(fmt.Errorf("partition: %w", err))
 	}
-	op := fault.Op{Kind: fault.Partition, Nodes: namesOf(c.nodes)}
+	op := fault.Op{Kind: fault.Partition, Nodes: nodeset.Names(c.nodes)}
 	for _, side := range sides {
-		op.Sides = append(op.Sides, namesOf(side))
+		op.Sides = append(op.Sides, nodeset.Names(side))
 	}
 	return c.apply(op)
 }
@@ -36,7 +37,7 @@ func (c *Cluster) Isolate(n *Node) error {
 	if err := c.owns(n); err != nil {
 		return c.refuse(fmt.Errorf("isolate: %w", err))
 	}
-	return c.apply(fault.Op{Kind: fault.Isolate, Nodes: []string{n.Name()}, Peers: namesOf(c.nodes)})
+	return c.apply(fault.Op{Kind: fault.Isolate, Nodes: []string{n.Name()}, Peers: nodeset.Names(c.nodes)})
 }
 
 // Heal ends all network faults, those of [Cluster.Client] too. It returns when connections that were held up
@@ -44,7 +45,7 @@ func (c *Cluster) Isolate(n *Node) error {
 // the faults of links among its nodes, and of the client's links to them.
 func (c *Cluster) Heal() error {
 	c.held.T().Helper()
-	return c.apply(fault.Op{Kind: fault.Heal, Nodes: namesOf(c.nodes)})
+	return c.apply(fault.Op{Kind: fault.Heal, Nodes: nodeset.Names(c.nodes)})
 }
 
 // Link returns the link between two nodes in one direction. The link carries what
@@ -63,7 +64,7 @@ func (c *Cluster) Links(from, to []*Node) *Link {
 	if err != nil {
 		return &Link{c: c, err: fmt.Errorf("link: %w", err)}
 	}
-	return &Link{c: c, ends: &fault.Op{Nodes: namesOf(from), Peers: namesOf(to)}}
+	return &Link{c: c, ends: &fault.Op{Nodes: nodeset.Names(from), Peers: nodeset.Names(to)}}
 }
 
 // owns says why some node is not one of the test's; nil if all are.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/private"
 )
 
@@ -28,7 +29,7 @@ type Fault struct {
 // A test can use it to make sure that a fault has met the traffic that it was meant for.
 func (c *Cluster) Faults() []Fault {
 	var faults []Fault
-	own := namesOf(c.nodes)
+	own := nodeset.Names(c.nodes)
 	for _, a := range private.Get(c).Applied() {
 		nodes := a.Op.Named()
 		if !a.Op.IsRepair() && slices.ContainsFunc(nodes, func(name string) bool { return slices.Contains(own, name) }) {
@@ -58,12 +59,4 @@ func (n *Node) apply(ctx context.Context, kind string, args fault.Args) error {
 	n.held.T().Helper()
 	_, err := private.Get(n).Apply(ctx, fault.Op{Kind: kind, Nodes: []string{n.Name()}, Args: args})
 	return err
-}
-
-func namesOf(nodes []*Node) []string {
-	names := make([]string, len(nodes))
-	for i, n := range nodes {
-		names[i] = n.Name()
-	}
-	return names
 }

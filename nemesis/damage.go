@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/text/plural"
@@ -138,7 +139,7 @@ func (s *schedule) waitHealthy(ctx context.Context) error {
 	if len(intact) == s.c.Size() {
 		return s.c.WaitHealthy(ctx)
 	}
-	return private.Get(s.c).Healthy(ctx, namesOf(intact))
+	return private.Get(s.c).Healthy(ctx, nodeset.Names(intact))
 }
 
 func isDamaged(n *dist.Node) bool { return private.Get(n).Harm(n.Name()) == fault.Damaged }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -217,7 +218,7 @@ func on(what string, v Victims, do, undo func(context.Context, *Scene, *dist.Nod
 					return fault.UnlessExcused(act(lasting, s, nodes[0])) // by this goroutine: failures name the test's line, too
 				}
 				errs := make([]error, len(nodes))
-				private.Get(s.Cluster).Concurrently(namesOf(nodes), func(i int) { errs[i] = fault.UnlessExcused(act(lasting, s, nodes[i])) })
+				private.Get(s.Cluster).Concurrently(nodeset.Names(nodes), func(i int) { errs[i] = fault.UnlessExcused(act(lasting, s, nodes[i])) })
 				return errors.Join(errs...)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/private"
@@ -368,7 +369,7 @@ func (s *schedule) strike(ctx context.Context, strike Strike, targets []targets,
 // keepUp restarts those of some nodes that exit by themselves, until stop is called. stop adds
 // any error to the one that it is given.
 func (s *schedule) keepUp(ctx context.Context, nodes []*dist.Node) (stop func(*error)) {
-	names := namesOf(nodes)
+	names := nodeset.Names(nodes)
 	done := private.Get(s.c).KeepUp(ctx, names, func(name string) error {
 		ctx, cancel := toTheEnd(ctx, s.t)
 		defer cancel()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -37,7 +38,7 @@ func halves(verb string, op func(a, b []string) fault.Op) Fault {
 		}
 		s.gather(order, 0)
 		a, b := s.nodes(order[:len(order)/2]), s.nodes(order[len(order)/2:])
-		return s.overlay(fmt.Sprintf("%s %s from %s", verb, names(a), names(b)), s.Cluster, op(namesOf(a), namesOf(b))), nil
+		return s.overlay(fmt.Sprintf("%s %s from %s", verb, names(a), names(b)), s.Cluster, op(nodeset.Names(a), nodeset.Names(b))), nil
 	})
 }
 
@@ -121,7 +122,7 @@ func around(what, name string, v Victims, op func(targets, all []string) fault.O
 		if _, err := s.shuffle(what, 2); err != nil { // released seeds draw an order here
 			return Strike{}, err
 		}
-		return s.links(what, name, v, namesOf(s.Cluster.Nodes()), op)
+		return s.links(what, name, v, nodeset.Names(s.Cluster.Nodes()), op)
 	})
 }
 
@@ -136,7 +137,7 @@ func (s *Scene) links(what, name string, v Victims, peers []string, op func(targ
 	}
 	var ops []fault.Op
 	if len(nodes) > 0 {
-		ops = append(ops, op(namesOf(nodes), peers))
+		ops = append(ops, op(nodeset.Names(nodes), peers))
 	}
 	return s.overlay(strings.Replace(name, "%s", cmp.Or(names(nodes), "nobody"), 1), s.Cluster, ops...), nil
 }
@@ -165,7 +166,7 @@ func ordered(all []*dist.Node, indexes []int) (nodes []*dist.Node) {
 	return nodes
 }
 
-func names(nodes []*dist.Node) string { return strings.Join(namesOf(nodes), ", ") }
+func names(nodes []*dist.Node) string { return strings.Join(nodeset.Names(nodes), ", ") }
 
 // A pair is two nodes, by index.
 type pair [2]int

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 )
@@ -45,11 +44,4 @@ func (s *Scene) overlay(name string, faults private.Holder[*fault.Injector], ops
 			return errors.Join(errs...)
 		},
 	}
-}
-
-func namesOf(nodes []*dist.Node) (names []string) {
-	for _, n := range nodes {
-		names = append(names, n.Name())
-	}
-	return names
 }

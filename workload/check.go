@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
@@ -100,7 +101,7 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 	restart := func(name string) error { return w.faults.Restart(long, name) }
 	failed := w.faults.Revive(programs, restart)
 	if failed == nil {
-		intact := namesOf(w.intact(w.nodes))
+		intact := nodeset.Names(w.intact(w.nodes))
 		stop := w.faults.KeepUp(long, slices.DeleteFunc(programs, func(name string) bool { return !slices.Contains(intact, name) }), restart)
 		ctx, cancel := eventually.Context(w.t, w.liveness)
 		defer cancel()
@@ -178,13 +179,6 @@ func (w *Workload) nodesThat(nodes []*dist.Node, such func(*service) bool) (name
 		if such(w.served[n.Name()]) {
 			names = append(names, n.Name())
 		}
-	}
-	return names
-}
-
-func namesOf(nodes []*dist.Node) (names []string) {
-	for _, n := range nodes {
-		names = append(names, n.Name())
 	}
 	return names
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/gotest/capture"
 )
 
@@ -36,7 +37,7 @@ func (w *Workload) excuse(err error) error {
 	if 2*len(damaged) < len(w.nodes) || !errors.As(err, new(unavailable)) {
 		return err
 	}
-	capture.Notef(w.t, "dist: workload: liveness is not required, because the files of %s are damaged: %v", strings.Join(namesOf(damaged), ", "), err)
+	capture.Notef(w.t, "dist: workload: liveness is not required, because the files of %s are damaged: %v", strings.Join(nodeset.Names(damaged), ", "), err)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.excused = true

@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/private"
@@ -149,7 +150,7 @@ func start[C any](t testing.TB, c *dist.Cluster, name, model string, dial func(*
 	}
 
 	w.nodes, w.faults, w.pending = c.Nodes(), private.Get(c), make(map[*client]*oplog.Op)
-	w.faults.KeepSpeedUp(namesOf(w.nodes))
+	w.faults.KeepSpeedUp(nodeset.Names(w.nodes))
 	standbys := w.clients == 0
 	w.clients = cmp.Or(w.clients, max(3*len(w.nodes), 8))
 	w.gen = gen(&w.options)

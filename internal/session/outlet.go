@@ -19,8 +19,8 @@ type outlet struct {
 	artifacts artifacts.Store
 	report    *summary.Writer // nil unless distkit test wants to hear of it
 	told      told
-	leases    *atomic.Int32                             // counts those of its kind of scope
-	watch     func() (stalled func() bool, done func()) // see stalls
+	leases    *atomic.Int32                           // counts those of its kind of scope
+	ask       func(acquire func(stalled func() bool)) // see stalls
 	terms     lease.Terms
 }
 
@@ -37,7 +37,7 @@ func (s *Session) outletOf(sc *scope.Scope) *outlet {
 		return o
 	}
 	o := &outlet{
-		leases: &s.stalls.trials, watch: s.stalls.watchTrial,
+		leases: &s.stalls.trials, ask: s.stalls.askAsTrial,
 		terms: lease.Terms{Disposable: true, MayMiss: sc.MayMiss, Sinks: new(lease.Sinks), Assertions: &sc.Assertions},
 	}
 	if firstChild.Default(sc.Top(), sc) == sc { // it stands for all the trials of its test

@@ -140,8 +140,6 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	name, o := n.request.Path, s.outletOf(n.request.Scope)
 	began := time.Now()
 	s.inspector.ListenSoon(s.plans.Package())
-	stalled, done := o.watch()
-	defer done()
 	report := o.report
 	report.Wants(name)
 	flags := program.OwnFlags
@@ -152,7 +150,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 		Test: name, Package: s.plans.Package(), Requirement: n.merged, Faults: n.faults, Disks: n.disks, Config: n.config, Short: testing.Short(), OwnTestMain: s.plans.OwnMain(),
 		Flags: flags(testing.CoverMode()), CoverDir: s.cover.Nodes, ProgramCoverDir: s.cover.Programs, Profiled: profile.Requested(),
 		Debug: lease.Debug{Nodes: n.Debugged, Tell: tell},
-		Say:   say, Stalled: stalled,
+		Say:   say,
 		Announce: func(reason string) {
 			report.Waits(name, reason)
 			o.recording.Print(name, "dist: waiting: "+reason)
@@ -161,24 +159,26 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	}
 	h := &tenant.Tenant{Options: n.merged, At: n.request.At, Began: began, Config: n.config, Scope: n.request.Scope}
 	private.Set(&request, inject.Terms{Terms: o.terms, Granted: func(handles inject.Handles) { h.Handles = handles }})
-	lease, err := s.manager.Acquire(ctx, request)
-	if err == nil {
-		o.leases.Add(1)
-	}
+	var err error
+	o.ask(func(stalled func() bool) {
+		request.Stalled = stalled
+		if h.Lease, err = s.manager.Acquire(ctx, request); err == nil {
+			o.leases.Add(1)
+		}
+	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.forecast.Asked(name)
 	if err != nil {
 		return nil, err
 	}
-	h.Lease = lease
 	tenant.Current.Set(h.Scope, h)
 	s.inspector.Add(h)
 	s.warm(n.config, testing.Short(), s.manager.WarmSoon)
 	s.shared.place(n.config.Artifacts.Dir, s.plans.Package())
 	s.recordingOf(h).Began(h)
 	s.recordingOf(h).OpenSoon()
-	report.Leased(lease)
+	report.Leased(h.Lease)
 	return h, nil
 }
 

@@ -65,7 +65,7 @@ func (s *Session) Begin() {
 	s.began, s.start = true, time.Now()
 	s.dir, _ = os.Getwd()
 	s.shared.report = summary.Open(s.plans.All())
-	s.shared.leases, s.shared.watch = &s.stalls.tests, s.stalls.watch
+	s.shared.leases, s.shared.ask = &s.stalls.tests, s.stalls.ask
 	owner := runsOwner()
 	s.cover = readCoverDirs()
 	s.manager = manager.New(process.New(), s.cover.NodeEnv)

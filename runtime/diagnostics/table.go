@@ -503,7 +503,7 @@ var table = sync.OnceValue(func() []*row {
 			code:     NodeExitUnnoticed,
 			title:    "a node exited without the test noticing",
 			problem:  "{node} had exited ({exit}) before the test ended",
-			causes:   []string{"it panicked between calls: {panic}", "it crashed between calls: {crash}", "it exited between calls; its last message: {lastlog}", "it exited between calls, and the test did not use it afterwards"},
+			causes:   []string{"it panicked between calls: {panic}", "it crashed between calls: {crash}", "it exited between calls; its last message: {lastlog}", "it exited between calls, and the test did not notice"},
 			explain:  "A node exited on its own during the test, and the test did not use it again. dist reports this because the test proved less than it appears to: it ran with fewer nodes than it asked for. If the test called Node.Restart, the node is running again, but the earlier exit is still reported.",
 			evidence: "exit status or signal, the last lines of the node's log, whether the node was restarted",
 			remedies: always(

@@ -5,6 +5,8 @@ import "sync"
 // Lives are the processes of one node, of which one follows the other: why the
 // last one has ended, or is about to, and whether whoever has the node knows. The
 // zero Lives has had no process. It is safe for concurrent use.
+//
+// Deprecated: dist supervises its nodes without it.
 type Lives struct {
 	mu     sync.Mutex
 	cur    Node   // also when it has ended; nil before the first

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/node/nodeproto"
 )
 
 // counted returns the ids of the processes that have written their coverage into a
@@ -74,14 +75,11 @@ func (l *Lease) uncovered(ended []lease.Process) (notes []string) {
 	return notes
 }
 
-// raceExit is the status the race detector gives a process it found a race in.
-const raceExit = 66
-
 // unprofiled says which processes have ended without writing the profiles that the test
 // binary's flags ask for.
 func (l *Lease) unprofiled(ended []lease.Process) (notes []string) {
 	for _, p := range ended {
-		if l.request.Profiled && l.programOf(p.Node) == "" && p.Exit.Code != 0 && p.Exit.Code != raceExit {
+		if l.request.Profiled && l.programOf(p.Node) == "" && p.Exit.Code != 0 && p.Exit.Code != nodeproto.ExitRace {
 			notes = append(notes, fmt.Sprintf("profiles of %s (pid %d) are lost: a node writes its profiles when the test ends or stops it, and this node ended by %v", p.Node, p.PID, &p.Exit))
 		}
 	}

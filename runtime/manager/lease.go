@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/dump"
+	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/teardown"
@@ -352,13 +353,9 @@ func (m *Manager) release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 		r.Problems = append(r.Problems, ended.Problems[seen:]...)
 	}
 	if err != nil {
-		f := diagnostics.Failure{Phase: diagnostics.PhaseStop, Err: err}
-		if e, ok := errors.AsType[*engine.Error](err); ok {
-			f = e.Failure
-		}
+		f := failure.Of(err, diagnostics.Failure{Phase: diagnostics.PhaseStop})
 		f.Op = "give back cluster " + l.ID
-		diagnostics.Gather(context.Background(), &f)
-		r.Problems = append(r.Problems, lease.Problem{Diagnosis: diagnostics.Diagnose(f), Fails: true})
+		r.Problems = append(r.Problems, lease.Problem{Diagnosis: failure.Diagnose(f), Fails: true})
 	}
 	l.mu.Lock()
 	unasked := l.unasked

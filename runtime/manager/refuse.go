@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
 )
 
@@ -57,10 +57,7 @@ func (r *Request) refused(d Decision) *Unavailable {
 // failed returns the error for an attempt that failed, or for a failure before the
 // attempt. ctx is the context of the test.
 func (r *Request) failed(ctx context.Context, d Decision, err error, tried []Try, begin time.Time) *Unavailable {
-	f := diagnostics.Failure{Phase: diagnostics.PhasePrepare, Err: err}
-	if e := (*engine.Error)(nil); errors.As(err, &e) {
-		f = e.Failure
-	}
+	f := failure.Of(err, diagnostics.Failure{Phase: diagnostics.PhasePrepare})
 	waited := f.Code == diagnostics.LimitMachine || f.Code == diagnostics.ClusterBusy // for other tests
 	if f.Limit == 0 && (!waited || r.Requirement.Timeout > 0) {
 		f.Limit = r.timeout()
@@ -155,6 +152,5 @@ func (r *Request) unavailable(d Decision, f diagnostics.Failure) *Unavailable {
 		f.Name = r.Test
 	}
 	f.OwnTestMain = r.OwnTestMain
-	diagnostics.Gather(context.Background(), &f)
-	return &Unavailable{Decision: d, Diagnosis: diagnostics.Diagnose(f)}
+	return &Unavailable{Decision: d, Diagnosis: failure.Diagnose(f)}
 }

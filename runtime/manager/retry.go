@@ -9,8 +9,8 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
+	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // An attempt is one try at a lease of size nodes. It returns how many failed.
@@ -71,11 +71,7 @@ func whatIs(err error) *diagnostics.Diagnosis {
 	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok {
 		return d
 	}
-	f := diagnostics.Failure{Err: err}
-	if e := (*engine.Error)(nil); errors.As(err, &e) {
-		f = e.Failure
-	}
-	return diagnostics.Diagnose(f)
+	return diagnostics.Diagnose(failure.Of(err, diagnostics.Failure{}))
 }
 
 func joinPauses(tried []Try) string {

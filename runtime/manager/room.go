@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/legacy"
+	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/manager/allowance"
@@ -147,23 +147,16 @@ func noRoom(ctx context.Context, err error, limit Limit) error {
 // for its own room, the coordinator could wait for ever for the last worker. So the
 // coordinator asks for the room of all.
 func fuzzFactor(test string) int {
-	pattern := testFlag("fuzz")
+	pattern := testflag.Value("fuzz")
 	if pattern == "" || !strings.HasPrefix(test, "Fuzz") {
 		return 1
 	}
 	if re, err := regexp.Compile(pattern); err != nil || !re.MatchString(test) {
 		return 1
 	}
-	workers, err := strconv.Atoi(testFlag("parallel"))
+	workers, err := strconv.Atoi(testflag.Value("parallel"))
 	if err != nil {
 		workers = runtime.GOMAXPROCS(0)
 	}
 	return 1 + workers
-}
-
-func testFlag(name string) string {
-	if f := flag.Lookup("test." + name); f != nil {
-		return f.Value.String()
-	}
-	return ""
 }

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/text/spelling"
-	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
 
@@ -139,9 +139,7 @@ func explain(err error) error {
 	if !ok {
 		return err
 	}
-	f := e.Failure
-	diagnostics.Gather(context.Background(), &f)
-	return diagnostics.Diagnose(f)
+	return failure.Diagnose(e.Failure)
 }
 
 // addresses are those of a node by port: "client=127.1.2.3:7000".

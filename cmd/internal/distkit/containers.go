@@ -3,7 +3,6 @@ package distkit
 import (
 	"context"
 	"debug/buildinfo"
-	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -13,9 +12,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
@@ -105,10 +104,7 @@ func (d *daemon) check(c *check) *check {
 	case d.image == "":
 		return c.info("no program has an image")
 	}
-	f := diagnostics.Failure{Phase: diagnostics.PhasePrepare, Err: d.err}
-	if e, ok := errors.AsType[*engine.Error](d.err); ok {
-		f = e.Failure
-	}
+	f := failure.Of(d.err, diagnostics.Failure{Phase: diagnostics.PhasePrepare})
 	f.Op, f.Image = "start containers", d.image
 	c.Diagnosis = diagnostics.Diagnose(f)
 	return c.warn("%s", c.Diagnosis.Problem)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -283,10 +284,7 @@ func checkNode(ctx context.Context, c *check, cfg *config.Config) *check {
 	begin := time.Now()
 	n, err := e.Start(ctx, engine.Spec{Env: os.Environ()})
 	if err != nil {
-		f := diagnostics.Failure{Phase: diagnostics.PhaseExec, Op: "start a node", Err: err}
-		if ee, ok := errors.AsType[*engine.Error](err); ok {
-			f = ee.Failure
-		}
+		f := failure.Of(err, diagnostics.Failure{Phase: diagnostics.PhaseExec, Op: "start a node"})
 		f.Limit, f.Elapsed = cfg.StartTimeout(), time.Since(begin)
 		return c.fail(diagnose(ctx, f))
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 
+	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/runner"
 	"github.com/distkit/dist/internal/core/supervisor"
@@ -108,11 +109,7 @@ func brief(err error) string {
 	if lost, ok := errors.AsType[*supervisor.LostError](err); ok {
 		return lost.Reason
 	}
-	f := diagnostics.Failure{Err: err}
-	if e, ok := errors.AsType[*engine.Error](err); ok {
-		f = e.Failure
-	}
-	return diagnostics.Diagnose(f).Line("")
+	return diagnostics.Diagnose(failure.Of(err, diagnostics.Failure{})).Line("")
 }
 
 func (r nodeRecorder) Exited(exit *supervisor.Exit) {

@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/internal/core/runner"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -43,7 +44,8 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	}
 	var wg sync.WaitGroup
 	for _, n := range c.nodes {
-		if !t.shared && n.supervisor.Current().Running() { // what others do to a shared node is not this test's concern
+		// What others do to a shared node is not this test's concern, and the test binary has just answered.
+		if !t.shared && n.Group.Program != nil && n.supervisor.Current().Running() {
 			wg.Go(func() { n.supervisor.Settle(ctx) })
 		}
 	}
@@ -58,9 +60,6 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	}
 	return r
 }
-
-// raceStatus is the exit status of a process in which the race detector has found a race.
-const raceStatus = 66
 
 // review adds to a report the exits and races of a node since a mark. t.mu is held.
 func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
@@ -78,7 +77,7 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 		if note := e.Note(); note != "" {
 			r.Notes = append(r.Notes, note)
 		}
-		if t.noticed[p] || race != nil && e.Status.Code == raceStatus {
+		if t.noticed[p] || race != nil && e.Status.Code == nodeproto.ExitRace {
 			continue
 		}
 		var afterwards []string

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/distkit/dist/internal/stack"
 )
 
 // LogLines is how many lines of its log a Dump without stacks has.
@@ -106,12 +108,12 @@ func (d *Dump) Stuck() []Stuck {
 				break
 			}
 		}
-		s := Stuck{Function: shortName(called.function), At: at.position, State: g.state}
+		s := Stuck{Function: stack.ShortName(called.function), At: at.position, State: g.state}
 		if cleanup {
 			s.Function = "a cleanup"
 		}
 		if at != called {
-			s.In = shortName(at.function)
+			s.In = stack.ShortName(at.function)
 		}
 		calls = append(calls, s)
 	}

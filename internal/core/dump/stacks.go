@@ -3,6 +3,8 @@ package dump
 import (
 	"slices"
 	"strings"
+
+	"github.com/distkit/dist/internal/stack"
 )
 
 // A goroutine is one of a dump's, its innermost frame first.
@@ -53,12 +55,12 @@ func Waits(stacks string) (places []string) {
 			if !slices.Contains(own, packageOf(g.frames[i].function)) || isPlumbing(by.function) || slices.Contains(own, packageOf(by.function)) {
 				continue
 			}
-			name := shortName(g.frames[i].function)
+			name := stack.ShortName(g.frames[i].function)
 			if strings.HasPrefix(name, "runtime.") {
 				name = "dist" + name[strings.LastIndexByte(name, '.'):]
 			}
 			if strings.Contains(by.position, "/runtime/emit.go:") { // inlined: the place is not known
-				places = append(places, name+" in "+shortName(by.function))
+				places = append(places, name+" in "+stack.ShortName(by.function))
 			} else if name != "dist.Main" && (strings.Contains(by.position, "_test.go:") || !isStandard(packageOf(by.function))) {
 				places = append(places, name+" at "+by.position)
 			}
@@ -130,7 +132,7 @@ func (g *goroutine) locked() (Stuck, bool) {
 	library, _, _ = strings.Cut(library, "/internal/")
 	for _, f := range g.frames {
 		if !strings.HasPrefix(f.position, library+"/") {
-			return Stuck{Function: shortName(f.function), At: f.position, State: g.state, Lock: true}, !isPlumbing(f.function)
+			return Stuck{Function: stack.ShortName(f.function), At: f.position, State: g.state, Lock: true}, !isPlumbing(f.function)
 		}
 	}
 	return Stuck{}, false
@@ -151,12 +153,4 @@ func packageOf(function string) string {
 func isStandard(pkg string) bool {
 	first, _, _ := strings.Cut(pkg, "/")
 	return !strings.Contains(first, ".")
-}
-
-func shortName(function string) string {
-	i := strings.LastIndexByte(function, '/')
-	if j := strings.IndexByte(function, '('); j >= 0 && j < i {
-		i = strings.LastIndexByte(function[:j], '/')
-	}
-	return function[i+1:]
 }

@@ -23,6 +23,15 @@ func Wrap(err error, f diagnostics.Failure) error {
 	return &engine.Error{Failure: f}
 }
 
+// Of returns the facts in err, or else otherwise with err as its cause.
+func Of(err error, otherwise diagnostics.Failure) diagnostics.Failure {
+	if e, ok := errors.AsType[*engine.Error](err); ok {
+		return e.Failure
+	}
+	otherwise.Err = err
+	return otherwise
+}
+
 // Prepare is Wrap for an operation that precedes the start of a node. path may be empty. It measures
 // the machine at once, because the files that have filled the disk are about to be removed.
 func Prepare(op, path string, err error) error {

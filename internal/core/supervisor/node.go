@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
@@ -145,8 +146,8 @@ func (n *node) settle(ctx context.Context) {
 
 func (n *node) diagnose(f diagnostics.Failure) *diagnostics.Diagnosis {
 	f.Node = n.Name
-	if !n.Remote {
-		diagnostics.Gather(context.Background(), &f)
+	if n.Remote {
+		return diagnostics.Diagnose(f)
 	}
-	return diagnostics.Diagnose(f)
+	return failure.Diagnose(f)
 }

@@ -70,3 +70,12 @@ func numbered(name string) (stem string, n int) {
 	}
 	return name, 0
 }
+
+// Names returns the names of nodes.
+func Names[N interface{ Name() string }](nodes []N) []string {
+	names := make([]string, len(nodes))
+	for i, n := range nodes {
+		names[i] = n.Name()
+	}
+	return names
+}

@@ -35,6 +35,9 @@ const StepMark = "\x00"
 // is what a shell reports for SIGKILL.
 const ExitKilled = 137
 
+// ExitRace is the exit status of a process in which the race detector has found a race.
+const ExitRace = 66
+
 // NodeName returns the name of the node with a zero-based index in a group: "node-1" if the group
 // has no name.
 func NodeName(group string, index int) string {
