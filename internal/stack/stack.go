@@ -17,6 +17,9 @@ func All() []byte {
 
 // ShortName is a function's name without the path of its package, or those of its type arguments.
 func ShortName(symbol string) string {
+	if !strings.ContainsAny(symbol, "[], *(") { // each call needs this, so spare it the copy
+		return symbol[strings.LastIndexByte(symbol, '/')+1:]
+	}
 	var b strings.Builder
 	for symbol != "" {
 		end := strings.IndexAny(symbol, "[], *(") + 1
