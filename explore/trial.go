@@ -99,7 +99,7 @@ func runTrial(ctx context.Context, parent testing.TB, s spec, body func(*T)) out
 	defer context.AfterFunc(ctx, func() { abort(context.Cause(ctx)) })()
 	t.ctx, t.cancel = context.WithCancel(aborted)
 	t.aborted = aborted
-	t.scope = scope.Begin(scope.Trial{Name: parent.Name() + "/" + s.name, Seed: s.plan.Seed, Limit: s.limit, Discard: s.discard, Aborted: aborted, Output: t.output})
+	t.scope = scope.Begin(scope.Trial{Name: parent.Name() + "/" + s.name, Seed: s.plan.Seed, Limit: s.limit, Discard: s.discard, Aborted: aborted, Log: t.said})
 	due, _ := t.scope.Due()
 
 	t.supervise(body, abort)

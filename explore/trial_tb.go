@@ -46,7 +46,8 @@ type T struct {
 	out         outcome
 	worst       finding.Finding // of the failure in out
 	log         []byte
-	chosen      int // calls of Choose
+	messages    []scope.Message // the last ones, and all failures
+	chosen      int             // calls of Choose
 	cleanups    []cleanup
 	cleaning    []uintptr // where the running cleanup was registered
 	goroutine   string    // that runs the body or the cleanups
@@ -165,6 +166,7 @@ const maxLog = 1 << 20
 // record logs a message. It fails the trial, unless f is zero. at is "file:line", or "".
 func (t *T) record(at, text string, f finding.Finding) {
 	text = strings.TrimSuffix(text, "\n")
+	m := scope.Message{Time: time.Now(), At: at, Text: text, Fails: f.Kind != 0}
 	if at != "" {
 		text = at + ": " + text
 	}
@@ -174,6 +176,7 @@ func (t *T) record(at, text string, f finding.Finding) {
 		return
 	}
 	t.write("    " + strings.ReplaceAll(text, "\n", "\n        ") + "\n")
+	t.messages = append(t.messages, m)
 	if f.Kind == 0 {
 		return
 	}
@@ -207,6 +210,12 @@ func (t *T) write(text string) {
 		t.log = append([]byte("    …\n"), rest...)
 	}
 	t.log = append(t.log, text...)
+}
+
+func (t *T) said() []scope.Message {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Clone(t.messages)
 }
 
 func (t *T) output() []byte {

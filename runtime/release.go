@@ -30,9 +30,8 @@ func (h *Held) release() {
 	h.checkAssertions(broken)
 	failed := t.Failed() || scope.Panics(t)
 	if failed {
-		output, missing := capture.Output(t)
 		// A call whose time was over says no more than that.
-		if running := theSession.Failing(h.tenant, output, missing); len(running) > 0 {
+		if running := theSession.Failing(h.tenant, capture.Messages(t, h.Test(), theSession.Dir())); len(running) > 0 {
 			t.Logf("dist: still running:\n%s", strings.Join(running, "\n"))
 		}
 	}

@@ -42,7 +42,7 @@ var layers = []struct{ name, packages string }{
 	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
 		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
-	{"services", `config internal/core/teardown internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
+	{"services", `config internal/core/teardown internal/excuse internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/crashlog internal/inject/damage internal/gotest/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
 		internal/clock internal/clock/realtime internal/clock/vdso

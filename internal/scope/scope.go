@@ -67,10 +67,20 @@ func Named(name string) *Scope {
 type Trial struct {
 	Name    string
 	Seed    uint64
-	Limit   time.Duration   // how long it may run
-	Discard bool            // see Terms
-	Aborted context.Context // ends when it has to stop, cleanups included
-	Output  func() []byte   // returns its log so far, as package testing would print it
+	Limit   time.Duration    // how long it may run
+	Discard bool             // see Terms
+	Aborted context.Context  // ends when it has to stop, cleanups included
+	Log     func() []Message // returns its messages so far
+}
+
+// A Message is one call of a trial's Log or Error.
+type Message struct {
+	Time  time.Time
+	At    string // "file:line"; "" if it has none
+	Text  string
+	Fails bool
+	// Decisive marks the one failure that the trial's verdict rests on, as things stand.
+	Decisive bool
 }
 
 // Begin returns the scope of a trial, which is known by its name until End. If the name is taken, it
@@ -111,12 +121,12 @@ func (s *Scope) Subtest() string {
 	return strings.TrimPrefix(strings.TrimPrefix(s.Name, s.Root().Name), "/")
 }
 
-// Output returns the log so far, as package testing would print it. ok is false if package testing has it.
-func (s *Scope) Output() (log []byte, ok bool) {
+// Log returns the messages so far. ok is false if package testing has them.
+func (s *Scope) Log() (log []Message, ok bool) {
 	if s.trial == nil {
 		return nil, false
 	}
-	return s.trial.Output(), true
+	return s.trial.Log(), true
 }
 
 // FailVerbatim fails t with a message that names its own file and line.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"sync"
+
+	"github.com/distkit/dist/internal/excuse"
 )
 
 // A Tally counts what a scope has covered. The zero Tally is ready, and safe for concurrent use.
@@ -15,10 +17,11 @@ type Tally struct {
 
 // Counts say what a scope has covered.
 type Counts struct {
-	Operations int              // of clients, whatever their outcome
-	Answers    int              // operations that succeeded
-	Hits       map[string]int64 // by kind of fault that was injected; negative if they cannot be counted
-	Sometimes  map[string]bool  // whether each such assertion of the programs has held
+	Operations int                    // of clients, whatever their outcome
+	Answers    int                    // operations that succeeded
+	Hits       map[string]int64       // by kind of fault that was injected; negative if they cannot be counted
+	Excuses    map[*excuse.Excuse]int // how often each was used
+	Sometimes  map[string]bool        // whether each such assertion of the programs has held
 }
 
 // Counts returns the counts so far. Hits and Sometimes are known once the cluster has been released.
@@ -26,7 +29,7 @@ func (t *Tally) Counts() Counts {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.counts
-	c.Hits, c.Sometimes = maps.Clone(c.Hits), maps.Clone(c.Sometimes)
+	c.Hits, c.Excuses, c.Sometimes = maps.Clone(c.Hits), maps.Clone(c.Excuses), maps.Clone(c.Sometimes)
 	return c
 }
 
@@ -75,6 +78,16 @@ func (t *Tally) Hit(kind string, hits int64) {
 	} else {
 		t.counts.Hits[kind] = min(sum, hits)
 	}
+}
+
+// Excuse counts n things that have been forgiven.
+func (t *Tally) Excuse(e *excuse.Excuse, n int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts.Excuses == nil {
+		t.counts.Excuses = make(map[*excuse.Excuse]int)
+	}
+	t.counts.Excuses[e] += n
 }
 
 // Sometimes notes an assertion that should hold at least once in a search.

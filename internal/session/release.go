@@ -9,18 +9,16 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/runtime/events"
 )
 
-// Failing records the captured output of a failed test, or why it is missing, before Release.
-// It returns where the functions are that still run on the test's nodes.
-func (s *Session) Failing(h *tenant.Tenant, output []byte, missing error) (running []string) {
-	words := capture.Parse(h.Test(), output, s.dir)
-	if missing != nil {
-		words = append(words, capture.Missing(h.Test(), missing))
-	}
+// Dir returns the directory of the package under test.
+func (s *Session) Dir() string { return s.dir }
+
+// Failing records the messages of a failed test, before Release. It returns where the functions are
+// that still run on the test's nodes.
+func (s *Session) Failing(h *tenant.Tenant, words []events.Event) (running []string) {
 	s.outletOf(h.Scope).report.Fails(h.Test(), words)
 	if rec := s.recordingOf(h); rec != nil {
 		return rec.Failing(h, words)

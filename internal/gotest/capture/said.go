@@ -15,12 +15,30 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
+// Messages returns what a test has logged so far, without dist's routine lines. dir has its source.
+func Messages(t testing.TB, test, dir string) (all []events.Event) {
+	if log, ok := scope.Of(t).Log(); ok {
+		for _, m := range log {
+			e := events.Event{Kind: events.Said, Test: test, File: m.At, Text: Plain(m.Text)}
+			if m.Fails {
+				e.Outcome = events.Failed
+			}
+			if m.At != "" && !strings.HasPrefix(m.Text, "dist: ") && !isNote(test, m.Text) {
+				all = append(all, e)
+			}
+		}
+		return all
+	}
+	output, missing := Output(t)
+	if all = Parse(test, output, dir); missing != nil {
+		all = append(all, Missing(test, missing))
+	}
+	return all
+}
+
 // Output returns a test's log so far, as package testing prints it without -v. The error says why
 // the log cannot be captured under this release of Go, and what to do about it.
 func Output(t testing.TB) ([]byte, error) {
-	if log, ok := scope.Of(t).Output(); ok {
-		return log, nil
-	}
 	tt, ok := t.(*testing.T)
 	if !ok {
 		return nil, nil
