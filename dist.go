@@ -52,7 +52,7 @@ func Require(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
 	r, err := required(opts)
 	if err != nil {
-		t.Fatalf("dist.Require: %v", finding.Mark(err, finding.Unusable, ""))
+		t.Fatalf("dist.Require: %v", finding.Finding{Kind: finding.Unusable}.Text(err.Error()))
 	}
 	h := runtime.Require(t, r)
 	leased := tenant.Current.Get(scope.Named(h.Test()))

@@ -13,6 +13,8 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/fault/nodeset"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/private"
 )
 
@@ -79,7 +81,8 @@ var defaultKinds = []string{
 // Faults injects a few seconds of faults into the running nodes of c, which may be a group. It returns
 // when they have all been undone, and the nodes that they ended have restarted. A node that does not come
 // back ends the trial as failed, unless its files were damaged. Call it once in a trial, on the trial's
-// goroutine, while clients run.
+// goroutine, while clients run. If those are a workload's, it first waits for an acknowledged write, for
+// up to the workload's Liveness.
 //
 // A search draws the faults from the trial's seed; a replay takes them from its plan. By default they are
 // kills, pauses, cut, severed and slow links, and power failures: also at file operations, also of all
@@ -93,8 +96,14 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	}
 	x.ctx, x.stop = context.WithCancel(t.Context())
 	defer x.stop()
+	if err := t.scope.Tally.AwaitService(); err != nil {
+		t.Fatal(finding.Classify(finding.Unusable, err).Text(err.Error()))
+	}
 	steps := t.spec.plan.Steps
 	if t.spec.replay {
+		if saved := t.spec.plan.Nodes; len(steps) > 0 && saved != nil && !slices.Equal(saved, x.cluster.Nodes) {
+			t.misfit("step 1 and the others were drawn for the nodes %s, and Faults now has %s", nodeset.Format(saved), nodeset.Format(x.cluster.Nodes))
+		}
 		for i, s := range steps {
 			if err := x.admit(s); errors.Is(err, fault.ErrUnprepared) {
 				t.refuse("explore: Faults: %v", err)
@@ -111,7 +120,7 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	}
 	before := t.scope.Tally.Counts().Operations
 	steps = x.run(steps)
-	t.addSteps(steps, t.scope.Tally.Counts().Operations-before)
+	t.addSteps(x.cluster.Nodes, steps, t.scope.Tally.Counts().Operations-before)
 	x.conclude()
 }
 

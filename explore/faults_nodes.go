@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
@@ -204,7 +205,11 @@ func (x *executor) start(m *member, kind string) {
 		defer cancel()
 	}
 	m.stale, m.unstarted = false, false
-	if _, ok := x.apply(ctx, fault.Op{Kind: kind, Nodes: []string{m.Name()}}); !ok || x.started == nil {
+	_, ok := x.apply(ctx, fault.Op{Kind: kind, Nodes: []string{m.Name()}})
+	if !ok && damaged {
+		x.t.scope.Tally.Excuse(excuse.DamagedNode, 1)
+	}
+	if !ok || x.started == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, startedTimeout)
@@ -214,9 +219,11 @@ func (x *executor) start(m *member, kind string) {
 	switch err := x.started(ctx, m.Node); {
 	case err == nil:
 	case damaged:
+		x.t.scope.Tally.Excuse(excuse.DamagedNode, 1)
 		x.t.Logf("explore: what ran on %s has not started, which does not fail the trial since its files are damaged: %v", m.Name(), err)
 	case active > 1 || x.begun.Load() > begun:
 		m.unstarted = true
+		x.t.scope.Tally.Excuse(excuse.StartDuringFaults, 1)
 		x.t.Logf("explore: what ran on %s has not started during other faults, and gets another try after them: %v", m.Name(), err)
 	default:
 		f := finding.Finding{Kind: finding.Violation, Signature: "a node does not start again"}

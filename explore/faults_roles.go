@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/unattended"
 )
 
@@ -72,7 +73,7 @@ func (r *role) ask(x *executor) (holder string, err error) {
 	go func() {
 		defer x.guard("the function of role " + r.name)
 		// The test never sees these errors, so they must not excuse a crash.
-		unattended.Do(ctx, func(err error) { x.t.Error(err) }, func(ctx context.Context) {
+		unattended.Do(ctx, func(err error) { x.t.Error(finding.Classify(finding.Violation, err).Text(err.Error())) }, func(ctx context.Context) {
 			n, err := r.find(ctx)
 			answered <- answer{n, err}
 		})

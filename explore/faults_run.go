@@ -81,6 +81,8 @@ func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
 			}
 			if x.ctx.Err() == nil {
 				x.step(i, *s, p.inject)
+			} else {
+				x.t.miss(i, "not reached")
 			}
 		})
 	}
@@ -115,6 +117,7 @@ func (x *executor) step(i int, s faultplan.Step, injected func()) {
 	ops := x.ops(s, nodes, x.resolve(s.Peers))
 	if ops == nil {
 		x.t.Logf("explore: step %d is skipped, since it has no target now: %v", i+1, s)
+		x.t.miss(i, "skipped: no target")
 		return
 	}
 	x.t.Logf("explore: step %d: %v", i+1, s)
@@ -124,6 +127,7 @@ func (x *executor) step(i int, s faultplan.Step, injected func()) {
 
 	// Targets are independent of each other: one may be restarting, and wait for another to be back.
 	var left atomic.Int64
+	var effective atomic.Bool
 	left.Store(int64(len(ops)))
 	var wg sync.WaitGroup
 	for _, op := range ops {
@@ -137,12 +141,17 @@ func (x *executor) step(i int, s faultplan.Step, injected func()) {
 				injected()
 			}
 			if struck {
+				effective.Store(true)
 				until()
 				x.sleep(time.Duration(s.For))
 			}
 		})
 	}
-	wg.Wait()
+	if wg.Wait(); !effective.Load() && faultplan.Armed(s.Kind) {
+		x.t.miss(i, "never fired")
+	} else if !effective.Load() {
+		x.t.miss(i, "skipped: its nodes were not ready for it")
+	}
 }
 
 // ops returns what a step amounts to on some nodes; nil if it is nothing.

@@ -5,10 +5,14 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/testenv"
 )
 
-func init() { testenv.SetParallel(6) } // trials mostly wait for their faults to end
+func init() {
+	testenv.SetParallel(6) // trials mostly wait for their faults to end
+	load.Assumed = load.Calm
+}
 
 var discardArtifacts = testenv.TempArtifacts()
 

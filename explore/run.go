@@ -7,14 +7,16 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/gotest/testflag"
+	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -30,11 +32,13 @@ import (
 // environment it runs trials for that long instead, or until one fails, ^C, or shortly before -timeout.
 // DIST_SEED sets the seed, and DIST_EXPLORE_PARALLEL the number of trials at once.
 //
-// A failure is saved at once, and shrunk for at most DIST_EXPLORE_SHRINK (by default 90 seconds, or
-// up to 5 minutes for slow trials; with 0 it is neither saved nor shrunk). A timeout counts only if it
-// repeats with no other trial running. Run also fails the test if a saved plan is damaged or no longer
-// fits body, if most verdicts are unknown, and if no fault of a search has hit anything. It skips the test
-// if every trial is skipped.
+// A failure is saved at once. A search then shrinks it for at most DIST_EXPLORE_SHRINK (by default 90
+// seconds, or up to 5 minutes for slow trials; with 0 it is neither saved nor shrunk). A plain go test
+// shrinks only if that variable is set.
+//
+// A pass has to be earned. Run also fails the test if a saved plan is damaged or no longer fits body, if
+// most verdicts are unknown, if a trial was stuck when -timeout came near, and if no fault of a search has
+// hit anything. It skips the test if every trial is skipped. docs/verdicts.md lists all that it forgives.
 //
 // Call Run once in a test or subtest. docs/explore.md has a complete example.
 func Run(t testing.TB, body func(t *T)) {
@@ -93,8 +97,8 @@ func subtest(t testing.TB, name string, f func(testing.TB)) bool {
 }
 
 var (
-	exploring   sync.Map    // the names of the running tests that have called Run
-	interrupted atomic.Bool // by ^C, which is also meant for the searches that would follow
+	explorations scope.Counter // the calls of Run in a test
+	interrupted  atomic.Bool   // by ^C, which is also meant for the searches that would follow
 )
 
 // An exploration is one call of Run.
@@ -113,10 +117,10 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 		return nil, errors.New("the function is nil")
 	}
 	name := t.Name()
-	if _, again := exploring.LoadOrStore(name, true); again {
+	if explorations.Next(t) > 1 {
 		return nil, errors.New("called twice in one test, which has one directory of plans: give each call a subtest")
 	}
-	t.Cleanup(func() { exploring.Delete(name) })
+	replayed.Store(filepath.ToSlash(planDir(name)), true)
 	s, err := readSettings()
 	if err != nil {
 		return nil, err
@@ -129,7 +133,7 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 		sp.files, sp.keep = files, s.keep && !sp.replay
 		return runTrial(ctx, t, sp, body)
 	}
-	return &exploration{settings: s, test: t, dir: planDir(name), searcher: &searcher{run: run, parallel: s.parallel}}, nil
+	return &exploration{settings: s, test: t, dir: planDir(name), searcher: &searcher{run: run, parallel: s.parallel, overloaded: load.Overloaded}}, nil
 }
 
 // replaySaved is the subtest of a saved plan.
@@ -144,23 +148,24 @@ func (e *exploration) replaySaved(t testing.TB, path string) {
 	defer cancel()
 	var r tally
 	e.searcher.replay(ctx, &r, file.Plan, file.Tries)
+	verdict, reason := r.judge(series{tries: file.Tries, single: len(file.Steps) == 0})
 	switch {
 	case r.end != nil && r.end.misfit:
 		t.Errorf("explore: %s", misfitText(path, file, r.end.failure))
-	case r.end != nil && r.end.verdict == failed:
+	case verdict == failed:
 		if r.first != nil {
 			discard(*r.first)
 		}
-		t.Errorf("%s", discovery{
+		f := discovery{
 			headline: fmt.Sprintf("the saved plan fails, after %s", plural.Either(r.trials(), "try", "tries")),
 			failure:  *r.end, plan: file.Plan, repeats: savedRepeats(file), path: path, command: e.command(path),
-		})
-	case r.end == nil && r.trials() < file.Tries:
-		t.Errorf("explore: incomplete: -timeout left time for only %d of %s of %s: raise it", r.trials(), plural.Either(file.Tries, "try", "tries"), path)
-	case len(file.Steps) > 0 && r.missedAll():
-		conclude(t, &r, logf(t), "replayed "+path+": "+r.counts(), "nothing was tested, because no step of the plan has hit anything: correct its files or nodes, or delete it and search again")
+		}
+		if file.Repeats == "" && path == planPath(e.dir, file.Plan) { // as it was saved, and not shrunk yet
+			e.pursue(ctx, t, &f)
+		}
+		f.report(t)
 	default:
-		conclude(t, &r, logf(t), "replayed "+path+": "+r.counts(), "")
+		conclude(t, &r, verdict, reason, logf(t), "replayed "+path+": "+r.counts()+r.idleSteps(file.Steps))
 	}
 }
 
@@ -184,6 +189,8 @@ func (e *exploration) search(t testing.TB) {
 		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < e.settings.search {
 			say("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second))
 		}
+		e.searcher.running, stop = keepLastWords(e.command("search"))
+		defer stop()
 		e.searcher.progress = func() {
 			elapsed := time.Since(began)
 			say("elapsed: %v, %s, %.3g trials/sec", elapsed.Round(time.Second), r.counts(), float64(r.trials())/elapsed.Seconds())
@@ -204,62 +211,63 @@ func (e *exploration) search(t testing.TB) {
 	if e.searcher.parallel < e.settings.parallel {
 		summary += fmt.Sprintf("; timeouts reduced it to %s at once", plural.Of(e.searcher.parallel, "trial"))
 	}
-	if r.end != nil && r.end.verdict == failed {
-		say("%s%s", summary, r.details())
-		t.Errorf("%s", e.pursue(ctx, t, &r, time.Since(began)))
+	e.searcher.running = nil // from here on a plan is saved
+	verdict, reason := r.judge(series{single: e.settings.search == 0, interrupted: context.Cause(ctx) == errInterrupted})
+	if verdict != failed {
+		if e.settings.search == 0 {
+			summary += stepLines(r.earliest.plan.Steps, r.earliest.missed) + reportLine("report", r.earliest.artifacts)
+		}
+		conclude(t, &r, verdict, reason, say, summary)
 		return
 	}
-	doubt := ""
-	if e.settings.search == 0 {
-		summary += stepLines(r.earliest.plan.Steps) + reportLine("report", r.earliest.artifacts)
-	} else if r.missedAll() {
-		doubt = "nothing was tested, because no fault has hit anything: run a workload during Faults, or allow other kinds of faults"
-	} else if len(r.planned) > 0 && r.operations > 0 && r.exposed == 0 {
-		doubt = "nothing was tested, because no operation ran during the faults: start the workload before Faults, and call Check after it"
-	}
-	conclude(t, &r, say, summary, doubt)
-}
-
-// conclude ends a subtest in which no trial has failed.
-func conclude(t testing.TB, r *tally, say func(string, ...any), summary, doubt string) {
-	t.Helper()
-	switch doubt = cmp.Or(r.doubt(), doubt); {
-	case r.end != nil:
-		t.Errorf("explore: a trial could not run:\n%s%s", r.end.failure, reportLine("report", r.end.artifacts))
-	case r.trials() > 0 && r.verdicts[skipped] == r.trials():
-		t.Skip(r.skipped)
-	case doubt != "":
-		t.Errorf("explore: %s\n%s%s", doubt, summary, r.details())
-	default:
-		say("%s%s", summary, r.details())
-	}
-}
-
-// pursue saves and shrinks the failure that a search has found.
-func (e *exploration) pursue(ctx context.Context, t testing.TB, r *tally, elapsed time.Duration) discovery {
-	t.Helper()
-	failure := *r.end
+	say("%s%s", summary, r.details())
 	f := discovery{
-		headline: fmt.Sprintf("found a failure in %s and %v", plural.Of(r.trials(), "trial"), elapsed.Round(100*time.Millisecond)),
-		failure:  failure, plan: failure.plan, first: cmp.Or(r.first, r.end).artifacts,
+		headline: fmt.Sprintf("found a failure in %s and %v", plural.Of(r.trials(), "trial"), time.Since(began).Round(100*time.Millisecond)),
+		failure:  *r.end, plan: r.end.plan, first: cmp.Or(r.first, r.end).artifacts,
+		command: fmt.Sprintf("DIST_SEED=%d %s", r.end.plan.Seed, e.command("search")), // which runs that trial first
 	}
-	// This runs the failed trial first, without a file.
-	f.command = fmt.Sprintf("DIST_SEED=%d %s", failure.plan.Seed, e.command("search"))
-	budget := e.settings.shrinkBudget(e.searcher.latest)
-	if budget == 0 {
-		return f
+	if e.settings.shrink != 0 {
+		e.save(&f, faultplan.File{Plan: f.plan, Tries: unmeasuredTries})
+		e.pursue(ctx, t, &f)
+	}
+	f.report(t)
+}
+
+// conclude ends a subtest in which the system has not failed.
+func conclude(t testing.TB, r *tally, v verdict, reason string, say func(string, ...any), summary string) {
+	t.Helper()
+	switch v {
+	case unusable:
+		t.Errorf("explore: %s:\n%s%s", reason, r.end.failure, reportLine("report", r.end.artifacts))
+	case skipped:
+		t.Skip(reason)
+	case passed:
+		say("%s%s", summary, r.details())
+	default:
+		t.Errorf("explore: %s\n%s%s", strings.TrimSpace(reason), summary, r.details())
+	}
+}
+
+// save saves the plan of a discovery, in place of the one that it had.
+func (e *exploration) save(f *discovery, file faultplan.File) {
+	file.Failure = firstLine(f.failure.failure)
+	path, err := savePlan(e.dir, file, f.path)
+	if f.notSaved = err; err == nil {
+		f.path, f.command = path, e.command(path)
+	}
+}
+
+// pursue shrinks a failure whose plan has been saved, if the settings leave time for that.
+func (e *exploration) pursue(ctx context.Context, t testing.TB, f *discovery) {
+	t.Helper()
+	failure, budget := f.failure, e.settings.shrinkBudget(e.searcher.latest)
+	if failure.plan = f.plan; budget == 0 {
+		f.unshrunk = len(f.plan.Steps) > 1 && f.path != ""
+		return
 	}
 	ctx, stop := untilInterrupt(ctx)
 	defer stop()
 	say, began := e.live(t), time.Now()
-	save := func(file faultplan.File) {
-		file.Failure = firstLine(failure.failure)
-		path, err := savePlan(e.dir, file, f.path)
-		if f.notSaved = err; err == nil {
-			f.path, f.command = path, e.command(path)
-		}
-	}
-	save(faultplan.File{Plan: failure.plan, Tries: unmeasuredTries})
 	say("%s: %s", f.headline, failure.summary())
 	if f.path != "" {
 		say("saved %s; shrinking %s for at most %v, or until ^C", f.path, plural.Of(len(failure.plan.Steps), "step"), budget)
@@ -275,7 +283,7 @@ func (e *exploration) pursue(ctx context.Context, t testing.TB, r *tally, elapse
 	f.plan, f.shrunkFrom, f.other = c.plan, len(failure.plan.Steps), k.other
 	if c.recorded != nil {
 		f.failure = *c.recorded
-		if r.first != nil {
+		if failure.artifacts != f.first {
 			discard(failure)
 		}
 	}
@@ -286,8 +294,7 @@ func (e *exploration) pursue(ctx context.Context, t testing.TB, r *tally, elapse
 	} else {
 		f.repeats = "shrinking ended before it had replayed this plan: see " + envShrink
 	}
-	save(file)
-	return f
+	e.save(f, file)
 }
 
 // unmeasuredTries is for a plan of which nothing is known but that it has failed once.

@@ -2,7 +2,11 @@ package explore
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
 	"strings"
+	"testing"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/text/plural"
@@ -20,11 +24,23 @@ type discovery struct {
 	notSaved   error
 	command    string
 	first      string   // the artifacts of the first failure
+	unshrunk   bool     // although that might help
 	other      *outcome // a different failure, seen while shrinking
 }
 
 // maxSteps is how many steps of a saved plan are shown.
 const maxSteps = 12
+
+// report fails the test, and tells the failure's artifacts how to replay it.
+func (f discovery) report(t testing.TB) {
+	t.Helper()
+	for _, dir := range []string{f.failure.artifacts, f.first} {
+		if dir != "" {
+			os.WriteFile(filepath.Join(dir, replayArtifact), []byte(strings.TrimSpace(f.command+"\n"+f.path)+"\n"), 0o600)
+		}
+	}
+	t.Errorf("%s", f)
+}
 
 func (f discovery) String() string {
 	var b strings.Builder
@@ -40,7 +56,10 @@ func (f discovery) String() string {
 		}
 		fmt.Fprintf(&b, "chosen: %s\n", firstLine(strings.Join(values, ", ")))
 	}
-	n := len(f.plan.Steps)
+	n, missed := len(f.plan.Steps), f.failure.missed
+	if !reflect.DeepEqual(f.failure.plan.Steps, f.plan.Steps) { // no run of the shrunk plan was recorded
+		missed = nil
+	}
 	if b.WriteString(plural.Of(n, "step")); f.shrunkFrom > n {
 		fmt.Fprintf(&b, ", shrunk from %d", f.shrunkFrom)
 	}
@@ -50,9 +69,9 @@ func (f discovery) String() string {
 		b.WriteString(":")
 	}
 	if n > maxSteps && f.path != "" {
-		fmt.Fprintf(&b, "%s\n  … and %d more", stepLines(f.plan.Steps[:maxSteps]), n-maxSteps)
+		fmt.Fprintf(&b, "%s\n  … and %d more", stepLines(f.plan.Steps[:maxSteps], missed), n-maxSteps)
 	} else {
-		b.WriteString(stepLines(f.plan.Steps))
+		b.WriteString(stepLines(f.plan.Steps, missed))
 	}
 	if f.repeats != "" {
 		b.WriteString("\n" + f.repeats)
@@ -65,7 +84,11 @@ func (f discovery) String() string {
 	} else if f.path != "" {
 		fmt.Fprintf(&b, "\nplan:   %s", f.path)
 	}
-	fmt.Fprintf(&b, "\nreplay: %s%s", f.command, reportLine("report", f.failure.artifacts))
+	fmt.Fprintf(&b, "\nreplay: %s", f.command)
+	if f.unshrunk {
+		fmt.Fprintf(&b, "\nshrink: %s=5m %s", envShrink, f.command)
+	}
+	b.WriteString(reportLine("report", f.failure.artifacts))
 	if f.first != f.failure.artifacts {
 		b.WriteString(reportLine("first failure", f.first))
 	}
@@ -105,10 +128,12 @@ func (o outcome) summary() string {
 	return firstLine(o.failure)
 }
 
-// stepLines returns a numbered line, after a newline, for each step.
-func stepLines(steps []faultplan.Step) (lines string) {
+// stepLines returns a numbered line, after a newline, for each step. missed says why some had no effect.
+func stepLines(steps []faultplan.Step, missed map[int]string) (lines string) {
 	for i, step := range steps {
-		lines += fmt.Sprintf("\n  %d. %v", i+1, step)
+		if lines += fmt.Sprintf("\n  %d. %v", i+1, step); missed[i] != "" {
+			lines += "   [" + missed[i] + "]"
+		}
 	}
 	return lines
 }

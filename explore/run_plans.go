@@ -17,10 +17,15 @@ import (
 
 // Paths in this file are relative to packageDir, as the output shows them.
 
+var planRoot = filepath.Join("testdata", "dist")
+
+// maxName is the longest name that file systems take, in bytes.
+const maxName = 255
+
 // planDir returns the directory of a test's plans. A subtest has one within its parent's. Characters
-// that some file system or a module's zip file would refuse are escaped.
+// that some file system or a module's zip file would refuse are escaped, and a name that is too long ends in a hash.
 func planDir(test string) string {
-	dir := filepath.Join("testdata", "dist")
+	dir := planRoot
 	for part := range strings.SplitSeq(test, "/") {
 		var b strings.Builder
 		for i, r := range part {
@@ -30,7 +35,12 @@ func planDir(test string) string {
 				fmt.Fprintf(&b, "%%%02X", r)
 			}
 		}
-		dir = filepath.Join(dir, b.String())
+		name := b.String()
+		if len(name) > maxName {
+			sum := sha256.Sum256([]byte(part))
+			name = fmt.Sprintf("%s~%x", strings.ToValidUTF8(name[:maxName/4], ""), sum[:8])
+		}
+		dir = filepath.Join(dir, name)
 	}
 	return dir
 }
@@ -59,10 +69,15 @@ func readPlan(path string) (faultplan.File, error) {
 	return faultplan.Read(os.DirFS(packageDir), filepath.ToSlash(path))
 }
 
+// planPath returns the file that a plan is saved in.
+func planPath(dir string, p faultplan.Plan) string {
+	sum := sha256.Sum256([]byte(planKey(p)))
+	return filepath.Join(dir, fmt.Sprintf("%x.json", sum[:4]))
+}
+
 // savePlan writes a file that is named after its plan, and then removes the one that it replaces, if any.
 func savePlan(dir string, file faultplan.File, replaces string) (path string, err error) {
-	sum := sha256.Sum256([]byte(planKey(file.Plan)))
-	path = filepath.Join(dir, fmt.Sprintf("%x.json", sum[:4]))
+	path = planPath(dir, file.Plan)
 	if err := file.Write(filepath.Join(packageDir, path)); err != nil {
 		return "", err
 	}

@@ -72,6 +72,9 @@ func (s settings) shrinkBudget(trial time.Duration) time.Duration {
 	if s.shrink >= 0 {
 		return s.shrink
 	}
+	if s.search == 0 { // go test may show nothing until the test has ended
+		return 0
+	}
 	return min(max(20*trial, 90*time.Second), 5*time.Minute).Round(time.Second)
 }
 

@@ -3,9 +3,12 @@ package explore
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 )
@@ -13,43 +16,54 @@ import (
 // A searcher decides which trials to run. It knows a test only as a function from a spec to an
 // outcome, so a simulated system can stand in for real processes. Its methods are for one goroutine.
 type searcher struct {
-	run      func(context.Context, spec) outcome
-	parallel int    // how many trials run at once
-	progress func() // called every progressEvery while trials run; may be nil
+	run        func(context.Context, spec) outcome
+	parallel   int                  // how many trials run at once
+	overloaded func() bool          // reports whether the trials are starving each other now; may be nil
+	progress   func()               // called every progressEvery while trials run; may be nil
+	running    func(seeds []uint64) // is told of each change of the trials that run; may be nil
 
 	started int           // trials, for their names
+	served  bool          // some trial has had a write acknowledged, or has passed
 	shown   time.Time     // when progress was last called
 	latest  time.Duration // what the trial took that done was last called for
+	usual   time.Duration // a moving average of what trials take
+}
+
+// A flight is a trial that is running.
+type flight struct {
+	spec
+	began    time.Time
+	parallel int  // of the searcher at that time
+	spared   bool // no other trial starts until it has ended
 }
 
 // each runs the trials that next returns, up to parallel at once, and passes their outcomes to done.
 // next is asked again after each outcome. each returns when no trial is running and next has no more,
-// when ctx ends, or when done returns false, which cancels the other trials.
-func (s *searcher) each(ctx context.Context, parallel int, next func() (spec, bool), done func(spec, outcome) bool) {
+// when ctx ends, or when done returns false, which cancels the other trials. The result has the trials
+// that were cut off while their outcome was still wanted.
+func (s *searcher) each(ctx context.Context, parallel int, next func() (spec, bool), done func(spec, outcome) bool) (cutOff []outcome) {
 	type result struct {
-		spec
+		*flight
 		outcome
-		took time.Duration
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	results := make(chan result)
-	for running, wanted := 0, true; ; {
-		for ; running < parallel && ctx.Err() == nil; running++ {
+	results, flights := make(chan result), make(map[*flight]bool)
+	for wanted := true; ; {
+		for len(flights) < min(parallel, s.parallel) && ctx.Err() == nil && !s.spares(flights) {
 			sp, ok := next()
 			if !ok {
 				break
 			}
 			s.started++
 			sp.name = fmt.Sprint("trial-", s.started)
-			go func() {
-				began := time.Now()
-				o := s.run(ctx, sp)
-				results <- result{sp, o, time.Since(began)}
-			}()
+			f := &flight{spec: sp, began: time.Now(), parallel: s.parallel}
+			flights[f] = true
+			s.announce(flights)
+			go func() { results <- result{f, s.run(ctx, sp)} }()
 		}
-		if running == 0 {
-			return
+		if len(flights) == 0 {
+			return cutOff
 		}
 		if s.shown.IsZero() {
 			s.shown = time.Now()
@@ -60,14 +74,16 @@ func (s *searcher) each(ctx context.Context, parallel int, next func() (spec, bo
 				s.progress()
 			}
 		case r := <-results:
-			running--
-			if wanted {
-				s.latest = r.took
+			delete(flights, r.flight)
+			s.announce(flights)
+			if s.learn(r.flight, r.outcome); wanted {
+				s.latest = time.Since(r.began)
 			}
 			switch {
 			case !wanted:
 				discard(r.outcome)
 			case r.verdict == canceled: // if not by ctx then by -timeout, and so would the next be
+				cutOff = append(cutOff, r.outcome)
 				cancel()
 			case !done(r.spec, r.outcome):
 				wanted = false
@@ -75,6 +91,40 @@ func (s *searcher) each(ctx context.Context, parallel int, next func() (spec, bo
 			}
 		}
 	}
+}
+
+func (s *searcher) announce(flights map[*flight]bool) {
+	if s.running != nil {
+		var seeds []uint64
+		for f := range flights {
+			seeds = append(seeds, f.plan.Seed)
+		}
+		s.running(seeds)
+	}
+}
+
+// learn adapts the search to a trial that has ended.
+func (s *searcher) learn(f *flight, o outcome) {
+	s.served = s.served || o.served || o.verdict == passed
+	if o.excuse == excuse.Starved && f.parallel == s.parallel {
+		s.parallel = max(s.parallel/2, 1)
+	}
+	if o.verdict == passed {
+		if s.usual == 0 {
+			s.usual = o.took
+		}
+		s.usual += (o.took - s.usual) / 8
+	}
+}
+
+// spares reports whether new trials have to wait for one that takes unusually long on an overloaded
+// machine. If that is deadlocked, their load would excuse it.
+func (s *searcher) spares(flights map[*flight]bool) bool {
+	const patience = 10 * time.Second
+	return slices.ContainsFunc(slices.Collect(maps.Keys(flights)), func(f *flight) bool {
+		f.spared = f.spared || time.Since(f.began) > max(3*s.usual, patience) && s.overloaded != nil && s.overloaded()
+		return f.spared
+	})
 }
 
 // discard removes the artifacts of a trial that no output will mention.
@@ -87,8 +137,10 @@ func discard(o outcome) {
 // A tally is what came of a series of trials.
 type tally struct {
 	coverage
-	end   *outcome // the failed or unusable trial that ended the series, or nil
-	first *outcome // if end is a timeout that repeated alone: the trial that it repeated
+	end        *outcome // the failed or unusable trial that ended the series, or nil
+	first      *outcome // if end is a timeout that repeated alone: the trial that it repeated
+	unresolved *outcome // a timeout whose rerun was cut off, or nil
+	served     bool     // see searcher
 }
 
 // giveUpAfter is the number of trials after which a search ends if none had a verdict.
@@ -99,7 +151,7 @@ const giveUpAfter = 100
 // The first has the given seed, and the others draw theirs from it.
 func (s *searcher) find(ctx context.Context, t *tally, seed uint64, until time.Time) {
 	seeds, drawn := rand.New(rand.NewPCG(seed, 0)), 0
-	for t.end == nil {
+	for t.end == nil && t.unresolved == nil {
 		suspects := s.untilSuspect(ctx, t, func() (spec, bool) {
 			if drawn > 0 && !time.Now().Before(until.Add(t.earliest.setup)) || t.trials() >= giveUpAfter && t.verdicts[passed] == 0 {
 				return spec{}, false
@@ -138,10 +190,10 @@ func (s *searcher) replay(ctx context.Context, t *tally, plan faultplan.Plan, tr
 	}
 }
 
-// untilSuspect runs trials until one ends the series or times out. After a timeout it lets the running
-// trials finish, and returns all that have timed out, which the load of the others may explain.
+// untilSuspect runs trials until one ends the series, or times out under an unknown load. After such a
+// timeout it lets the running trials finish, and returns all that have timed out.
 func (s *searcher) untilSuspect(ctx context.Context, t *tally, next func() (spec, bool)) (suspects []outcome) {
-	s.each(ctx, s.parallel, func() (spec, bool) {
+	cutOff := s.each(ctx, s.parallel, func() (spec, bool) {
 		if len(suspects) > 0 {
 			return spec{}, false
 		}
@@ -153,34 +205,40 @@ func (s *searcher) untilSuspect(ctx context.Context, t *tally, next func() (spec
 		}
 		return t.count(o)
 	})
+	for _, o := range cutOff {
+		t.addCutOff(o)
+	}
+	t.served = s.served
 	return suspects
 }
 
 // repeatAlone replays the plans of trials that timed out, in turn and one at a time, until one fails.
+// Each has a try, and all together have at least so many.
 func (s *searcher) repeatAlone(ctx context.Context, t *tally, suspects []outcome, tries int) {
-	tried, repeated := 0, -1
+	started, ended, repeated := 0, 0, -1
 	s.each(ctx, 1, func() (spec, bool) {
-		if t.end != nil || tried == tries {
+		if t.end != nil || started == max(tries, len(suspects)) {
 			return spec{}, false
 		}
-		tried++
-		return spec{plan: suspects[(tried-1)%len(suspects)].plan, replay: true}, true
+		started++
+		return spec{plan: suspects[(started-1)%len(suspects)].plan, replay: true}, true
 	}, func(_ spec, o outcome) bool {
-		if o.misfit { // the timeout came before the trial had drawn all of its plan
-			return true
-		}
-		if o.timedOut {
-			repeated = (tried - 1) % len(suspects)
+		if ended++; o.timedOut {
+			repeated = (started - 1) % len(suspects)
 		}
 		return t.count(o)
 	})
+	t.served = s.served
 	for i, o := range suspects {
-		if i == repeated {
-			t.add(o)
+		switch {
+		case i == repeated:
 			t.first = &o
-		} else {
-			t.addStrayTimeout(o)
+		case i < ended || t.end != nil:
+			o.verdict, o.excuse = unknown, excuse.Unrepeated
+		case t.unresolved == nil:
+			t.unresolved = &o
 		}
+		t.add(o)
 	}
 }
 

@@ -5,7 +5,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -21,15 +24,23 @@ type coverage struct {
 	leftOut    map[string]bool
 	sometimes  map[string]bool
 
-	strayTimeouts int     // that did not repeat alone; they count as unknown
-	stray         outcome // the first of those
-	undecided     string  // why the first of the other unknown trials was so
-	skipped       string  // why the first skipped trial was
+	missed  map[int]int // by index: in how many trials that step had no effect
+	excuses map[*excuse.Excuse]int
+	excused map[*excuse.Excuse]outcome // the first trial with each excuse for its verdict
+	slowest time.Duration              // of the trials that passed
+	stuck   *outcome                   // the longest of the trials that were cut off, and not starved
+	skipped string                     // why the first skipped trial was
+}
+
+func (c *coverage) init() {
+	if c.hits == nil {
+		c.hits, c.uncounted, c.planned, c.leftOut, c.sometimes = map[string]int64{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
+		c.missed, c.excuses, c.excused = map[int]int{}, map[*excuse.Excuse]int{}, map[*excuse.Excuse]outcome{}
+	}
 }
 
 func (c *coverage) add(o outcome) {
-	if c.hits == nil {
-		c.hits, c.uncounted, c.planned, c.leftOut, c.sometimes = map[string]int64{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
+	if c.init(); c.trials() == 0 {
 		c.earliest = o
 	}
 	c.verdicts[o.verdict]++
@@ -48,22 +59,32 @@ func (c *coverage) add(o outcome) {
 	for name, held := range o.sometimes {
 		c.sometimes[name] = c.sometimes[name] || held
 	}
+	for step := range o.missed {
+		c.missed[step]++
+		c.excuses[excuse.Missed]++
+	}
+	for e, n := range o.excuses {
+		c.excuses[e] += n
+	}
 	switch {
-	case o.verdict == unknown && !o.timedOut && c.undecided == "":
-		c.undecided = o.failure
+	case o.verdict == passed:
+		c.slowest = max(c.slowest, o.took)
 	case o.verdict == skipped && c.skipped == "":
 		c.skipped = o.failure
+	case o.excuse != nil:
+		if c.excuses[o.excuse]++; c.excuses[o.excuse] == 1 {
+			c.excused[o.excuse] = o
+		} else {
+			discard(o) // only the first keeps its artifacts
+		}
 	}
 }
 
-// addStrayTimeout counts a timeout that did not repeat alone. Only the first keeps its artifacts.
-func (c *coverage) addStrayTimeout(o outcome) {
-	o.verdict = unknown
-	c.add(o)
-	if c.strayTimeouts++; c.strayTimeouts == 1 {
-		c.stray = o
-	} else {
-		discard(o)
+// addCutOff counts a trial that has not run to its end.
+func (c *coverage) addCutOff(o outcome) {
+	c.init()
+	if c.excuses[excuse.CutOff]++; !o.starved && (c.stuck == nil || o.took > c.stuck.took) {
+		c.stuck = &o
 	}
 }
 
@@ -142,25 +163,24 @@ func (c *coverage) details() string {
 	for _, name := range unmet {
 		line("  never held", "", name)
 	}
-	line("first unknown verdict", "", firstLine(c.undecided))
-	if c.strayTimeouts > 0 {
-		line(plural.Of(c.strayTimeouts, "timeout")+" did not repeat alone, the first", "", firstLine(c.stray.failure))
-		line("  its artifacts", "", c.stray.artifacts)
+	for _, e := range excuse.Table {
+		if n := c.excuses[e]; n > 0 {
+			line("excused", "", e.Line(n))
+			line("  the first", "", firstLine(c.excused[e].failure))
+			line("  its artifacts", "", c.excused[e].artifacts)
+		}
 	}
 	return b.String()
 }
 
-// doubt returns why trials of which none has failed do not make a pass, or "".
-func (c *coverage) doubt() string {
-	switch n := c.verdicts[unknown]; {
-	case c.verdicts[passed] == 0:
-		return "no trial reached a verdict"
-	case n > c.verdicts[passed] && 2*c.strayTimeouts > n:
-		return fmt.Sprintf("most trials timed out, and passed alone: set %s to run fewer at once", envParallel)
-	case n > c.verdicts[passed]:
-		return "most verdicts are unknown"
+// idleSteps returns a line, after a newline, for each step of a plan that no replay has executed.
+func (c *coverage) idleSteps(steps []faultplan.Step) (lines string) {
+	for i, step := range steps {
+		if c.missed[i] == c.trials() {
+			lines += fmt.Sprintf("\nstep %d had no effect in any try, so the plan may not test what it did: %v", i+1, step)
+		}
 	}
-	return ""
+	return lines
 }
 
 func firstLine(text string) string {

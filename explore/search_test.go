@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
 )
 
@@ -45,7 +46,7 @@ func (m *simulation) searcher(seed uint64, parallel int) *searcher {
 		select {
 		case <-time.After(simulatedTrial - time.Second + time.Duration(r.Int64N(int64(2*time.Second)))):
 		case <-ctx.Done():
-			o.verdict = canceled
+			o.judgment = judgment{verdict: canceled}
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -58,7 +59,7 @@ func always(o outcome) func(spec, *rand.Rand, int) outcome {
 	return func(spec, *rand.Rand, int) outcome { return o }
 }
 
-var simulatedTimeout = outcome{verdict: failed, timedOut: true, signature: "liveness", failure: "no progress"}
+var simulatedTimeout = outcome{judgment: judgment{verdict: failed, timedOut: true, signature: "liveness", failure: "no progress"}}
 
 func (m *simulation) find(t *testing.T, seed uint64, budget time.Duration) (r tally, s *searcher, took time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
@@ -73,13 +74,18 @@ func (m *simulation) find(t *testing.T, seed uint64, budget time.Duration) (r ta
 	return r, s, took
 }
 
+func doubt(r *tally) string {
+	_, reason := r.judge(series{})
+	return reason
+}
+
 func TestSearchUsesItsTime(t *testing.T) {
 	seeds := make(map[uint64]bool)
 	for seed := uint64(1); seed <= 2; seed++ {
 		m := simulation{judge: always(outcome{operations: 10})}
 		r, _, took := m.find(t, seed, time.Minute)
-		if r.end != nil || r.doubt() != "" || r.trials() < 80 || r.operations != 10*r.trials() || m.most != 6 {
-			t.Errorf("%s, %d at once; ended by %v, doubt %q", r.counts(), m.most, r.end, r.doubt())
+		if r.end != nil || doubt(&r) != "" || r.trials() < 80 || r.operations != 10*r.trials() || m.most != 6 {
+			t.Errorf("%s, %d at once; ended by %v, doubt %q", r.counts(), m.most, r.end, doubt(&r))
 		}
 		if took < time.Minute || took > time.Minute+2*simulatedTrial {
 			t.Errorf("took %v, want a minute and the end of the running trials", took)
@@ -125,24 +131,79 @@ func TestSearchEnds(t *testing.T) {
 		early    bool
 		parallel int
 	}{
-		{"failure", chance(0.1, outcome{verdict: failed}), failed, "", true, 6},
-		{"unusable", chance(0.1, outcome{verdict: unusable}), unusable, "", true, 6},
-		{"few unknown", chance(0.3, outcome{verdict: unknown}), passed, "", false, 6},
-		{"most unknown", chance(0.7, outcome{verdict: unknown}), passed, "most verdicts are unknown", false, 6},
-		{"all unknown", always(outcome{verdict: unknown}), passed, "no trial reached a verdict", true, 6},
+		{"failure", chance(0.1, outcome{judgment: judgment{verdict: failed}}), failed, "", true, 6},
+		{"unusable", chance(0.1, outcome{judgment: judgment{verdict: unusable}}), unusable, "", true, 6},
+		{"few unknown", chance(0.3, outcome{judgment: judgment{verdict: unknown}}), passed, "", false, 6},
+		{"most unknown", chance(0.7, outcome{judgment: judgment{verdict: unknown}}), passed, "most verdicts are unknown", false, 6},
+		{"all unknown", always(outcome{judgment: judgment{verdict: unknown}}), passed, "no trial reached a verdict", true, 6},
 		{"timeout alone", always(simulatedTimeout), failed, "", true, 6},
 		{"timeout by load", underLoad(3), passed, "", false, 3},
+		{"starved by load", func(_ spec, _ *rand.Rand, load int) (o outcome) {
+			if load > 3 {
+				o.verdict, o.excuse = unknown, excuse.Starved
+			}
+			return o
+		}, passed, "", false, 3},
 		{"timeout by any load", underLoad(1), passed, "", false, 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			m := simulation{judge: test.judge}
 			r, s, took := m.find(t, 1, 5*time.Minute)
-			end, doubt := passed, r.doubt()
+			end, reason := passed, doubt(&r)
 			if r.end != nil {
-				end, doubt = r.end.verdict, ""
+				end, reason = r.end.verdict, ""
 			}
-			if end != test.end || doubt != test.doubt || took < 5*time.Minute != test.early || s.parallel != test.parallel {
-				t.Errorf("%v after %v with doubt %q, %d at once; %s", end, took, doubt, s.parallel, r.counts())
+			if end != test.end || reason != test.doubt || took < 5*time.Minute != test.early || s.parallel != test.parallel {
+				t.Errorf("%v after %v with doubt %q, %d at once; %s", end, took, reason, s.parallel, r.counts())
+			}
+		})
+	}
+}
+
+func TestRerunThatIsCutOffDecidesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := simulation{judge: func(sp spec, _ *rand.Rand, _ int) (o outcome) {
+			if sp.name == "trial-3" {
+				return simulatedTimeout
+			}
+			return o
+		}}
+		ctx, cancel := context.WithTimeout(t.Context(), 2*simulatedTrial)
+		defer cancel()
+		s, run := m.searcher(1, 6), m.searcher(1, 6).run
+		s.run = func(ctx context.Context, sp spec) outcome {
+			if sp.replay {
+				<-ctx.Done()
+			}
+			return run(ctx, sp)
+		}
+		var r tally
+		if s.find(ctx, &r, 1, time.Now().Add(time.Second)); r.verdicts[passed] == 0 || !strings.Contains(doubt(&r), "its rerun was cut off") {
+			t.Errorf("%s, with the doubt %q", r.counts(), doubt(&r))
+		}
+	})
+}
+
+// A deadlock must not be excused by the load that the search itself makes.
+func TestSlowTrialGetsTheMachine(t *testing.T) {
+	for _, overloaded := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			m := simulation{judge: always(outcome{took: simulatedTrial})}
+			s, run, beside := m.searcher(1, 6), m.searcher(1, 6).run, 0
+			s.overloaded = func() bool { return overloaded }
+			s.run = func(ctx context.Context, sp spec) outcome {
+				if sp.name != "trial-9" {
+					return run(ctx, sp)
+				}
+				time.Sleep(25 * time.Second)
+				m.mu.Lock()
+				defer m.mu.Unlock()
+				beside = m.running
+				return outcome{}
+			}
+			var r tally
+			if s.find(t.Context(), &r, 1, time.Now().Add(time.Minute)); (beside == 0) != overloaded || r.trials() < 40 {
+				t.Errorf("overloaded: %t; %d trials ran beside the slow one, and %d in all", overloaded, beside, r.trials())
 			}
 		})
 	}
@@ -158,8 +219,8 @@ func TestSearchKeepsFewArtifacts(t *testing.T) {
 		return o
 	}}
 	r, _, _ := m.find(t, 1, 10*time.Minute)
-	if kept, _ := os.ReadDir(dir); r.strayTimeouts < 10 || len(kept) != 1 || !strings.Contains(r.details(), kept[0].Name()) {
-		t.Errorf("%d timeouts left %d directories, want the one that the summary names:%s", r.strayTimeouts, len(kept), r.details())
+	if kept, _ := os.ReadDir(dir); r.excuses[excuse.Unrepeated] < 10 || len(kept) != 1 || !strings.Contains(r.details(), kept[0].Name()) {
+		t.Errorf("%d timeouts left %d directories, want the one that the summary names:%s", r.excuses[excuse.Unrepeated], len(kept), r.details())
 	}
 }
 
@@ -190,7 +251,7 @@ func TestReplayTries(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var r tally
 			(&simulation{judge: test.judge}).searcher(1, 6).replay(t.Context(), &r, faultplan.Plan{Seed: 1}, 10)
-			if fails := r.end != nil || r.doubt() != ""; fails != test.fails {
+			if fails := r.end != nil || doubt(&r) != ""; fails != test.fails {
 				t.Errorf("%s: fails: %v; %s", test.name, fails, r.counts())
 			}
 		})
@@ -204,7 +265,7 @@ func TestCoverageDetails(t *testing.T) {
 		hits: map[string]int64{"kill": 2, "cut": 0, "sever": 0, "loss": -1}, sometimes: map[string]bool{"a": true, "b": false, "c": false},
 	})
 	c.add(outcome{
-		verdict: unknown, failure: "out of time\nat key 3", operations: 2, leftOut: []string{"power-off (no FUSE)"},
+		judgment: judgment{verdict: unknown, excuse: excuse.Undecided, failure: "out of time\nat key 3"}, operations: 2, leftOut: []string{"power-off (no FUSE)"},
 		hits: map[string]int64{"kill": 1, "cut": 4}, sometimes: map[string]bool{"a": false, "b": true},
 	})
 	want := `2 trials (1 unknown), 7 operations
@@ -213,7 +274,8 @@ never hit: kill-at, sever
 left out of some or all trials: power-off (no FUSE)
 Sometimes assertions: 2 of 3 held
   never held: c
-first unknown verdict: out of time`
+excused: 1 trial could not be checked
+  the first: out of time`
 	if got := c.counts() + c.details(); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}

@@ -33,7 +33,7 @@ func (m *simulation) shrink(t *testing.T, seed uint64, steps int, failure outcom
 	return c, k, took
 }
 
-var simulatedFailure = outcome{verdict: failed, signature: "lost write"}
+var simulatedFailure = outcome{judgment: judgment{verdict: failed, signature: "lost write"}}
 
 // atRate judges a plan by how often it fails.
 func atRate(rate func(faultplan.Plan) float64) func(spec, *rand.Rand, int) outcome {
@@ -113,7 +113,7 @@ func TestShrinkKeepsTheSignature(t *testing.T) {
 		if hasSteps(sp.plan, 2, 5) {
 			return simulatedFailure
 		}
-		return outcome{verdict: failed, signature: "panic", failure: "another bug"}
+		return outcome{judgment: judgment{verdict: failed, signature: "panic", failure: "another bug"}}
 	}}
 	c, k, _ := m.shrink(t, 1, 8, simulatedFailure)
 	if len(c.plan.Steps) != 2 || !hasSteps(c.plan, 2, 5) || k.other == nil {

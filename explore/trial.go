@@ -11,9 +11,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -28,41 +31,30 @@ type spec struct {
 	discard bool          // keep no artifacts even if it fails, as for the replays of a shrink
 }
 
-// A verdict is how a trial has ended.
-type verdict int
-
-const (
-	passed   verdict = iota
-	failed           // the system has misbehaved
-	unknown          // a check could not decide
-	skipped          // by the body, or because the configuration says so
-	unusable         // a mistake of the test, a cluster that cannot start, or a plan that does not fit
-	canceled         // the context ended, or -timeout came near, before there was a verdict
-)
-
-func (v verdict) String() string {
-	return [...]string{"passed", "failed", "unknown", "skipped", "unusable", "canceled"}[v]
-}
-
 // An outcome is what has come of a trial.
 type outcome struct {
-	plan      faultplan.Plan // as drawn, or as replayed
-	verdict   verdict
-	signature string // equal for the same failure: checker and anomaly, diagnosis, or file:line
-	timedOut  bool   // it failed by a timeout, which a busy machine may explain
+	plan faultplan.Plan // as drawn, or as replayed
+	judgment
 	misfit    bool   // it is unusable because the replayed plan does not fit the test
-	failure   string // "file:line: message" that decided the verdict; the reason, if it was skipped
+	served    bool   // clients have had a write acknowledged
 	log       string // all that it logged, indented as package testing does
 	artifacts string // the directory, which is this trial's alone; "" if nothing was kept
 
 	diagnoses []*diagnostics.Diagnosis // the distinct ones that it logged, whether or not they failed it
 
-	setup      time.Duration    // spent on building, waiting for capacity, starting and stopping the cluster
-	operations int              // of the clients of workloads and histories
-	exposed    int              // those of them that ran during Faults
-	hits       map[string]int64 // by kind, of all faults that were injected; 0: never hit; negative: cannot be counted
-	leftOut    []string         // faults that this machine cannot inject, each with the reason
-	sometimes  map[string]bool  // whether each Sometimes or Reachable of the programs has held
+	// These are of a trial that was cut off.
+	starved bool
+	stack   string // of its goroutine
+
+	missed     map[int]string         // by index, why steps had no effect
+	excuses    map[*excuse.Excuse]int // for parts of it
+	took       time.Duration          // without setup
+	setup      time.Duration          // spent on building, waiting for capacity, starting and stopping the cluster
+	operations int                    // of the clients of workloads and histories
+	exposed    int                    // those of them that ran during Faults
+	hits       map[string]int64       // by kind, of all faults that were injected; 0: never hit; negative: cannot be counted
+	leftOut    []string               // faults that this machine cannot inject, each with the reason
+	sometimes  map[string]bool        // whether each Sometimes or Reachable of the programs has held
 }
 
 const (
@@ -88,7 +80,12 @@ func runTrial(ctx context.Context, parent testing.TB, s spec, body func(*T)) out
 		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-abortMargin))
 		defer cancel()
 	}
-	t := &T{parent: parent, spec: s, out: outcome{plan: s.plan}}
+	t := &T{parent: parent, spec: s, out: outcome{plan: s.plan}, began: time.Now()}
+	if s.replay {
+		for i, c := range s.plan.Choices {
+			t.unchosen = append(t.unchosen, savedChoice{c, i})
+		}
+	}
 	if ctx.Err() != nil {
 		t.out.verdict = canceled
 		return t.out
@@ -96,36 +93,47 @@ func runTrial(ctx context.Context, parent testing.TB, s spec, body func(*T)) out
 	// The body's context has no deadline: a wait that is cut short by one would look like a failure.
 	aborted, abort := context.WithCancelCause(context.Background())
 	defer abort(nil)
-	defer context.AfterFunc(ctx, func() { abort(context.Cause(ctx)) })()
 	t.ctx, t.cancel = context.WithCancel(aborted)
 	t.aborted = aborted
 	t.scope = scope.Begin(scope.Trial{Name: parent.Name() + "/" + s.name, Seed: s.plan.Seed, Limit: s.limit, Discard: s.discard, Aborted: aborted, Log: t.said})
 	due, _ := t.scope.Due()
+	watch := t.scope.Measure(s.limit)
+	defer watch.Stop()
+	defer context.AfterFunc(ctx, func() {
+		t.noteCutOff()
+		abort(context.Cause(ctx))
+	})()
 
-	t.supervise(body, abort)
+	t.supervise(body, abort, watch)
 	extended, _ := t.scope.Due()
 	t.mu.Lock()
 	t.out.setup = extended.Sub(due)
+	t.out.took = time.Since(t.began) - t.out.setup
 	t.mu.Unlock()
 	return t.conclude()
 }
 
 // supervise runs the body and the cleanups, and aborts them at the deadline. Whatever is still stuck
 // abortGrace after an abort is left behind, and a new goroutine runs the remaining cleanups.
-func (t *T) supervise(body func(*T), abort context.CancelCauseFunc) {
+func (t *T) supervise(body func(*T), abort context.CancelCauseFunc, watch *load.Watch) {
 	done := t.start(body)
 	tick := time.NewTicker(abortGrace / 10)
 	defer tick.Stop()
-	for alive := time.Now(); ; {
+	for alive, rounds := time.Now(), 1; ; {
 		select {
 		case <-done:
 			return
 		case <-tick.C:
 		}
 		switch deadline, paused := t.scope.Due(); {
-		case t.aborted.Err() == nil && time.Now().After(deadline):
-			t.failHung()
-			abort(errHung)
+		case t.aborted.Err() == nil && time.Since(deadline) > time.Duration(rounds-1)*t.spec.limit:
+			if state := watch.Judge(t.spec.limit); state == load.Starved && rounds < eventually.MaxRounds {
+				rounds++
+			} else {
+				t.record("", fmt.Sprintf("the trial has not ended within %v\n%s", time.Duration(rounds)*t.spec.limit, t.stack()),
+					finding.Finding{Kind: finding.Timeout, Load: state, Signature: "the trial hangs"})
+				abort(errHung)
+			}
 		case t.aborted.Err() == nil, paused:
 			alive = time.Now()
 		case time.Since(alive) > abortGrace:
@@ -134,54 +142,66 @@ func (t *T) supervise(body func(*T), abort context.CancelCauseFunc) {
 	}
 }
 
+// noteCutOff looks at a trial that is about to be aborted, in case it turns out to have been stuck.
+func (t *T) noteCutOff() {
+	if age := time.Since(t.began); age > minStuck {
+		starved, stack := t.scope.Load(age/2) == load.Starved, t.stack()
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.out.starved, t.out.stack = starved, stack
+	}
+}
+
 // conclude returns the outcome of a trial whose cleanups have run.
 func (t *T) conclude() outcome {
 	t.mu.Lock()
 	t.over = true
-	o, worst, interrupted := t.out, t.worst, t.interrupted
+	o, e := t.out, t.evidence
 	o.log = string(t.log)
-	unchosen, wasSkipped := len(o.plan.Choices)-t.chosen, t.skipped
+	e.aborted = e.aborted && context.Cause(t.aborted) != errHung
+	if len(t.unchosen) > 0 {
+		e.misfit = fmt.Sprintf("choice %d is %q, but the test makes no such call of Choose", t.unchosen[0].call+1, t.unchosen[0].Value)
+	} else if t.spec.replay && len(o.plan.Steps) > 0 && t.faultsAt.Load() == nil {
+		e.misfit = "step 1 was not executed: the test does not call Faults"
+	}
+	if !t.spec.replay {
+		o.plan.Partial = !t.returned
+	}
+	if o.judgment = e.judge(); o.verdict == skipped {
+		o.failure = t.skipReason
+	}
 	t.mu.Unlock()
 	defer t.leave()
 	t.scope.Assertions.Close()
 
 	counts := t.scope.Tally.Counts()
-	o.operations, o.hits, o.sometimes = counts.Operations, counts.Hits, counts.Sometimes
-	switch {
-	case worst.Kind == finding.Violation, worst.Kind == finding.Assertion:
-		o.verdict = failed
-	case worst.Kind == finding.Unusable:
-		o.verdict = unusable
-	case interrupted && context.Cause(t.aborted) != errHung:
-		o.verdict, o.failure = canceled, ""
-	case worst.Kind == finding.Timeout:
-		o.verdict, o.timedOut = failed, true
-	case worst.Kind == finding.Unknown:
-		o.verdict = unknown
-	case wasSkipped:
-		o.verdict = skipped
-	case unchosen > 0:
-		o.verdict, o.misfit = unusable, true
-		o.failure = fmt.Sprintf("choice %d is %q, but the test makes no such call of Choose", t.chosen+1, o.plan.Choices[t.chosen].Value)
-	case t.spec.replay && len(o.plan.Steps) > 0 && t.faultsAt.Load() == nil:
-		o.verdict, o.misfit, o.failure = unusable, true, "step 1 was not executed: the test does not call Faults"
-	}
-	if o.verdict != canceled {
-		o.signature = worst.Signature
-	}
-	o.misfit = o.misfit && o.verdict == unusable
-	keep := t.spec.keep || o.verdict == failed || o.verdict == unusable && !o.misfit
-	o.artifacts = t.closeArtifacts(keep && !t.spec.discard)
+	o.operations, o.hits, o.sometimes, o.excuses = counts.Operations, counts.Hits, counts.Sometimes, counts.Excuses
+	o.served = counts.Answers > 0
+	o.misfit = o.verdict == unusable && (o.misfit || o.failure == e.misfit)
+	keep := t.spec.keep || o.verdict == failed || o.verdict == unusable && !o.misfit || o.excuse == excuse.Starved
+	o.artifacts = t.closeArtifacts(keep && !t.spec.discard, o.plan)
 	return o
 }
 
 // addSteps records the steps that Faults has run, and how many operations ended meanwhile. A replay has
 // its steps in t.spec.plan.
-func (t *T) addSteps(steps []faultplan.Step, operations int) {
+func (t *T) addSteps(nodes []string, steps []faultplan.Step, operations int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.out.exposed = operations; !t.spec.replay {
-		t.out.plan.Steps = append(slices.Clip(t.out.plan.Steps), steps...)
+		t.out.plan.Nodes, t.out.plan.Steps = nodes, steps
+	}
+}
+
+// miss records why a step had no effect.
+func (t *T) miss(step int, why string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.over {
+		if t.out.missed == nil {
+			t.out.missed = make(map[int]string)
+		}
+		t.out.missed[step] = why
 	}
 }
 

@@ -81,7 +81,7 @@ func TestTrialPlaces(t *testing.T) {
 		},
 	} {
 		o := tryOnce(t, body)
-		if o.verdict != failed || strings.TrimPrefix(o.signature, prefix) != at || !strings.HasPrefix(o.failure, at+": ") {
+		if o.verdict != failed || !strings.Contains(o.signature, at) || !strings.HasPrefix(o.failure, at+": ") {
 			t.Errorf("%s: got %v, %q, %q; want a failure at %s", prefix, o.verdict, o.signature, o.failure, at)
 		}
 	}
@@ -102,13 +102,33 @@ func TestTrialVerdicts(t *testing.T) {
 		"Chdir":         {func(t *T) { t.Chdir("/") }, unusable, false},
 		"Goexit":        {func(t *T) { runtime.Goexit() }, unusable, false},
 		"no values":     {func(t *T) { Choose[int](t) }, unusable, false},
-		"deadline":      {func(t *T) { t.Fatal(context.DeadlineExceeded) }, failed, true},
-		"Eventually":    {func(t *T) { dist.Eventually(t, time.Millisecond, testing.TB.Fail) }, failed, true},
+		"deadline":      {func(t *T) { t.Fatal(context.DeadlineExceeded) }, failed, false},
+		"Eventually":    {func(t *T) { dist.Eventually(t, time.Millisecond, testing.TB.Fail) }, failed, false},
 		"empty history": {func(t *T) { history.Linearizable[int](history.New[int, int](t), nil, nil) }, unknown, false},
 	} {
 		if o := tryOnce(t, c.body); o.verdict != c.verdict || o.timedOut != c.timedOut {
 			t.Errorf("%s: got %v, timed out: %t; the log:\n%s", name, o.verdict, o.timedOut, o.log)
 		}
+	}
+}
+
+func noError(t *T, err error) {
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Shrinking keeps to one signature, so different failures must not share one.
+func TestSignaturesOfOwnFailures(t *testing.T) {
+	signature := func(body func(*T)) string { return tryOnce(t, body).signature }
+	fails := func(text string) string { return signature(func(t *T) { t.Errorf("check: %v", errors.New(text)) }) }
+	if a, b, other := fails("key 1 is lost"), fails("key 22 is lost"), fails("key 1 is stale"); a != b || a == other {
+		t.Errorf("one line has the signatures %q and %q, and for another error %q", a, b, other)
+	}
+	a := signature(func(t *T) { noError(t, fs.ErrClosed) })
+	b := signature(func(t *T) { noError(t, fs.ErrClosed) })
+	if a == b {
+		t.Errorf("two callers of a helper share the signature %q", a)
 	}
 }
 
@@ -170,6 +190,36 @@ func TestChoose(t *testing.T) {
 	}
 }
 
+func TestChoicesKeepTheirMeaning(t *testing.T) {
+	var cache, fsync bool
+	var pick func(string) string
+	cacheLine := func(t *T) { cache = Choose(t, true, false) }
+	fsyncLine := func(t *T) { fsync = Choose(t, true, false) }
+	pickLine := func(t *T, all ...func(string) string) { pick = Choose(t, all...) }
+	replay := func(plan faultplan.Plan, body func(*T)) outcome {
+		return runTrial(t.Context(), t, spec{plan: plan, replay: true}, body)
+	}
+	state := func() string { return fmt.Sprint(cache, fsync, pick("Ab")) }
+	for seed := range uint64(8) {
+		draw := func(body func(*T)) faultplan.Plan {
+			return runTrial(t.Context(), t, spec{plan: faultplan.Plan{Seed: seed}, discard: true}, body).plan
+		}
+		whole := func(t *T) { cacheLine(t); fsyncLine(t); pickLine(t, strings.ToLower, strings.ToUpper) }
+		plan, want := draw(whole), state()
+		o := replay(plan, func(t *T) { pickLine(t, strings.ToUpper, strings.ToLower); fsyncLine(t); cacheLine(t) })
+		if o.verdict != passed || state() != want {
+			t.Errorf("after reordering: %v with %s, want %s", o.verdict, state(), want)
+		}
+		plan = draw(func(t *T) { cacheLine(t); t.Fatal("early") })
+		if o = replay(plan, whole); o.verdict != passed || state() != want {
+			t.Errorf("after a fix: %v with %s, want %s", o.verdict, state(), want)
+		}
+		if o = replay(plan, func(t *T) { fsyncLine(t); cacheLine(t) }); !o.misfit {
+			t.Errorf("after a call was inserted: %v, want a misfit", o.verdict)
+		}
+	}
+}
+
 //dist:nodes=1
 func TestTrialHangs(t *testing.T) {
 	t.Parallel()
@@ -181,12 +231,14 @@ func TestTrialHangs(t *testing.T) {
 		t.Cleanup(func() { <-stuck })
 		<-stuck
 	})
-	wantOutcome(t, o, failed, "the trial hangs")
+	if o.signature != "the trial hangs" {
+		t.Fatalf("got %v:\n%s", o.verdict, o.log)
+	}
 	if pid == 0 { // a busy machine has used up the limit
 		return
 	}
-	if !o.timedOut || !strings.Contains(o.failure, "TestTrialHangs.func") {
-		t.Errorf("want a timeout with the body's stack, got %t:\n%s", o.timedOut, o.failure)
+	if !strings.Contains(o.failure, "TestTrialHangs.func") {
+		t.Errorf("want the body's stack, got:\n%s", o.failure)
 	}
 	if syscall.Kill(pid, 0) == nil {
 		t.Error("the node is still running")
@@ -242,8 +294,8 @@ func TestTrialOfWorkload(t *testing.T) {
 	}
 	wantOutcome(t, check(&memoryRegister{forgets: true}), failed, "register: ")
 	o = check(&memoryRegister{fails: func() {}}, workload.Timeout(10*time.Millisecond), workload.Liveness(50*time.Millisecond))
-	if wantOutcome(t, o, failed, "liveness"); !o.timedOut {
-		t.Error("a failure of liveness is no timeout")
+	if o.signature != "liveness: no service" || !o.unserved {
+		t.Errorf("a store that never serves has the signature %q; unserved: %t", o.signature, o.unserved)
 	}
 	wantOutcome(t, tryOnce(t, func(t *T) { workload.Register(t, dist.Require(t), new(memoryRegister).dial, workload.Clients(1)) }), unusable, "")
 }

@@ -15,15 +15,16 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/nodefiles"
-	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // A T is the [testing.TB] of one trial. Pass it wherever a test would pass its *testing.T. A failure, or
@@ -34,6 +35,7 @@ type T struct {
 	parent // only for the unexported method of testing.TB
 
 	spec    spec
+	began   time.Time
 	scope   *scope.Scope
 	aborted context.Context // ends when the trial has to stop, cleanups included
 	ctx     context.Context
@@ -42,22 +44,24 @@ type T struct {
 	helpers  sync.Map               // the names of functions that have called Helper
 	faultsAt atomic.Pointer[string] // the "file:line" of the call of Faults
 
-	mu          sync.Mutex
-	out         outcome
-	worst       finding.Finding // of the failure in out
-	log         []byte
-	messages    []scope.Message // the last ones, and all failures
-	chosen      int             // calls of Choose
-	cleanups    []cleanup
-	cleaning    []uintptr // where the running cleanup was registered
-	goroutine   string    // that runs the body or the cleanups
-	runners     int       // such goroutines; more than one if some were abandoned
-	tempDir     string
-	failed      bool
-	skipped     bool
-	exiting     bool // FailNow or SkipNow has been called
-	interrupted bool // it was aborted before its end
-	over        bool
+	mu         sync.Mutex
+	out        outcome
+	evidence   evidence
+	log        []byte
+	messages   []scope.Message // the last ones
+	saidBefore int             // how many messages have been dropped
+	chosen     int             // calls of Choose
+	unchosen   []savedChoice   // of a replay, that no call has taken yet
+	cleanups   []cleanup
+	cleaning   []uintptr // where the running cleanup was registered
+	goroutine  string    // that runs the body or the cleanups
+	runners    int       // such goroutines; more than one if some were abandoned
+	tempDir    string
+	failed     bool
+	skipReason string
+	returned   bool // the body has
+	exiting    bool // FailNow or SkipNow has been called
+	over       bool
 }
 
 type parent = testing.TB
@@ -83,7 +87,12 @@ func (t *T) start(body func(*T)) (done <-chan struct{}) {
 		defer t.cleanUp(id)
 		defer t.cancel()
 		if body != nil {
-			t.guard(func() { body(t) })
+			t.guard(func() {
+				body(t)
+				t.mu.Lock()
+				defer t.mu.Unlock()
+				t.returned = true
+			})
 		}
 	}()
 	return ended
@@ -94,7 +103,7 @@ func (t *T) start(body func(*T)) (done <-chan struct{}) {
 func (t *T) cleanUp(goroutine string) {
 	t.mu.Lock()
 	n := len(t.cleanups)
-	t.interrupted = t.interrupted || t.aborted.Err() != nil
+	t.evidence.aborted = t.evidence.aborted || t.aborted.Err() != nil
 	if n == 0 || goroutine != t.goroutine && !t.over {
 		t.mu.Unlock()
 		return
@@ -146,22 +155,27 @@ func (t *T) guard(f func()) {
 	returned = true
 }
 
-// failHung fails a trial whose time is over.
-func (t *T) failHung() {
+// stack returns that of the trial's goroutine.
+func (t *T) stack() string {
 	t.mu.Lock()
 	header := "goroutine " + strings.TrimPrefix(t.goroutine, "goroutine ") + " ["
 	t.mu.Unlock()
-	text := fmt.Sprintf("the trial has not ended within %v", t.spec.limit)
 	for g := range strings.SplitSeq(string(stack.All()), "\n\n") {
 		if strings.HasPrefix(g, header) {
-			text += "\n" + g
+			return g
 		}
 	}
-	t.record("", text, finding.Finding{Kind: finding.Timeout, Signature: "the trial hangs"})
+	return ""
 }
 
 // maxLog is about how many bytes of a trial's log are kept: the last.
 const maxLog = 1 << 20
+
+// maxMessages is how many messages of a trial are kept as data, and how many failures.
+const maxMessages = 1000
+
+// unknownLimit stands for the limit of a wait whose raiser has not measured the load.
+const unknownLimit = 30 * time.Second
 
 // record logs a message. It fails the trial, unless f is zero. at is "file:line", or "".
 func (t *T) record(at, text string, f finding.Finding) {
@@ -170,31 +184,97 @@ func (t *T) record(at, text string, f finding.Finding) {
 	if at != "" {
 		text = at + ": " + text
 	}
+	if f.Kind == finding.Timeout && f.Load == 0 {
+		f.Load = t.scope.Load(min(time.Since(t.began), unknownLimit))
+	}
+	full := ""
+	if m.Fails && !t.Failed() { // now: the files that have filled the disk may be the trial's
+		full = diskFull()
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.over {
 		return
 	}
 	t.write("    " + strings.ReplaceAll(text, "\n", "\n        ") + "\n")
-	t.messages = append(t.messages, m)
-	if f.Kind == 0 {
+	if t.messages = append(t.messages, m); len(t.messages) > maxMessages {
+		t.messages, t.saidBefore = t.messages[1:], t.saidBefore+1
+	}
+	if !m.Fails {
 		return
 	}
 	t.failed = true
-	if t.aborted.Err() != nil { // which may be the cause
-		t.interrupted = true
-	} else if f.Kind.Outranks(t.worst.Kind) {
-		f.Signature = cmp.Or(f.Signature, at)
-		t.worst, t.out.failure = f, text
+	if e := &t.evidence; t.aborted.Err() != nil { // which may be the cause
+		e.aborted = true
+	} else if len(e.failures) < maxMessages || f.Kind == finding.Violation {
+		f.Signature, e.diskFull = cmp.Or(f.Signature, at), cmp.Or(e.diskFull, full)
+		e.failures = append(e.failures, trialFailure{f, text, t.saidBefore + len(t.messages)})
 	}
+}
+
+// diskFull returns a message if the directory of the nodes has no space left, and otherwise "".
+func diskFull() string {
+	root, err := scope.TempRoot()
+	if err == nil {
+		var f *os.File
+		if f, err = os.CreateTemp(root, "space-"); err == nil {
+			defer os.Remove(f.Name())
+			_, err = f.Write(make([]byte, 1<<20))
+			err = cmp.Or(err, f.Close())
+		}
+	}
+	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+		return ""
+	}
+	return "the machine's disk is full, which is no fault of the system: free some space in " + os.TempDir() + ", or set TMPDIR"
+}
+
+// meaning returns that of a call of Error. Unless dist has stated another, the test has failed its trial.
+func (t *T) meaning(args []any) finding.Finding {
+	if f, ok := finding.Stated(args...); ok {
+		return f
+	}
+	quoted, at := finding.Classify(finding.Assertion, args...), t.site()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, f := range t.evidence.failures {
+		if f.Diagnosis != nil && f.Diagnosis == quoted.Diagnosis { // as in t.Fatal(n.Restart(ctx))
+			return f.Finding
+		}
+	}
+	if quoted.Kind == finding.Violation { // two crashes differ, even if one line reports both
+		return finding.Finding{Kind: finding.Assertion, Signature: quoted.Signature}
+	}
+	return finding.Finding{Kind: finding.Assertion, Signature: signature(at, args)}
+}
+
+// signature tells the test's own failures apart by the calls that have led to them, and by the words
+// of the errors and sentences that they quote. One helper may report many different ones.
+func signature(at string, args []any) string {
+	parts := []string{at}
+	for frames, more := runtime.CallersFrames(callers()), true; more; {
+		var f runtime.Frame
+		if f, more = frames.Next(); f.Function == methodOfT+"guard" {
+			break
+		} else if !isMachinery(f) {
+			parts = append(parts, place(f))
+		}
+	}
+	for _, arg := range args {
+		if text, _ := arg.(string); strings.Contains(text, " ") {
+			parts = append(parts, finding.Gist(text))
+		} else if _, ok := arg.(error); ok {
+			parts = append(parts, finding.Gist(fmt.Sprint(arg)))
+		}
+	}
+	return strings.Join(parts, "; ")
 }
 
 // noteDiagnoses keeps the diagnoses among the arguments of a message. The search shows only one failure
 // of a trial, and the reason for it may be in another message, even in one that fails nothing.
 func (t *T) noteDiagnoses(args []any) {
 	for _, arg := range args {
-		err, _ := arg.(error)
-		d, _ := errors.AsType[*diagnostics.Diagnosis](err)
+		d := finding.Classify(0, arg).Diagnosis
 		t.mu.Lock()
 		if d != nil && !t.over && !slices.ContainsFunc(t.out.diagnoses, d.Same) {
 			t.out.diagnoses = append(t.out.diagnoses, d)
@@ -215,7 +295,11 @@ func (t *T) write(text string) {
 func (t *T) said() []scope.Message {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.Clone(t.messages)
+	all := slices.Clone(t.messages)
+	if i := t.evidence.judge().message - t.saidBefore - 1; i >= 0 {
+		all[i].Decisive = true
+	}
+	return all
 }
 
 func (t *T) output() []byte {
@@ -291,8 +375,8 @@ func (t *T) Name() string { return t.scope.Name }
 // at its deadline, at the end of the search, or by ^C.
 func (t *T) Context() context.Context { return t.ctx }
 
-// Deadline returns the time at which the trial fails as hung: five minutes after its start, not counting
-// the wait for its cluster. ok is always true.
+// Deadline returns the time at which the trial fails as hung, unless the machine is overloaded: five minutes
+// after its start, not counting the wait for its cluster. ok is always true.
 func (t *T) Deadline() (deadline time.Time, ok bool) {
 	deadline, _ = t.scope.Due()
 	return deadline, true
@@ -352,7 +436,7 @@ func (t *T) Attr(key, value string) {
 }
 
 // Fail marks the trial as failed.
-func (t *T) Fail() { t.record(t.site(), "failed", finding.Finding{Kind: finding.Assertion}) }
+func (t *T) Fail() { t.record(t.site(), "failed", t.meaning(nil)) }
 
 // Failed reports whether the trial has failed.
 func (t *T) Failed() bool {
@@ -379,13 +463,13 @@ func (t *T) goexit() {
 // Error is Log followed by Fail.
 func (t *T) Error(args ...any) {
 	t.noteDiagnoses(args)
-	t.record(t.site(), fmt.Sprintln(args...), finding.Classify(finding.Assertion, args...))
+	t.record(t.site(), fmt.Sprintln(args...), t.meaning(args))
 }
 
 // Errorf is Logf followed by Fail.
 func (t *T) Errorf(format string, args ...any) {
 	t.noteDiagnoses(args)
-	t.record(t.site(), fmt.Sprintf(format, args...), finding.Classify(finding.Assertion, args...))
+	t.record(t.site(), fmt.Sprintf(format, args...), t.meaning(args))
 }
 
 // Fatal is Log followed by FailNow.
@@ -413,9 +497,7 @@ func (t *T) skip(reason string) {
 	at := t.site()
 	t.record(at, reason, finding.Finding{})
 	t.mu.Lock()
-	if t.skipped = true; !t.failed {
-		t.out.failure = at + ": " + strings.TrimSuffix(reason, "\n")
-	}
+	t.evidence.skipped, t.skipReason = true, at+": "+strings.TrimSuffix(reason, "\n")
 	t.mu.Unlock()
 	t.goexit()
 }
@@ -424,7 +506,7 @@ func (t *T) skip(reason string) {
 func (t *T) Skipped() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.skipped
+	return t.evidence.skipped
 }
 
 // Setenv is refused, because trials share one process. Use [dist.Env] for the nodes.
@@ -458,8 +540,10 @@ func (t *T) ArtifactDir() string {
 
 // Names among a trial's artifacts.
 const (
-	ownArtifacts = "files"
-	logArtifact  = "trial.log"
+	ownArtifacts   = "files"
+	logArtifact    = "trial.log"
+	planArtifact   = "plan.json"
+	replayArtifact = "replay.txt" // the command, and on a second line the saved plan
 )
 
 // ownDir returns the directory that holds those of TempDir and ArtifactDir.
@@ -478,12 +562,13 @@ func (t *T) ownDir() string {
 }
 
 // closeArtifacts ends the trial's recording, and returns its directory if that is kept.
-func (t *T) closeArtifacts(keep bool) (dir string) {
+func (t *T) closeArtifacts(keep bool, plan faultplan.Plan) (dir string) {
 	if dir = recording.EndOwn(t.scope, keep); dir == "" {
 		return ""
 	}
 	// As with all artifacts, an error here must not change the verdict.
 	os.WriteFile(filepath.Join(dir, logArtifact), t.output(), 0o600)
+	os.WriteFile(filepath.Join(dir, planArtifact), faultplan.File{Plan: plan}.Format(), 0o600)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if own := filepath.Join(t.tempDir, ownArtifacts); t.tempDir != "" {

@@ -20,7 +20,7 @@ import (
 // Agree fails the test unless all nodes come to the same state. look returns how far a node is, for
 // example the index of the last entry that it has applied, and a state or its hash. Nodes that are
 // equally far must have the same state. Agree waits up to limit for those that are behind, so
-// nobody should write meanwhile. It may be called in a cleanup.
+// nobody should write meanwhile, and up to four times as long on an overloaded machine. It may be called in a cleanup.
 //
 // There is nothing to check, and the test fails, with fewer than two nodes, or if look returns only
 // zero values. For nodes that have no position, let At be struct{}: a zero state then counts.
@@ -31,66 +31,50 @@ func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dis
 		return
 	}
 	began := time.Now()
-	ctx, cancel := eventually.Context(t, limit)
-	defer cancel()
 	var panicked panics
 	defer panicked.report(t)
-	ctx = unattended.With(ctx, panicked.add)
 
 	s := survey[At, State]{nodes: nodes, look: look, replicas: make([]check.Replica[At, State], len(nodes)), answered: make([]bool, len(nodes)), errs: make([]error, len(nodes))}
+	var verdict check.Verdict
+	var reason string
+	timeout := eventually.Patiently(t, limit, func(ctx context.Context) bool {
+		verdict, reason = s.await(unattended.With(ctx, panicked.add))
+		return verdict != check.Unknown
+	})
+	switch verdict {
+	case check.Valid:
+		note(t, began, plural.Of(len(nodes), "node")+" converged", fmt.Sprintf("at %v", s.replicas[0].At))
+	case check.Invalid:
+		failf(t, finding.Finding{Kind: finding.Violation, Signature: "convergence: replicas differ"}, "history: nodes at the same position have different state:%s", &s)
+	default:
+		timeout.Signature = "convergence: timeout"
+		failf(t, timeout.Finding, "history: %s within %s:%s", reason, timeout.Within, &s)
+	}
+}
+
+// await looks at the nodes until they agree, they differ for certain, or ctx ends.
+func (s *survey[At, State]) await(ctx context.Context) (_ check.Verdict, reason string) {
+	const pause = 10 * time.Millisecond // between two looks
 	var suspect []check.Replica[At, State]
-	still := standstill{since: began}
-	for {
-		before := slices.Clone(s.replicas)
+	for began := time.Now(); ; {
 		fresh := s.poll(ctx, began)
-		if still.looks++; ctx.Err() == nil && (!fresh || !slices.Equal(before, s.replicas)) {
-			still = standstill{since: time.Now()}
-		}
 		verdict, reason := check.Converged(s.replicas)
 		if slices.ContainsFunc(s.errs, func(err error) bool { return err != nil }) || !fresh && verdict == check.Valid {
 			verdict, reason = check.Unknown, "nodes could not be compared"
 		}
-		switch {
-		case verdict == check.Valid:
-			note(t, began, plural.Of(len(nodes), "node")+" converged", fmt.Sprintf("at %v", s.replicas[0].At))
-			return
 		// A node may have gone on between its two answers, so one look proves nothing.
-		case verdict == check.Invalid && (slices.Equal(s.replicas, suspect) || ctx.Err() != nil):
-			failf(t, finding.Finding{Kind: finding.Violation, Signature: "convergence: replicas differ"}, "history: nodes at the same position have different state:%s", &s)
-			return
-		case ctx.Err() != nil:
-			f := finding.Finding{Kind: finding.Timeout, Signature: "convergence: timeout"}
-			if still.proves(limit, time.Since(still.since)) {
-				f.Kind = finding.Violation
-			}
-			failf(t, f, "history: %s within %v:%s", reason, context.Cause(ctx), &s)
-			return
+		if verdict == check.Valid || verdict == check.Invalid && slices.Equal(s.replicas, suspect) || ctx.Err() != nil {
+			return verdict, reason
 		}
 		suspect = nil
 		if verdict == check.Invalid {
 			suspect = slices.Clone(s.replicas)
 		}
 		select {
-		case <-time.After(lookPause):
+		case <-time.After(pause):
 		case <-ctx.Done():
 		}
 	}
-}
-
-// lookPause is between two looks at the nodes.
-const lookPause = 10 * time.Millisecond
-
-// A standstill is a time in which all nodes have answered each look, and none has moved.
-type standstill struct {
-	since time.Time
-	looks int
-}
-
-// proves reports whether it shows that a replica is stuck, and not that the machine is busy: it has lasted
-// for most of a long wait, and the nodes have answered promptly. A search would drop a mere timeout
-// unless its plan repeats it at once, which that of a rare bug does not.
-func (s standstill) proves(limit, lasted time.Duration) bool {
-	return lasted >= max(5*time.Second, limit*2/3) && s.looks >= int(lasted/(100*time.Millisecond))
 }
 
 // A survey is what each node said last.

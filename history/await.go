@@ -48,7 +48,7 @@ func (h *History[In, Out]) Await(n int) func(context.Context) error {
 		switch {
 		case h.over && caller != h.owner: // the test may have completed
 		case fails:
-			h.t.Errorf("%v", err)
+			failf(h.t, finding.Classify(finding.Unusable, err), "%v", err)
 		case err == nil:
 			note(h.t, began, "awaited "+plural.Of(n, "answer"), c)
 		}

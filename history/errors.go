@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -57,6 +58,6 @@ func (p *panics) report(t testing.TB) {
 	defer p.mu.Unlock()
 	if err := p.first; err != nil {
 		p.first = nil
-		t.Errorf("history: a node panicked: %v", err)
+		failf(t, finding.Classify(finding.Violation, err), "history: a node panicked: %v", err)
 	}
 }

@@ -40,7 +40,7 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 		failf(h.t, finding.Finding{Kind: finding.Violation, Signature: checker + ": " + anomalies[checker]}, "history: %s%s", label(w.Key), text)
 	}
 	if r.More > 0 {
-		h.t.Errorf("history: and at least %s", plural.Of(r.More, "more key"))
+		failf(h.t, finding.Finding{Kind: finding.Violation}, "history: and at least %s", plural.Of(r.More, "more key"))
 	}
 	return r.Verdict != check.Valid
 }

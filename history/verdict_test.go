@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/sys/load"
 )
+
+func init() { load.Assumed = load.Calm }
 
 // play records operations such as "x=1" and "x:1" one after the other. Those that end in "?" time
 // out, those in "!" are refused.
@@ -184,47 +186,5 @@ func TestCrashSeenByClient(t *testing.T) {
 				t.Errorf("%s, %+v: the test's failures are %q", name, test, got)
 			}
 		}
-	}
-}
-
-// A kindJudge learns what a failure would mean to a trial.
-type kindJudge struct {
-	testing.TB
-	kind finding.Kind
-}
-
-func (j *kindJudge) Errorf(_ string, args ...any) {
-	j.kind = finding.Classify(finding.Unknown, args...).Kind
-}
-
-//dist:nodes=2
-func TestAgreeTellsStuckFromSlow(t *testing.T) {
-	nodes := dist.Require(t).Nodes()
-	for _, test := range []struct {
-		name            string
-		limit, latency  time.Duration
-		movesUntil      time.Duration
-		refusesSometime bool
-		want            finding.Kind
-	}{
-		{"stuck", 9 * time.Second, 0, 2 * time.Second, false, finding.Violation},
-		{"catching up", 9 * time.Second, 0, 4 * time.Second, false, finding.Timeout},
-		{"slow answers", 9 * time.Second, 100 * time.Millisecond, 0, false, finding.Timeout},
-		{"errors", 9 * time.Second, 0, 0, true, finding.Timeout},
-		{"short wait", 4 * time.Second, 0, 0, false, finding.Timeout},
-	} {
-		inFakeTime(t, func(j *judge) {
-			k, began, looks := &kindJudge{TB: j}, time.Now(), 0
-			Agree(k, test.limit, nodes, func(_ context.Context, n *dist.Node) (time.Duration, int, error) {
-				time.Sleep(test.latency)
-				if looks++; test.refusesSometime && looks%100 == 0 {
-					return 0, 0, errors.New("refused")
-				}
-				return time.Duration(n.Index())*time.Hour + min(time.Since(began), test.movesUntil), 1, nil
-			})
-			if k.kind != test.want {
-				t.Errorf("%s: the kind is %v, want %v", test.name, k.kind, test.want)
-			}
-		})
 	}
 }

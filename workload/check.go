@@ -21,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/unattended"
 )
 
@@ -103,9 +104,13 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 	if failed == nil {
 		intact := nodeset.Names(w.intact(w.nodes))
 		stop := w.faults.KeepUp(long, slices.DeleteFunc(programs, func(name string) bool { return !slices.Contains(intact, name) }), restart)
-		ctx, cancel := eventually.Context(w.t, w.liveness)
-		defer cancel()
-		err = w.faults.Ready(unattended.With(ctx, w.fail), intact)
+		timeout := eventually.Patiently(w.t, w.liveness, func(ctx context.Context) bool {
+			err = w.faults.Ready(unattended.With(ctx, w.fail), intact)
+			return err == nil || ctx.Err() == nil
+		})
+		if err != nil {
+			err = late(timeout, "not ready", fmt.Errorf("liveness: nodes did not become ready after healing: %w", err))
+		}
 		failed = stop()
 	}
 	if failed != nil {
@@ -113,7 +118,7 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 		return nil, errors.New("liveness: a node did not restart")
 	}
 	if err != nil {
-		return nil, unavailable{fmt.Errorf("liveness: nodes did not become ready after healing: %w", err)}
+		return nil, err
 	}
 	var down []string
 	for _, n := range w.nodes {
@@ -124,7 +129,7 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 		}
 	}
 	if up == nil {
-		return nil, unavailable{errors.New("liveness: no node is running: restart them before Check")}
+		return nil, late(nil, "no node", errors.New("liveness: no node is running: restart them before Check"))
 	}
 	if down != nil {
 		capture.Notef(w.t, "dist: workload: checking without %s (down)", strings.Join(down, ", "))
@@ -136,14 +141,15 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 func (w *Workload) recover(ctx context.Context, up []*dist.Node) error {
 	w.addClients(len(w.nodes)) // the one node that serves may have had none
 	w.run(ctx, recovering)
-	limit, cancel := eventually.Context(w.t, w.liveness)
-	defer cancel()
 	var missing string
 	intact, damaged := w.intact(up), w.damaged(up)
-	live := w.until(limit, func() bool {
-		missing = w.unserved(intact)
-		return missing == ""
+	timeout := eventually.Patiently(w.t, w.liveness, func(limit context.Context) bool {
+		return w.until(limit, func() bool {
+			missing = w.unserved(intact)
+			return missing == ""
+		}) || limit.Err() == nil
 	})
+	live := timeout == nil
 	if live {
 		w.within(w.patience(), func() bool {
 			return w.answers >= enough && w.nodesThat(damaged, func(s *service) bool { return !s.read }) == nil
@@ -155,7 +161,11 @@ func (w *Workload) recover(ctx context.Context, up []*dist.Node) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return unavailable{fmt.Errorf("liveness: %s within %v after healing (see workload.Liveness and Timeout)%s", missing, context.Cause(limit), w.lastErrors())}
+	details := w.lastErrors()
+	if _, ok := w.firstWrite(); !ok {
+		timeout.Unserved, details = true, details+w.lastWords()
+	}
+	return late(timeout, "no service", fmt.Errorf("liveness: %s within %s after healing (see workload.Liveness and Timeout)%s", missing, timeout.Within, details))
 }
 
 // unserved says what is missing for liveness; "" if nothing is. w.mu is held.
@@ -233,26 +243,30 @@ func (w *Workload) readFinally(ctx context.Context, serving []string) error {
 	count, state := w.gen.progress()
 	w.mu.Unlock()
 	w.run(ctx, finishing)
+	var timeout *eventually.Timeout
 	for moved := true; moved && state != finished; {
 		limit, before, was := w.liveness, count, state
 		if state == lacking {
 			limit = w.patience()
 		}
-		moved = w.within(limit, func() bool {
-			count, state = w.gen.progress()
-			return count > before || state > was
+		timeout = eventually.Patiently(w.t, limit, func(ctx context.Context) bool {
+			moved = w.until(ctx, func() bool {
+				count, state = w.gen.progress()
+				return count > before || state > was
+			})
+			return moved || ctx.Err() == nil
 		})
 	}
 	w.stop()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if state != unfinished {
+	if timeout == nil || state == lacking && timeout.Load != load.Starved {
 		return nil
 	}
 	for i := range w.log.Ops { // what has not been read is not lost
 		w.log.Ops[i].Final = false
 	}
-	return unavailable{fmt.Errorf("liveness: the final read made no progress for %v%s", w.liveness, w.lastErrors())}
+	return late(timeout, "final read", fmt.Errorf("liveness: the final read made no progress within %s%s", timeout.Within, w.lastErrors()))
 }
 
 // noteUnreached logs the nodes that have never answered. They may be standbys, or be dialled wrongly.
@@ -345,11 +359,7 @@ func meaning(workload string, c check.Conclusion, problems []error) finding.Find
 	}
 	worst := finding.Finding{Kind: finding.Unknown, Signature: workload + ": not checked"}
 	for _, err := range problems {
-		f := finding.Classify(finding.Unknown, err)
-		if f.Kind != finding.Violation && errors.As(err, new(unavailable)) {
-			f = finding.Finding{Kind: finding.Timeout, Signature: "liveness"}
-		}
-		if f.Kind.Outranks(worst.Kind) {
+		if f := finding.Classify(finding.Unknown, err); f.Kind > worst.Kind || f.Kind == worst.Kind && f.Load == load.Calm {
 			worst = f
 		}
 	}
@@ -406,6 +416,10 @@ func summarize(l *oplog.Log) string {
 	switch {
 	case len(l.Faults) == 0:
 		return text + "there was no fault"
+	case !slices.ContainsFunc(l.Ops, func(op oplog.Op) bool {
+		return op.Outcome == oplog.OK && op.Return <= reach[len(reach)-1] && slices.ContainsFunc(op.Steps, writes)
+	}):
+		return text + "the faults had nothing to destroy, because no write was acknowledged before their end: call Await(1) first"
 	case during == 0:
 		return text + "no operation ran during a fault: hold faults with Await"
 	}

@@ -8,9 +8,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/nodeset"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/gotest/eventually"
 )
 
 // A node with damaged files is asked like any other, and its answers are checked. It only need not answer.
@@ -30,6 +33,21 @@ func (w *Workload) damaged(nodes []*dist.Node) []*dist.Node {
 // An unavailable is the error of a system that does not serve.
 type unavailable struct{ error }
 
+func (u unavailable) Unwrap() error { return u.error }
+
+// late returns the error of a step of the recovery that has failed. timeout is nil if that was for
+// another reason, which the error may tell.
+func late(timeout *eventually.Timeout, step string, err error) error {
+	f := finding.Classify(finding.Assertion, err)
+	if timeout != nil && f.Kind != finding.Violation && f.Kind != finding.Accident {
+		f = timeout.Finding
+	}
+	if f.Diagnosis == nil {
+		f.Signature = "liveness: " + step
+	}
+	return unavailable{f.Mark(err)}
+}
+
 // excuse drops the error of a system that does not serve, if it has no intact majority to serve with.
 func (w *Workload) excuse(err error) error {
 	w.t.Helper()
@@ -38,6 +56,7 @@ func (w *Workload) excuse(err error) error {
 		return err
 	}
 	capture.Notef(w.t, "dist: workload: liveness is not required, because the files of %s are damaged: %v", strings.Join(nodeset.Names(damaged), ", "), err)
+	w.scope.Tally.Excuse(excuse.DamagedMajority, 1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.excused = true
@@ -52,6 +71,7 @@ type stateFunc func(context.Context, *dist.Node) (applied uint64, hash string, e
 func (w *Workload) tolerating(look stateFunc) stateFunc {
 	var intactApplied uint64
 	var intactHash string
+	lagging := make(map[*dist.Node]bool)
 	grace := min(w.patience(), w.liveness/2)
 	deadline := time.Now().Add(grace)
 	return func(ctx context.Context, n *dist.Node) (applied uint64, hash string, err error) {
@@ -63,6 +83,10 @@ func (w *Workload) tolerating(look stateFunc) stateFunc {
 		defer cancel()
 		applied, hash, err = look(ctx, n)
 		if (err != nil || applied != intactApplied) && (time.Now().After(deadline) || !n.Running()) {
+			if !lagging[n] {
+				lagging[n] = true
+				w.scope.Tally.Excuse(excuse.DamagedNode, 1)
+			}
 			return intactApplied, intactHash, nil
 		}
 		return applied, hash, err

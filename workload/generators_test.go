@@ -81,6 +81,10 @@ func TestSummarize(t *testing.T) {
 		Faults: []oplog.Fault{{From: 10, To: 50}, {From: 20, To: 21}},
 		Ops:    []oplog.Op{{Call: 1, Return: 9}, {Call: 5, Return: 11}, {Call: 30, Return: 31}, {Call: 51, Return: 60}},
 	}
+	if got := summarize(l); !strings.Contains(got, "nothing to destroy") {
+		t.Error(got)
+	}
+	l.Ops[0].Outcome, l.Ops[0].Steps = oplog.OK, []oplog.Step{{Func: oplog.Write}}
 	if got := summarize(l); !strings.HasSuffix(got, "; 2 ran during faults") {
 		t.Error(got)
 	}

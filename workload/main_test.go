@@ -1,5 +1,11 @@
 package workload_test
 
-import "github.com/distkit/dist/internal/testenv"
+import (
+	sysload "github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/testenv"
+)
 
-func init() { testenv.SetParallel(4) } // clients mostly wait for their timeouts
+func init() {
+	testenv.SetParallel(4) // clients mostly wait for their timeouts
+	sysload.Assumed = sysload.Calm
+}

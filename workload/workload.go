@@ -25,6 +25,8 @@ import (
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/network"
 )
 
@@ -170,6 +172,9 @@ func start[C any](t testing.TB, c *dist.Cluster, name, model string, dial func(*
 		w.save = l.Add(name, w.began, w.encode)
 	}
 	t.Cleanup(w.cleanup)
+	if w.scope.Isolated { // the scope of an ordinary test would keep the history
+		w.scope.Tally.Expect(w.awaitService)
+	}
 
 	// The clients end with the test function, because its cleanups close what they use.
 	if w.ctx.Err() != nil {
@@ -185,6 +190,46 @@ func start[C any](t testing.TB, c *dist.Cluster, name, model string, dial func(*
 	}
 	w.report()
 	return w
+}
+
+// awaitService waits until a write has been acknowledged: before that, a fault has nothing to destroy.
+func (w *Workload) awaitService() error {
+	timeout := eventually.Patiently(w.t, w.liveness, func(ctx context.Context) bool {
+		return w.until(ctx, func() bool { return w.checked || w.anyNode(func(s *service) bool { return s.wrote }) }) || ctx.Err() == nil
+	})
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case w.broken != nil:
+		w.reported = true
+		return finding.Classify(finding.Unusable, w.broken).Mark(fmt.Errorf("workload: %s: %w", w.log.Workload, w.broken))
+	case timeout != nil:
+		timeout.Signature, timeout.Unserved = "liveness: never served", true
+		return timeout.Mark(fmt.Errorf("workload: %s: liveness: no client completed a write within %s, before any fault (see workload.Liveness and Timeout)%s%s",
+			w.log.Workload, timeout.Within, w.lastErrors(), w.lastWords()))
+	}
+	return nil
+}
+
+// firstWrite returns when the first write was acknowledged; ok is false if none was. w.mu is held.
+func (w *Workload) firstWrite() (at time.Duration, ok bool) {
+	i := slices.IndexFunc(w.log.Ops, func(op oplog.Op) bool { return op.Outcome == oplog.OK && slices.ContainsFunc(op.Steps, writes) })
+	if i < 0 {
+		return 0, false
+	}
+	return w.log.Ops[i].Return, true
+}
+
+// lastWords has the last lines of the first nodes' logs, each after a newline.
+func (w *Workload) lastWords() string {
+	const lines = 3
+	var b strings.Builder
+	for _, n := range w.nodes[:min(len(w.nodes), shownErrors)] {
+		for _, line := range engine.Tail(n.Log(), lines) {
+			fmt.Fprintf(&b, "\n  %s | %.200s", n.Name(), diagnostics.Printable(line))
+		}
+	}
+	return b.String()
 }
 
 func (w *Workload) cleanup() {
@@ -249,7 +294,7 @@ func (w *Workload) Await(n int) func(context.Context) error {
 		}
 		err = fmt.Errorf("workload: %s: clients received %d of %d responses: %w%s", w.log.Workload, w.answers-before, n, err, w.lastErrors())
 		if fails && !w.over {
-			w.t.Errorf("%v", finding.Mark(err, finding.Unusable, ""))
+			w.t.Errorf("%v", finding.Classify(finding.Unusable, err).Text(err.Error()))
 		}
 		return err
 	}

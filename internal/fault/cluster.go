@@ -97,6 +97,7 @@ type Applied struct {
 	Text   string       // "cut node-1 → node-2"
 	Hits   int64        // so far, or Unknown; 0 for a repair
 	Detail fmt.Stringer // of its Result
+	Over   time.Time    // when it was over, in the results of Injector.Applied; zero while it lasts
 }
 
 // An Event says that an op was applied, has failed, or has ended.

@@ -323,7 +323,11 @@ func (in *Injector) Applied() []Applied {
 	defer in.mu.Unlock()
 	all := make([]Applied, len(in.order))
 	for i, r := range in.order {
-		all[i] = r.Applied
+		if all[i] = r.Applied; r.Op.Lasts() {
+			all[i].Over = r.ended
+		} else {
+			all[i].Over = r.done
+		}
 	}
 	return all
 }

@@ -1,4 +1,5 @@
-// Package finding says what a failure of a test means, so that a search never has to parse messages.
+// Package finding says what a failure of a test means. Whoever raises a failure states that, so a search
+// never has to infer it from a message.
 package finding
 
 import (
@@ -11,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -18,41 +20,43 @@ import (
 // A Kind says what a failure means.
 type Kind int
 
+// The kinds, from the one that says least.
 const (
-	Unknown   Kind = iota + 1 // nothing could be decided
+	Unknown   Kind = iota + 1 // a check could not decide
+	Accident                  // the machine has taken a node away
 	Timeout                   // something did not happen in time, which a busy machine may explain
-	Assertion                 // the test's own code has failed it, or has panicked
 	Unusable                  // the test is mistaken, or the machine lacks something
+	Assertion                 // the test's own code has failed it, or has panicked
 	Violation                 // a checker or the runtime has seen the system misbehave
 )
-
-// Outranks reports whether a failure of kind k explains a trial better than an earlier one of another
-// kind. The first failure usually causes the others. But a crash is found last, after the timeouts and
-// errors that it has caused.
-func (k Kind) Outranks(earlier Kind) bool {
-	return k > earlier && (k == Violation || earlier <= Unknown)
-}
 
 // A Finding is the meaning of a failure.
 type Finding struct {
 	Kind Kind
 	// Signature is equal for failures that are the same, on whatever node and in whatever run.
-	// "" stands for the file and line that reported the failure.
+	// "" stands for the place that reported the failure.
 	Signature string
+
+	// These are of a Timeout.
+	Load     load.State // during the wait; 0 if the raiser has not measured it
+	Unserved bool       // no write has ever been acknowledged
+
+	Diagnosis *diagnostics.Diagnosis // that it is about; may be nil
 }
 
-// Mark returns an error with the text of err that carries a finding. Passed as an argument to Errorf or
-// Fatal, it reads like err in any test, and tells a trial what the failure means. An error that has been
-// marked before keeps its finding.
+// Mark returns an error with the text of err that carries a finding, for Classify. An error that has
+// been marked before keeps its finding.
 func Mark(err error, k Kind, signature string) error {
+	return Finding{Kind: k, Signature: signature}.Mark(err)
+}
+
+// Mark is the function Mark for any finding.
+func (f Finding) Mark(err error) error {
 	if _, ok := errors.AsType[*marked](err); ok {
 		return err
 	}
-	return &marked{err, Finding{k, signature}}
+	return &marked{err, f}
 }
-
-// Text is Mark for a message.
-func (f Finding) Text(text string) error { return &marked{errors.New(text), f} }
 
 type marked struct {
 	error
@@ -61,8 +65,27 @@ type marked struct {
 
 func (m *marked) Unwrap() error { return m.error }
 
-// Classify returns the meaning of a failure by the errors among the arguments of its message. If none
-// tells, it is of the kind otherwise.
+// Text returns a message that states its meaning. As an argument of Errorf or Fatal, it reads like text
+// in any test, and tells a trial what the failure means. Never return it to the test as it is.
+func (f Finding) Text(text string) error { return &statement{marked{errors.New(text), f}} }
+
+type statement struct{ marked }
+
+func (s *statement) Unwrap() error { return &s.marked }
+
+// Stated returns the meaning of a failure that dist has raised with these arguments. ok is false for a
+// failure of the test's own, whatever errors it quotes.
+func Stated(args ...any) (f Finding, ok bool) {
+	for _, arg := range args {
+		if s, ok := arg.(*statement); ok {
+			return s.finding, true
+		}
+	}
+	return f, false
+}
+
+// Classify is for a raiser that fails a test with errors of its own. It returns their meaning or, if
+// none tells, the kind otherwise.
 func Classify(otherwise Kind, args ...any) Finding {
 	found := Finding{Kind: otherwise}
 	for _, arg := range args {
@@ -71,10 +94,12 @@ func Classify(otherwise Kind, args ...any) Finding {
 			return m.finding
 		}
 		if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && d != nil {
-			return diagnosed(d)
+			f := Finding{Diagnosis: d}
+			f.Kind, f.Signature = diagnosed(d)
+			return f
 		}
 		if p, ok := errors.AsType[*wire.PanicError](err); ok {
-			return Finding{Violation, "a node panicked: " + gist(p.Error())}
+			return Finding{Kind: Violation, Signature: "a node panicked: " + Gist(p.Error())}
 		}
 		if errors.Is(err, fault.ErrIneffective) {
 			return Finding{Kind: Unusable}
@@ -89,8 +114,11 @@ func Classify(otherwise Kind, args ...any) Finding {
 // Refusal returns the meaning of an error that has left a trial without a cluster.
 func Refusal(err error) Finding {
 	f := Classify(Unusable, err)
-	if f.Kind != Unknown {
-		f.Kind = Unusable // no fault has been injected yet
+	switch f.Kind {
+	case Timeout: // a mistake in the setup, unless other trials have got further
+		f.Unserved = true
+	case Violation: // no fault has been injected yet
+		f.Kind = Unusable
 	}
 	return f
 }
@@ -99,27 +127,27 @@ func Refusal(err error) Finding {
 func Said(text string) Finding {
 	at, _, _ := strings.Cut(text, ": ")
 	if !strings.Contains(at, ".go:") {
-		at = gist(text)
+		at = Gist(text)
 	}
-	return Finding{Assertion, at}
+	return Finding{Kind: Assertion, Signature: at}
 }
 
 // diagnosed returns the meaning of a diagnosis in a cluster that has started.
-func diagnosed(d *diagnostics.Diagnosis) Finding {
+func diagnosed(d *diagnostics.Diagnosis) (_ Kind, signature string) {
 	code := string(d.Code)
 	switch {
 	case slices.Contains(accidents, d.Code):
-		return Finding{Unknown, code}
+		return Accident, code
 	case strings.HasPrefix(code, "DIST-LIMIT-"), d.Code == diagnostics.DirFull:
-		return Finding{Unusable, code}
+		return Unusable, code
 	case d.Signature != "": // the code says when the exit was noticed, which varies
-		return Finding{Violation, "a node exited: " + d.Signature}
+		return Violation, "a node exited: " + d.Signature
 	case slices.Contains(timeouts, d.Code):
-		return Finding{Timeout, code}
+		return Timeout, code
 	case slices.Contains(violations, d.Code):
-		return Finding{Violation, code}
+		return Violation, code
 	}
-	return Finding{Unusable, code}
+	return Unusable, code
 }
 
 var (
@@ -141,9 +169,9 @@ var word = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[^\
 // gistWords is the length of a gist.
 const gistWords = 16
 
-// gist returns the words of a message that are the same each time: those without digits and slashes.
+// Gist returns the words of a message that are the same each time: those without digits and slashes.
 // Times, nodes, process ids, addresses and paths all have one or the other.
-func gist(message string) string {
+func Gist(message string) string {
 	line, _, _ := strings.Cut(message, "\n")
 	words := slices.DeleteFunc(word().FindAllString(line, -1), func(w string) bool {
 		return strings.ContainsFunc(w, func(r rune) bool { return r == '/' || r == '\\' || unicode.IsDigit(r) })

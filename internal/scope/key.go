@@ -16,9 +16,9 @@ func (k *Key[T]) Get(s *Scope) T {
 }
 
 func (k *Key[T]) lookup(s *Scope) (T, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	v, ok := s.values[k].(T)
+	registry.Lock()
+	defer registry.Unlock()
+	v, ok := s.holder().values[k].(T)
 	return v, ok
 }
 
@@ -37,16 +37,16 @@ func (k *Key[T]) Inherited(s *Scope) T {
 
 // Set stores v in s.
 func (k *Key[T]) Set(s *Scope, v T) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	registry.Lock()
+	defer registry.Unlock()
 	s.set(k, v)
 }
 
 // Default returns the value in s. If there is none, it stores v first.
 func (k *Key[T]) Default(s *Scope, v T) T {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if old, ok := s.values[k].(T); ok {
+	registry.Lock()
+	defer registry.Unlock()
+	if old, ok := s.holder().values[k].(T); ok {
 		return old
 	}
 	s.set(k, v)
@@ -55,16 +55,29 @@ func (k *Key[T]) Default(s *Scope, v T) T {
 
 // Delete removes the value from s.
 func (k *Key[T]) Delete(s *Scope) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.values, k)
+	registry.Lock()
+	defer registry.Unlock()
+	s = s.holder()
+	if delete(s.values, k); len(s.values) == 0 && s.trial == nil {
+		delete(registry.byName, s.Name)
+	}
+}
+
+// holder returns the scope that has the values of s. The registry is locked.
+func (s *Scope) holder() *Scope {
+	if known := registry.byName[s.Name]; known != nil && s.trial == nil {
+		return known
+	}
+	return s
 }
 
 func (s *Scope) set(key, value any) {
-	if s.values == nil {
+	if s = s.holder(); s.values == nil {
 		s.values = make(map[any]any)
 	}
-	s.values[key] = value
+	if s.values[key] = value; s.trial == nil {
+		registry.byName[s.Name] = s
+	}
 }
 
 // A Counter numbers the calls of a function within each run of a test. The zero Counter is ready.

@@ -27,11 +27,9 @@ type Scope struct {
 	Tally      Tally              // what it has covered
 	Assertions antithesis.Outputs // of its programs
 
-	trial *Trial // nil for an ordinary test
-	clock clock
-
-	mu     sync.Mutex
-	values map[any]any // by *Key
+	trial  *Trial // nil for an ordinary test
+	clock  clock
+	values map[any]any // by *Key; guarded by the registry
 }
 
 // Terms are the rules that a scope runs under. Those of an ordinary test are the zero value.
@@ -47,20 +45,24 @@ type Terms struct {
 	Discard bool
 }
 
-// scopes has each *Scope by name. That of a test stays, as its name does in package testing, and
-// serves its next run under -count.
-var scopes sync.Map
+// registry has the scopes of running trials, and those of tests for as long as they hold a value. Other
+// scopes of tests are made on demand.
+var registry = struct {
+	sync.Mutex
+	byName map[string]*Scope
+}{byName: make(map[string]*Scope)}
 
 // Of returns the scope of t.
 func Of(t testing.TB) *Scope { return Named(t.Name()) }
 
 // Named returns the scope of the test or running trial with this name.
 func Named(name string) *Scope {
-	s, ok := scopes.Load(name)
-	if !ok {
-		s, _ = scopes.LoadOrStore(name, &Scope{Name: name})
+	registry.Lock()
+	defer registry.Unlock()
+	if s := registry.byName[name]; s != nil {
+		return s
 	}
-	return s.(*Scope)
+	return &Scope{Name: name}
 }
 
 // A Trial describes one run of the function that explore.Run was given.
@@ -91,16 +93,23 @@ func Begin(t Trial) *Scope {
 		// A search counts the faults that never hit, and its trials wait for each other all the time.
 		Terms: Terms{Isolated: true, MayMiss: true, Quiet: true, Discard: t.Discard},
 	}
-	for n := 2; ; n++ {
-		if _, taken := scopes.LoadOrStore(s.Name, s); !taken {
-			return s
-		}
+	registry.Lock()
+	defer registry.Unlock()
+	for n := 2; registry.byName[s.Name] != nil; n++ {
 		s.Name = t.Name + "#" + strconv.Itoa(n)
 	}
+	registry.byName[s.Name] = s
+	return s
 }
 
 // End frees the name of a trial.
-func (s *Scope) End() { scopes.CompareAndDelete(s.Name, s) }
+func (s *Scope) End() {
+	registry.Lock()
+	defer registry.Unlock()
+	if registry.byName[s.Name] == s {
+		delete(registry.byName, s.Name)
+	}
+}
 
 // Top returns the scope of the top-level test that s belongs to.
 func (s *Scope) Top() *Scope {
@@ -139,6 +148,9 @@ func FailVerbatim(t testing.TB, message error) {
 	t.Output().Write([]byte(message.Error() + "\n")) // Error would name a line of ours
 	t.Fail()
 }
+
+// AfterTests is called when all tests have run, and reports whether the run fails.
+var AfterTests = func() (fails bool) { return false }
 
 // TempRoot returns the directory for the files of trials. The session sets it, before any test, to that
 // of the run, which is removed even if the test binary is killed.

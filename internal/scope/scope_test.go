@@ -39,6 +39,19 @@ func TestInheritance(t *testing.T) {
 	}
 }
 
+func TestEndedTestsLeaveNothing(t *testing.T) {
+	var key Key[int]
+	name := t.Name() + "/sub"
+	early, late := Named(name), Named(name)
+	if key.Set(early, 1); key.Get(late) != 1 {
+		t.Error("two scopes of one test have different values")
+	}
+	key.Delete(late)
+	if key.Inherited(Named(name + "/below")); registry.byName[name] != nil || registry.byName[name+"/below"] != nil {
+		t.Error("scopes without values are kept")
+	}
+}
+
 func TestTrialsHaveTheirOwnNamesAndSeeds(t *testing.T) {
 	t.Setenv(EnvSeed, "7")
 	first, _ := begin(t, Trial{Seed: 1})

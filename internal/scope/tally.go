@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"sync"
+	"time"
 
 	"github.com/distkit/dist/internal/excuse"
 )
@@ -12,7 +13,9 @@ import (
 type Tally struct {
 	mu     sync.Mutex
 	counts Counts
-	more   chan struct{} // closed at the next answer; nil if nobody waits
+	gates  []func() error // see Expect
+	served time.Time      // when the first answer came
+	more   chan struct{}  // closed at the next answer; nil if nobody waits
 }
 
 // Counts say what a scope has covered.
@@ -40,10 +43,42 @@ func (t *Tally) Operation(answered bool) {
 	if t.counts.Operations++; !answered {
 		return
 	}
+	if t.served.IsZero() {
+		t.served = time.Now()
+	}
 	if t.counts.Answers++; t.more != nil {
 		close(t.more)
 		t.more = nil
 	}
+}
+
+// Expect says that a workload has begun. await waits for its first acknowledged write, and returns
+// why there is none.
+func (t *Tally) Expect(await func() error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.gates = append(t.gates, await)
+}
+
+// AwaitService returns when each workload has had a write acknowledged, or with the first error.
+func (t *Tally) AwaitService() error {
+	t.mu.Lock()
+	gates := t.gates
+	t.mu.Unlock()
+	for _, await := range gates {
+		if err := await(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// TooEarly reports whether there is a workload, and a fault that was over at this time has found none of
+// its data to lose.
+func (t *Tally) TooEarly(over time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.gates != nil && (t.served.IsZero() || over.Before(t.served))
 }
 
 // AwaitAnswers returns nil when clients have had n answers, or else ctx's error.

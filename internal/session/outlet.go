@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/recording/summary"
 	"github.com/distkit/dist/internal/scope"
@@ -40,6 +41,7 @@ func (s *Session) outletOf(sc *scope.Scope) *outlet {
 		leases: &s.stalls.trials, ask: s.stalls.askAsTrial,
 		terms: lease.Terms{Disposable: true, MayMiss: sc.MayMiss, Sinks: new(lease.Sinks), Assertions: &sc.Assertions},
 	}
+	o.terms.Tolerated = func() { sc.Tally.Excuse(excuse.DiskExit, 1) }
 	if firstChild.Default(sc.Top(), sc) == sc { // it stands for all the trials of its test
 		o.report = s.shared.report
 	}

@@ -7,8 +7,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/runtime/events"
 )
@@ -28,7 +31,7 @@ func (s *Session) Failing(h *tenant.Tenant, words []events.Event) (running []str
 
 // A Message is an entry for a test's log.
 type Message struct {
-	Body  any // a string, or a diagnosis, by which a trial tells what a failure means
+	Body  any // a string, or an error that states its meaning
 	Fails bool
 }
 
@@ -37,6 +40,7 @@ type Message struct {
 func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, failed func() bool) (log []Message) {
 	logf := func(format string, args ...any) { log = append(log, Message{Body: fmt.Sprintf(format, args...)}) }
 	s.inspector.Remove(h)
+	scope.Nodes.Delete(h.Scope)
 	o := s.outletOf(h.Scope)
 	report := o.report
 	// Coverage is written when a node exits, and counts if that is before the
@@ -65,7 +69,7 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 			reported = true
 			report.Fails(h.Test(), []events.Event{{Text: p.Diagnosis.Line(p.Node), Outcome: events.Failed}})
 		}
-		log = append(log, Message{p.Diagnosis, p.Fails})
+		log = append(log, Message{finding.Classify(finding.Unusable, p.Diagnosis).Text(p.Diagnosis.Error()), p.Fails})
 		if p.Stacks != "" {
 			what := cmp.Or(p.Node, "cluster")
 			logf("dist: %s did not stop:\n%s", what, o.keep(h.Test()+"."+what+".stacks.txt", keep, []byte(p.Stacks)))
@@ -101,6 +105,9 @@ func countHits(h *tenant.Tenant) {
 	for _, a := range h.Faults.Applied() {
 		if a.Op.Kind == fault.PowerOff { // its own hits are lost bytes, of which a careful store has none
 			a.Hits = 1
+		}
+		if h.Scope.Tally.TooEarly(cmp.Or(a.Over, time.Now())) {
+			a.Hits = 0
 		}
 		if !a.Op.IsRepair() {
 			h.Scope.Tally.Hit(a.Op.Kind, a.Hits)

@@ -173,6 +173,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 		return nil, err
 	}
 	tenant.Current.Set(h.Scope, h)
+	scope.Nodes.Set(h.Scope, h.PIDs)
 	s.inspector.Add(h)
 	s.warm(n.config, testing.Short(), s.manager.WarmSoon)
 	s.shared.place(n.config.Artifacts.Dir, s.plans.Package())

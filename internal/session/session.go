@@ -168,6 +168,9 @@ func (s *Session) End(code int) int {
 			code = 1
 		}
 	}
+	if scope.AfterTests() && code == 0 {
+		code = 1
+	}
 	s.shared.report.Close(m, s.shared.recording.Close(code))
 	process.ForgetParent()
 	return code

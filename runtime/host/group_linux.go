@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 // A Group is a control group that this process is in, and that has a limit.
@@ -56,6 +57,20 @@ func OOMKills() *uint64 {
 		return &n
 	}
 	return nil
+}
+
+// Throttled returns how long CPU quotas have stopped the control groups of this process, summed over
+// all processors.
+func Throttled() (sum time.Duration) {
+	for _, g := range groups("cpu") {
+		key, unit := "throttled_usec", time.Microsecond
+		if g.v1 {
+			key, unit = "throttled_time", time.Nanosecond
+		}
+		n, _ := Field(g.dir+"/cpu.stat", key)
+		sum += time.Duration(n) * unit
+	}
+	return sum
 }
 
 // A group is where a control group is found.

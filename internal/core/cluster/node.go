@@ -114,6 +114,9 @@ func brief(err error) string {
 
 func (r nodeRecorder) Exited(exit *supervisor.Exit) {
 	e := events.Event{Kind: events.Exit, Node: exit.Node, PID: exit.PID, Text: exit.Status.String(), Reason: exit.Reason, Outcome: events.Killed}
+	if tolerated := r.node.Request.Tolerated; tolerated != nil && exit.Verdict == supervisor.Tolerated {
+		tolerated()
+	}
 	if exit.Status == (diagnostics.Exit{}) {
 		e.Outcome = events.OK
 	} else if exit.Verdict.IsCrash() {

@@ -50,6 +50,8 @@ type Terms struct {
 	Disposable bool
 	// MayMiss says that a fault which happens to hit nothing is only logged.
 	MayMiss bool
+	// Tolerated, if not nil, is called for each exit that a disk fault excuses.
+	Tolerated func()
 
 	Sinks      *Sinks              // nil: those of the owner
 	Assertions *antithesis.Outputs // collects what programs assert; may be nil

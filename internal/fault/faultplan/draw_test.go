@@ -138,6 +138,8 @@ func TestBadSteps(t *testing.T) {
 func TestPattern(t *testing.T) {
 	for path, want := range map[string]string{
 		"wal/0000000a-00000001.wal": "wal/*-*.wal", "db": "db", "Data": "Data", "MANIFEST-000004": "MANIFEST-*", "a[x]": "a?x]",
+		"index-0f8fad5b-d9cb-469f-aacc-70867728950e.db": "index-*.db", "tmp/deadbeefcafe": "tmp/*", "01ARZ3NDEKTSV4RRFFQ69G5FAV/chunks": "*/chunks",
+		"x7k2pqzw.tmp": "*.tmp", "log1": "log*",
 		"S-KfELDcz7/tav.idx": "S-*/tav.idx", "S-bL8hh3kb/tav.idx": "S-*/tav.idx",
 	} {
 		if got := Pattern(path); got != want {

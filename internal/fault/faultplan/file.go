@@ -18,7 +18,7 @@ import (
 )
 
 // Version is the version of the file format that this release writes, and the newest that it reads.
-const Version = 1
+const Version = 2
 
 // Limits of a file.
 const (
@@ -48,6 +48,12 @@ func (f File) Format() []byte {
 		fmt.Fprintf(&b, "  \"repeats\": %s,\n", oneLine(f.Repeats))
 	}
 	fmt.Fprintf(&b, "  \"tries\": %d,\n  \"seed\": %d,\n", max(f.Tries, 1), f.Seed)
+	if f.Partial {
+		b.WriteString("  \"partial\": true,\n")
+	}
+	if f.Nodes != nil {
+		fmt.Fprintf(&b, "  \"nodes\": %s,\n", oneLine(f.Nodes))
+	}
 	fmt.Fprintf(&b, "  \"choices\": %s,\n  \"steps\": %s\n}\n", list(f.Choices), list(f.Steps))
 	return b.Bytes()
 }
@@ -128,13 +134,14 @@ const (
 	repair = "correct the file, restore it from version control, or delete it"
 )
 
-var fields = []string{"version", "failure", "repeats", "tries", "seed", "choices", "steps"}
+var fields = []string{"version", "failure", "repeats", "tries", "seed", "partial", "nodes", "choices", "steps"}
 
 // A parser walks through the tokens of a file, because package json tells no lines.
 type parser struct {
-	data []byte
-	dec  *json.Decoder
-	at   int // the offset of what is being read
+	data    []byte
+	dec     *json.Decoder
+	version int
+	at      int // the offset of what is being read
 }
 
 func (p *parser) line() int { return 1 + bytes.Count(p.data[:p.at], []byte("\n")) }
@@ -171,6 +178,8 @@ func (p *parser) file() (File, error) {
 			return f, fmt.Errorf("%q is missing: %s", key, repair)
 		}
 	}
+	// Version 1 does not say whether its trial went on after the steps.
+	f.Partial = f.Partial || p.version == 1 && len(f.Steps) > 0
 	return f, nil
 }
 
@@ -211,7 +220,7 @@ func (p *parser) checkWhole() error {
 func (p *parser) field(f *File, key string) (err error) {
 	switch key {
 	case "version":
-		if version := 0; p.dec.Decode(&version) != nil || version < 1 {
+		if p.dec.Decode(&p.version) != nil || p.version < 1 {
 			return fmt.Errorf(`"version" is not a version: write %d`, Version)
 		}
 	case "failure", "repeats":
@@ -229,6 +238,14 @@ func (p *parser) field(f *File, key string) (err error) {
 	case "seed":
 		if p.dec.Decode(&f.Seed) != nil || f.Seed == 0 {
 			return errors.New(`"seed" is out of range: write a number from 1 to 18446744073709551615`)
+		}
+	case "partial":
+		if p.dec.Decode(&f.Partial) != nil {
+			return errors.New(`"partial" is not true or false: remove it`)
+		}
+	case "nodes":
+		if p.dec.Decode(&f.Nodes) != nil {
+			return errors.New(`"nodes" is not a list of names: write one such as ["node-1"], or remove it`)
 		}
 	case "choices":
 		f.Choices, f.ChoiceLines, err = elements(p, "choice", func(c Choice) error {

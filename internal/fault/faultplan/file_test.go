@@ -10,7 +10,7 @@ import (
 )
 
 const sampleFile = `{
-  "version": 1,
+  "version": 2,
   "failure": "kv_test.go:20: \"a\" <lost>,]",
   "repeats": "4 of 5",
   "tries": 6,
@@ -49,6 +49,18 @@ func TestFileRoundTrip(t *testing.T) {
 	}
 }
 
+func TestFileVersions(t *testing.T) {
+	want, _ := Parse("p", []byte(sampleFile))
+	want.Partial = true // which version 1 leaves open
+	if got, err := Parse("p", []byte(strings.Replace(sampleFile, `"version": 2`, `"version": 1`, 1))); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("version 1: %+v, %v", got, err)
+	}
+	want.Nodes, want.Choices[0].Code = []string{"node-1"}, `Choose(t, "a")`
+	if got, err := Parse("p", want.Format()); err != nil || !reflect.DeepEqual(got.Plan, want.Plan) {
+		t.Errorf("version 2: %+v, %v", got, err)
+	}
+}
+
 func TestFileDamaged(t *testing.T) {
 	for _, test := range []struct{ old, new, want string }{
 		{sampleFile, "", "p:1: the file is empty"},
@@ -56,9 +68,9 @@ func TestFileDamaged(t *testing.T) {
 		{sampleFile, "null", "p:1: not a plan"},
 		{sampleFile, "\xff\xfe{\x00", "p:1: not text in UTF-8"},
 		{sampleFile, sampleFile + sampleFile, "p:15: text after the end"},
-		{`"version": 1`, `"new": 0, "version": 2`, "p:2: the plan has version 2"},
-		{`"version": 1`, `"version": "1"`, `p:2: "version" is not a version`},
-		{`"version": 1,`, ``, `p:14: "version" is missing`},
+		{`"version": 2`, `"new": 0, "version": 3`, "p:2: the plan has version 3"},
+		{`"version": 2`, `"version": "1"`, `p:2: "version" is not a version`},
+		{`"version": 2,`, ``, `p:14: "version" is missing`},
 		{`"tries"`, `"trys"`, `p:5: unknown field "trys"`},
 		{`"tries": 6`, `"tries": 0`, `p:5: "tries" is out of range`},
 		{`"tries": 6`, `"seed": 6`, `p:6: "seed" appears twice`},

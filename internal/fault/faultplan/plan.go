@@ -7,11 +7,14 @@ package faultplan
 type Plan struct {
 	Seed    uint64   // of the clients and of the faults' own chance
 	Choices []Choice // one for each call of explore.Choose, in order
+	Nodes   []string // that the steps were drawn for; nil if that is not known
 	Steps   []Step
+	Partial bool // the trial ended early, so the test may make more choices
 }
 
 // A Choice is the result of one call of explore.Choose.
 type Choice struct {
-	Index int    `json:"index"` // among the call's values, from 0
-	Value string `json:"value"` // that value as text: it tells the reader, and shows when the test has changed
+	Index int    `json:"index"`          // among the call's values, from 0
+	Value string `json:"value"`          // that value as text: it tells the reader, and shows when the test has changed
+	Code  string `json:"code,omitempty"` // the source line of the call, by which the choice finds it again
 }

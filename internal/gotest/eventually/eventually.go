@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/scope"
 )
 
 // Pauses between two tries of Eventually.
@@ -24,7 +25,10 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	t.Helper()
 	ctx, cancel := Context(t, limit)
 	defer cancel()
-	last, late := "", finding.Finding{Kind: finding.Timeout}
+	last := ""
+	late := func(text string) error {
+		return finding.Finding{Kind: finding.Timeout, Load: scope.Of(t).Load(limit)}.Text(text)
+	}
 	for pause := firstPause; ; pause = min(2*pause, mostPause) {
 		try := &attempt{TB: t, ctx: ctx, over: make(chan struct{})}
 		go try.run(f)
@@ -34,7 +38,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 			select {
 			case <-try.over:
 			case <-time.After(realtime.Local(mostPause)): // it may be about to notice
-				t.Fatalf("%v", late.Text(fmt.Sprintf("timed out after %v: the last attempt has not returned%s", context.Cause(ctx), before(last))))
+				t.Fatalf("%v", late(fmt.Sprintf("timed out after %v: the last attempt has not returned%s", context.Cause(ctx), before(last))))
 			}
 		}
 		if try.panicked != nil {
@@ -53,7 +57,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 		select {
 		case <-time.After(realtime.Local(pause)):
 		case <-ctx.Done():
-			t.Fatalf("%v", late.Text(fmt.Sprintf("timed out after %v:\n%s", context.Cause(ctx), last)))
+			t.Fatalf("%v", late(fmt.Sprintf("timed out after %v:\n%s", context.Cause(ctx), last)))
 		}
 	}
 }

@@ -86,6 +86,19 @@ func (h *Tenant) admitsGroups(o requirement.Requirement) error {
 	return nil
 }
 
+// PIDs returns the process IDs of the nodes. ok is false if one runs where this machine cannot see it.
+func (h *Tenant) PIDs() (pids []int, ok bool) {
+	ok = true
+	for _, n := range h.Nodes {
+		if pid := n.PID(); pid != 0 {
+			pids = append(pids, pid)
+		} else if n.Running() {
+			ok = false
+		}
+	}
+	return pids, ok
+}
+
 // PortsOf returns the names of the ports that a node has.
 func (h *Tenant) PortsOf(n *manager.Node) []string {
 	if p := h.Config.Programs[n.Program()]; p != nil {

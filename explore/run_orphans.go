@@ -1,0 +1,64 @@
+package explore
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/distkit/dist/internal/gotest/testflag"
+	"github.com/distkit/dist/internal/scope"
+)
+
+// replayed has the directories of plans that calls of Run have looked into, with slashes.
+var replayed sync.Map
+
+func init() { scope.AfterTests = reportOrphans }
+
+// reportOrphans prints the plans that no test has replayed, and reports whether that fails the run.
+func reportOrphans() (fails bool) {
+	whole := testflag.Value("run")+testflag.Value("skip")+testflag.Value("list") == ""
+	for _, o := range orphans(os.DirFS(packageDir), func(dir string) bool { _, ok := replayed.Load(dir); return ok }) {
+		if o.testIsGone {
+			fmt.Fprintf(os.Stderr, "explore: nothing replays the plans in %s, because the package has no %s: move them to the directory of the renamed test, or delete them\n", o.dir, o.test)
+			fails = fails || whole
+		} else if whole {
+			fmt.Fprintf(os.Stderr, "explore: the plans in %s were not replayed: if their subtest was renamed or no longer calls explore.Run, move or delete them\n", o.dir)
+		}
+	}
+	return fails
+}
+
+// An orphan is a directory of plans that was not replayed.
+type orphan struct {
+	dir, test  string
+	testIsGone bool // otherwise it may have been skipped, or need a build tag
+}
+
+// orphans returns those of a package.
+func orphans(pkg fs.FS, wasReplayed func(dir string) bool) (all []orphan) {
+	sources := sync.OnceValue(func() (text []byte) {
+		files, _ := fs.Glob(pkg, "*_test.go")
+		for _, file := range files {
+			source, _ := fs.ReadFile(pkg, file)
+			text = append(text, source...)
+		}
+		return text
+	})
+	root := filepath.ToSlash(planRoot)
+	fs.WalkDir(pkg, root, func(name string, d fs.DirEntry, err error) error {
+		dir := path.Dir(name)
+		test, _, _ := strings.Cut(strings.TrimPrefix(dir, root+"/"), "/")
+		known := func(o orphan) bool { return o.dir == dir }
+		if err == nil && path.Ext(name) == ".json" && strings.HasPrefix(test, "Test") && !wasReplayed(dir) && !slices.ContainsFunc(all, known) {
+			all = append(all, orphan{dir, test, sources() != nil && !bytes.Contains(sources(), []byte("func "+test+"("))})
+		}
+		return nil
+	})
+	return all
+}

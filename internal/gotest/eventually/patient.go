@@ -1,0 +1,46 @@
+package eventually
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/sys/load"
+)
+
+// MaxRounds is how many times its limit a wait gets on an overloaded machine.
+const MaxRounds = 4
+
+// A Timeout is a wait that has not ended in time.
+type Timeout struct {
+	finding.Finding
+	Within string // completes the words "not within"
+}
+
+// Patiently is for a wait whose timeout would accuse the system. It calls wait with a [Context] of the
+// limit, and again if that has expired on an overloaded machine. wait returns false only if its context
+// has ended. The result is nil once it returns true.
+func Patiently(t testing.TB, limit time.Duration, wait func(context.Context) (done bool)) *Timeout {
+	watch := scope.Of(t).Measure(limit)
+	defer watch.Stop()
+	for round := 1; ; round++ {
+		start := time.Now()
+		ctx, cancel := Context(t, limit)
+		done := wait(ctx)
+		cause, whole := context.Cause(ctx), time.Since(start) >= limit
+		if cancel(); done {
+			return nil
+		}
+		timeout := &Timeout{Finding: finding.Finding{Kind: finding.Timeout, Load: watch.Judge(limit)}, Within: fmt.Sprint(cause)}
+		if timeout.Load == load.Starved && whole && round < MaxRounds {
+			continue
+		}
+		if round > 1 {
+			timeout.Within += fmt.Sprintf(" (and %d times that, since the machine was overloaded)", round)
+		}
+		return timeout
+	}
+}

@@ -1,0 +1,218 @@
+// Package load tells whether this process and its nodes have had the machine when they needed it.
+//
+// The kernel counts how long each thread has waited for a processor. The package samples that for this
+// process and all below it, since a node may be waiting for any of them, together with the throttling
+// of their control group and their waits for disks. Processes that sleep are not starved, however busy
+// the machine is.
+package load
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// A State is what a span of time was like.
+type State int
+
+// The states.
+const (
+	Unmeasured State = iota + 1 // the system does not tell, or the span was too short
+	Calm                        // nothing was kept waiting, or a node has had its time all the same
+	Starved
+)
+
+// Nodes returns the process IDs of the nodes that run. ok is false if one is not on this machine.
+type Nodes func() (pids []int, ok bool)
+
+// interval is the usual time between two samples.
+const interval = 500 * time.Millisecond
+
+// A Watch takes samples during one wait.
+type Watch struct {
+	nodes Nodes
+	done  chan struct{}
+	cpu   atomic.Pointer[map[int]time.Duration] // at its first sample
+}
+
+// Follow takes samples until Stop, often enough to judge a wait with this limit.
+func Follow(limit time.Duration, nodes Nodes) *Watch {
+	w := &Watch{nodes: nodes, done: make(chan struct{})}
+	if inBubble() {
+		return w
+	}
+	every := max(min(limit/4, interval), 10*time.Millisecond)
+	go func() {
+		ticker := time.NewTicker(every)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-ticker.C:
+				pids, _ := nodes()
+				_, cpu := machine.take(pids, every*4/5)
+				w.cpu.CompareAndSwap(nil, &cpu)
+			case <-w.done:
+				return
+			}
+		}
+	}()
+	return w
+}
+
+// Stop ends the samples.
+func (w *Watch) Stop() { close(w.done) }
+
+// Judge is the function Judge, but a node is not starved if it has used the limit's worth of CPU time
+// since Follow. One that spins starves itself.
+func (w *Watch) Judge(limit time.Duration) State { return judge(limit, w.nodes, w.cpu.Load()) }
+
+// Judge returns the state of a wait that has just used up its limit. It needs the samples of some Watch.
+func Judge(limit time.Duration, nodes Nodes) State { return judge(limit, nodes, nil) }
+
+// Assumed, unless it is zero, is what Judge returns. It is for dist's own tests of timeouts, which must
+// not depend on what else the machine does.
+var Assumed State
+
+func judge(limit time.Duration, nodes Nodes, before *map[int]time.Duration) State {
+	if inBubble() || Assumed != 0 {
+		return cmp.Or(Assumed, Unmeasured)
+	}
+	pids, ok := nodes()
+	if !ok {
+		return Unmeasured
+	}
+	h, cpu := machine.take(pids, 0)
+	var used time.Duration
+	for _, pid := range pids {
+		if before != nil {
+			used = max(used, cpu[pid]-(*before)[pid])
+		}
+	}
+	return h.judge(limit, used)
+}
+
+// Overloaded reports whether the last few samples were starved.
+func Overloaded() bool {
+	machine.mu.Lock()
+	defer machine.mu.Unlock()
+	return machine.history.judge(4*interval, 0) == Starved
+}
+
+// inBubble reports whether time is that of package synctest, which has no monotonic reading.
+func inBubble() bool {
+	now := time.Now()
+	return now == now.Round(0)
+}
+
+// A sample has the totals since the first one.
+type sample struct {
+	at   time.Time
+	lost time.Duration // to waits for a processor or a disk
+}
+
+// A history is a list of samples, the oldest first. Those in it never change.
+type history []sample
+
+// judge looks at the limit before the last sample. used is the most CPU time that a node has had.
+func (h history) judge(limit, used time.Duration) State {
+	if len(h) == 0 {
+		return Unmeasured
+	}
+	last := h[len(h)-1]
+	i, _ := slices.BinarySearchFunc(h, last.at.Add(-limit-interval), func(s sample, t time.Time) int { return s.at.Compare(t) })
+	switch span := last.at.Sub(h[i].at); {
+	case span == 0 || span < limit/2:
+		return Unmeasured
+	case last.lost-h[i].lost <= span/3, used >= limit:
+		return Calm
+	}
+	return Starved
+}
+
+// A reading is what the kernel has counted so far.
+type reading struct {
+	threads   map[int]thread
+	parents   map[int]int   // by process; 0 for those that the walk began with
+	throttled time.Duration // of the control groups
+	ioStalled time.Duration // in which any task of the machine waited for a disk; negative if unknown
+}
+
+type thread struct {
+	pid         int
+	ran, waited time.Duration
+	blocked     bool // it is waiting for a disk now
+}
+
+// lostSince returns how much of the time between two readings was lost.
+func (now reading) lostSince(before reading, elapsed time.Duration) time.Duration {
+	type usage struct{ ran, waited time.Duration }
+	used := make(map[int]usage)
+	var lost time.Duration
+	for tid, t := range now.threads {
+		old, u := before.threads[tid], used[t.pid]
+		used[t.pid] = usage{u.ran + max(t.ran-old.ran, 0), u.waited + max(t.waited-old.waited, 0)}
+		if t.blocked && now.ioStalled < 0 {
+			lost = elapsed
+		} else if t.blocked { // the pressure alone may be that of others
+			lost = now.ioStalled - before.ioStalled
+		}
+	}
+	lost = max(lost, now.throttled-before.throttled)
+	for _, u := range used {
+		// Threads wait side by side, so a process has lost no more than the share that it was slowed by.
+		if u.waited > 0 {
+			lost = max(lost, min(u.waited, time.Duration(float64(elapsed)*float64(u.waited)/float64(u.ran+u.waited))))
+		}
+	}
+	return min(lost, elapsed)
+}
+
+// cpu returns the CPU time of each process, with that of its descendants.
+func (now reading) cpu() map[int]time.Duration {
+	all := make(map[int]time.Duration)
+	for _, t := range now.threads {
+		for pid := t.pid; pid != 0; pid = now.parents[pid] {
+			all[pid] += t.ran
+		}
+	}
+	return all
+}
+
+// A sampler keeps the history of one machine.
+type sampler struct {
+	mu      sync.Mutex
+	history history
+	last    reading
+}
+
+var machine sampler
+
+// maxSamples covers half an hour.
+const maxSamples = 3600
+
+// take adds a sample, unless the last one is younger than maxAge, and returns the history and the CPU times.
+// nodes may include processes that are not below this one.
+func (m *sampler) take(nodes []int, maxAge time.Duration) (history, map[int]time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if n := len(m.history); n > 0 && time.Since(m.history[n-1].at) < maxAge {
+		return m.history, m.last.cpu()
+	}
+	for pid, parent := range m.last.parents { // those of other tests
+		if parent == 0 {
+			nodes = append(slices.Clip(nodes), pid)
+		}
+	}
+	now, ok := read(nodes)
+	if !ok {
+		return nil, nil
+	}
+	next := sample{at: time.Now()}
+	if n := len(m.history); n > 0 {
+		next.lost = m.history[n-1].lost + now.lostSince(m.last, next.at.Sub(m.history[n-1].at))
+	}
+	m.history, m.last = append(m.history[max(0, len(m.history)-maxSamples):], next), now
+	return m.history, now.cpu()
+}

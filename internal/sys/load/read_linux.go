@@ -1,0 +1,59 @@
+package load
+
+import (
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/sys/procfs"
+	"github.com/distkit/dist/runtime/host"
+)
+
+// read looks at this process, some others, and all that are below them. ok is false if the kernel
+// keeps no scheduler statistics.
+func read(others []int) (r reading, ok bool) {
+	r = reading{threads: make(map[int]thread), parents: make(map[int]int), throttled: host.Throttled(), ioStalled: ioStalled()}
+	for _, pid := range append([]int{os.Getpid()}, others...) {
+		r.add(pid, 0)
+	}
+	return r, r.threads[os.Getpid()].ran > 0
+}
+
+// add adds a process and its descendants, unless it is known or gone.
+func (r *reading) add(pid, parent int) {
+	if _, known := r.parents[pid]; known {
+		return
+	}
+	for _, tid := range procfs.Threads(pid) {
+		file := func(name string) string {
+			text, _ := host.Read(procfs.ThreadFile(pid, tid, name)) // it may have exited
+			return text
+		}
+		counts := strings.Fields(file("schedstat")) // nanoseconds on a processor and in its queue, and turns
+		if len(counts) < 2 {
+			continue
+		}
+		stat, _ := procfs.ParseStat(file("stat"))
+		r.parents[pid] = parent
+		r.threads[tid] = thread{pid: pid, ran: time.Duration(number(counts[0])), waited: time.Duration(number(counts[1])), blocked: stat.State == "D"}
+		for _, child := range strings.Fields(file("children")) {
+			r.add(int(number(child)), pid)
+		}
+	}
+}
+
+func ioStalled() time.Duration {
+	text, _ := host.Read("/proc/pressure/io") // "some avg10=0.00 avg60=0.00 avg300=0.00 total=12", in microseconds
+	line, _, _ := strings.Cut(text, "\n")
+	_, total, ok := strings.Cut(line, "total=")
+	if !ok {
+		return -1
+	}
+	return time.Duration(number(total)) * time.Microsecond
+}
+
+func number(text string) int64 {
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
+}
