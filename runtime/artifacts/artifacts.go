@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -30,11 +29,12 @@ const recent = time.Hour
 // A Store has the files of one run. The zero Store keeps nothing. It is safe
 // for concurrent use.
 type Store struct {
-	mu   sync.Mutex
-	base string
-	why  error  // there is no base; nil if nobody has said anything
-	name string // of the run
-	dir  string // "": not made yet
+	mu    sync.Mutex
+	base  string
+	why   error  // there is no base; nil if nobody has said anything
+	name  string // of the run
+	dir   string // "": not made yet
+	taken names  // in dir
 
 	refresh *time.Timer // of stayRecent; nil before the first directory
 }
@@ -96,16 +96,9 @@ func (s *Store) write(name string, write func(io.Writer) error) (string, error) 
 	if err := s.open(); err != nil {
 		return "", fmt.Errorf("keep %s: %w", name, err)
 	}
-	name = fileName(name)
-	ext := filepath.Ext(name)
-	if ext == ".gz" { // the number goes before both, so that the unpacked file has its extension
-		ext = filepath.Ext(strings.TrimSuffix(name, ext)) + ext
-	}
-	for n := 1; ; n++ {
-		file := filepath.Join(s.dir, name)
-		if n > 1 {
-			file = filepath.Join(s.dir, fmt.Sprintf("%s-%d%s", strings.TrimSuffix(name, ext), n, ext))
-		}
+	name = cmp.Or(fileName(name), "_")
+	for {
+		file := s.taken.claim(s.dir, name)
 		f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if os.IsExist(err) {
 			continue
@@ -164,7 +157,7 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
-	s.dir = dir
+	s.dir, s.taken = dir, make(names)
 	s.stayRecent(dir)
 	return nil
 }
@@ -195,26 +188,6 @@ const stamp = "dist-20060102-150405"
 var runName = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`^dist-\d{8}-\d{6}-`)
 })
-
-// fileName makes a file's name of a test's or package's.
-func fileName(name string) string {
-	name = strings.Map(func(r rune) rune {
-		switch {
-		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9', r == '.', r == '-', r == '_':
-			return r
-		}
-		return '_'
-	}, name)
-	const most = 100 // of the 255 bytes a name may have
-	if len(name) > most {
-		ext := filepath.Ext(name)
-		if len(ext) > 10 {
-			ext = ""
-		}
-		name = name[:most-len(ext)] + ext
-	}
-	return strings.TrimLeft(name, ".")
-}
 
 // A Run is the directory of a run, which may still be going on.
 type Run struct {

@@ -15,6 +15,9 @@ const (
 	MaxDir = 64 << 20 // of a node's directory
 )
 
+// maxName is the length of a copied name in bytes. It leaves room for a number within the usual 255.
+const maxName = 240
+
 // CopyLog adds a node's log to the run and returns the copy's name. Of one that
 // is too large the middle is left out, and told of.
 func (s *Store) CopyLog(name, log string) (string, error) {
@@ -49,13 +52,23 @@ func (s *Store) CopyLog(name, log string) (string, error) {
 
 // CopyDir adds the regular files of a directory to the run, and returns the name
 // of the copy; "" if there are none. What would be too much is left out, and is an
-// error besides; so is what cannot be read.
+// error besides; so is what cannot be read. Names are changed as the package's documentation says.
 func (s *Store) CopyDir(name, dir string) (_ string, err error) {
 	base, err := s.Dir()
 	if err != nil {
 		return "", err
 	}
-	to := filepath.Join(base, fileName(name))
+	s.mu.Lock()
+	to := s.taken.claim(base, cmp.Or(fileName(name), "_"))
+	s.mu.Unlock()
+	taken, copies := make(names), map[string]string{".": to} // by the path below dir
+	var copyOf func(rel string) string
+	copyOf = func(rel string) string {
+		if copies[rel] == "" {
+			copies[rel] = taken.claim(copyOf(filepath.Dir(rel)), shorten(portable(filepath.Base(rel)), maxName))
+		}
+		return copies[rel]
+	}
 	copied, left, room := 0, 0, int64(MaxDir)
 	var unread error // the first; the rest is kept all the same
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -89,7 +102,7 @@ func (s *Store) CopyDir(name, dir string) (_ string, err error) {
 			return nil
 		}
 		defer r.Close()
-		n, err := copyFile(filepath.Join(to, rel), r, room)
+		n, err := copyFile(copyOf(rel), r, room)
 		room -= n
 		copied++
 		return err

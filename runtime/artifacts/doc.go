@@ -21,6 +21,11 @@
 //     sources. Nothing else of the environment is in it, and neither the args nor the env
 //     of programs, which may have secrets.
 //
+// Every name can be uploaded from CI and unpacked on Windows and macOS. In a node's directory, a
+// character that is refused there becomes %XX: a:b is kept as a%3Ab. A reserved name such as NUL gets
+// a leading underscore, a long one loses its middle, and one that differs from another only in case
+// gets a number.
+//
 // A full disk, or a directory that cannot be made, ends the recording. No test fails for
 // that. The test's log has the reason where the directory would be named.
 //
