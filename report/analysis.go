@@ -18,6 +18,9 @@ type Test struct {
 	Outcome string        `json:"outcome"` // ok, failed, skipped; "unfinished" if its end is missing
 	Begin   time.Duration `json:"t"`
 	End     time.Duration `json:"end"`
+	// Zero is the instant from which the page counts all times of the test: the start of its history,
+	// as in the checker's messages and the saved file, or else Begin.
+	Zero time.Duration `json:"zero"`
 	// Failures are by time, but that the one that explains most is first; empty
 	// for a test that did not fail.
 	Failures []Failure `json:"failures,omitempty"`
@@ -83,6 +86,7 @@ func Analyze(r *Run) *Analysis {
 	source := newSources(r)
 	for i := range a.Tests {
 		a.Tests[i].conclude(r.Events, of[i])
+		a.Tests[i].setZero(r.Events, of[i])
 		if len(a.Tests[i].Failures) > 0 {
 			a.Tests[i].tell(r.Events, of[i], source)
 		}
@@ -261,6 +265,9 @@ func (t *Test) conclude(events []Event, own []int) {
 		}
 	}
 	t.Begin = max(t.Begin, 0)
+	if slices.ContainsFunc(own, func(i int) bool { return events[i].Kind == "said" && events[i].Decisive }) {
+		t.Outcome = "failed" // even by a cleanup that ran after the end of its lease
+	}
 	if t.Outcome == "unfinished" {
 		if skipped {
 			t.Outcome = "skipped"
@@ -274,6 +281,53 @@ func (t *Test) conclude(events []Event, own []int) {
 	if t.Outcome == "failed" || t.Outcome == "unfinished" {
 		t.fail(events, own)
 	}
+}
+
+// setZero chooses the origin of the test's clock. Of several histories, the one with the anomaly counts.
+func (t *Test) setZero(all []Event, own []int) {
+	t.Zero = t.Begin
+	anomaly := firstAnomaly(all, own)
+	for _, i := range own {
+		if e := &all[i]; e.Kind == events.History && (anomaly < 0 || e.File == all[anomaly].File) {
+			t.Zero = e.At
+			return
+		}
+	}
+}
+
+// firstAnomaly returns the decisive anomaly that was complete first; -1 if there is none.
+func firstAnomaly(all []Event, own []int) int {
+	first := -1
+	for _, i := range own {
+		if e := &all[i]; e.Kind == events.Anomaly && e.Decisive && (first < 0 || e.End() < all[first].End()) {
+			first = i
+		}
+	}
+	return first
+}
+
+// anomalyOf returns the anomaly that a failure is likely to report; -1 if there is none. A history is
+// checked long after the fact, and what happened in between explains nothing.
+func anomalyOf(all []Event, own []int, failed int) int {
+	if i := firstAnomaly(all, own); i >= 0 && grade(&all[failed]) <= said && all[i].End() <= all[failed].End() {
+		return i
+	}
+	return -1
+}
+
+// causeOf returns the event that a message repeats: a diagnosis, or the crash that this is about.
+// Any other message is its own cause.
+func causeOf(all []Event, own []int, message int) int {
+	cause := message
+	for _, i := range slices.Backward(own) {
+		switch e := &all[i]; {
+		case cause == message && e.Kind == events.Diagnose && e.Text != "" && strings.Contains(all[message].Text, firstLine(e.Text)):
+			cause = i
+		case cause != message && e.Kind == events.Exit && e.Outcome == events.Crashed && e.Node == all[cause].Node:
+			return i
+		}
+	}
+	return cause
 }
 
 // Grades of what goes wrong.
@@ -301,6 +355,9 @@ func grade(e *Event) int {
 			return hard
 		}
 	case "fault":
+		if e.Outcome == "lost" { // another fault has taken its node
+			return soft
+		}
 		if bad || e.Error != "" {
 			return hard
 		}
@@ -337,7 +394,7 @@ func grade(e *Event) int {
 }
 
 // fail finds the failures of a test, and which of them is the first. That is
-// the first thing that no test expects; or else the first call or barrier that
+// the decisive one; or else the first thing that no test expects; or else the first call or barrier that
 // failed and did not succeed later; or else that the test says so.
 func (t *Test) fail(events []Event, own []int) {
 	type act struct{ kind, cluster, node, what string }
@@ -349,10 +406,12 @@ func (t *Test) fail(events []Event, own []int) {
 			recovered[k] = max(recovered[k], e.End())
 		}
 	}
-	words := ""
+	var words, lost strings.Builder // of the test, and of faults whose node another fault has taken
 	for _, i := range own {
 		if e := &events[i]; e.Kind == "said" && e.Outcome == "failed" {
-			words += e.Text + "\n"
+			words.WriteString(e.Text + "\n")
+		} else if e.Kind == "fault" && e.Outcome == "lost" {
+			lost.WriteString(e.Error + "\n")
 		}
 	}
 	type trouble struct{ event, grade int }
@@ -360,13 +419,16 @@ func (t *Test) fail(events []Event, own []int) {
 	for _, i := range own {
 		e := &events[i]
 		g := grade(e)
+		if e.Kind == "start" && e.Error != "" && strings.Contains(lost.String(), e.Error) {
+			g = soft
+		}
 		if g == soft && e.Kind != "call" && recovered[act{string(e.Kind), e.Cluster, e.Node, e.What}] > e.End() {
 			g = expected
 		}
 		if e.Kind == "call" && g == soft && t.Outcome == "unfinished" {
 			g = hard // the test hung there
 		}
-		if g == soft && words != "" && !strings.Contains(words, cmp.Or(firstLine(e.Error), e.What)) {
+		if g == soft && words.Len() > 0 && !strings.Contains(words.String(), cmp.Or(firstLine(e.Error), e.What)) {
 			g = told // the test says what went wrong, and that was not it
 		}
 		if g != fine {
@@ -385,6 +447,10 @@ func (t *Test) fail(events []Event, own []int) {
 	if first < 0 {
 		return
 	}
+	if k := slices.IndexFunc(all, func(x trouble) bool { return events[x.event].Decisive }); k >= 0 {
+		cause := causeOf(events, own, all[k].event)
+		first = slices.IndexFunc(all, func(x trouble) bool { return x.event == cause })
+	}
 	// A diagnosis is told when what it is about has happened.
 	root := all[first]
 	all = slices.Insert(slices.Delete(all, first, first+1), 0, root)
@@ -397,9 +463,15 @@ func (t *Test) fail(events []Event, own []int) {
 	})
 	for i, x := range all {
 		e := &events[x.event]
+		until := struckAt(e, t.End)
+		if i == 0 {
+			if a := anomalyOf(events, own, x.event); a >= 0 {
+				until = events[a].End()
+			}
+		}
 		f := Failure{
 			Event: x.event, At: struckAt(e, t.End), Node: e.Node, Kind: string(e.Kind), Code: e.Code,
-			Summary: Describe(e), First: i == 0, Led: led(events, byEnd, x.event, t.End),
+			Summary: Describe(e), First: i == 0, Led: led(events, byEnd, x.event, until, t.End),
 		}
 		if i == 0 {
 			f.Text, f.Code = diagnosisOf(events, own, x.event)
@@ -429,6 +501,9 @@ func diagnosisOf(events []Event, own []int, failed int) (text, code string) {
 	if f.Kind == "diagnosis" {
 		return f.Text, f.Code
 	}
+	if f.Decisive { // it repeats none
+		return "", ""
+	}
 	for _, i := range own {
 		e := &events[i]
 		if e.Kind == "diagnosis" && (e.Node == "" || f.Node == "" || e.Node == f.Node) {
@@ -438,11 +513,10 @@ func diagnosisOf(events []Event, own []int, failed int) (text, code string) {
 	return "", f.Code
 }
 
-// led returns the events that led to a failure: the last faults, whatever they
+// led returns the events until at that led to a failure: the last faults, whatever they
 // were done to, and the last of each kind on the nodes concerned.
-func led(all []Event, byEnd []int, failed int, over time.Duration) []int {
+func led(all []Event, byEnd []int, failed int, at, over time.Duration) []int {
 	f := &all[failed]
-	at := struckAt(f, over)
 	concerned := func(e *Event) bool {
 		if f.Node == "" && f.Peer == "" {
 			return true
@@ -461,6 +535,9 @@ func led(all []Event, byEnd []int, failed int, over time.Duration) []int {
 		}
 		looked++
 		switch {
+		case isFiring(e) && quota["fault"] > 0:
+			quota["fault"]--
+			found = append(found, i)
 		case e.Kind == "fault" || concerned(e):
 			if quota[e.Kind] > 0 {
 				quota[e.Kind]--
@@ -648,11 +725,13 @@ func Describe(e *Event) string {
 	case "log", "print":
 		return firstLine(e.Text)
 	case "said":
-		return e.File + ": " + firstLine(e.Text)
+		return strings.TrimPrefix(e.File+": ", ": ") + firstLine(e.Text)
+	case "anomaly":
+		return "anomaly: " + e.What + suffix(firstLine(e.Text))
 	case "stuck":
 		return firstLine(e.Text)
 	case "history":
-		return e.What + " history" + suffix(e.Outcome)
+		return "the " + e.What + " history begins"
 	case "operation":
 		return fmt.Sprintf("%s: %s → %s cannot be explained", e.What, e.In, e.Out)
 	}

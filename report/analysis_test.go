@@ -48,6 +48,12 @@ func TestFailures(t *testing.T) {
 				`{'t':5,'kind':'fault','test':'TestA','cluster':'c','node':'node-1','what':'kill','outcome':'ok'}`,
 				`{'t':5,'kind':'exit','test':'TestA','cluster':'c','node':'node-1','outcome':'killed'}`, ended},
 			[]string{"*TestA failed in 100ns"}},
+		{"a restart that another fault cut short",
+			[]string{
+				`{'t':5,'kind':'start','test':'TestA','node':'node-1','outcome':'error','error':'powered off'}`,
+				`{'t':6,'kind':'fault','test':'TestA','node':'node-1','what':'restart','outcome':'lost','error':'gone: powered off'}`,
+				`{'t':9,'kind':'said','test':'TestA','file':'a.go:1','text':'wrong','outcome':'failed'}`, ended},
+			[]string{"*a.go:1: wrong", " node-1 did not start: powered off", " restart node-1 failed: gone: powered off", "+TestA failed in 100ns"}},
 		{"no cluster",
 			[]string{
 				`{'t':1,'dur':2,'kind':'start','test':'TestA','cluster':'c','node':'node-1','outcome':'error','error':'exit status 1'}`,

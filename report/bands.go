@@ -87,7 +87,13 @@ func faultsOf(all []Event, lanes map[Lane]int) map[int]*pageFault {
 
 // isFiring reports whether the end of a fault is a crash: that of a trigger which has fired.
 func isFiring(e *Event) bool {
-	return (e.What == fault.KillAt || e.What == fault.PowerOffAt) && e.Hits != nil && *e.Hits > 0
+	return e.Kind == events.FaultDone && (e.What == fault.KillAt || e.What == fault.PowerOffAt) && e.Hits != nil && *e.Hits > 0
+}
+
+// isLoss reports whether an event is a power failure that has lost data, or a trigger's, whose hits
+// do not tell.
+func isLoss(e *Event) bool {
+	return e.What == fault.PowerOffAt && isFiring(e) || e.Kind == events.Fault && e.What == fault.PowerOff && e.Hits != nil && *e.Hits > 0
 }
 
 // hitsOf says what a fault has touched: "file operations failed: 3". It is "" if the event does

@@ -22,7 +22,8 @@ type chart struct {
 	From       float64       `json:"from"`
 	To         float64       `json:"to"`
 	Series     []chartSeries `json:"series"` // of the outcomes that occur
-	Faults     []chartFault  `json:"faults"`
+	Faults     []chartSpan   `json:"faults"`
+	Anomalies  []chartSpan   `json:"anomalies,omitempty"`
 	MoreFaults int           `json:"-"`
 }
 
@@ -36,7 +37,7 @@ type chartSeries struct {
 	Max     []float32 `json:"max"`
 }
 
-type chartFault struct {
+type chartSpan struct {
 	Text string  `json:"text"`
 	From float64 `json:"from"`
 	To   float64 `json:"to"`
@@ -47,7 +48,7 @@ func chartOf(log *oplog.Log) *chart {
 	if len(log.Ops) == 0 {
 		return nil
 	}
-	c := &chart{From: math.Inf(1), To: math.Inf(-1), Faults: []chartFault{}}
+	c := &chart{From: math.Inf(1), To: math.Inf(-1), Faults: []chartSpan{}}
 	for i := range log.Ops {
 		o := &log.Ops[i]
 		c.From, c.To = min(c.From, o.Call.Seconds()), max(c.To, endOf(o).Seconds())
@@ -83,9 +84,23 @@ func chartOf(log *oplog.Log) *chart {
 	faults := log.Faults[:min(len(log.Faults), maxChartFaults)]
 	c.MoreFaults = len(log.Faults) - len(faults)
 	for _, f := range faults {
-		c.Faults = append(c.Faults, chartFault{oneLine(f.Text), f.From.Seconds(), f.To.Seconds()})
+		c.Faults = append(c.Faults, chartSpan{oneLine(f.Text), f.From.Seconds(), f.To.Seconds()})
 	}
 	return c
+}
+
+// mark adds the time of each anomaly: from the first call to the last return of its operations.
+func (c *chart) mark(log *oplog.Log, anomalies []oplog.Anomaly) {
+	for _, a := range anomalies {
+		if len(a.Ops) == 0 {
+			continue
+		}
+		s := chartSpan{"anomaly: " + oneLine(a.Name), math.Inf(1), math.Inf(-1)}
+		for _, i := range a.Ops {
+			s.From, s.To = min(s.From, log.Ops[i].Call.Seconds()), max(s.To, endOf(&log.Ops[i]).Seconds())
+		}
+		c.Anomalies = append(c.Anomalies, s)
+	}
 }
 
 // percentile returns the nearest-rank percentile of sorted values, or 0 if there are none.

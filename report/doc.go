@@ -10,7 +10,8 @@
 //
 // # What failed
 //
-// The test that failed first comes first. Its first failure is the first thing that no
+// The test that failed first comes first. Its first failure is the message that is recorded as
+// decisive, or the crash or diagnosis that this repeats. Without one, it is the first thing that no
 // test expects: a crash, a panic, a node that did not start, a fault that could not be
 // applied, a leak, a diagnosis. If there is none, it is the first call or barrier that
 // failed and did not succeed later, or else that the test says so. Failures after it are
@@ -26,6 +27,9 @@
 // nodes hang belong to each story. Before a crash comes the last that other nodes logged of the
 // one that crashed.
 //
+// A history is checked long after the fact, so the story of a test with an anomaly ends with the last
+// operation that proves it. Power failures that lost data are preferred to other faults.
+//
 // Each other failure has the last that happened to the nodes concerned (calls, barriers,
 // lines of logs, starts and exits), with the last faults, whatever node they were done to.
 //
@@ -34,8 +38,8 @@
 // The button "?" of the page lists its marks and keys. What is bad differs by shape as well
 // as by colour. Where marks are too close to be told apart only the first is drawn, but what
 // failed always is. The page follows the system's light and dark, prints the window that is
-// shown, and has the stories without JavaScript. Of more than 400,000 events, the
-// oldest log lines and calls that went well are left out, and the page says so. A run of
+// shown, and has the stories without JavaScript. Of more than 400,000 events or 64 MiB, the
+// oldest log lines and calls that went well are left out while the file is read, and the page says so. A run of
 // 10,000 events is redrawn at the pace of the screen, one of 200,000 in some 50 ms; a test of
 // package browser measures that.
 //
@@ -54,7 +58,9 @@
 //   - run: a [Run], which is the first line of the file of events, and what is missing: cut,
 //     malformed and omitted.
 //   - tests: a list of [Test], those that failed first. outcome is ok, failed, skipped or
-//     unfinished. t and end are nanoseconds since the run's start.
+//     unfinished. t, end and zero are nanoseconds since the run's start; the page counts from zero.
+//   - trial: of a trial of a search, its choices and steps, the replay command, the path where its
+//     plan is saved, and errors of reading these.
 //   - others: package and dir of what was kept of the same dist test or go test.
 //
 // In a test, failures is a list of [Failure]: t, node, kind, summary, code, text (the

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/runtime/events"
@@ -23,7 +24,7 @@ const (
 type pageHistory struct {
 	Test  int // index in Analysis.Tests; -1: none
 	Event *Event
-	Start string // how long after the start of its test it began
+	Shift string // what has been added to its times, if another history has set the clock
 	Note  string // why it, or a part of it, is not drawn
 
 	Model     string
@@ -52,8 +53,10 @@ func historiesOf(r *Run, a *Analysis, dir string) (histories []pageHistory) {
 			h.Note = "The history is not shown: " + oneLine(err.Error())
 			continue
 		}
-		if h.Test >= 0 {
-			h.Start = brief(max(h.Event.At-a.Tests[h.Test].Begin, 0))
+		if h.Test >= 0 && h.Event.At != a.Tests[h.Test].Zero {
+			by := h.Event.At - a.Tests[h.Test].Zero
+			shift(log, by)
+			h.Shift = seconds(by)
 		}
 		if len(anomalies) > maxAnomalies {
 			h.Note = fmt.Sprintf("Only the first %d of %d anomalies are shown.", maxAnomalies, len(anomalies))
@@ -68,8 +71,23 @@ func historiesOf(r *Run, a *Analysis, dir string) (histories []pageHistory) {
 		}
 		h.Counts = fmt.Sprintf("%d ok, %d failed, %d indeterminate", n[oplog.OK], n[oplog.Failed], n[oplog.Indeterminate])
 		h.Model, h.Chart = oneLine(log.Model), chartOf(log)
+		if h.Chart != nil {
+			h.Chart.mark(log, anomalies)
+		}
 	}
 	return histories
+}
+
+// shift moves a history to another clock.
+func shift(log *oplog.Log, by time.Duration) {
+	for i := range log.Ops {
+		log.Ops[i].Call += by
+		log.Ops[i].Return += by
+	}
+	for i := range log.Faults {
+		log.Faults[i].From += by
+		log.Faults[i].To += by
+	}
 }
 
 // readHistory reads a regular file in dir. The name comes from an events file, which anybody may

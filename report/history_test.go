@@ -3,6 +3,7 @@ package report
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -211,5 +212,74 @@ func BenchmarkHistoryPage(b *testing.B) {
 				b.ReportMetric(float64(len(pageNaming(b, dir, "h"))), "page-bytes")
 			}
 		})
+	}
+}
+
+// A second history is drawn on the clock of the first, anomalies included.
+func TestOneClock(t *testing.T) {
+	log, anomalies := sample.History(3)
+	run, err := Read(strings.NewReader(`{"t":1000000000,"kind":"history","test":"T","file":"h"}
+{"t":3000000000,"kind":"history","test":"T","file":"h"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, h := range historiesOf(run, Analyze(run), saved(t, log, anomalies)) {
+		from := float64(3 + 2*i)
+		if a := h.Chart.Anomalies[0]; a.From != from || math.Abs(a.To-from-0.02) > 1e-9 || h.Witnesses[0].From != fmt.Sprintf("%f s", from) {
+			t.Errorf("history %d: %+v, and a witness from %s; want both from %v s", i, a, h.Witnesses[0].From, from)
+		}
+	}
+}
+
+func TestPlanOnPage(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name, text string) {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	has := func(texts ...string) {
+		t.Helper()
+		_, plan, _ := strings.Cut(pageNaming(t, dir), `<section class="plan"`)
+		plan, _, _ = strings.Cut(plan, "</section>")
+		if len(texts) == 0 && plan != "" || slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(plan, s) }) {
+			t.Errorf("want %q in the plan:\n%s", texts, plan)
+		}
+	}
+	has()
+	write("plan.json", `{"version":1,"seed":1,"choices":[{"index":0,"value":"<b>\u202e"}],"steps":[{"kind":"kill","nodes":["node-2"]}]}`)
+	has("<code>&lt;b&gt; </code>", "kill node-2")
+	write("replay.txt", "go test -run <i>\ntestdata/p.json\n")
+	has("kill node-2", "go test -run &lt;i&gt;", "testdata/p.json")
+	write("plan.json", "{")
+	write("replay.txt", strings.Repeat("x", 1<<20))
+	has("plan.json:1: the file is truncated", "replay.txt: not a regular file of at most")
+}
+
+// A readerFunc makes up a file while it is read.
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+
+func TestLimitsHoldWhileReading(t *testing.T) {
+	for line, limit := range map[string]int{
+		`{"t":2,"kind":"log"}`: 100,
+		`{"t":2,"kind":"print","text":"` + strings.Repeat("x", 1000) + `"}`:    10,
+		`{"t":2,"kind":"fault","pairs":[` + strings.Repeat("[],", 30) + `[]]}`: 10,
+	} {
+		run, lines, held := new(Run), 0, 0
+		in := io.MultiReader(strings.NewReader(`{"t":1,"kind":"exit","outcome":"crashed"}`+"\n"), readerFunc(func(p []byte) (int, error) {
+			if held = max(held, len(run.Events)); lines == 500 {
+				return 0, io.EOF
+			}
+			lines++
+			return copy(p, line+"\n"), nil
+		}))
+		if err := run.read(in, load{100, 10_000}); err != nil {
+			t.Fatal(err)
+		}
+		if held > 2*limit || len(run.Events)+run.Omitted != 501 || run.Events[0].Kind != "exit" {
+			t.Errorf("%.30s: held %d events, kept %d, omitted %d; the first is %+v", line, held, len(run.Events), run.Omitted, run.Events[0])
+		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/recording/replay"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -98,8 +99,8 @@ type pageMore struct {
 }
 
 // Write writes the page of a run. dir is where the run was kept, for the reader
-// to find the rest of it; "" if that is not known. Histories that the run has saved
-// are read from dir; one that cannot be read gets a note on the page and is no error.
+// to find the rest of it; "" if that is not known. Histories that the run has saved, and
+// a trial's plan, are read from dir; one that cannot be read gets a note on the page and is no error.
 func Write(w io.Writer, run *Run, dir string) error {
 	a := Analyze(run)
 	data, err := json.Marshal(columns(run, a, printable(dir))) // escapes <, >, & and what ends lines in scripts
@@ -120,7 +121,7 @@ func Write(w io.Writer, run *Run, dir string) error {
 		"Title":     title(run, a),
 		"Run":       run,
 		"Dir":       printable(dir),
-		"Stories":   storiesOf(a),
+		"Stories":   storiesOf(a, replay.Read(dir)),
 		"CSS":       template.CSS(css),
 		"Histories": histories,
 		"Script":    template.JS(script),

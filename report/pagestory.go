@@ -2,12 +2,15 @@ package report
 
 import (
 	"cmp"
+	"fmt"
 	"html/template"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"github.com/distkit/dist/internal/recording/replay"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -18,7 +21,8 @@ const mostStories = 100
 type pageStory struct {
 	Index int // of the test
 	*Test
-	Root  *Failure // nil where the test has said why it failed
+	Root  *Failure      // nil where the test has said why it failed
+	Trial *replay.Trial // nil for an ordinary test
 	Folds []fold
 	Steps []pageStep
 }
@@ -32,23 +36,24 @@ type fold struct {
 
 type pageStep struct {
 	Step
-	After  string // the time since the failure
+	When   string
 	Who    string
 	Marked template.HTML
 }
 
-func storiesOf(a *Analysis) (stories []pageStory) {
+func storiesOf(a *Analysis, trial *replay.Trial) (stories []pageStory) {
 	for i := range a.Tests {
 		t := &a.Tests[i]
 		if len(t.Failures) == 0 || len(stories) == mostStories {
 			continue
 		}
-		s := pageStory{Index: i, Test: t}
+		s := pageStory{Index: i, Test: t, Trial: trial}
 		root := &t.Failures[0]
-		if len(t.Story.Said) == 0 {
+		// A message says more than the call or the fault whose error it has, but less than a crash.
+		if k := events.Kind(root.Kind); len(t.Story.Said) == 0 || k == events.Exit || k == events.Diagnose {
 			s.Root = root
 		}
-		before, after := fold{Class: "before", Title: "Earlier failed calls and barriers"}, fold{Class: "after", Title: "What followed", Count: t.Omitted}
+		before, after := fold{Class: "before", Title: "Earlier errors"}, fold{Class: "after", Title: "What followed", Count: t.Omitted}
 		for _, f := range t.Failures[1:] {
 			to := &before
 			if f.Consequence {
@@ -67,22 +72,19 @@ func storiesOf(a *Analysis) (stories []pageStory) {
 			if step.Nodes != "" { // the column beside it says that
 				text = strings.Replace(strings.TrimPrefix(text, step.Nodes+" "), " on "+step.Nodes, "", 1)
 			}
-			s.Steps = append(s.Steps, pageStep{step, signed(step.At - root.At), cmp.Or(who, "test"), t.Story.marked(text)})
+			s.Steps = append(s.Steps, pageStep{step, instant(step.At-t.Zero, root.At-t.Zero), cmp.Or(who, "test"), t.Story.marked(text)})
 		}
 		stories = append(stories, s)
 	}
 	return stories
 }
 
-// signed is a time before or after another.
-func signed(d time.Duration) string {
-	switch {
-	case d < 0:
-		return "−" + brief(-d)
-	case d > 0:
-		return "+" + brief(d)
+// instant writes a time on a test's clock, in the unit that suits the time of the failure.
+func instant(d, failure time.Duration) string {
+	if failure < 100*time.Millisecond {
+		return fmt.Sprintf("%.3f ms", d.Seconds()*1e3)
 	}
-	return "0"
+	return fmt.Sprintf("%.4f s", d.Seconds())
 }
 
 // brief is a duration in three digits.
@@ -128,5 +130,6 @@ func lanesOf(lanes map[Lane]int, cluster, nodes string) []int {
 			of = append(of, l)
 		}
 	}
-	return of
+	slices.Sort(of)
+	return slices.Clone(slices.Compact(of)) // a few bytes can name the same nodes very often
 }

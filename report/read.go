@@ -47,45 +47,71 @@ type Event = events.Event
 const Unrecorded = "unrecorded"
 
 const (
-	maxLine   = 4 << 20  // bytes; recorders keep to 64 KiB
-	maxText   = 16 << 10 // bytes of one text that are shown
-	maxEvents = 400_000  // of which a browser can be expected to make something
-	maxTime   = 1 << 52  // ns, 52 days; what a browser can count exactly
+	maxLine   = 4 << 20             // bytes; recorders keep to 64 KiB
+	maxText   = 16 << 10            // bytes of one text that are shown
+	maxEvents = 400_000             // of which a browser can be expected to make something
+	maxHeld   = 2 * events.MaxBytes // bytes in the texts and lists of all events
+	maxTime   = 1 << 52             // ns, 52 days; what a browser can count exactly
 )
 
 // Read reads a file of events. Its only errors are those of r, and a file that
 // says it is something else: lines that are no events are counted, one that is
-// cut ends the file.
+// cut ends the file. A file of any size takes a bounded amount of memory: see Run.Omitted.
 func Read(r io.Reader) (*Run, error) {
 	run := &Run{}
-	lines := bufio.NewReaderSize(r, 64<<10)
+	if err := run.read(r, load{maxEvents, maxHeld}); err != nil {
+		return nil, err
+	}
+	return run, nil
+}
+
+// A load is what events take of memory.
+type load struct{ events, bytes int }
+
+func (l *load) add(e *Event, sign int) {
+	const item = 32 // at most, in a list
+	size := len(e.Kind) + len(e.Op) + item*(len(e.Nodes)+len(e.Addrs)+len(e.Pairs)+len(e.Cuts))
+	eachText(e, func(s *string) { size += len(*s) })
+	l.events, l.bytes = l.events+sign, l.bytes+sign*size
+}
+
+func (l load) exceeds(limit load) bool { return l.events > limit.events || l.bytes > limit.bytes }
+
+func (r *Run) read(in io.Reader, limit load) error {
+	var held load
+	slack := load{limit.events + limit.events/4, limit.bytes + limit.bytes/4} // so that trimming is rare
+	lines := bufio.NewReaderSize(in, 64<<10)
 	for first := true; ; first = false {
 		line, whole, err := readLine(lines)
 		if err != nil && err != io.EOF {
-			return nil, fmt.Errorf("read events: %w", err)
+			return fmt.Errorf("read events: %w", err)
 		}
 		if first {
-			if err := run.header(line); err != nil {
-				return nil, err
+			if err := r.header(line); err != nil {
+				return err
 			}
 		}
-		line = bytes.TrimLeft(line, "\x00") // room that nothing has been written to
 		if len(bytes.TrimSpace(line)) > 0 {
 			switch e, ok := parse(line); {
 			case ok:
-				run.Events = append(run.Events, e)
+				r.Events = append(r.Events, e)
+				if held.add(&r.Events[len(r.Events)-1], 1); held.exceeds(slack) {
+					held = r.trim(limit)
+				}
 			case !whole && err == io.EOF:
-				run.Cut = true
+				r.Cut = true
 			case !first:
-				run.Malformed++
+				r.Malformed++
 			}
 		}
 		if err == io.EOF {
 			break
 		}
 	}
-	run.settle()
-	return run, nil
+	r.trim(limit)
+	r.markUnrecorded()
+	r.settleClusters()
+	return nil
 }
 
 // ReadHeader reads only what a file of events says of the run, without events.
@@ -103,6 +129,9 @@ func ReadHeader(r io.Reader) (*Run, error) {
 func readLine(r *bufio.Reader) (line []byte, whole bool, err error) {
 	for {
 		part, err := r.ReadSlice('\n')
+		if len(line) == 0 {
+			part = bytes.TrimLeft(part, "\x00") // room that nothing has been written to
+		}
 		if room := maxLine - len(line); len(part) > room {
 			part = part[:room]
 		}
@@ -149,31 +178,73 @@ func parse(line []byte) (e Event, ok bool) {
 	e.At = min(max(e.At, 0), maxTime)
 	e.Dur = min(max(e.Dur, 0), maxTime-e.At)
 	e.Kind = events.Kind(printable(string(e.Kind)))
-	for _, s := range []*string{&e.Test, &e.Cluster, &e.Node, &e.Peer, &e.What, &e.Text, &e.Outcome, &e.Error, &e.Reason, &e.Code, &e.File, &e.In, &e.Out} {
-		*s = printable(*s)
-	}
-	for i := range e.Nodes {
-		e.Nodes[i] = printable(e.Nodes[i])
-	}
-	for i, p := range e.Pairs {
-		e.Pairs[i] = [2]string{printable(p[0]), printable(p[1])}
-	}
-	for i, c := range e.Cuts {
-		e.Cuts[i] = [2]string{printable(c[0]), printable(c[1])}
+	eachText(&e, func(s *string) { *s = printable(*s) })
+	if releasedStep(&e) {
+		e.Outcome = ""
 	}
 	return e, true
 }
 
-// settle puts the events in order, drops a call's beginning where its end is
-// there, and keeps their number within bounds.
-func (r *Run) settle() {
+// eachText calls f with each string of an event.
+func eachText(e *Event, f func(*string)) {
+	for _, s := range [...]*string{&e.Test, &e.Cluster, &e.Node, &e.Peer, &e.What, &e.Text, &e.Outcome, &e.Error, &e.Reason, &e.Code, &e.File, &e.In, &e.Out} {
+		f(s)
+	}
+	for _, list := range [...][]string{e.Nodes, e.Addrs} {
+		for i := range list {
+			f(&list[i])
+		}
+	}
+	for _, list := range [...][][2]string{e.Pairs, e.Cuts} {
+		for i := range list {
+			f(&list[i][0])
+			f(&list[i][1])
+		}
+	}
+}
+
+// trim puts the events in order, drops a call's beginning where its end is there, and omits
+// events until the rest is within a limit. It returns what is left.
+func (r *Run) trim(limit load) (held load) {
 	done := make(map[uint64]bool)
+	for i := range r.Events {
+		if e := &r.Events[i]; e.Kind == "call.done" && e.ID != 0 {
+			done[e.ID] = true
+		}
+	}
+	r.Events = slices.DeleteFunc(r.Events, func(e Event) bool { return e.Kind == "call" && done[e.ID] })
+	slices.SortStableFunc(r.Events, func(a, b Event) int {
+		return cmp.Compare(a.At, b.At)
+	})
+	for i := range r.Events {
+		held.add(&r.Events[i], 1)
+	}
+	// The oldest of what there is most of goes first, and what explains a failure last.
+	for _, spare := range []func(*Event) bool{
+		func(e *Event) bool { return e.Kind == "log" || e.Kind == "call.done" && e.Outcome == "ok" },
+		func(e *Event) bool { return grade(e) == fine },
+		func(*Event) bool { return true },
+	} {
+		kept := 0
+		for i := range r.Events {
+			if e := &r.Events[i]; held.exceeds(limit) && spare(e) {
+				held.add(e, -1)
+				r.Omitted++
+			} else {
+				r.Events[kept] = *e
+				kept++
+			}
+		}
+		r.Events = slices.Delete(r.Events, kept, len(r.Events))
+	}
+	return held
+}
+
+// markUnrecorded marks the calls whose end may be among the events that the recorder has dropped.
+func (r *Run) markUnrecorded() {
 	gap := time.Duration(-1) // until when events are missing
 	for i := range r.Events {
-		switch e := &r.Events[i]; {
-		case e.Kind == "call.done" && e.ID != 0:
-			done[e.ID] = true
-		case e.Kind == "dropped":
+		if e := &r.Events[i]; e.Kind == "dropped" {
 			gap = max(gap, e.End())
 		}
 	}
@@ -182,31 +253,6 @@ func (r *Run) settle() {
 			e.Outcome = Unrecorded
 		}
 	}
-	r.Events = slices.DeleteFunc(r.Events, func(e Event) bool { return e.Kind == "call" && done[e.ID] })
-	slices.SortStableFunc(r.Events, func(a, b Event) int {
-		return cmp.Compare(a.At, b.At)
-	})
-	r.settleClusters()
-	over := len(r.Events) - maxEvents
-	if over <= 0 {
-		return
-	}
-	// The oldest of what there is most of goes first.
-	kept := r.Events[:0]
-	for _, e := range r.Events {
-		plenty := e.Kind == "log" || e.Kind == "call.done" && e.Outcome == "ok"
-		if over > 0 && plenty {
-			over--
-			r.Omitted++
-			continue
-		}
-		kept = append(kept, e)
-	}
-	if n := len(kept) - maxEvents; n > 0 {
-		r.Omitted += n
-		kept = kept[n:]
-	}
-	r.Events = kept
 }
 
 // settleClusters adds the cluster to events that name a test and a node of it

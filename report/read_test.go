@@ -50,6 +50,7 @@ func TestRead(t *testing.T) {
 			"1 red ␛]0;x␇ <U+202E><U+2028> tab\t", 0, false},
 		{"room that was not used", header + `{"t":1,"kind":"log","text":"a"}` + "\n" + strings.Repeat("\x00", 9000), "1 a", 0, false},
 		{"room in the middle", header + strings.Repeat("\x00", 90) + `{"t":1,"kind":"log","text":"a"}` + "\n", "1 a", 0, false},
+		{"more room than a line", header + strings.Repeat("\x00", 5<<20) + `{"t":1,"kind":"log","text":"a"}` + "\n", "1 a", 0, false},
 		{"not UTF-8", header + "{\"t\":1,\"kind\":\"log\",\"text\":\"\xff\"}\n", "1 \ufffd", 0, false},
 		{"fields and kinds to come", header + `{"t":1,"kind":"new","text":"a","new":{"x":[1]}}` + "\n", "1 a", 0, false},
 	} {

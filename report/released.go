@@ -44,3 +44,9 @@ func releasedText(e *Event, what string) string {
 	}
 	return what + suffix(firstLine(e.Text))
 }
+
+// releasedStep reports whether a message is one of a trial's steps, which releases that guessed from
+// the source recorded as failures.
+func releasedStep(e *Event) bool {
+	return e.Kind == "said" && !e.Decisive && strings.HasPrefix(e.Text, "explore: step ")
+}

@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// maxSource is the size of the largest source file that is read, in bytes.
+const maxSource = 4 << 20
+
 // A sources reads lines of the source that a run was built from.
 type sources struct {
 	start time.Time // of the run; zero: not known
@@ -30,7 +33,7 @@ func (s *sources) line(at string) string {
 	name := at[:i]
 	lines, ok := s.files[name]
 	if !ok {
-		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() && info.ModTime().Before(s.start) {
+		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() && info.Size() <= maxSource && info.ModTime().Before(s.start) {
 			b, _ := os.ReadFile(name)
 			lines = strings.Split(string(b), "\n")
 		}

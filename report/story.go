@@ -16,7 +16,7 @@ import (
 // A Story explains a failed test on one screen: what the test said, and the few events that
 // have to do with that.
 type Story struct {
-	Said  []Saying `json:"said,omitempty"` // what failed only
+	Said  []Saying `json:"said,omitempty"` // what failed only, the decisive one first
 	More  int      `json:"more,omitempty"` // others that the test said
 	Steps []Step   `json:"steps,omitempty"`
 
@@ -50,7 +50,8 @@ type Step struct {
 const (
 	mostSteps  = 14
 	mostSaid   = 5
-	mostFaults = 6 // steps that are faults
+	mostFaults = 8 // steps that are faults
+	mostLosses = 4 // of those, power failures that are preferred to later faults
 	mostAlike  = 3 // steps that differ by numbers only
 
 	mostUnexplained = 4 // operations of clients
@@ -76,22 +77,31 @@ func withoutTime(s string) string {
 
 // tell makes the story of a test that has failed. An event is a part of it if it has words in common
 // with the failure, the more so the fewer others have them; if it fails, or says where a node hangs; or
-// if it is one of the last faults.
+// if it is one of the last faults. The story of an anomaly ends with that.
 func (t *Test) tell(all []Event, own []int, source *sources) {
 	s := &t.Story
 	root := &t.Failures[0]
 	var about strings.Builder
 	for _, i := range own {
-		if e := &all[i]; e.Kind == events.Said && e.Outcome == events.Failed {
-			about.WriteString(firstLine(e.Text) + "\n")
-			if len(s.Said) == mostSaid {
-				s.More++
-				continue
-			}
-			s.Said = append(s.Said, Saying{i, e.File, e.Text})
-		} else if e.Kind == events.Said && e.Outcome == Unrecorded {
+		switch e := &all[i]; {
+		case e.Kind != events.Said:
+		case e.Outcome == Unrecorded:
 			s.Missing = e.Text
+		case e.Outcome != events.Failed:
+		case i == root.Event:
+			s.Said = slices.Insert(s.Said, 0, Saying{i, e.File, e.Text})
+		case !e.Decisive: // or else the root is what it repeats
+			s.Said = append(s.Said, Saying{i, e.File, e.Text})
 		}
+	}
+	for _, m := range s.Said {
+		about.WriteString(firstLine(m.Text) + "\n")
+	}
+	s.More = max(len(s.Said)-mostSaid, 0)
+	s.Said = s.Said[:len(s.Said)-s.More]
+	since, until, anomaly := root.At, root.At, anomalyOf(all, own, root.Event)
+	if anomaly >= 0 {
+		since, until = all[anomaly].At, all[anomaly].End()
 	}
 	// A workload's witness explains its verdict. The verdict's words, such as how many anomalies
 	// there are, match events only by chance.
@@ -118,7 +128,7 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 		e := &all[i]
 		step := Step{Events: []int{i}, At: e.At, Nodes: e.Node, Kind: string(e.Kind), Bad: grade(e) > fine, Text: withoutTime(Describe(e)), score: r.score(e)}
 		switch {
-		case e.At <= root.At, e.Kind == events.Stuck:
+		case e.At <= until, e.Kind == events.Stuck:
 		case e.Kind == events.Log && e.Cluster == rootEvent.Cluster && e.Node == rootEvent.Node && rootEvent.Kind == events.Exit:
 			step.At = root.At // its last lines are read when it has ended
 		default:
@@ -145,12 +155,20 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 				faults = append(faults, step)
 				continue
 			}
+		case events.FaultDone:
+			if isFiring(e) {
+				faults = append(faults, step)
+			}
+			continue
 		case events.Operation:
 			if !unexplained[i] {
 				continue
 			}
 			step.score, step.Bad = certain, true
 		case events.Stuck:
+			if anomaly >= 0 { // where the nodes were long after it
+				continue
+			}
 			step.score, step.Bad = certain, true
 			step.Text, step.Source = fmt.Sprintf("%s at %s [%s]", e.What, path.Base(e.File), e.Reason), source.line(e.File)
 		case events.Exit:
@@ -185,7 +203,10 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 		least *= 2
 	}
 	s.Steps = pickSteps(steps, least)
-	s.Steps = append(s.Steps, inForce(faults, s.Steps)...)
+	s.Steps = append(s.Steps, inForce(all, faults, s.Steps, since)...)
+	if anomaly >= 0 {
+		s.Steps = append(s.Steps, Step{Events: []int{anomaly}, At: until, Kind: string(events.Anomaly), Bad: true, Text: Describe(&all[anomaly])})
+	}
 	slices.SortStableFunc(s.Steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
 	s.telling = make(map[string]bool)
 	for w, weight := range r.weight {
@@ -267,9 +288,10 @@ func pickSteps(steps []Step, least float64) []Step {
 	return joined
 }
 
-// inForce returns the faults that were made last before the steps, whatever they were done to, and
-// fills up with the last of all. faults have the latest first.
-func inForce(faults, steps []Step) (chosen []Step) {
+// inForce chooses faults, whatever they were done to: power failures that lost data and any other
+// fault next to the time at which the failure began, the last before each step, and then the last
+// of all. faults have the latest first.
+func inForce(all []Event, faults, steps []Step, began time.Duration) (chosen []Step) {
 	taken := make(map[int]bool)
 	take := func(i int) {
 		if i >= 0 && i < len(faults) && !taken[i] && len(chosen) < mostFaults {
@@ -277,6 +299,24 @@ func inForce(faults, steps []Step) (chosen []Step) {
 			chosen = append(chosen, faults[i])
 		}
 	}
+	// A loss that is noticed much later, as by a final read, happened just after what was lost.
+	before := slices.IndexFunc(faults, func(f Step) bool { return f.At <= began })
+	if before < 0 {
+		before = len(faults)
+	}
+	loss := func(i int) {
+		if len(chosen) < mostLosses && isLoss(&all[faults[i].Events[0]]) {
+			take(i)
+		}
+	}
+	for i := before - 1; i >= 0; i-- {
+		loss(i)
+	}
+	for i := before; i < len(faults); i++ {
+		loss(i)
+	}
+	take(before)
+	take(before - 1)
 	for _, s := range steps {
 		if s.Kind != string(events.Fault) {
 			take(slices.IndexFunc(faults, func(f Step) bool { return f.At <= s.At }))

@@ -106,3 +106,56 @@ func TestUnrecorded(t *testing.T) {
 		}
 	}
 }
+
+// The failure that a verdict rests on comes first, whatever came before it.
+func TestDecisive(t *testing.T) {
+	const (
+		step    = `{'t':1,'kind':'said','test':'T','file':'a.go:1','text':'explore: step 1: pause','outcome':'failed'}` // of an earlier release
+		refused = `{'t':2,'kind':'fault','test':'T','id':1,'what':'restart','node':'node-1','outcome':'error','error':'tolerated'}`
+		late    = `{'t':3,'kind':'said','test':'T','file':'a.go:2','text':'timed out','outcome':'failed'}`
+		crash   = `{'t':4,'kind':'exit','test':'T','node':'node-2','outcome':'crashed'}`
+		told    = `{'t':5,'kind':'diagnosis','test':'T','node':'node-2','text':'dist: node-2 exited'}`
+		ended   = `{'t':0,'dur':6,'kind':'test','test':'T','outcome':'ok'}`
+	)
+	for text, want := range map[string][]string{
+		"a write was lost":    {"a write was lost", "a write was lost", "timed out"},
+		"dist: node-2 exited": {"node-2 crashed", "timed out"},
+	} {
+		decisive := `{'t':7,'kind':'said','test':'T','text':'` + text + `','outcome':'failed','decisive':true}`
+		test := report.Analyze(read(t, events(step, refused, late, crash, told, ended, decisive))).Tests[0]
+		got := []string{test.Failures[0].Summary}
+		for _, s := range test.Story.Said {
+			got = append(got, s.Text)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the first failure and the messages are %q, want %q", got, want)
+		}
+	}
+}
+
+func TestStoryOfAnomaly(t *testing.T) {
+	lines := []string{
+		`{'t':5,'kind':'history','test':'T','what':'set','file':'other','outcome':'valid'}`,
+		`{'t':10,'kind':'history','test':'T','what':'register','file':'h','outcome':'invalid'}`,
+		`{'t':20,'dur':80,'kind':'anomaly','test':'T','file':'h','what':'lost write','outcome':'failed','decisive':true}`,
+		`{'t':30,'kind':'fault.done','test':'T','id':1,'what':'power-off-at','text':'lost 9 bytes','hits':1}`,
+		`{'t':31,'kind':'fault.done','test':'T','id':2,'what':'power-off-at','text':'never fired','hits':0}`,
+		`{'t':200,'kind':'fault','test':'T','id':3,'what':'kill','text':'too late'}`,
+		`{'t':300,'kind':'said','test':'T','text':'invalid','outcome':'failed','decisive':true}`,
+		`{'t':0,'dur':400,'kind':'test','test':'T','outcome':'failed'}`,
+	}
+	for i := range 20 {
+		lines = append(lines, `{'t':`+strconv.Itoa(40+i)+`,'kind':'fault','test':'T','id':4,'what':'pause','text':'pause'}`)
+	}
+	test := report.Analyze(read(t, events(lines...))).Tests[0]
+	var got []string
+	for _, s := range test.Story.Steps {
+		got = append(got, s.Text)
+	}
+	if want := []string{"lost 9 bytes", "pause", "anomaly: lost write"}; !slices.Equal(slices.Compact(got), want) || test.Zero != 10 {
+		t.Errorf("steps %q from %d, want %q from 10", got, test.Zero, want)
+	}
+	if led := test.Failures[0].LedSay; led[len(led)-1].At != 59 {
+		t.Errorf("%+v has led to it", led[len(led)-1])
+	}
+}

@@ -59,6 +59,8 @@ type History struct {
 	Data    []byte
 	Ext     string // ".jsonl"
 	Verdict string // "" if it was not checked
+
+	Anomalies []events.Event // their times count from the start of the history
 }
 
 // Add has a history saved if the test's artifacts are kept. That is known only after the test's
@@ -81,6 +83,10 @@ func (l *Lease) Add(workload string, began time.Time, encode func() History) (sa
 			l.r.events.Add(events.Event{
 				Kind: events.History, At: l.r.events.Since(began), Test: l.tenant.Test(), File: filepath.Base(file), What: workload, Outcome: h.Verdict,
 			})
+			for _, e := range h.Anomalies {
+				e.At, e.Test, e.File = e.At+l.r.events.Since(began), l.tenant.Test(), filepath.Base(file)
+				l.r.events.Add(e)
+			}
 		}
 		return file, err
 	})

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/recording/summary"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/runtime/artifacts"
@@ -38,6 +39,8 @@ func EndOwn(s *scope.Scope, keep bool) (dir string) {
 	}
 	defer r.store.Nowhere(errors.New("the recording has ended")) // or its timer would keep the store for half an hour
 	if r.keep.Store(keep); keep {
+		// Only now is the verdict known: the release of the lease, or a cleanup after it, may have changed it.
+		r.recordSaid("", capture.Trial(s, r.events))
 		return r.Close(1)
 	}
 	return r.Close(0)

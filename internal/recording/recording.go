@@ -166,7 +166,7 @@ const stacksTime = 500 * time.Millisecond
 // has failed, and returns where these are.
 func (r *Recording) Failing(h *tenant.Tenant, output []events.Event) (running []string) {
 	r.logs.Sync() // what nodes printed until now comes before
-	r.recordSaid(h, output)
+	r.recordSaid(h.ID, output)
 	h.RecordPending()
 	if _, err := r.open(); err != nil {
 		return nil
@@ -337,13 +337,19 @@ func (r *Recording) Operation(test string, client int, began time.Time, took tim
 	}
 }
 
-// mostSaid is how many of a test's sayings are recorded: the last.
-const mostSaid = 200
+// maxSaid bounds what is recorded of a test's log: so many of its first failures, and of its last messages.
+const maxSaid = 200
 
-// recordSaid notes what a test that has failed has said.
-func (r *Recording) recordSaid(h *tenant.Tenant, all []events.Event) {
-	for _, e := range all[max(0, len(all)-mostSaid):] {
-		e.Cluster = h.ID
-		r.events.Add(e)
+// recordSaid records a test's messages.
+func (r *Recording) recordSaid(cluster string, all []events.Event) {
+	failures := 0
+	for i, e := range all {
+		if e.Outcome == events.Failed {
+			failures++
+		}
+		if e.Decisive || e.Outcome == events.Failed && failures <= maxSaid || i >= len(all)-maxSaid {
+			e.Cluster = cluster
+			r.events.Add(e)
+		}
 	}
 }

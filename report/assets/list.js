@@ -54,7 +54,7 @@ function listRow(i) {
   row.setAttribute("role", "option");
   row.setAttribute("aria-selected", i === timeline.picked);
   row.append(
-    element("time", "", instant(struck(i) - timeline.view.begin)),
+    element("time", "", instant(struck(i) - timeline.view.zero)),
     element("span", "who", laneName(C.lane[i], timeline.view)),
     element("span", "g k-" + g + (ill[i] === 1 ? " bad" : ""), glyph(i)),
     highlighted("span", "say", describe(i)),

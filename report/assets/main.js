@@ -67,7 +67,7 @@ function moved() {
 
 function tellWindow(n) {
   const { view, from, to } = timeline;
-  $("window").textContent = instant(Math.max(from, view.begin) - view.begin) + " – " + instant(Math.min(to, view.end) - view.begin) +
+  $("window").textContent = instant(Math.max(from, view.begin) - view.zero) + " – " + instant(Math.min(to, view.end) - view.zero) +
     " · " + n.toLocaleString("en") + " of " + view.events.length.toLocaleString("en") + " events";
   chart.setAttribute("aria-label", "Timeline, " + $("window").textContent);
 }
@@ -115,7 +115,10 @@ function pick(i, { move = true } = {}) {
       const span = timeline.to - timeline.from;
       setWindow((t + end) / 2 - span / 2, (t + end) / 2 + span / 2);
     }
-    if (move && f) { // what led to it fits, with room on both sides
+    if (move && kindOf(i) === "anomaly") {
+      const pad = Math.max(C.dur[i], 2e8);
+      setWindow(t - 2 * pad, end + pad / 2);
+    } else if (move && f) { // what led to it fits, with room on both sides
       const at = Math.min(f.t, view.end), begin = Math.min(at, ...f.led.slice(-8).map(l => C.t[l])), pad = Math.max((at - begin) * 0.15, 2000);
       setWindow(begin - pad, at + pad);
     }
@@ -175,7 +178,7 @@ const tipBox = $("tip");
 function tip(i, x, y) {
   tipBox.hidden = i < 0;
   if (i < 0) return;
-  const when = element("div", "when", laneName(C.lane[i], timeline.view) + " · " + instant(C.t[i] - timeline.view.begin) + (C.dur[i] ? " · took " + duration(C.dur[i]) : ""));
+  const when = element("div", "when", laneName(C.lane[i], timeline.view) + " · " + instant(C.t[i] - timeline.view.zero) + (C.dur[i] ? " · took " + duration(C.dur[i]) : ""));
   const parts = [when, element("div", "", describe(i))];
   const long = field("error", i) || field("text", i);
   if (long.includes("\n")) parts.push(element("div", "why", long.slice(0, 1500)));
@@ -335,6 +338,8 @@ const MARKS = [
   ["▥", "the disk is full, failing or slow"],
   ["▧", "the clock is stepped, or runs fast or slow"],
   ["▲", "a diagnosis"],
+  ["┃ ┃", "an anomaly, across all lanes: from the first call to the last return of the operations that prove it"],
+  ["0", "the start of the test's history, or else of the test; all times on the page count from there"],
   ["━━", "a call, below the arrow from its caller; striped: it had not returned"],
   ["──|", "waiting at a barrier until it is released"],
   ["ı", "a log line"],
@@ -407,7 +412,7 @@ function toPaper() {
   const rows = [...list.rows].slice(0, PAGE);
   for (const i of rows) {
     const tr = element("tr", ill[i] === 1 ? "bad" : "");
-    tr.append(element("td", "", instant(struck(i) - view.begin)), element("td", "", laneName(C.lane[i], view)), element("td", "", describe(i)));
+    tr.append(element("td", "", instant(struck(i) - view.zero)), element("td", "", laneName(C.lane[i], view)), element("td", "", describe(i)));
     table.append(tr);
   }
   const parts = [table];

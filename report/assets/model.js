@@ -18,7 +18,7 @@ const GROUPS = [
   ["process", "Processes", ["start", "retry", "exit", "leak"]],
   ["barrier", "Barriers", ["barrier"]],
   ["lease", "Leases", ["lease", "decision"]],
-  ["test", "Verdicts", ["test", "run", "diagnosis", "dropped", "history"]],
+  ["test", "Verdicts", ["test", "run", "diagnosis", "dropped", "history", "anomaly"]],
   ["log", "Node logs", ["log"]],
   ["print", "Test log", ["print", "said"]],
 ];
@@ -41,7 +41,7 @@ for (let i = 0; i < N; i++) {
     let w = lowOutcomes.get(C.text[i]);
     if (w === undefined) lowOutcomes.set(C.text[i], w = kind === "log" && WORSE.test(field("text", i)) ? 1 : 0);
     ill[i] = w;
-  } else if (outcome === "unrecorded") {
+  } else if (outcome === "unrecorded" || kind === "history") { // a history is where it begins, not where it goes wrong
     ill[i] = 0;
   } else if (kind === "call" || outcome === "ended" || kind === "stuck") {
     ill[i] = 2;
@@ -51,7 +51,7 @@ for (let i = 0; i < N; i++) {
     ill[i] = outcome === "fail" ? 1 : 0;
   } else if (kind === "diagnosis" || kind === "leak" || C.error[i] && kind !== "retry") {
     ill[i] = 1;
-  } else if (outcome && !["ok", "valid", "skipped", "start", "reuse", "skip"].includes(outcome)) {
+  } else if (outcome && !["ok", "skipped", "start", "reuse", "skip"].includes(outcome)) {
     ill[i] = 1;
   }
 }
@@ -93,6 +93,8 @@ function makeView(test) {
   const listed = Int32Array.from(own).sort((a, b) => struck(a) - struck(b) || a - b);
   const drawn = { bad: Int32Array.from(bad), long: Int32Array.from(good.long), short: Int32Array.from(good.short), most: long };
   const view = { test, events, listed, drawn, begin, end, lanes, clusters: new Set(lanes.slice(1).map(l => data.lanes[l].cluster)) };
+  view.zero = test >= 0 ? data.tests[test].zero : begin;
+  view.anomalies = own.filter(i => kindOf(i) === "anomaly");
   view.lists = failuresOf(view);
   view.rows = stack(view);
   view.spans = faultSpans(view);
@@ -284,8 +286,9 @@ function describe(i) {
     case "schedule": return "schedule" + why;
     case "dropped": return (more(i).size || "some") + " events were dropped" + (what ? ": " + what : "");
     case "operation": return what + ": " + field("in", i) + " → " + field("out", i) + " cannot be explained";
-    case "history": return what + " history" + (outcome ? ": " + outcome : "");
-    case "said": return more(i).file + ": " + text;
+    case "history": return "the " + what + " history begins";
+    case "anomaly": return "anomaly: " + what + why;
+    case "said": return (more(i).file ? more(i).file + ": " : "") + text;
     case "log": case "print": case "stuck": return text;
   }
   return (kind + " " + what).trim() + why;
@@ -313,10 +316,10 @@ function duration(ns) {
   return Math.floor(s / 3600) + " h " + Math.floor(s % 3600 / 60) + " min";
 }
 
-// instant is a time since the test began, in milliseconds.
+// instant is a time on the test's clock.
 function instant(ns) {
   const ms = ns / 1e6;
-  return ms < 10000 ? ms.toFixed(3) + " ms" : (ms / 1e3).toFixed(4) + " s";
+  return Math.abs(ms) < 1000 ? ms.toFixed(3) + " ms" : (ms / 1e3).toFixed(6) + " s";
 }
 
 // GLYPHS stand for groups where there is no colour.

@@ -7,7 +7,7 @@ function showStory(view) {
   const stories = [...document.querySelectorAll(".story")];
   const own = stories.find(s => Number(s.dataset.test) === view.test);
   for (const s of stories) s.hidden = s !== own;
-  for (const h of document.querySelectorAll(".history")) h.hidden = Number(h.dataset.test) !== view.test;
+  for (const h of document.querySelectorAll(".history, .plan")) h.hidden = Number(h.dataset.test) !== view.test;
   verdict.hidden = Boolean(own);
   const t = view.test >= 0 ? data.tests[view.test] : null, failed = data.tests.filter(t => t.failures.length);
   verdict.textContent = !N ? "There are no events in this run's file." :
@@ -35,7 +35,7 @@ function showDetails(i, view) {
   const dl = element("dl");
   const add = (name, value) => { if (value) dl.append(element("dt", "", name), element("dd", "", String(value))); };
   add("kind", kindOf(i));
-  add("at", instant(C.t[i] - view.begin) + (view.begin ? "  (run: " + instant(C.t[i]) + ")" : ""));
+  add("at", instant(C.t[i] - view.zero) + (view.zero ? "  (run: " + instant(C.t[i]) + ")" : ""));
   add("took", C.dur[i] && duration(C.dur[i]));
   add("outcome", field("outcome", i));
   add("node", data.lanes[C.lane[i]].node || "the test process");

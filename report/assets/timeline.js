@@ -86,14 +86,14 @@ function steps() {
   const span = timeline.to - timeline.from, wanted = span / Math.max(1, (timeline.width - timeline.gutter) / 110);
   const power = 10 ** Math.floor(Math.log10(wanted));
   const step = [1, 2, 5, 10].map(m => m * power).find(s => s >= wanted);
-  const list = [], zero = timeline.view.begin;
+  const list = [], zero = timeline.view.zero;
   for (let t = Math.ceil((timeline.from - zero) / step) * step; t <= timeline.to - zero; t += step) list.push(t);
   return { list, step };
 }
 
 function tick(t, step) {
   if (t === 0) return "0";
-  const [unit, name] = step >= 1e9 || Math.abs(t) >= 1e10 ? [1e9, "s"] : step >= 1e5 || Math.abs(t) >= 1e7 ? [1e6, "ms"] : [1e3, "µs"];
+  const [unit, name] = step >= 1e9 || Math.abs(t) >= 1e9 ? [1e9, "s"] : step >= 1e5 || Math.abs(t) >= 1e7 ? [1e6, "ms"] : [1e3, "µs"];
   const digits = Math.max(0, Math.min(6, -Math.floor(Math.log10(step / unit) + 1e-9)));
   return (t / unit).toFixed(digits) + " " + name;
 }
@@ -123,16 +123,17 @@ function draw() {
   const { list: marks, step } = steps();
   g.fillStyle = c.line;
   g.globalAlpha = 0.6;
-  for (const t of marks) g.fillRect(Math.round(px(t + view.begin)), RULER, 1, high - RULER);
+  for (const t of marks) g.fillRect(Math.round(px(t + view.zero)), RULER, 1, high - RULER);
   g.globalAlpha = 1;
 
   g.beginPath();
   g.rect(gutter, RULER, width - gutter, high - RULER);
   g.clip();
-  drawSpans(g, px, yOf, onScreen);
+  const labels = [...drawAnomalies(g, px), ...drawSpans(g, px, yOf, onScreen)];
   drawLives(g, px, yOf, onScreen);
   drawEvents(g, px, yOf, onScreen, false);
   drawEvents(g, px, yOf, onScreen, true);
+  drawLabels(g, labels);
   drawPicked(g, px, yOf);
   g.restore();
 
@@ -164,7 +165,7 @@ function draw() {
   g.fillRect(0, RULER - 1, width, 1);
   g.fillStyle = c.dim;
   for (const t of marks) {
-    const x = px(t + view.begin);
+    const x = px(t + view.zero);
     if (x < gutter) continue;
     g.fillStyle = c.line;
     g.fillRect(Math.round(x), RULER - 6, 1, 5);
@@ -175,7 +176,7 @@ function draw() {
   if (timeline.cursor > gutter) {
     g.fillStyle = c.weak;
     g.fillRect(Math.round(timeline.cursor), RULER, 1, high - RULER);
-    const label = instant(tOf(timeline.cursor) - view.begin), w = g.measureText(label).width + 10;
+    const label = instant(tOf(timeline.cursor) - view.zero), w = g.measureText(label).width + 10;
     const x = Math.min(timeline.cursor, width - w);
     g.fillStyle = c.text;
     g.fillRect(x, 3, w, RULER - 7);
@@ -211,8 +212,59 @@ function pidOf(lane, view) {
   return pids.get(key);
 }
 
+// drawAnomalies marks their times across all lanes, and returns their labels.
+function drawAnomalies(g, px) {
+  const { colours: c, view, width, gutter, high } = timeline, labels = [];
+  for (const i of view.anomalies) {
+    const x = px(C.t[i]), end = px(endOf(i));
+    if (!timeline.shown[i] || end < gutter || x > width) continue;
+    g.fillStyle = c.bad;
+    g.globalAlpha = 0.07;
+    g.fillRect(x, RULER, end - x, high);
+    g.globalAlpha = 1;
+    g.fillRect(Math.round(x), RULER, 1, high);
+    g.fillRect(Math.round(end) - 1, RULER, 2, high);
+    const text = "anomaly: " + field("what", i), w = g.measureText(text).width + 14;
+    const left = end + w < width ? end : Math.max(Math.min(end, width) - w, gutter), y = RULER + PAD + STATE / 2;
+    labels.push({ text, x: left, to: left + w, y, colour: c.bad, whole: true });
+    timeline.hits.push(left, y - 7, w, 14, i);
+  }
+  return labels;
+}
+
+// drawLabels puts each label, {text, x, to, y, colour}, into the first gap between x and to that the
+// labels before it have left. One that does not fit is shortened or left out: its tip has the text.
+function drawLabels(g, labels) {
+  const rows = new Map(), least = 44; // of each y, what is taken, from the left
+  g.save();
+  g.font = "10px " + getComputedStyle(document.body).fontFamily;
+  for (let { text, x, to, y, colour, whole } of labels) {
+    if (!rows.has(y)) rows.set(y, []);
+    const taken = rows.get(y), wanted = g.measureText(text).width + 10;
+    let k = 0;
+    for (; k < taken.length && taken[k].x < x + (whole ? wanted : Math.min(wanted, 2 * least)); k++) x = Math.max(x, taken[k].to);
+    const room = Math.min(to, taken[k]?.x ?? to) - x;
+    if (room < (whole ? wanted : Math.min(wanted, least))) continue;
+    if (room < wanted) {
+      text = text.slice(0, Math.ceil(text.length * room / wanted));
+      while (text && g.measureText(text + "…").width + 10 > room) text = text.slice(0, -1);
+      text += "…";
+    }
+    const w = g.measureText(text).width;
+    taken.splice(k, 0, { x, to: x + w + 10 });
+    g.fillStyle = timeline.colours.bg;
+    g.globalAlpha = 0.85;
+    g.fillRect(x + 4, y - 7, w + 6, 13);
+    g.globalAlpha = 1;
+    g.fillStyle = colour;
+    g.fillText(text, x + 7, y);
+  }
+  g.restore();
+}
+
+// drawSpans draws the bands of faults, and returns their labels: the narrow ones first, which have no choice of place.
 function drawSpans(g, px, yOf, onScreen) {
-  const { colours: c, at, width, gutter } = timeline;
+  const { colours: c, at, width, gutter } = timeline, labels = [];
   for (const s of timeline.view.spans) {
     if (!timeline.shown[s.i]) continue;
     const x = Math.max(px(s.from), gutter), w = Math.max(Math.min(px(s.to), width) - x, 2);
@@ -236,24 +288,12 @@ function drawSpans(g, px, yOf, onScreen) {
           const out = side(0, 1), into = side(1, 0);
           label = out === into ? "cut off from " + out : [out && "cannot reach " + out, into && "receives nothing from " + into].filter(Boolean).join(", ");
         }
-        g.save();
-        g.beginPath();
-        g.rect(x, y, w, h);
-        g.clip();
-        g.font = "10px " + getComputedStyle(document.body).fontFamily;
-        const lw = g.measureText(label).width, ly = y + h - LOG / 2 - PAD;
-        g.fillStyle = c.bg;
-        g.globalAlpha = 0.85;
-        g.fillRect(x + 4, ly - 7, lw + 6, 13);
-        g.globalAlpha = 1;
-        g.fillStyle = colour;
-        g.fillText(label, x + 7, ly);
-        g.restore();
-        g.font = "11px " + getComputedStyle(document.body).fontFamily;
+        labels.push({ text: label, x, to: x + w, y: y + h - LOG / 2 - PAD, colour });
       }
       timeline.hits.push(x, y, w, 12, s.i, x, y + h - 18, w, 18, s.i);
     }
   }
+  return labels.sort((a, b) => (a.to - a.x) - (b.to - b.x));
 }
 
 function drawLives(g, px, yOf, onScreen) {
@@ -358,6 +398,8 @@ function drawEvents(g, px, yOf, onScreen, bad) {
         hits.push(x - 1.5, yy, 4, LOG + 2, i);
         break;
       }
+      case "anomaly":
+        return; // see drawAnomalies
       default: {
         if (!visible) return;
         const x = px(kind === "fault" || kind === "exit" || kind === "diagnosis" ? end : t);
@@ -552,6 +594,7 @@ function drawOverview() {
   bars.forEach((n, b) => { const high = n / most * (h - 14); g.fillRect(gutter + b * 3, h - 4 - high, 2, high); });
   g.globalAlpha = 1;
   g.fillStyle = c.bad;
+  for (const i of view.anomalies) g.fillRect(x(C.t[i]), 3, Math.max(x(endOf(i)) - x(C.t[i]), 2), 3);
   bad.forEach((is, b) => { if (is) g.fillRect(gutter + b, 3, 2, 6); });
   const a = x(timeline.from), b = x(timeline.to);
   g.fillStyle = c.bg;

@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -118,6 +119,62 @@ func TestWitnessWithoutScripts(t *testing.T) {
 	for _, want := range []string{"G2-item", "client 4 on node-1", "read(1) = [5 6] append(2, 7)", "it read key 2 without", "pause node-2"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("there is no %q: %s", want, text)
+		}
+	}
+}
+
+// texts returns what the timeline writes in one frame, with the box of each.
+const texts = `new Promise(done => {
+	const g = document.getElementById("chart").getContext("2d"), all = [];
+	g.clearRect = (...box) => { all.length = 0; CanvasRenderingContext2D.prototype.clearRect.apply(g, box); };
+	g.fillText = (text, x, y) => { all.push({ text, x, y, to: x + g.measureText(text).width }); CanvasRenderingContext2D.prototype.fillText.call(g, text, x, y); };
+	document.getElementById("fit").click();
+	requestAnimationFrame(() => requestAnimationFrame(() => done(all)));
+})`
+
+func TestTrial(t *testing.T) {
+	p := open(t, func(f *os.File) error {
+		dir := filepath.Dir(f.Name())
+		log, anomalies := sample.History(200)
+		_, err := f.WriteString(`{"t":0,"kind":"decision","test":"T"}
+{"t":0,"dur":12000000000,"kind":"test","test":"T","outcome":"failed"}
+{"t":2000000000,"kind":"history","test":"T","file":"h","what":"append","outcome":"invalid"}
+{"t":5000000000,"dur":20000000,"kind":"anomaly","test":"T","file":"h","what":"G2-item","outcome":"failed","decisive":true}
+{"t":3000000000,"kind":"fault","test":"T","node":"node-1","id":1,"what":"pause","text":"node-1 paused","op":{"id":1,"kind":"pause","nodes":["node-1"]}}
+{"t":3100000000,"kind":"fault","test":"T","node":"node-1","id":2,"what":"disk-full","text":"the disk is full","op":{"id":2,"kind":"disk-full","nodes":["node-1"]}}
+{"t":11000000000,"kind":"said","test":"T","text":"invalid","outcome":"failed","decisive":true}
+`)
+		return errors.Join(err, sample.Save(filepath.Join(dir, "h"), log, anomalies),
+			os.WriteFile(filepath.Join(dir, "replay.txt"), []byte("go test -run <img>\n"), 0o600))
+	})
+	p.until(plotted)
+	p.shot("trial")
+	if got := p.text(".plan .command"); got != "go test -run <img>" {
+		t.Errorf("the command is %q", got)
+	}
+	// The anomaly ends at the same time in the story, the witness and the list.
+	p.do(click(".steps .k-anomaly button"), click("#tab-all"))
+	p.until(`[...document.querySelectorAll(".row")].some(r => /^3.020000 s.*anomaly/.test(r.textContent))`)
+	if story, witness := p.text(".steps .k-anomaly time"), p.text(".history .axis span:last-child"); story != "3.0200 s" || witness != "3.020000 s" {
+		t.Errorf("the anomaly is at %s in the story and at %s in the witness", story, witness)
+	}
+
+	labels := eval[[]struct {
+		Text     string
+		X, Y, To float64
+	}](p, texts)
+	drawn := ""
+	for i, a := range labels {
+		drawn += a.Text + "\n"
+		for _, b := range labels[:i] {
+			if a.Y == b.Y && a.X < b.To && b.X < a.To {
+				t.Errorf("%+v overwrites %+v", a, b)
+			}
+		}
+	}
+	for _, want := range []string{"anomaly: G2-item", "node-1 paused", "the disk is full"} {
+		if !strings.Contains(drawn, want) {
+			t.Errorf("the timeline has no label %q:\n%s", want, drawn)
 		}
 	}
 }

@@ -69,6 +69,9 @@ func (l *line) event(e *Event) []byte {
 	if e.Hits != nil {
 		number(l, `,"hits":`, *e.Hits)
 	}
+	if e.Decisive {
+		l.WriteString(`,"decisive":true`)
+	}
 	l.WriteString("}\n")
 	return l.Bytes()
 }

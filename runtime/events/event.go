@@ -30,6 +30,7 @@ const (
 	Schedule  Kind = "schedule"
 	Operation Kind = "operation"
 	History   Kind = "history"
+	Anomaly   Kind = "anomaly"
 	Leak      Kind = "leak"
 	Diagnose  Kind = "diagnosis"
 	Log       Kind = "log"
@@ -39,7 +40,7 @@ const (
 )
 
 // Kinds are all kinds of events.
-var Kinds = []Kind{Run, Test, Decision, Lease, Start, Retry, Exit, Call, CallDone, Barrier, Stuck, Fault, FaultDone, Schedule, Operation, History, Leak, Diagnose, Log, Print, Said, Dropped}
+var Kinds = []Kind{Run, Test, Decision, Lease, Start, Retry, Exit, Call, CallDone, Barrier, Stuck, Fault, FaultDone, Schedule, Operation, History, Anomaly, Leak, Diagnose, Log, Print, Said, Dropped}
 
 // frequent are the kinds of which there may be any number: where they do not
 // fit any more, the oldest of them make room for the newest.
@@ -88,6 +89,8 @@ type Event struct {
 	// Hits is what a fault has touched; -1 if that cannot be counted. A fault that lasts has it
 	// in its FaultDone.
 	Hits *int64 `json:"hits,omitempty"`
+	// Decisive marks the Said that a test's verdict rests on, and the Anomaly that a history's does.
+	Decisive bool `json:"decisive,omitempty"`
 }
 
 // End is when the event was over, since the start of the run.

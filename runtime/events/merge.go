@@ -25,7 +25,7 @@ func (r *Record) Merge(w io.Writer) error {
 	// A line is told of at its end, when what it says was known.
 	told := slices.Clone(r.Events)
 	for i, e := range told {
-		if e.Kind == Start || e.Kind == Test {
+		if e.Kind == Start || e.Kind == Test || e.Kind == Anomaly {
 			told[i].At += e.Dur
 		}
 	}
@@ -48,7 +48,9 @@ func (r *Record) Merge(w io.Writer) error {
 		case Print:
 			text = e.Text
 		case Said:
-			text = e.File + ": " + e.Text
+			text = strings.TrimPrefix(e.File+": ", ": ") + e.Text
+		case Anomaly:
+			text = "-- anomaly: " + e.What + ": " + e.Text
 		case Stuck:
 			text = "-- " + e.Text
 		case Exit:

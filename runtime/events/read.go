@@ -1,6 +1,7 @@
 package events
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -37,50 +39,69 @@ func Open(name string) (*Record, error) {
 	return r, nil
 }
 
+// Limits of what is read. They are above what a Recorder writes.
+const (
+	maxReadLine = 1 << 20
+	maxHeld     = 12 * MaxBytes // bytes of memory for all events
+)
+
 // Read reads a file's contents. Kinds and fields that it does not know are left
 // out, and so is what is no line of the schema. Something else than events is an
-// error.
-func Read(r io.Reader) (*Record, error) {
-	b, err := io.ReadAll(io.LimitReader(r, 8*MaxBytes))
+// error, and so is more than a Recorder can have written.
+func Read(r io.Reader) (*Record, error) { return readWithin(r, 2*MaxBytes, maxHeld) }
+
+func readWithin(r io.Reader, maxSize int64, maxHeld int) (*Record, error) {
+	eventSize, itemSize := int(reflect.TypeFor[Event]().Size()), int(reflect.TypeFor[[2]string]().Size())
+	limited := &io.LimitedReader{R: r, N: maxSize + 1}
+	lines := bufio.NewReader(limited)
+	first, err := readLine(lines, nil)
+	if err == io.EOF {
+		return nil, errors.New("not an events file: it has no header line")
+	}
 	if err != nil {
 		return nil, err
 	}
 	rec := new(Record)
-	first, _, ok := bytes.Cut(b, []byte("\n"))
-	if !ok {
-		return nil, errors.New("not an events file: it has no header line")
-	}
 	if err := json.Unmarshal(first, &rec.Header); err != nil || !strings.HasPrefix(rec.Header.Schema, "dist.events/") {
 		return nil, fmt.Errorf("not an events file: its first line does not declare schema %s", Schema)
 	}
 	if rec.Header.Schema != Schema {
 		return nil, fmt.Errorf("the file has schema %.40q, but this version reads %s: use the version that wrote it", rec.Header.Schema, Schema)
 	}
-	b = b[len(first)+1:]
-	for len(b) > 0 {
-		var line []byte
-		i := bytes.IndexByte(b, '\n')
-		last := i < 0
-		if last {
-			line, b = b, nil
-		} else {
-			line, b = b[:i], b[i+1:]
-		}
-		// Room that nothing has been written to.
-		if line = bytes.TrimLeft(line, "\x00"); len(line) == 0 {
-			continue
+	for line, held := first, 0; err == nil; {
+		if line, err = readLine(lines, line[:0]); err != nil && err != io.EOF {
+			return nil, err
 		}
 		var e Event
-		if err := json.Unmarshal(line, &e); err != nil {
-			if !last {
+		switch {
+		case len(bytes.TrimSuffix(line, []byte("\n"))) == 0:
+		case json.Unmarshal(line, &e) != nil:
+			if err == nil {
 				rec.Bad++
 			}
-			continue
-		}
-		if slices.Contains(Kinds, e.Kind) {
+		case slices.Contains(Kinds, e.Kind):
 			rec.Events = append(rec.Events, e)
+			held += eventSize + len(line) + itemSize*(len(e.Nodes)+len(e.Addrs)+len(e.Pairs)+len(e.Cuts))
+		}
+		if limited.N == 0 || held > maxHeld {
+			return nil, fmt.Errorf("too large for an events file, which has at most %d MiB: read a part of it, with its first line", MaxBytes>>20)
 		}
 	}
 	slices.SortStableFunc(rec.Events, func(a, b Event) int { return cmp.Compare(a.At, b.At) })
 	return rec, nil
+}
+
+// readLine appends the next line to an empty buffer, without the unused room before it and without
+// what is beyond maxReadLine. The error is io.EOF if no newline ends it.
+func readLine(r *bufio.Reader, line []byte) ([]byte, error) {
+	for {
+		part, err := r.ReadSlice('\n')
+		if len(line) == 0 {
+			part = bytes.TrimLeft(part, "\x00")
+		}
+		line = append(line, part[:min(len(part), maxReadLine-len(line))]...)
+		if err != bufio.ErrBufferFull {
+			return line, err
+		}
+	}
 }

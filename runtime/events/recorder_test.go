@@ -24,7 +24,7 @@ var full = Event{
 	PID: 9, Size: 3, Seed: 1<<64 - 1, Bytes: 64, Code: "DIST-X", File: "x.go:1", Reused: true,
 	Nodes: []string{"node-1", "node-2"}, Addrs: []string{"raft=127.3.4.5:7000"}, Pairs: [][2]string{{"node-1", "node-2"}},
 	Cuts: [][2]string{{"node-1", "node-2…5"}}, In: `{Key: "k"}`, Out: `7`,
-	Op: json.RawMessage(`{"id":7}`), Hits: new(int64(0)),
+	Op: json.RawMessage(`{"id":7}`), Hits: new(int64(0)), Decisive: true,
 }
 
 // written is how the first release wrote it. Programs read these files.
@@ -34,7 +34,7 @@ const written = `{"t":12345,"kind":"call.done","dur":678,"test":"TestX/sub","clu
 	`"nodes":["node-1","node-2"],"addrs":["raft=127.3.4.5:7000"],"pairs":[["node-1","node-2"]]`
 
 // since is what later releases write behind that.
-const since = `,"cuts":[["node-1","node-2…5"]],"in":"{Key: \"k\"}","out":"7","op":{"id":7},"hits":0}` + "\n"
+const since = `,"cuts":[["node-1","node-2…5"]],"in":"{Key: \"k\"}","out":"7","op":{"id":7},"hits":0,"decisive":true}` + "\n"
 
 // lineOf is the line of an Event, or of a Header.
 func lineOf(v any) []byte {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -19,6 +20,8 @@ import (
 	"github.com/google/renameio/v2/maybe"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/recording/replay"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/report"
 	"github.com/distkit/dist/report/kept"
@@ -111,29 +114,38 @@ type reported struct {
 	Page   string        `json:"page,omitempty"`
 	Run    *report.Run   `json:"run"`
 	Tests  []report.Test `json:"tests"`
+	Trial  *replay.Trial `json:"trial,omitempty"`
 	Others []otherRun    `json:"others,omitempty"` // kept of the same dist test or go test
 }
 
-// An otherRun is that of another package.
+// An otherRun is that of another package, or of another trial.
 type otherRun struct {
 	Package string `json:"package"`
 	Dir     string `json:"dir"`
 }
 
-func runReport(r *kept.Run, others []*kept.Run, out string, show, asJSON bool, s streams) error {
+func readRun(r *kept.Run) (*report.Run, error) {
 	f, err := os.Open(r.Events)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	run, err := report.Read(f)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", r.Events, err)
+	}
+	if run.Malformed > 0 && run.Start == "" && len(run.Events) == 0 {
+		return nil, fmt.Errorf("%s is not an events file: name a run directory or a package", r.Events)
+	}
+	return run, nil
+}
+
+func runReport(r *kept.Run, others []*kept.Run, out string, show, asJSON bool, s streams) error {
+	run, err := readRun(r)
 	if err != nil {
 		return err
 	}
-	run, err := report.Read(f)
-	f.Close()
-	if err != nil {
-		return fmt.Errorf("%s: %w", r.Events, err)
-	}
-	if run.Malformed > 0 && run.Start == "" && len(run.Events) == 0 {
-		return fmt.Errorf("%s is not an events file: name a run directory or a package", r.Events)
-	}
-	a := report.Analyze(run)
+	a, trial := report.Analyze(run), replay.Read(r.Dir)
 	page := out
 	if page == "" && (!asJSON || show) {
 		page = filepath.Join(r.Dir, reportName)
@@ -151,30 +163,54 @@ func runReport(r *kept.Run, others []*kept.Run, out string, show, asJSON bool, s
 		}
 	}
 	if asJSON {
-		found := reported{Dir: r.Dir, Events: r.Events, Page: page, Run: run, Tests: a.Tests}
+		found := reported{Dir: r.Dir, Events: r.Events, Page: page, Run: run, Tests: a.Tests, Trial: trial}
 		for _, o := range others {
 			found.Others = append(found.Others, otherRun{o.Package, o.Dir})
 		}
 		if found.Tests == nil {
 			found.Tests = []report.Test{}
 		}
-		if err := printJSON(s.out, found); err != nil {
+		var b bytes.Buffer
+		if err := printJSON(&b, found); err != nil {
 			return err
 		}
-	} else {
-		fmt.Fprintln(s.err, "distkit report:", summaryOf(run, a))
-		fmt.Fprintln(s.out, page)
-		if len(others) > 0 {
-			fmt.Fprintln(s.err, "distkit report:", asCalled("other packages of the same test run were kept too (go tool distkit report -all renders them all):"))
-			for _, o := range others {
-				fmt.Fprintf(s.err, asCalled("    go tool distkit report %s\n"), cmp.Or(o.Package, o.Dir))
-			}
+		if _, err := s.out.Write(inert.JSON(b.Bytes())); err != nil {
+			return fmt.Errorf("print JSON: %w", err)
 		}
+	} else {
+		fmt.Fprintln(s.err, "distkit report:", inert.Line(summaryOf(run, a)))
+		if trial != nil && trial.Command != "" {
+			fmt.Fprintln(s.err, "distkit report: replay:", trial.Command)
+		}
+		fmt.Fprintln(s.out, page)
+		listOthers(s.err, r, others)
 	}
 	if show {
 		return openPage(page)
 	}
 	return nil
+}
+
+// listOthers offers the runs of other packages, and other runs of r's package: each kept trial has one.
+func listOthers(w io.Writer, r *kept.Run, others []*kept.Run) {
+	var packages, dirs []string
+	for _, o := range others {
+		if o.Package == r.Package {
+			dirs = append(dirs, o.Dir)
+		} else if name := cmp.Or(o.Package, o.Dir); !slices.Contains(packages, name) {
+			packages = append(packages, name)
+		}
+	}
+	list := func(what string, args []string) {
+		if len(args) > 0 {
+			fmt.Fprintf(w, asCalled("distkit report: %s were kept too (go tool distkit report -all renders them all):\n"), what)
+		}
+		for _, arg := range args {
+			fmt.Fprintf(w, asCalled("    go tool distkit report %s\n"), inert.Line(arg))
+		}
+	}
+	list("other packages of the same test run", packages)
+	list("other runs of this package", dirs)
 }
 
 // writePage puts the page where it belongs, whole or not at all. What is no
@@ -246,7 +282,8 @@ func chooseRun(ctx context.Context, arg string) (r *kept.Run, others []*kept.Run
 		if len(here) == 0 {
 			return nil, nil, nothingKept(fmt.Sprintf("no run of this module was kept in %s, only runs of %s: name one of these packages", base, strings.Join(packagesIn(elsewhere), ", ")))
 		}
-		return here[0], here[0].Together(runs), nil
+		r = withFailure(here[0], runs)
+		return r, r.Together(runs), nil
 	}
 	runs = append(here, elsewhere...)
 	for _, r := range runs {
@@ -260,11 +297,27 @@ func chooseRun(ctx context.Context, arg string) (r *kept.Run, others []*kept.Run
 	}
 	for _, r := range runs {
 		if wanted(r.Package) {
-			return r, nil, nil
+			return withFailure(r, runs), nil, nil
 		}
 	}
 	return nil, nil, nothingKept(fmt.Sprintf("no run of %s was kept in %s, only runs of %s; tests leave their run there if they fail, or always with DIST_ARTIFACTS_KEEP=always",
 		arg, base, strings.Join(packagesIn(runs), ", ")))
+}
+
+// withFailure returns the newest run of r's package and test run in which something failed, or else r.
+// A failed trial has a run of its own, and that of the package's other tests ends after it.
+func withFailure(r *kept.Run, runs []*kept.Run) *kept.Run {
+	own := slices.DeleteFunc(r.Together(runs), func(o *kept.Run) bool { return o.Package != r.Package })
+	if len(own) == 0 {
+		return r
+	}
+	for _, o := range slices.Backward(append(own, r)) {
+		run, err := readRun(o)
+		if err == nil && slices.ContainsFunc(report.Analyze(run).Tests, func(t report.Test) bool { return len(t.Failures) > 0 }) {
+			return o
+		}
+	}
+	return r
 }
 
 // ofModule parts runs into those of the main modules here and all others. Where there

@@ -10,22 +10,41 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/runtime/events"
 )
 
 // maxPlain is the number of operations above which a file is compressed.
 const maxPlain = 20_000
 
+// maxAnomalies is how many anomalies of a history become events.
+const maxAnomalies = 20
+
 // Encode returns the file of a history. verdict is "" if it was not checked.
 func Encode(l *oplog.Log, anomalies []oplog.Anomaly, verdict string) recording.History {
+	h := recording.History{Ext: ".jsonl", Verdict: verdict}
 	var b bytes.Buffer // which takes every write
 	if len(l.Ops) <= maxPlain {
 		oplog.WriteTo(&b, l, anomalies)
-		return recording.History{Data: b.Bytes(), Ext: ".jsonl", Verdict: verdict}
+	} else {
+		z, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed)
+		oplog.WriteTo(z, l, anomalies)
+		z.Close()
+		h.Ext += ".gz"
 	}
-	z, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed)
-	oplog.WriteTo(z, l, anomalies)
-	z.Close()
-	return recording.History{Data: b.Bytes(), Ext: ".jsonl.gz", Verdict: verdict}
+	h.Data = b.Bytes()
+	for i, a := range anomalies[:min(len(anomalies), maxAnomalies)] {
+		if len(a.Ops) == 0 {
+			continue
+		}
+		from, to := l.Ops[a.Ops[0]].Call, time.Duration(0)
+		for _, k := range a.Ops {
+			from, to = min(from, l.Ops[k].Call), max(to, l.Ops[k].Call, l.Ops[k].Return)
+		}
+		h.Anomalies = append(h.Anomalies, events.Event{
+			Kind: events.Anomaly, At: from, Dur: to - from, What: a.Name, Text: a.Summary, Outcome: events.Failed, Decisive: i == 0,
+		})
+	}
+	return h
 }
 
 // Faults returns those of a cluster that have held since a history began, in the history's time.

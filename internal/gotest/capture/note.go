@@ -6,28 +6,76 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/text/inert"
 )
 
-// notes holds the first line of each message of Notef, in the root of its scope. Further lines do
-// not identify a message: in a log, what is written to t.Output looks like a continuation of
-// the message before.
-var notes scope.Key[*sync.Map]
+// own holds the finding.Kind of each of dist's own messages, in the root of its scope; 0 for a note.
+// The key is the first line. Further lines do not identify a message: in a log, what is written to
+// t.Output looks like a continuation of the message before.
+var own scope.Key[*sync.Map]
 
-func notesOf(test string) *sync.Map { return notes.Default(scope.Named(test).Root(), new(sync.Map)) }
+func ownOf(test string) *sync.Map { return own.Default(scope.Named(test).Root(), new(sync.Map)) }
+
+func keyOf(text string) string {
+	first, _, _ := strings.Cut(text, "\n")
+	return strings.TrimSpace(first)
+}
+
+// kindOf returns what a message means, if it is one of dist's own.
+func kindOf(test, text string) (kind finding.Kind, ok bool) {
+	v, _ := ownOf(test).Load(keyOf(text))
+	kind, ok = v.(finding.Kind)
+	return kind, ok
+}
 
 // Notef is t.Logf for dist's own informational messages, which [Parse] leaves out. A log does
 // not distinguish Log from Error, so a helper's message could otherwise pass for the failure.
+//
+// Like the functions below, it makes the text [inert]: messages quote what servers have said.
 func Notef(t testing.TB, format string, args ...any) {
 	t.Helper()
-	text := fmt.Sprintf(format, args...)
-	first, _, _ := strings.Cut(text, "\n")
-	notesOf(t.Name()).Store(first, true)
+	text := inert.Text(fmt.Sprintf(format, args...))
+	ownOf(t.Name()).Store(keyOf(text), finding.Kind(0))
 	t.Logf("%s", text)
 }
 
-func isNote(test, text string) bool {
-	first, _, _ := strings.Cut(text, "\n")
-	_, ok := notesOf(test).Load(first)
-	return ok
+// Errorf is t.Errorf for dist's own failures, which [Parse] then knows without a look at the source.
+func Errorf(t testing.TB, format string, args ...any) {
+	t.Helper()
+	t.Errorf("%v", failure(t, format, args...))
 }
+
+// Fatalf is [Errorf] for t.Fatalf.
+func Fatalf(t testing.TB, format string, args ...any) {
+	t.Helper()
+	t.Fatalf("%v", failure(t, format, args...))
+}
+
+// FailVerbatim is [Errorf] for [scope.FailVerbatim].
+func FailVerbatim(t testing.TB, message error) {
+	t.Helper()
+	scope.FailVerbatim(t, failure(t, "%v", message))
+}
+
+// failure registers a message, and returns it as an error that wraps those among args: a trial
+// judges a failure by them.
+func failure(t testing.TB, format string, args ...any) error {
+	m := &message{text: inert.Text(fmt.Sprintf(format, args...))}
+	for _, arg := range args {
+		if err, ok := arg.(error); ok {
+			m.causes = append(m.causes, err)
+		}
+	}
+	ownOf(t.Name()).Store(keyOf(m.text), finding.Classify(finding.Assertion, m).Kind)
+	return m
+}
+
+type message struct {
+	text   string
+	causes []error
+}
+
+func (m *message) Error() string   { return m.text }
+func (m *message) Unwrap() []error { return m.causes }

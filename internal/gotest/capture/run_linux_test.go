@@ -9,10 +9,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/e2e"
+	"github.com/distkit/dist/internal/check/historyfile"
+	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/report"
 	"github.com/distkit/dist/runtime/artifacts"
 	"github.com/distkit/dist/runtime/events"
@@ -39,6 +45,10 @@ func TestFails(t *testing.T) {
 		*capture.GoVersion = version
 	}
 	dist.Require(t)
+	recording.LeaseOf(t.Name()).Add("set", time.Now(), func() recording.History {
+		log := &oplog.Log{Ops: []oplog.Op{{Call: 5, Return: 6}, {Call: 2, Return: 3}, {Call: 1, Return: 9}}}
+		return historyfile.Encode(log, []oplog.Anomaly{{Name: "lost write", Ops: []int{0, 1}}}, "invalid")
+	})
 	t.Log("a log line")
 	t.Run("sub", func(t *testing.T) { t.Error("in a subtest") })
 	t.Error("\x1b[31mred\x1b[0m\nsecond line")
@@ -68,6 +78,10 @@ func fail(t *testing.T, version string, args ...string) (said []string, page str
 	run, err := report.Read(f)
 	if err != nil {
 		t.Fatal(err)
+	}
+	test := report.Analyze(run).Tests[0]
+	if steps := test.Story.Steps; len(steps) == 0 || steps[len(steps)-1].Text != "anomaly: lost write" || steps[len(steps)-1].At != test.Zero+6 {
+		t.Errorf("the story does not end with the anomaly, 6 ns after %d: %+v", test.Zero, steps)
 	}
 	var b strings.Builder
 	if err := report.Write(&b, run, runs[0].Dir); err != nil {
@@ -119,5 +133,21 @@ func TestUnknownGoSaysWhatIsMissing(t *testing.T) {
 	// The remedy works.
 	if said, _ := fail(t, "go1.99.0"); !slices.Equal(said, messages) {
 		t.Errorf("events without -v:\n%q, want\n%q", said, messages)
+	}
+}
+
+// What fails a trial last of all is recorded too, and a long log does not displace a failure.
+func TestTrialIsRecorded(t *testing.T) {
+	var log []scope.Message
+	s := scope.Begin(scope.Trial{Name: t.Name() + "/trial-1", Log: func() []scope.Message { return log }})
+	defer s.End()
+	var store artifacts.Store
+	store.Of(t.TempDir(), "m")
+	recording.NewOwn(s, "m", new(config.Config), &store, nil)
+	log = append(log, scope.Message{Text: "timed out", Fails: true}, scope.Message{Text: "a write was lost", Fails: true, Decisive: true})
+	log = append(log, slices.Repeat([]scope.Message{{Text: "a step"}}, 1000)...)
+	run := &report.Run{Events: e2e.Recorded(t, filepath.Join(recording.EndOwn(s, true), events.FileName)).Events}
+	if tests := report.Analyze(run).Tests; len(tests) != 1 || len(tests[0].Failures) != 2 || tests[0].Failures[0].Summary != "a write was lost" {
+		t.Errorf("%+v", tests)
 	}
 }

@@ -10,24 +10,17 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/untracked"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/runtime/events"
 )
 
-// Messages returns what a test has logged so far, without dist's routine lines. dir has its source.
+// Messages returns what an ordinary test has logged so far, without dist's routine lines. dir has its
+// source. A trial has none here: see [Trial].
 func Messages(t testing.TB, test, dir string) (all []events.Event) {
-	if log, ok := scope.Of(t).Log(); ok {
-		for _, m := range log {
-			e := events.Event{Kind: events.Said, Test: test, File: m.At, Text: Plain(m.Text)}
-			if m.Fails {
-				e.Outcome = events.Failed
-			}
-			if m.At != "" && !strings.HasPrefix(m.Text, "dist: ") && !isNote(test, m.Text) {
-				all = append(all, e)
-			}
-		}
-		return all
+	if scope.Of(t).Isolated {
+		return nil
 	}
 	output, missing := Output(t)
 	if all = Parse(test, output, dir); missing != nil {
@@ -35,6 +28,26 @@ func Messages(t testing.TB, test, dir string) (all []events.Event) {
 	}
 	return all
 }
+
+// Trial returns the messages of a trial, without dist's routine lines, each at its time in r. If the
+// trial has marked no failure as decisive, the first one is.
+func Trial(s *scope.Scope, r *events.Recorder) (all []events.Event) {
+	log, _ := s.Log()
+	decided := slices.ContainsFunc(log, func(m scope.Message) bool { return m.Decisive })
+	for _, m := range log {
+		e := events.Event{Kind: events.Said, At: max(r.Since(m.Time), 1), Test: s.Name, File: m.At, Text: Plain(m.Text)}
+		if m.Fails {
+			e.Outcome, e.Decisive, decided = events.Failed, m.Decisive || !decided, true
+		} else if isRoutine(m.Text) {
+			continue
+		}
+		all = append(all, e)
+	}
+	return all
+}
+
+// isRoutine reports whether a message that is no failure repeats an event.
+func isRoutine(text string) bool { return strings.HasPrefix(text, "dist: ") }
 
 // Output returns a test's log so far, as package testing prints it without -v. The error says why
 // the log cannot be captured under this release of Go, and what to do about it.
@@ -76,7 +89,8 @@ func Missing(test string, err error) events.Event {
 
 // Parse takes a test's log apart, as package testing prints it: each call of Log or Error begins
 // with its place, its further lines are indented by more, and so is all that subtests have said.
-// What dist says there is recorded already.
+// dist knows which of its own messages are failures, and the first violation among them is decisive.
+// Only the test's messages are judged by the source.
 func Parse(test string, log []byte, dir string) (all []events.Event) {
 	const step = 4
 	sources := make(map[string][]string)
@@ -91,19 +105,33 @@ func Parse(test string, log []byte, dir string) (all []events.Event) {
 			continue
 		}
 		at, text, ok := saidAt(body)
+		if kind, _ := kindOf(test, body); kind != 0 { // by FailVerbatim
+			at, text, ok = "", body, true
+		}
 		switch {
 		case ok && (indent == depth || indent == step):
 			if indent < depth {
 				of, depth = test, step
 			}
-			all = append(all, events.Event{Kind: events.Said, Test: of, File: at, Text: text, Outcome: verdictOf(sources, dir, at)})
+			all = append(all, events.Event{Kind: events.Said, Test: of, File: at, Text: text})
 		case len(all) > 0:
 			all[len(all)-1].Text += "\n" + line[min(indent, depth+step):]
 		}
 	}
 	all = slices.DeleteFunc(all, func(e events.Event) bool {
-		return strings.HasPrefix(e.Text, "dist: ") || isNote(test, e.Text)
+		kind, own := kindOf(test, e.Text)
+		return kind == 0 && (own || isRoutine(e.Text))
 	})
+	decided := false
+	for i := range all {
+		e := &all[i]
+		if kind, own := kindOf(test, e.Text); own {
+			e.Outcome, e.Decisive = events.Failed, kind == finding.Violation && !decided
+			decided = decided || e.Decisive
+		} else {
+			e.Outcome = verdictOf(sources, dir, e.File)
+		}
+	}
 	// What a helper has said may be anything. It is the failure if nothing else is.
 	sure := slices.ContainsFunc(all, func(e events.Event) bool { return e.Outcome == events.Failed })
 	for i := range all {

@@ -189,9 +189,8 @@ func (r *Writer) Fails(test string, words []events.Event) {
 	}
 	f := TestFailure{Test: test}
 	for _, e := range words {
-		if e.Outcome == events.Failed {
+		if e.Decisive || e.Outcome == events.Failed && f.Text == "" {
 			f.At, f.Text = e.File, e.Text
-			break
 		}
 	}
 	r.mu.Lock()
