@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/text/inert"
 )
 
 // github is the only service that reads more than the lines of its log.
@@ -47,7 +48,7 @@ func (s *summary) annotate(w io.Writer) {
 
 // message and property are how a workflow command is escaped.
 func message(text string) string {
-	return strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A").Replace(text)
+	return strings.ReplaceAll(inert.Line(text), "%", "%25")
 }
 
 func property(text string) string {
@@ -72,32 +73,27 @@ func (s *summary) markdown() string {
 	var b strings.Builder
 	b.WriteString("### Distributed tests\n\n| tests on clusters | nodes started | reused | replaced | ready in (p50) | (p95) |\n|---|---|---|---|---|---|\n")
 	fmt.Fprintf(&b, "| %d | %d | %d | %d | %g ms | %g ms |\n", s.Tests, s.Started, s.Reused, s.Replaced, s.P50, s.P95)
-	if len(s.refused) > 0 {
-		b.WriteString("\n| without a cluster | package | | why |\n|---|---|---|---|\n")
-		for _, r := range s.refused {
-			outcome := "failed"
-			if r.skipped {
-				outcome = "skipped"
-			}
-			fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", cell(r.test), cell(r.pkg), outcome, cell(r.reason))
+	var refused, failed, lost [][]string
+	for _, r := range s.refused {
+		outcome := "failed"
+		if r.skipped {
+			outcome = "skipped"
 		}
+		refused = append(refused, []string{r.test, r.pkg, outcome, r.reason})
 	}
-	for i, f := range s.Failures {
-		if i == 0 {
-			b.WriteString("\n| failed | package | where | output |\n|---|---|---|---|\n")
-		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", cell(f.Test), cell(f.Package), cell(f.At), cell(oneLine(f.Text)))
+	for _, f := range s.Failures {
+		failed = append(failed, []string{f.Test, f.Package, f.At, oneLine(f.Text)})
 	}
+	for _, l := range s.Lost {
+		lost = append(lost, []string{l.Text, l.Test})
+	}
+	table(&b, refused, "without a cluster", "package", "", "why")
+	table(&b, failed, "failed", "package", "where", "output")
+	table(&b, lost, "lost coverage", "test")
 	list := func(what string, packages []string) {
 		if len(packages) > 0 {
-			fmt.Fprintf(&b, "\n%s: `%s`\n", what, strings.Join(packages, "`, `"))
+			fmt.Fprintf(&b, "\n%s: %s\n", what, plainText(strings.Join(packages, ", "), maxList))
 		}
-	}
-	for i, l := range s.Lost {
-		if i == 0 {
-			b.WriteString("\n| lost coverage | test |\n|---|---|\n")
-		}
-		fmt.Fprintf(&b, "| %s | %s |\n", cell(l.Text), cell(l.Test))
 	}
 	list("Cached", s.Cached)
 	list("Ended early", s.Unfinished)
@@ -105,9 +101,43 @@ func (s *summary) markdown() string {
 	return b.String()
 }
 
-// cell keeps a text in its place in a table.
-func cell(text string) string {
-	return strings.NewReplacer("|", `\|`, "<", "&lt;", "`", "'").Replace(text)
+// Limits that keep a summary below 1 MiB, above which GitHub shows none of it.
+const (
+	maxRows = 50
+	maxCell = 300    // characters
+	maxList = 10_000 // likewise
+)
+
+// table writes a table, unless it has no rows.
+func table(b *strings.Builder, rows [][]string, heads ...string) {
+	if len(rows) == 0 {
+		return
+	}
+	fmt.Fprintf(b, "\n| %s |\n%s|\n", strings.Join(heads, " | "), strings.Repeat("|---", len(heads)))
+	for _, row := range rows[:min(len(rows), maxRows)] {
+		for _, text := range row {
+			fmt.Fprintf(b, "| %s ", plainText(text, maxCell))
+		}
+		b.WriteString("|\n")
+	}
+	if n := len(rows) - maxRows; n > 0 {
+		fmt.Fprintf(b, "\nand %d more\n", n)
+	}
+}
+
+// plainText returns one line of Markdown that shows the first characters of a text as they are.
+func plainText(text string, limit int) string {
+	var b strings.Builder
+	for _, r := range inert.Line(text) {
+		if limit--; limit < 0 {
+			return b.String() + "…"
+		}
+		if strings.ContainsRune("\\`*_~[]<>&|$", r) {
+			b.WriteByte('\\')
+		}
+		b.WriteRune(r)
+	}
+	return b.String()
 }
 
 // stepSummary adds the summary to the file that the service names, if it does.

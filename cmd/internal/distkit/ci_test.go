@@ -1,9 +1,12 @@
 package distkit
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -89,9 +92,41 @@ func TestAnnotate(t *testing.T) {
 	}
 	s.Failures = []failedTest{{"m/a", runtime.TestFailure{Test: "TestZ", At: "z_test.go:7", Text: "k = 1;\nwant 2"}}}
 	md := s.markdown()
-	for _, want := range []string{"| TestY | m/a | skipped | a \\| b &lt;c> 'd' |\n", "| TestZ | m/a | z_test.go:7 | k = 1; |\n"} {
+	for _, want := range []string{"| TestY | m/a | skipped | a \\| b \\<c\\> \\`d\\` |\n", "| TestZ | m/a | z\\_test.go:7 | k = 1; |\n"} {
 		if !strings.Contains(md, want) {
 			t.Errorf("the table is broken: no %s in\n%s", want, md)
 		}
+	}
+}
+
+// Whatever tests and nodes are called or say, it is neither a command in the log nor markup on the page.
+func TestTextStaysText(t *testing.T) {
+	const text = "x\r::error::a ##[error]b \\| ![i](u) <img> \x1b[2J\n::error::c\n# d"
+	page := filepath.Join(t.TempDir(), "summary.md")
+	t.Setenv("GITHUB_STEP_SUMMARY", page)
+	s := &summary{
+		Packages: 1, Skipped: []reasonOf{{Reason: text}}, Cached: []string{text}, Artifacts: []artifactsDir{{"m", text}},
+		Idle: []remark{{text, text, text}}, Lost: []remark{{text, text, text}}, refused: []refusal{{text, text, true, text, text, 1}},
+	}
+	for range 4 * maxRows {
+		s.Failures = append(s.Failures, failedTest{text, runtime.TestFailure{Test: text, At: text, Text: strings.Repeat("x", 6000)}})
+	}
+	for _, asJSON := range []bool{true, false} {
+		os.Remove(page)
+		var b strings.Builder
+		s.tell(&b, asJSON, github)
+		for line := range strings.Lines(b.String()) {
+			own := strings.HasPrefix(line, "dist: ") || strings.HasPrefix(line, "::warning file=") || asJSON && json.Valid([]byte(line))
+			if !own || strings.ContainsAny(line, "\r\x1b") || strings.Contains(line, "##[") {
+				t.Errorf("in the log: %.200q", line)
+			}
+		}
+	}
+	md, err := os.ReadFile(page)
+	if err != nil || len(md) > 1<<20 || !bytes.Contains(md, []byte("\nand 150 more\n")) {
+		t.Fatalf("a page of %d bytes: %v", len(md), err)
+	}
+	if markup := regexp.MustCompile(`(?m)[\[<\r\x1b]|^(# |::)|\| !`).Find(regexp.MustCompile(`\\.`).ReplaceAll(md, nil)); markup != nil {
+		t.Errorf("the page has %q:\n%.2000s", markup, md)
 	}
 }

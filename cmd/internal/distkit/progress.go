@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime"
 )
@@ -87,7 +88,7 @@ func (p *progress) tick(now time.Time) {
 	for _, e := range p.read() {
 		news := p.act.apply(e)
 		if news != "" && p.foot == nil {
-			fmt.Fprintf(p.out, "dist: %s\n", news)
+			fmt.Fprintf(p.out, "dist: %s\n", inert.Line(news))
 			p.said = now
 		}
 	}
@@ -96,10 +97,10 @@ func (p *progress) tick(now time.Time) {
 		p.foot.leave()
 	case p.foot != nil:
 		if now.Sub(p.began) >= progressFrom {
-			p.foot.show("dist: " + p.act.String())
+			p.foot.show("dist: " + inert.Line(p.act.String()))
 		}
 	case now.Sub(p.said) >= progressBeat:
-		fmt.Fprintf(p.out, "dist: %s\n", p.act)
+		fmt.Fprintf(p.out, "dist: %s\n", inert.Line(p.act.String()))
 		p.said = now
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime"
 )
@@ -213,9 +214,9 @@ func milliseconds(d time.Duration) float64 {
 // JSON, and to the service that runs them, "" for none.
 func (s *summary) tell(w io.Writer, asJSON bool, ci string) {
 	if asJSON {
-		fmt.Fprintf(w, "%s\n", s.json())
+		fmt.Fprintf(w, "%s\n", inert.JSON(s.json()))
 	} else {
-		fmt.Fprintf(w, "dist: %s\n%s", s, s.lookAt())
+		fmt.Fprintf(w, "dist: %s\n%s", inert.Line(s.String()), s.lookAt())
 	}
 	if ci != github {
 		return
@@ -303,7 +304,7 @@ func (s *summary) lookAt() string {
 			fmt.Fprintf(&b, "dist: and %d more; -json has them all\n", len(remarks)-most)
 			break
 		}
-		fmt.Fprintf(&b, "dist: %s: %s\n", l.Test, l.Text)
+		fmt.Fprintf(&b, "dist: %s\n", inert.Line(l.Test+": "+l.Text))
 	}
 	dirs := b.Len()
 	for i, k := range s.Artifacts {
@@ -311,7 +312,7 @@ func (s *summary) lookAt() string {
 			fmt.Fprintf(&b, "dist: and %d more\n", len(s.Artifacts)-most)
 			break
 		}
-		fmt.Fprintf(&b, "dist: artifacts of %s are in %s\n", k.Package, k.Dir)
+		fmt.Fprintf(&b, "dist: artifacts of %s are in %s\n", k.Package, inert.Line(k.Dir))
 	}
 	if b.Len() > dirs {
 		b.WriteString(asCalled("dist: to see the timeline: go tool distkit report\n"))
