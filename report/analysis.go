@@ -295,11 +295,11 @@ func (t *Test) setZero(all []Event, own []int) {
 	}
 }
 
-// firstAnomaly returns the decisive anomaly that was complete first; -1 if there is none.
+// firstAnomaly returns the anomaly that was complete first; -1 if there is none.
 func firstAnomaly(all []Event, own []int) int {
 	first := -1
 	for _, i := range own {
-		if e := &all[i]; e.Kind == events.Anomaly && e.Decisive && (first < 0 || e.End() < all[first].End()) {
+		if e := &all[i]; e.Kind == events.Anomaly && (first < 0 || e.End() < all[first].End()) {
 			first = i
 		}
 	}

@@ -23,7 +23,7 @@ type chart struct {
 	To         float64       `json:"to"`
 	Series     []chartSeries `json:"series"` // of the outcomes that occur
 	Faults     []chartSpan   `json:"faults"`
-	Anomalies  []chartSpan   `json:"anomalies,omitempty"`
+	Anomaly    *chartSpan    `json:"anomaly,omitempty"`
 	MoreFaults int           `json:"-"`
 }
 
@@ -89,18 +89,16 @@ func chartOf(log *oplog.Log) *chart {
 	return c
 }
 
-// mark adds the time of each anomaly: from the first call to the last return of its operations.
-func (c *chart) mark(log *oplog.Log, anomalies []oplog.Anomaly) {
-	for _, a := range anomalies {
-		if len(a.Ops) == 0 {
-			continue
-		}
-		s := chartSpan{"anomaly: " + oneLine(a.Name), math.Inf(1), math.Inf(-1)}
-		for _, i := range a.Ops {
-			s.From, s.To = min(s.From, log.Ops[i].Call.Seconds()), max(s.To, endOf(&log.Ops[i]).Seconds())
-		}
-		c.Anomalies = append(c.Anomalies, s)
+// spanOf returns the time of an anomaly: from the first call to the last return of its operations.
+func spanOf(log *oplog.Log, a oplog.Anomaly) *chartSpan {
+	if len(a.Ops) == 0 {
+		return nil
 	}
+	s := &chartSpan{"anomaly: " + oneLine(a.Name), math.Inf(1), math.Inf(-1)}
+	for _, i := range a.Ops {
+		s.From, s.To = min(s.From, log.Ops[i].Call.Seconds()), max(s.To, endOf(&log.Ops[i]).Seconds())
+	}
+	return s
 }
 
 // percentile returns the nearest-rank percentile of sorted values, or 0 if there are none.

@@ -71,8 +71,8 @@ func historiesOf(r *Run, a *Analysis, dir string) (histories []pageHistory) {
 		}
 		h.Counts = fmt.Sprintf("%d ok, %d failed, %d indeterminate", n[oplog.OK], n[oplog.Failed], n[oplog.Indeterminate])
 		h.Model, h.Chart = oneLine(log.Model), chartOf(log)
-		if h.Chart != nil {
-			h.Chart.mark(log, anomalies)
+		if h.Chart != nil && len(anomalies) > 0 { // more would hide the faults
+			h.Chart.Anomaly = spanOf(log, anomalies[0])
 		}
 	}
 	return histories

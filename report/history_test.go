@@ -225,7 +225,7 @@ func TestOneClock(t *testing.T) {
 	}
 	for i, h := range historiesOf(run, Analyze(run), saved(t, log, anomalies)) {
 		from := float64(3 + 2*i)
-		if a := h.Chart.Anomalies[0]; a.From != from || math.Abs(a.To-from-0.02) > 1e-9 || h.Witnesses[0].From != fmt.Sprintf("%f s", from) {
+		if a := h.Chart.Anomaly; a.From != from || math.Abs(a.To-from-0.02) > 1e-9 || h.Witnesses[0].From != fmt.Sprintf("%f s", from) {
 			t.Errorf("history %d: %+v, and a witness from %s; want both from %v s", i, a, h.Witnesses[0].From, from)
 		}
 	}

@@ -81,7 +81,7 @@ func storiesOf(a *Analysis, trial *replay.Trial) (stories []pageStory) {
 
 // instant writes a time on a test's clock, in the unit that suits the time of the failure.
 func instant(d, failure time.Duration) string {
-	if failure < 100*time.Millisecond {
+	if failure < time.Second {
 		return fmt.Sprintf("%.3f ms", d.Seconds()*1e3)
 	}
 	return fmt.Sprintf("%.4f s", d.Seconds())

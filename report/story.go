@@ -152,6 +152,7 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 			}
 		case events.Fault:
 			if i != root.Event {
+				step.At = min(e.End(), until) // when it took effect, as on the timeline
 				faults = append(faults, step)
 				continue
 			}

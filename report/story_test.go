@@ -137,7 +137,7 @@ func TestStoryOfAnomaly(t *testing.T) {
 	lines := []string{
 		`{'t':5,'kind':'history','test':'T','what':'set','file':'other','outcome':'valid'}`,
 		`{'t':10,'kind':'history','test':'T','what':'register','file':'h','outcome':'invalid'}`,
-		`{'t':20,'dur':80,'kind':'anomaly','test':'T','file':'h','what':'lost write','outcome':'failed','decisive':true}`,
+		`{'t':20,'dur':80,'kind':'anomaly','test':'T','file':'h','what':'lost write','outcome':'failed'}`,
 		`{'t':30,'kind':'fault.done','test':'T','id':1,'what':'power-off-at','text':'lost 9 bytes','hits':1}`,
 		`{'t':31,'kind':'fault.done','test':'T','id':2,'what':'power-off-at','text':'never fired','hits':0}`,
 		`{'t':200,'kind':'fault','test':'T','id':3,'what':'kill','text':'too late'}`,

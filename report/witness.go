@@ -13,7 +13,7 @@ import (
 // Limits of one witness. What is beyond them is counted below it.
 const (
 	maxWitnessOps    = 50
-	maxWitnessFaults = 6
+	maxWitnessFaults = 10
 )
 
 // A witness is the drawing of an anomaly: a row for each fault, operation and arrow. Positions are

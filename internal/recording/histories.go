@@ -60,7 +60,7 @@ type History struct {
 	Ext     string // ".jsonl"
 	Verdict string // "" if it was not checked
 
-	Anomalies []events.Event // their times count from the start of the history
+	Anomaly *events.Event // nil if it has none; its time counts from the start of the history
 }
 
 // Add has a history saved if the test's artifacts are kept. That is known only after the test's
@@ -83,7 +83,8 @@ func (l *Lease) Add(workload string, began time.Time, encode func() History) (sa
 			l.r.events.Add(events.Event{
 				Kind: events.History, At: l.r.events.Since(began), Test: l.tenant.Test(), File: filepath.Base(file), What: workload, Outcome: h.Verdict,
 			})
-			for _, e := range h.Anomalies {
+			if h.Anomaly != nil {
+				e := *h.Anomaly
 				e.At, e.Test, e.File = e.At+l.r.events.Since(began), l.tenant.Test(), filepath.Base(file)
 				l.r.events.Add(e)
 			}

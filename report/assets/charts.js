@@ -3,7 +3,7 @@
 const OUTCOMES = { ok: ["call", []], failed: ["bad", [2, 2]], indeterminate: ["wait", [6, 3]] }; // colour and dashes
 const FAULT_ROWS = 3, FAULT_ROW = 15; // above a chart; px
 
-// shadeSpans shades the time of each anomaly and fault, and names it above the chart where there is room.
+// shadeSpans shades the time of the anomaly and of each fault, and names it above the chart where there is room.
 function shadeSpans(u, spans, named) {
   const g = u.ctx, { left, top, width, height } = u.bbox, px = uPlot.pxRatio, taken = Array.from({ length: FAULT_ROWS }, () => []);
   g.save();
@@ -37,8 +37,8 @@ function shadeSpans(u, spans, named) {
 }
 
 // plot adds both charts to a box and returns them. They share their cursor and their zoom.
-function plot(box, { from, to, series, faults, anomalies = [] }, key) {
-  const spans = [...anomalies.map(a => ({ ...a, bad: true })), ...faults];
+function plot(box, { from, to, series, faults, anomaly }, key) {
+  const spans = anomaly ? [{ ...anomaly, bad: true }, ...faults] : faults;
   const { bg, dim, line } = timeline.colours, step = (to - from) / series[0].rate.length;
   const times = series[0].rate.map((_, b) => from + (b + 0.5) * step);
   const time = s => duration(s * 1e9), count = n => n.toLocaleString("en", { maximumSignificantDigits: 3 });

@@ -139,7 +139,7 @@ func TestTrial(t *testing.T) {
 		_, err := f.WriteString(`{"t":0,"kind":"decision","test":"T"}
 {"t":0,"dur":12000000000,"kind":"test","test":"T","outcome":"failed"}
 {"t":2000000000,"kind":"history","test":"T","file":"h","what":"append","outcome":"invalid"}
-{"t":5000000000,"dur":20000000,"kind":"anomaly","test":"T","file":"h","what":"G2-item","outcome":"failed","decisive":true}
+{"t":5000000000,"dur":20000000,"kind":"anomaly","test":"T","file":"h","what":"G2-item","outcome":"failed"}
 {"t":3000000000,"kind":"fault","test":"T","node":"node-1","id":1,"what":"pause","text":"node-1 paused","op":{"id":1,"kind":"pause","nodes":["node-1"]}}
 {"t":3100000000,"kind":"fault","test":"T","node":"node-1","id":2,"what":"disk-full","text":"the disk is full","op":{"id":2,"kind":"disk-full","nodes":["node-1"]}}
 {"t":11000000000,"kind":"said","test":"T","text":"invalid","outcome":"failed","decisive":true}

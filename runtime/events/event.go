@@ -89,7 +89,7 @@ type Event struct {
 	// Hits is what a fault has touched; -1 if that cannot be counted. A fault that lasts has it
 	// in its FaultDone.
 	Hits *int64 `json:"hits,omitempty"`
-	// Decisive marks the Said that a test's verdict rests on, and the Anomaly that a history's does.
+	// Decisive marks the Said that a test's verdict rests on.
 	Decisive bool `json:"decisive,omitempty"`
 }
 

@@ -16,9 +16,6 @@ import (
 // maxPlain is the number of operations above which a file is compressed.
 const maxPlain = 20_000
 
-// maxAnomalies is how many anomalies of a history become events.
-const maxAnomalies = 20
-
 // Encode returns the file of a history. verdict is "" if it was not checked.
 func Encode(l *oplog.Log, anomalies []oplog.Anomaly, verdict string) recording.History {
 	h := recording.History{Ext: ".jsonl", Verdict: verdict}
@@ -32,17 +29,14 @@ func Encode(l *oplog.Log, anomalies []oplog.Anomaly, verdict string) recording.H
 		h.Ext += ".gz"
 	}
 	h.Data = b.Bytes()
-	for i, a := range anomalies[:min(len(anomalies), maxAnomalies)] {
-		if len(a.Ops) == 0 {
-			continue
-		}
+	// The others are usually consequences of the first, which is the one that the test reports.
+	if len(anomalies) > 0 && len(anomalies[0].Ops) > 0 {
+		a := anomalies[0]
 		from, to := l.Ops[a.Ops[0]].Call, time.Duration(0)
 		for _, k := range a.Ops {
 			from, to = min(from, l.Ops[k].Call), max(to, l.Ops[k].Call, l.Ops[k].Return)
 		}
-		h.Anomalies = append(h.Anomalies, events.Event{
-			Kind: events.Anomaly, At: from, Dur: to - from, What: a.Name, Text: a.Summary, Outcome: events.Failed, Decisive: i == 0,
-		})
+		h.Anomaly = &events.Event{Kind: events.Anomaly, At: from, Dur: to - from, What: a.Name, Text: a.Summary, Outcome: events.Failed}
 	}
 	return h
 }
