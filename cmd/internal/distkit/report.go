@@ -203,7 +203,7 @@ func listOthers(w io.Writer, r *kept.Run, others []*kept.Run) {
 	}
 	list := func(what string, args []string) {
 		if len(args) > 0 {
-			fmt.Fprintf(w, asCalled("distkit report: %s were kept too (go tool distkit report -all renders them all):\n"), what)
+			fmt.Fprintln(w, "distkit report:", what, asCalled("were kept too (go tool distkit report -all renders them all):"))
 		}
 		for _, arg := range args {
 			fmt.Fprintf(w, asCalled("    go tool distkit report %s\n"), inert.Line(arg))
