@@ -34,7 +34,7 @@ type Store struct {
 	why   error  // there is no base; nil if nobody has said anything
 	name  string // of the run
 	dir   string // "": not made yet
-	taken names  // in dir
+	taken *names // in dir; a pointer, as Store has to stay comparable
 
 	refresh *time.Timer // of stayRecent; nil before the first directory
 }
@@ -157,7 +157,7 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
-	s.dir, s.taken = dir, make(names)
+	s.dir, s.taken = dir, &names{}
 	s.stayRecent(dir)
 	return nil
 }
