@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sort"
 	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -27,14 +29,18 @@ var Guarantees = []string{
 	"at-least-once-ordered", "at-most-once-ordered", "exactly-once-ordered",
 }
 
-// Queue checks queues against the guarantee l.Model, by steps Enqueue, Dequeue and ReadList, which
-// dequeues until the queue is empty. An indeterminate dequeue may have received any one message at
-// any time after its call, so each excuses one that is missing and one that was overtaken.
+// Queue checks queues against the guarantee l.Model, by steps Enqueue, Dequeue, Receive, Ack and
+// ReadList, which dequeues until the queue is empty.
+//
+// An indeterminate Dequeue may have taken one message at any time after its call, but from an ordered
+// queue only the first. That explains one message that is missing or was overtaken. If only those of
+// the final drain can explain a loss, the verdict is Unknown. An indeterminate Receive explains no loss.
+// A message that was received is missing until an Ack is attempted, and may come again unless that succeeds.
 func Queue(ctx context.Context, l *oplog.Log) Conclusion {
 	guarantee, ordered := strings.CutSuffix(cmp.Or(l.Model, Guarantees[0]), "-ordered")
 	var c Conclusion
 	found := make(findings)
-	acked, delivered, excused := 0, 0, 0
+	acked, delivered := 0, 0
 	for _, steps := range byKey(l) {
 		if ctx.Err() != nil {
 			return Conclusion{Reason: fmt.Sprint("the check was stopped: ", context.Cause(ctx))}
@@ -46,15 +52,15 @@ func Queue(ctx context.Context, l *oplog.Log) Conclusion {
 		}
 		if guarantee != "at-most-once" {
 			n, reason := q.checkLoss(steps[0].Key)
-			excused, c.Reason = excused+n, cmp.Or(c.Reason, reason)
+			c.Excused, c.Reason = c.Excused+n, cmp.Or(c.Reason, reason)
 		}
 		for _, m := range q.messages {
 			acked, delivered = acked+len(m.acks), delivered+m.deliveries
 		}
 	}
 	c.Checked = fmt.Sprintf("%s, %s, %d delivered", plural.Of(len(l.Ops), "operation"), plural.Of(acked, "acknowledged message"), delivered)
-	if excused > 0 {
-		c.Checked += fmt.Sprintf(", %d missing that unanswered dequeues may have taken", excused)
+	if c.Excused > 0 {
+		c.Checked += "; " + excuse.UnansweredDequeue.Line(c.Excused)
 	}
 	switch {
 	case c.Reason != "":
@@ -71,9 +77,12 @@ type message struct {
 	origin
 	acks       []time.Duration
 	deliveries int
-	called     access // the delivery that was called first
-	returned   access // the delivery that returned first
-	overtaker  *message
+	consumed   int           // deliveries after which the queue may forget it
+	settled    int           // deliveries after which it has to
+	settledAt  time.Duration // the last return of those
+	called     access        // the delivery that was called first
+	returned   access        // the delivery that returned first
+	overtaker  *message      // in an ordered queue: a later message, delivered while this one had not been
 	reported   bool
 }
 
@@ -82,15 +91,46 @@ type queue struct {
 	l     *oplog.Log
 	found findings
 
-	byValue    map[oplog.Value]*message
-	messages   []*message      // that somebody tried to enqueue
-	unanswered []time.Duration // the calls of indeterminate dequeues, ascending
-	drains     []access        // successful ones
-	lostDrain  time.Duration   // the call of the first indeterminate drain, if hasLost
-	hasLost    bool
-	empty      access // the last final dequeue that found nothing
-	nonEmpty   access // the last final dequeue that found something
+	byValue   map[oplog.Value]*message
+	messages  []*message    // that somebody tried to enqueue
+	refused   int           // dequeues that have failed
+	drains    []access      // successful ones
+	lostDrain time.Duration // the call of the first indeterminate drain, if hasLost
+	hasLost   bool
+	empty     access // the last final dequeue that found nothing
+	nonEmpty  access // the last final dequeue that found something
+
+	// Indeterminate operations: dequeues before the final drain, those of the drain, and receives.
+	dequeues, finalDequeues, receives unanswered
 }
+
+// unanswered are the calls of operations that may each have taken one message. Both lists ascend.
+type unanswered struct{ passed, ahead []time.Duration }
+
+// take uses up a call that is not after deadline, and reports whether there was one. Deadlines must
+// ascend until rewind. It takes the latest, because an earlier one can explain more.
+func (u *unanswered) take(deadline time.Duration) bool {
+	for len(u.ahead) > 0 && u.ahead[0] <= deadline {
+		u.passed, u.ahead = append(u.passed, u.ahead[0]), u.ahead[1:]
+	}
+	if len(u.passed) == 0 {
+		return false
+	}
+	u.passed = u.passed[:len(u.passed)-1]
+	return true
+}
+
+func (u *unanswered) rewind() { u.passed, u.ahead = nil, append(u.passed, u.ahead...) }
+
+// deadline is the time by which m must have left the head of the queue.
+func (m *message) deadline() time.Duration {
+	if m.overtaker == nil {
+		return math.MaxInt64
+	}
+	return m.overtaker.returned.Return
+}
+
+func byDeadline(a, b *message) int { return cmp.Compare(a.deadline(), b.deadline()) }
 
 // replay follows the messages, and finds those that are unexpected or, if once, duplicated.
 func (q *queue) replay(steps []access, once bool) {
@@ -100,8 +140,18 @@ func (q *queue) replay(steps []access, once bool) {
 		}
 		return q.byValue[v]
 	}
+	received := make(map[int]access)     // by client: what it has yet to acknowledge
+	acks := make(map[*oplog.Step]access) // by the Receive
 	for _, a := range steps {
-		if a.Func == oplog.Enqueue {
+		switch a.Func {
+		case oplog.Receive:
+			received[a.Client] = a
+		case oplog.Ack:
+			if r, ok := received[a.Client]; ok && r.Value == a.Value {
+				acks[r.Step] = a
+				delete(received, a.Client)
+			}
+		case oplog.Enqueue:
 			m := lookup(a.Value)
 			if m.first.Op == nil {
 				q.messages = append(q.messages, m)
@@ -118,12 +168,23 @@ func (q *queue) replay(steps []access, once bool) {
 		} else if a.Return < m.returned.Return {
 			m.returned = a
 		}
+		ack, attempted := acks[a.Step]
+		if a.Func != oplog.Receive || attempted {
+			m.consumed++
+		}
+		// Of two deliveries that overlap, the one that was not acknowledged may have been the first.
+		again := m.settled >= m.possible
+		if a.Func != oplog.Receive || attempted && ack.Outcome == oplog.OK {
+			m.settled, m.settledAt = m.settled+1, max(m.settledAt, a.Return)
+		} else {
+			again = again && m.settledAt < a.Call
+		}
 		switch prove, _ := m.unfounded(q.l, a, v, "enqueue"); {
 		case m.reported:
 		case prove != nil:
 			m.reported = true
 			q.found.add(unexpectedMessage, prove)
-		case once && m.deliveries > m.possible:
+		case once && again:
 			m.reported = true
 			q.found.add(duplicateMessage, func() oplog.Anomaly {
 				return oplog.Anomaly{
@@ -136,9 +197,17 @@ func (q *queue) replay(steps []access, once bool) {
 	}
 	for _, a := range steps {
 		switch {
-		case a.Func == oplog.Enqueue || a.Outcome == oplog.Failed:
+		case a.Func == oplog.Enqueue || a.Func == oplog.Ack:
+		case a.Outcome == oplog.Failed:
+			if a.Func == oplog.Dequeue {
+				q.refused++
+			}
+		case a.Outcome == oplog.Indeterminate && a.Func == oplog.Receive:
+			q.receives.ahead = append(q.receives.ahead, a.Call)
+		case a.Outcome == oplog.Indeterminate && a.Func == oplog.Dequeue && a.Final:
+			q.finalDequeues.ahead = append(q.finalDequeues.ahead, a.Call)
 		case a.Outcome == oplog.Indeterminate && a.Func == oplog.Dequeue:
-			q.unanswered = append(q.unanswered, a.Call)
+			q.dequeues.ahead = append(q.dequeues.ahead, a.Call)
 		case a.Outcome == oplog.Indeterminate:
 			if !q.hasLost {
 				q.lostDrain, q.hasLost = a.Call, true
@@ -165,8 +234,7 @@ func (q *queue) checkLoss(key oplog.Value) (excused int, reason string) {
 	if q.empty.Op == nil || q.nonEmpty.Op != nil && q.empty.Return < q.nonEmpty.Call {
 		return 0, fmt.Sprintf("the final drain%s did not end with an empty queue, so data loss would go undetected", ofKey(q.l, key))
 	}
-	missing := 0
-	var example *message
+	var missing, lost []*message // a message once for each copy
 	for _, m := range q.messages {
 		due := 0
 		for _, at := range m.acks {
@@ -174,31 +242,61 @@ func (q *queue) checkLoss(key oplog.Value) (excused int, reason string) {
 				due++
 			}
 		}
-		if due > m.deliveries {
-			missing, example = missing+due-m.deliveries, cmp.Or(example, m)
+		for range due - m.consumed {
+			missing = append(missing, m)
 		}
 	}
-	switch {
-	case missing <= len(q.unanswered):
-		return missing, ""
+	slices.SortStableFunc(missing, byDeadline)
+	q.dequeues.rewind()
+	q.finalDequeues.rewind()
+	for _, m := range missing {
+		if q.dequeues.take(m.deadline()) {
+			excused++
+		} else if !q.finalDequeues.take(m.deadline()) {
+			lost = append(lost, m)
+		}
+	}
+	switch rest := plural.Of(len(missing)-excused, "missing message"); {
+	case excused == len(missing):
+		return excused, ""
 	case q.hasLost:
-		return 0, fmt.Sprintf("a drain%s got no response, and may have taken the %s", ofKey(q.l, key), plural.Of(missing, "missing message"))
+		return 0, fmt.Sprintf("a drain%s got no response, and may have taken the %s", ofKey(q.l, key), rest)
+	case lost == nil:
+		return 0, fmt.Sprintf("only errors of the final drain%s can explain %s: give the adapter a Receive method, or wrap history.ErrNotDone where the system refuses a dequeue", ofKey(q.l, key), rest)
 	}
-	q.found.add(lostMessage, func() oplog.Anomaly {
-		summary := q.l.Show(example.first.Value) + " was enqueued and acknowledged, but never delivered"
-		if example.deliveries > 0 {
-			summary = q.l.Show(example.first.Value) + " was acknowledged more times than it was delivered"
-		}
-		if len(q.unanswered) > 0 {
-			summary += fmt.Sprintf("; %d are missing, and unanswered dequeues can account for only %d", missing, len(q.unanswered))
-		}
-		return oplog.Anomaly{Summary: summary, Ops: []int{example.acked.index, q.empty.index}, Why: []string{returnedBefore + ", which left the queue empty"}}
-	})
-	q.found[lostMessage].Count += missing - len(q.unanswered) - 1
+	q.found.add(lostMessage, func() oplog.Anomaly { return q.proveLoss(lost, len(missing)) })
+	q.found[lostMessage].Count += len(lost) - 1
 	return 0, ""
 }
 
+// proveLoss explains one of the lost messages, which are those of the missing ones that nothing excuses.
+func (q *queue) proveLoss(lost []*message, missing int) oplog.Anomaly {
+	m := lost[max(0, slices.IndexFunc(lost, func(m *message) bool { return m.deliveries > m.consumed }))]
+	name, emptied := q.l.Show(m.first.Value), returnedBefore+", which left the queue empty"
+	a := oplog.Anomaly{Ops: []int{m.acked.index, q.empty.index}, Why: []string{emptied}}
+	switch {
+	case m.deliveries > m.consumed:
+		a.Summary = name + " was received and dropped without an ack, but never redelivered (the drain waits for workload.Liveness)"
+		a.Ops, a.Why = []int{m.acked.index, m.called.index, q.empty.index}, []string{"the next one received " + name, emptied}
+	case m.deliveries > 0:
+		a.Summary = name + " was acknowledged more times than it was delivered"
+	default:
+		a.Summary = name + " was enqueued and acknowledged, but never delivered"
+	}
+	if m.overtaker != nil && len(q.dequeues.ahead)+len(q.finalDequeues.ahead) > 0 {
+		a.Summary += fmt.Sprintf("; unanswered dequeues after the delivery of %s, which was behind it, cannot have taken it", q.l.Show(m.overtaker.first.Value))
+	}
+	if len(lost) < missing {
+		a.Summary += fmt.Sprintf("; %d are missing, and unanswered dequeues can account for only %d", missing, missing-len(lost))
+	}
+	if q.refused >= len(lost) {
+		a.Summary += fmt.Sprintf("; this trusts the %s reported as failed (ErrNotDone)", plural.Of(q.refused, "dequeue"))
+	}
+	return a
+}
+
 // checkOrder finds messages whose first delivery began after a later message had been delivered.
+// It also gives those that were never delivered their overtaker.
 func (q *queue) checkOrder() {
 	// Which of several equal messages was delivered is not known.
 	distinct := func(m *message) bool { return m.possible == 1 && m.deliveries > 0 }
@@ -223,29 +321,30 @@ func (q *queue) checkOrder() {
 		}
 	}
 	var overtaken []*message
-	for _, m := range sent {
-		if m.acked.Op == nil {
+	for _, m := range q.messages {
+		if m.acked.Op == nil || m.possible > 1 {
 			continue
 		}
 		i := sort.Search(len(sent), func(i int) bool { return sent[i].first.Call > m.acked.Return })
-		if i < len(sent) && soonest[i].returned.Return < m.called.Call {
+		if i < len(sent) && (m.deliveries == 0 || soonest[i].returned.Return < m.called.Call) {
 			m.overtaker = soonest[i]
 		}
-		if m.overtaker != nil {
+		if m.overtaker != nil && m.deliveries > 0 {
 			overtaken = append(overtaken, m)
 		}
 	}
 
 	// What was seen may have been a redelivery, after a first delivery whose answer was lost.
-	deadline := func(m *message) time.Duration { return m.overtaker.returned.Return }
-	slices.SortStableFunc(overtaken, func(a, b *message) int { return cmp.Compare(deadline(a), deadline(b)) })
-	used := 0
+	slices.SortStableFunc(overtaken, byDeadline)
+	used, reordered := 0, false
+	dequeues, finalDequeues := q.dequeues, q.finalDequeues
 	for _, m := range overtaken {
-		switch {
-		case q.hasLost && q.lostDrain <= deadline(m):
-		case used < len(q.unanswered) && q.unanswered[used] <= deadline(m):
+		switch by := m.deadline(); {
+		case q.hasLost && q.lostDrain <= by:
+		case q.receives.take(by), q.finalDequeues.take(by), q.dequeues.take(by): // the last are worth most to checkLoss
 			used++
 		default:
+			reordered = true
 			q.found.add(reorderedMessage, func() oplog.Anomaly {
 				early, late := q.l.Show(m.first.Value), q.l.Show(m.overtaker.first.Value)
 				a := oplog.Anomaly{
@@ -261,6 +360,12 @@ func (q *queue) checkOrder() {
 				}
 				return a
 			})
+		}
+	}
+	if reordered { // the queue has no head, so its order proves no loss
+		q.dequeues, q.finalDequeues = dequeues, finalDequeues
+		for _, m := range q.messages {
+			m.overtaker = nil
 		}
 	}
 }

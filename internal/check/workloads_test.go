@@ -21,6 +21,7 @@ func logOf(model, text string) *oplog.Log {
 	funcs := map[string]oplog.Func{
 		"read": oplog.Read, "write": oplog.Write, "cas": oplog.CAS, "miss": oplog.CASMiss,
 		"add": oplog.Add, "list": oplog.ReadList, "enq": oplog.Enqueue, "deq": oplog.Dequeue,
+		"recv": oplog.Receive, "ack": oplog.Ack,
 	}
 	var now time.Duration
 	for op := range strings.SplitSeq(text, ";") {
@@ -166,7 +167,7 @@ func TestQueue(t *testing.T) {
 		{"", "enq 1; enq 2; deq 1; $deq", "1 lost message [1 3]"},
 		{"", "enq 1; enq 1; deq 1; $deq", "1 lost message [0 3]"},
 		{"", "enq 1; enq 2; ?deq; deq 1; $deq", "valid"},
-		{"", "enq 1; enq 2; enq 3; enq 4; ?deq; !deq; deq 1; $deq", "2 lost message [1 7]"},
+		{"", "enq 1; enq 2; enq 3; enq 4; ?deq; !deq; deq 1; $deq", "2 lost message [2 7]"},
 		{"", "enq 1; deq 1; enq 2; &$deq", "valid"},
 		{"", "enq 1; enq 2; deq 1; deq", "unknown"},
 		{"", "enq 1; enq 2; $deq; $deq 1", "unknown"},
@@ -186,10 +187,46 @@ func TestQueue(t *testing.T) {
 		{"at-least-once-ordered", "enq 1; enq 2; deq 1; deq 2; deq 1; $deq", "valid"},
 		{"at-least-once-ordered", "enq 1; enq 2; ?deq; deq 2; deq 1; $deq", "valid"},
 		{"at-least-once-ordered", "enq 1; enq 2; deq 2; ?deq; deq 1; $deq", "1 reordered message [0 1 2 4]"},
+
+		// An unanswered dequeue takes effect at any later time, but on one message, at the head.
+		{"exactly-once-ordered", "?deq; enq 1; enq 2; enq 3; deq 1; deq 3; $deq", "valid"},
+		{"exactly-once-ordered", "enq 1; enq 2; deq 1; ?deq; $deq", "valid"},
+		{"exactly-once-ordered", "enq 1; enq 2; deq 2; ?deq; $deq", "1 lost message [0 4]"},
+		{"exactly-once-ordered", "enq 1; &enq 2; deq 2; ?deq; $deq", "valid"},
+		{"exactly-once", "enq 1; enq 2; deq 2; ?deq; $deq", "valid"},
+		{"at-least-once-ordered", "enq 1; enq 2; enq 3; ?deq; deq 3; deq 1; $deq", "1 lost message [1 6]"},
+		{"at-least-once-ordered", "enq 1; enq 2; enq 3; enq 4; ?deq; deq 2; ?deq; deq 4; deq 3; $deq", "valid"},
+
+		// The drain's own errors excuse nothing, and accuse nobody.
+		{"", "enq 1; enq 2; deq 1; ?$deq; $deq", "unknown"},
+		{"", "enq 1; enq 2; ?deq; deq 1; ?$deq; $deq", "valid"},
+		{"", "enq 1; enq 2; enq 3; deq 1; ?$deq; $deq", "1 lost message [2 5]"},
+		{"exactly-once-ordered", "enq 1; enq 2; deq 2; ?$deq; $deq", "1 lost message [0 4]"},
+
+		{"", "enq 1; enq 2; recv 1; ack 1; ?recv; ?$recv; $recv", "1 lost message [1 6]"},
+		{"", "enq 1; recv 1; $recv", "1 lost message [0 1 2]"},
+		{"", "enq 1; recv 1; @ack 1; $recv", "1 lost message [0 1 3]"},
+		{"", "enq 1; recv 1; $recv 1; $ack 1; $recv", "valid"},
+		{"", "enq 1; recv 1; ack 1; recv 1; $recv", "valid"},
+		{"exactly-once", "enq 1; recv 1; ?ack 1; $recv", "valid"},
+		{"exactly-once", "enq 1; recv 1; !ack 1; $recv", "valid"},
+		{"exactly-once", "enq 1; recv 1; ?ack 1; recv 1; !ack 1; recv 1; ack 1; $recv", "valid"},
+		{"exactly-once", "enq 1; recv 1; &@recv 1; ack 1; @?ack 1; $recv", "valid"},
+		{"exactly-once", "enq 1; recv 1; ack 1; recv 1; ack 1; $recv", "1 duplicated message [0 1 3]"},
+		{"exactly-once", "enq 1; recv 1; ack 1; recv 1; ?ack 1; $recv", "1 duplicated message [0 1 3]"},
+		{"exactly-once-ordered", "enq 1; enq 2; ?recv; recv 2; ack 2; recv 1; ack 1; $recv", "valid"},
+		{"exactly-once-ordered", "enq 1; enq 2; recv 2; ack 2; recv 1; ack 1; $recv", "1 reordered message [0 1 2 4]"},
 	} {
 		if got := Queue(t.Context(), logOf(c[0], c[1])); brief(got) != c[2] {
 			t.Errorf("%s, %s: got %s (%+v), want %s", c[0], c[1], brief(got), got, c[2])
 		}
+	}
+}
+
+func TestQueueCountsExcuses(t *testing.T) {
+	c := Queue(t.Context(), logOf("", "enq 1; enq 2; enq 3; ?deq; ?deq; ?deq; deq 3; $deq"))
+	if c.Verdict != Valid || c.Excused != 2 || !strings.Contains(c.Checked, "2 missing messages excused") || !strings.Contains(c.Checked, "Receive") {
+		t.Errorf("%+v", c)
 	}
 }
 

@@ -15,10 +15,10 @@ import (
 	"unicode/utf8"
 )
 
-// The name and the version of the format that docs/history-format.md describes.
+// The name and the latest version of the format that docs/history-format.md describes.
 const (
 	FormatName    = "distkit-history"
-	FormatVersion = 1
+	FormatVersion = 2
 )
 
 // A header is the first line of a file.
@@ -54,7 +54,7 @@ type savedStep struct {
 
 // WriteTo saves a history, with the anomalies that were found in it, as JSON lines. It buffers.
 func WriteTo(w io.Writer, l *Log, anomalies []Anomaly) error {
-	h := header{FormatName, FormatVersion, l.Workload, l.Model, l.appendValue(nil, l.Initial), new(len(l.Ops)), nil, anomalies}
+	h := header{FormatName, l.version(), l.Workload, l.Model, l.appendValue(nil, l.Initial), new(len(l.Ops)), nil, anomalies}
 	for _, f := range l.Faults {
 		h.Faults = append(h.Faults, savedFault(f))
 	}
@@ -72,6 +72,16 @@ func WriteTo(w io.Writer, l *Log, anomalies []Anomaly) error {
 		}
 	}
 	return out.Flush()
+}
+
+// version returns the earliest version that can express l, so that older programs read what they can.
+func (l *Log) version() int {
+	for i := range l.Ops {
+		if slices.ContainsFunc(l.Ops[i].Steps, func(s Step) bool { return s.Func == Receive || s.Func == Ack }) {
+			return 2
+		}
+	}
+	return 1
 }
 
 func (l *Log) appendOp(b []byte, o *Op) []byte {
@@ -248,7 +258,7 @@ func (l *Log) readOp(line []byte, nodes map[string]string) error {
 	for _, in := range saved.Steps {
 		var s Step
 		for s.Func.String() != in.F {
-			if s.Func++; s.Func > Dequeue {
+			if s.Func++; s.Func > Ack {
 				return fmt.Errorf("a step has the unknown function %.40q", in.F)
 			}
 		}

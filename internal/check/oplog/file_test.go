@@ -66,6 +66,24 @@ func TestVersion1(t *testing.T) {
 	}
 }
 
+func TestVersion2(t *testing.T) {
+	file, err := os.ReadFile("testdata/v2.jsonl") // never change it
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := &Log{Workload: "queue", Initial: Nil, Ops: []Op{
+		{Outcome: OK, Call: 1, Return: 2, Steps: []Step{{Func: Receive, Key: Nil, Value: 7}}},
+		{Call: 3, Return: 4, Steps: []Step{{Func: Ack, Key: Nil, Value: 7}}, Error: "EOF"},
+	}}
+	if got, _, err := ReadFrom(bytes.NewReader(file)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v\nwant %+v", got, err, want)
+	}
+	var out strings.Builder
+	if err := WriteTo(&out, want, nil); err != nil || out.String() != string(file) {
+		t.Errorf("WriteTo: %v\n%s", err, &out)
+	}
+}
+
 func TestCutOffAnywhere(t *testing.T) {
 	for _, file := range []string{strings.TrimSpace(version1(t)), gzipped(version1(t))} {
 		for n := range len(file) {
@@ -81,7 +99,7 @@ func TestDamagedFiles(t *testing.T) {
 	edit := func(old, new string) string { return strings.Replace(file, old, new, 1) }
 	for _, c := range [][2]string{
 		{"\n# nothing\n", "the file is empty"},
-		{`{"format":"distkit-history","version":2,"operations":"many"}`, "line 1: the history has version 2 of the format, and this program reads up to version 1"},
+		{`{"format":"distkit-history","version":3,"operations":"many"}`, "line 1: the history has version 3 of the format, and this program reads up to version 2"},
 		{`{"type":"invoke"}`, "line 1: not a saved history"},
 		{edit(`"operations":6`, `"operations":7`), "line 7: the file is cut off after 6 of 7 operations"},
 		{edit(`"operations":6`, `"operations":5`), "line 7: there are more than the 5 operations"},

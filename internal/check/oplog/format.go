@@ -30,7 +30,7 @@ func (l *Log) Describe(o *Op) string {
 		}
 		name, result := s.Func.String(), ""
 		switch s.Func {
-		case Read, Dequeue:
+		case Read, Dequeue, Receive:
 			result = l.Show(s.Value)
 		case ReadList:
 			var elements []string

@@ -49,7 +49,7 @@ func (o Outcome) String() string { return [...]string{"indeterminate", "ok", "fa
 type Step struct {
 	Func  Func
 	Key   Value // Nil if the workload has one object
-	Value Value // that is written, added, appended or enqueued, or that Read or Dequeue has returned
+	Value Value // that is written, added, appended or enqueued, or that Read, Dequeue or Receive has returned
 	Old   Value // that CAS expects
 	List  []Value
 }
@@ -67,10 +67,12 @@ const (
 	Append               // to a list
 	Enqueue              // a message
 	Dequeue              // Value, or Nil if the queue was empty
+	Receive              // like Dequeue, but the queue keeps the message until an Ack
+	Ack                  // of the message that the client has just received
 )
 
 func (f Func) String() string {
-	return [...]string{"read", "write", "cas", "cas-miss", "add", "read-list", "append", "enqueue", "dequeue"}[f]
+	return [...]string{"read", "write", "cas", "cas-miss", "add", "read-list", "append", "enqueue", "dequeue", "receive", "ack"}[f]
 }
 
 // A Fault is a span of time in which one was active. From and To are equal for an instant.

@@ -47,7 +47,7 @@ var funcs = map[string][]oplog.Func{
 	"register": {oplog.Read, oplog.Write, oplog.CAS, oplog.CASMiss},
 	"set":      {oplog.Add, oplog.ReadList},
 	"append":   {oplog.Append, oplog.ReadList},
-	"queue":    {oplog.Enqueue, oplog.Dequeue, oplog.ReadList},
+	"queue":    {oplog.Enqueue, oplog.Dequeue, oplog.Receive, oplog.Ack, oplog.ReadList},
 }
 
 // Validate returns an error if l has no checker, or has operations of another workload.
