@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,8 @@ type History[In, Out comparable] struct {
 	found    findings[In, Out]
 	singles  map[int]*Operation[In, Out] // under way, by client; nil until Read or Write is called
 	failed   []failure[In]               // the first operations that all leaves out, for the saved history
+	doubted  []check.Op[In, Out]         // refused writes whose error is doubtful
+	doubt    error                       // the first of those errors
 	more     chan struct{}               // closed at the next answer; nil if nobody waits
 }
 
@@ -207,6 +210,9 @@ func (c *Client[In, Out]) Read(in In, op func() (Out, error)) { c.do(in, op, fal
 
 // ErrNotDone is for errors of a [Client.Write] that has certainly not taken effect, and will not: wrap it
 // where the store has refused the write, or was never asked. Such a write is left out.
+//
+// Do not wrap it around a timeout or a lost connection. If an anomaly depends on such an error, the test
+// fails with "not checked" instead of blaming the store.
 var ErrNotDone = errors.New("not done")
 
 // Write records an operation that may change something. One that fails may have taken effect, or
@@ -224,7 +230,7 @@ func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {
 	if err != nil && (c.ctx.Err() == nil || c.w.failed == nil) { // being stopped would hide the error that matters
 		c.w.failed, c.w.failedAt = err, o.Return
 	}
-	h.end(o, out, err)
+	h.end(o, out, err, c.ctx.Err() != nil)
 	h.mu.Unlock()
 	if err == nil {
 		c.rest = firstRest
@@ -237,8 +243,8 @@ func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {
 	c.rest = min(2*c.rest, mostRest)
 }
 
-// end records the outcome of an operation. h.mu is held.
-func (h *History[In, Out]) end(o Operation[In, Out], out Out, err error) {
+// end records the outcome of an operation, which is late if its context had ended. h.mu is held.
+func (h *History[In, Out]) end(o Operation[In, Out], out Out, err error, late bool) {
 	h.scope.Tally.Operation(err == nil)
 	switch {
 	case err == nil:
@@ -249,6 +255,9 @@ func (h *History[In, Out]) end(o Operation[In, Out], out Out, err error) {
 		h.all.FailedReads++
 	case errors.Is(err, ErrNotDone):
 		h.all.RefusedWrites++
+		if late || check.Doubtful(err) {
+			h.doubted, h.doubt = append(h.doubted, check.Op[In, Out](o)), cmp.Or(h.doubt, err)
+		}
 	default:
 		h.add(o)
 		return

@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/distkit/dist/internal/check"
@@ -40,7 +41,18 @@ func linearizable[S, In, Out comparable](h *History[In, Out], key func(In) strin
 	ctx, cancel := eventually.Context(h.t, most.time)
 	defer cancel()
 	began, all := time.Now(), h.withPending()
-	r := check.Linearizable(ctx, all, check.Model[S, In, Out]{Key: key, Step: step}, most.memory)
+	model := check.Model[S, In, Out]{Key: key, Step: step}
+	r := check.Linearizable(ctx, all, model, most.memory)
+	h.mu.Lock()
+	doubted, doubt := h.doubted, h.doubt
+	h.mu.Unlock()
+	if r.Verdict == check.Invalid && doubt != nil {
+		all.Ops = slices.Concat(all.Ops, doubted)
+		if r = check.Linearizable(ctx, all, model, most.memory); r.Verdict != check.Invalid {
+			failf(h.t, mistake, "history: Linearizable: not checked: %s", check.DoubtReason("not linearizable", len(doubted), doubt.Error()))
+			return
+		}
+	}
 	if !h.fail("Linearizable", r, explainOrder) {
 		note(h.t, began, fmt.Sprintf("linearizable: checked %s on %s", plural.Of(len(all.Ops), "operation"), plural.Of(r.Checked, "key")), all.Counts())
 	}

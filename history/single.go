@@ -38,7 +38,7 @@ func (h *History[In, Out]) single(in In, op func() (Out, error), write bool) (Ou
 	defer h.mu.Unlock()
 	delete(h.singles, o.Client)
 	o.Return = returned
-	h.end(o, out, err)
+	h.end(o, out, err, false)
 	return out, err
 }
 

@@ -15,13 +15,13 @@ import (
 func init() { load.Assumed = load.Calm }
 
 // play records operations such as "x=1" and "x:1" one after the other. Those that end in "?" time
-// out, those in "!" are refused.
+// out, those in "!" are refused, and those in "~" time out but claim to be refused.
 func play(t testing.TB, script string) *History[op, string] {
 	h, done := New[op, string](t), make(chan struct{})
 	h.Clients(1, func(ctx context.Context, c *Client[op, string]) {
 		for word := range strings.FieldsSeq(script) {
-			err := map[byte]error{'?': errors.New("timed out"), '!': ErrNotDone}[word[len(word)-1]]
-			if key, value, ok := strings.Cut(strings.TrimRight(word, "?!"), "="); ok {
+			err := map[byte]error{'?': errors.New("timed out"), '!': ErrNotDone, '~': fmt.Errorf("%w: %w", ErrNotDone, context.DeadlineExceeded)}[word[len(word)-1]]
+			if key, value, ok := strings.Cut(strings.TrimRight(word, "?!~"), "="); ok {
 				c.Write(op{key, value}, func() (string, error) { return "", err })
 			} else {
 				key, value, _ = strings.Cut(key, ":")
@@ -84,6 +84,19 @@ func TestNothingToCheck(t *testing.T) {
 				t.Errorf("log %q lacks %q", log, test.log)
 			}
 		})
+	}
+}
+
+func TestDoubtfulRefusals(t *testing.T) {
+	for script, want := range map[string][]string{
+		"x=1 x=2~ x:1":     nil,
+		"x=1 x=2~ x:2":     {"not checked: the adapter wrapped history.ErrNotDone", "context deadline exceeded"},
+		"x=1 x=2! x:2":     {"the history is not linearizable"},
+		"x=1 x=2~ x:2 x:1": {"the history is not linearizable"},
+	} {
+		j := &judge{TB: t}
+		Linearizable(play(j, script), byKey, register)
+		compare(t, j, want)
 	}
 }
 

@@ -43,7 +43,7 @@ type savedFault struct {
 type savedOp struct {
 	Client, Call, Return       *int64
 	Node, Outcome, Error, Text string
-	Final                      bool
+	Final, Doubtful            bool
 	Steps                      []savedStep
 }
 
@@ -94,6 +94,9 @@ func (l *Log) appendOp(b []byte, o *Op) []byte {
 	b = strconv.AppendInt(append(b, `,"return":`...), int64(o.Return), 10)
 	if o.Final {
 		b = append(b, `,"final":true`...)
+	}
+	if o.Doubtful {
+		b = append(b, `,"doubtful":true`...)
 	}
 	for i, s := range o.Steps {
 		if b = append(b, ','); i == 0 {
@@ -252,7 +255,8 @@ func (l *Log) readOp(line []byte, nodes map[string]string) error {
 	}
 	o := Op{
 		Client: int(*saved.Client), Node: nodes[saved.Node], Outcome: Outcome(outcome), Final: saved.Final,
-		Call: time.Duration(*saved.Call), Return: time.Duration(*saved.Return), Text: saved.Text, Error: saved.Error,
+		Doubtful: saved.Doubtful && Outcome(outcome) == Failed,
+		Call:     time.Duration(*saved.Call), Return: time.Duration(*saved.Return), Text: saved.Text, Error: saved.Error,
 	}
 	o.Steps = slices.Grow(o.Steps, len(saved.Steps))
 	for _, in := range saved.Steps {

@@ -74,6 +74,7 @@ func TestVersion2(t *testing.T) {
 	want := &Log{Workload: "queue", Initial: Nil, Ops: []Op{
 		{Outcome: OK, Call: 1, Return: 2, Steps: []Step{{Func: Receive, Key: Nil, Value: 7}}},
 		{Call: 3, Return: 4, Steps: []Step{{Func: Ack, Key: Nil, Value: 7}}, Error: "EOF"},
+		{Client: 1, Outcome: Failed, Doubtful: true, Call: 5, Return: 6, Steps: []Step{{Func: Enqueue, Key: Nil, Value: 8}}, Error: "not done: EOF"},
 	}}
 	if got, _, err := ReadFrom(bytes.NewReader(file)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v\nwant %+v", got, err, want)

@@ -22,16 +22,17 @@ type Log struct {
 
 // An Op is one operation of a client: a transaction, or a single step.
 type Op struct {
-	Client  int    // has at most one operation that it still waits for
-	Node    string // that the client is bound to; "": unknown
-	Outcome Outcome
-	Final   bool          // it is part of the read after all faults were healed
-	Line    int32         // of its call in the file of another tool; 0: none
-	Call    time.Duration // since the history began
-	Return  time.Duration // when the client stopped waiting; no bound on the effect if Indeterminate
-	Steps   []Step
-	Error   string // unless OK
-	Text    string // instead of Steps, in the workload "history"
+	Client   int    // has at most one operation that it still waits for
+	Node     string // that the client is bound to; "": unknown
+	Outcome  Outcome
+	Final    bool          // it is part of the read after all faults were healed
+	Doubtful bool          // it is Failed by its client's word, but the error is a timeout or a lost connection
+	Line     int32         // of its call in the file of another tool; 0: none
+	Call     time.Duration // since the history began
+	Return   time.Duration // when the client stopped waiting; no bound on the effect if Indeterminate
+	Steps    []Step
+	Error    string // unless OK
+	Text     string // instead of Steps, in the workload "history"
 }
 
 // An Outcome is Jepsen's :ok, :fail or :info.

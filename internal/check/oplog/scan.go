@@ -11,7 +11,7 @@ func (o *savedOp) scan(line []byte) bool {
 	s := scanner{rest: line}
 	*o = savedOp{
 		Client: s.integer(`{"client":`), Node: s.text(`,"node":`), Outcome: s.text(`,"outcome":`),
-		Call: s.integer(`,"call":`), Return: s.integer(`,"return":`), Final: s.skip(`,"final":true`),
+		Call: s.integer(`,"call":`), Return: s.integer(`,"return":`), Final: s.skip(`,"final":true`), Doubtful: s.skip(`,"doubtful":true`),
 	}
 	for more := s.skip(`,"steps":[`); more && !s.bad; more = !s.skip("]") && s.need(",") {
 		s.need(`{"f":`)

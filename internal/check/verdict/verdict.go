@@ -70,11 +70,30 @@ func Validate(l *oplog.Log) error {
 }
 
 // Check checks l by its workload and model. The verdict is Unknown if ctx ends first, or if Validate
-// fails.
+// fails, or if the anomalies rest on doubtful operations having had no effect.
 func Check(ctx context.Context, l *oplog.Log) check.Conclusion {
 	if err := Validate(l); err != nil {
 		return check.Conclusion{Reason: err.Error()}
 	}
+	c := run(ctx, l)
+	first := slices.IndexFunc(l.Ops, func(o oplog.Op) bool { return o.Doubtful })
+	if c.Verdict != check.Invalid || first < 0 {
+		return c
+	}
+	lenient, n := *l, 0
+	lenient.Ops = slices.Clone(l.Ops)
+	for i := range lenient.Ops {
+		if o := &lenient.Ops[i]; o.Doubtful {
+			o.Outcome, n = oplog.Indeterminate, n+1
+		}
+	}
+	if proven := run(ctx, &lenient); proven.Verdict == check.Invalid {
+		return proven
+	}
+	return check.Conclusion{Mistake: true, Reason: check.DoubtReason(c.Anomalies[0].Name, n, l.Ops[first].Error), Checked: c.Checked}
+}
+
+func run(ctx context.Context, l *oplog.Log) check.Conclusion {
 	switch l.Workload {
 	case "register":
 		return check.Register(ctx, l, SearchMemory)

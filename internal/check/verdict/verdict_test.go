@@ -117,3 +117,26 @@ func FuzzCheck(f *testing.F) {
 		}
 	})
 }
+
+// A write that claims to have failed is observed. That blames the system only if the claim is certain, or
+// if the history has an anomaly either way.
+func TestDoubtfulFailures(t *testing.T) {
+	for workload, f := range map[string][2]oplog.Func{
+		"register": {oplog.Write, oplog.Read}, "set": {oplog.Add, oplog.ReadList},
+		"append": {oplog.Append, oplog.ReadList}, "queue": {oplog.Enqueue, oplog.Dequeue},
+	} {
+		for _, test := range []struct {
+			doubtful bool
+			seen     oplog.Value
+			want     check.Verdict
+		}{{true, 1, check.Unknown}, {false, 1, check.Invalid}, {true, 2, check.Invalid}} {
+			c := Check(t.Context(), &oplog.Log{Workload: workload, Initial: oplog.Nil, Ops: []oplog.Op{
+				{Outcome: oplog.Failed, Doubtful: test.doubtful, Error: "not done: EOF", Call: 1, Return: 2, Steps: []oplog.Step{{Func: f[0], Value: 1}}},
+				{Client: 1, Outcome: oplog.OK, Call: 3, Return: 4, Steps: []oplog.Step{{Func: f[1], Value: test.seen, List: []oplog.Value{test.seen}}}},
+			}})
+			if doubt := test.want == check.Unknown; c.Verdict != test.want || c.Mistake != doubt || strings.Contains(c.Reason, "not done: EOF") != doubt {
+				t.Errorf("%s, %+v: %+v", workload, test, c)
+			}
+		}
+	}
+}
