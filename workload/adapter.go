@@ -5,10 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"reflect"
+	"runtime"
 	"runtime/debug"
+	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/unattended"
 )
 
@@ -17,20 +23,26 @@ type (
 	swapper interface {
 		CompareAndSwap(ctx context.Context, key, old, new string) (swapped bool, err error)
 	}
+	receiver interface {
+		Receive(ctx context.Context) (message string, ack func(context.Context) error, err error)
+	}
 	replica interface {
 		State(ctx context.Context) (applied uint64, hash string, err error)
 	}
 )
 
 // checkMethods returns an error if an adapter has an optional method that would silently not be used.
-func checkMethods(adapter any, swaps bool) error {
+func checkMethods(adapter any, workload string) error {
 	v := reflect.ValueOf(adapter)
 	if !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
 		return errors.New("the dial function returned neither a client nor an error")
 	}
 	optional := []reflect.Type{reflect.TypeFor[io.Closer](), reflect.TypeFor[replica]()}
-	if swaps {
+	switch workload {
+	case "register":
 		optional = append(optional, reflect.TypeFor[swapper]())
+	case "queue":
+		optional = append(optional, reflect.TypeFor[receiver]())
 	}
 	t := v.Type()
 	for _, want := range optional {
@@ -55,9 +67,48 @@ func checkMethods(adapter any, swaps bool) error {
 // errAbandoned is the error of a call that has not returned in time.
 var errAbandoned = errors.New("no response, and the adapter ignores its context's deadline")
 
+// A callKind says what the test's code is asked to do: a bit for each oplog.Func, or one of these.
+type callKind uint32
+
+const (
+	dialing callKind = 1 << (31 - iota)
+	comparing
+	closing
+)
+
+func kindOf(steps []oplog.Step) (k callKind) {
+	for _, s := range steps {
+		k |= 1 << s.Func
+	}
+	return k
+}
+
+// panicked returns the error of a panic that is being recovered. If such calls have worked before, the
+// adapter has probably met a wrong answer, which a search has to keep. Otherwise the test is mistaken.
+func (w *Workload) panicked(k callKind, v any) error {
+	if k == closing || callKind(w.worked.Load())&k != k {
+		return fmt.Errorf("the adapter panicked: %v\n%s", v, debug.Stack())
+	}
+	err := fmt.Errorf("the adapter panicked, although such calls had worked before, so the system may have given a wrong answer: %v\n%s", v, debug.Stack())
+	return finding.Mark(err, finding.Assertion, "the adapter panicked in "+panicSite())
+}
+
+// panicSite returns the function and the line that have raised the panic that is being recovered.
+func panicSite() string {
+	pcs := make([]uintptr, 32)
+	frames := runtime.CallersFrames(pcs[:runtime.Callers(0, pcs)])
+	for raised := false; ; {
+		f, more := frames.Next()
+		raised = raised || f.Function == "runtime.gopanic"
+		if !more || raised && !strings.HasPrefix(f.Function, "runtime.") && !strings.HasPrefix(f.Function, "internal/") {
+			return fmt.Sprintf("%s (%s:%d)", stack.ShortName(f.Function), path.Base(f.File), f.Line)
+		}
+	}
+}
+
 // guard calls the test's code on a goroutine of its own, and waits for it until giveUp ends. Then it
 // returns errAbandoned, and late is called if f ever returns. A panic breaks the workload.
-func guard[T any](w *Workload, ctx, giveUp context.Context, f func(context.Context) (T, error), late func(T, error)) (T, error) {
+func guard[T any](w *Workload, k callKind, ctx, giveUp context.Context, f func(context.Context) (T, error), late func(T, error)) (T, error) {
 	type result struct {
 		value T
 		err   error
@@ -67,9 +118,11 @@ func guard[T any](w *Workload, ctx, giveUp context.Context, f func(context.Conte
 		r, returned := result{err: errors.New("the adapter has not returned")}, false
 		defer func() {
 			if v := recover(); v != nil {
-				w.fail(fmt.Errorf("the adapter panicked: %v\n%s", v, debug.Stack()))
+				w.fail(w.panicked(k, v))
 			} else if !returned {
 				w.fail(errors.New("the adapter exited its goroutine, as t.Fatal does: return an error instead"))
+			} else if r.err == nil {
+				w.worked.Or(uint32(k))
 			}
 			select {
 			case results <- r:
@@ -95,13 +148,13 @@ const maxGrace = 500 * time.Millisecond
 
 // invoke calls a method of a client's adapter with a deadline. An adapter that does not return is
 // taken from the client, and closed when it does.
-func invoke[T any](ctx context.Context, c *client, timeout time.Duration, f func(ctx context.Context, adapter any) (T, error)) (T, error) {
+func invoke[T any](ctx context.Context, c *client, k callKind, timeout time.Duration, f func(ctx context.Context, adapter any) (T, error)) (T, error) {
 	w, adapter := c.w, c.adapter
 	giveUp, cancel := context.WithTimeout(context.Background(), timeout+min(timeout, maxGrace))
 	defer cancel()
 	ctx, cancel = context.WithTimeout(ctx, timeout)
 	defer cancel()
-	v, err := guard(w, ctx, giveUp, func(ctx context.Context) (T, error) { return f(ctx, adapter) }, func(T, error) { w.close(adapter) })
+	v, err := guard(w, k, ctx, giveUp, func(ctx context.Context) (T, error) { return f(ctx, adapter) }, func(T, error) { w.close(adapter) })
 	if err == errAbandoned {
 		c.adapter = nil
 	}
@@ -123,7 +176,7 @@ func (c *client) connect(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeouts*w.timeout)
 	defer cancel()
 	began := time.Now()
-	adapter, err := guard(w, ctx, ctx, func(context.Context) (any, error) { return w.dial(c.node) }, func(adapter any, err error) {
+	adapter, err := guard(w, dialing, ctx, ctx, func(context.Context) (any, error) { return w.dial(c.node) }, func(adapter any, err error) {
 		if err == nil {
 			w.close(adapter)
 		}
@@ -148,6 +201,6 @@ func (w *Workload) close(adapter any) {
 	if closer, ok := adapter.(io.Closer); ok {
 		ctx, cancel := context.WithTimeout(context.Background(), w.timeout)
 		defer cancel()
-		guard(w, ctx, ctx, func(context.Context) (any, error) { return nil, closer.Close() }, func(any, error) {})
+		guard(w, closing, ctx, ctx, func(context.Context) (any, error) { return nil, closer.Close() }, func(any, error) {})
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/finding"
@@ -210,7 +211,7 @@ func (w *Workload) converge(up []*dist.Node) error {
 		if err := c.connect(ctx); err != nil {
 			return 0, "", err
 		}
-		s, err := invoke(ctx, c, w.patience(), func(ctx context.Context, adapter any) (s state, err error) {
+		s, err := invoke(ctx, c, comparing, w.patience(), func(ctx context.Context, adapter any) (s state, err error) {
 			r, ok := adapter.(replica)
 			if !ok {
 				return s, fmt.Errorf("%T has no method State, unlike the adapters of other nodes", adapter)
@@ -316,6 +317,9 @@ func (w *Workload) conclude(problems []error) {
 	w.mu.Lock()
 	w.result = &c
 	w.mu.Unlock()
+	if c.Excused > 0 {
+		w.scope.Tally.Excuse(excuse.UnansweredDequeue, c.Excused)
+	}
 	if c.Verdict == check.Valid && len(problems) == 0 {
 		capture.Notef(w.t, "dist: workload: %s: valid: checked %s in %v (%s)", w.log.Workload, c.Checked, time.Since(began).Round(10*time.Microsecond), summarize(&w.log))
 		return
@@ -356,6 +360,9 @@ func (w *Workload) conclude(problems []error) {
 func meaning(workload string, c check.Conclusion, problems []error) finding.Finding {
 	if c.Verdict == check.Invalid {
 		return finding.Finding{Kind: finding.Violation, Signature: workload + ": " + c.Anomalies[0].Name}
+	}
+	if c.Mistake {
+		return finding.Finding{Kind: finding.Unusable}
 	}
 	worst := finding.Finding{Kind: finding.Unknown, Signature: workload + ": not checked"}
 	for _, err := range problems {

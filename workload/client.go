@@ -154,7 +154,7 @@ func (c *client) step(ctx, running context.Context) time.Duration {
 		timeout = max(timeout, min(timeout<<min(c.errors, 5), w.patience()))
 	}
 	steps := op.Steps
-	store, err := invoke(ctx, c, timeout, func(ctx context.Context, adapter any) (func(*oplog.Op, *oplog.Symbols), error) {
+	store, err := invoke(ctx, c, kindOf(steps), timeout, func(ctx context.Context, adapter any) (func(*oplog.Op, *oplog.Symbols), error) {
 		return w.gen.perform(ctx, adapter, steps)
 	})
 	if misuse, ok := errors.AsType[misuseError](err); ok {

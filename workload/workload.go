@@ -44,7 +44,8 @@ type Workload struct {
 	ctx    context.Context                 // of the clients until Check
 	save   func() (file string, err error) // nil if no artifacts are kept
 
-	replicas atomic.Bool // an adapter has had the method State
+	replicas atomic.Bool   // an adapter has had the method State
+	worked   atomic.Uint32 // the kinds of call that adapters have answered without an error
 
 	// Only the test's goroutine uses these.
 	all  []*client
@@ -118,8 +119,9 @@ const (
 type finality int
 
 const (
-	unfinished finality = iota
-	lacking             // it is fit to be checked, but what is missing may only be late
+	unfinished   finality = iota
+	redelivering          // like lacking, but what is missing may take until the Liveness
+	lacking               // it is fit to be checked, but what is missing may only be late
 	finished
 )
 
@@ -159,7 +161,7 @@ func start[C any](t testing.TB, c *dist.Cluster, name, model string, dial func(*
 	w.dial = func(n *dist.Node) (any, error) {
 		adapter, err := dial(n)
 		if err == nil {
-			if err = checkMethods(adapter, name == "register"); err != nil {
+			if err = checkMethods(adapter, name); err != nil {
 				w.fail(err)
 			}
 			if _, ok := any(adapter).(replica); ok {
