@@ -149,10 +149,15 @@ const maxGrace = 500 * time.Millisecond
 // invoke calls a method of a client's adapter with a deadline. An adapter that does not return is
 // taken from the client, and closed when it does.
 func invoke[T any](ctx context.Context, c *client, k callKind, timeout time.Duration, f func(ctx context.Context, adapter any) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return call(ctx, c, k, timeout, f)
+}
+
+// call is invoke for a context that has the deadline already.
+func call[T any](ctx context.Context, c *client, k callKind, timeout time.Duration, f func(ctx context.Context, adapter any) (T, error)) (T, error) {
 	w, adapter := c.w, c.adapter
 	giveUp, cancel := context.WithTimeout(context.Background(), timeout+min(timeout, maxGrace))
-	defer cancel()
-	ctx, cancel = context.WithTimeout(ctx, timeout)
 	defer cancel()
 	v, err := guard(w, k, ctx, giveUp, func(ctx context.Context) (T, error) { return f(ctx, adapter) }, func(T, error) { w.close(adapter) })
 	if err == errAbandoned {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
+	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
@@ -153,23 +154,35 @@ func (c *client) step(ctx, running context.Context) time.Duration {
 	if op.Final { // which may be much larger than other operations
 		timeout = max(timeout, min(timeout<<min(c.errors, 5), w.patience()))
 	}
-	steps := op.Steps
-	store, err := invoke(ctx, c, kindOf(steps), timeout, func(ctx context.Context, adapter any) (func(*oplog.Op, *oplog.Symbols), error) {
-		return w.gen.perform(ctx, adapter, steps)
-	})
-	if misuse, ok := errors.AsType[misuseError](err); ok {
-		w.fail(misuse)
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel() // after the ack, since a Receive may have begun a transaction
+	err := c.do(limited, op, timeout, w.gen.perform)
+	if q, ok := w.gen.(*queue); ok && err == nil {
+		op, err = c.settle(ctx, q, op, timeout)
 	}
-	c.end(op, store, err)
 	if err == nil {
 		c.errors = 0
 		return rest
 	}
 	// After an unknown outcome, the answer may still arrive, or a transaction may be open.
-	if rest = c.backOff(); !errors.Is(err, history.ErrNotDone) || c.errors%maxRefusals == 0 {
+	if rest = c.backOff(); op.Outcome != oplog.Failed || op.Doubtful || c.errors%maxRefusals == 0 {
 		c.disconnect()
 	}
 	return rest
+}
+
+// do performs an operation that has begun, and records its outcome. ctx ends after timeout.
+func (c *client) do(ctx context.Context, op *oplog.Op, timeout time.Duration, perform func(context.Context, any, []oplog.Step) (func(*oplog.Op, *oplog.Symbols), error)) error {
+	steps := op.Steps
+	store, err := call(ctx, c, kindOf(steps), timeout, func(ctx context.Context, adapter any) (func(*oplog.Op, *oplog.Symbols), error) {
+		return perform(ctx, adapter, steps)
+	})
+	if misuse, ok := errors.AsType[misuseError](err); ok {
+		c.w.fail(misuse)
+	}
+	deadline, _ := ctx.Deadline() // a connection's deadline may fire before the context's
+	c.end(op, store, err, ctx.Err() != nil || !time.Now().Before(deadline))
+	return err
 }
 
 // A misuseError of a generator's perform breaks the workload.
@@ -206,7 +219,8 @@ func (c *client) begin() (op *oplog.Op, rest time.Duration) {
 	switch s := w.served[c.node.Name()]; {
 	case w.phase == finishing:
 		steps = w.gen.final(c.node.Name())
-	case s.stalled && w.phase == injecting: // each unanswered dequeue excuses a lost message
+	case s.stalled && (w.phase == injecting || w.anyNode(func(s *service) bool { return s.read })):
+		// Each unanswered dequeue may excuse a lost message, so only liveness is worth another.
 		if !c.reader {
 			steps = w.gen.next(c.rand, mustWrite, c.adapter)
 		}
@@ -222,14 +236,23 @@ func (c *client) begin() (op *oplog.Op, rest time.Duration) {
 	if steps == nil {
 		return nil, 2 * firstRest
 	}
-	now := time.Since(w.began)
-	op = &oplog.Op{Client: c.id, Node: c.node.Name(), Final: w.phase == finishing, Call: now, Return: now, Steps: steps}
-	w.pending[c] = op
-	return op, rest
+	if _, ok := c.adapter.(receiver); ok && steps[0].Func == oplog.Dequeue {
+		steps[0].Func = oplog.Receive
+	}
+	return c.open(steps), rest
 }
 
-// end records the outcome of an operation.
-func (c *client) end(op *oplog.Op, store func(*oplog.Op, *oplog.Symbols), err error) {
+// open begins an operation. w.mu is held.
+func (c *client) open(steps []oplog.Step) *oplog.Op {
+	w := c.w
+	now := time.Since(w.began)
+	op := &oplog.Op{Client: c.id, Node: c.node.Name(), Final: w.phase == finishing, Call: now, Return: now, Steps: steps}
+	w.pending[c] = op
+	return op
+}
+
+// end records the outcome of an operation, which is late if its context had ended.
+func (c *client) end(op *oplog.Op, store func(*oplog.Op, *oplog.Symbols), err error, late bool) {
 	w := c.w
 	now := time.Since(w.began)
 	var failure string
@@ -255,9 +278,11 @@ func (c *client) end(op *oplog.Op, store func(*oplog.Op, *oplog.Symbols), err er
 		s.wrote = s.wrote || slices.ContainsFunc(op.Steps, writes)
 		s.read = s.read || slices.ContainsFunc(op.Steps, func(s oplog.Step) bool { return !writes(s) })
 	case errors.Is(err, history.ErrNotDone):
-		op.Outcome, s.failure = oplog.Failed, failure
-	default: // the operation may go on, and a client has only one at a time
+		op.Outcome, op.Doubtful, s.failure = oplog.Failed, late || check.Doubtful(err), failure
+	default:
 		op.Outcome, s.failure = oplog.Indeterminate, failure
+	}
+	if op.Outcome == oplog.Indeterminate || op.Doubtful { // it may go on, and a client has only one operation at a time
 		s.stalled = s.stalled || op.Steps[0].Func == oplog.Dequeue
 		c.id = w.nextID
 		w.nextID++
@@ -273,7 +298,7 @@ func (c *client) end(op *oplog.Op, store func(*oplog.Op, *oplog.Symbols), err er
 }
 
 func writes(s oplog.Step) bool {
-	return s.Func != oplog.Read && s.Func != oplog.ReadList && s.Func != oplog.CASMiss && s.Func != oplog.Dequeue
+	return s.Func == oplog.Write || s.Func == oplog.CAS || s.Func == oplog.Add || s.Func == oplog.Append || s.Func == oplog.Enqueue
 }
 
 // brief returns an error as one line of at most 200 characters.

@@ -18,8 +18,12 @@ func init() {
 		Package: "github.com/distkit/dist/workload_test",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestPanicAfterAnswers", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestNoUnknown", Requirement: requirement.Requirement{Nodes: 1, Program: "kv"}},
 			{Name: "TestCheckHeals", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "kv"}, {Name: "other", Nodes: 1, Program: "kv"}, {Name: "spare", Nodes: 1, Program: "kv", Late: true}}}, Faults: true},
+			{Name: "TestQueueDoubts", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestStandbysExcuseNoBacklog", Requirement: requirement.Requirement{Nodes: 3}},
+			{Name: "TestReceiveSignature", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestEnding", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestVerdicts", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestOldData", Requirement: requirement.Requirement{Nodes: 1}},
@@ -35,7 +39,7 @@ func init() {
 			{Name: "TestSavedHistory", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestOutageExcusesFewMessages", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "ae65d15c785d0249",
+		Digest: "af08fe20c5116ce3",
 	})
 	runtime.Func("github.com/distkit/dist/workload_test.serve", serve) // undefined? run: go generate
 }

@@ -15,8 +15,9 @@
 // adapter after errors.
 //
 // An operation that returns an error may have taken effect, or may yet. If it certainly has not and
-// will not, wrap [history.ErrNotDone] in the error. An adapter must not retry a write. A panic fails
-// the test. The test never sees an adapter's errors, so they excuse no crash of a node.
+// will not, wrap [history.ErrNotDone] in the error, but never around a timeout or a lost connection. An
+// adapter must not retry a write. A panic fails the test.
+// The test never sees an adapter's errors, so they excuse no crash of a node.
 //
 // An adapter may have these methods, too. One of such a name with another signature fails the test.
 //

@@ -13,7 +13,16 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// A QueueClient is the adapter of one queue.
+// A QueueClient is the adapter of one queue. A Dequeue that returns an error may have taken a message,
+// so it can hide a loss. To leave no such doubt, add this method, which is then used instead of Dequeue:
+//
+//	// Receive takes a message without acknowledging it. If there is none, it returns "" well before
+//	// the deadline of ctx.
+//	Receive(ctx context.Context) (message string, ack func(context.Context) error, err error)
+//
+// An error of Receive excuses no loss. After an error of ack, the message may be delivered again, and
+// need not be. Under [AtLeastOnce], but not [AtLeastOnceOrdered], clients sometimes drop a message without
+// calling ack and close the adapter; that message must be delivered again.
 type QueueClient interface {
 	// Enqueue publishes a message, and waits for the acknowledgement.
 	Enqueue(ctx context.Context, message string) error
@@ -41,13 +50,15 @@ const (
 // Queue starts clients that enqueue and dequeue messages, and keep a backlog of up to 1000 for faults
 // to hit. It returns when that has eight messages for each client, or after one more [Timeout].
 // [Workload.Check] drains the queue, and fails on what the guarantee forbids. It waits five times the
-// [Timeout] for missing messages, so have the system redeliver sooner than that.
+// [Timeout] for missing messages, so have the system redeliver sooner than that. With Receive, after a dropped
+// message or an error, it waits for up to [Liveness]. It logs how many messages were excused.
 //
 // Messages look like "w5f3a09c1-17". Those of earlier workloads are discarded. Workloads that run at the
 // same time need separate queues.
 func Queue(t testing.TB, c *dist.Cluster, guarantee Guarantee, dial func(*dist.Node) (QueueClient, error), opts ...Option) *Workload {
 	t.Helper()
 	g := &queue{items: items{prefix: newPrefix()}, missing: make(map[oplog.Value]bool), seen: make(map[oplog.Value]bool)}
+	g.held, g.dropped, g.mayDrop = make(map[int]func(context.Context) error), make(map[oplog.Value]bool), guarantee == AtLeastOnce
 	g.mayLose = guarantee == AtMostOnce || guarantee == AtMostOnceOrdered
 	consuming.Store(g.prefix, true)
 	t.Cleanup(func() { consuming.Delete(g.prefix) })
@@ -60,19 +71,32 @@ func Queue(t testing.TB, c *dist.Cluster, guarantee Guarantee, dial func(*dist.N
 // consuming has the prefixes of the queues whose messages are still expected.
 var consuming sync.Map
 
-const maxBacklog = 1000
+const (
+	maxBacklog = 1000
+	// Clients drop one in dropEvery of the messages that they receive. Brokers limit the messages that
+	// await an ack, so at most maxDropped do.
+	dropEvery  = 20
+	maxDropped = 32
+)
 
 type queue struct {
 	items
 	mayLose  bool
 	acked    int
 	backlog  int                  // estimated
-	missing  map[oplog.Value]bool // acknowledged, and not delivered yet
-	seen     map[oplog.Value]bool // delivered
+	missing  map[oplog.Value]bool // acknowledged, and not seen yet
+	seen     map[oplog.Value]bool // dequeued, or received and not dropped
 	lastTake time.Duration        // when a message was last returned
 	empty    bool                 // a final dequeue that was called after that has found none
 	drained  bool                 // it was empty, with nothing left to wait for
 	notUntil time.Time            // of the next final dequeue
+
+	// For adapters with Receive.
+	mayDrop  bool
+	received int
+	held     map[int]func(context.Context) error // by client: the ack of what it has just received; nil to drop that
+	dropped  map[oplog.Value]bool                // and not seen since
+	inFlight bool                                // the system may be waiting for an ack that will never come
 }
 
 func (g *queue) next(r *rand.Rand, want intent, _ any) []oplog.Step {
@@ -92,7 +116,16 @@ func (g *queue) perform(ctx context.Context, adapter any, steps []oplog.Step) (f
 	if steps[0].Func == oplog.Enqueue {
 		return noResult, c.Enqueue(ctx, g.text(steps[0].Value))
 	}
-	message, err := c.Dequeue(ctx)
+	var (
+		message string
+		ack     func(context.Context) error
+		err     error
+	)
+	if steps[0].Func == oplog.Dequeue {
+		message, err = c.Dequeue(ctx)
+	} else if message, ack, err = c.(receiver).Receive(ctx); err == nil && message != "" && ack == nil {
+		return nil, misuseError{errors.New("Receive returned a message with a nil ack: return a function that acknowledges the message")}
+	}
 	if err != nil || message == "" {
 		return noResult, err
 	}
@@ -107,17 +140,57 @@ func (g *queue) perform(ctx context.Context, adapter any, steps []oplog.Step) (f
 			op.Outcome, op.Error = oplog.Failed, "discarded "+message+" of an earlier workload"
 			v = symbols.Value(message)
 		}
-		g.seen[v], g.lastTake, g.empty = true, max(g.lastTake, op.Return), false
+		g.lastTake, g.empty = max(g.lastTake, op.Return), false
+		if ack != nil {
+			if g.received++; !foreign && g.drops(v) {
+				g.held[op.Client], g.dropped[v], g.inFlight = nil, true, true
+				return
+			}
+			g.held[op.Client] = ack
+		}
+		g.seen[v] = true
 		delete(g.missing, v)
+		delete(g.dropped, v)
 		if !foreign {
 			g.backlog--
 		}
 	}, nil
 }
 
+// drops decides whether a message that a client has just received is dropped. None is dropped twice, since
+// brokers give up on a message after some attempts.
+func (g *queue) drops(v oplog.Value) bool {
+	return g.mayDrop && g.received%dropEvery == 1 && len(g.dropped) < maxDropped && !g.dropped[v] && !g.seen[v]
+}
+
+// settle acknowledges or drops the message that op has received, if any. It returns the client's last
+// operation, and the error of that.
+func (c *client) settle(ctx context.Context, g *queue, op *oplog.Op, timeout time.Duration) (*oplog.Op, error) {
+	c.w.mu.Lock()
+	ack, holds := g.held[op.Client]
+	if delete(g.held, op.Client); ack != nil {
+		op = c.open([]oplog.Step{{Func: oplog.Ack, Key: oplog.Nil, Value: op.Steps[0].Value, Old: oplog.Nil}})
+	}
+	c.w.mu.Unlock()
+	if ack == nil {
+		if holds {
+			c.disconnect()
+		}
+		return op, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return op, c.do(ctx, op, timeout, func(ctx context.Context, _ any, _ []oplog.Step) (func(*oplog.Op, *oplog.Symbols), error) {
+		return noResult, ack(ctx)
+	})
+}
+
 func (g *queue) done(_ *oplog.Log, op *oplog.Op) {
 	switch s := op.Steps[0]; {
 	case op.Outcome != oplog.OK:
+		// After any such error the adapter is closed, with the messages that were sent ahead to it.
+		g.inFlight = g.inFlight || (s.Func == oplog.Receive || g.received > 0) && (op.Outcome == oplog.Indeterminate || op.Doubtful)
+	case s.Func == oplog.Ack:
 	case s.Func == oplog.Enqueue:
 		g.acked++
 		g.backlog++
@@ -137,7 +210,7 @@ func (g *queue) done(_ *oplog.Log, op *oplog.Op) {
 	}
 }
 
-func (g *queue) finish([]string) {}
+func (g *queue) finish([]string) { g.mayDrop = false }
 
 func (g *queue) final(string) []oplog.Step {
 	if g.drained || time.Now().Before(g.notUntil) {
@@ -150,6 +223,8 @@ func (g *queue) progress() (int, finality) {
 	switch {
 	case g.drained:
 		return len(g.seen), finished
+	case g.empty && g.inFlight:
+		return len(g.seen), redelivering
 	case g.empty:
 		return len(g.seen), lacking
 	}
