@@ -231,8 +231,8 @@ func (c *checking) conclude(ctx context.Context, stdin io.Reader) (l *oplog.Log,
 	c.loaded.Store(int64(len(l.Ops)))
 	conclusion = verdict.Check(ctx, l)
 	// A test that has observed nothing must fail, and its saved history gets the same verdict. Of
-	// Jepsen's the question is only whether it is linearizable, and it is.
-	if conclusion.Vacuous && !ours {
+	// Jepsen's the question is only whether it is linearizable, and it is, if anything was answered.
+	if conclusion.Vacuous && !ours && slices.ContainsFunc(l.Ops, func(o oplog.Op) bool { return o.Outcome == oplog.OK }) {
 		conclusion = checker.Conclusion{Verdict: checker.Valid, Checked: fmt.Sprintf("trivially, since nothing was observed: %s (%s)", conclusion.Reason, conclusion.Checked)}
 	}
 	return l, conclusion, nil
@@ -310,6 +310,7 @@ func (c *checking) print(w io.Writer, l *oplog.Log, conclusion checker.Conclusio
 		Model     string    `json:"model,omitempty"`
 		Checked   string    `json:"checked,omitempty"`
 		Reason    string    `json:"reason,omitempty"`
+		Excused   int       `json:"excused,omitempty"`
 		Anomalies []anomaly `json:"anomalies,omitempty"`
-	}{conclusion.Verdict.String(), l.Workload, verdict.Model(l), conclusion.Checked, conclusion.Reason, anomalies})
+	}{conclusion.Verdict.String(), l.Workload, verdict.Model(l), conclusion.Checked, conclusion.Reason, conclusion.Excused, anomalies})
 }

@@ -67,6 +67,24 @@ func TestPublishedVerdicts(t *testing.T) {
 	}
 }
 
+func TestCheckNeedsAnOperation(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "history")
+	for _, workload := range verdict.Workloads {
+		for _, text := range []string{
+			"[]",
+			"{:type :info, :f :start, :process :nemesis}",
+			`{"format":"distkit-history","version":1,"workload":"` + workload + `","operations":0}`,
+		} {
+			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if status, out := runCheck(t.Context(), t, nil, "-workload", workload, file); status != exitUnknown && status != exitTrouble {
+				t.Errorf("%s, %s: status %d: %s", workload, text, status, out)
+			}
+		}
+	}
+}
+
 func TestCheckIsInterruptedWhileItWaitsForInput(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {
