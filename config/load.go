@@ -169,15 +169,9 @@ func (l *loader) read(dir, configEnv string) []byte {
 		whole("is not a regular file", "put a file there, or name another with DIST_CONFIG", nil)
 		return nil
 	}
-	f, err := os.Open(path)
+	doc, err := readAtMost(path, maxFileSize+1)
 	if err != nil {
 		whole("cannot be read: "+reason(err), "make it readable, or name another with DIST_CONFIG", err)
-		return nil
-	}
-	defer f.Close()
-	doc, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
-	if err != nil {
-		whole("cannot be read: "+reason(err), "", err)
 		return nil
 	}
 	if len(doc) > maxFileSize {
@@ -188,6 +182,16 @@ func (l *loader) read(dir, configEnv string) []byte {
 		doc = []byte{}
 	}
 	return doc
+}
+
+// readAtMost returns the first n bytes of a file, or all if it has fewer.
+func readAtMost(path string, n int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, n))
 }
 
 // find walks up from dir to the module root, or to the root of the file system

@@ -55,3 +55,10 @@ distributed.toml:5:7: artifacts.dir has the path "build\\a" with a backslash; wr
 		t.Errorf("Load says\n%s\nwant\n%s", got, want)
 	}
 }
+
+func TestEndlessTemplate(t *testing.T) {
+	_, err := Load(module(t, map[string]string{FileName: "[program.x]\ncommand = ['x']\nfiles.f = '/dev/zero'"}))
+	if err == nil || !strings.Contains(err.Error(), "more than 8 MiB") {
+		t.Errorf("got %v", err)
+	}
+}

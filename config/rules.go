@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -194,13 +193,13 @@ func (l *loader) readFiles(p *Program, prefix string) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Files)) {
 		path := l.absolute(prefix+"files", p.Files[name])
-		text, err := os.ReadFile(path)
+		text, err := readAtMost(path, maxFile+1)
 		switch {
 		case err != nil:
 			l.failKey(prefix+"files", pos{}, "has the template "+quote(p.Files[name])+", which cannot be read: "+reason(err), "name a file relative to "+FileName)
 			continue
 		case len(text) > maxFile:
-			l.failKey(prefix+"files", pos{}, fmt.Sprintf("has the template %s of %d bytes, more than %d MiB", quote(p.Files[name]), len(text), maxFile>>20), useCopy)
+			l.failKey(prefix+"files", pos{}, fmt.Sprintf("has the template %s of more than %d MiB", quote(p.Files[name]), maxFile>>20), useCopy)
 			continue
 		}
 		p.Texts[name] = string(text)

@@ -332,8 +332,15 @@ func TestUnusableRecord(t *testing.T) {
 			t.Errorf("%+v: got %v", r.Ops, err)
 		}
 	}
-	if _, err := New(record.Record{Before: snapshot, Ops: make([]record.Op, maxOperations+1)}); err == nil || !strings.Contains(err.Error(), "limit") {
-		t.Errorf("too many operations: got %v", err)
+	var start, one bytes.Buffer
+	for b, kind := range map[*bytes.Buffer]record.Kind{&start: record.End, &one: record.Other} {
+		w := record.NewWriter(b)
+		w.Add(record.Op{Kind: kind})
+		w.Flush()
+	}
+	r, err := record.Parse(append(start.Bytes(), bytes.Repeat(one.Bytes(), 2*record.MaxOperations)...))
+	if err == nil || !strings.Contains(err.Error(), "limit") || len(r.Ops) > record.MaxOperations {
+		t.Errorf("too many operations: got %v after decoding %d", err, len(r.Ops))
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

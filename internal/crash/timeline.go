@@ -120,14 +120,12 @@ type point struct {
 
 var errOutside = errors.New("the directory was changed from outside the node during the recording")
 
-// The limits bound the memory of a timeline. A sweep beyond them would take hours.
-const (
-	maxOperations = 100_000
-	maxCopied     = 50_000_000 // each version of a directory or file copies the list of its entries or chunks
-)
+// maxCopied bounds the memory of a timeline, together with record.MaxOperations: each version of a
+// directory or file copies the list of its entries or chunks.
+const maxCopied = 50_000_000
 
 // New replays a record. It fails if the ops do not lead from the first snapshot to the second, and
-// if they are too many.
+// if they are too many for the size of their files.
 func New(r record.Record) (*Timeline, error) {
 	t, err := replay(r.Before, r.Ops)
 	if err != nil {
@@ -176,10 +174,8 @@ func replay(snapshot, ops []record.Op) (*Timeline, error) {
 		case op.Kind == record.Ack:
 			t.Acks++
 			t.points = append(t.points, point{pos: i + 1, acks: t.Acks})
-		case op.Kind < record.Ack && !op.Joined:
-			if t.Operations++; t.Operations > maxOperations {
-				return nil, fmt.Errorf("the workload has more than %d file operations, which is the limit: shorten it", maxOperations)
-			}
+		case op.IsOperation():
+			t.Operations++
 			t.points = append(t.points, point{pos: i, acks: t.Acks})
 		}
 	}

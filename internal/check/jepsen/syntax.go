@@ -11,12 +11,6 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// The limits of one operation, besides oplog.MaxOpSize.
-const (
-	MaxDepth  = 100 // of collections within collections
-	maxValues = 4_000_000
-)
-
 type kind uint8
 
 const (
@@ -151,10 +145,10 @@ func (p *parser) word() []byte {
 
 // value appends the next value to p.nodes.
 func (p *parser) value(depth int) error {
-	if depth > MaxDepth {
-		return fmt.Errorf("values are nested more deeply than the limit of %d", MaxDepth)
-	} else if len(p.nodes) > maxValues {
-		return fmt.Errorf("an operation has more values than the limit of %d", maxValues)
+	if depth > oplog.MaxDepth {
+		return oplog.ErrTooDeep
+	} else if len(p.nodes) > oplog.MaxValues {
+		return oplog.ErrTooMany
 	}
 	c, err := p.space(!p.json, depth)
 	if err != nil {

@@ -175,8 +175,12 @@ func ReadFrom(r io.Reader) (*Log, []Anomaly, error) {
 	n := 0
 	for err == nil && lines.Scan() {
 		n++
-		switch line := bytes.TrimSpace(lines.Bytes()); {
-		case IsComment(line):
+		line := bytes.TrimSpace(lines.Bytes())
+		if IsComment(line) {
+			continue
+		}
+		switch err = checkShape(line); {
+		case err != nil:
 		case h == nil:
 			h, err = l.readHeader(line)
 		case len(l.Ops) == *h.Operations:

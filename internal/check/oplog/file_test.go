@@ -3,9 +3,11 @@ package oplog
 import (
 	"bytes"
 	"compress/gzip"
+	"errors"
 	"io"
 	"os"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -123,6 +125,30 @@ func TestDamagedFiles(t *testing.T) {
 	} {
 		if _, _, err := ReadFrom(strings.NewReader(c[0])); err == nil || !strings.Contains(err.Error(), c[1]) {
 			t.Errorf("got %v, want %s", err, c[1])
+		}
+	}
+}
+
+func TestLimitsOfALine(t *testing.T) {
+	const header = `{"format":"distkit-history","version":1,"workload":"set","operations":1`
+	const op = header + "}\n" + `{"client":0,"outcome":"ok","call":1,"return":2`
+	many, deep := "["+strings.Repeat("{},", MaxValues)+"{}]}", strings.Repeat("[", MaxDepth)+strings.Repeat("]", MaxDepth)+"}"
+	for i, test := range []struct {
+		file string
+		want error
+	}{
+		{header + `,"anomalies":` + many, ErrTooMany},
+		{op + `,"steps":` + many, ErrTooMany},
+		{op + `,"later":` + deep, ErrTooDeep},
+		{op + `,"later":` + deep[1:len(deep)-2] + "}", nil},
+		{op + `,"text":"\"` + deep + `"}`, nil},
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, _, err := ReadFrom(strings.NewReader(test.file))
+		runtime.ReadMemStats(&after)
+		if used := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, test.want) || used > 2*MaxOpSize {
+			t.Errorf("file %d: %v after allocating %d bytes, want %v", i, err, used, test.want)
 		}
 	}
 }

@@ -14,11 +14,51 @@ const (
 	MaxFileSize = 2 << 30  // bytes, after decompression
 	MaxOpSize   = 32 << 20 // bytes of one operation
 	MaxOps      = 10_000_000
+	MaxValues   = 4_000_000 // in one operation, counting collections and the keys of maps
+	MaxDepth    = 100       // of collections within collections
 
 	// Beyond its first MaxOpSize bytes, gzipped data may expand at most this many times. Histories
 	// expand about 10 times, and decompression bombs 1000 times.
 	MaxExpansion = 200
 )
+
+// The errors of an operation that is beyond the limits.
+var (
+	ErrTooMany = fmt.Errorf("an operation has more values than the limit of %d", MaxValues)
+	ErrTooDeep = fmt.Errorf("values are nested more deeply than the limit of %d", MaxDepth)
+)
+
+// checkShape enforces MaxValues and MaxDepth on a line of JSON, before decoding allocates for its values.
+func checkShape(line []byte) error {
+	if len(line) <= MaxValues && bytes.Count(line, []byte("["))+bytes.Count(line, []byte("{")) <= MaxDepth {
+		return nil
+	}
+	values, depth, quoted := 1, 0, false
+	for i := 0; i < len(line); i++ {
+		switch c := line[i]; {
+		case c == '"':
+			quoted = !quoted
+		case quoted && c == '\\':
+			i++
+		case quoted:
+		case c == '[', c == '{':
+			if depth++; depth > MaxDepth {
+				return ErrTooDeep
+			}
+			if rest := bytes.TrimLeft(line[i+1:], " \t\r"); len(rest) > 0 && rest[0] != ']' && rest[0] != '}' {
+				values++
+			}
+		case c == ']', c == '}':
+			depth--
+		case c == ',', c == ':':
+			values++
+		}
+		if values > MaxValues {
+			return ErrTooMany
+		}
+	}
+	return nil
+}
 
 // A LineError says where a file is damaged.
 type LineError struct {

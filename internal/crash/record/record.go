@@ -73,6 +73,9 @@ type Op struct {
 	Data []byte `cbor:"-"`
 }
 
+// IsOperation reports whether op is a file operation of its own.
+func (op *Op) IsOperation() bool { return op.Kind < Ack && !op.Joined }
+
 // Meta is what a journal has of an inode besides its names.
 type Meta struct {
 	Mode     uint32 // with the type, as in stat(2)
@@ -135,9 +138,12 @@ func (w *Writer) Flush() error {
 
 var errIncomplete = errors.New("the record of file operations is incomplete")
 
-// Parse decodes a record. The Data of its ops are slices of b.
+// MaxOperations is the limit of the file operations between the snapshots. A sweep of more would take hours.
+const MaxOperations = 100_000
+
+// Parse decodes a record, and fails as soon as that exceeds MaxOperations. The Data of its ops are slices of b.
 func Parse(b []byte) (r Record, err error) {
-	part, ends := &r.Before, 0
+	part, ends, operations := &r.Before, 0, 0
 	for len(b) >= headerSize {
 		body := headerSize + int(binary.NativeEndian.Uint32(b))
 		end := body + int(binary.NativeEndian.Uint32(b[4:]))
@@ -155,6 +161,10 @@ func Parse(b []byte) (r Record, err error) {
 			continue
 		case op.Kind == Root && ends > 0:
 			part = &r.After
+		case part == &r.Ops && op.IsOperation():
+			if operations++; operations > MaxOperations {
+				return r, fmt.Errorf("the workload has more than %d file operations, which is the limit: shorten it", MaxOperations)
+			}
 		}
 		*part = append(*part, op)
 	}
