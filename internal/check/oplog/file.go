@@ -170,6 +170,7 @@ func ReadFrom(r io.Reader) (*Log, []Anomaly, error) {
 	}
 	lines := bufio.NewScanner(text)
 	lines.Buffer(nil, MaxOpSize)
+	lines.Split(scanLongLines())
 	l, nodes := new(Log), make(map[string]string)
 	var h *header
 	n := 0
@@ -206,6 +207,19 @@ func ReadFrom(r io.Reader) (*Log, []Anomaly, error) {
 		return l, h.Anomalies, nil
 	}
 	return nil, nil, &LineError{max(n, 1), err}
+}
+
+// scanLongLines is bufio.ScanLines in linear time: that searches a line from its start after each read.
+func scanLongLines() bufio.SplitFunc {
+	searched := 0
+	return func(data []byte, atEOF bool) (int, []byte, error) {
+		if !atEOF && bytes.IndexByte(data[searched:], '\n') < 0 {
+			searched = len(data)
+			return 0, nil, nil
+		}
+		searched = 0
+		return bufio.ScanLines(data, atEOF)
+	}
 }
 
 func (l *Log) readHeader(line []byte) (*header, error) {
