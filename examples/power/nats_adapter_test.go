@@ -2,6 +2,7 @@ package power
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -43,16 +44,17 @@ func (o orders) Enqueue(ctx context.Context, message string) error {
 	return err
 }
 
-func (o orders) Dequeue(ctx context.Context) (string, error) {
+func (o orders) Receive(context.Context) (string, func(context.Context) error, error) {
 	batch, err := o.consumer.Fetch(1, jetstream.FetchMaxWait(100*time.Millisecond))
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	for m := range batch.Messages() {
-		m.Ack() // if this is lost, the message is delivered again
-		return string(m.Data()), nil
+		return string(m.Data()), m.DoubleAck, nil
 	}
-	return "", batch.Error()
+	return "", nil, batch.Error()
 }
+
+func (orders) Dequeue(context.Context) (string, error) { return "", errors.ErrUnsupported } // Receive replaces it
 
 func (o orders) Close() error { o.js.Conn().Close(); return nil }

@@ -150,17 +150,18 @@ type queue struct{ client }
 
 func (q queue) Enqueue(ctx context.Context, message string) error { return q.publish(ctx, message) }
 
-func (q queue) Dequeue(ctx context.Context) (string, error) {
+func (q queue) Receive(ctx context.Context) (string, func(context.Context) error, error) {
 	m, err := q.js.Conn().RequestWithContext(ctx, "$JS.API.CONSUMER.MSG.NEXT."+stream+"."+workers, []byte(`{"batch":1,"no_wait":true}`))
 	if err != nil {
-		return "", refused(err)
+		return "", nil, err
 	}
 	if ok, err := found(m); !ok {
-		return "", err
+		return "", nil, err
 	}
-	m.Ack() // if this is lost, the message is delivered again
-	return string(m.Data), nil
+	return string(m.Data), func(ctx context.Context) error { return m.AckSync(nats.Context(ctx)) }, nil
 }
+
+func (queue) Dequeue(context.Context) (string, error) { return "", errors.ErrUnsupported } // Receive replaces it
 
 // found reports whether the answer to a request for a message is one.
 func found(m *nats.Msg) (bool, error) {

@@ -3,7 +3,7 @@
 //	DIST_EXPLORE=10m go test -v -timeout=0 -tags enable_antithesis_sdk
 //
 // The tag switches on the server's own assertions. DIST_PROGRAM_NATS_PACKAGE selects another release, and
-// NATS_FAULTS=crashes or NATS_FAULTS=damage other faults.
+// NATS_FAULTS=kills, crashes or damage other faults.
 package jetstream
 
 //go:generate go tool distgen

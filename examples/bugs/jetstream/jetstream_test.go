@@ -17,6 +17,7 @@ import (
 // the faults that a release does not survive would hide its other bugs.
 var faults = map[string]explore.Option{
 	"":        explore.Also("stop"),
+	"kills":   explore.Only("kill"),
 	"crashes": explore.Only("kill", "kill-at", "stop", "pause", "cut", "sever", "delay"), // no power failures
 	"damage":  explore.Only("stop", "flip-bits"),
 }
@@ -28,7 +29,7 @@ var faults = map[string]explore.Option{
 func TestExplore(t *testing.T) {
 	kinds, ok := faults[os.Getenv("NATS_FAULTS")]
 	if !ok {
-		t.Fatalf("NATS_FAULTS is %q: set it to crashes or damage, or unset it", os.Getenv("NATS_FAULTS"))
+		t.Fatalf("NATS_FAULTS is %q: set it to kills, crashes or damage, or unset it", os.Getenv("NATS_FAULTS"))
 	}
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
