@@ -164,12 +164,14 @@ func TestQueueDoubts(t *testing.T) {
 				}
 				return &consumer{broker: b}, nil
 			}, opts...)
+			excused := func() int { return scope.Of(t).Tally.Counts().Excuses[excuse.UnansweredDequeue] }
+			before := excused() // with -count, tests of one name share their tally
 			w.Await(600)(t.Context())
 			w.Check()
 			if j.want(test.want...); j.Kind != test.kind {
 				t.Errorf("the failure is of kind %d, want %d", j.Kind, test.kind)
 			}
-			if n := scope.Of(t).Tally.Counts().Excuses[excuse.UnansweredDequeue]; n != test.excused || n > 0 && !strings.Contains(j.logs.String(), excuse.UnansweredDequeue.Line(n)) {
+			if n := excused() - before; n != test.excused || n > 0 && !strings.Contains(j.logs.String(), excuse.UnansweredDequeue.Line(n)) {
 				t.Errorf("%d messages were excused, want %d, and a line in the log", n, test.excused)
 			}
 			if test.quirk == "redelivers late" && b.drops == 0 {

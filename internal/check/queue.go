@@ -60,7 +60,7 @@ func Queue(ctx context.Context, l *oplog.Log) Conclusion {
 	}
 	c.Checked = fmt.Sprintf("%s, %s, %d delivered", plural.Of(len(l.Ops), "operation"), plural.Of(acked, "acknowledged message"), delivered)
 	if c.Excused > 0 {
-		c.Checked += "; " + excuse.UnansweredDequeue.Line(c.Excused)
+		c.Checked += " (" + excuse.UnansweredDequeue.Line(c.Excused) + ")"
 	}
 	switch {
 	case c.Reason != "":
