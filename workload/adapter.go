@@ -86,11 +86,12 @@ func kindOf(steps []oplog.Step) (k callKind) {
 // panicked returns the error of a panic that is being recovered. If such calls have worked before, the
 // adapter has probably met a wrong answer, which a search has to keep. Otherwise the test is mistaken.
 func (w *Workload) panicked(k callKind, v any) error {
+	what := "the adapter panicked in " + panicSite()
 	if k == closing || callKind(w.worked.Load())&k != k {
-		return fmt.Errorf("the adapter panicked: %v\n%s", v, debug.Stack())
+		return fmt.Errorf("%s: %v\n%s", what, v, debug.Stack())
 	}
-	err := fmt.Errorf("the adapter panicked, although such calls had worked before, so the system may have given a wrong answer: %v\n%s", v, debug.Stack())
-	return finding.Mark(err, finding.Assertion, "the adapter panicked in "+panicSite())
+	err := fmt.Errorf("%s: %v\nsuch calls had worked before, so the system may have given a wrong answer\n%s", what, v, debug.Stack())
+	return finding.Mark(err, finding.Assertion, what)
 }
 
 // panicSite returns the function and the line that have raised the panic that is being recovered.

@@ -124,7 +124,7 @@ func (g *queue) perform(ctx context.Context, adapter any, steps []oplog.Step) (f
 	if steps[0].Func == oplog.Dequeue {
 		message, err = c.Dequeue(ctx)
 	} else if message, ack, err = c.(receiver).Receive(ctx); err == nil && message != "" && ack == nil {
-		return nil, misuseError{errors.New("Receive returned a message with a nil ack: return a function that acknowledges the message")}
+		return nil, misuseError{errors.New("the adapter's Receive returned a message with a nil ack: return a function that acknowledges the message")}
 	}
 	if err != nil || message == "" {
 		return noResult, err
