@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -238,7 +239,7 @@ func conclude(t testing.TB, r *tally, v verdict, reason string, say func(string,
 	t.Helper()
 	switch v {
 	case unusable:
-		t.Errorf("explore: %s:\n%s%s", reason, r.end.failure, reportLine("report", r.end.artifacts))
+		t.Errorf("explore: %s:\n%s%s", reason, inert.Text(r.end.failure), reportLine("report", r.end.artifacts))
 	case skipped:
 		t.Skip(reason)
 	case passed:

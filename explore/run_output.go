@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/recording/replay"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -36,10 +38,10 @@ func (f discovery) report(t testing.TB) {
 	t.Helper()
 	for _, dir := range []string{f.failure.artifacts, f.first} {
 		if dir != "" {
-			os.WriteFile(filepath.Join(dir, replayArtifact), []byte(strings.TrimSpace(f.command+"\n"+f.path)+"\n"), 0o600)
+			os.WriteFile(filepath.Join(dir, replay.CommandFile), []byte(strings.TrimSpace(f.command+"\n"+f.path)+"\n"), 0o600)
 		}
 	}
-	t.Errorf("%s", f)
+	t.Errorf("%s", inert.Text(f.String()))
 }
 
 func (f discovery) String() string {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -185,5 +186,5 @@ func (c *coverage) idleSteps(steps []faultplan.Step) (lines string) {
 
 func firstLine(text string) string {
 	line, _, _ := strings.Cut(text, "\n")
-	return excerpt(line, "")
+	return inert.Text(excerpt(line, ""))
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/internal/recording/replay"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/nodefiles"
@@ -540,10 +541,8 @@ func (t *T) ArtifactDir() string {
 
 // Names among a trial's artifacts.
 const (
-	ownArtifacts   = "files"
-	logArtifact    = "trial.log"
-	planArtifact   = "plan.json"
-	replayArtifact = "replay.txt" // the command, and on a second line the saved plan
+	ownArtifacts = "files"
+	logArtifact  = "trial.log"
 )
 
 // ownDir returns the directory that holds those of TempDir and ArtifactDir.
@@ -563,18 +562,17 @@ func (t *T) ownDir() string {
 
 // closeArtifacts ends the trial's recording, and returns its directory if that is kept.
 func (t *T) closeArtifacts(keep bool, plan faultplan.Plan) (dir string) {
-	if dir = recording.EndOwn(t.scope, keep); dir == "" {
+	t.mu.Lock()
+	files := t.tempDir
+	t.mu.Unlock()
+	if files != "" {
+		files = filepath.Join(files, ownArtifacts)
+	}
+	if dir = recording.EndOwn(t.scope, keep, files); dir == "" {
 		return ""
 	}
 	// As with all artifacts, an error here must not change the verdict.
 	os.WriteFile(filepath.Join(dir, logArtifact), t.output(), 0o600)
-	os.WriteFile(filepath.Join(dir, planArtifact), faultplan.File{Plan: plan}.Format(), 0o600)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if own := filepath.Join(t.tempDir, ownArtifacts); t.tempDir != "" {
-		if _, err := os.Stat(own); err == nil {
-			os.CopyFS(filepath.Join(dir, ownArtifacts), os.DirFS(own))
-		}
-	}
+	os.WriteFile(filepath.Join(dir, replay.PlanFile), faultplan.File{Plan: plan}.Format(), 0o600)
 	return dir
 }

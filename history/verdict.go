@@ -51,7 +51,7 @@ var mistake = finding.Finding{Kind: finding.Unusable}
 // failf is t.Errorf that tells a trial of explore.Run what the failure means.
 func failf(t testing.TB, f finding.Finding, format string, args ...any) {
 	t.Helper()
-	t.Errorf("%v", f.Text(fmt.Sprintf(format, args...)))
+	capture.Errorf(t, "%v", f.Text(fmt.Sprintf(format, args...)))
 }
 
 // note logs what has passed, in the form of dist's other routine lines.

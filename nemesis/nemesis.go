@@ -187,16 +187,16 @@ func (o *Options) check(faults []Fault) error {
 func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 	t.Helper()
 	if err := o.check(faults); err != nil {
-		t.Errorf("nemesis.Run: %v", finding.Finding{Kind: finding.Unusable}.Text(err.Error()))
+		capture.Errorf(t, "nemesis.Run: %v", finding.Finding{Kind: finding.Unusable}.Text(err.Error()))
 		return fmt.Errorf("nemesis.Run: %w", err)
 	}
 	if err := manager.InBubble("make faults by a schedule"); err != nil {
-		t.Error(err)
+		capture.Errorf(t, "%v", err)
 		return err
 	}
 	seed, run, err := seedFor(t, o.Seed)
 	if err != nil {
-		t.Errorf("nemesis.Run: %v", finding.Finding{Kind: finding.Unusable}.Text(err.Error()))
+		capture.Errorf(t, "nemesis.Run: %v", finding.Finding{Kind: finding.Unusable}.Text(err.Error()))
 		return fmt.Errorf("nemesis.Run: %w", err)
 	}
 	ctx := o.Context

@@ -66,7 +66,7 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 		s.fail(err)
 	}
 	if unreached := errors.Join(s.unreached(), s.outOfReach(), s.undamaged(), s.wasted()); unreached != nil && scope.Of(s.t).MayMiss {
-		s.t.Log(unreached)
+		capture.Notef(s.t, "%v", unreached)
 	} else if unreached != nil {
 		return errors.Join(err, s.fail(unreached))
 	}
@@ -79,7 +79,7 @@ func (s *schedule) fail(err error) error {
 	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && s.t.Failed() { // the fault has printed all of it
 		text = strings.Replace(text, d.Error(), d.Line(""), 1)
 	}
-	s.t.Errorf("%v", finding.Classify(finding.Assertion, err).Text(text))
+	capture.Errorf(s.t, "%v", finding.Classify(finding.Assertion, err).Text(text))
 	return err
 }
 

@@ -261,7 +261,7 @@ func (w *Workload) readFinally(ctx context.Context, serving []string) error {
 	w.stop()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if timeout == nil || state == lacking && timeout.Load != load.Starved {
+	if timeout == nil || state != unfinished && timeout.Load != load.Starved {
 		return nil
 	}
 	for i := range w.log.Ops { // what has not been read is not lost
@@ -353,7 +353,7 @@ func (w *Workload) conclude(problems []error) {
 	if c.Verdict != check.Invalid { // an explanation names the workload itself
 		parts[0] = w.log.Workload + ": " + parts[0]
 	}
-	w.t.Errorf("workload: %v", meaning(w.log.Workload, c, problems).Text(fit(parts, maxLines)))
+	capture.Errorf(w.t, "workload: %v", meaning(w.log.Workload, c, problems).Text(fit(parts, maxLines)))
 }
 
 // meaning says what a failed Check means to a trial of explore.Run.

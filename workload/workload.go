@@ -21,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/recording"
@@ -296,7 +297,7 @@ func (w *Workload) Await(n int) func(context.Context) error {
 		}
 		err = fmt.Errorf("workload: %s: clients received %d of %d responses: %w%s", w.log.Workload, w.answers-before, n, err, w.lastErrors())
 		if fails && !w.over {
-			w.t.Errorf("%v", finding.Classify(finding.Unusable, err).Text(err.Error()))
+			capture.Errorf(w.t, "%v", finding.Classify(finding.Unusable, err).Text(err.Error()))
 		}
 		return err
 	}
@@ -382,7 +383,7 @@ func (w *Workload) report() bool {
 // errorf fails the test for a mistake of its own, unless an error among args says otherwise.
 func (w *Workload) errorf(format string, args ...any) {
 	w.t.Helper()
-	w.t.Errorf("workload: %s: %v", w.log.Workload, finding.Classify(finding.Unusable, args...).Text(fmt.Sprintf(format, args...)))
+	capture.Errorf(w.t, "workload: %s: %v", w.log.Workload, finding.Classify(finding.Unusable, args...).Text(fmt.Sprintf(format, args...)))
 }
 
 func (w *Workload) encode() recording.History {

@@ -2,6 +2,7 @@ package recording
 
 import (
 	"errors"
+	"path/filepath"
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/gotest/capture"
@@ -31,8 +32,8 @@ func (r *Recording) IsShared() bool { return r != nil && !r.own }
 func (r *Recording) Sinks() (*events.Recorder, *events.Logs) { return r.events, r.logs }
 
 // EndOwn ends the recording of a scope, and returns its directory; "" if that has been removed, or
-// never existed.
-func EndOwn(s *scope.Scope, keep bool) (dir string) {
+// never existed. files, if not "", is a directory to keep with it.
+func EndOwn(s *scope.Scope, keep bool, files string) (dir string) {
 	r := own.Get(s)
 	if r == nil {
 		return ""
@@ -41,6 +42,9 @@ func EndOwn(s *scope.Scope, keep bool) (dir string) {
 	if r.keep.Store(keep); keep {
 		// Only now is the verdict known: the release of the lease, or a cleanup after it, may have changed it.
 		r.recordSaid("", capture.Trial(s, r.events))
+		if r.open(); files != "" {
+			r.store.CopyDir(filepath.Base(files), files) // an error must not change the verdict
+		}
 		return r.Close(1)
 	}
 	return r.Close(0)

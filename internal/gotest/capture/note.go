@@ -59,23 +59,9 @@ func FailVerbatim(t testing.TB, message error) {
 	scope.FailVerbatim(t, failure(t, "%v", message))
 }
 
-// failure registers a message, and returns it as an error that wraps those among args: a trial
-// judges a failure by them.
+// failure registers a message, and returns it with the meaning of the errors among args.
 func failure(t testing.TB, format string, args ...any) error {
-	m := &message{text: inert.Text(fmt.Sprintf(format, args...))}
-	for _, arg := range args {
-		if err, ok := arg.(error); ok {
-			m.causes = append(m.causes, err)
-		}
-	}
-	ownOf(t.Name()).Store(keyOf(m.text), finding.Classify(finding.Assertion, m).Kind)
-	return m
+	text, f := inert.Text(fmt.Sprintf(format, args...)), finding.Classify(finding.Assertion, args...)
+	ownOf(t.Name()).Store(keyOf(text), f.Kind)
+	return f.Text(text)
 }
-
-type message struct {
-	text   string
-	causes []error
-}
-
-func (m *message) Error() string   { return m.text }
-func (m *message) Unwrap() []error { return m.causes }

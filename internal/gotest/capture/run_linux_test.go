@@ -146,7 +146,7 @@ func TestTrialIsRecorded(t *testing.T) {
 	recording.NewOwn(s, "m", new(config.Config), &store, nil)
 	log = append(log, scope.Message{Text: "timed out", Fails: true}, scope.Message{Text: "a write was lost", Fails: true, Decisive: true})
 	log = append(log, slices.Repeat([]scope.Message{{Text: "a step"}}, 1000)...)
-	run := &report.Run{Events: e2e.Recorded(t, filepath.Join(recording.EndOwn(s, true), events.FileName)).Events}
+	run := &report.Run{Events: e2e.Recorded(t, filepath.Join(recording.EndOwn(s, true, ""), events.FileName)).Events}
 	if tests := report.Analyze(run).Tests; len(tests) != 1 || len(tests[0].Failures) != 2 || tests[0].Failures[0].Summary != "a write was lost" {
 		t.Errorf("%+v", tests)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"
 )
 
@@ -38,7 +39,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 			select {
 			case <-try.over:
 			case <-time.After(realtime.Local(mostPause)): // it may be about to notice
-				t.Fatalf("%v", late(fmt.Sprintf("timed out after %v: the last attempt has not returned%s", context.Cause(ctx), before(last))))
+				capture.Fatalf(t, "%v", late(fmt.Sprintf("timed out after %v: the last attempt has not returned%s", context.Cause(ctx), before(last))))
 			}
 		}
 		if try.panicked != nil {
@@ -47,7 +48,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 		said := try.said()
 		if !try.Failed() {
 			if said != "" {
-				t.Log(said)
+				capture.Notef(t, "%s", said)
 			}
 			return
 		}
@@ -57,7 +58,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 		select {
 		case <-time.After(realtime.Local(pause)):
 		case <-ctx.Done():
-			t.Fatalf("%v", late(fmt.Sprintf("timed out after %v:\n%s", context.Cause(ctx), last)))
+			capture.Fatalf(t, "%v", late(fmt.Sprintf("timed out after %v:\n%s", context.Cause(ctx), last)))
 		}
 	}
 }
