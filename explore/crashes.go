@@ -37,10 +37,14 @@ import (
 //   - reorder: a few between, by seed: a prefix of the changes of names, a prefix of each file's
 //     appends, and any of its overwritten blocks (4 KiB). The seed is fixed unless DIST_SEED is set.
 //
+// When fill has returned, the node is killed and restarted: nothing that its process held, such as its
+// id, a lock or a port, is left for verify to find.
+//
 // verify runs on each of these, in a new process, at the same path, with the keys that had
 // been acknowledged by then, in order. It opens the store and returns an error if something is
 // wrong. A write that was under way may or may not be there. A panic, an exit, a failure of
-// [dist.T] and a hang count as errors. Twice GOMAXPROCS of them run at once.
+// [dist.T] and a hang count as errors. Twice GOMAXPROCS of them run at once, or one at
+// a time once one has found a port or a lock taken.
 //
 // Crashes goes on after a failure. It calls t.Errorf once for each symptom, with the operations
 // before the crash, what was lost, and the command that verifies that state again. It also fails the
@@ -75,6 +79,7 @@ func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.
 	case fill == nil || verify == nil:
 		return errors.New("fill or verify is nil")
 	}
+	n = n.Try() // errors are reported once, by Crashes
 	f, err := functions.Lookup(verify)
 	if err != nil {
 		return err
@@ -101,6 +106,15 @@ func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.
 	}
 	if s.keys, err = dist.Call(ctx, n, stopRecording, struct{}{}); err != nil {
 		return err
+	}
+
+	// The process has crashed, so verify must not find its id, locks, sockets or children alive. A disk
+	// that fusermount3 has mounted lasts only while the node runs.
+	if err := n.Kill(); err != nil {
+		return fmt.Errorf("end the process that ran fill: %w", err)
+	}
+	if err := n.Restart(ctx); err != nil {
+		return fmt.Errorf("replace the process that ran fill: %w", err)
 	}
 
 	if s.scratch, err = os.MkdirTemp(filepath.Dir(dir), "crashes-"); err != nil {

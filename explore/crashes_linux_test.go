@@ -3,6 +3,7 @@ package explore_test
 import (
 	"bufio"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log"
@@ -157,6 +158,17 @@ var misbehaving = []store{
 		}
 		return nil
 	}},
+	{name: "holds", fill: func(ctx context.Context, ack func(int)) {
+		check(hold(ctx))
+		write("pid", []byte(strconv.Itoa(os.Getpid())))
+		appends(4)(ctx, ack)
+	}, verify: func(ctx context.Context, _ []string) error {
+		text, _ := os.ReadFile("pid")
+		if pid, _ := strconv.Atoi(string(text)); pid > 0 && syscall.Kill(pid, 0) != syscall.ESRCH {
+			return fmt.Errorf("process %d is alive", pid)
+		}
+		return hold(ctx)
+	}},
 	{name: "stays", fill: appends(4), verify: func(context.Context, []string) error {
 		if lines() == 4 {
 			return nil
@@ -169,6 +181,25 @@ var misbehaving = []store{
 		}
 		select {}
 	}},
+}
+
+// hold takes a socket and a lock outside the node's directory, until the process exits.
+func hold(ctx context.Context) error {
+	dir := dist.Self(ctx).Dir()
+	socket := must(syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0))
+	if err := syscall.Bind(socket, &syscall.SockaddrUnix{Name: fmt.Sprintf("@%x", sha256.Sum256([]byte(dir)))}); err != nil {
+		return err
+	}
+	lock := must(syscall.Open(filepath.Join(os.Getenv(envChild), "lock"), syscall.O_CREAT|syscall.O_RDWR, 0o600))
+	return syscall.Flock(lock, syscall.LOCK_EX|syscall.LOCK_NB)
+}
+
+// Neither the process that ran fill nor another verifier looks like a live owner of the store.
+//
+//dist:nodes=1
+func TestCrashedProcessIsGone(t *testing.T) {
+	t.Setenv(envChild, t.TempDir())
+	sweep(t, "holds").want()
 }
 
 //dist:nodes=1

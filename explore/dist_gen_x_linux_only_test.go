@@ -16,6 +16,7 @@ func init() {
 		Config:  "../distributed.toml",
 		OwnMain: true,
 		Tests: []requirement.Test{
+			{Name: "TestCrashedProcessIsGone", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSymptoms", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestHangs", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestUnusable", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
@@ -33,6 +34,9 @@ type sweep struct {
 	timeline *crash.Timeline
 	scratch  string // the directory for the states that are being verified
 	dirs     atomic.Int64
+
+	turn   sync.RWMutex // a verifier that runs alone has it for writing
+	serial atomic.Bool  // all do
 
 	mu       sync.Mutex
 	timeout  time.Duration // of verify
@@ -83,7 +87,7 @@ func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash
 	s.timeout = firstTimeout
 	var usual time.Duration
 	try := func(i int) {
-		r, err := s.verifyTree(ctx, s.timeline.Tree(states[i]), s.keys[:states[i].Acks])
+		r, err := s.verifyInTurn(ctx, s.timeline.Tree(states[i]), s.keys[:states[i].Acks])
 		if err != nil {
 			abort(err)
 			return
@@ -119,6 +123,30 @@ func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash
 	}
 	wg.Wait()
 }
+
+// verifyInTurn verifies a state beside others, until verifiers turn out to compete for a port or a lock
+// outside the directory. To each, the other would look like the process that has crashed.
+func (s *sweep) verifyInTurn(ctx context.Context, tree crash.Tree, acked []string) (verifier.Result, error) {
+	if !s.serial.Load() {
+		s.turn.RLock()
+		r, err := s.verifyTree(ctx, tree, acked)
+		s.turn.RUnlock()
+		if err != nil || !isTaken(r.Symptom) {
+			return r, err
+		}
+		s.serial.Store(true)
+	}
+	s.turn.Lock()
+	defer s.turn.Unlock()
+	return s.verifyTree(ctx, tree, acked)
+}
+
+// isTaken reports whether an error, which has crossed as text, may say that another process holds something.
+func isTaken(symptom string) bool { return taken().MatchString(symptom) }
+
+var taken = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)in use|temporarily unavailable|\block(ed|file)?\b|flock|already running|another (process|instance)`)
+})
 
 func (s *sweep) verifyTree(ctx context.Context, tree crash.Tree, acked []string) (verifier.Result, error) {
 	dir := filepath.Join(s.scratch, strconv.FormatInt(s.dirs.Add(1), 10))
