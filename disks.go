@@ -186,7 +186,7 @@ func (t *Trigger) arm(kind string) error {
 	op.Kind = kind
 	a, err := private.Get(t.n).Apply(context.Background(), op)
 	t.id.Store(int64(a.Op.ID))
-	return err
+	return t.n.tester.injected(err)
 }
 
 // Fired reports whether the trigger has crashed the node since it was last armed. A client may notice

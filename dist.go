@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/logwatch"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime"
@@ -57,9 +58,9 @@ func Require(t testing.TB, opts ...Option) *Cluster {
 	h := runtime.Require(t, r)
 	leased := tenant.Current.Get(scope.Named(h.Test()))
 	faults := private.Wrap(leased.Faults.Logging(fault.Log{T: h.T(), Logf: h.Logf, Fail: h.Fail}))
-	c := &Cluster{held: h, injector: faults, nodes: make([]*Node, len(h.Nodes))}
+	c := &Cluster{held: h, tester: enter(t, h), injector: faults, nodes: make([]*Node, len(h.Nodes))}
 	for i, n := range h.Nodes {
-		c.nodes[i] = &Node{held: h, injector: faults, node: n, log: leased.Logs[i], place: i}
+		c.nodes[i] = &Node{held: h, tester: c.tester, injector: faults, node: n, log: leased.Logs[i], place: i}
 	}
 	return c
 }
@@ -177,9 +178,10 @@ func Events[T any](ctx context.Context, n *Node) iter.Seq[T] { return runtime.Ev
 // [Cluster.Link] and [Cluster.Heal]. See the section on faults in the package
 // documentation.
 type Cluster struct {
-	held  *runtime.Held
-	nodes []*Node
-	group string // "": it is the whole cluster
+	held   *runtime.Held
+	tester *tester
+	nodes  []*Node
+	group  string // "": it is the whole cluster
 	injector
 }
 
@@ -194,7 +196,7 @@ func (c *Cluster) Size() int { return len(c.nodes) }
 // Network faults are those of links among them; for links between groups, see [Cluster.Links].
 // Group panics if there is no group of that name.
 func (c *Cluster) Group(name string) *Cluster {
-	part := &Cluster{held: c.held, injector: c.injector, group: name}
+	part := &Cluster{held: c.held, tester: c.tester, injector: c.injector, group: name}
 	var names []string
 	for _, n := range c.nodes {
 		g := n.node.Group()
@@ -321,10 +323,11 @@ type Missing = runtime.Missing
 // A test that is [Shared] cannot call these methods, because other tests may use
 // the nodes at the same time.
 type Node struct {
-	held  *runtime.Held
-	node  *manager.Node
-	log   logwatch.Source
-	place int // among all nodes of the test
+	held   *runtime.Held
+	tester *tester
+	node   *manager.Node
+	log    logwatch.Source
+	place  int // among all nodes of the test
 	injector
 }
 
@@ -433,8 +436,8 @@ func (n *Node) Wait(ctx context.Context) (Exit, error) {
 	return Exit(e), err
 }
 
-// Try returns the node with errors for the test to judge: if one of its faults fails, the
-// test does not.
+// Try returns the node with errors for the test to judge: if one of its faults or calls fails,
+// the test does not.
 //
 //	if err := n.Try().Restart(ctx); err == nil {
 //		t.Error("it starts on damaged data")
@@ -444,6 +447,7 @@ func (n *Node) Wait(ctx context.Context) (Exit, error) {
 // status and its last lines.
 func (n *Node) Try() *Node {
 	tried := *n
+	tried.tester = nil
 	tried.injector = private.Wrap(private.Get(n).Logging(fault.Log{T: n.held.T(), Logf: n.held.Logf}))
 	return &tried
 }
@@ -592,6 +596,10 @@ type (
 //
 // # Errors
 //
+// A mistake that keeps the call from being made also fails the test: a function
+// that is not registered, an argument that cannot cross, a node that is nil or
+// runs a program. On a node from [Node.Try] it is only returned.
+//
 // The context of fn ends with ctx. errors.As tells three outcomes apart: fn has
 // returned an error (*[RemoteError]), fn has panicked (*[PanicError]; the node
 // lives on), the node is gone (*[LostError]). If ctx ends first, the error is
@@ -616,15 +624,23 @@ type (
 // earlier call wrote. It needs no lock for that if the earlier call returned
 // before the later call began.
 func Call[In, Out any](ctx context.Context, n *Node, fn func(context.Context, In) (Out, error), in In) (Out, error) {
-	var zero Out
+	r := testOf(n)
+	r.stopIfDoomed()
+	var out Out
 	f, err := runtime.Lookup(fn)
-	if err != nil {
-		return zero, err
+	switch {
+	case err != nil:
+		err = call.Mistake(err)
+	case n == nil:
+		err = call.Mistake(fmt.Errorf("call %s: the node is nil", runtime.ShortName(f.Name)))
+	default:
+		out, err = runtime.Call[In, Out](ctx, n.node, f, in)
 	}
-	if n == nil {
-		return zero, fmt.Errorf("call %s: the node is nil", runtime.ShortName(f.Name))
+	if r.blames(err) {
+		r.held.T().Helper()
+		r.held.Fail(err)
 	}
-	return runtime.Call[In, Out](ctx, n.node, f, in)
+	return out, err
 }
 
 // Restart restarts a node, as [Node.Restart] does, and then calls fn on it: a node comes back with what its
@@ -643,14 +659,19 @@ func Restart[In, Out any](ctx context.Context, n *Node, fn func(context.Context,
 // the errors of all nodes that failed, each with the node's name. A node that
 // is gone comes first, because the errors of others may follow from that.
 func CallAll[In, Out any](ctx context.Context, c *Cluster, fn func(context.Context, In) (Out, error), in In) ([]Out, error) {
+	if c != nil {
+		c.held.T().Helper()
+		return CallNodes(ctx, c.nodes, fn, in)
+	}
 	f, err := runtime.Lookup(fn)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = fmt.Errorf("call %s: the cluster is nil", runtime.ShortName(f.Name))
 	}
-	if c == nil {
-		return nil, fmt.Errorf("call %s: the cluster is nil", runtime.ShortName(f.Name))
+	if r := current(); r != nil {
+		r.held.T().Helper()
+		r.held.Fail(err)
 	}
-	return runtime.CallAll[In, Out](ctx, called(c.nodes), f, in)
+	return nil, err
 }
 
 func called(nodes []*Node) []*manager.Node {
@@ -665,12 +686,21 @@ func called(nodes []*Node) []*manager.Node {
 // order of the list. If a node is nil, the error says so and nothing is called.
 // An empty list has an empty result.
 func CallNodes[In, Out any](ctx context.Context, nodes []*Node, fn func(context.Context, In) (Out, error), in In) ([]Out, error) {
+	r := testOf(nodes...)
+	r.stopIfDoomed()
+	var outs []Out
 	f, err := runtime.Lookup(fn)
-	if err != nil {
-		return nil, err
+	switch i := slices.Index(nodes, nil); {
+	case err != nil:
+		err = call.Mistake(err)
+	case i >= 0:
+		err = call.Mistake(fmt.Errorf("call %s: node %d of the list is nil", runtime.ShortName(f.Name), i))
+	default:
+		outs, err = runtime.CallAll[In, Out](ctx, called(nodes), f, in)
 	}
-	if i := slices.Index(nodes, nil); i >= 0 {
-		return nil, fmt.Errorf("call %s: node %d of the list is nil", runtime.ShortName(f.Name), i)
+	if r.blames(err) {
+		r.held.T().Helper()
+		r.held.Fail(err)
 	}
-	return runtime.CallAll[In, Out](ctx, called(nodes), f, in)
+	return outs, err
 }

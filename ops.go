@@ -45,18 +45,18 @@ type injector = private.Field[*fault.Injector]
 func (c *Cluster) apply(op fault.Op) error {
 	c.held.T().Helper()
 	_, err := private.Get(c).Apply(context.Background(), op)
-	return err
+	return c.tester.injected(err)
 }
 
 // refuse fails the test for arguments that make no op.
 func (c *Cluster) refuse(err error) error {
 	c.held.T().Helper()
 	c.held.Fail(err)
-	return err
+	return c.tester.injected(err)
 }
 
 func (n *Node) apply(ctx context.Context, kind string, args fault.Args) error {
 	n.held.T().Helper()
 	_, err := private.Get(n).Apply(ctx, fault.Op{Kind: kind, Nodes: []string{n.Name()}, Args: args})
-	return err
+	return n.tester.injected(err)
 }

@@ -69,6 +69,11 @@ func TestSuite(t *testing.T) {
 		{"wrong configuration", "DIST_CLUSTER_MAX_NODES=0", []string{"-test.run=Three"}, 1, []string{`DIST-CONFIG-INVALID`, `DIST_CLUSTER_MAX_NODES`}},
 		{"far too many", "DIST_CLUSTER_MAX_NODES=100000", []string{"-test.run=Three"}, 1, []string{`DIST-CONFIG-INVALID`, `4096`}},
 		{"mistakes", "", []string{"-test.run=Mistakes"}, 1, []string{`closure: .*DIST-USE-CLOSURE`, `method value: .*DIST-USE-METHOD-VALUE`, `unregistered: .*DIST-USE-UNREGISTERED`, `channel: .*DIST-USE-VALUE`, `Addrs\("nowhere"\)`, `Addr\("nowhere"\)`}},
+		{"mistakes that the test ignores", "", []string{"-test.run=TestIgnored"}, 1, []string{
+			`(?s)dist: TestIgnored/call has failed: [^\n]*DIST-USE-CLOSURE.*call has returned`, `TestIgnored/all has failed: .*DIST-USE-UNREGISTERED`,
+			`TestIgnored/nodes has failed: .*encode the argument`, `FAIL: TestIgnored/restart`, `FAIL: TestIgnored/nil-node`, `FAIL: TestIgnored/nil-all`,
+			`TestIgnored/fault has failed: .*failpoint`, `!(?m)^fault has returned`, `the goroutine goes on`, `!elsewhere has returned`,
+			`try-call has returned`, `try-fault has returned`, `!TestIgnored/try`}},
 		{"mistakes about the network", "", []string{"-test.run=NetworkMistakes"}, 1, []string{
 			`partition node-1,node-2: all nodes are in one group`, `node-1 is in two groups`, `isolate: the node is nil`, `cut node-1 → node-1: a node has no link to itself`,
 			`only the links of c.Client\(\) have replies`, `link of the client: the node is nil`,

@@ -32,8 +32,9 @@ type Held struct {
 	parallel bool        // the test was parallel when it asked
 	alarm    *time.Timer // goes off shortly before the deadline; nil if there is none
 
-	mu   sync.Mutex
-	over bool // the test has ended: t must not be used any more
+	mu    sync.Mutex
+	over  bool // the test has ended: t must not be used any more
+	shown bool // a failure has been printed ahead of the log
 }
 
 // holder is set in each scope that has a cluster.
@@ -76,9 +77,16 @@ func (h *Held) fail(f finding.Finding, text string) {
 	h.t.Helper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.over {
-		h.recording().Print(h.Test(), text)
-		h.t.Errorf("%v", f.Text(text))
+	if h.over {
+		return
+	}
+	h.recording().Print(h.Test(), text)
+	h.t.Errorf("%v", f.Text(text))
+	// Without -v the log appears when the test ends, and never if -timeout ends it.
+	if !h.shown && !testing.Verbose() && !h.request.Scope.Quiet && h.t.Failed() {
+		h.shown = true
+		line, _, _ := strings.Cut(strings.TrimPrefix(text, "dist: "), "\n")
+		fmt.Fprintf(os.Stderr, "dist: %s has failed: %s\n", h.t.Name(), line)
 	}
 }
 

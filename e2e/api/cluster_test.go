@@ -340,7 +340,7 @@ func TestOutcomes(t *testing.T) {
 	if got, err := dist.CallNodes(t.Context(), nil, nameOf, struct{}{}); len(got) != 0 || err != nil {
 		t.Errorf("CallNodes of none: %q, %v", got, err)
 	}
-	if got, err := dist.CallNodes(t.Context(), []*dist.Node{list[0], nil}, nameOf, struct{}{}); got != nil || err == nil || !strings.Contains(err.Error(), "node 1 of the list is nil") {
+	if got, err := dist.CallNodes(t.Context(), []*dist.Node{list[0].Try(), nil}, nameOf, struct{}{}); got != nil || err == nil || !strings.Contains(err.Error(), "node 1 of the list is nil") {
 		t.Errorf("CallNodes of a nil node: %q, %v", got, err)
 	}
 	if _, err := dist.CallAll(t.Context(), c, fail, "registered"); !errors.Is(err, errNotLeader) {

@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"runtime"
 	"runtime/debug"
 	"strings"
 )
@@ -13,4 +14,11 @@ func Goroutine() (id, parent string) {
 	creator, _, _ = strings.Cut(creator, "\n")
 	_, parent, _ = strings.Cut(creator, " in goroutine ")
 	return id, parent
+}
+
+// ID returns the id of the calling goroutine.
+func ID() string {
+	var head [32]byte
+	id, _, _ := strings.Cut(strings.TrimPrefix(string(head[:runtime.Stack(head[:], false)]), "goroutine "), " ")
+	return id
 }

@@ -393,7 +393,7 @@ func hello(context.Context, struct{}) (struct{}, error) { return struct{}{}, nil
 //dist:nodes=1 program=kv
 func TestCall(t *testing.T) {
 	c := dist.Require(t)
-	_, err := dist.Call(t.Context(), c.Node(0), hello, struct{}{})
+	_, err := dist.Call(t.Context(), c.Node(0).Try(), hello, struct{}{})
 	if err == nil || !strings.Contains(err.Error(), "node-1 runs program kv") {
 		t.Errorf("calling a function on a program: %v", err)
 	}

@@ -55,6 +55,7 @@ func init() {
 			{Name: "TestOptional", Requirement: requirement.Requirement{Nodes: 3, Optional: true}},
 			{Name: "TestBeforeParallel", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestMistakes", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestIgnored", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestBubble", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"a"}}, Faults: true},
 			{Name: "TestBubbleRequire", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTempDir", Requirement: requirement.Requirement{Nodes: 2}},
@@ -73,7 +74,7 @@ func init() {
 			{Name: "TestNetworkUnseen", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"a"}}},
 			{Name: "TestNetworkSeen", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"a"}}, Faults: true},
 		},
-		Digest: "efa4571804392318",
+		Digest: "f1f77f2faa4bb086",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/suite.askOf", askOf)                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.assertAll", assertAll)           // undefined? run: go generate
@@ -86,6 +87,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/suite.dialTo", dialTo)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.exitLater", exitLater)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.exitSoon", exitSoon)             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/suite.follow", follow)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.killSoon", killSoon)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.leaveGoroutine", leaveGoroutine) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/suite.listen", listen)                 // undefined? run: go generate

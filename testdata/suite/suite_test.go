@@ -15,6 +15,7 @@ import (
 	"reflect"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -609,6 +610,45 @@ func TestMistakes(t *testing.T) {
 	n.Addr("nowhere")
 }
 
+// A chain may lead back to itself, and then cannot be encoded.
+type chain struct{ Next *chain }
+
+func follow(context.Context, *chain) (int, error) { return 0, nil }
+
+// TestIgnored looks at no error. The subtests whose names begin with "try" pass.
+//
+//dist:nodes=1
+func TestIgnored(t *testing.T) {
+	literal := func(context.Context, int) (int, error) { return 0, nil }
+	loop := new(chain)
+	loop.Next = loop
+	for name, act := range map[string]func(context.Context, *dist.Cluster){
+		"call":     func(ctx context.Context, c *dist.Cluster) { dist.Call(ctx, c.Node(0), literal, 1) },
+		"all":      func(ctx context.Context, c *dist.Cluster) { dist.CallAll(ctx, c, Hidden, 1) },
+		"nodes":    func(ctx context.Context, c *dist.Cluster) { dist.CallNodes(ctx, c.Nodes(), follow, loop) },
+		"restart":  func(ctx context.Context, c *dist.Cluster) { dist.Restart(ctx, c.Node(0), literal, 1) },
+		"nil-node": func(ctx context.Context, _ *dist.Cluster) { dist.Call(ctx, nil, follow, nil) },
+		"nil-all":  func(ctx context.Context, _ *dist.Cluster) { dist.CallAll(ctx, nil, follow, nil) },
+		"fault":    func(ctx context.Context, c *dist.Cluster) { c.Node(0).Failpoint(ctx, "a", "panic") },
+		"elsewhere": func(ctx context.Context, c *dist.Cluster) {
+			var wg sync.WaitGroup
+			wg.Go(func() {
+				c.Node(0).Failpoint(ctx, "a", "panic")
+				fmt.Println("the goroutine goes on")
+			})
+			wg.Wait()
+			dist.CallAll(ctx, c, follow, nil)
+		},
+		"try-call":  func(ctx context.Context, c *dist.Cluster) { dist.Call(ctx, c.Node(0).Try(), literal, 1) },
+		"try-fault": func(ctx context.Context, c *dist.Cluster) { c.Node(0).Try().Failpoint(ctx, "a", "panic") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			act(t.Context(), dist.Require(t))
+			fmt.Println(name, "has returned")
+		})
+	}
+}
+
 // TestBubble does all that a test can do to a cluster where none of it can be done. Whatever
 // began in there would end the test binary.
 //
@@ -648,7 +688,7 @@ func TestBubble(t *testing.T) {
 			t.Error("the node has ended")
 		}
 	})
-	if _, err := dist.CallAll(t.Context(), c, collatz, 7); err != nil {
+	if _, err := dist.Call(t.Context(), n.Try(), collatz, 7); err != nil {
 		t.Errorf("afterwards: %v", err)
 	}
 }
@@ -765,6 +805,12 @@ func listen(ctx context.Context, _ struct{}) (struct{}, error) {
 //dist:nodes=2 ports=a
 func TestNetworkMistakes(t *testing.T) {
 	c := dist.Require(t)
+	var wg sync.WaitGroup
+	wg.Go(func() { networkMistakes(t, c) }) // on the test's goroutine, the first would be the last
+	wg.Wait()
+}
+
+func networkMistakes(t *testing.T, c *dist.Cluster) {
 	a, b := c.Node(0), c.Node(1)
 	for what, err := range map[string]error{
 		"one group":     c.Partition(c.Nodes()),
