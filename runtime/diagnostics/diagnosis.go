@@ -28,7 +28,7 @@ type Diagnosis struct {
 	Err        error         `json:"-"`                  // what the system said, for errors.Is
 
 	// Signature is equal for exits of nodes that have the same cause at the same place, or else the same
-	// status. It is "" for any other diagnosis. Its text may change between releases.
+	// status. For a broken assertion it is the message, and "" for any other diagnosis. Its text may change between releases.
 	Signature string `json:"signature,omitempty"`
 }
 

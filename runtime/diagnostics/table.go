@@ -37,6 +37,7 @@ const (
 	NodeOutOfMemory      Code = "DIST-NODE-OUT-OF-MEMORY"
 	NodePanic            Code = "DIST-NODE-PANIC"
 	NodeRace             Code = "DIST-NODE-RACE"
+	NodeAssertion        Code = "DIST-NODE-ASSERTION"
 	NodeHung             Code = "DIST-NODE-HUNG"
 	NodeExitUnnoticed    Code = "DIST-NODE-EXIT-UNNOTICED"
 
@@ -481,6 +482,14 @@ var table = sync.OnceValue(func() []*row {
 			explain:  "The tests run with -race, and so do their nodes. A node with a data race exits with status 66, and the test that used it fails, just as it would for a race in the test process.",
 			evidence: "exit status 66, and the detector's report in the node's log",
 			remedies: always("read the report in the evidence: it shows both accesses, and where their goroutines were started", "stop at the first race, with its stacks intact: GORACE=halt_on_error=1 go test -race ./..."),
+		}, {
+			code:     NodeAssertion,
+			title:    "a node broke an assertion",
+			problem:  "{node} broke an assertion",
+			causes:   []string{"{err}", "an assertion of Antithesis' SDK failed on the node"},
+			explain:  "Code on the node, or in one of its child processes, uses an SDK of Antithesis. An Always or AlwaysOrUnreachable was false, or an Unreachable was reached. That fails the test that had the node, or the next one if no test had it.",
+			evidence: "the assertion's message, place and details",
+			remedies: always("read the code at that place: either the system has a bug, or the assertion claims too much"),
 		}, {
 			code:    NodeHung,
 			title:   "a node is not responding",
