@@ -140,6 +140,8 @@ func diagnosed(d *diagnostics.Diagnosis) (_ Kind, signature string) {
 		return Accident, code
 	case strings.HasPrefix(code, "DIST-LIMIT-"), d.Code == diagnostics.DirFull:
 		return Unusable, code
+	case d.Code == diagnostics.NodeAssertion:
+		return Violation, "assertion: " + d.Signature
 	case d.Signature != "": // the code says when the exit was noticed, which varies
 		return Violation, "a node exited: " + d.Signature
 	case slices.Contains(timeouts, d.Code):
