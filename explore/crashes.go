@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/record"
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
@@ -64,7 +66,7 @@ func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 		if context.Cause(ctx) == errNoTime && !errors.Is(err, errNoTime) {
 			err = fmt.Errorf("%w: %w", err, errNoTime)
 		}
-		t.Errorf("explore.Crashes: %v", err)
+		t.Errorf("%v", finding.Classify(finding.Assertion, err).Text("explore.Crashes: "+err.Error()))
 	}
 }
 
@@ -121,6 +123,8 @@ func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.
 		return err
 	}
 	defer nodefiles.RemoveAll(s.scratch)
+	s.assertions = antithesis.NewCollector(func() (string, error) { return s.scratch, nil }, antithesis.Linked())
+	defer s.assertions.Close()
 	if replayed, err := s.replay(ctx); replayed || err != nil {
 		return err
 	}

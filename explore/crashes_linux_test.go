@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -20,6 +21,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/antithesis"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/volume"
 )
@@ -28,11 +31,13 @@ import (
 type result struct {
 	testing.TB
 	errors, logs []string
+	findings     []finding.Finding
 	deadline     time.Time
 }
 
 func (r *result) Errorf(format string, args ...any) {
 	r.errors = append(r.errors, fmt.Sprintf(format, args...))
+	r.findings = append(r.findings, finding.Classify(finding.Unknown, args...))
 }
 func (r *result) Logf(format string, args ...any) {
 	r.logs = append(r.logs, fmt.Sprintf(format, args...))
@@ -169,6 +174,12 @@ var misbehaving = []store{
 		}
 		return hold(ctx)
 	}},
+	{name: "asserts", fill: appends(3), verify: func(context.Context, []string) error {
+		if lines() == 1 {
+			write(os.Getenv(antithesis.Env), []byte(`{"antithesis_assert":{"assert_type":"always","hit":true,"message":"not one","location":{"file":"a.go"}}}`))
+		}
+		return nil
+	}},
 	{name: "stays", fill: appends(4), verify: func(context.Context, []string) error {
 		if lines() == 4 {
 			return nil
@@ -200,6 +211,42 @@ func hold(ctx context.Context) error {
 func TestCrashedProcessIsGone(t *testing.T) {
 	t.Setenv(envChild, t.TempDir())
 	sweep(t, "holds").want()
+}
+
+//dist:nodes=1
+func TestAssertionInVerify(t *testing.T) {
+	t.Parallel()
+	r := sweep(t, "asserts")
+	r.want(`fails on \d states? .*the assertion always\("not one"\) failed.*for example at point`)
+	if want := (finding.Finding{Kind: finding.Violation, Signature: "assertion: not one"}); r.findings[0] != want {
+		t.Errorf("got %v, want %v", r.findings[0], want)
+	}
+}
+
+// breakAssertion writes what Antithesis' SDK would.
+func breakAssertion(context.Context, struct{}) (struct{}, error) {
+	line := `{"antithesis_assert":{"assert_type":"always","hit":true,"message":"3 are left","location":{"file":"a.go"}}}`
+	return struct{}{}, os.WriteFile(os.Getenv(antithesis.Env), []byte(line), 0o600)
+}
+
+// A cleaner is a test whose cleanups run when it is told.
+type cleaner struct {
+	result
+	cleanups []func()
+}
+
+func (c *cleaner) Cleanup(f func()) { c.cleanups = append(c.cleanups, f) }
+
+//dist:nodes=1
+func TestAssertionOnNode(t *testing.T) {
+	c := &cleaner{result: result{TB: t}}
+	must(dist.Call(t.Context(), dist.Require(c).Node(0), breakAssertion, struct{}{}))
+	for _, f := range slices.Backward(c.cleanups) {
+		f()
+	}
+	if want := []finding.Finding{{Kind: finding.Violation, Signature: "assertion: 3 are left"}}; !slices.Equal(c.findings, want) {
+		t.Errorf("got %v, want %v", c.findings, want)
+	}
 }
 
 //dist:nodes=1

@@ -17,6 +17,8 @@ func init() {
 		OwnMain: true,
 		Tests: []requirement.Test{
 			{Name: "TestCrashedProcessIsGone", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestAssertionInVerify", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestAssertionOnNode", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestSymptoms", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestHangs", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestUnusable", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
@@ -30,10 +32,11 @@ func init() {
 			{Name: "TestStores", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
 	})
-	runtime.Func("github.com/distkit/dist/explore_test.create", create)           // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.fill", fill)               // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.remember", remember)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.runScript", runScript)     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.verify", verify)           // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.wholeHeader", wholeHeader) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.breakAssertion", breakAssertion) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.create", create)                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fill", fill)                     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.remember", remember)             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.runScript", runScript)           // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verify", verify)                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.wholeHeader", wholeHeader)       // undefined? run: go generate
 }

@@ -92,7 +92,7 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 		s.t.Logf("explore: output of %s:\n%s", s.name(), r.Output)
 	}
 	if r.Symptom != "" {
-		s.t.Errorf("explore: %s fails on the kept state, with %s: %s", s.name(), plural.Of(len(k.Acked), "Ack"), strings.TrimSpace(r.Symptom+"\n"+r.Detail))
+		s.fail(r, fmt.Sprintf("explore: %s fails on the kept state, with %s: %s", s.name(), plural.Of(len(k.Acked), "Ack"), strings.TrimSpace(r.Symptom+"\n"+r.Detail)))
 	} else {
 		s.t.Logf("explore: %s passes on the kept state; unset %s to verify the others", s.name(), envCrash)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -101,12 +102,22 @@ func (s *sweep) report() int {
 			for _, g := range all[i:] {
 				rest = append(rest, s.headline(g))
 			}
-			s.t.Errorf("%s", excerpt(strings.Join(rest, "\n"), ""))
+			s.fail(g.example.Result, excerpt(strings.Join(rest, "\n"), ""))
 			break
 		}
-		s.t.Errorf("%s\n%s", s.headline(g), s.explain(g.example))
+		s.fail(g.example.Result, s.headline(g)+"\n"+s.explain(g.example))
 	}
 	return s.groups.states
+}
+
+// fail fails the test for a result of verify.
+func (s *sweep) fail(r verifier.Result, text string) {
+	s.t.Helper()
+	f := finding.Finding{Kind: finding.Assertion}
+	if r.Broken != "" {
+		f = finding.Finding{Kind: finding.Violation, Signature: "assertion: " + r.Broken}
+	}
+	s.t.Errorf("%v", f.Text(text))
 }
 
 // headline has a fixed form, which docs/crashes.md gives.

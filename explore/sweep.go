@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -15,8 +16,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -34,6 +37,9 @@ type sweep struct {
 	timeline *crash.Timeline
 	scratch  string // the directory for the states that are being verified
 	dirs     atomic.Int64
+
+	assertions *antithesis.Collector
+	unheard    sync.Once // logs that some may be missing
 
 	turn   sync.RWMutex // a verifier that runs alone has it for writing
 	serial atomic.Bool  // all do
@@ -106,7 +112,7 @@ func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash
 		case s.timeline.TornAtCreation(states[i]):
 			s.creation.add("", failure{i, states[i], r})
 		default:
-			s.groups.add(s.normalize(r.Symptom), failure{i, states[i], r})
+			s.groups.add(cmp.Or(r.Broken, s.normalize(r.Symptom)), failure{i, states[i], r})
 		}
 	}
 	try(0)
@@ -131,7 +137,7 @@ func (s *sweep) verifyInTurn(ctx context.Context, tree crash.Tree, acked []strin
 		s.turn.RLock()
 		r, err := s.verifyTree(ctx, tree, acked)
 		s.turn.RUnlock()
-		if err != nil || !isTaken(r.Symptom) {
+		if err != nil || r.Broken != "" || !isTaken(r.Symptom) {
 			return r, err
 		}
 		s.serial.Store(true)
@@ -154,14 +160,36 @@ func (s *sweep) verifyTree(ctx context.Context, tree crash.Tree, acked []string)
 	if err := tree.Write(dir); err != nil {
 		return verifier.Result{}, fmt.Errorf("build a crash state: %w%s", err, fullDisk(err.Error()))
 	}
+	output, node := s.assertions.Output(), s.node
+	defer output.Close()
+	node.Env = output.Env(node.Env)
 	s.mu.Lock()
-	job := verifier.Job{Node: &s.node, State: dir, Function: s.verify, Acked: acked, Timeout: s.timeout}
+	job := verifier.Job{Node: &node, State: dir, Function: s.verify, Acked: acked, Timeout: s.timeout}
 	s.mu.Unlock()
 	r, err := verifier.Run(ctx, job)
+	s.judgeAssertions(output, &r)
 	if remedy := fullDisk(r.Symptom); remedy != "" { // no fault of the store's
 		return r, fmt.Errorf("%s: %s%s", s.name(), r.Symptom, remedy)
 	}
 	return r, err
+}
+
+// judgeAssertions makes the first assertion that a verifier has broken its symptom: others may have
+// followed from it.
+func (s *sweep) judgeAssertions(output *antithesis.Output, r *verifier.Result) {
+	asserted, err := output.Take()
+	if err != nil {
+		s.unheard.Do(func() { s.t.Logf("explore: %s: %v", s.name(), err) })
+	}
+	for _, a := range asserted {
+		if is, held := a.Sometimes(); is {
+			scope.Of(s.t).Tally.Sometimes(a.String(), held)
+		}
+		if a.Broken() && r.Broken == "" {
+			r.Detail = strings.TrimSpace(strings.Join(append(a.Evidence(), r.Symptom, r.Detail), "\n"))
+			r.Symptom, r.Broken = a.Failure(), a.Message
+		}
+	}
 }
 
 // fullDisk returns the remedy for the text of an error that says that the disk is full, or "".

@@ -26,8 +26,6 @@ func (h *Held) release() {
 	ctx, cancel := scope.UntilEnd(context.Background(), t, deadlineMargin/2, deadlineMargin/2)
 	defer cancel()
 
-	broken := make(map[string]bool)
-	h.checkAssertions(broken)
 	failed := t.Failed() || scope.Panics(t)
 	if failed {
 		// A call whose time was over says no more than that.
@@ -37,6 +35,10 @@ func (h *Held) release() {
 	}
 	for _, m := range theSession.Release(ctx, h.tenant, failed, t.Failed) {
 		failed = failed || m.Fails
+		if err, ok := m.Body.(error); ok && m.Fails {
+			f := finding.Classify(finding.Unusable, err)
+			m.Body = finding.Mark(err, f.Kind, f.Signature) // which, unlike Text, keeps the diagnosis
+		}
 		switch {
 		case m.Fails && scope.IsForeign(t):
 			defer t.Errorf("%v", m.Body) // last: it may end the goroutine
@@ -47,7 +49,6 @@ func (h *Held) release() {
 		}
 	}
 
-	h.checkAssertions(broken) // of nodes that were stopping
 	failed = failed || t.Failed()
 	outcome := events.Passed
 	if failed {
@@ -62,24 +63,4 @@ func (h *Held) release() {
 	h.mu.Lock()
 	h.over = true
 	h.mu.Unlock()
-}
-
-// checkAssertions fails the test for the assertions of Antithesis' SDK that its programs have broken. It
-// skips those in reported, and adds the others.
-func (h *Held) checkAssertions(reported map[string]bool) {
-	h.t.Helper()
-	s := h.request.Scope
-	all, err := s.Assertions.Read()
-	if err != nil {
-		h.Errorf("dist: read the assertions of the nodes: %v", err)
-	}
-	for _, a := range all {
-		if is, held := a.Sometimes(); is {
-			s.Tally.Sometimes(a.String(), held)
-		}
-		if a.Broken() && !reported[a.Message] {
-			reported[a.Message] = true
-			h.fail(finding.Finding{Kind: finding.Violation, Signature: "assertion: " + a.Message}, a.Failure())
-		}
-	}
 }

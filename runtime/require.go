@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/node/nodeproto"
@@ -96,6 +97,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	// Tell the test what it has got.
 	attributes(t, h.Lease)
 	h.logLease(need.Advice)
+	h.logUnheard()
 	if len(need.Debugged) > 0 {
 		if err := session.AwaitDebugger(t.Context(), leased, deadline); err != nil {
 			return refuse(t, r, err)
@@ -141,6 +143,24 @@ func (h *Held) logLease(advice string) {
 	}
 	for _, try := range l.Tried {
 		t.Logf("dist: a start failed: %v", try)
+	}
+}
+
+// toldUnheard is set once a trial has printed what logUnheard says.
+var toldUnheard atomic.Bool
+
+// logUnheard says which assertions do not count, if a node has shown that the test binary has any.
+// The SDK chooses its file
+// before any code of dist runs.
+func (h *Held) logUnheard() {
+	h.t.Helper()
+	const text = "dist: the test binary links Antithesis' SDK, whose assertions are not collected from the test process itself, nor from pods"
+	switch {
+	case !antithesis.Linked() || isQuiet(h.t):
+	case !h.request.Scope.Quiet:
+		h.t.Log(text)
+	case !toldUnheard.Swap(true): // nobody sees the log of a trial that passes
+		fmt.Fprintln(os.Stderr, text)
 	}
 }
 

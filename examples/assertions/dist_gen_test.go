@@ -19,9 +19,11 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestTickets", Requirement: requirement.Requirement{Nodes: 1, Program: "tickets"}},
+			{Name: "TestTicketsLibrary", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "c25388af2fa62d4d",
+		Digest: "4ac5426179b383ac",
 	})
+	runtime.Func("github.com/distkit/dist/examples/assertions.oversell", oversell) // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

@@ -4,16 +4,12 @@
 package antithesis
 
 import (
-	"bufio"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"math"
-	"os"
 	"path/filepath"
-	"sync"
+	"strings"
+	"sync/atomic"
 )
 
 // Env names the file that the SDK writes.
@@ -22,7 +18,6 @@ const Env = "ANTITHESIS_SDK_LOCAL_OUTPUT"
 // An Assertion is one evaluation of an assertion, or its entry in the catalog that instrumented programs
 // write when they start.
 type Assertion struct {
-	Node      string          `json:"-"`
 	Type      string          `json:"assert_type"`  // always, sometimes or reachability
 	Function  string          `json:"display_type"` // Always, Unreachable, …
 	Message   string          `json:"message"`
@@ -53,82 +48,52 @@ func (a *Assertion) String() string {
 	return fmt.Sprintf("%q (%s:%d)", a.Message, filepath.Base(a.Location.File), a.Location.Line)
 }
 
-// Failure is the message for a broken assertion.
+// Failure is the line for a broken assertion.
 func (a *Assertion) Failure() string {
-	text := fmt.Sprintf("%s: the assertion %s(%q) failed at %s:%d", a.Node, cmp.Or(a.Function, a.Type), a.Message, a.Location.File, a.Location.Line)
-	if details := string(a.Details); details != "" && details != "null" && details != "{}" {
-		text += fmt.Sprintf("\n  details: %.1000s", details)
-	}
-	return text
+	return fmt.Sprintf("the assertion %s(%q) failed at %s:%d", cmp.Or(a.Function, a.Type), a.Message, a.Location.File, a.Location.Line)
 }
 
-// parse returns the assertions among the lines of r. It skips the SDK's other messages, and a line that
-// a kill has torn.
-func parse(r io.Reader, node string) (all []Assertion, err error) {
-	for lines := bufio.NewReader(r); err == nil; {
-		var line []byte
+// Evidence returns a line with the details, if there are any.
+func (a *Assertion) Evidence() []string {
+	if details := string(a.Details); details != "" && details != "null" && details != "{}" {
+		return []string{fmt.Sprintf("details: %.1000s", details)}
+	}
+	return nil
+}
+
+// parse returns the assertion in a line; nil for the SDK's other messages, and for one that a kill has
+// torn. It may follow the remains of another, or the hole in a file that was emptied.
+func parse(line string) *Assertion {
+	const begin = `{"antithesis_assert"`
+	for i := strings.Index(line, begin); i >= 0; i = strings.Index(line, begin) {
 		var message struct {
 			Assertion *Assertion `json:"antithesis_assert"`
 		}
-		if line, err = lines.ReadBytes('\n'); json.Unmarshal(line, &message) == nil && message.Assertion != nil {
-			message.Assertion.Node = node
-			all = append(all, *message.Assertion)
+		if json.Unmarshal([]byte(line[i:]), &message) == nil {
+			return message.Assertion
 		}
+		line = line[i+len(begin):]
 	}
-	if err == io.EOF {
-		err = nil
-	}
-	return all, err
+	return nil
 }
 
-// Outputs are the files of a cluster's processes. Each process has its own, because older SDKs truncate the
-// file when they start. They are held open, so they can be read after the cluster's directory is gone. The
-// zero value is ready, and safe for concurrent use.
-type Outputs struct {
-	mu     sync.Mutex
-	files  []output
-	closed bool
+// appends reports whether a file begins with the greeting of an SDK that is known not to empty it.
+func appends(text string) bool {
+	var greeting struct {
+		SDK struct {
+			Language struct{ Name string }
+			Version  string `json:"sdk_version"`
+		} `json:"antithesis_sdk"`
+	}
+	line, _, _ := strings.Cut(text, "\n")
+	json.Unmarshal([]byte(line), &greeting) // anything else has no version
+	var major, minor int
+	fmt.Sscanf(greeting.SDK.Version, "%d.%d", &major, &minor)
+	return greeting.SDK.Language.Name == "Go" && (major > 0 || minor >= 8)
 }
 
-type output struct {
-	*os.File
-	node string
-}
+var linked atomic.Bool
 
-// Add creates the file for a process of a node in dir, which must not be on a disk that has faults. It
-// returns the file's name, or "" after Close.
-func (o *Outputs) Add(dir, node string) (string, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.closed {
-		return "", nil
-	}
-	f, err := os.CreateTemp(dir, node+".assertions-")
-	if err != nil {
-		return "", err
-	}
-	o.files = append(o.files, output{f, node})
-	return f.Name(), f.Chmod(0o622) // the node may run as another user
-}
-
-// Read returns what all processes have written so far.
-func (o *Outputs) Read() (all []Assertion, err error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, f := range o.files {
-		some, failed := parse(io.NewSectionReader(f, 0, math.MaxInt64), f.node)
-		all, err = append(all, some...), errors.Join(err, failed)
-	}
-	return all, err
-}
-
-// Close removes the files.
-func (o *Outputs) Close() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, f := range o.files {
-		f.Close()
-		os.Remove(f.Name())
-	}
-	o.files, o.closed = nil, true
-}
+// Linked reports whether this binary is known to have the SDK; see [Output.ClaimOwn]. The build
+// information of a test binary lists no modules.
+func Linked() bool { return linked.Load() }

@@ -2,7 +2,6 @@ package antithesis
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 )
 
@@ -25,13 +24,13 @@ func TestMeaning(t *testing.T) {
 		{name: "Sometimes, true", kind: "sometimes", file: "a.go", hit: true, mustHit: true, condition: true, sometimes: true, held: true},
 	} {
 		line := fmt.Sprintf(`{"antithesis_assert":{"assert_type":%q,"hit":%t,"must_hit":%t,"condition":%t,"location":{"file":%q}}}`, c.kind, c.hit, c.mustHit, c.condition, c.file)
-		all, err := parse(strings.NewReader(`{"antithesis_sdk":{}}`+"\n"+line+"\n"+line[:30]), "node-1")
-		if err != nil || len(all) != 1 {
-			t.Fatalf("%s: got %v, %v; want one assertion", c.name, all, err)
+		a := parse("\x00\x00" + line[:30] + line)
+		if a == nil || parse(line[:30]) != nil || parse(`{"antithesis_sdk":{}}`) != nil {
+			t.Fatalf("%s: want an assertion of the whole line, and of no other", c.name)
 		}
-		sometimes, held := all[0].Sometimes()
-		if all[0].Broken() != c.broken || sometimes != c.sometimes || sometimes && held != c.held {
-			t.Errorf("%s: broken %t, sometimes %t, held %t", c.name, all[0].Broken(), sometimes, held)
+		sometimes, held := a.Sometimes()
+		if a.Broken() != c.broken || sometimes != c.sometimes || sometimes && held != c.held {
+			t.Errorf("%s: broken %t, sometimes %t, held %t", c.name, a.Broken(), sometimes, held)
 		}
 	}
 }

@@ -186,8 +186,7 @@ func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
 		env = append(env, "GOFAIL_HTTP="+s.Gofail)
 	}
 	if file := launch.Open(s.Launch).Assertions; file != "" {
-		env = slices.DeleteFunc(env, func(v string) bool { return strings.HasPrefix(v, antithesis.Env+"=") })
-		env = append(env, antithesis.Env+"="+file)
+		env = antithesis.With(env, file)
 	}
 	node, err := run(ctx, e, engine.Command{Path: cmp.Or(entrypoint, s.Executable.Path), Args: args, Env: env, Dir: dir, Log: s.Log, Host: s.Host, Disk: s.Disk, User: user, Container: s.container(false), Away: s.Away, Launch: s.Launch})
 	if err != nil {

@@ -18,6 +18,10 @@ func init() {
 		Package: "github.com/distkit/dist/testdata/programs",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestAssertProgram", Requirement: requirement.Requirement{Nodes: 1, Program: "kept"}},
+			{Name: "TestAssertBinary", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
+			{Name: "TestAssertRestarted", Requirement: requirement.Requirement{Nodes: 1, Program: "kv"}},
+			{Name: "TestAssertStopping", Requirement: requirement.Requirement{Nodes: 1, Program: "kv"}},
 			{Name: "TestFailpoints", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "failing", Nodes: 1, Program: "failing"}, {Name: "kv", Nodes: 1, Program: "kv"}, {Name: "tests", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestFailpointSchedule", Requirement: requirement.Requirement{Nodes: 2, Program: "failing"}},
 			{Name: "TestFailpointCrash", Requirement: requirement.Requirement{Nodes: 1, Program: "failing"}},
@@ -90,8 +94,9 @@ func init() {
 			{Name: "TestReducible", Requirement: requirement.Requirement{Nodes: 3, Min: 2, Program: "kv"}},
 			{Name: "TestReadyAtLast", Requirement: requirement.Requirement{Nodes: 1, Program: "kv2"}},
 		},
-		Digest: "d8ac929956b02ef1",
+		Digest: "bbb6b38696036261",
 	})
+	runtime.Func("github.com/distkit/dist/testdata/programs.breakOne", breakOne)     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/programs.hello", hello)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/programs.whoAnswers", whoAnswers) // undefined? run: go generate
 }

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -194,6 +195,13 @@ func (c *Cluster) Stop(ctx context.Context) {
 		return control.Stop(ctx, why)
 	})
 	c.sweep()
+	var r lease.Report
+	for _, n := range c.nodes {
+		c.assertions(ctx, n, c.unreported(n), cmp.Or(c.spec.Recorder.Test(), "cluster "+c.spec.ID), &r)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.crashes = append(r.Problems, c.crashes...)
 }
 
 // Remove deletes the network, the disks and the files, after Stop or Abort.
@@ -233,7 +241,8 @@ func (c *Cluster) commandAll(nodes []*node, f func(*node, *supervisor.Control) e
 	})
 }
 
-// TakeCrashes returns, once, the nodes that have crashed while the cluster itself stopped them.
+// TakeCrashes returns, once, the nodes that have crashed while the cluster itself stopped them, and
+// after Stop the broken assertions that no lease has reported.
 func (c *Cluster) TakeCrashes() (crashes []lease.Problem) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -20,6 +20,7 @@ type node struct {
 	noDisk     error // why Disk is nil
 	runner     runner.Runner
 	supervisor *supervisor.Supervisor
+	broken     broken
 }
 
 // supervise gives the node its supervisor.

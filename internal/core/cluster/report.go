@@ -51,6 +51,9 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	}
 	wg.Wait()
 	r.Left = c.sweep()
+	for i, n := range c.nodes { // first: a crash may have followed from one
+		c.assertions(ctx, n, t.marks[i].broken, t.holder.Who, &r)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, n := range c.nodes {
@@ -135,6 +138,8 @@ func CloseWarm(ctx context.Context, pool *warm.Pool, e engine.Engine) (problems 
 	pool.Close(func(p *warm.Process) {
 		r, s, holder := runner.Idle(p)
 		found := r.EndLease(ctx, s, false).Problems
+		asserted, _ := r.Assertions(ctx) // no test has a log for the error any more
+		found = append(found, problemsOf("a reused node", holder.Who, asserted)...)
 		if exit := s.Current().Exit(); exit != nil {
 			if problem, ok := problemOf(s, exit, holder); ok {
 				found = append(found, problem)

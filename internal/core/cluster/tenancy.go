@@ -33,6 +33,7 @@ type Tenancy struct {
 type mark struct {
 	cursor supervisor.Cursor
 	log    int64 // bytes
+	broken int   // assertions
 }
 
 // Lease begins a lease, for a request of the same shape as the cluster's. The caller has to set the
@@ -46,7 +47,7 @@ func (c *Cluster) Lease(r *lease.Request) (*lease.Lease, *Tenancy) {
 	recorder := c.spec.Recorder
 	recorder.SetTest(r.Test)
 	for _, n := range c.nodes {
-		m := mark{cursor: n.supervisor.Cursor()}
+		m := mark{cursor: n.supervisor.Cursor(), broken: c.unreported(n)}
 		if n.Group.Program != nil { // the log of the test binary has only this test's output
 			m.log = engine.LogSize(n.supervisor.LogFile())
 		}

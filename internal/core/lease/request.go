@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/runtime/network/backend"
@@ -53,8 +52,8 @@ type Terms struct {
 	// Tolerated, if not nil, is called for each exit that a disk fault excuses.
 	Tolerated func()
 
-	Sinks      *Sinks              // nil: those of the owner
-	Assertions *antithesis.Outputs // collects what programs assert; may be nil
+	Sinks     *Sinks                       // nil: those of the owner
+	Sometimes func(name string, held bool) // is told of the nodes' Sometimes assertions; may be nil
 }
 
 // A Group is the nodes of one kind in a cluster.

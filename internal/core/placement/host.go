@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -22,8 +23,9 @@ const ImageEngine = "docker"
 // A Host has what the clusters of one process share. It starts nothing before that is needed, and is
 // safe for concurrent use.
 type Host struct {
-	Engine     engine.Engine  // for processes of this machine; Close leaves it open
-	Containers *plugin.Engine // may be replaced before the first use
+	Engine     engine.Engine         // for processes of this machine; Close leaves it open
+	Containers *plugin.Engine        // may be replaced before the first use
+	Assertions *antithesis.Collector // of programs; may be replaced before the first use
 
 	// Guard makes Engine guard what nodes do outside their process groups. That takes about as long
 	// as a first call, and the channel is closed when it is done.
@@ -39,7 +41,7 @@ type Host struct {
 func NewHost(e engine.Engine) *Host {
 	root := func() (string, error) { return e.Root() }
 	return &Host{
-		Engine: e, Containers: plugin.New(ImageEngine, root), pods: newPods(root),
+		Engine: e, Containers: plugin.New(ImageEngine, root), Assertions: antithesis.NewCollector(root, true), pods: newPods(root),
 		allocators: make(map[[2]string]*network.Allocator),
 		Guard: sync.OnceValue(func() <-chan struct{} {
 			guarded := make(chan struct{})
@@ -71,6 +73,7 @@ func (h *Host) Allocator(c config.Network) (*network.Allocator, error) {
 // Close removes the containers and pods that are left. All clusters must have been stopped.
 func (h *Host) Close() {
 	h.Containers.Close()
+	h.Assertions.Close()
 	h.pods.engine.Close()
 	h.mu.Lock()
 	defer h.mu.Unlock()

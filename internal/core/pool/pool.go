@@ -212,7 +212,11 @@ func (p *Pool) charge(s *slot, crashes []lease.Problem) {
 		if test := s.recorder.Test(); test != "" {
 			after = " after " + test
 		}
-		fmt.Fprintf(os.Stderr, "dist: %s of cluster %s crashed when it was stopped%s\n", crash.Node, s.id, after)
+		what := "crashed when it was stopped"
+		if crash.Diagnosis.Code == diagnostics.NodeAssertion {
+			what = "broke an assertion"
+		}
+		fmt.Fprintf(os.Stderr, "dist: %s of cluster %s %s%s\n", crash.Node, s.id, what, after)
 	}
 }
 

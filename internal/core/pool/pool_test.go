@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/runtime/manager/allowance"
 )
@@ -24,6 +25,7 @@ const patience = 20 * time.Second
 func newPool(t *testing.T) (*Pool, *fakeEngine) {
 	e := &fakeEngine{root: t.TempDir(), proceed: make(chan struct{})}
 	p := New(e)
+	p.Host.Assertions = antithesis.NewCollector(e.Root, false) // a watcher would keep a synctest bubble busy
 	t.Cleanup(func() { p.Close(context.Background()) })
 	return p, e
 }

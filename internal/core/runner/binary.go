@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/calls"
 	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/core/lease"
@@ -44,6 +46,7 @@ type Binary struct {
 	history  []string // of current
 	clean    bool     // current can serve another lease
 	problems []lease.Problem
+	outputs  []*antithesis.Output // of its processes, the current one last
 }
 
 // NewBinary returns the runner of a node. reserved, if not nil, is a process for its first start.
@@ -119,8 +122,19 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Sta
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.current, r.history = p, historyOf(p)
+	r.current, r.history, r.outputs = p, historyOf(p), append(r.outputs, p.Assertions)
 	return started, nil
+}
+
+// Assertions implements [Runner].
+func (r *Binary) Assertions(context.Context) (all []antithesis.Assertion, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, o := range r.outputs {
+		some, incomplete := o.Take()
+		all, err = append(all, some...), cmp.Or(err, incomplete)
+	}
+	return all, err
 }
 
 // Probe implements [Runner].
@@ -272,7 +286,7 @@ func (r *Binary) reset(ctx context.Context, p *supervisor.Process) bool {
 	leaked(diagnostics.LeftListener, end.Listeners)
 	leaked(diagnostics.LeftChild, end.Children)
 	// After a race it would exit with the detector's status, and blame a later test.
-	return end.Clean() && !(r.node.Request.Flags.Has("-race") && engine.RaceReport(p.Node.LogFile(), 0) != nil)
+	return end.Clean() && !r.process().Assertions.Broken() && !(r.node.Request.Flags.Has("-race") && engine.RaceReport(p.Node.LogFile(), 0) != nil)
 }
 
 // Abort implements [Runner]. No function has run, so the processes return to the pool.
@@ -280,7 +294,7 @@ func (r *Binary) Abort(_ context.Context, c *supervisor.Control) {
 	c.Detach()
 	r.mu.Lock()
 	unused := []*warm.Process{r.reserved, r.current}
-	r.reserved, r.current = nil, nil
+	r.reserved, r.current, r.outputs = nil, nil, nil
 	r.mu.Unlock()
 	for _, p := range unused {
 		if p != nil {
@@ -293,7 +307,12 @@ func (r *Binary) Abort(_ context.Context, c *supervisor.Control) {
 func (r *Binary) Remove(log string) {
 	r.mu.Lock()
 	p, clean := r.current, r.clean
-	r.current = nil
+	for _, o := range r.outputs {
+		if !clean || p == nil || o != p.Assertions {
+			o.Close()
+		}
+	}
+	r.current, r.outputs = nil, nil
 	r.mu.Unlock()
 	switch {
 	case p == nil:
@@ -345,7 +364,7 @@ func Idle(p *warm.Process) (*Binary, *supervisor.Supervisor, supervisor.Holder) 
 	const name = "a reused node"
 	tests := strings.Join(p.Served, ", ")
 	request := &lease.Request{Local: lease.Local{Test: tests, Binary: new(lease.Binary)}}
-	r := &Binary{node: Node{Name: name, Request: request}, current: p, history: historyOf(p)}
+	r := &Binary{node: Node{Name: name, Request: request}, current: p, history: historyOf(p), outputs: []*antithesis.Output{p.Assertions}}
 	s := supervisor.New(supervisor.Config{Name: name, Runner: r})
 	s.Do(func(c *supervisor.Control) error {
 		c.Adopt(p.Node())

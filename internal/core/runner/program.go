@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
@@ -27,6 +27,7 @@ type Program struct {
 	as         atomic.Pointer[program.Spec] // what it has been restarted as; nil: own
 	dir        directory
 	failpoints *Failpoints
+	assertions assertions
 }
 
 // NewProgram returns the runner of a node whose templates see view, and whose output goes to log. The
@@ -37,7 +38,10 @@ func NewProgram(n Node, built *program.Executable, view config.View, log string)
 		Ready: n.Group.Ready, Grace: n.Group.Grace,
 		Addr: n.Site.Container, Host: n.Site.Namespace, Disk: n.Disk, Away: n.Site.Pod, Dial: n.Site.Dial,
 	}
-	return &Program{node: n, own: own, dir: directory{node: n}, failpoints: &Failpoints{node: n, spec: own}}, own.Check()
+	return &Program{
+		node: n, own: own, dir: directory{node: n}, failpoints: &Failpoints{node: n, spec: own},
+		assertions: assertions{node: n, output: n.Host.Assertions.Output()},
+	}, own.Check()
 }
 
 // spec returns what the node runs now.
@@ -60,31 +64,24 @@ func (r *Program) Traits() supervisor.Traits {
 // Start implements [Runner].
 func (r *Program) Start(ctx context.Context, l supervisor.Launch) (s supervisor.Started, err error) {
 	n, spec := &r.node, r.spec()
+	output := r.assertions.begin(ctx, spec) // first: a new directory takes the container with it
 	if err := r.dir.prepare(ctx, spec); err != nil {
 		return s, err
 	}
 	if spec.Gofail, err = r.failpoints.begin(spec); err != nil {
 		return s, err
 	}
-	options := launch.Options{Clock: l.Clock.ForStart(), Trace: n.Site.PrepareLinks()}
-	if outputs := n.Request.Assertions; outputs != nil && n.Site.Local() {
-		dir := filepath.Dir(spec.Log) // not the node's, whose disk may have faults
-		if err = os.MkdirAll(dir, 0o700); err == nil {
-			options.Assertions, err = outputs.Add(dir, n.Name)
-		}
-		if err != nil {
-			return s, failure.Prepare("create the file for the assertions of "+n.Name, dir, err)
-		}
-	}
-	spec.Launch = launch.Seal(options)
+	spec.Launch = launch.Seal(launch.Options{Clock: l.Clock.ForStart(), Trace: n.Site.PrepareLinks(), Assertions: output})
 	spec.Spawned = func(p engine.Node) {
 		s.Node = p
+		r.assertions.spawned(spec)
 		l.Spawned(p)
 	}
 	n.Site.FreePorts()
 	s.Began = time.Now()
 	_, err = program.Start(ctx, n.Site.Engine, spec)
 	s.Took = time.Since(s.Began)
+	r.assertions.output.Claim()
 	return s, err
 }
 
@@ -153,7 +150,13 @@ func (r *Program) Workspace(ctx context.Context, s *supervisor.Supervisor) (engi
 
 // Wipe implements [Runner].
 func (r *Program) Wipe(ctx context.Context, _ *supervisor.Control) error {
+	r.assertions.save(ctx)
 	return r.dir.wipe(ctx, r.spec())
+}
+
+// Assertions implements [Runner].
+func (r *Program) Assertions(ctx context.Context) ([]antithesis.Assertion, error) {
+	return r.assertions.update(ctx).Take()
 }
 
 // Successor implements [Runner].
@@ -221,6 +224,7 @@ func (r *Program) Abort(ctx context.Context, c *supervisor.Control) {
 // Remove implements [Runner].
 func (r *Program) Remove(log string) {
 	r.failpoints.close()
+	r.assertions.output.Close()
 	r.node.Site.Engine.Discard(r.node.Dir)
 	os.Remove(log)
 }
@@ -236,6 +240,8 @@ func (r *Program) Repair(ctx context.Context, c *supervisor.Control) error {
 		why = "stopped: its cluster runs " + r.own.Program.Name
 	case r.failpoints.list() != nil: // they may have changed it, or keep a part of it asleep
 		why = "stopped: a test had set failpoints"
+	case r.assertions.output.Broken():
+		why = "stopped: it had broken an assertion, and would not report that again"
 	}
 	if p := c.Current(); p.Running() {
 		switch err := p.Resume(); {

@@ -5,6 +5,7 @@ package runner
 import (
 	"context"
 
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/supervisor"
@@ -29,6 +30,10 @@ type Runner interface {
 	Failpoints() (*Failpoints, error)
 	// AwaitDebugger returns when the node has continued under a debugger.
 	AwaitDebugger(ctx context.Context, c *supervisor.Control) error
+
+	// Assertions returns what the node's processes have asserted since the last call. The error says why
+	// that may not be all.
+	Assertions(ctx context.Context) ([]antithesis.Assertion, error)
 
 	// EndLease ends what a lease has begun on the node. With keep, a process may serve another one.
 	EndLease(ctx context.Context, s *supervisor.Supervisor, keep bool) lease.Report

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/manager/allowance"
 )
@@ -22,6 +23,7 @@ type Pool struct {
 	engine     engine.Engine
 	env        func() []string
 	initialEnv uint64
+	assertions *antithesis.Collector
 	background sync.WaitGroup // starts and kills
 
 	mu        sync.Mutex
@@ -43,7 +45,8 @@ type refill struct {
 
 // New returns an empty Pool. env returns the environment of nodes at the time.
 func New(e engine.Engine, env func() []string) *Pool {
-	return &Pool{engine: e, env: env, initialEnv: Fingerprint(env())}
+	assertions := antithesis.NewCollector(func() (string, error) { return e.Root() }, false)
+	return &Pool{engine: e, env: env, initialEnv: Fingerprint(env()), assertions: assertions}
 }
 
 var seed = maphash.MakeSeed()
@@ -84,8 +87,12 @@ func (p *Pool) start(proc *Process, e engine.Engine, s engine.Spec, timeout time
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	proc.Began, proc.deadline, proc.abort = time.Now(), time.Now().Add(timeout), cancel
 	proc.spawned, proc.ready, proc.settled = make(chan struct{}), make(chan struct{}), make(chan struct{})
+	proc.Assertions = p.assertions.Output()
 	p.background.Go(func() {
 		defer cancel()
+		if s.Away == nil {
+			s.Env = proc.Assertions.Env(s.Env)
+		}
 		proc.start(ctx, e, s)
 	})
 	return proc
@@ -171,6 +178,7 @@ func (p *Pool) discard(procs ...*Process) {
 			if <-proc.ready; proc.node != nil {
 				proc.node.Kill()
 			}
+			proc.Assertions.Close()
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			p.dying--
@@ -287,4 +295,5 @@ func (p *Pool) Close(stop func(*Process)) {
 	p.fresh, p.clean, p.closed = nil, nil, true
 	p.mu.Unlock()
 	p.background.Wait()
+	p.assertions.Close()
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -15,9 +16,10 @@ import (
 
 // A Process runs the test binary, and may become any node. It is starting, ready, or has failed.
 type Process struct {
-	Began     time.Time
-	Dedicated bool     // it was started for one node, and is of no use to another
-	Served    []string // the last tests that had it, after each of which it was clean
+	Began      time.Time
+	Dedicated  bool     // it was started for one node, and is of no use to another
+	Served     []string // the last tests that had it, after each of which it was clean
+	Assertions *antithesis.Output
 
 	env      uint64 // the fingerprint of its environment
 	deadline time.Time
@@ -47,6 +49,7 @@ func (p *Process) start(ctx context.Context, e engine.Engine, s engine.Spec) {
 		p.node = n
 	}
 	p.took, p.err = time.Since(p.Began), err
+	p.Assertions.ClaimOwn()
 	close(p.ready)
 	spawned()
 	if err == nil && !p.taken.Load() {

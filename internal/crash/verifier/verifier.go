@@ -28,6 +28,7 @@ type Result struct {
 	Symptom string // what went wrong, in a line or a few; "": nothing
 	Detail  string // a stack, or further failures
 	Output  string // all that the process has printed and logged, without the middle if it is long
+	Broken  string // the message of the assertion that Symptom is about; "" if it is about none
 	Hung    bool
 	Took    time.Duration
 }

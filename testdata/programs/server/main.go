@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/distkit/dist/testdata/programs"
@@ -25,6 +26,8 @@ var (
 	peers  = flag.String("peers", "", "all addresses")
 	flaky  = flag.Bool("flaky", false, "fail at the first starts: PROGRAMS_FLAKY is DIR:N")
 )
+
+var breakAtExit atomic.Bool
 
 func main() {
 	flag.Parse()
@@ -46,6 +49,9 @@ func main() {
 	signal.Notify(end, syscall.SIGTERM)
 	go func() {
 		<-end
+		if breakAtExit.Load() {
+			programs.Break("leaving")
+		}
 		log.Printf("%s ends", *name)
 		os.Exit(0)
 	}()
@@ -134,6 +140,14 @@ func serve(store *programs.Store, told *rumours, talk *dialogue, c net.Conn) {
 			continue
 		case words[0] == "heard" && len(words) == 2:
 			fmt.Fprintln(c, told.heard(words[1]))
+			continue
+		case words[0] == "break" && len(words) == 2:
+			programs.Break(words[1])
+			fmt.Fprintln(c, "ok")
+			continue
+		case words[0] == "break-at-exit":
+			breakAtExit.Store(true)
+			fmt.Fprintln(c, "ok")
 			continue
 		case words[0] == "echo" && len(words) == 2:
 			fmt.Fprintln(c, words[1])

@@ -36,6 +36,7 @@ func TestDiagnoses(t *testing.T) {
 			`command: docker run --rm --entrypoint=/server localhost/dist-tests:one read /no/such/file\n`}},
 		{"Misspelt", []string{`\[DIST-ENGINE-IMAGE\]`, `!--- SKIP`, `not skipped, because`}},
 		{"Unbuildable", []string{`\[DIST-ENGINE-BUILD\]`, `(?i)step 2/2 ?: RUN \["/server", "fail"\]`, `told to fail`}},
+		{"Asserts", []string{`always\("before"\) failed`, `always\("after"\) failed`, `PASS: TestAsserts/innocent`, `!cannot collect`}},
 		{"Refused", []string{
 			`Node.Dir: node-1 is in a container of localhost/dist-tests:one, and so its files are not on this machine`,
 			`take the power of node-1: node-1 is a container, .* give \[program\.plain\] a .package. or .command. instead`,

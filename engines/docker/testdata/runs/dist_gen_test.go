@@ -40,8 +40,9 @@ func init() {
 			{Name: "TestBypass", Requirement: requirement.Requirement{Nodes: 2, Program: "plain"}, Faults: true},
 			{Name: "TestForty", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 			{Name: "TestRefused", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}, Disks: true},
+			{Name: "TestAsserts", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 		},
-		Digest: "f824c8028728ce00",
+		Digest: "d912c1fdb20a55d6",
 	})
 }
 

@@ -200,3 +200,23 @@ func TestRefused(t *testing.T) {
 	t.Run("failpoint", func(t *testing.T) { n.Failpoint(ctx, "beforeSet", "panic") })
 	t.Run("kind", func(t *testing.T) { n.RestartAs(ctx, "process") })
 }
+
+// TestAsserts writes what Antithesis' SDK would, before and after a restart. Then the cluster is reused.
+//
+//dist:nodes=1 program=plain
+func TestAsserts(t *testing.T) {
+	breaks := func(t *testing.T, n *dist.Node, message string) {
+		line := `{"antithesis_assert":{"assert_type":"always","hit":true,"message":"` + message + `","location":{"file":"a.go"}}}`
+		if _, err := n.Exec(t.Context(), "/server", "write", get(t, n, "/env/ANTITHESIS_SDK_LOCAL_OUTPUT"), line); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Run("first", func(t *testing.T) {
+		n := dist.Require(t).Node(0)
+		breaks(t, n, "before")
+		n.Kill()
+		n.Restart(t.Context())
+		breaks(t, n, "after")
+	})
+	t.Run("innocent", func(t *testing.T) { dist.Require(t) })
+}

@@ -1,0 +1,43 @@
+//go:build linux
+
+package e2e
+
+import "testing"
+
+func TestAssertions(t *testing.T) {
+	t.Parallel()
+	twice := []string{
+		`node-1 broke an assertion +\[DIST-NODE-ASSERTION\]\s+cause: +the assertion Always\("stock"\) failed at a.go:7`,
+		`FAIL: TestAssert\w+/first`, `FAIL: TestAssert\w+/second`, `PASS: TestAssert\w+/innocent`,
+	}
+	for _, test := range []struct {
+		name, env, run string
+		want           []string
+	}{
+		{"reused program", "", "Program", append([]string{`: reused`}, twice...)},
+		{"reusable test binary", "", "Binary", twice},
+		{"restart", "", "Restarted", []string{`Always\("before"\)`, `Always\("after"\)`, `!may have been lost`}},
+		{"while it stops", "DIST_CLUSTER_REUSE=never", "Stopping", []string{`Always\("leaving"\)`, `FAIL: TestAssertStopping`}},
+		{"after the last test", "", "Stopping", []string{`Always\("leaving"\)`, `PASS: TestAssertStopping`}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			NewRun(t, Programs, test.env, "-test.v", "-test.run=TestAssert"+test.run).Check(t, 1, test.want...)
+		})
+	}
+	t.Run("distkit up", func(t *testing.T) {
+		t.Parallel()
+		up := NewRun(t, Distkit, "", "up", "kept", "-nodes=1")
+		up.Cmd.Dir, up.Cmd.Env = Programs.Dir(), append(up.Cmd.Env, Programs.prebuiltPrograms(t)...)
+		beside := func(b *Binary, args ...string) *Run {
+			r := NewRun(t, b, "", args...)
+			r.Cmd.Dir, r.Cmd.Env = Programs.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp)
+			return r
+		}
+		defer func() { beside(Distkit, "down", "-all").Check(t, 0, `ended kept-`) }()
+		if err := up.Cmd.Run(); err != nil {
+			t.Fatalf("%v\n%s", err, up.Out.String())
+		}
+		beside(Programs, "-test.v", "-test.run=TestAssertProgram").Check(t, 1, append([]string{`owned by distkit up`, `!: started`}, twice...)...)
+	})
+}

@@ -1,0 +1,29 @@
+package programs
+
+import (
+	"fmt"
+	"log"
+	"os"
+	"sync"
+
+	"github.com/distkit/dist/internal/antithesis"
+)
+
+// These do what releases of Antithesis' SDK before v0.8.0 do, which this module must not depend on.
+var (
+	output = sync.OnceValue(func() *os.File {
+		f, err := os.Create(os.Getenv(antithesis.Env))
+		if err != nil {
+			log.Fatal(err)
+		}
+		return f
+	})
+	emitted sync.Map
+)
+
+// Break breaks an assertion, which a process reports only once.
+func Break(message string) {
+	if _, again := emitted.Swap(message, true); !again {
+		fmt.Fprintf(output(), `{"antithesis_assert":{"assert_type":"always","display_type":"Always","hit":true,"message":%q,"location":{"file":"a.go","begin_line":7}}}`+"\n", message)
+	}
+}
