@@ -172,7 +172,6 @@ func (t *T) conclude() outcome {
 	}
 	t.mu.Unlock()
 	defer t.leave()
-	t.scope.Assertions.Close()
 
 	counts := t.scope.Tally.Counts()
 	o.operations, o.hits, o.sometimes, o.excuses = counts.Operations, counts.Hits, counts.Sometimes, counts.Excuses

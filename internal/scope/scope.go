@@ -14,8 +14,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/distkit/dist/internal/antithesis"
 )
 
 // A Scope is one test, subtest or trial. It is safe for concurrent use.
@@ -23,9 +21,8 @@ type Scope struct {
 	Name string // "TestX/trial-3"
 	Terms
 
-	Pace       *Pace              // of its clients; nil if they run freely
-	Tally      Tally              // what it has covered
-	Assertions antithesis.Outputs // of its programs
+	Pace  *Pace // of its clients; nil if they run freely
+	Tally Tally // what it has covered
 
 	trial  *Trial // nil for an ordinary test
 	clock  clock
