@@ -2,7 +2,11 @@
 
 package e2e
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
 
 func TestAssertions(t *testing.T) {
 	t.Parallel()
@@ -25,6 +29,19 @@ func TestAssertions(t *testing.T) {
 			NewRun(t, Programs, test.env, "-test.v", "-test.run=TestAssert"+test.run).Check(t, 1, test.want...)
 		})
 	}
+	t.Run("another user", func(t *testing.T) {
+		t.Parallel()
+		if os.Geteuid() != 0 {
+			t.Skip("needs root")
+		}
+		r := NewRun(t, Programs, "DIST_PROGRAM_KV_USER=65534:65534", "-test.run=TestAssertRestarted")
+		for _, dir := range []string{r.Tmp, filepath.Dir(r.Tmp)} {
+			if err := os.Chmod(dir, 0o711); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r.Check(t, 1, `Always\("before"\)`, `Always\("after"\)`)
+	})
 	t.Run("distkit up", func(t *testing.T) {
 		t.Parallel()
 		up := NewRun(t, Distkit, "", "up", "kept", "-nodes=1")

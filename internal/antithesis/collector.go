@@ -1,6 +1,7 @@
 package antithesis
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -40,13 +41,14 @@ func NewCollector(root func() (string, error), watch bool) *Collector {
 	return &Collector{root: root, watch: watch, outputs: make(map[string]*Output)}
 }
 
-// Close stops watching. The files go with the root.
+// Close stops watching. Files that are left go with the root.
 func (c *Collector) Close() {
 	c.mu.Lock()
-	w := c.watcher
+	w, dir := c.watcher, c.dir
 	c.watcher, c.closed = nil, true
 	c.mu.Unlock()
 	w.close()
+	os.Remove(dir) // unlike the removal of a tree, this works without a free file descriptor
 }
 
 // prepare creates the directory. c.mu is held.
@@ -65,7 +67,17 @@ func (c *Collector) prepare() error {
 	if c.dir = dir; c.watch && !c.closed {
 		c.watcher = watch(c)
 	}
-	return os.Chmod(dir, 0o733) // a program may run as another user; the root keeps strangers out
+	return nil
+}
+
+// AdmitOthers lets processes of other users create their files, after Path. They cannot list the
+// root, and so have to be told the directory's name.
+func (o *Output) AdmitOthers() {
+	o.c.mu.Lock()
+	defer o.c.mu.Unlock()
+	if o.path != "" {
+		o.err = cmp.Or(o.err, os.Chmod(o.c.dir, 0o733|fs.ModeSticky))
+	}
 }
 
 // An Output is what some processes and their descendants assert. A nil Output is empty.

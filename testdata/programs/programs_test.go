@@ -357,7 +357,7 @@ func TestUpgradeErrors(t *testing.T) {
 	n := dist.Require(t).Node(0)
 	pid := n.PID()
 	for _, program := range []string{"kv3", "wider"} {
-		if err := n.RestartAs(t.Context(), program); err == nil || n.PID() != pid || ask(t, n, "who") != "node-1" {
+		if err := n.Try().RestartAs(t.Context(), program); err == nil || n.PID() != pid || ask(t, n, "who") != "node-1" {
 			t.Errorf("as %s: %v; pid %d, was %d", program, err, n.PID(), pid)
 		} else {
 			fmt.Println(err)

@@ -34,7 +34,11 @@ func (a *assertions) begin(ctx context.Context, spec program.Spec) string {
 	a.output.Renew()
 	switch site := a.node.Site; {
 	case site.Local():
-		return a.output.Path()
+		path := a.output.Path()
+		if spec.Program.User != "" {
+			a.output.AdmitOthers()
+		}
+		return path
 	case site.Pod != nil:
 		return ""
 	case found: // a container that starts again has its old files
