@@ -46,7 +46,7 @@ func enter(t testing.TB, h *runtime.Held) *tester {
 	if _, known := testers.Swap(id, me); !known {
 		t.Cleanup(func() {
 			testers.Delete(id)
-			if t == h.T() { // the scope serves the next run under -count
+			if t == h.T() {
 				doomed.Delete(s)
 			}
 		})

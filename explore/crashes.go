@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/internal/crash/record"
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
@@ -66,7 +66,7 @@ func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 		if context.Cause(ctx) == errNoTime && !errors.Is(err, errNoTime) {
 			err = fmt.Errorf("%w: %w", err, errNoTime)
 		}
-		t.Errorf("%v", finding.Classify(finding.Assertion, err).Text("explore.Crashes: "+err.Error()))
+		capture.Errorf(t, "explore.Crashes: %v", err)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -89,7 +90,7 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 		return true, cmp.Or(context.Cause(ctx), err)
 	}
 	if r.Output != "" {
-		s.t.Logf("explore: output of %s:\n%s", s.name(), r.Output)
+		s.t.Logf("explore: output of %s:\n%s", s.name(), inert.Text(r.Output))
 	}
 	if r.Symptom != "" {
 		s.fail(r, fmt.Sprintf("explore: %s fails on the kept state, with %s: %s", s.name(), plural.Of(len(k.Acked), "Ack"), strings.TrimSpace(r.Symptom+"\n"+r.Detail)))

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -93,7 +94,7 @@ func (s *sweep) report() int {
 	s.t.Helper()
 	// No data is at stake there, and bbolt documents that it fails then. Every store built on it would fail.
 	for _, g := range s.creation.bySymptom {
-		s.t.Logf("%s\nThis does not fail the test: the write was torn while the store was being created, before its first sync and Ack.", s.headline(g))
+		capture.Notef(s.t, "%s\nThis does not fail the test: the write was torn while the store was being created, before its first sync and Ack.", s.headline(g))
 	}
 	all := slices.SortedFunc(maps.Values(s.groups.bySymptom), func(a, b *group) int { return cmp.Compare(a.example.index, b.example.index) })
 	for i, g := range all {
@@ -117,7 +118,7 @@ func (s *sweep) fail(r verifier.Result, text string) {
 	if r.Broken != "" {
 		f = finding.Finding{Kind: finding.Violation, Signature: "assertion: " + r.Broken}
 	}
-	s.t.Errorf("%v", f.Text(text))
+	capture.Errorf(s.t, "%v", f.Text(text))
 }
 
 // headline has a fixed form, which docs/crashes.md gives.

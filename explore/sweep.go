@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/text/plural"
@@ -84,7 +85,7 @@ func (s *sweep) run(ctx context.Context) error {
 	if s.verified < len(states) {
 		return fmt.Errorf("incomplete: verified only %s: %w", summary, context.Cause(ctx))
 	}
-	s.t.Logf("explore: verified %s; %d failed", summary, failed)
+	capture.Notef(s.t, "explore: verified %s; %d failed", summary, failed)
 	return nil
 }
 
@@ -219,7 +220,7 @@ func (s *sweep) showProgress(done <-chan struct{}, total int) {
 		}
 		s.mu.Unlock()
 		if testing.Verbose() {
-			s.t.Logf("%s", text)
+			capture.Notef(s.t, "%s", text)
 		} else { // the log would appear only in the end
 			fmt.Fprintln(os.Stderr, text)
 		}

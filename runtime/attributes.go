@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -30,7 +31,7 @@ func attribute(t testing.TB, key, value string) {
 	if _, isB := t.(*testing.B); isB || value == "" {
 		return
 	}
-	t.Attr(key, strings.Join(strings.Fields(value), " "))
+	t.Attr(key, inert.Line(strings.Join(strings.Fields(value), " ")))
 }
 
 // attributes are those of a test that has a cluster.

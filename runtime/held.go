@@ -13,12 +13,14 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/internal/session/tenant"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -81,12 +83,12 @@ func (h *Held) fail(f finding.Finding, text string) {
 		return
 	}
 	h.recording().Print(h.Test(), text)
-	h.t.Errorf("%v", f.Text(text))
+	capture.Errorf(h.t, "%v", f.Text(text))
 	// Without -v the log appears when the test ends, and never if -timeout ends it.
 	if !h.shown && !testing.Verbose() && !h.request.Scope.Quiet && h.t.Failed() {
 		h.shown = true
 		line, _, _ := strings.Cut(strings.TrimPrefix(text, "dist: "), "\n")
-		fmt.Fprintf(os.Stderr, "dist: %s has failed: %s\n", h.t.Name(), line)
+		fmt.Fprintf(os.Stderr, "dist: %s has failed: %s\n", h.t.Name(), inert.Line(line))
 	}
 }
 
@@ -108,7 +110,7 @@ func (h *Held) Logf(format string, args ...any) {
 	defer h.mu.Unlock()
 	if !h.over {
 		h.recording().Print(h.Test(), fmt.Sprintf(format, args...))
-		h.t.Logf(format, args...)
+		h.t.Logf("%s", inert.Text(fmt.Sprintf(format, args...)))
 	}
 }
 
@@ -153,9 +155,9 @@ func (h *Held) say(node string, w nodeproto.Words) error {
 	}
 	h.recording().Print(h.Test(), text)
 	if w.Fails {
-		scope.FailVerbatim(h.t, finding.Said(w.Text).Text(text))
+		capture.FailVerbatim(h.t, finding.Said(w.Text).Text(text))
 	} else {
-		fmt.Fprintln(h.t.Output(), text) // Log would name a line of ours
+		fmt.Fprintln(h.t.Output(), inert.Text(text)) // Log would name a line of ours
 	}
 	return nil
 }

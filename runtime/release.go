@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/runtime/events"
@@ -35,10 +34,6 @@ func (h *Held) release() {
 	}
 	for _, m := range theSession.Release(ctx, h.tenant, failed, t.Failed) {
 		failed = failed || m.Fails
-		if err, ok := m.Body.(error); ok && m.Fails {
-			f := finding.Classify(finding.Unusable, err)
-			m.Body = finding.Mark(err, f.Kind, f.Signature) // which, unlike Text, keeps the diagnosis
-		}
 		switch {
 		case m.Fails && scope.IsForeign(t):
 			defer t.Errorf("%v", m.Body) // last: it may end the goroutine

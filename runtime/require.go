@@ -139,7 +139,7 @@ func (h *Held) logLease(advice string) {
 	t.Log(text)
 	h.recording().Print(l.Test(), text)
 	if advice != "" {
-		t.Log(advice)
+		capture.Notef(t, "%s", advice)
 	}
 	for _, try := range l.Tried {
 		t.Logf("dist: a start failed: %v", try)
@@ -150,8 +150,7 @@ func (h *Held) logLease(advice string) {
 var toldUnheard atomic.Bool
 
 // logUnheard says which assertions do not count, if a node has shown that the test binary has any.
-// The SDK chooses its file
-// before any code of dist runs.
+// The SDK chooses its file before any code of dist runs.
 func (h *Held) logUnheard() {
 	h.t.Helper()
 	const text = "dist: the test binary links Antithesis' SDK, whose assertions are not collected from the test process itself, nor from pods"

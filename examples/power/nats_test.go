@@ -17,7 +17,7 @@ func deliversAll(t testing.TB, c *dist.Cluster, faults ...nemesis.Fault) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	w := workload.Queue(t, c, workload.AtLeastOnce, dialOrders)
+	w := workload.Queue(t, c, workload.AtLeastOnce, dialOrders, workload.Liveness(15*time.Second))
 	for _, fault := range faults {
 		if err := w.Await(500)(ctx); err != nil {
 			t.Fatal(err)

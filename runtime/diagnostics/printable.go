@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"unicode"
+
+	"github.com/distkit/dist/internal/text/inert"
 )
 
 // sequences are what programs write to control a terminal: colours, a cleared screen, the
@@ -20,12 +22,12 @@ func Printable(s string) string {
 		return r != '\t' && r != '\n' && (unicode.IsControl(r) || r == unicode.ReplacementChar)
 	}
 	if !strings.ContainsFunc(s, isControl) {
-		return s
+		return inert.Text(s)
 	}
-	return strings.Map(func(r rune) rune {
+	return inert.Text(strings.Map(func(r rune) rune {
 		if r != unicode.ReplacementChar && isControl(r) {
 			return -1
 		}
 		return r
-	}, sequences().ReplaceAllString(s, ""))
+	}, sequences().ReplaceAllString(s, "")))
 }

@@ -1,0 +1,168 @@
+// Package gauntlet crosses small systems, correct and buggy, with bad conditions. A bug that has struck
+// must never lead to a silent pass, and a correct system must never be accused.
+package gauntlet
+
+import (
+	"cmp"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/testenv"
+)
+
+func init() { testenv.SetParallel(4) } // cells mostly wait
+
+var whole = flag.Bool("whole", false, "run every cell, with real searches and real overload")
+
+const (
+	smallDisk = 8 << 20 // bytes
+	kill      = `{"kind": "kill", "nodes": ["node-1"]}`
+)
+
+// starve runs a command on one processor, beside four loops that use up all of it.
+const starve = `cpu=$(taskset -pc $$ | sed 's/.*[ ,-]//'); taskset -pc $cpu $$ >/dev/null
+for i in 1 2 3 4; do (while kill -0 $$ 2>/dev/null; do :; done) >/dev/null 2>&1 & done
+exec "$@"`
+
+// run returns the output of a cell's test, and whether it has passed.
+func (c *cell) run(t *testing.T) (out string, passed bool) {
+	c.Dir = t.TempDir()
+	self, _ := os.Executable()
+	argv := []string{self, "-test.v", "-test.run=^TestSubject$", "-test.timeout=10m"}
+	env := []string{"DIST_CONFIG=/dev/null", "DIST_ARTIFACTS_KEEP=never", "DIST_SEED=", "DIST_EXPLORE=3s", "DIST_EXPLORE_SHRINK=0", "DIST_EXPLORE_PARALLEL=2", "GORACE=atexit_sleep_ms=0"}
+	if c.Plan != "" {
+		dir := filepath.Join(c.Dir, "testdata/dist/TestSubject")
+		plan := `{"version": 2, "seed": 1, "tries": 3, "steps": [` + c.Plan + `]}`
+		if err := cmp.Or(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "plan.json"), []byte(plan), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		argv = append(argv, "-test.skip=/search")
+	}
+	switch c.Condition {
+	case "near -timeout":
+		argv, env = append(argv, "-test.timeout=20s"), append(env, "DIST_EXPLORE=1h")
+	case "starved":
+		argv = append([]string{"sh", "-c", starve, "sh"}, argv...)
+	case "full disk":
+		mount := []string{"unshare", "-rm", "sh", "-c", fmt.Sprintf(`mount -t tmpfs -o size=%d none "$0" && TMPDIR=$0 exec "$@"`, smallDisk), t.TempDir()}
+		if err := exec.Command(mount[0], append(mount[1:], "true")...).Run(); err != nil {
+			t.Skipf("cannot mount a small disk: %v", err)
+		}
+		argv = append(mount, argv...)
+	}
+	text, _ := json.Marshal(c)
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Dir, cmd.Env = c.Dir, slices.Concat(os.Environ(), env, []string{envCell + "=" + string(text)})
+	all, err := cmd.CombinedOutput()
+	if strings.Contains(string(all), "cannot be executed") {
+		t.Skipf("this machine lacks a kind of fault:\n%s", all)
+	}
+	return string(all), err == nil && strings.Contains(string(all), "--- PASS: TestSubject ")
+}
+
+var accusation = regexp.MustCompile(`workload: invalid|found a failure|the saved plan fails`)
+
+func TestGauntlet(t *testing.T) {
+	t.Parallel()
+	var cells []cell
+	for _, condition := range []string{"", "slow election", "standby", "unwrapped errors", "starved", "near -timeout", "full disk"} {
+		for _, system := range []string{"", "lose", "stale", "deadlock", "crash", "rare lose", "rare stale", "rare deadlock", "rare crash"} {
+			for _, workload := range []string{"register", "set", "append", "queue"} {
+				bug, rare := strings.CutPrefix(system, "rare ")
+				c := cell{Bug: bug, Rare: rare, Condition: condition, Workload: workload}
+				if bug != "" && condition != "near -timeout" || condition == "full disk" { // these would wait in vain
+					c.Liveness = 2 * election
+				}
+				if !rare { // by hand there is only one restart
+					cells = append(cells, c)
+				}
+				c.Search = true
+				cells = append(cells, c)
+			}
+		}
+	}
+	for i, c := range cells {
+		if !*whole {
+			// A stride that is prime to the sizes of all dimensions meets each of their values.
+			if i%23 != 0 || c.Condition == "starved" || c.Condition == "near -timeout" {
+				continue
+			}
+			if c.Plan = kill; c.Liveness > 0 {
+				c.Load = load.Calm // or other tests would make it slow
+			}
+		}
+		t.Run(fmt.Sprintf("%s,bug=%s,rare=%t,%s,search=%t", c.Condition, c.Bug, c.Rare, c.Workload, c.Search), func(t *testing.T) {
+			t.Parallel()
+			out, passed := c.run(t)
+			struck := exists(filepath.Join(c.Dir, "struck"))
+			fair := !slices.Contains([]string{"starved", "near -timeout", "full disk"}, c.Condition) && !strings.Contains(out, "overloaded")
+			switch {
+			case struck && passed && (fair || !strings.Contains(out, "excused: ")):
+				t.Errorf("the bug has struck, and the test passes:\n%s", out)
+			case !struck && (c.Bug == "" || c.Load == 0) && accusation.MatchString(out):
+				t.Errorf("a system that has done nothing wrong is accused:\n%s", out)
+			case fair && c.Bug == "" && !passed:
+				t.Errorf("a correct system fails:\n%s", out)
+			case fair && c.Bug != "" && !struck && passed:
+				t.Errorf("the bug has not struck:\n%s", out)
+			}
+		})
+	}
+}
+
+// Each excuse has a cell that passes only with it, and one that is alike, and has to fail.
+func TestExcuses(t *testing.T) {
+	t.Parallel()
+	const (
+		failingDisk = `{"kind": "disk-fail", "nodes": ["node-1"], "args": {"errno": 5, "writes": true}, "for": "200ms"}`
+		damage      = `{"kind": "flip-bits", "nodes": ["node-1"], "args": {"bits": 64, "files": "log"}, "on": {"answers": 10}}`
+		overlap     = `{"kind": "disk-slow", "nodes": ["node-1"], "args": {"delay": 1000000}, "for": "1s"}, {"then": true, "kind": "kill", "nodes": ["node-1"]}`
+		noTarget    = `{"kind": "kill", "nodes": ["not node-1"]}`
+	)
+	damaged, intact := cell{Plan: damage, Liveness: election, Load: load.Calm}, cell{Bug: "deadlock", Liveness: election, Load: load.Calm}
+	cells := map[*excuse.Excuse]struct{ needs, mustFail cell }{
+		excuse.Starved:           {cell{Condition: "timeout", Rare: true, Load: load.Starved}, cell{Condition: "timeout", Rare: true, Load: load.Calm}},
+		excuse.Unrepeated:        {cell{Condition: "timeout", Rare: true, Load: load.Unmeasured}, cell{Condition: "timeout", Load: load.Unmeasured}},
+		excuse.Accident:          {cell{Condition: "port taken", Rare: true}, cell{Condition: "port taken", Bug: "lose", Rare: true}},
+		excuse.Undecided:         {cell{Condition: "empty history", Rare: true}, cell{Condition: "empty history"}},
+		excuse.CutOff:            {cell{Condition: "near -timeout"}, cell{Condition: "near -timeout", Bug: "deadlock", Rare: true, Liveness: time.Hour, Load: load.Calm}},
+		excuse.DiskExit:          {cell{Plan: failingDisk}, cell{Bug: "crash"}},
+		excuse.DamagedMajority:   {damaged, intact},
+		excuse.DamagedNode:       {damaged, cell{Condition: "never starts"}},
+		excuse.StartDuringFaults: {cell{Condition: "fails to start once", Plan: overlap}, cell{Condition: "fails to start once"}},
+		excuse.UnansweredDequeue: {cell{Condition: "lost answer", Workload: "queue"}, cell{Condition: "lost answer", Workload: "queue", Bug: "lose"}},
+		excuse.Missed:            {cell{Plan: noTarget + "," + kill}, cell{Plan: noTarget}},
+	}
+	for _, e := range excuse.Table {
+		pair, ok := cells[e]
+		if !ok {
+			t.Errorf("the excuse %q has no cells", e.Name)
+			continue
+		}
+		for name, c := range map[string]cell{"needed": pair.needs, "refused": pair.mustFail} {
+			t.Run(e.Name+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				if c.Search = true; c.Condition != "near -timeout" {
+					c.Plan = cmp.Or(c.Plan, kill)
+				} else if !*whole {
+					t.Skip("it takes 20 s: pass -whole")
+				}
+				out, passed := c.run(t)
+				if name == "needed" && (!passed || !strings.Contains(out, e.Outcome)) || name == "refused" && (passed || !strings.Contains(out, "--- FAIL: TestSubject/")) {
+					t.Errorf("passed: %t\n%s", passed, out)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,132 @@
+package gauntlet
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/history"
+	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/workload"
+)
+
+// A cell is one test that a user might have written, of one system under one condition.
+type cell struct {
+	Bug       string // lose, stale, deadlock or crash; "" for a correct store
+	Rare      bool   // it strikes only once, so no rerun repeats it
+	Condition string
+	Workload  string
+	Search    bool // otherwise the test kills the node by hand
+
+	Plan     string        // steps to replay three times, instead of a search
+	Load     load.State    // to assume; 0: it is measured
+	Liveness time.Duration // 0: the default
+	Dir      string        // for the markers of first
+}
+
+// envCell has the cell that TestSubject runs, as JSON.
+const envCell = "GAUNTLET_CELL"
+
+// election is how long a store refuses clients under a slow first election: longer than a workload waits
+// at its start.
+const (
+	opTimeout = 300 * time.Millisecond
+	election  = 3 * opTimeout
+)
+
+// first reports whether no process of the cell has called it with this name before.
+func (c cell) first(name string) bool { return os.Mkdir(filepath.Join(c.Dir, name), 0o700) == nil }
+
+// TestSubject runs only as a child of the other tests.
+//
+//dist:nodes=2
+func TestSubject(t *testing.T) {
+	var c cell
+	if json.Unmarshal([]byte(os.Getenv(envCell)), &c) != nil {
+		t.Skip("other tests run this one")
+	}
+	load.Assumed = c.Load
+	if !c.Search {
+		cluster, w := c.begin(t)
+		w.Await(1)(t.Context())
+		cluster.Node(0).Kill()
+		cluster.Node(0).Restart(t.Context())
+		if err := c.started(t.Context(), cluster.Node(0)); err != nil {
+			t.Fatal(err)
+		}
+		w.Check()
+		return
+	}
+	explore.Run(t, func(t *explore.T) {
+		cluster, w := c.begin(t)
+		var starts atomic.Int32
+		t.Faults(cluster, explore.Only("kill"), explore.Started(func(ctx context.Context, n *dist.Node) error {
+			if c.Condition == "never starts" || c.Condition == "fails to start once" && starts.Add(1) == 1 {
+				return errors.New("no quorum")
+			}
+			return c.started(ctx, n)
+		}))
+		w.Check()
+		c.mishap(t)
+	})
+}
+
+func (c cell) started(ctx context.Context, n *dist.Node) error {
+	_, err := dist.Call(ctx, n, start, c)
+	return err
+}
+
+// begin starts the store and its clients.
+func (c cell) begin(t testing.TB) (*dist.Cluster, *workload.Workload) {
+	size := 1
+	if c.Condition == "standby" {
+		size = 2
+	}
+	cluster := dist.Require(t, dist.Nodes(size))
+	if _, err := dist.CallAll(t.Context(), cluster, start, c); err != nil {
+		t.Fatal(err)
+	}
+	opts := []workload.Option{workload.Timeout(opTimeout), workload.Clients(4)}
+	if c.Liveness > 0 {
+		opts = append(opts, workload.Liveness(c.Liveness))
+	}
+	var w *workload.Workload
+	switch c.Workload {
+	case "register":
+		w = workload.Register(t, cluster, dialer[workload.RegisterClient](c), opts...)
+	case "append":
+		w = workload.Append(t, cluster, workload.StrictSerializable, dialer[workload.AppendClient](c), opts...)
+	case "queue":
+		w = workload.Queue(t, cluster, workload.ExactlyOnce, dialer[workload.QueueClient](c), opts...)
+	default:
+		w = workload.Set(t, cluster, dialer[workload.SetClient](c), opts...)
+	}
+	if c.Condition == "full disk" { // another job uses it up
+		os.WriteFile(filepath.Join(os.TempDir(), "filler"), make([]byte, smallDisk), 0o600)
+	}
+	return cluster, w
+}
+
+// mishap ends the first trial, or each one, with what is hard to bring about on time.
+func (c cell) mishap(t testing.TB) {
+	if c.Rare && c.Bug == "" && !c.first("mishap") {
+		return
+	}
+	switch c.Condition {
+	case "timeout":
+		dist.Eventually(t, time.Millisecond, testing.TB.Fail)
+	case "empty history":
+		history.Linearizable[int](history.New[int, int](t), nil, nil)
+	case "port taken":
+		capture.Errorf(t, "%v", diagnostics.Diagnose(diagnostics.Failure{Code: diagnostics.AddrInUse}))
+	}
+}
