@@ -29,6 +29,7 @@ func init() {
 			{Name: "TestTrialsDoNotGrow", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "binary", Nodes: 2, Ports: []string{"peer"}}, {Name: "program", Nodes: 1}}}, Faults: true, Disks: true},
 			{Name: "TestTrialHangs", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialOfWorkload", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestFaultsWaitForFirstWrite", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestTrialIsCanceled", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialOfCrash", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestTrialsAreApart", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},

@@ -3,6 +3,7 @@ package explore_test
 import (
 	"bufio"
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
@@ -44,6 +46,16 @@ func TestSubject(t *testing.T) {
 			c := dist.Require(t)
 			workload.Register(t, c, explore.MemoryRegister(), workload.Clients(1)).Check()
 			t.Faults(c, explore.Only("kill"), explore.Started(func(context.Context, *dist.Node) error { return nil }))
+		case "never serves":
+			c := dist.Require(t)
+			workload.Register(t, c, func(*dist.Node) (workload.RegisterClient, error) { return nil, errors.New("wrong port") },
+				workload.Timeout(time.Millisecond), workload.Liveness(time.Millisecond))
+			t.Faults(c, explore.Only("kill"), explore.Started(func(context.Context, *dist.Node) error { return nil }))
+		case "large panics":
+			if size == "large" {
+				go panic("in a client library")
+				<-t.Context().Done()
+			}
 		case "large fails":
 			if size == "large" {
 				t.Error("too large")
@@ -132,6 +144,36 @@ func TestRunFindsShrinksAndReplays(t *testing.T) {
 	s.run("fixed", `replayed testdata.*hits: kill.*\nPASS\n`, "-test.v", "-test.run="+m[2])
 }
 
+func TestPlainRunFailsWithoutShrinking(t *testing.T) {
+	s := newSubject(t)
+	m := s.run("forgets", `^--- FAIL.*the write is lost.*plan: +(\S+).*shrink: DIST_EXPLORE_SHRINK=5m go test.*report: go tool distkit report '?([^'\n]+)'?\n`)
+	s.match(string(must(os.ReadFile(filepath.Join(m[2], "replay.txt")))), `^go test [^\n]*\n`+m[1]+`\n$`)
+	s.match(string(must(os.ReadFile(filepath.Join(m[2], "plan.json")))), `"nodes": \["node-1"\],.*"kind":"kill"`)
+	s.run("forgets", `saved `+m[1]+`; shrinking .*the saved plan fails`, "DIST_EXPLORE_SHRINK=1ms")
+}
+
+func TestRunBlamesTheSetup(t *testing.T) {
+	s := newSubject(t)
+	s.run("never serves", `a mistake in the setup.*before any fault.*wrong port.*\nFAIL\n`)
+	if plans := s.plans(); plans != nil {
+		t.Errorf("saved %q", plans)
+	}
+}
+
+func TestRunKeepsSeedOfFatalTrial(t *testing.T) {
+	s := newSubject(t)
+	seed := s.run("large panics", `panic: in a client library.*has died[^\n]*\n +(DIST_SEED=\d+) go test`, "DIST_EXPLORE=4m", "DIST_EXPLORE_PARALLEL=1")[1]
+	s.run("large panics", `panic: in a client library`, seed)
+}
+
+func TestRunReportsOrphans(t *testing.T) {
+	s := newSubject(t)
+	os.MkdirAll(filepath.Join(s.dir, "testdata/dist/TestOld"), 0o777)
+	write(filepath.Join(s.dir, "testdata/dist/TestOld/a.json"), []byte(planOfLarge))
+	write(filepath.Join(s.dir, "a_test.go"), []byte("func TestSubject("))
+	s.run("passes", `nothing replays the plans in testdata/dist/TestOld`)
+}
+
 func TestRunShowsItsOneTrial(t *testing.T) {
 	s := newSubject(t)
 	m := s.run("fixed", `1 trial, .*\n +1\. at 0s.*report: go tool distkit report '?([^'\n]+)'?\n.*PASS\n`, "-test.v", "DIST_ARTIFACTS_KEEP=always")
@@ -143,6 +185,12 @@ func TestRunShowsItsOneTrial(t *testing.T) {
 func TestRunRefusesFaultsWithoutClients(t *testing.T) {
 	const shortPlan = "DIST_SEED=15" // each step waits in vain for answers
 	newSubject(t).run("checks too early", `no operation ran during the faults.*\nFAIL\n`, "DIST_EXPLORE=1ms", "DIST_EXPLORE_PARALLEL=1", shortPlan)
+}
+
+func TestRunRefusesPlanForOtherNodes(t *testing.T) {
+	s := newSubject(t)
+	s.save("three.json", strings.Replace(planOfLarge, `"steps": []`, `"nodes": ["node-1", "node-2"], "steps": [{"kind": "kill", "nodes": ["all"]}]`, 1))
+	s.run("fixed", `does not fit the test.*drawn for the nodes.*\nFAIL\n`)
 }
 
 func TestRunRefusesPlanThatHitsNothing(t *testing.T) {

@@ -301,6 +301,34 @@ func TestTrialOfWorkload(t *testing.T) {
 }
 
 //dist:nodes=1
+func TestFaultsWaitForFirstWrite(t *testing.T) {
+	pause := faultplan.Plan{Seed: 1, Steps: []faultplan.Step{{Kind: "pause", Nodes: []faultplan.Target{"all"}}}}
+	o := runTrial(t.Context(), t, spec{name: "trial", plan: pause, replay: true, discard: true}, func(t *T) {
+		c, store := dist.Require(t), new(memoryRegister)
+		var dials atomic.Int32
+		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) {
+			if dials.Add(1) < 10 {
+				return nil, errors.New("no leader yet")
+			}
+			return store, nil
+		}, workload.Clients(1), workload.Timeout(50*time.Millisecond))
+		c.Node(0).Kill() // which has nothing to destroy
+		c.Node(0).Restart(t.Context())
+		early := t.answers() == 0
+		t.Faults(c, Started(func(context.Context, *dist.Node) error { return nil }))
+		if t.answers() == 0 {
+			t.Error("the steps have come before the first write")
+		}
+		if w.Check(); !early {
+			t.Skip("the machine was slower than the election")
+		}
+	})
+	if o.verdict != skipped && (o.verdict != passed || o.hits["kill"] != 0 || o.hits["pause"] != 1) {
+		t.Errorf("got %v with the hits %v:\n%s", o.verdict, o.hits, o.log)
+	}
+}
+
+//dist:nodes=1
 func TestTrialIsCanceled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -5,9 +5,6 @@
 package excuse
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -32,8 +29,8 @@ var (
 	}
 	Unrepeated = &Excuse{
 		Name: "unrepeated", Forgives: "A timeout in a trial",
-		Evidence: "The load cannot be measured, as on macOS or in pods, and the same plan then passed with no other trial running.",
-		Noun:     "trial", Outcome: "timed out, and passed alone",
+		Evidence: "The load cannot be measured, as on macOS or in pods, and the same plan then did not time out with no other trial running.",
+		Noun:     "trial", Outcome: "timed out, but not when run alone",
 	}
 	Accident = &Excuse{
 		Name: "accident", Forgives: "A node that the machine has taken away in a trial, and failures after that",
@@ -76,7 +73,7 @@ var (
 	}
 	UnansweredDequeue = &Excuse{
 		Name: "unanswered dequeue", Forgives: "An acknowledged message that is never delivered",
-		Evidence: "A call of `Dequeue` without an answer may have taken it. Each such call explains one message.",
+		Evidence: "A call of `Dequeue` without an answer may have taken it. Each such call explains one message, and under an ordered guarantee only the head of the queue.",
 		Noun:     "missing message", Outcome: "excused by dequeues without an answer: give the adapter a Receive method to close this gap",
 	}
 	Missed = &Excuse{
@@ -90,14 +87,4 @@ var (
 var Table = []*Excuse{
 	Starved, Unrepeated, Accident, Undecided, CutOff,
 	DiskExit, DamagedMajority, DamagedNode, StartDuringFaults, UnansweredDequeue, Missed,
-}
-
-// Markdown returns the table for the manual.
-func Markdown() string {
-	var b strings.Builder
-	b.WriteString("| Excuse | What is forgiven | The evidence that it needs | In the summary |\n|---|---|---|---|\n")
-	for _, e := range Table {
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", e.Name, e.Forgives, e.Evidence, e.Line(2))
-	}
-	return b.String()
 }
