@@ -131,6 +131,10 @@ func TestExcuses(t *testing.T) {
 		noTarget    = `{"kind": "kill", "nodes": ["not node-1"]}`
 	)
 	damaged, intact := cell{Plan: damage, Liveness: election, Load: load.Calm}, cell{Bug: "deadlock", Liveness: election, Load: load.Calm}
+	lostAnswer := cell{Condition: "lost answer", Workload: "queue", Load: load.Calm}
+	if *whole { // the drain then waits four times as long, and must come to the same verdict
+		lostAnswer.Load = load.Starved
+	}
 	cells := map[*excuse.Excuse]struct{ needs, mustFail cell }{
 		excuse.Starved:           {cell{Condition: "timeout", Rare: true, Load: load.Starved}, cell{Condition: "timeout", Rare: true, Load: load.Calm}},
 		excuse.Unrepeated:        {cell{Condition: "timeout", Rare: true, Load: load.Unmeasured}, cell{Condition: "timeout", Load: load.Unmeasured}},
@@ -141,7 +145,7 @@ func TestExcuses(t *testing.T) {
 		excuse.DamagedMajority:   {damaged, intact},
 		excuse.DamagedNode:       {damaged, cell{Condition: "never starts"}},
 		excuse.StartDuringFaults: {cell{Condition: "fails to start once", Plan: overlap}, cell{Condition: "fails to start once"}},
-		excuse.UnansweredDequeue: {cell{Condition: "lost answer", Workload: "queue"}, cell{Condition: "lost answer", Workload: "queue", Bug: "lose"}},
+		excuse.UnansweredDequeue: {lostAnswer, cell{Condition: "lost answer", Workload: "queue", Bug: "lose", Load: load.Calm}},
 		excuse.Missed:            {cell{Plan: noTarget + "," + kill}, cell{Plan: noTarget}},
 	}
 	for _, e := range excuse.Table {
