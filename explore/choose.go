@@ -95,7 +95,12 @@ func (o offer) among(saved []savedChoice) int {
 	if i := slices.IndexFunc(saved, func(c savedChoice) bool { return c.Code == o.code }); i >= 0 {
 		return i
 	}
-	return slices.IndexFunc(saved, func(c savedChoice) bool { return c.Code == "" || !slices.Contains(o.source, c.Code) })
+	if i := slices.IndexFunc(saved, func(c savedChoice) bool { return c.Code == "" || !slices.Contains(o.source, c.Code) }); i >= 0 {
+		return i
+	}
+	// Another test of the file may still have the old line.
+	before := func(code string) string { s, _, _ := strings.Cut(code, "Choose"); return s }
+	return slices.IndexFunc(saved, func(c savedChoice) bool { return before(c.Code) == before(o.code) && slices.Contains(o.names, c.Value) })
 }
 
 var sources sync.Map // of []string, by file

@@ -244,7 +244,7 @@ func TestAssertionOnNode(t *testing.T) {
 	for _, f := range slices.Backward(c.cleanups) {
 		f()
 	}
-	if want := []finding.Finding{{Kind: finding.Violation, Signature: "assertion: 3 are left"}}; !slices.Equal(c.findings, want) {
+	if want := (finding.Finding{Kind: finding.Violation, Signature: "assertion: 3 are left"}); len(c.findings) != 1 || c.findings[0].Kind != want.Kind || c.findings[0].Signature != want.Signature {
 		t.Errorf("got %v, want %v", c.findings, want)
 	}
 }

@@ -32,6 +32,7 @@ func init() {
 			{Name: "TestFaultsWaitForFirstWrite", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestTrialIsCanceled", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialOfCrash", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestPlanSurvivesTrouble", Requirement: requirement.Requirement{Nodes: 2}, Faults: true, Disks: true},
 			{Name: "TestTrialsAreApart", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
 			{Name: "TestTrialsWaitForCapacity", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialArtifacts", Requirement: requirement.Requirement{Nodes: 1}},

@@ -117,11 +117,23 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 			t.refuse("explore: Faults: %v", err)
 		}
 		steps = faultplan.Draw(t.spec.plan.Seed, space)
+		t.addSteps(x.cluster.Nodes, anyFileAsAll(steps), 0) // in case they never end
 	}
 	before := t.scope.Tally.Counts().Operations
 	steps = x.run(steps)
 	t.addSteps(x.cluster.Nodes, steps, t.scope.Tally.Counts().Operations-before)
 	x.conclude()
+}
+
+// anyFileAsAll returns drawn steps as they can be saved before they have chosen their files.
+func anyFileAsAll(steps []faultplan.Step) []faultplan.Step {
+	steps = slices.Clone(steps)
+	for i := range steps {
+		if steps[i].Args.Files == faultplan.AnyFile {
+			steps[i].Args.Files = ""
+		}
+	}
+	return steps
 }
 
 // check returns what is wrong with the options on any cluster.

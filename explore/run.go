@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/load"
@@ -161,7 +162,8 @@ func (e *exploration) replaySaved(t testing.TB, path string) {
 			headline: fmt.Sprintf("the saved plan fails, after %s", plural.Either(r.trials(), "try", "tries")),
 			failure:  *r.end, plan: file.Plan, repeats: savedRepeats(file), path: path, command: e.command(path),
 		}
-		if file.Repeats == "" && path == planPath(e.dir, file.Plan) { // as it was saved, and not shrunk yet
+		unshrunk := file.Repeats == "" && path == planPath(e.dir, file.Plan)
+		if unshrunk && finding.Gist(file.Failure) == finding.Gist(firstLine(r.end.failure)) { // or it would be lost to another bug
 			e.pursue(ctx, t, &f)
 		}
 		f.report(t)

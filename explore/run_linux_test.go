@@ -67,6 +67,8 @@ func TestSubject(t *testing.T) {
 			t.Error("first")
 		case "hangs":
 			<-t.Context().Done()
+		case "another bug":
+			t.Fatal("unrelated")
 		case "skips":
 			t.Skip("not today")
 		}
@@ -150,6 +152,12 @@ func TestPlainRunFailsWithoutShrinking(t *testing.T) {
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "replay.txt")))), `^go test [^\n]*\n`+m[1]+`\n$`)
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "plan.json")))), `"nodes": \["node-1"\],.*"kind":"kill"`)
 	s.run("forgets", `saved `+m[1]+`; shrinking .*the saved plan fails`, "DIST_EXPLORE_SHRINK=1ms")
+
+	saved := must(os.ReadFile(s.plans()[0]))
+	s.run("another bug", `^--- FAIL.*the saved plan fails.*unrelated`, "DIST_EXPLORE_SHRINK=1m")
+	if plans := s.plans(); len(plans) != 1 || string(must(os.ReadFile(plans[0]))) != string(saved) {
+		t.Errorf("another failure has replaced the plan: %q", plans)
+	}
 }
 
 func TestRunBlamesTheSetup(t *testing.T) {

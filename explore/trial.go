@@ -165,7 +165,7 @@ func (t *T) conclude() outcome {
 		e.misfit = "step 1 was not executed: the test does not call Faults"
 	}
 	if !t.spec.replay {
-		o.plan.Partial = !t.returned
+		o.plan.Partial = !t.returned || t.failed
 	}
 	if o.judgment = e.judge(); o.verdict == skipped {
 		o.failure = t.skipReason

@@ -130,6 +130,12 @@ func TestSignaturesOfOwnFailures(t *testing.T) {
 	if a == b {
 		t.Errorf("two callers of a helper share the signature %q", a)
 	}
+	waits := func(text string) string {
+		return signature(func(t *T) { dist.Eventually(t, 100*time.Millisecond, func(t testing.TB) { t.Fatal(text) }) })
+	}
+	if a := waits("the key is lost"); !strings.HasSuffix(a, "the key is lost") {
+		t.Errorf("the signature of a timeout is %q, and lacks its reason", a)
+	}
 }
 
 func TestTrialCleansUp(t *testing.T) {
@@ -210,7 +216,7 @@ func TestChoicesKeepTheirMeaning(t *testing.T) {
 		if o.verdict != passed || state() != want {
 			t.Errorf("after reordering: %v with %s, want %s", o.verdict, state(), want)
 		}
-		plan = draw(func(t *T) { cacheLine(t); t.Fatal("early") })
+		plan = draw(func(t *T) { cacheLine(t); t.Error("early") })
 		if o = replay(plan, whole); o.verdict != passed || state() != want {
 			t.Errorf("after a fix: %v with %s, want %s", o.verdict, state(), want)
 		}
@@ -218,6 +224,13 @@ func TestChoicesKeepTheirMeaning(t *testing.T) {
 			t.Errorf("after a call was inserted: %v, want a misfit", o.verdict)
 		}
 	}
+
+	plan := tryOnce(t, func(t *T) {
+		Choose(t, "a", "b")
+	}).plan
+	wantOutcome(t, replay(plan, func(t *T) { // the old line is still in this file
+		Choose(t, "a", "b", "c")
+	}), passed, "")
 }
 
 //dist:nodes=1
@@ -364,6 +377,50 @@ func TestTrialOfCrash(t *testing.T) {
 		t.Errorf("the signatures are %q and %q, and of another crash %q", a.signature, b.signature, other.signature)
 	}
 	wantOutcome(t, tryOnce(t, func(t *T) { dist.Require(t, dist.Nodes(Choose(t, 4000))) }), unusable, "DIST-")
+
+	ctx, cutOff := context.WithCancel(t.Context())
+	defer cutOff()
+	wantOutcome(t, runTrial(ctx, t, spec{name: "trial", discard: true}, func(t *T) {
+		dist.Call(t.Context(), dist.Require(t).Node(0), dieOf, "nobody looks at the error")
+		cutOff()
+		<-t.Context().Done()
+	}), failed, "a node exited: ")
+	wantOutcome(t, tryOnce(t, func(t *T) {
+		n := dist.Require(t).Node(0)
+		dist.Call(t.Context(), n, dieOf, "on purpose")
+		n.Wait(t.Context())
+	}), passed, "")
+}
+
+type badState struct{ workload.RegisterClient }
+
+func (badState) State(context.Context) (uint64, string, error) { panic("short answer") }
+
+//dist:nodes=2
+func TestPlanSurvivesTrouble(t *testing.T) {
+	t.Parallel()
+	wantOutcome(t, tryOnce(t, func(t *T) {
+		c, store := dist.Require(t), badState{new(memoryRegister)}
+		w := workload.Register(t, c, func(*dist.Node) (workload.RegisterClient, error) { return store, nil }, workload.Liveness(time.Second))
+		c.Node(0).Pause()
+		w.Check()
+	}), failed, "the adapter panicked")
+
+	ctx, cutOff := context.WithCancel(t.Context())
+	defer cutOff()
+	var plan faultplan.Plan
+	runTrial(ctx, t, spec{name: "trial", plan: faultplan.Plan{Seed: 1}, discard: true}, func(t *T) {
+		t.Faults(dist.Require(t), Only("kill"), Started(func(context.Context, *dist.Node) error {
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			plan = t.out.plan // as it would be saved if this never returned
+			cutOff()
+			return nil
+		}))
+	})
+	if len(plan.Steps) == 0 {
+		t.Error("the plan has no steps while they run")
+	}
 }
 
 func TestOutputShowsCauses(t *testing.T) {

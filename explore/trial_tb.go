@@ -205,7 +205,8 @@ func (t *T) record(at, text string, f finding.Finding) {
 		return
 	}
 	t.failed = true
-	if e := &t.evidence; t.aborted.Err() != nil { // which may be the cause
+	// An abort may cause any failure but what the runtime finds on the nodes when it releases them.
+	if e := &t.evidence; t.aborted.Err() != nil && (f.Kind != finding.Violation || f.Diagnosis == nil) {
 		e.aborted = true
 	} else if len(e.failures) < maxMessages || f.Kind == finding.Violation {
 		f.Signature, e.diskFull = cmp.Or(f.Signature, at), cmp.Or(e.diskFull, full)

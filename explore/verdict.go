@@ -38,7 +38,7 @@ type trialFailure struct {
 
 // evidence is all that the verdict on a trial rests on.
 type evidence struct {
-	failures []trialFailure // in order, up to an abort
+	failures []trialFailure // in order, without those that an abort may have caused
 	aborted  bool           // by the search, before its end
 	skipped  bool
 	diskFull string // why the temporary directory could not be written to at the first failure; "" if it could
@@ -82,7 +82,7 @@ func (e evidence) judge() judgment {
 			return by(i, unknown, excuse.Accident)
 		case f.Kind == finding.Assertion, f.Kind == finding.Timeout && f.Load == load.Calm && accident < 0:
 			return by(i, failed, nil)
-		case f.Kind == finding.Unusable && (timeout < 0 || i < timeout):
+		case f.Kind == finding.Unusable && accident < 0 && (timeout < 0 || i < timeout):
 			return by(i, unusable, nil)
 		}
 	}
@@ -125,13 +125,13 @@ func (t *tally) judge(s series) (_ verdict, reason string) {
 		return unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d timed out, and its rerun was cut off: raise -timeout\n%s", t.unresolved.plan.Seed, firstLine(t.unresolved.failure))
 	case t.trials() < s.tries:
 		return unknown, fmt.Sprintf("incomplete: -timeout left time for only %d of %s: raise it", t.trials(), plural.Either(s.tries, "try", "tries"))
+	case !s.interrupted && t.stuck != nil && t.stuck.took > max(3*t.slowest, minStuck):
+		return unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d may hang: -timeout cut it off after %v, and no trial has passed that took more than %v\n%s",
+			t.stuck.plan.Seed, t.stuck.took.Round(time.Second), t.slowest.Round(time.Millisecond), t.stuck.stack)
 	case t.trials() > 0 && t.verdicts[skipped] == t.trials():
 		return skipped, t.skipped
 	case t.verdicts[passed] == 0:
 		return unknown, "no trial reached a verdict"
-	case !s.interrupted && t.stuck != nil && t.stuck.took > max(3*t.slowest, minStuck):
-		return unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d may hang: -timeout cut it off after %v, and no trial that passed took more than %v\n%s",
-			t.stuck.plan.Seed, t.stuck.took.Round(time.Second), t.slowest.Round(time.Millisecond), t.stuck.stack)
 	case t.verdicts[unknown] > t.verdicts[passed]:
 		return unknown, "most verdicts are unknown"
 	case s.single:

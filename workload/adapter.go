@@ -87,10 +87,13 @@ func kindOf(steps []oplog.Step) (k callKind) {
 // adapter has probably met a wrong answer, which a search has to keep. Otherwise the test is mistaken.
 func (w *Workload) panicked(k callKind, v any) error {
 	what := "the adapter panicked in " + panicSite()
-	if k == closing || callKind(w.worked.Load())&k != k {
+	worked := "such calls had worked before"
+	if k == comparing && len(w.faults.Spans()) > 0 {
+		worked = "it is first called after the faults"
+	} else if k == closing || callKind(w.worked.Load())&k != k {
 		return fmt.Errorf("%s: %v\n%s", what, v, debug.Stack())
 	}
-	err := fmt.Errorf("%s: %v\nsuch calls had worked before, so the system may have given a wrong answer\n%s", what, v, debug.Stack())
+	err := fmt.Errorf("%s: %v\n%s, so the system may have given a wrong answer\n%s", what, v, worked, debug.Stack())
 	return finding.Mark(err, finding.Assertion, what)
 }
 

@@ -130,7 +130,7 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 		}
 	}
 	if up == nil {
-		return nil, late(nil, "no node", errors.New("liveness: no node is running: restart them before Check"))
+		return nil, late(nil, "no node", finding.Mark(errors.New("liveness: no node is running: restart them before Check"), finding.Unusable, ""))
 	}
 	if down != nil {
 		capture.Notef(w.t, "dist: workload: checking without %s (down)", strings.Join(down, ", "))
@@ -261,8 +261,7 @@ func (w *Workload) readFinally(ctx context.Context, serving []string) error {
 	w.stop()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	// On an overloaded machine, what is missing may be late, so the history can only acquit.
-	if timeout == nil || state != unfinished && (timeout.Load != load.Starved || w.verdict().Verdict == check.Valid) {
+	if timeout == nil || state != unfinished { // the system has answered, however overloaded the machine was
 		return nil
 	}
 	for i := range w.log.Ops { // what has not been read is not lost
@@ -303,13 +302,6 @@ func unansweredSwaps(l *oplog.Log) error {
 		return nil
 	}
 	return finding.Mark(fmt.Errorf("not checked: all %d calls of CompareAndSwap returned an error: fix or remove that method: %s", swaps, failure), finding.Unusable, "")
-}
-
-// verdict checks the history. No client may be running.
-func (w *Workload) verdict() check.Conclusion {
-	ctx, cancel := eventually.Context(w.t, checkTime)
-	defer cancel()
-	return verdict.Check(ctx, &w.log)
 }
 
 // conclude checks the history, and reports that together with the problems of the recovery.

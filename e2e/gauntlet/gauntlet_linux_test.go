@@ -132,7 +132,7 @@ func TestExcuses(t *testing.T) {
 	)
 	damaged, intact := cell{Plan: damage, Liveness: election, Load: load.Calm}, cell{Bug: "deadlock", Liveness: election, Load: load.Calm}
 	lostAnswer := cell{Condition: "lost answer", Workload: "queue", Load: load.Calm}
-	if *whole { // the drain then waits four times as long, and must come to the same verdict
+	if *whole { // the drain then waits four times as long, and must come to the same verdicts
 		lostAnswer.Load = load.Starved
 	}
 	cells := map[*excuse.Excuse]struct{ needs, mustFail cell }{
@@ -145,7 +145,7 @@ func TestExcuses(t *testing.T) {
 		excuse.DamagedMajority:   {damaged, intact},
 		excuse.DamagedNode:       {damaged, cell{Condition: "never starts"}},
 		excuse.StartDuringFaults: {cell{Condition: "fails to start once", Plan: overlap}, cell{Condition: "fails to start once"}},
-		excuse.UnansweredDequeue: {lostAnswer, cell{Condition: "lost answer", Workload: "queue", Bug: "lose", Load: load.Calm}},
+		excuse.UnansweredDequeue: {lostAnswer, cell{Condition: "lost answer", Workload: "queue", Bug: "lose", Rare: true, Load: lostAnswer.Load}},
 		excuse.Missed:            {cell{Plan: noTarget + "," + kill}, cell{Plan: noTarget}},
 	}
 	for _, e := range excuse.Table {

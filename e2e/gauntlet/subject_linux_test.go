@@ -57,7 +57,9 @@ func TestSubject(t *testing.T) {
 	load.Assumed = c.Load
 	if !c.Search {
 		cluster, w := c.begin(t)
-		w.Await(1)(t.Context())
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // a full disk may have ended the store
+		defer cancel()
+		w.Await(1)(ctx)
 		cluster.Node(0).Kill()
 		cluster.Node(0).Restart(t.Context())
 		if err := c.started(t.Context(), cluster.Node(0)); err != nil {

@@ -33,7 +33,7 @@ var (
 		Noun:     "trial", Outcome: "timed out, but not when run alone",
 	}
 	Accident = &Excuse{
-		Name: "accident", Forgives: "A node that the machine has taken away in a trial, and failures after that",
+		Name: "accident", Forgives: "A node that the machine has taken away in a trial, and the timeouts and errors of dist that follow",
 		Evidence: "The diagnosis is a port in use, a busy executable, the OOM killer, or a deleted pod or container.",
 		Noun:     "trial", Outcome: "lost a node to the machine",
 	}

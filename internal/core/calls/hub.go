@@ -29,6 +29,10 @@ type Config struct {
 	Recorder *lease.Recorder
 	Say      func(node string, w nodeproto.Words) error // may be nil
 
+	// Strict says that the error of a call or a barrier excuses no crash, since the test expects
+	// errors of its faults, and ignores them.
+	Strict bool
+
 	// Guard makes the engine guard what nodes do outside their process groups. The channel is
 	// closed when it does.
 	Guard func() <-chan struct{}
@@ -125,7 +129,7 @@ func (h *Hub) send(ctx context.Context, e *endpoint, p *supervisor.Process, c *c
 	case err == nil:
 	case errors.Is(err, wire.ErrClosed):
 		result, err = nil, e.node.Disconnected(ctx, p, c.Op, err)
-		if errors.As(err, new(*supervisor.LostError)) && unattended.Of(ctx) == nil {
+		if errors.As(err, new(*supervisor.LostError)) && h.attended(ctx) {
 			h.noticed(p)
 		}
 	case errors.As(err, new(*wire.PanicError)):
@@ -134,6 +138,11 @@ func (h *Hub) send(ctx context.Context, e *endpoint, p *supervisor.Process, c *c
 		}
 	}
 	return result, err
+}
+
+// attended reports whether the test is going to look at the error of a call or a barrier.
+func (h *Hub) attended(ctx context.Context) bool {
+	return !h.config.Strict && unattended.Of(ctx) == nil
 }
 
 // Pending returns the calls on a node that have not returned, the oldest first.
@@ -181,7 +190,7 @@ func (h *Hub) Barrier(ctx context.Context, group, name string) error {
 	if err == errLeaseOver {
 		return fmt.Errorf("%s: %w", op, lease.Over(h.config.Who))
 	}
-	if failed, ok := errors.AsType[*nodeproto.BarrierError](err); ok && unattended.Of(ctx) == nil {
+	if failed, ok := errors.AsType[*nodeproto.BarrierError](err); ok && h.attended(ctx) {
 		for _, m := range failed.Missing {
 			for _, e := range b.members {
 				if p := e.node.Current(); e.node.Name() == m.Node && !p.Running() {

@@ -3,6 +3,7 @@ package eventually
 import (
 	"context"
 	"fmt"
+	"reflect"
 	goruntime "runtime"
 	"strings"
 	"sync"
@@ -24,41 +25,70 @@ const (
 // Run is what dist.Eventually does.
 func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	t.Helper()
-	ctx, cancel := Context(t, limit)
-	defer cancel()
-	last := ""
-	late := func(text string) error {
-		return finding.Finding{Kind: finding.Timeout, Load: scope.Of(t).Load(limit)}.Text(text)
+	r := retrier{t: t, f: f}
+	var timeout *Timeout
+	if scope.Of(t).Isolated { // it competes with the others of its search
+		timeout = Patiently(t, limit, r.until)
+	} else {
+		ctx, cancel := Context(t, limit)
+		defer cancel()
+		if !r.until(ctx) {
+			timeout = &Timeout{Finding: finding.Finding{Kind: finding.Timeout}, Within: fmt.Sprint(context.Cause(ctx))}
+		}
 	}
+	if timeout == nil {
+		if r.last != "" {
+			capture.Notef(t, "%s", r.last)
+		}
+		return
+	}
+	detail := "\n" + r.last
+	if r.running != nil {
+		detail = " the last attempt has not returned" + before(r.last)
+	}
+	timeout.Signature = goruntime.FuncForPC(reflect.ValueOf(f).Pointer()).Name() + " times out: " + finding.Gist(strings.TrimSpace(capture.Plain(r.last)))
+	capture.Fatalf(t, "%v", timeout.Text("timed out after "+timeout.Within+":"+detail))
+}
+
+// A retrier makes the attempts of one Run, one at a time.
+type retrier struct {
+	t       testing.TB
+	f       func(testing.TB)
+	running *attempt // that has not returned; nil if all have
+	last    string   // what the last one has said
+}
+
+// until reports whether an attempt has passed before ctx has ended.
+func (r *retrier) until(ctx context.Context) bool {
 	for pause := firstPause; ; pause = min(2*pause, mostPause) {
-		try := &attempt{TB: t, ctx: ctx, over: make(chan struct{})}
-		go try.run(f)
+		if r.running == nil {
+			r.running = &attempt{TB: r.t, ctx: ctx, over: make(chan struct{})}
+			go r.running.run(r.f)
+		}
+		try := r.running
 		select {
 		case <-try.over:
 		case <-ctx.Done():
 			select {
 			case <-try.over:
 			case <-time.After(realtime.Local(mostPause)): // it may be about to notice
-				capture.Fatalf(t, "%v", late(fmt.Sprintf("timed out after %v: the last attempt has not returned%s", context.Cause(ctx), before(last))))
+				return false
 			}
 		}
-		if try.panicked != nil {
+		if r.running = nil; try.panicked != nil {
 			panic(try.panicked)
 		}
-		said := try.said()
 		if !try.Failed() {
-			if said != "" {
-				capture.Notef(t, "%s", said)
-			}
-			return
+			r.last = try.said()
+			return true
 		}
-		if last == "" || ctx.Err() == nil { // one that was cut off says less than the one before
-			last = said
+		if r.last == "" || try.ctx.Err() == nil { // one that was cut off says less than the one before
+			r.last = try.said()
 		}
 		select {
 		case <-time.After(realtime.Local(pause)):
 		case <-ctx.Done():
-			capture.Fatalf(t, "%v", late(fmt.Sprintf("timed out after %v:\n%s", context.Cause(ctx), last)))
+			return false
 		}
 	}
 }
