@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/logwatch"
+	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/call"
@@ -86,6 +87,12 @@ func Main(m interface{ Run() int }) int { return runtime.Main(m) }
 // must have the same functions. It panics if fn is not a package-level
 // function.
 func Register[In, Out any](fn func(context.Context, In) (Out, error)) { runtime.Register(fn) }
+
+// RegisterFunc is [Register] for a function of [Cluster.Serve] or [Cluster.Do].
+func RegisterFunc(fn func(context.Context) error) { functions.RegisterPlain(fn) }
+
+// RegisterFuncArg is [Register] for a function of [Serve] or [Do].
+func RegisterFuncArg[In any](fn func(context.Context, In) error) { functions.RegisterArg(fn) }
 
 // RegisterErrors makes errors.Is find errs in the errors of Call, CallAll and
 // CallNodes, if the function has returned one of errs, or has wrapped one. Of
@@ -452,6 +459,15 @@ func (n *Node) Try() *Node {
 	return &tried
 }
 
+// Try returns the cluster with errors for the test to judge, as [Node.Try] does for its nodes.
+func (c *Cluster) Try() *Cluster {
+	tried := &Cluster{held: c.held, group: c.group, injector: private.Wrap(private.Get(c).Logging(fault.Log{T: c.held.T(), Logf: c.held.Logf}))}
+	for _, n := range c.nodes {
+		tried.nodes = append(tried.nodes, n.Try())
+	}
+	return tried
+}
+
 // Kill ends the node and all its descendants by SIGKILL. It
 // returns when the node is gone. No cleanup runs.
 //
@@ -478,8 +494,8 @@ func (n *Node) Stop(ctx context.Context) error {
 
 // Restart starts the node again with the same name, addresses and Dir. A node
 // that is still running is stopped first. Restart returns when the node
-// answers, or when the program is ready. On a node of the test binary, functions
-// that ran before the restart do not start again by themselves: call them again.
+// answers, or when the program is ready. On a node of the test binary, the functions
+// of [Node.Serve] run again, and Restart waits until they listen. What a call has started does not come back.
 // A node with damaged files may refuse to start, which does not fail the test: see [Disk.FlipBits].
 func (n *Node) Restart(ctx context.Context) error {
 	n.held.T().Helper()

@@ -17,9 +17,10 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist_test",
 		Config:  "distributed.toml",
-		Digest:  "dfc651fbfc8a80b3",
+		Digest:  "f7491a5cc9e37203",
 	})
 	runtime.Func("github.com/distkit/dist_test.greet", greet) // undefined? run: go generate
+	dist.RegisterFunc(serve)                                  // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

@@ -6,21 +6,14 @@
 //	//dist:nodes=3 ports=http
 //	func TestReplication(t *testing.T) {
 //		c := dist.Require(t)
-//		if _, err := dist.CallAll(t.Context(), c, startReplica, Config{Peers: c.Addrs("http")}); err != nil {
-//			t.Fatal(err)
-//		}
-//		if err := c.Node(0).Kill(); err != nil {
-//			t.Fatal(err)
-//		}
+//		c.Serve(t.Context(), serve)
+//		c.Node(0).Kill()
 //		...
 //	}
 //
 // Each node is the test binary run again, as a process of its own. So a node
-// can run any package-level function of the form
-//
-//	func(ctx context.Context, in In) (Out, error)
-//
-// [Call], [CallAll] and [CallNodes] call such functions. On the node, [Self]
+// can run package-level functions. [Cluster.Serve] starts a server, and starts it again after every restart.
+// [Cluster.Do] runs a function to its end, and [Call] also returns its result. On the node, [Self]
 // tells the function which node it is on, where to listen and where to keep
 // data.
 //
@@ -42,6 +35,12 @@
 //   - [github.com/distkit/dist/history] checks a history against a model of your own.
 //   - [github.com/distkit/dist/nemesis] injects faults on a seeded schedule.
 //   - [github.com/distkit/dist/explore] searches for faults that break a system, and shrinks them.
+//
+// # Errors
+//
+// What the test depends on fails the test if it does not happen, even if the result is ignored: a fault,
+// Serve, Do, and any mistake in the use of dist. What the system under test answers is returned.
+// [Cluster.Try] and [Node.Try] leave all errors to the test. docs/writing-tests.md has the details.
 //
 // # Faults
 //

@@ -1,6 +1,7 @@
 package dist_test
 
 import (
+	"context"
 	"net/http"
 	"testing"
 	"time"
@@ -71,4 +72,48 @@ func ExampleEventually() {
 			t.Errorf("no leader yet: %s", resp.Status)
 		}
 	})
+}
+
+// greet runs on a node. Such a function must be declared at package level, and its
+// argument and result are copied between the processes.
+func greet(ctx context.Context, name string) (string, error) {
+	return "hello " + name + ", from " + dist.Self(ctx).Name(), nil
+}
+
+func ExampleCall() {
+	var (
+		t *testing.T
+		c *dist.Cluster // dist.Require(t)
+	)
+	one, err := dist.Call(t.Context(), c.Node(0), greet, "gopher")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Log(one) // hello gopher, from node-1
+
+	// CallAll calls every node concurrently, and returns the results in node order.
+	all, err := dist.CallAll(t.Context(), c, greet, "gopher")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Log(all)
+}
+
+// serve is an ordinary server: it blocks.
+func serve(ctx context.Context) error {
+	ln, err := dist.Self(ctx).Listen("http")
+	if err != nil {
+		return err
+	}
+	return http.Serve(ln, http.FileServer(http.Dir(dist.Self(ctx).Dir())))
+}
+
+func ExampleCluster_Serve() {
+	var (
+		t *testing.T
+		c *dist.Cluster // dist.Require(t), with ports=http
+	)
+	c.Serve(t.Context(), serve) // returns when all nodes listen
+	c.Node(0).Kill()
+	c.Node(0).Restart(t.Context()) // runs serve again
 }

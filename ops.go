@@ -51,7 +51,9 @@ func (c *Cluster) apply(op fault.Op) error {
 // refuse fails the test for arguments that make no op.
 func (c *Cluster) refuse(err error) error {
 	c.held.T().Helper()
-	c.held.Fail(err)
+	if c.tester != nil {
+		c.held.Fail(err)
+	}
 	return c.tester.injected(err)
 }
 

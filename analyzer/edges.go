@@ -3,20 +3,23 @@ package analyzer
 import (
 	"go/ast"
 	"go/types"
+
+	"golang.org/x/tools/go/types/typeutil"
 )
 
-// A use is a call of a function of package dist, or one node function in a call of explore.Crashes.
+// A use is a call of a function of package dist, of a method Serve or Do, or one node function in a call
+// of explore.Crashes.
 type use struct {
 	name string // "Call", "Register", ...
 	call *ast.CallExpr
 	file *file
 	fn   *function // around it; nil in a variable's initializer
-	arg  ast.Expr  // for Crashes: fill or verify
+	arg  ast.Expr  // the function for the nodes, of Serve and Do; of Crashes, fill or verify
 }
 
 // callee names the function, for findings.
 func (u *use) callee() string {
-	if u.arg != nil {
+	if u.name == "Crashes" {
 		return "explore." + u.name
 	}
 	return "dist." + u.name
@@ -25,6 +28,24 @@ func (u *use) callee() string {
 // calls reports whether u has nodes run a function, its third argument.
 func (u *use) calls() bool {
 	return (u.name == "Call" || u.name == "CallAll" || u.name == "CallNodes" || u.name == "Restart") && len(u.call.Args) == 4
+}
+
+// registers reports whether u enters its argument into the table of functions.
+func (u *use) registers() bool {
+	return (u.name == "Register" || u.name == "RegisterFunc" || u.name == "RegisterFuncArg") && len(u.call.Args) == 1
+}
+
+// servedFunc returns the name of Serve or Do, as a method or as a function, if call calls it, and the
+// function that it gives to nodes.
+func (s *source) servedFunc(call *ast.CallExpr) (name string, arg ast.Expr) {
+	fn, ok := typeutil.Callee(s.pass.TypesInfo, call).(*types.Func)
+	if !ok || fn.Pkg() == nil || !isDistPath(fn.Pkg().Path()) || fn.Name() != "Serve" && fn.Name() != "Do" || len(call.Args) < 2 {
+		return "", nil
+	}
+	if fn.Signature().Recv() != nil {
+		return fn.Name(), call.Args[len(call.Args)-1]
+	}
+	return fn.Name(), call.Args[len(call.Args)-2]
 }
 
 // An edge leads from a function to what it calls, or names.
@@ -58,7 +79,9 @@ func (p *planPass) readCalls(f *file) {
 				if callee := p.plainFunc(n.Fun); callee != nil && isCrashes(callee) && len(n.Args) == 4 {
 					p.uses = append(p.uses, use{"Crashes", n, f, fn, n.Args[2]}, use{"Crashes", n, f, fn, n.Args[3]})
 				}
-				if name := p.distFunc(n); name != "" {
+				if name, arg := p.servedFunc(n); arg != nil {
+					p.uses = append(p.uses, use{name, n, f, fn, arg})
+				} else if name := p.distFunc(n); name != "" {
 					p.uses = append(p.uses, use{name, n, f, fn, nil})
 					if name == "Require" && fn != nil {
 						fn.edges = append(fn.edges, edge{span: span{n.Pos(), n.End()}, call: n, need: p.readNeed(fn, n)})
@@ -80,7 +103,7 @@ func (p *planPass) readIdent(f *file, fn *function, id *ast.Ident, call *ast.Cal
 	if !ok || obj.Pkg() == nil {
 		return
 	}
-	if call == nil && f.test && isNodeFunc(p.typeOf(id)) {
+	if call == nil && f.test && (isNodeFunc(p.typeOf(id)) || isServable(p.typeOf(id))) {
 		if v, ok := p.valueOf(id, obj); ok {
 			p.values = append(p.values, v)
 		}

@@ -48,10 +48,22 @@ type diskFaults struct{}
 func (*diskFaults) AFact()         {}
 func (*diskFaults) String() string { return "disk faults" }
 
+// servesValues is the fact that a function may give Serve or Do a function of its caller's.
+type servesValues struct{}
+
+func (*servesValues) AFact()         {}
+func (*servesValues) String() string { return "serves values" }
+
 func (p *planPass) exportFacts() {
+	serving := p.leadingTo(func(fn *function) bool {
+		return p.callsServer(fn) || slices.ContainsFunc(p.uses, func(u use) bool { return u.fn == fn && p.servesValue(u) })
+	})
 	for _, fn := range p.funcs {
 		if fn.kind != 0 || fn.obj == nil || isDistPath(p.pass.Pkg.Path()) {
 			continue
+		}
+		if serving[fn] {
+			p.pass.ExportObjectFact(fn.obj, new(servesValues))
 		}
 		if p.parts(fn) {
 			p.pass.ExportObjectFact(fn.obj, new(networkFaults))
@@ -77,7 +89,7 @@ func (p *planPass) exportFacts() {
 		}
 	}
 	for _, u := range p.uses {
-		if u.name != "Register" || len(u.call.Args) != 1 {
+		if !u.registers() {
 			continue
 		}
 		if obj := p.plainFunc(u.call.Args[0]); obj != nil && obj.Pkg() == p.pass.Pkg && obj.Signature().TypeParams() == nil {

@@ -28,7 +28,13 @@ func (s *source) valueOf(id *ast.Ident, obj *types.Func) (value, bool) {
 
 // findFunctions collects the node functions that the bootstrap has to name.
 func (p *planPass) findFunctions() {
+	// Functions of the form of Serve are common, so they count only where they may get to a node.
 	named := slices.Clone(p.values)
+	if !p.servesAny() {
+		named = slices.DeleteFunc(named, func(v value) bool {
+			return isServable(p.typeOf(v.id)) && !slices.ContainsFunc(p.uses, func(u use) bool { return u.arg != nil && calledIdent(u.arg) == v.id })
+		})
+	}
 	skip := make(map[string]bool)   // registered by hand
 	called := make(map[string]bool) // given to Call and the like
 	for _, u := range p.uses {
@@ -42,12 +48,10 @@ func (p *planPass) findFunctions() {
 					named = append(named, v)
 				}
 			}
-		case u.name == "Register":
-			if len(u.call.Args) == 1 {
-				if v, ok := p.exprValue(u.call.Args[0]); ok {
-					f := Function{Object: v.obj, TypeArgs: v.typeArgs}
-					skip[f.key()] = true
-				}
+		case u.registers():
+			if v, ok := p.exprValue(u.call.Args[0]); ok {
+				f := Function{Object: v.obj, TypeArgs: v.typeArgs}
+				skip[f.key()] = true
 			}
 		}
 	}
@@ -81,6 +85,22 @@ func (p *planPass) findFunctions() {
 			cmp.Compare(p.declared(a), p.declared(b)),
 			strings.Compare(a.key(), b.key()),
 		)
+	})
+}
+
+// servesAny reports whether the package gives Serve or Do a function that it does not name there, as a
+// helper or a table of cases does, or calls a helper of another package that does.
+func (p *planPass) servesAny() bool {
+	return slices.ContainsFunc(p.uses, p.servesValue) || slices.ContainsFunc(p.funcs, p.callsServer)
+}
+
+func (p *planPass) servesValue(u use) bool {
+	return u.arg != nil && u.name != "Crashes" && p.plainFunc(u.arg) == nil
+}
+
+func (p *planPass) callsServer(fn *function) bool {
+	return slices.ContainsFunc(fn.edges, func(e edge) bool {
+		return e.callee != nil && e.callee.Pkg() != p.pass.Pkg && p.pass.ImportObjectFact(e.callee, new(servesValues))
 	})
 }
 

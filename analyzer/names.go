@@ -122,6 +122,19 @@ func isNodeFunc(t types.Type) bool {
 		types.Identical(sig.Results().At(1).Type(), types.Universe.Lookup("error").Type())
 }
 
+// isServable reports whether t is func(context.Context) error or func(context.Context, In) error.
+func isServable(t types.Type) bool {
+	if t == nil {
+		return false
+	}
+	sig, ok := t.Underlying().(*types.Signature)
+	if !ok || sig.Variadic() || sig.Recv() != nil || sig.Params().Len() < 1 || sig.Params().Len() > 2 || sig.Results().Len() != 1 {
+		return false
+	}
+	return isNamed(sig.Params().At(0).Type(), "context", "Context") &&
+		types.Identical(sig.Results().At(0).Type(), types.Universe.Lookup("error").Type())
+}
+
 // hasTypeParam reports whether t depends on a type parameter.
 func hasTypeParam(t types.Type) bool {
 	switch t := types.Unalias(t).(type) {

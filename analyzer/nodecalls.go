@@ -3,6 +3,7 @@ package analyzer
 import (
 	"go/ast"
 	"go/types"
+	"slices"
 
 	"golang.org/x/tools/go/analysis"
 )
@@ -14,14 +15,14 @@ func (c *callsPass) checkNodeCalls() {
 	fixed := make(map[string]bool)
 	for _, u := range c.uses {
 		fn := u.nodeFunc()
-		if u.name == "Register" && fn != nil || u.name == "RegisterErrors" {
+		if u.registers() || u.name == "RegisterErrors" {
 			c.checkRegister(u)
 		}
 		if fn == nil {
 			continue
 		}
 		c.checkTypes(u, fn)
-		if !c.checkPlain(u, fn) || u.file.test || u.name == "Register" {
+		if !c.checkPlain(u, fn) || u.file.test || u.registers() {
 			continue
 		}
 		obj := c.plainFunc(fn)
@@ -41,7 +42,7 @@ func (c *callsPass) checkNodeCalls() {
 func (c *callsPass) registeredHere() map[string]bool {
 	registered := make(map[string]bool)
 	for _, u := range c.uses {
-		if u.name == "Register" && len(u.call.Args) == 1 {
+		if u.registers() {
 			if fn := u.call.Args[0]; c.plainFunc(fn) != nil {
 				registered[c.instanceKey(fn)] = true
 			}
@@ -129,7 +130,7 @@ func (c *callsPass) checkPlain(u use, fn ast.Expr) bool {
 			if hasTypeParam(t) {
 				return bad("instance of " + obj.Name() + " that depends on a type parameter")
 			}
-			if u.name != "Register" && isLocal(t) {
+			if !u.registers() && isLocal(t) {
 				return bad("instance of " + obj.Name() + " for a type declared inside a function")
 			}
 		}
@@ -213,8 +214,12 @@ func (c *callsPass) registerFix(u use, fn ast.Expr) []analysis.SuggestedFix {
 	if !ok {
 		return nil
 	}
+	register := "Register"
+	if sig := c.plainFunc(fn).Signature(); sig.Results().Len() == 1 {
+		register = []string{"RegisterFunc", "RegisterFuncArg"}[sig.Params().Len()-1]
+	}
 	end := u.fn.decl.End()
-	text := "\n\nfunc init() { " + qualifier + "Register(" + types.ExprString(fn) + ") }"
+	text := "\n\nfunc init() { " + qualifier + register + "(" + types.ExprString(fn) + ") }"
 	return []analysis.SuggestedFix{{
 		Message:   "register it in an init function",
 		TextEdits: append(edits, analysis.TextEdit{Pos: end, End: end, NewText: []byte(text)}),
@@ -223,15 +228,20 @@ func (c *callsPass) registerFix(u use, fn ast.Expr) []analysis.SuggestedFix {
 
 // checkTypes reports arguments and results that do not arrive as they were.
 func (c *callsPass) checkTypes(u use, fn ast.Expr) {
-	id := calledIdent(u.call.Fun)
-	args := c.pass.TypesInfo.Instances[id].TypeArgs
-	if args.Len() != 2 {
+	// Only the generic ones have types of the user's. That of the argument comes before any result's.
+	args := slices.Collect(c.pass.TypesInfo.Instances[calledIdent(u.call.Fun)].TypeArgs.Types())
+	if u.arg != nil && len(args) > 0 {
+		args = args[1:] // of Serve and Do, the first is that of the nodes
+	}
+	if len(args) == 0 {
 		return
 	}
 	in := fn
-	if u.name != "Register" {
+	if !u.registers() {
 		in = u.call.Args[3]
 	}
-	c.checkCrossing("argument", in, args.At(0))
-	c.checkCrossing("result", fn, args.At(1))
+	c.checkCrossing("argument", in, args[0])
+	if len(args) > 1 {
+		c.checkCrossing("result", fn, args[1])
+	}
 }

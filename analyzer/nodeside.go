@@ -9,7 +9,7 @@ import (
 )
 
 // nodeFunctions returns the functions of this package that are given to
-// dist.Call, dist.CallAll, dist.CallNodes or dist.Register, in source order.
+// dist.Call, Serve, dist.Register and the like, in source order.
 func (c *callsPass) nodeFunctions() []*function {
 	if c.nodeFuncs != nil {
 		return c.nodeFuncs
@@ -37,7 +37,7 @@ func (c *callsPass) nodeFunctions() []*function {
 // nodeFunc returns what u gives to nodes to run; nil if it gives nothing.
 func (u *use) nodeFunc() ast.Expr {
 	switch {
-	case u.name == "Register" && len(u.call.Args) == 1:
+	case u.registers():
 		return u.call.Args[0]
 	case u.calls():
 		return u.call.Args[2]

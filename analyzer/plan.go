@@ -23,7 +23,7 @@ var planAnalyzer = &analysis.Analyzer{
 	Doc:        "find which test needs which cluster",
 	Run:        runPlan,
 	ResultType: reflect.TypeFor[*planPass](),
-	FactTypes:  []analysis.Fact{new(requires), new(isRegistered), new(networkFaults), new(diskFaults)},
+	FactTypes:  []analysis.Fact{new(requires), new(isRegistered), new(networkFaults), new(diskFaults), new(servesValues)},
 }
 
 // A planPass is one run of planAnalyzer. The other two go by its source and result.

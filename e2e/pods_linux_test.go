@@ -41,6 +41,7 @@ func TestPods(t *testing.T) {
 		{"faults of networks", Programs, "", "Network(Cut|OneWay|Reset|Sever|Data)|Datagrams", []string{`PASS: TestNetworkCut`, `PASS: TestDatagrams`}},
 		{"several nodes in a pod", Programs, "DIST_KUBERNETES_PODS=2", "Network(Cut|Reset)", []string{`PASS: TestNetworkCut`}},
 		{"Replace", Tests("e2e/damage"), "", "Replace", []string{`PASS: TestReplace`}},
+		{"Serve", Tests("e2e/serve"), "", "Restarts.*|Lifetime|Try", []string{`dist.backend kubernetes`, `PASS: TestRestarts/schedule`, `PASS: TestRestartsBySearch`}},
 		{"failpoints", Programs, "", "Failpoint(s|Schedule|Left)", []string{`PASS: TestFailpoints`}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

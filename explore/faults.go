@@ -29,8 +29,8 @@ type options struct {
 	err     error
 }
 
-// Started has f called after each restart of any node, to start again what ran there. Nodes of the test
-// binary require it. f returns when the node serves; it is called for several nodes at once.
+// Started has f called after each restart of any node, to start again what ran there. Programs and the
+// functions of [dist.Cluster.Serve] do not need it. f returns when the node serves; it is called for several nodes at once.
 //
 // An error fails the trial. If other faults were active during the call, the node first gets one more
 // restart, after they have healed.
@@ -176,9 +176,10 @@ func newExecutor(t *T, at string, c *dist.Cluster, opts []Option) (*executor, er
 	}
 	seeds := fault.NewSeeds(t.spec.plan.Seed, 1)
 	x.strict, x.in = private.Get(c).Seeded(seeds), private.Get(c.Node(0).Try()).Seeded(seeds)
+	servers := x.in.Servers()
 	for _, n := range c.Nodes() {
-		if x.started == nil && x.in.Program(n.Name()) == "" {
-			return nil, fmt.Errorf("%s runs the test binary, and would do nothing after a restart: pass explore.Started with a function that starts what runs there", n.Name())
+		if x.started == nil && !slices.Contains(servers, n.Name()) {
+			return nil, fmt.Errorf("%s runs the test binary, and would do nothing after a restart: start its server with Serve, or pass explore.Started", n.Name())
 		}
 		if n.Running() {
 			x.cluster.Nodes = append(x.cluster.Nodes, n.Name())

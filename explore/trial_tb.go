@@ -159,14 +159,9 @@ func (t *T) guard(f func()) {
 // stack returns that of the trial's goroutine.
 func (t *T) stack() string {
 	t.mu.Lock()
-	header := "goroutine " + strings.TrimPrefix(t.goroutine, "goroutine ") + " ["
+	id := t.goroutine
 	t.mu.Unlock()
-	for g := range strings.SplitSeq(string(stack.All()), "\n\n") {
-		if strings.HasPrefix(g, header) {
-			return g
-		}
-	}
-	return ""
+	return stack.Of(id)
 }
 
 // maxLog is about how many bytes of a trial's log are kept: the last.

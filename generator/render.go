@@ -122,9 +122,7 @@ func (p *bootstrapPlan) renderFile(g guard, tests []requirement.Test, functions 
 	slices.SortFunc(functions, func(a, b nodeFunction) int { return cmp.Compare(a.wireName(), b.wireName()) })
 	for i := range functions {
 		fn := &functions[i]
-		statements = append(statements,
-			jen.Qual(runtimePath, "Func").Call(jen.Lit(fn.wireName()), p.reference(fn)).
-				Comment("// undefined? run: go generate"))
+		statements = append(statements, p.registration(fn).Comment("// undefined? run: go generate"))
 	}
 	f.Func().Id("init").Params().Block(statements...)
 
@@ -206,6 +204,17 @@ func (p *bootstrapPlan) nameImports(f *jen.File) {
 			settle(path, p.imports[path])
 		}
 	}
+}
+
+// registration renders the call that enters a function into the table.
+func (p *bootstrapPlan) registration(fn *nodeFunction) *jen.Statement {
+	switch sig := fn.object.Signature(); {
+	case sig.Results().Len() == 2:
+		return jen.Qual(runtimePath, "Func").Call(jen.Lit(fn.wireName()), p.reference(fn))
+	case sig.Params().Len() == 2:
+		return jen.Qual(distPath, "RegisterFuncArg").Call(p.reference(fn))
+	}
+	return jen.Qual(distPath, "RegisterFunc").Call(p.reference(fn))
 }
 
 // reference renders the expression that names a function.

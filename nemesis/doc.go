@@ -2,9 +2,8 @@
 // undoes each of them.
 //
 //	err := nemesis.Run(t, c, nemesis.Options{
-//		Rounds:  10,
-//		During:  func(ctx context.Context) error { return progress(ctx, 30) },
-//		Started: startReplica,
+//		Rounds: 10,
+//		During: func(ctx context.Context) error { return progress(ctx, 30) },
 //	},
 //		nemesis.Kill(nemesis.Any),
 //		nemesis.Pause(nemesis.Minority),

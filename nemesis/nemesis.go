@@ -150,7 +150,7 @@ type Options struct {
 	Lasting [2]time.Duration
 	// Started is called when a node has been restarted. It starts again what
 	// ran on the node, for example a replica. nil: nothing has to be started,
-	// because the nodes run a program.
+	// because the nodes run a program, or a function of [dist.Cluster.Serve].
 	Started func(ctx context.Context, n *dist.Node) error
 }
 

@@ -159,5 +159,8 @@ func (h *Held) say(node string, w nodeproto.Words) error {
 	} else {
 		fmt.Fprintln(h.t.Output(), inert.Text(text)) // Log would name a line of ours
 	}
+	if w.Urgent && !testing.Verbose() && !h.request.Scope.Quiet {
+		fmt.Fprintf(os.Stderr, "dist: %s: %s\n", h.t.Name(), inert.Text(text))
+	}
 	return nil
 }

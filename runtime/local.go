@@ -58,9 +58,9 @@ func (l *Local) Group(name string) *LocalGroup {
 		names = append(names, g.Group)
 	}
 	if names == nil {
-		panic(fmt.Sprintf("dist: Local.Group(%q): the test names no groups: add group=NAME to its directives", name))
+		panic(node.Misuse(fmt.Sprintf("dist: Local.Group(%q): the test names no groups: add group=NAME to its directives", name)))
 	}
-	panic(fmt.Sprintf("dist: Local.Group(%q): there is no such group; %sthe test has %s", name, spelling.DidYouMean(name, names), strings.Join(names, ", ")))
+	panic(node.Misuse(fmt.Sprintf("dist: Local.Group(%q): there is no such group; %sthe test has %s", name, spelling.DidYouMean(name, names), strings.Join(names, ", "))))
 }
 
 // A LocalGroup is a group of nodes as the functions on any node of the cluster see it.
@@ -147,7 +147,7 @@ func unknownPort(method, port string, g *nodeproto.GroupIdentity) {
 	if g.Group != "" {
 		of = " in group " + g.Group
 	}
-	panic(fmt.Sprintf("dist: %s(%q): the test did not ask for this port%s (%s): %s", method, port, of, has, askForPort))
+	panic(node.Misuse(fmt.Sprintf("dist: %s(%q): the test did not ask for this port%s (%s): %s", method, port, of, has, askForPort)))
 }
 
 // Listen listens on a named port, over TCP. dist closes the listener when the

@@ -6,6 +6,7 @@ import (
 
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -28,8 +29,12 @@ func (h *Held) release() {
 	failed := t.Failed() || scope.Panics(t)
 	if failed {
 		// A call whose time was over says no more than that.
-		if running := theSession.Failing(h.tenant, capture.Messages(t, h.Test(), theSession.Dir())); len(running) > 0 {
+		said := capture.Messages(t, h.Test(), theSession.Dir())
+		if running := theSession.Failing(h.tenant, said); len(running) > 0 {
 			t.Logf("dist: still running:\n%s", strings.Join(running, "\n"))
+		}
+		for _, note := range call.Idle(ctx, h.Nodes, said) {
+			t.Logf("dist: %s", note)
 		}
 	}
 	for _, m := range theSession.Release(ctx, h.tenant, failed, t.Failed) {

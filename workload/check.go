@@ -39,8 +39,9 @@ const (
 // Check ends the workload, and fails the test unless the system has kept its promises. Call it once,
 // from the test's goroutine, when nothing injects faults any more. It may be called in a cleanup.
 //
-//  1. It heals the whole cluster: links, disks, pauses and failpoints. It restarts the programs that
-//     faults have ended, unless there is [NoRestart]. Late nodes and nodes of the test binary stay down.
+//  1. It heals the whole cluster: links, disks, pauses and failpoints. It restarts the nodes that
+//     faults have ended, unless there is [NoRestart]. Late nodes stay down, and so do nodes of the test
+//     binary that have no function of [dist.Node.Serve].
 //  2. Liveness: the running nodes become ready, and clients complete a write and a read.
 //  3. Convergence, if the adapter has State and several nodes run.
 //  4. The final read.
@@ -96,15 +97,15 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 	if w.faults.Heal(long) != nil {
 		return nil, errors.New("liveness: not checked: the faults could not be healed")
 	}
-	var programs []string
+	var servers []string
 	if !w.noRestart {
-		programs = w.faults.Programs()
+		servers = w.faults.Servers()
 	}
 	restart := func(name string) error { return w.faults.Restart(long, name) }
-	failed := w.faults.Revive(programs, restart)
+	failed := w.faults.Revive(servers, restart)
 	if failed == nil {
 		intact := nodeset.Names(w.intact(w.nodes))
-		stop := w.faults.KeepUp(long, slices.DeleteFunc(programs, func(name string) bool { return !slices.Contains(intact, name) }), restart)
+		stop := w.faults.KeepUp(long, slices.DeleteFunc(servers, func(name string) bool { return !slices.Contains(intact, name) }), restart)
 		timeout := eventually.Patiently(w.t, w.liveness, func(ctx context.Context) bool {
 			err = w.faults.Ready(unattended.With(ctx, w.fail), intact)
 			return err == nil || ctx.Err() == nil

@@ -19,14 +19,14 @@ const root = "../.."
 // and from those below. See docs/architecture.md.
 var layers = []struct{ name, packages string }{
 	{"tools", "analyzer generator report report/kept report/internal/sample"},
-	{"searches", "explore internal/fault/faultplan internal/crash/verifier"},
+	{"searches", "explore internal/crash/verifier"},
 	{"schedules and workloads", "nemesis workload"},
 	{"checkers", "history internal/check internal/check/historyfile internal/check/isolation internal/check/isolation/simulated internal/check/jepsen internal/check/verdict"},
 	{"API", "."},
 	{"runtime", "runtime"},
 	{"session", "internal/session"},
 	{"test side", `internal/session/call internal/recording/hang
-		internal/session/plans internal/recording internal/recording/summary internal/session/tenant`},
+		internal/session/plans internal/recording internal/recording/replay internal/recording/summary internal/session/tenant`},
 	{"facade", "runtime/cluster runtime/manager/keeper"},
 	{"manager", "runtime/manager"},
 	{"executors of faults", "internal/inject internal/logwatch"},
@@ -42,7 +42,7 @@ var layers = []struct{ name, packages string }{
 	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
 		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
-	{"services", `config internal/core/teardown internal/excuse internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
+	{"services", `config internal/fault/faultplan internal/core/teardown internal/excuse internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/crashlog internal/inject/damage internal/gotest/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
 		internal/clock internal/clock/realtime internal/clock/vdso

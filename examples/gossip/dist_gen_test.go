@@ -5,11 +5,12 @@
 package gossip
 
 import (
+	"os"
+	"testing"
+
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
-	"os"
-	"testing"
 )
 
 func init() {
@@ -24,12 +25,12 @@ func init() {
 		},
 		Digest: "0c497f415011938d",
 	})
-	runtime.Func("github.com/distkit/dist/examples/gossip.hear", hear)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/gossip.join", join)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/gossip.lost", lost)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/gossip.members", members) // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/gossip.say", say)         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/gossip.start", start)     // undefined? run: go generate
+	dist.RegisterFuncArg(hear)                                         // undefined? run: go generate
+	dist.RegisterFunc(join)                                            // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/gossip.lost", lost) // undefined? run: go generate
+	dist.RegisterFuncArg(members)                                      // undefined? run: go generate
+	dist.RegisterFuncArg(say)                                          // undefined? run: go generate
+	dist.RegisterFuncArg(start)                                        // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

@@ -31,13 +31,9 @@ func startCluster(t *testing.T, suspicion int) *cluster {
 	var cancel context.CancelFunc
 	c.ctx, cancel = context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
-	if _, err := dist.CallAll(c.ctx, c.Cluster, start, suspicion); err != nil {
-		t.Fatal(err)
-	}
+	dist.Serve(c.ctx, c.Cluster, start, suspicion)
 	for _, n := range c.Nodes()[1:] {
-		if _, err := dist.Call(c.ctx, n, join, struct{}{}); err != nil {
-			t.Fatal(err)
-		}
+		n.Do(c.ctx, join)
 	}
 	c.wantMembers(c.Nodes(), c.Nodes()...)
 	return c
@@ -52,11 +48,7 @@ func (c *cluster) wantMembers(on []*dist.Node, who ...*dist.Node) {
 	}
 	var wg sync.WaitGroup
 	for _, n := range on {
-		wg.Go(func() {
-			if _, err := dist.Call(c.ctx, n, members, names); err != nil {
-				c.t.Errorf("%s: %v", n.Name(), err)
-			}
-		})
+		wg.Go(func() { dist.Do(c.ctx, n, members, names) })
 	}
 	wg.Wait()
 	if c.t.Failed() {
@@ -74,12 +66,10 @@ func (c *cluster) talk(long time.Duration) {
 	begin := time.Now()
 	for i := 0; i == 0 || time.Since(begin) < long; i++ {
 		text := fmt.Sprint("word ", i)
-		if _, err := dist.CallAll(c.ctx, c.Cluster, say, text); err != nil {
-			c.t.Fatal(err)
-		}
+		dist.Do(c.ctx, c.Cluster, say, text)
 		for _, from := range c.Nodes() {
-			if _, err := dist.CallAll(c.ctx, c.Cluster, hear, saying{from.Name(), text}); err != nil {
-				c.t.Fatalf("what %s says: %v", from.Name(), err)
+			if dist.Do(c.ctx, c.Cluster, hear, saying{from.Name(), text}) != nil {
+				c.t.FailNow()
 			}
 		}
 	}
@@ -129,15 +119,8 @@ func TestKill(t *testing.T) {
 	dead, others := c.Node(4), c.Nodes()[:4]
 	dead.Kill()
 	c.wantMembers(others, others...)
-	if err := dead.Restart(c.ctx); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := dist.Call(c.ctx, dead, start, hasty); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := dist.Call(c.ctx, dead, join, struct{}{}); err != nil {
-		t.Fatal(err)
-	}
+	dead.Restart(c.ctx)
+	dead.Do(c.ctx, join)
 	c.wantMembers(c.Nodes(), c.Nodes()...)
 }
 

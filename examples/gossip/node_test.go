@@ -3,20 +3,24 @@ package gossip
 import (
 	"context"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/distkit/dist"
 )
 
-// group is the member of this node, between calls.
-var group *Group
+// group returns the member of this node. It listens before Open returns, so calls may have to wait for it.
+var (
+	opened = make(chan *Group, 1)
+	group  = sync.OnceValue(func() *Group { return <-opened })
+)
 
 // probe is long enough for nodes that share a busy machine, and short enough for
 // an impatient reader.
 const probe = 100 * time.Millisecond
 
 // start starts the node's member, on its own.
-func start(ctx context.Context, suspicion int) (struct{}, error) {
+func start(ctx context.Context, suspicion int) error {
 	self := dist.Self(ctx)
 	g, err := Open(Config{
 		Name:      self.Name(),
@@ -27,35 +31,35 @@ func start(ctx context.Context, suspicion int) (struct{}, error) {
 		Log:       os.Stderr, // shown with a test that fails
 	})
 	if err != nil {
-		return struct{}{}, err
+		return err
 	}
 	self.Cleanup(func() { g.Close() })
-	group = g
-	return struct{}{}, nil
+	opened <- g
+	return nil
 }
 
 // join has the node join the others by way of the first of them.
-func join(ctx context.Context, _ struct{}) (struct{}, error) {
-	return struct{}{}, group.Join(dist.Self(ctx).Addrs("gossip")[0])
+func join(ctx context.Context) error {
+	return group().Join(dist.Self(ctx).Addrs("gossip")[0])
 }
 
 // members returns when just these are the node's members.
-func members(ctx context.Context, names []string) (struct{}, error) {
-	return struct{}{}, group.WaitMembers(ctx, names...)
+func members(ctx context.Context, names []string) error {
+	return group().WaitMembers(ctx, names...)
 }
 
 // say has the node say something to all.
-func say(ctx context.Context, text string) (struct{}, error) {
-	return struct{}{}, group.Say(ctx, text)
+func say(ctx context.Context, text string) error {
+	return group().Say(ctx, text)
 }
 
 // A saying is what a member says.
 type saying struct{ Name, Text string }
 
 // hear returns when the node has heard something.
-func hear(ctx context.Context, s saying) (struct{}, error) {
-	return struct{}{}, group.WaitSays(ctx, s.Name, s.Text)
+func hear(ctx context.Context, s saying) error {
+	return group().WaitSays(ctx, s.Name, s.Text)
 }
 
 // lost returns whom the node has declared dead, or heard that others did.
-func lost(ctx context.Context, _ struct{}) ([]string, error) { return group.Lost(), nil }
+func lost(ctx context.Context, _ struct{}) ([]string, error) { return group().Lost(), nil }

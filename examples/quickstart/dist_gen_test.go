@@ -5,11 +5,12 @@
 package quickstart
 
 import (
+	"os"
+	"testing"
+
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
-	"os"
-	"testing"
 )
 
 func init() {
@@ -20,13 +21,13 @@ func init() {
 			{Name: "TestMinorityRefusesWrites", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}},
 			{Name: "BenchmarkPut", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}},
 		},
-		Digest: "6ae357f4f9119c05",
+		Digest: "6909b3af4830b0c7",
 	})
-	runtime.Func("github.com/distkit/dist/examples/quickstart.catchUp", catchUp) // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/quickstart.get", get)         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/quickstart.local", local)     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/quickstart.put", put)         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/quickstart.start", start)     // undefined? run: go generate
+	dist.RegisterFunc(catchUp)                                               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/quickstart.get", get)     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/quickstart.local", local) // undefined? run: go generate
+	dist.RegisterFuncArg(put)                                                // undefined? run: go generate
+	dist.RegisterFunc(serve)                                                 // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"context"
 	"flag"
 	"testing"
 	"time"
@@ -16,12 +15,6 @@ var (
 	failovers = flag.Int("failovers", 1, "how many leaders TestFastClocks kills")
 )
 
-// startDefault is start with the timeouts of raft.DefaultConfig.
-func startDefault(ctx context.Context, _ struct{}) (struct{}, error) {
-	c := raft.DefaultConfig()
-	return startWith(ctx, settings{Heartbeat: c.HeartbeatTimeout, TrailingLogs: c.TrailingLogs})
-}
-
 // Fast clocks shorten a failover without a change to the timeouts that production uses.
 //
 //dist:nodes=3 ports=raft
@@ -30,9 +23,8 @@ func TestFastClocks(t *testing.T) {
 	if *rate != 1 {
 		c.Clock().Rate(*rate)
 	}
-	if _, err := dist.CallAll(c.ctx, c.Cluster, startDefault, struct{}{}); err != nil {
-		t.Fatal(err)
-	}
+	defaults := raft.DefaultConfig()
+	dist.Serve(c.ctx, c.Cluster, start, settings{Heartbeat: defaults.HeartbeatTimeout, TrailingLogs: defaults.TrailingLogs})
 	var total time.Duration
 	for range *failovers {
 		acknowledged := c.write(1, c.Nodes()...)
@@ -43,9 +35,7 @@ func TestFastClocks(t *testing.T) {
 		dead.Kill()
 		c.write(1, c.others(dead)...)
 		total += time.Since(begin)
-		if _, err := dist.Restart(c.ctx, dead, startDefault, struct{}{}); err != nil {
-			t.Fatal(err)
-		}
+		dead.Restart(c.ctx)
 	}
 	t.Logf("a failover takes %v", total/time.Duration(*failovers))
 }

@@ -26,9 +26,8 @@ func startCluster(t *testing.T) *cluster {
 	var cancel context.CancelFunc
 	c.ctx, cancel = context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
-	if _, err := dist.CallAll(c.ctx, c.Cluster, start, struct{}{}); err != nil {
-		t.Fatal(err)
-	}
+	// Few trailing logs, so that a node that was away for long is sent a snapshot.
+	dist.Serve(c.ctx, c.Cluster, start, settings{Heartbeat: heartbeat, TrailingLogs: 8})
 	return c
 }
 
@@ -64,10 +63,7 @@ func leader(ctx context.Context, nodes []*dist.Node) (*dist.Node, error) {
 	}
 	answers := make(chan answer, len(nodes))
 	for _, n := range nodes {
-		wg.Go(func() {
-			_, err := dist.Call(ctx, n, lead, struct{}{})
-			answers <- answer{n, err}
-		})
+		wg.Go(func() { answers <- answer{n, n.Try().Do(ctx, lead)} })
 	}
 	var errs []error
 	for range nodes {
@@ -171,16 +167,5 @@ func (c *cluster) wantAll(n *dist.Node, acks []ack) {
 		if v, ok := got[a.Key]; v != a.Value {
 			c.t.Errorf("%s: %s = %q, %t; want %q, which %s has acknowledged as entry %d", n.Name(), a.Key, v, ok, a.Value, a.by.Name(), a.index)
 		}
-	}
-}
-
-// restart restarts a node and its server.
-func (c *cluster) restart(n *dist.Node) {
-	c.t.Helper()
-	if err := n.Restart(c.ctx); err != nil {
-		c.t.Fatal(err)
-	}
-	if _, err := dist.Call(c.ctx, n, start, struct{}{}); err != nil {
-		c.t.Fatal(err)
 	}
 }

@@ -27,20 +27,18 @@ func init() {
 			{Name: "TestSnapshot", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestAllCrash", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 		},
-		Digest: "a54edca925a19cc6",
+		Digest: "a07e90bdef188b68",
 	})
-	runtime.Func("github.com/distkit/dist/examples/raft.compact", compact)           // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.do", do)                     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.follow", follow)             // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.get", get)                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.inspect", inspect)           // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.lead", lead)                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.put", put)                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.start", start)               // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.startDefault", startDefault) // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.startWith", startWith)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.status", status)             // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.values", values)             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.compact", compact) // undefined? run: go generate
+	dist.RegisterFuncArg(do)                                               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.follow", follow)   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.get", get)         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.inspect", inspect) // undefined? run: go generate
+	dist.RegisterFunc(lead)                                                // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.put", put)         // undefined? run: go generate
+	dist.RegisterFuncArg(start)                                            // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.status", status)   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.values", values)   // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

@@ -29,9 +29,7 @@ func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
 		with := settings{Heartbeat: explore.Choose(t, 2*heartbeat, 4*heartbeat), TrailingLogs: *trailingLogs}
-		if _, err := dist.CallAll(t.Context(), c, startWith, with); err != nil {
-			t.Fatal(err)
-		}
+		dist.Serve(t.Context(), c, start, with)
 		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return client{n}, nil })
 
 		ctx, cancel := context.WithCancel(t.Context())
@@ -50,10 +48,7 @@ func TestExplore(t *testing.T) {
 		leader := election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
 			return dist.Call(ctx, n, status, struct{}{})
 		})
-		t.Faults(c, explore.Role("leader", leader), explore.Started(func(ctx context.Context, n *dist.Node) error {
-			_, err := dist.Call(ctx, n, startWith, with)
-			return err
-		}))
+		t.Faults(c, explore.Role("leader", leader))
 		stop()
 		w.Check()
 	})
@@ -71,16 +66,15 @@ func (c chore) repeat(ctx context.Context, n *dist.Node) {
 	for {
 		select {
 		case <-time.After(rand.N(2 * c.every)):
-			dist.Call(ctx, n, do, c.name) // errors are to be expected
+			dist.Do(ctx, n.Try(), do, c.name) // errors are to be expected
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-func do(_ context.Context, chore string) (_ struct{}, err error) {
-	switch s := store.Load(); {
-	case s == nil:
+func do(_ context.Context, chore string) (err error) {
+	switch s := store(); {
 	case chore == "snapshot":
 		err = s.Compact()
 	case chore == "transfer":

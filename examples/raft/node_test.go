@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,20 +15,15 @@ import (
 	"github.com/distkit/dist/examples/internal/election"
 )
 
-// store is the server of this node, between calls. Clients may call a node
-// that has restarted before it has one.
-var store atomic.Pointer[Store]
+// store returns the server of this node. It listens before Open returns, so calls may have to wait for it.
+var (
+	opened = make(chan *Store, 1)
+	store  = sync.OnceValue(func() *Store { return <-opened })
+)
 
 // heartbeat is long enough for nodes that share a busy machine, and short
 // enough for an impatient reader.
 const heartbeat = 100 * time.Millisecond
-
-// start starts the node's server, with what an earlier one has left in the
-// node's directory.
-func start(ctx context.Context, _ struct{}) (struct{}, error) {
-	// Few trailing logs, so that a node that was away for long is sent a snapshot.
-	return startWith(ctx, settings{Heartbeat: heartbeat, TrailingLogs: 8})
-}
 
 // settings are the part of a Config that tests vary.
 type settings struct {
@@ -36,7 +31,8 @@ type settings struct {
 	TrailingLogs uint64
 }
 
-func startWith(ctx context.Context, with settings) (struct{}, error) {
+// start starts the node's server, with what an earlier one has left in the node's directory.
+func start(ctx context.Context, with settings) error {
 	self := dist.Self(ctx)
 	var peers []raft.Server
 	for i, addr := range self.Addrs("raft") {
@@ -54,37 +50,25 @@ func startWith(ctx context.Context, with settings) (struct{}, error) {
 		TrailingLogs: with.TrailingLogs,
 	})
 	if err != nil {
-		return struct{}{}, err
+		return err
 	}
 	self.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			panic(err) // fails the test
 		}
 	})
-	store.Store(s)
-	return struct{}{}, nil
+	opened <- s
+	return nil
 }
 
 // put returns the index of the log entry.
-func put(ctx context.Context, e entry) (uint64, error) {
-	if s := store.Load(); s != nil {
-		return s.Put(e.Key, e.Value)
-	}
-	return 0, raft.ErrNotLeader
-}
+func put(_ context.Context, e entry) (uint64, error) { return store().Put(e.Key, e.Value) }
 
-func get(ctx context.Context, key string) (string, error) {
-	if s := store.Load(); s != nil {
-		return s.Get(key)
-	}
-	return "", raft.ErrNotLeader
-}
+func get(_ context.Context, key string) (string, error) { return store().Get(key) }
 
 func status(context.Context, struct{}) (election.Status, error) {
-	if s := store.Load(); s != nil {
-		return election.Status{Term: s.raft.CurrentTerm(), Leads: s.raft.State() == raft.Leader}, nil
-	}
-	return election.Status{}, raft.ErrNotLeader
+	r := store().raft
+	return election.Status{Term: r.CurrentTerm(), Leads: r.State() == raft.Leader}, nil
 }
 
 type replica struct {
@@ -94,33 +78,31 @@ type replica struct {
 
 // inspect returns how far the node is, and a hash of what it has.
 func inspect(context.Context, struct{}) (replica, error) {
-	snapshot, err := store.Load().fsm.Snapshot()
+	snapshot, err := store().fsm.Snapshot()
 	s := snapshot.(*state)
 	return replica{s.Index, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, s.Values)))}, err
 }
 
 // values returns what the node has, once it has applied the log up to an index.
 func values(ctx context.Context, index uint64) (map[string]string, error) {
-	if err := store.Load().WaitApplied(ctx, index); err != nil {
+	if err := store().WaitApplied(ctx, index); err != nil {
 		return nil, err
 	}
-	return store.Load().Values(), nil
+	return store().Values(), nil
 }
 
 // lead returns when the node leads.
-func lead(ctx context.Context, _ struct{}) (struct{}, error) {
-	return struct{}{}, store.Load().WaitLeading(ctx)
-}
+func lead(ctx context.Context) error { return store().WaitLeading(ctx) }
 
 // follow returns whom the node follows, when it does.
 func follow(ctx context.Context, _ struct{}) (leader string, err error) {
-	return store.Load().WaitFollowing(ctx)
+	return store().WaitFollowing(ctx)
 }
 
 // compact returns the first index that the log still has afterwards.
 func compact(ctx context.Context, _ struct{}) (uint64, error) {
-	if err := store.Load().Compact(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+	if err := store().Compact(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return 0, err
 	}
-	return store.Load().FirstIndex()
+	return store().FirstIndex()
 }

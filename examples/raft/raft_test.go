@@ -40,7 +40,7 @@ func TestLeaderCrash(t *testing.T) {
 		c.wantAll(n, acknowledged)
 	}
 
-	c.restart(dead)
+	dead.Restart(c.ctx)
 	c.wantAll(dead, acknowledged)
 }
 
@@ -136,7 +136,7 @@ func TestSnapshot(t *testing.T) {
 		}
 	}
 
-	c.restart(follower)
+	follower.Restart(c.ctx)
 	c.wantAll(follower, slices.Concat(before, acknowledged))
 }
 
@@ -151,7 +151,7 @@ func TestAllCrash(t *testing.T) {
 		n.Kill()
 	}
 	for _, n := range c.Nodes() {
-		c.restart(n)
+		n.Restart(c.ctx)
 	}
 	after := c.write(1, c.Nodes()...) // a new leader learns by writing what its predecessors have committed
 	for _, n := range c.Nodes() {

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// ServeFailed begins the last words of a node whose function of dist.Serve has returned an error.
+const ServeFailed = "FATAL: error from the served function "
+
 // A level is the severity that a log line gives itself.
 type level int
 

@@ -17,6 +17,8 @@ type Cluster struct {
 	// Probe returns why the cluster lacks something that an op needs, for Check.
 	Probe   func(context.Context, Entry) error
 	Running func(node int) bool
+	// Serves reports whether a node of the test binary has a function that runs again after a restart.
+	Serves func(node int) bool
 	// Exit returns why a node is down, and AwaitExit waits until it is. Neither tells the test.
 	Exit      func(node int) Exit
 	AwaitExit func(ctx context.Context, node int) error

@@ -51,10 +51,11 @@ func (in *Injector) AwaitExit(ctx context.Context, name string) bool {
 	return in.cluster.AwaitExit(ctx, in.topology().index[name]) == nil
 }
 
-// Programs returns the names of the nodes that run a program. Any other would do nothing after a restart.
-func (in *Injector) Programs() (names []string) {
-	for _, n := range in.cluster.Nodes {
-		if n.Program != "" {
+// Servers returns the names of the nodes that run a program, or serve a function. Any other would do
+// nothing after a restart.
+func (in *Injector) Servers() (names []string) {
+	for i, n := range in.cluster.Nodes {
+		if n.Program != "" || in.cluster.Serves(i) {
 			names = append(names, n.Name)
 		}
 	}

@@ -31,8 +31,3 @@ type Inventory struct {
 func (in *Injector) Inventory(ctx context.Context, node string) Inventory {
 	return in.cluster.Inventory(ctx, in.topology().index[node])
 }
-
-// Program returns the name of the program that a node runs; "" for the test binary.
-func (in *Injector) Program(node string) string {
-	return in.cluster.Nodes[in.topology().index[node]].Program
-}

@@ -158,7 +158,7 @@ var (
 		diagnostics.AddrInUse, diagnostics.ExecBusy, diagnostics.NodeOutOfMemory, diagnostics.NodePodGone, diagnostics.NodeContainerGone,
 	}
 	timeouts = []diagnostics.Code{
-		diagnostics.NodeHandshakeTimeout, diagnostics.NodeHung, diagnostics.ProgramNotReady, diagnostics.ProgramUnhealthy,
+		diagnostics.NodeHandshakeTimeout, diagnostics.NodeHung, diagnostics.NodeNotListening, diagnostics.ProgramNotReady, diagnostics.ProgramUnhealthy,
 		diagnostics.ProgramStop, diagnostics.TimeDeadline, diagnostics.TimeStart, diagnostics.TimeCanceled,
 	}
 	violations = []diagnostics.Code{

@@ -50,7 +50,7 @@ func (p processes) damage(ctx context.Context, c fault.Change) (fault.Result, er
 // become ready.
 func excuse(c fault.Change, err error) error {
 	d, diagnosed := errors.AsType[*diagnostics.Diagnosis](err)
-	notReady := diagnosed && d.Code == diagnostics.ProgramNotReady ||
+	notReady := diagnosed && (d.Code == diagnostics.ProgramNotReady || d.Code == diagnostics.NodeNotListening) ||
 		c.Op.Kind == fault.Restart && errors.Is(err, context.DeadlineExceeded) // all that arrives from an owner in another process
 	if c.Damaged && c.Op.Kind != fault.Replace && (notReady || errors.As(err, new(*supervisor.LostError))) {
 		return fault.Excused(err)

@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/wire"
@@ -13,11 +15,16 @@ import (
 
 // A Lease is a node's state while one test has it. It is safe for concurrent use.
 type Lease struct {
-	id     nodeproto.Identity
-	conn   *wire.Conn // to the test side
-	ctx    context.Context
-	cancel context.CancelFunc
-	failed atomic.Bool // by dist.T
+	id      nodeproto.Identity
+	conn    *wire.Conn // to the test side
+	ctx     context.Context
+	cancel  context.CancelFunc
+	failed  atomic.Bool  // by dist.T
+	watched atomic.Bool  // a function has arranged to learn of the end, by a context or a cleanup
+	grace   atomic.Int64 // how long the end waits for a service, as a time.Duration
+
+	serving  sync.Mutex
+	services []*service // only appended to
 
 	mu       sync.Mutex
 	cleanups []func()
@@ -36,8 +43,14 @@ func Self(ctx context.Context) *Lease {
 	return l
 }
 
+// discardGrace is how long a service may take to return when the node's data is about to be removed.
+const discardGrace = 500 * time.Millisecond
+
+var errEnded = errors.New("the lease of this node has ended")
+
 func newLease(id nodeproto.Identity, c *wire.Conn) *Lease {
 	l := &Lease{id: id, conn: c}
+	l.grace.Store(int64(discardGrace))
 	l.ctx, l.cancel = context.WithCancel(context.WithValue(context.Background(), localKey{}, l))
 	return l
 }
@@ -46,7 +59,10 @@ func newLease(id nodeproto.Identity, c *wire.Conn) *Lease {
 func (l *Lease) Identity() *nodeproto.Identity { return &l.id }
 
 // Context is canceled when the lease begins to end.
-func (l *Lease) Context() context.Context { return l.ctx }
+func (l *Lease) Context() context.Context {
+	l.watched.Store(true)
+	return l.ctx
+}
 
 // Ended reports whether the lease has ended and its cleanups have run.
 func (l *Lease) Ended() bool {
@@ -66,6 +82,11 @@ func (l *Lease) Emit(ctx context.Context, e nodeproto.Emission) error {
 
 // Cleanup registers f for the end of the lease, or calls it now if the lease has ended.
 func (l *Lease) Cleanup(f func()) {
+	l.watched.Store(true)
+	l.addCleanup(f)
+}
+
+func (l *Lease) addCleanup(f func()) {
 	l.mu.Lock()
 	ended := l.ended
 	if !ended {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -96,7 +97,19 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 	if name, ok := strings.CutPrefix(method, nodeproto.MethodFunc); ok {
 		return n.call(ctx, name, body)
 	}
+	if name, ok := strings.CutPrefix(method, nodeproto.MethodServe); ok {
+		f, l, err := n.begin(name)
+		if err == nil {
+			defer l.done()
+			l.serve(f, body)
+		}
+		return nil, err
+	}
 	switch method {
+	case nodeproto.MethodReady:
+		return nil, n.lease().awaitReady(ctx)
+	case nodeproto.MethodStatus:
+		return n.lease().status()
 	case nodeproto.MethodPing:
 		if len(body) > 0 {
 			wire.Unmarshal[nodeproto.Identity](body) // a rehearsal, see Identity
@@ -128,6 +141,9 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 	case nodeproto.MethodStacks:
 		return stack.All(), nil
 	case nodeproto.MethodStop:
+		if grace, err := time.ParseDuration(string(body)); err == nil {
+			n.lease().grace.Store(int64(grace))
+		}
 		n.stopped.Store(true)
 		n.conn.Finish()
 		return wire.Marshal(n.end())
@@ -164,25 +180,46 @@ func (n *nodeSide) assign(id nodeproto.Identity) {
 	n.profile = profile.Start(id)
 }
 
-func (n *nodeSide) call(ctx context.Context, name string, body []byte) ([]byte, error) {
-	name, joined, _ := strings.Cut(name, nodeproto.StepMark)
-	step, _ := strconv.ParseUint(joined, 10, 64)
-	f := functions.Named(name)
+// lease returns the current one; nil before the first.
+func (n *nodeSide) lease() *Lease {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.local
+}
+
+// begin counts a call of a function in. Unless it fails, the caller has to call done of the lease.
+func (n *nodeSide) begin(name string) (*functions.Function, *Lease, error) {
+	f, l := functions.Named(name), n.lease()
 	if f == nil {
 		// Both sides are the same binary: the tables can only differ if a
 		// Register depends on something.
-		return nil, fmt.Errorf("function %s is registered in the test process, but not on the node: call dist.Register in an init, unconditionally", name)
+		return nil, nil, fmt.Errorf("function %s is registered in the test process, but not on the node: call dist.Register in an init, unconditionally", name)
 	}
-	n.mu.Lock()
-	l := n.local
-	n.mu.Unlock()
 	if l == nil || !l.begin() {
-		return nil, errors.New("the lease of this node has ended")
+		return nil, nil, errEnded
+	}
+	return f, l, nil
+}
+
+func (n *nodeSide) call(ctx context.Context, name string, body []byte) (out []byte, err error) {
+	name, joined, _ := strings.Cut(name, nodeproto.StepMark)
+	step, _ := strconv.ParseUint(joined, 10, 64)
+	f, l, err := n.begin(name)
+	if err != nil {
+		return nil, err
 	}
 	defer l.done()
-	out, err := functions.Run(&callContext{Context: ctx, l: l, step: step}, f, body)
-	if err != nil {
-		return nil, withCause(err)
+	defer func() {
+		switch v := recover().(type) {
+		case nil:
+		case Misuse:
+			err = v.at(debug.Stack())
+		default:
+			panic(v) // for package wire, which still finds its frames on the stack
+		}
+	}()
+	if out, err = functions.Run(&callContext{Context: ctx, l: l, step: step}, f, body); err != nil {
+		return nil, withCause(l.explainBind(err))
 	}
 	return out, nil
 }

@@ -83,6 +83,9 @@ func Diagnose(f Failure) *Diagnosis {
 			d.Remedies = append(d.Remedies, text)
 		}
 	}
+	if f.Exit != nil && log.condition == addressInUse { // whatever row tells of the exit
+		d.Remedies = append(d.Remedies, `if the node binds its Addr: in a test with network faults dist holds that, so bind ListenAddr, or {{.Listen "PORT"}} in a program's args`)
+	}
 	d.Evidence = evidence(&f, d, log)
 	return d
 }
@@ -203,6 +206,8 @@ func classifyExit(f *Failure, log *logTail) Code {
 		switch {
 		case f.Exit.Signal != "" || f.Exit.killed():
 			return NodeSignal
+		case log.served != "" && f.Exit.Code == 1:
+			return NodeServe
 		case log.panic != "" && log.fatal: // which no function of the test's is to blame for
 			return classifySystem(f, log.condition)
 		case log.panic != "":
@@ -532,6 +537,7 @@ func known(f *Failure, r *row, log *logTail) map[string]string {
 	when("localhost", log.hostname == "localhost")
 	when("hosts", log.hostname != "" && !strings.Contains(log.hostname, "."))
 	set("recursion", log.recursion)
+	set("served", log.served)
 	set("podend", log.podEnd)
 	set("blocked", log.blocked)
 	when("waits", log.waits)

@@ -111,6 +111,8 @@ func TestDiagnose(t *testing.T) {
 		{NodeHandshakeTimeout, Failure{Phase: PhaseHandshake, Err: context.DeadlineExceeded, Limit: time.Second, Log: early}, "the program's own startup) is blocked or slow"},
 		{NodeRecursion, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 1}, Log: []string{"dist: this test binary has been started by itself 9 times over: it stops here"}}, "in every new process: 9 times over"},
 		{NodeExit, Failure{Phase: PhaseCall, Exit: &Exit{Code: 1}}, "os.Exit, log.Fatal"},
+		{NodeServe, Failure{Phase: PhaseCall, Exit: &Exit{Code: 1}, Log: []string{"FATAL: error from the served function kv.serve: torn log", "compacted"}}, "kv.serve: torn log"},
+		{NodeNotListening, Failure{Code: NodeNotListening, Err: errors.New("nothing listens on port http")}, "port http"},
 		{NodeSignal, Failure{Phase: PhaseCall, Exit: &Exit{Code: 137}}, "SIGKILL (137 is 128+9)"},
 		{NodeSignal, Failure{Phase: PhaseCall, Exit: killed, Facts: Facts{OOMKills: &three}}, "the kernel's OOM killer has killed processes (3 so far), possibly including this one"},
 		{NodeOutOfMemory, Failure{Phase: PhaseCall, Exit: killed, OOMBefore: &three, Facts: Facts{OOMKills: &four}}, "(1 killed since the node started)"},

@@ -33,6 +33,7 @@ type logTail struct {
 	hostname   string // the name that does not resolve
 	resolve    string // what was said about it
 	recursion  string // it was started by itself, and that by itself: how often
+	served     string // the function of Serve that has ended the node, and its error
 	podEnd     string // why the pod is gone that the process was in
 	blocked    string // where its main goroutine was when it was asked to tell: "[select] in example.com/p.wait"
 	waits      bool   // that is in package initialization, waiting for something
@@ -86,6 +87,9 @@ func readLog(lines []string, exit *Exit) *logTail {
 		}
 		if _, n, ok := strings.Cut(line, startedItself); ok {
 			l.recursion, _, _ = strings.Cut(strings.TrimSpace(n), ":")
+		}
+		if _, what, ok := strings.Cut(line, crashlog.ServeFailed); ok {
+			l.served = what
 		}
 		if why, ok := strings.CutPrefix(line, PodGone); ok {
 			l.podEnd = why

@@ -39,6 +39,8 @@ const (
 	NodeRace             Code = "DIST-NODE-RACE"
 	NodeAssertion        Code = "DIST-NODE-ASSERTION"
 	NodeHung             Code = "DIST-NODE-HUNG"
+	NodeServe            Code = "DIST-NODE-SERVE"
+	NodeNotListening     Code = "DIST-NODE-NOT-LISTENING"
 	NodeExitUnnoticed    Code = "DIST-NODE-EXIT-UNNOTICED"
 
 	AddrInUse       Code = "DIST-ADDR-IN-USE"
@@ -509,10 +511,30 @@ var table = sync.OnceValue(func() []*row {
 			},
 			retry: time.Second,
 		}, {
+			code:     NodeServe,
+			title:    "a served function returned an error",
+			problem:  "{node} stopped serving",
+			causes:   []string{"{served}", "its function returned an error"},
+			explain:  "A function that is given to Serve is the node's main function. If it returns an error before its context ends, the node prints that error and exits with status 1.",
+			evidence: "the error, the last lines of the node's log",
+			remedies: always("if the test expects this error, call Serve or Restart on Node.Try; if it comes later, expect the exit with Node.Wait"),
+		}, {
+			code:     NodeNotListening,
+			title:    "a served function does not listen",
+			problem:  "{name} did not bind all ports of {node} within {limit}",
+			causes:   []string{"{err}", "nothing listens on one of the node's ports"},
+			explain:  "Serve, and each later restart, wait until the node has bound every port that the test declares for it, by TCP or UDP. The server may listen on an address of its own choice, the directive may have a port that this node does not use, or the function may be stuck before it listens.",
+			evidence: "where the function is, the last lines of the node's log",
+			remedies: always(
+				"listen with dist.Self(ctx).Listen(PORT), or give the server dist.Self(ctx).ListenAddr(PORT) to bind",
+				"if only some nodes use a port, declare it for their group alone: group=NAME ports=PORT",
+				"if the server needs longer, raise start_timeout in [cluster] of distributed.toml",
+			),
+		}, {
 			code:     NodeExitUnnoticed,
 			title:    "a node exited without the test noticing",
 			problem:  "{node} had exited ({exit}) before the test ended",
-			causes:   []string{"it panicked between calls: {panic}", "it crashed between calls: {crash}", "it exited between calls; its last message: {lastlog}", "it exited between calls, and the test did not notice"},
+			causes:   []string{"it panicked between calls: {panic}", "its served function returned an error: {served}", "it crashed between calls: {crash}", "it exited between calls; its last message: {lastlog}", "it exited between calls, and the test did not notice"},
 			explain:  "A node exited on its own during the test, and the test did not use it again. dist reports this because the test proved less than it appears to: it ran with fewer nodes than it asked for. If the test called Node.Restart, the node is running again, but the earlier exit is still reported.",
 			evidence: "exit status or signal, the last lines of the node's log, whether the node was restarted",
 			remedies: always(
@@ -1266,9 +1288,9 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the function is not known to the nodes",
 			problem:  "{name} is not in the table of node functions",
 			causes:   []string{"dist_gen_test.go does not list the function, and nothing called dist.Register for it"},
-			explain:  "dist_gen_test.go lists the functions that may run on nodes. distgen finds them in the package's tests, in calls of Call, CallAll and CallNodes. If a helper package passes a function of its own to these calls, that package has to register the function.",
+			explain:  "dist_gen_test.go lists the functions that may run on nodes. distgen finds them in the package's tests, in calls of Call, Serve, Do and the like. If a helper package passes a function of its own to these calls, that package has to register the function.",
 			evidence: "the function's name and position",
-			remedies: always("if a test of this package names the function, regenerate the bootstrap: go generate ./...", "if a helper package calls it, add to that package: func init() { dist.Register({function}) }"),
+			remedies: always("if a test of this package names the function, regenerate the bootstrap: go generate ./...", "if a helper package calls it, add to that package: func init() { dist.Register({function}) }; for Serve and Do, use RegisterFunc or RegisterFuncArg"),
 		}, {
 			code:     UseValue,
 			title:    "a value cannot be sent to a node",

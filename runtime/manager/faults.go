@@ -36,6 +36,7 @@ func (l *Lease) prepareFaults(info lease.Info) {
 		Probe:     l.target().Probe,
 		Inventory: l.target().Inventory,
 		Running:   func(node int) bool { return l.Nodes[node].Running() },
+		Serves:    l.held.Calls.Serves,
 		Exit:      l.target().Exit,
 		AwaitExit: l.target().AwaitExit,
 		Seed:      func() (uint64, error) { return network.SeedOf(l.Test()) },

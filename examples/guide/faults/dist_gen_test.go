@@ -5,29 +5,30 @@
 package faults
 
 import (
+	"os"
+	"testing"
+
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
-	"os"
-	"testing"
 )
 
 func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/examples/guide/faults",
 		Tests: []requirement.Test{
-			{Name: "TestCrash", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}},
+			{Name: "TestFailover", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}, Faults: true},
 			{Name: "TestHang", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}},
 			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}, Faults: true},
 			{Name: "TestSchedule", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"http"}}, Faults: true},
 			{Name: "TestOneWriterWins", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}},
 		},
-		Digest: "92ac241bab2f7de2",
+		Digest: "d924b47a93de1993",
 	})
-	runtime.Func("github.com/distkit/dist/examples/guide/faults.get", get)     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/guide/faults.put", put)     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/guide/faults.race", race)   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/guide/faults.start", start) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/guide/faults.get", get)   // undefined? run: go generate
+	dist.RegisterFuncArg(put)                                                // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/guide/faults.race", race) // undefined? run: go generate
+	dist.RegisterFunc(serve)                                                 // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

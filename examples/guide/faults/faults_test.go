@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,35 +15,28 @@ import (
 
 //go:generate go tool distgen
 
-var replica *quickstart.Replica // the node's own
+var replica atomic.Pointer[quickstart.Replica] // the node's own
 
-func start(ctx context.Context, _ struct{}) (struct{}, error) {
+// serve is an ordinary server: it blocks until it fails, or its node is stopped.
+func serve(ctx context.Context) error {
 	self := dist.Self(ctx)
 	r, err := quickstart.Open(self.Dir(), self.Index(), self.Addrs("http"))
 	if err != nil {
-		return struct{}{}, err
+		return err
 	}
+	replica.Store(r)
 	ln, err := self.Listen("http")
 	if err != nil {
-		return struct{}{}, err
+		return err
 	}
-	go http.Serve(ln, r)
-	replica = r
-	return struct{}{}, nil
+	return http.Serve(ln, r)
 }
 
-func put(ctx context.Context, e quickstart.Entry) (struct{}, error) {
-	return struct{}{}, replica.Put(ctx, e.Key, e.Value)
+func put(ctx context.Context, e quickstart.Entry) error {
+	return replica.Load().Put(ctx, e.Key, e.Value)
 }
 
-func get(ctx context.Context, key string) (string, error) { return replica.Get(ctx, key) }
-
-func started(t *testing.T, c *dist.Cluster) {
-	t.Helper()
-	if _, err := dist.CallAll(t.Context(), c, start, struct{}{}); err != nil {
-		t.Fatal(err)
-	}
-}
+func get(ctx context.Context, key string) (string, error) { return replica.Load().Get(ctx, key) }
 
 func want(t *testing.T, n *dist.Node, value string) {
 	t.Helper()
@@ -54,34 +48,25 @@ func want(t *testing.T, n *dist.Node, value string) {
 var green, blue = quickstart.Entry{Key: "colour", Value: "green"}, quickstart.Entry{Key: "colour", Value: "blue"}
 
 //dist:nodes=3 ports=http
-func TestCrash(t *testing.T) {
+func TestFailover(t *testing.T) {
 	c, ctx := dist.Require(t), t.Context()
-	started(t, c)
-	if _, err := dist.Call(ctx, c.Node(0), put, green); err != nil {
-		t.Fatal(err)
-	}
-	c.Node(0).Kill()
-	want(t, c.Node(1), "green")
+	c.Serve(ctx, serve)
 
-	// The same name, addresses and directory; but what ran on the node has to be
-	// started again.
-	if err := c.Node(0).Restart(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := dist.Call(ctx, c.Node(0), start, struct{}{}); err != nil {
-		t.Fatal(err)
-	}
+	c.Partition(c.Nodes()[:1], c.Nodes()[1:])
+	dist.Do(ctx, c.Node(1), put, green)
+	c.Heal()
+
+	c.Node(1).Kill()
+	c.Node(1).Restart(ctx) // runs serve again
 	want(t, c.Node(0), "green")
 }
 
 //dist:nodes=3 ports=http
 func TestHang(t *testing.T) {
 	c, ctx := dist.Require(t), t.Context()
-	started(t, c)
+	c.Serve(ctx, serve)
 	c.Node(2).Pause()
-	if _, err := dist.Call(ctx, c.Node(0), put, green); err != nil {
-		t.Fatal(err)
-	}
+	dist.Do(ctx, c.Node(0), put, green)
 	c.Node(2).Resume()
 	want(t, c.Node(2), "green")
 }
@@ -89,20 +74,16 @@ func TestHang(t *testing.T) {
 //dist:nodes=3 ports=http
 func TestPartition(t *testing.T) {
 	c, ctx := dist.Require(t), t.Context()
-	started(t, c)
-	if _, err := dist.Call(ctx, c.Node(0), put, green); err != nil {
-		t.Fatal(err)
-	}
+	c.Serve(ctx, serve)
+	dist.Do(ctx, c.Node(0), put, green)
 
 	c.Partition(c.Nodes()[:1], c.Nodes()[1:])
 	alone, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
-	if _, err := dist.Call(alone, c.Node(0), put, blue); err == nil {
+	if err := dist.Do(alone, c.Node(0).Try(), put, blue); err == nil {
 		t.Error("a minority took a write")
 	}
-	if _, err := dist.Call(ctx, c.Node(1), put, blue); err != nil {
-		t.Errorf("the majority: %v", err)
-	}
+	dist.Do(ctx, c.Node(1), put, blue)
 
 	c.Heal()
 	want(t, c.Node(0), "blue")
@@ -111,7 +92,7 @@ func TestPartition(t *testing.T) {
 //dist:nodes=5 ports=http
 func TestSchedule(t *testing.T) {
 	c := dist.Require(t)
-	started(t, c)
+	c.Serve(t.Context(), serve)
 	var written []string
 	err := nemesis.Run(t, c, nemesis.Options{
 		Rounds: 4,
@@ -119,11 +100,7 @@ func TestSchedule(t *testing.T) {
 		During: func(ctx context.Context) error {
 			key := fmt.Sprintf("key-%d", len(written))
 			written = append(written, key)
-			return anybody(ctx, c, put, quickstart.Entry{Key: key, Value: "of " + key})
-		},
-		Started: func(ctx context.Context, n *dist.Node) error {
-			_, err := dist.Call(ctx, n, start, struct{}{})
-			return err
+			return anybody(ctx, c, quickstart.Entry{Key: key, Value: "of " + key})
 		},
 	},
 		nemesis.Kill(nemesis.Minority),
@@ -140,11 +117,11 @@ func TestSchedule(t *testing.T) {
 	}
 }
 
-// anybody calls fn on one node after the other until one succeeds.
-func anybody[In, Out any](ctx context.Context, c *dist.Cluster, fn func(context.Context, In) (Out, error), in In) error {
+// anybody puts an entry on one node after the other until one succeeds.
+func anybody(ctx context.Context, c *dist.Cluster, e quickstart.Entry) error {
 	for i := 0; ; i++ {
 		try, cancel := context.WithTimeout(ctx, time.Second)
-		_, err := dist.Call(try, c.Node(i%c.Size()), fn, in)
+		err := dist.Do(try, c.Node(i%c.Size()).Try(), put, e)
 		cancel()
 		if err == nil {
 			return nil
@@ -161,19 +138,19 @@ func race(ctx context.Context, key string) (string, error) {
 	if err := self.Barrier(ctx, "ready"); err != nil {
 		return "", err
 	}
-	if err := replica.Put(ctx, key, self.Name()); err != nil {
+	if err := replica.Load().Put(ctx, key, self.Name()); err != nil {
 		return "", err
 	}
 	if err := self.Barrier(ctx, "written"); err != nil {
 		return "", err
 	}
-	return replica.Get(ctx, key)
+	return replica.Load().Get(ctx, key)
 }
 
 //dist:nodes=3 ports=http
 func TestOneWriterWins(t *testing.T) {
 	c := dist.Require(t)
-	started(t, c)
+	c.Serve(t.Context(), serve)
 	winners, err := dist.CallAll(t.Context(), c, race, "winner")
 	if err != nil {
 		t.Fatal(err)

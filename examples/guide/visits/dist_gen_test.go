@@ -5,11 +5,12 @@
 package visits
 
 import (
+	"os"
+	"testing"
+
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
-	"os"
-	"testing"
 )
 
 func init() {
@@ -20,7 +21,7 @@ func init() {
 		},
 		Digest: "19b741ae1dbc4b8c",
 	})
-	runtime.Func("github.com/distkit/dist/examples/guide/visits.serve", serve) // undefined? run: go generate
+	dist.RegisterFunc(serve)                                                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/guide/visits.visit", visit) // undefined? run: go generate
 }
 

@@ -13,18 +13,17 @@ import (
 //go:generate go tool distgen
 
 // serve runs on a node: it opens the node's counter and serves it.
-func serve(ctx context.Context, _ struct{}) (struct{}, error) {
+func serve(ctx context.Context) error {
 	self := dist.Self(ctx)
 	counter, err := Open(filepath.Join(self.Dir(), "count"))
 	if err != nil {
-		return struct{}{}, err
+		return err
 	}
 	ln, err := self.Listen("http")
 	if err != nil {
-		return struct{}{}, err
+		return err
 	}
-	go http.Serve(ln, counter) // ends when the test does: dist closes the listener
-	return struct{}{}, nil
+	return http.Serve(ln, counter)
 }
 
 // visit runs on a node, too: it asks another one, over the network.
@@ -46,9 +45,7 @@ func visit(ctx context.Context, addr string) (string, error) {
 func TestCountSurvivesCrash(t *testing.T) {
 	c, ctx := dist.Require(t), t.Context()
 	server, visitor := c.Node(0), c.Node(1)
-	if _, err := dist.Call(ctx, server, serve, struct{}{}); err != nil {
-		t.Fatal(err)
-	}
+	server.Serve(ctx, serve)
 	for _, want := range []string{"1", "2"} {
 		if got, err := dist.Call(ctx, visitor, visit, server.Addr("http")); got != want || err != nil {
 			t.Errorf("visit %s: %q, %v", want, got, err)
@@ -56,12 +53,7 @@ func TestCountSurvivesCrash(t *testing.T) {
 	}
 
 	server.Kill()
-	if err := server.Restart(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := dist.Call(ctx, server, serve, struct{}{}); err != nil {
-		t.Fatal(err)
-	}
+	server.Restart(ctx)
 	if got, err := dist.Call(ctx, visitor, visit, server.Addr("http")); got != "3" || err != nil {
 		t.Errorf("the visit after the crash: %q, %v; want 3", got, err)
 	}

@@ -53,4 +53,15 @@ func RegisterErrors(errs ...error) {}
 
 func Register[In, Out any](fn func(context.Context, In) (Out, error)) {}
 
+func RegisterFunc(fn func(context.Context) error) {}
+
+func RegisterFuncArg[In any](fn func(context.Context, In) error) {}
+
+func (*Cluster) Serve(context.Context, func(context.Context) error) error { return nil }
+func (*Node) Do(context.Context, func(context.Context) error) error       { return nil }
+
+func Serve[On *Cluster | *Node, In any](context.Context, On, func(context.Context, In) error, In) error {
+	return nil
+}
+
 func Main(m interface{ Run() int }) int { return m.Run() }

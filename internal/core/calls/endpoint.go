@@ -17,13 +17,15 @@ type endpoint struct {
 	node    *supervisor.Supervisor
 	program string // "" for the test binary; otherwise the endpoint is unused
 	group   string
-	index   int         // in its group
-	left    atomic.Bool // barriers no longer wait for it
+	index   int           // in its group
+	start   time.Duration // how long a service may take to listen
+	left    atomic.Bool   // barriers no longer wait for it
 
-	mu      sync.Mutex
-	pending map[*call]struct{}
-	failure failure                // of its last function, until another one is called
-	values  map[string]chan []byte // emitted and not read yet, by type
+	mu       sync.Mutex
+	pending  map[*call]struct{}
+	failure  failure                // of its last function, until another one is called
+	values   map[string]chan []byte // emitted and not read yet, by type
+	services []*service
 }
 
 // A call is a request that the test waits for.
@@ -33,6 +35,7 @@ type call struct {
 	argument []byte
 	step     *step  // nil if it was made alone
 	eventID  uint64 // 0 until its beginning is recorded; guarded by the endpoint
+	overdue  bool   // it has lasted for stuckCall; guarded by the endpoint
 }
 
 // A failure is the error of a function. The zero value is none.

@@ -3,11 +3,14 @@
 package calls
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,7 +20,6 @@ import (
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/unattended"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/wire"
 )
 
@@ -28,6 +30,9 @@ type Config struct {
 	Nodes    []*supervisor.Supervisor // of all groups, in order
 	Recorder *lease.Recorder
 	Say      func(node string, w nodeproto.Words) error // may be nil
+
+	// Debugged says that nodes may stop at breakpoints, so that no wait for them is too long.
+	Debugged bool
 
 	// Strict says that the error of a call or a barrier excuses no crash, since the test expects
 	// errors of its faults, and ignores them.
@@ -47,6 +52,7 @@ type Hub struct {
 	cancel    context.CancelFunc
 	noticed   func(*supervisor.Process)
 	watching  atomic.Bool // a timer is going to look for long calls
+	stuck     sync.Map    // has the functions that the test has been told are still running
 }
 
 // NewHub returns the hub of a cluster whose nodes have not been started.
@@ -56,7 +62,10 @@ func NewHub(c Config) *Hub {
 	for _, g := range c.Groups {
 		first := len(h.endpoints)
 		for i := range g.Nodes {
-			e := &endpoint{node: c.Nodes[first+i], group: g.Name, index: i}
+			e := &endpoint{node: c.Nodes[first+i], group: g.Name, index: i, start: g.Start}
+			if c.Debugged {
+				e.start = math.MaxInt64
+			}
 			if g.Program != nil {
 				e.program = g.Program.Name
 			}
@@ -85,10 +94,15 @@ func (h *Hub) Call(ctx context.Context, node int, op, method string, body []byte
 	if e.program != "" {
 		return nil, lease.NoFunctions(e.node.Name(), e.program)
 	}
-	c := &call{Pending: dump.Pending{Op: op, Since: time.Now()}, argument: body, step: stepOf(ctx)}
-	if function, ok := strings.CutPrefix(method, nodeproto.MethodFunc); ok {
-		c.function = function
+	if function, ok := strings.CutPrefix(method, nodeproto.MethodServe); ok {
+		return nil, h.serve(ctx, e, op, &service{function, bytes.Clone(body)})
 	}
+	return h.call(ctx, e, op, method, body)
+}
+
+func (h *Hub) call(ctx context.Context, e *endpoint, op, method string, body []byte) ([]byte, error) {
+	c := &call{Pending: dump.Pending{Op: op, Since: time.Now()}, argument: body, step: stepOf(ctx)}
+	_, c.function, _ = strings.Cut(method, ":") // after MethodFunc or MethodServe
 	if c.step != nil {
 		method += nodeproto.StepMark + strconv.FormatUint(c.step.id, 10)
 	}
@@ -124,15 +138,18 @@ func (h *Hub) send(ctx context.Context, e *endpoint, p *supervisor.Process, c *c
 		late = lastWords
 	}
 	result, err := p.Node.Conn().CallLate(ctx, method, c.argument, late)
-	<-guarded
+	if <-guarded; err == nil {
+		return result, nil
+	}
+	var panicked *wire.PanicError
 	switch {
-	case err == nil:
 	case errors.Is(err, wire.ErrClosed):
 		result, err = nil, e.node.Disconnected(ctx, p, c.Op, err)
 		if errors.As(err, new(*supervisor.LostError)) && h.attended(ctx) {
 			h.noticed(p)
 		}
-	case errors.As(err, new(*wire.PanicError)):
+	case errors.As(err, &panicked):
+		panicked.Stack = stack.Trim(panicked.Stack)
 		if report := unattended.Of(ctx); report != nil && !e.node.DiskFailed(p) {
 			report(fmt.Errorf("%s: %w", c.Op, err))
 		}
@@ -238,60 +255,4 @@ func (h *Hub) barriersOf(group string) (*barriers, error) {
 		names = append(names, g.Name)
 	}
 	return nil, fmt.Errorf("each group has barriers of its own, and the cluster has the groups %s: use Cluster.Group", strings.Join(names, ", "))
-}
-
-// longCall is how long a call lasts before its beginning is recorded. Shorter ones get one event.
-const longCall = 100 * time.Millisecond
-
-// watchLongCalls arms the timer that records long calls. While no call is pending it is not armed.
-func (h *Hub) watchLongCalls() {
-	if h.config.Recorder.Events != nil && !h.watching.Load() && h.watching.CompareAndSwap(false, true) {
-		time.AfterFunc(longCall, func() {
-			h.watching.Store(false)
-			if h.recordPending(longCall) {
-				h.watchLongCalls()
-			}
-		})
-	}
-}
-
-// RecordPending implements [lease.Calls].
-func (h *Hub) RecordPending() { h.recordPending(0) }
-
-// recordPending records the beginning of the calls that have lasted for minAge, and reports whether
-// there are younger ones.
-func (h *Hub) recordPending(minAge time.Duration) (younger bool) {
-	r := h.config.Recorder
-	for _, e := range h.endpoints {
-		e.eachCall(func(c *call) {
-			switch {
-			case c.function == "" || c.eventID != 0:
-			case time.Since(c.Since) < minAge:
-				younger = true
-			default:
-				c.eventID = r.Events.ID()
-				event := events.Event{Kind: events.Call, At: r.Events.Since(c.Since), ID: c.eventID, Node: e.node.Name(), What: stack.ShortName(c.function)}
-				if r.Show != nil {
-					event.In, _ = r.Show(c.function, c.argument, nil)
-				}
-				r.Add(event)
-			}
-		})
-	}
-	return younger
-}
-
-func (h *Hub) recordCall(e *endpoint, c *call, id uint64, result []byte, err error) {
-	r := h.config.Recorder
-	if c.function == "" || r.Events == nil {
-		return
-	}
-	event := events.Event{Kind: events.CallDone, ID: id, Node: e.node.Name(), What: stack.ShortName(c.function), Bytes: len(c.argument) + len(result)}
-	if r.Show != nil {
-		event.In, event.Out = r.Show(c.function, c.argument, result)
-	}
-	if lost, ok := errors.AsType[*supervisor.LostError](err); ok && lost.Diagnosis != nil {
-		event.Code = string(lost.Diagnosis.Code)
-	}
-	r.Done(event, c.Since, err)
 }

@@ -165,7 +165,8 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 	}
 	if r := c.spec.Request; r.Binary != nil {
 		c.hub = calls.NewHub(calls.Config{
-			Who: r.Who, Groups: r.Groups, Nodes: supervisors, Recorder: c.spec.Recorder, Say: r.Binary.Say, Strict: r.Disposable, Guard: c.spec.Host.Guard,
+			Who: r.Who, Groups: r.Groups, Nodes: supervisors, Recorder: c.spec.Recorder, Say: r.Binary.Say, Guard: c.spec.Host.Guard,
+			Debugged: len(r.Binary.Debug.Nodes) > 0, Strict: r.Disposable,
 		})
 	}
 	return reserved, err

@@ -123,7 +123,21 @@ func restart(ctx context.Context, o *operation, c *supervisor.Control) error {
 	if err := o.stop(ctx, c, "restarted by the test"); err != nil {
 		return err
 	}
-	return c.Start(ctx)
+	return o.start(ctx, c)
+}
+
+// start starts the node, and the functions that it serves. Like a program that does not become ready, it
+// stays down if they do not listen in time.
+func (o *operation) start(ctx context.Context, c *supervisor.Control) error {
+	hub := o.tenancy.cluster.hub
+	if err := c.Start(ctx); err != nil || hub == nil {
+		return err
+	}
+	err := hub.Resume(ctx, o.Node, string(o.Kind)+" "+o.node.Name)
+	if err != nil && ctx.Err() == nil {
+		c.Kill("killed, because it did not listen in time")
+	}
+	return err
 }
 
 func restartAs(ctx context.Context, o *operation) error {
@@ -154,7 +168,7 @@ func replace(ctx context.Context, o *operation, c *supervisor.Control) error {
 	if err := o.node.runner.Wipe(ctx, c); err != nil {
 		return err
 	}
-	return c.Start(ctx)
+	return o.start(ctx, c)
 }
 
 func pause(_ context.Context, _ *operation, c *supervisor.Control) error   { return c.Pause() }

@@ -78,10 +78,9 @@ func IsCalled(stacks, function string) bool {
 }
 
 // These frames of dist enclose a function that the test has called, the outermost
-// first, and a cleanup. The first three are without their package: see plumbingName.
+// first, and a cleanup. The first two are without their package: see plumbingName.
 const (
 	servingFrame = ".(*nodeSide).call"
-	wrapperFrame = ".Func[...]."
 	cleanupFrame = ".protect"
 	moduleFrame  = "github.com/distkit/dist/runtime"
 
@@ -103,6 +102,11 @@ func (f frame) plumbingName() string {
 	return strings.TrimPrefix(f.function, packageOf(f.function))
 }
 
+// isWrapper reports whether a frame is of the table of functions, in this or an earlier release.
+func (f frame) isWrapper() bool {
+	return packageOf(f.function) == "github.com/distkit/dist/internal/node/functions" || strings.HasPrefix(f.plumbingName(), ".Func[...].")
+}
+
 // called returns the part of a goroutine's stack that belongs to the test: to a function
 // that the test has called, or to a cleanup.
 func (g *goroutine) called() (frames []frame, cleanup, ok bool) {
@@ -114,7 +118,7 @@ func (g *goroutine) called() (frames []frame, cleanup, ok bool) {
 	if slices.ContainsFunc(frames, func(f frame) bool { return strings.HasPrefix(f.function, answeringFrame) }) {
 		return nil, false, false
 	}
-	if i := slices.IndexFunc(frames, func(f frame) bool { return strings.HasPrefix(f.plumbingName(), wrapperFrame) }); i >= 0 {
+	if i := slices.IndexFunc(frames, frame.isWrapper); i >= 0 {
 		frames = frames[:i]
 	}
 	// Without any it is between two of our own lines.

@@ -16,7 +16,10 @@ import (
 type Calls interface {
 	// Call sends a request to a node. op names it in errors: "call startReplica on node-2". Besides
 	// the errors of wire.Conn.Call, it returns a *supervisor.LostError if the node exits first.
+	// A request of nodeproto.MethodServe returns when the function listens, and is repeated after restarts.
 	Call(ctx context.Context, node int, op, method string, body []byte) ([]byte, error)
+	// Serves reports whether a node has functions that run again after a restart.
+	Serves(node int) bool
 	// Next returns the next value of a type that a node has emitted. ok is false if there is none,
 	// and ctx, the lease or the node's current process has ended.
 	Next(ctx context.Context, node int, kind string) (body []byte, ok bool)
@@ -48,6 +51,9 @@ func NoFunctions(node, program string) error {
 func (c NoCalls) Call(_ context.Context, node int, _, _ string, _ []byte) ([]byte, error) {
 	return nil, NoFunctions(c[node].Name, c[node].Program)
 }
+
+// Serves returns false.
+func (NoCalls) Serves(int) bool { return false }
 
 // Next finds no value.
 func (NoCalls) Next(context.Context, int, string) ([]byte, bool) { return nil, false }

@@ -173,7 +173,11 @@ func (r *Binary) Stop(ctx context.Context, p *supervisor.Process, discard bool) 
 		p.Resume()
 	}
 	defer r.debugger.detach()
-	_, unanswered := r.runCleanups(ctx, p, nodeproto.MethodStop)
+	var grace []byte
+	if !discard {
+		grace = []byte((r.node.Request.Binary.Stop / 2).String())
+	}
+	_, unanswered := r.runCleanups(ctx, p, nodeproto.MethodStop, grace)
 	if unanswered == nil {
 		p.Node.Conn().Close() // until then, a node with running calls waits for them
 	}
@@ -196,8 +200,8 @@ func (r *Binary) Stop(ctx context.Context, p *supervisor.Process, discard bool) 
 }
 
 // runCleanups ends the lease on the node, by MethodStop or MethodReset, and reports those that panic.
-func (r *Binary) runCleanups(ctx context.Context, p *supervisor.Process, method string) (end nodeproto.EndReport, err error) {
-	body, err := p.Node.Conn().Call(ctx, method, nil)
+func (r *Binary) runCleanups(ctx context.Context, p *supervisor.Process, method string, request []byte) (end nodeproto.EndReport, err error) {
+	body, err := p.Node.Conn().Call(ctx, method, request)
 	if err == nil {
 		end, err = wire.Unmarshal[nodeproto.EndReport](body)
 	}
@@ -266,7 +270,7 @@ func (r *Binary) reset(ctx context.Context, p *supervisor.Process) bool {
 	if !p.Running() || p.Signaled() || r.process().Dedicated || r.debugger.used.Load() {
 		return false
 	}
-	end, err := r.runCleanups(ctx, p, nodeproto.MethodReset)
+	end, err := r.runCleanups(ctx, p, nodeproto.MethodReset, nil)
 	if err != nil {
 		return false
 	}

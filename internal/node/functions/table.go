@@ -28,7 +28,7 @@ type Function struct {
 // merged, the types still tell.
 type key struct {
 	pc      uintptr
-	in, out reflect.Type
+	in, out reflect.Type // nil if it has none
 }
 
 var table = struct {
@@ -44,9 +44,13 @@ func keyOf[In, Out any](fn func(context.Context, In) (Out, error)) key {
 // Func enters a function under a name. Generated code calls it, in an init; a
 // function that is entered already keeps its first name.
 func Func[In, Out any](name string, fn func(context.Context, In) (Out, error)) {
-	k := keyOf(fn)
+	enter(keyOf(fn), name, fn)
+}
+
+// enter enters the function of a key, which fn calls.
+func enter[In, Out any](k key, name string, fn func(context.Context, In) (Out, error)) {
 	f := &Function{Name: name, rawIn: wire.IsRaw[In](), rawOut: wire.IsRaw[Out]()}
-	for _, t := range []reflect.Type{k.in, k.out} {
+	for _, t := range []reflect.Type{reflect.TypeFor[In](), reflect.TypeFor[Out]()} {
 		if err := wire.CheckType(t); err != nil && f.bad == nil {
 			f.bad = err
 		}
@@ -77,18 +81,41 @@ func Func[In, Out any](name string, fn func(context.Context, In) (Out, error)) {
 // Register enters a function under the name of its symbol. It panics if fn is
 // not a package-level function.
 func Register[In, Out any](fn func(context.Context, In) (Out, error)) {
-	if fn == nil {
-		panic("dist.Register: nil function")
-	}
-	name := symbol(reflect.ValueOf(fn).Pointer())
-	switch {
-	case isMethodValue(name):
-		panic(fmt.Sprintf("dist.Register: %s is a method value, and its receiver does not exist on a node: register a package-level function", name))
-	case isClosure(name):
-		panic(fmt.Sprintf("dist.Register: %s is a function literal, and its variables do not exist on a node: register a package-level function", name))
-	}
 	k := keyOf(fn)
-	Func(fmt.Sprintf("%s(%v) %v", strings.TrimSuffix(name, "[...]"), k.in, k.out), fn)
+	Func(fmt.Sprintf("%s(%v) %v", k.declared("Register"), k.in, k.out), fn)
+}
+
+// RegisterPlain is Register for a function without argument or result. Both cross as struct{}.
+//
+//go:noinline
+func RegisterPlain(fn func(context.Context) error) {
+	k := plainKey(fn, nil)
+	enter(k, k.declared("RegisterFunc"), func(ctx context.Context, _ struct{}) (struct{}, error) { return struct{}{}, fn(ctx) })
+}
+
+// RegisterArg is Register for a function without a result. Like RegisterPlain it is not inlined, so that
+// dumps find its literal under this package's name.
+//
+//go:noinline
+func RegisterArg[In any](fn func(context.Context, In) error) {
+	k := plainKey(fn, reflect.TypeFor[In]())
+	enter(k, k.declared("RegisterFuncArg"), func(ctx context.Context, in In) (struct{}, error) { return struct{}{}, fn(ctx, in) })
+}
+
+func plainKey(fn any, in reflect.Type) key { return key{pc: reflect.ValueOf(fn).Pointer(), in: in} }
+
+// declared returns the name of a package-level function, and panics in the name of caller on any other.
+func (k key) declared(caller string) string {
+	name := symbol(k.pc)
+	switch {
+	case k.pc == 0:
+		panic("dist." + caller + ": nil function")
+	case isMethodValue(name):
+		panic(fmt.Sprintf("dist.%s: %s is a method value, and its receiver does not exist on a node: register a package-level function", caller, name))
+	case isClosure(name):
+		panic(fmt.Sprintf("dist.%s: %s is a function literal, and its variables do not exist on a node: register a package-level function", caller, name))
+	}
+	return strings.TrimSuffix(name, "[...]")
 }
 
 // Lookup finds the entry of a function that is to be called. Its error is a
@@ -97,7 +124,19 @@ func Lookup[In, Out any](fn func(context.Context, In) (Out, error)) (*Function, 
 	if fn == nil {
 		return nil, errors.New("dist.Call: nil function")
 	}
-	k := keyOf(fn)
+	return keyOf(fn).lookup()
+}
+
+// LookupPlain is Lookup for a function of RegisterPlain or, if in is not nil, of RegisterArg.
+func LookupPlain(fn any, in reflect.Type) (*Function, error) {
+	k := plainKey(fn, in)
+	if k.pc == 0 {
+		return nil, errors.New("the function for the nodes is nil")
+	}
+	return k.lookup()
+}
+
+func (k key) lookup() (*Function, error) {
 	table.RLock()
 	f := table.byKey[k]
 	table.RUnlock()

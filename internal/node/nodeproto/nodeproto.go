@@ -4,8 +4,11 @@ package nodeproto
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
+
+	"github.com/distkit/dist/runtime/wire"
 )
 
 // Requests from the test to a node, with their argument and result.
@@ -13,11 +16,14 @@ const (
 	MethodAssign  = "dist.assign"  // Identity; it is not answered, and begins a lease
 	MethodPing    = "dist.ping"    // nothing, or an Identity to decode and discard → nothing
 	MethodReset   = "dist.reset"   // nothing → EndReport; the lease ends, and the process stays
-	MethodStop    = "dist.stop"    // nothing → EndReport; the lease ends, and the process exits
+	MethodStop    = "dist.stop"    // nothing, or the grace period of services → EndReport; the lease ends, and the process exits
 	MethodExit    = "dist.exit"    // nothing; the process writes its coverage and exits with ExitKilled
 	MethodStacks  = "dist.stacks"  // nothing → the stacks of all goroutines, as text
 	MethodProfile = "dist.profile" // ProfileRequest → the profile, as package runtime/pprof writes it
 	MethodFunc    = "fn:"          // prefix of the name of a registered function
+	MethodServe   = "serve:"       // the same, to start the function as a service; its argument → nothing, at once
+	MethodReady   = "dist.ready"   // nothing → nothing, once the services listen
+	MethodStatus  = "dist.status"  // nothing → Status
 )
 
 // Requests from a node to the test.
@@ -26,7 +32,22 @@ const (
 	MethodBarrierLeave = "dist.barrier.leave" // BarrierRequest → nothing; it withdraws an arrival
 	MethodSay          = "dist.say"           // Words → nothing, once they are in the test's log
 	MethodEmit         = "dist.emit"          // Emission → nothing, once the test has buffered it
+	MethodOngoing      = "dist.ongoing"       // nothing → nothing; it fails once the lease has begun to end
 )
+
+// ErrMisuse matches the error of a function that has asked its node for something that the test has not declared.
+var ErrMisuse = errors.New("dist was used wrongly on a node")
+
+func init() { wire.Carry(ErrMisuse) }
+
+// A Status says whether a node listens on its ports.
+type Status struct {
+	Serves    bool // it has been given a service
+	Restarted bool
+	Listen    map[string]string // as in its Identity
+	Unbound   []string          // the names of the ports that nothing listens on
+	Stacks    string            // of the services that have not returned, if a port is unbound
+}
 
 // StepMark separates a function's name from the number that the calls of one CallAll share.
 const StepMark = "\x00"
@@ -46,8 +67,9 @@ func NodeName(group string, index int) string {
 
 // Words are an entry for the test's log.
 type Words struct {
-	Text  string // begins with the position in the code
-	Fails bool   // it fails the test
+	Text   string // begins with the position in the code
+	Fails  bool   // it fails the test
+	Urgent bool   // it cannot wait for the end of the test, even without -v
 }
 
 // An Emission is a value that a node sends to the test.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/calls"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/stack"
@@ -23,7 +24,7 @@ func Mistake(err error) error {
 	if IsMistake(err) {
 		return err
 	}
-	return mistake{err}
+	return mistake{finding.Mark(err, finding.Unusable, "")}
 }
 
 type mistake struct{ error }
@@ -40,20 +41,9 @@ func IsMistake(err error) bool {
 func One[In, Out any](ctx context.Context, n *manager.Node, f *functions.Function, in In) (Out, error) {
 	var zero Out
 	op := "call " + stack.ShortName(f.Name) + " on " + n.Name()
-	body, err := wire.Marshal(in)
+	result, err := send(ctx, n, op, nodeproto.MethodFunc+f.Name, in)
 	if err != nil {
-		return zero, Mistake(fmt.Errorf("%s: encode the argument: %w", op, err))
-	}
-	result, err := n.Call(ctx, op, nodeproto.MethodFunc+f.Name, body)
-	if err != nil {
-		if n.Program() != "" {
-			return zero, Mistake(fmt.Errorf("%s: %w", op, err))
-		}
-		lost, told := (*supervisor.LostError)(nil), (*diagnostics.Diagnosis)(nil)
-		if errors.As(err, &lost) || errors.As(err, &told) {
-			return zero, err // says what was called, and where
-		}
-		return zero, fmt.Errorf("%s: %w", op, err)
+		return zero, err
 	}
 	out, err := wire.Unmarshal[Out](result)
 	if err != nil {
@@ -62,20 +52,60 @@ func One[In, Out any](ctx context.Context, n *manager.Node, f *functions.Functio
 	return out, nil
 }
 
+func send[In any](ctx context.Context, n *manager.Node, op, method string, in In) ([]byte, error) {
+	body, err := wire.Marshal(in)
+	if err != nil {
+		return nil, Mistake(fmt.Errorf("%s: encode the argument: %w", op, err))
+	}
+	result, err := n.Call(ctx, op, method, body)
+	switch {
+	case err == nil:
+		return result, nil
+	case n.Program() != "":
+		return nil, Mistake(fmt.Errorf("%s: %w", op, err))
+	case errors.Is(err, nodeproto.ErrMisuse):
+		return nil, finding.Mark(fmt.Errorf("%s: %w", op, &misuse{wire.PanicError{Value: err.Error()}}), finding.Unusable, "")
+	case errors.As(err, new(*supervisor.LostError)), errors.As(err, new(*diagnostics.Diagnosis)):
+		return nil, err // says what was called, and where
+	}
+	return nil, fmt.Errorf("%s: %w", op, err)
+}
+
+// A misuse is a panic of dist's own on a node, which needs no stack.
+type misuse struct{ wire.PanicError }
+
+func (m *misuse) Error() string { return m.Value }
+func (m *misuse) Unwrap() error { return &m.PanicError }
+
+// Serve starts a function of the table on several nodes at once, and returns when they listen.
+func Serve[In any](ctx context.Context, nodes []*manager.Node, f *functions.Function, in In) error {
+	return each(nodes, func(_ int, n *manager.Node) error {
+		_, err := send(ctx, n, "run "+stack.ShortName(f.Name)+" on "+n.Name(), nodeproto.MethodServe+f.Name, in)
+		return err
+	})
+}
+
 // All runs a function of the table on several nodes at once.
 func All[In, Out any](ctx context.Context, nodes []*manager.Node, f *functions.Function, in In) ([]Out, error) {
-	outs, errs, names := make([]Out, len(nodes)), make([]error, len(nodes)), make([]string, len(nodes))
+	outs := make([]Out, len(nodes))
 	ctx = calls.WithStep(ctx)
+	return outs, each(nodes, func(i int, n *manager.Node) (err error) {
+		outs[i], err = One[In, Out](ctx, n, f, in)
+		if lost, ok := errors.AsType[*supervisor.LostError](err); ok && lost.Diagnosis == nil && n.HasLeft() {
+			return nil // the test has let it go, and ended it
+		}
+		return err
+	})
+}
+
+// each calls f for all nodes at once, and folds their errors.
+func each(nodes []*manager.Node, f func(int, *manager.Node) error) error {
+	errs, names := make([]error, len(nodes)), make([]string, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		names[i] = n.Name()
-		wg.Go(func() {
-			outs[i], errs[i] = One[In, Out](ctx, n, f, in)
-			if lost, ok := errors.AsType[*supervisor.LostError](errs[i]); ok && lost.Diagnosis == nil && n.HasLeft() {
-				errs[i] = nil // the test has let it go, and ended it
-			}
-		})
+		wg.Go(func() { errs[i] = f(i, n) })
 	}
 	wg.Wait()
-	return outs, foldCalls(names, errs)
+	return foldCalls(names, errs)
 }

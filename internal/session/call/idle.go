@@ -1,0 +1,49 @@
+package call
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/unattended"
+	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/runtime/manager"
+	"github.com/distkit/dist/runtime/wire"
+)
+
+// idleTimeout is how long a failed test waits for the nodes to say what they listen on. Paused ones do not.
+const idleTimeout = 500 * time.Millisecond
+
+// Idle explains the "connection refused" of a failed test. It returns a note for each node of the test
+// binary that listens on none of its ports, if it has been restarted, or the test has quoted its address.
+func Idle(ctx context.Context, nodes []*manager.Node, said []events.Event) []string {
+	ctx, cancel := context.WithTimeout(unattended.With(ctx, func(error) {}), idleTimeout) // a crash is still to be reported
+	defer cancel()
+	notes := make([]string, len(nodes))
+	each(nodes, func(i int, n *manager.Node) error {
+		ports := n.Ports()
+		if n.Program() != "" || len(ports) == 0 || !n.Running() {
+			return nil
+		}
+		body, _ := n.Call(ctx, "ask "+n.Name()+" for its ports", nodeproto.MethodStatus, nil)
+		status, err := wire.Unmarshal[nodeproto.Status](body)
+		if err != nil || status.Serves || len(status.Unbound) < len(ports) {
+			return nil
+		}
+		why := "a server that a call starts must not end with the context of that call"
+		if status.Restarted {
+			why = "it was restarted, and what a call has started does not come back"
+		}
+		dialed := func(e events.Event) bool {
+			return !strings.Contains(e.Text, ": bind: ") && slices.ContainsFunc(ports, func(p string) bool { return strings.Contains(e.Text, n.Addr(p)) })
+		}
+		if status.Restarted || slices.ContainsFunc(said, dialed) {
+			notes[i] = fmt.Sprintf("%s serves nothing on port %s: %s: start it with Serve", n.Name(), strings.Join(ports, ", "), why)
+		}
+		return nil
+	})
+	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+}

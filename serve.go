@@ -1,0 +1,140 @@
+package dist
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/node/functions"
+	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/session/call"
+)
+
+// Serve runs a server on every node of the cluster or group, and makes the nodes behave like a program
+// whose main function is fn:
+//
+//	func serve(ctx context.Context) error {
+//		ln, err := dist.Self(ctx).Listen("http")
+//		if err != nil {
+//			return err
+//		}
+//		return kv.Serve(ctx, ln, dist.Self(ctx).Dir())
+//	}
+//
+// fn is a package-level function. It usually blocks; if it returns nil, it has left its server running
+// in the background. It runs again after every restart, whether by the test, a schedule, a search or a
+// workload's Check.
+//
+// Serve returns when each node has bound all its ports, by TCP or UDP, with [runtime.Local.Listen] or on
+// its [runtime.Local.ListenAddr]. That may take start_timeout of the configuration. Calls then run
+// concurrently with fn, so what they share needs a lock. On a late node, fn first runs when that is started.
+//
+// ctx bounds only the wait. The context of fn ends when its node is stopped, or when the test has ended,
+// its cleanups included. fn then has half of stop_timeout to return, or half a second at the end of the
+// test, and its error is ignored. An earlier error, or a panic, is the exit of the node: it fails the test,
+// unless a fault explains it or [Node.Wait] expects it.
+//
+// A node can serve several functions, which start in order. Serving the same one with the same argument
+// again only waits for it. An error of Serve also fails the test, except with [Cluster.Try].
+func (c *Cluster) Serve(ctx context.Context, fn func(context.Context) error) error {
+	tbOf(c).Helper()
+	return run(ctx, c, serving, fn, nil, struct{}{})
+}
+
+// Serve is [Cluster.Serve] for one node.
+func (n *Node) Serve(ctx context.Context, fn func(context.Context) error) error {
+	tbOf(n).Helper()
+	return run(ctx, n, serving, fn, nil, struct{}{})
+}
+
+// Serve is [Cluster.Serve] for a function with an argument, which is copied as by [Call]. After a restart
+// it gets the same argument.
+func Serve[On *Cluster | *Node, In any](ctx context.Context, on On, fn func(context.Context, In) error, in In) error {
+	tbOf(on).Helper()
+	return run(ctx, on, serving, fn, reflect.TypeFor[In](), in)
+}
+
+// Do runs fn once on every node of the cluster or group, all at once, and waits for it. It is [CallAll]
+// for a function without argument or result, except that any error also fails the test, unless the
+// cluster comes from [Cluster.Try].
+func (c *Cluster) Do(ctx context.Context, fn func(context.Context) error) error {
+	tbOf(c).Helper()
+	return run(ctx, c, doing, fn, nil, struct{}{})
+}
+
+// Do is [Cluster.Do] for one node.
+func (n *Node) Do(ctx context.Context, fn func(context.Context) error) error {
+	tbOf(n).Helper()
+	return run(ctx, n, doing, fn, nil, struct{}{})
+}
+
+// Do is [Cluster.Do] for a function with an argument, which is copied as by [Call].
+func Do[On *Cluster | *Node, In any](ctx context.Context, on On, fn func(context.Context, In) error, in In) error {
+	tbOf(on).Helper()
+	return run(ctx, on, doing, fn, reflect.TypeFor[In](), in)
+}
+
+// nodesOf returns the nodes of a *Cluster or a *Node. A nil one has a nil node.
+func nodesOf(on any) []*Node {
+	if c, _ := on.(*Cluster); c != nil {
+		return c.nodes
+	}
+	n, _ := on.(*Node)
+	return []*Node{n}
+}
+
+// tbOf returns the test of a *Cluster or a *Node, which may be nil, for its Helper.
+func tbOf(on any) interface{ Helper() } {
+	if n := nodesOf(on)[0]; n != nil {
+		return n.held.T()
+	}
+	if r := current(); r != nil {
+		return r.held.T()
+	}
+	return noTest{}
+}
+
+type noTest struct{}
+
+func (noTest) Helper() {}
+
+// A mode says how run runs a function.
+type mode int
+
+const (
+	doing mode = iota
+	serving
+)
+
+// run implements Serve and Do. arg is the type of the argument of fn; nil if it has none.
+func run[In any](ctx context.Context, on any, m mode, fn any, arg reflect.Type, in In) error {
+	nodes := nodesOf(on)
+	r := testOf(nodes...)
+	r.stopIfDoomed()
+	f, err := functions.LookupPlain(fn, arg)
+	switch {
+	case err != nil:
+		err = call.Mistake(err)
+	case slices.Contains(nodes, nil):
+		err = call.Mistake(errors.New("run a function: the cluster or the node is nil"))
+	case m == serving:
+		err = call.Serve(ctx, called(nodes), f, in)
+	default:
+		_, err = call.All[In, struct{}](ctx, called(nodes), f, in)
+	}
+	if err == nil || r == nil {
+		return err
+	}
+	// To a search, a server that cannot start before any fault is a mistake in the setup.
+	meaning := finding.Classify(finding.Assertion, err)
+	if call.IsMistake(err) || m == serving && len(private.Get(nodes[0]).Applied()) == 0 {
+		meaning = finding.Refusal(err)
+	} else if meaning.Signature == "" {
+		meaning.Signature = finding.Gist(err.Error())
+	}
+	r.held.T().Helper()
+	r.held.Fail(meaning.Text(err.Error()))
+	return err
+}
