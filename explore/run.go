@@ -206,7 +206,7 @@ func (e *exploration) search(t testing.TB) {
 	case r.end != nil:
 	case cause == errInterrupted:
 		summary += ", until ^C"
-	case cause == errNoTime:
+	case cause == errNoTime, r.hurried:
 		summary += ", until -timeout was near"
 	case e.settings.search == 0:
 		summary += "; " + envExplore + "=1m searches for a minute"

@@ -141,6 +141,7 @@ type tally struct {
 	first      *outcome // if end is a timeout that repeated alone: the trial that it repeated
 	unresolved *outcome // a timeout whose rerun was cut off, or nil
 	served     bool     // see searcher
+	hurried    bool     // it has started no more trials, because -timeout was near
 }
 
 // giveUpAfter is the number of trials after which a search ends if none had a verdict.
@@ -154,6 +155,11 @@ func (s *searcher) find(ctx context.Context, t *tally, seed uint64, until time.T
 	for t.end == nil && t.unresolved == nil {
 		suspects := s.untilSuspect(ctx, t, func() (spec, bool) {
 			if drawn > 0 && !time.Now().Before(until.Add(t.earliest.setup)) || t.trials() >= giveUpAfter && t.verdicts[passed] == 0 {
+				return spec{}, false
+			}
+			// A trial that is cut off has no verdict, and one that has lost data is the likeliest to be.
+			if d, ok := ctx.Deadline(); ok && drawn > 0 && time.Until(d) < t.longest()+time.Second {
+				t.hurried = true
 				return spec{}, false
 			}
 			if drawn++; drawn > 1 {

@@ -177,7 +177,7 @@ func (c *coverage) details() string {
 // idleSteps returns a line, after a newline, for each step of a plan that no replay has executed.
 func (c *coverage) idleSteps(steps []faultplan.Step) (lines string) {
 	for i, step := range steps {
-		if c.missed[i] == c.trials() {
+		if c.trials() > 0 && c.missed[i] == c.trials() {
 			lines += fmt.Sprintf("\nstep %d had no effect in any try, so the plan may not test what it did: %v", i+1, step)
 		}
 	}

@@ -301,3 +301,23 @@ func hasSteps(p faultplan.Plan, numbers ...int) bool {
 	}
 	return true
 }
+
+func TestSearchEndsBeforeItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const took = 7 * time.Second
+		s := &searcher{parallel: 3, run: func(ctx context.Context, _ spec) outcome {
+			select {
+			case <-time.After(took):
+				return outcome{took: took}
+			case <-ctx.Done():
+				return outcome{judgment: judgment{verdict: canceled}}
+			}
+		}}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var r tally
+		if s.find(ctx, &r, 1, time.Now().Add(time.Hour)); r.trials() != 18 || r.excuses[excuse.CutOff] != 0 {
+			t.Errorf("want six rounds of three trials, and none cut off: %s%s", r.counts(), r.details())
+		}
+	})
+}

@@ -125,7 +125,7 @@ func (t *tally) judge(s series) (_ verdict, reason string) {
 		return unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d timed out, and its rerun was cut off: raise -timeout\n%s", t.unresolved.plan.Seed, firstLine(t.unresolved.failure))
 	case t.trials() < s.tries:
 		return unknown, fmt.Sprintf("incomplete: -timeout left time for only %d of %s: raise it", t.trials(), plural.Either(s.tries, "try", "tries"))
-	case !s.interrupted && t.stuck != nil && t.stuck.took > max(3*t.slowest, minStuck):
+	case !s.interrupted && t.stuck != nil && t.stuck.took > t.longest():
 		return unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d may hang: -timeout cut it off after %v, and no trial has passed that took more than %v\n%s",
 			t.stuck.plan.Seed, t.stuck.took.Round(time.Second), t.slowest.Round(time.Millisecond), t.stuck.stack)
 	case t.trials() > 0 && t.verdicts[skipped] == t.trials():
@@ -147,6 +147,9 @@ func (t *tally) judge(s series) (_ verdict, reason string) {
 	}
 	return passed, ""
 }
+
+// longest returns how long a trial may take before it seems to hang.
+func (t *tally) longest() time.Duration { return max(3*t.slowest, minStuck) }
 
 // minStuck is how long any trial may have run when -timeout cuts it off.
 const minStuck = 5 * time.Second

@@ -140,7 +140,7 @@ func TestExcuses(t *testing.T) {
 		excuse.Unrepeated:        {cell{Condition: "timeout", Rare: true, Load: load.Unmeasured}, cell{Condition: "timeout", Load: load.Unmeasured}},
 		excuse.Accident:          {cell{Condition: "port taken", Rare: true}, cell{Condition: "port taken", Bug: "lose", Rare: true}},
 		excuse.Undecided:         {cell{Condition: "empty history", Rare: true}, cell{Condition: "empty history"}},
-		excuse.CutOff:            {cell{Condition: "near -timeout"}, cell{Condition: "near -timeout", Bug: "deadlock", Rare: true, Liveness: time.Hour, Load: load.Calm}},
+		excuse.CutOff:            {cell{Condition: "near -timeout", Rare: true, Load: load.Starved}, cell{Condition: "near -timeout", Bug: "deadlock", Rare: true, Liveness: time.Hour, Load: load.Calm}},
 		excuse.DiskExit:          {cell{Plan: failingDisk}, cell{Bug: "crash"}},
 		excuse.DamagedMajority:   {damaged, intact},
 		excuse.DamagedNode:       {damaged, cell{Condition: "never starts"}},

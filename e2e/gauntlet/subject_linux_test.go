@@ -126,6 +126,10 @@ func (c cell) mishap(t testing.TB) {
 	switch c.Condition {
 	case "timeout":
 		dist.Eventually(t, time.Millisecond, testing.TB.Fail)
+	case "near -timeout":
+		if c.Load == load.Starved {
+			<-t.Context().Done()
+		}
 	case "empty history":
 		history.Linearizable[int](history.New[int, int](t), nil, nil)
 	case "port taken":
