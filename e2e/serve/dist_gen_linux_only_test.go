@@ -26,6 +26,7 @@ func init() {
 			{Name: "TestLifetime", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "early", Nodes: 1}, {Name: "spare", Nodes: 1, Late: true}}}},
 			{Name: "TestEndIsNoFailure", Requirement: requirement.Requirement{Nodes: 8, Ports: []string{"http"}}},
 			{Name: "TestTry", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}}, Faults: true},
+			{Name: "TestReuse", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}, Reuse: true}},
 		},
 	})
 	dist.RegisterFunc(beat)                                          // undefined? run: go generate

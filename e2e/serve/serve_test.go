@@ -335,3 +335,19 @@ func TestTry(t *testing.T) {
 	c.Node(0).Serve(ctx, serve)
 	answer(t, c.Node(0))
 }
+
+func TestReuse(t *testing.T) {
+	reused := false
+	for i := 0; i < 10 && !reused; i++ { // a node is only kept if its goroutines are quick to exit
+		t.Run("", func(t *testing.T) {
+			c := dist.Require(t, dist.Nodes(1), dist.Ports("http"), dist.Reuse())
+			c.Serve(t.Context(), serve)
+			if reused = c.Reused(); answer(t, c.Node(0)) != "1" {
+				t.Error("the server of an earlier test answers")
+			}
+		})
+	}
+	if !reused && testing.CoverMode() == "" {
+		t.Error("no node that has served was reused")
+	}
+}

@@ -32,7 +32,7 @@ func (l *Lease) unbound() (ports []string) {
 func (l *Lease) explainBind(err error) error {
 	text := fmt.Sprint(err) // which survives a nil pointer as an error
 	for port, listen := range l.id.Listen {
-		if addr := l.id.Addrs[port][l.id.Index]; addr != listen && strings.Contains(text, addr+": bind: ") {
+		if addr := l.id.Addrs[port][l.id.Index]; addr != "" && addr != listen && strings.Contains(text, addr+": bind: ") {
 			return fmt.Errorf("%w: in a test with network faults dist holds Addr(%q), for others to dial: bind ListenAddr(%[2]q)", err, port)
 		}
 	}

@@ -89,7 +89,7 @@ func (h *Hub) start(ctx context.Context, e *endpoint, op string, s *service) err
 // statusTimeout is how long a node may take to say what it listens on.
 const statusTimeout = 2 * time.Second
 
-// notListening diagnoses a service whose start timeout has expired.
+// notListening diagnoses a service whose start timeout has expired. It returns nil if that listens after all.
 func notListening(e *endpoint, p *supervisor.Process, op string, s *service) error {
 	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
 	defer cancel()
@@ -98,7 +98,10 @@ func notListening(e *endpoint, p *supervisor.Process, op string, s *service) err
 		Limit: e.start, PID: p.Node.PID(), Log: engine.LogTail(p.Node),
 	}
 	body, _ := p.Node.Conn().Call(ctx, nodeproto.MethodStatus, nil)
-	if status, err := wire.Unmarshal[nodeproto.Status](body); err == nil && status.Unbound != nil {
+	if status, err := wire.Unmarshal[nodeproto.Status](body); err == nil {
+		if status.Unbound == nil {
+			return nil
+		}
 		var ports []string
 		for _, port := range status.Unbound {
 			ports = append(ports, fmt.Sprintf("%s (%s)", port, status.Listen[port]))
