@@ -26,8 +26,9 @@ type callsPass struct {
 	nodeFuncs     []*function        // see nodeFunctions
 	nodeArgs      map[token.Pos]bool // where they are named to be sent
 	accesses      map[*function]*access
-	addressedVars map[*types.Var]bool // see addressed
-	lits          map[*types.Var]bool // see literals
+	addressedVars map[*types.Var]bool         // see addressed
+	lits          map[*types.Var]bool         // see literals
+	defs          map[*types.Var][]definition // see definitions
 }
 
 func runCalls(pass *analysis.Pass) (any, error) {
@@ -41,5 +42,6 @@ func runCalls(pass *analysis.Pass) (any, error) {
 	}
 	c.checkRequireCalls()
 	c.checkGroups(p.result.Tests)
+	c.traceTests(p.result.Tests)
 	return c, nil
 }

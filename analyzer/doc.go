@@ -23,5 +23,7 @@
 // the steps of plan in order, and each has a file: the directives in comments
 // (directives.go), the options of calls (need.go), which test gets to which call
 // (reach.go), the functions that may run on nodes (functions.go). calls.go and
-// bootstrap.go begin the other two. What comments silence is in ignore.go.
+// bootstrap.go begin the other two. trace.go follows each test to what is certain to fail
+// (mistakes.go), by what its cluster has (shape.go) and what is known of its variables
+// (values.go). What comments silence is in ignore.go.
 package analyzer

@@ -32,6 +32,8 @@ const (
 	BadOption      = Code("badoption")
 	BadRequirement = Code("badrequirement")
 	NoSuchGroup    = Code("nosuchgroup")
+	NoSuchNode     = Code("nosuchnode")
+	NoSuchPort     = Code("nosuchport")
 
 	BeforeParallel = Code("beforeparallel")
 	InFuzz         = Code("infuzz")
@@ -46,6 +48,7 @@ const (
 	LosesData    = Code("losesdata")
 	OtherProcess = Code("otherprocess")
 	TestOnNode   = Code("testonnode")
+	NotOnNode    = Code("notonnode")
 	Handmade     = Code("handmade")
 
 	NoMain         = Code("nomain")
@@ -57,8 +60,6 @@ const (
 // Nothing is reported under these names any more: a test that runs says the same,
 // and knows it for certain.
 const (
-	NoSuchNode  = Code("nosuchnode")
-	NoSuchPort  = Code("nosuchport")
 	EndedTest   = Code("endedtest")
 	SharedFault = Code("sharedfault")
 	ExitOnNode  = Code("exitonnode")
@@ -66,7 +67,7 @@ const (
 )
 
 // retired are the names whose flags are accepted, and do nothing.
-var retired = []Code{NoSuchNode, NoSuchPort, EndedTest, SharedFault, ExitOnNode, NoContext}
+var retired = []Code{EndedTest, SharedFault, ExitOnNode, NoContext}
 
 // findings are what one of the three analyzers has to say.
 type findings []analysis.Diagnostic

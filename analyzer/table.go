@@ -160,6 +160,22 @@ var Findings = []Finding{
 		Bad:   "//dist:nodes=3 group=broker\n//dist:nodes=4 group=worker\nfunc TestQueue(t *testing.T) {\n\tbrokers := dist.Require(t).Group(\"brokre\")",
 		Good:  "//dist:nodes=3 group=broker\n//dist:nodes=4 group=worker\nfunc TestQueue(t *testing.T) {\n\tbrokers := dist.Require(t).Group(\"broker\")",
 	},
+	{
+		Code:  NoSuchNode,
+		Title: "constant index beyond the cluster",
+		Text: "Indexes start at 0: the last node of three is `c.Node(2)`, whose name is node-3. Reported for `Cluster.Node`, and for indexes into `Nodes`, `Addrs` and `Names`, also of a group. " +
+			"Not reported if the configuration decides the size, in a branch that may depend on the size, or where the test expects a panic.",
+		Bad:  "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tdist.Require(t).Node(3).Kill()",
+		Good: "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tdist.Require(t).Node(2).Kill()",
+	},
+	{
+		Code:  NoSuchPort,
+		Title: "port that the test has not asked for",
+		Text: "A node has only the ports that `ports=` or `dist.Ports` names. distvet follows each test into the helpers and node functions of its package, but not into their branches, which may be meant for other tests. " +
+			"Not reported for programs, whose ports are in the configuration, if the options are not constant, or where the test expects the failure.",
+		Bad:  "func addr(ctx context.Context, _ int) (string, error) { return dist.Self(ctx).Addr(\"http\"), nil }\n\n//dist:nodes=3\nfunc TestKV(t *testing.T) {\n\tdist.CallAll(t.Context(), dist.Require(t), addr, 0)",
+		Good: "//dist:nodes=3 ports=http\nfunc TestKV(t *testing.T) {",
+	},
 
 	// Where requirement calls can be.
 	{
@@ -254,6 +270,14 @@ var Findings = []Finding{
 		Guess: true,
 	},
 	{
+		Code:  NotOnNode,
+		Title: "dist.Self with a context that belongs to no node",
+		Text: "`dist.Self`, `dist.T` and `dist.Emit` find their node in the context that a node function receives, and panic with any other. " +
+			"Reported for `t.Context()`, `context.Background()` and contexts derived from them, also where a test calls a node function directly.",
+		Bad:  "func TestKV(t *testing.T) {\n\tdist.Require(t)\n\tdir := dist.Self(t.Context()).Dir()",
+		Good: "func TestKV(t *testing.T) {\n\tdir := dist.Require(t).Node(0).Dir()",
+	},
+	{
 		Code:  Handmade,
 		Title: "testing.T made by hand on a node",
 		Text:  "Only package testing can create a working `t`. One that a function creates itself belongs to no test: failures from `assert` are lost, and after `require` the test knows only that the function exited. `dist.T(ctx)` reports to the test; a helper that takes a `*testing.T` can take a `testing.TB` instead. Not reported if the function uses the assertion's result or calls `t.Failed()`, if the value is passed as a `testing.TB` to another package, which may use it for more than failing, or in functions that the test process may also call.",
@@ -265,14 +289,14 @@ var Findings = []Finding{
 	{
 		Code:  NoMain,
 		Title: "TestMain that does not call dist.Main",
-		Text:  "A node is the test binary, re-executed. `dist.Main` decides whether this process is the test or a node; without it, every node would run the tests and start nodes for them.",
+		Text:  "A node is the test binary, re-executed. `dist.Main` decides whether this process is the test or a node; without it, every node would run the tests and start nodes for them. distgen warns of this, too. For a TestMain with setup code, see `latemain`.",
 		Bad:   "func TestMain(m *testing.M) { os.Exit(m.Run()) }",
 		Good:  "func TestMain(m *testing.M) { os.Exit(dist.Main(m)) }",
 	},
 	{
 		Code:  LateMain,
 		Title: "TestMain with statements before dist.Main",
-		Text:  "Code before `dist.Main` runs on every node. `dist.Main` accepts any value with a `Run() int` method and calls it only in the test process: put setup and cleanup there.",
+		Text:  "Code before `dist.Main` runs on every node. `dist.Main` accepts any value with a `Run() int` method and calls it only in the test process: put setup and cleanup there. `-fix` does so for a TestMain that passes `m` nowhere else and has no `return`.",
 		Bad:   "func TestMain(m *testing.M) {\n\tsetUp()\n\tos.Exit(dist.Main(m))\n}",
 		Good: "type withSetUp struct{ *testing.M }\n\nfunc (m withSetUp) Run() int {\n\tsetUp()\n\tdefer cleanUp()\n\treturn m.M.Run()\n}\n\n" +
 			"func TestMain(m *testing.M) { os.Exit(dist.Main(withSetUp{m})) }",
@@ -288,7 +312,7 @@ var Findings = []Finding{
 		Code:  StaleBootstrap,
 		Title: "generated bootstrap that is out of date",
 		Text:  "Tests, directives or node functions have changed since the file was generated. The file is compared with the source by a digest that ignores positions. Tests and functions behind a build constraint are compared individually, in the builds that include them: give distvet and distgen the same -tags as go test.",
-		Bad:   "$ go vet -vettool=\"$PWD/distvet\" ./raft\nraft/dist_gen_test.go:24:11: stale bootstrap: ...",
+		Bad:   "$ go vet -vettool=\"$(go tool -n distvet)\" ./raft\nraft/dist_gen_test.go:24:11: stale bootstrap: ...",
 		Good:  "$ go generate ./raft",
 	},
 }

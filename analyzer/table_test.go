@@ -10,12 +10,10 @@ func TestFindingsAreDocumented(t *testing.T) {
 	golden(t, "../docs/findings.md", document())
 }
 
-const usage = "| | |\n|---|---|\n" +
-	"| `go vet -vettool=\"$PWD/distvet\" ./...` | reports findings, and rechecks only what has changed |\n" +
-	"| `go vet -vettool=\"$PWD/distvet\" -json ./...` | reports as JSON, by package; the category is the finding's name |\n" +
-	"| `go vet -vettool=\"$PWD/distvet\" -fix -diff ./...` | shows the suggested fixes; without `-diff`, applies them |\n" +
-	"| `go fix -fixtool=\"$PWD/distvet\" -diff ./...` | the same, from `go fix` |\n" +
-	"| `distvet ./...` | reports, without `go vet`; `-json`, `-fix` and `-diff` work here, too |\n\n" +
+const usage = "    go vet -vettool=\"$(go tool -n distvet)\" ./...\n\n" +
+	"This reports findings, and rechecks only what has changed. `-fix` applies the suggested fixes, and `-fix -diff` shows them. " +
+	"With `-json`, the category is the finding's name. `go tool distvet ./...` does the same without `go vet`. " +
+	"distvet also runs [in golangci-lint](ci.md#linters-and-editors).\n\n" +
 	"## Suppressing findings\n\n" +
 	"When in doubt, distvet stays silent; each entry below says when the finding is and is not reported. " +
 	"distvet does not follow calls through function values, variables or interfaces.\n\n" +
@@ -23,7 +21,7 @@ const usage = "| | |\n|---|---|\n" +
 	"CODE is the name in brackets at the end of the message:\n\n" +
 	"```go\ndist.Call(ctx, n, setDir, dir) //dist:ignore unregistered the plugin registers it\n```\n\n" +
 	"Each finding has a flag, `-dist.CODE`, that disables it for a run. The same flag enables findings that are off by default because they can be false positives:\n\n" +
-	"    go vet -vettool=\"$PWD/distvet\" -dist.unused=false -dist.otherprocess ./...\n\n" +
+	"    go vet -vettool=\"$(go tool -n distvet)\" -dist.unused=false -dist.otherprocess ./...\n\n" +
 	"`-dist.bootstrap=false` disables both findings about generated files. `distgen` has no such flags: it always stops if a test's requirements are ambiguous.\n\n" +
 	"## Findings\n\n"
 
@@ -32,7 +30,6 @@ func document() string {
 	var b strings.Builder
 	b.WriteString("<!-- Generated from the table in analyzer/table.go: go test ./analyzer -record -->\n\n")
 	b.WriteString("# Findings of distvet\n\n")
-	b.WriteString("    go build -o distvet github.com/distkit/dist/cmd/distvet\n    go vet -vettool=\"$PWD/distvet\" ./...\n\n")
 	b.WriteString(usage)
 	b.WriteString("| finding | |\n|---|---|\n")
 	for _, f := range Findings {
