@@ -56,6 +56,7 @@ func run(pass *analysis.Pass) (any, error) {
 			}
 		}
 	}
+	p.result.LacksMain = b.lacksMain && !p.silenced(NoMain, p.result.TestMain)
 	if *enabled[BadIgnore] {
 		for _, d := range p.checkIgnores() {
 			report(pass, d)

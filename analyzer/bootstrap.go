@@ -28,6 +28,8 @@ type bootstrapPass struct {
 	findings
 	pass   *analysis.Pass // its own, for its own facts
 	result *Result
+
+	lacksMain bool // the package has a TestMain that does not get to dist.Main
 }
 
 func runBootstrap(pass *analysis.Pass) (any, error) {

@@ -17,6 +17,7 @@ type Result struct {
 	UsesDist  bool             // the package needs a bootstrap: it has tests, or functions, or its own TestMain calls dist.Main
 
 	MainConstraint string // build constraint of the file with TestMain, as an expression; "" if none
+	LacksMain      bool   // TestMain does not get to dist.Main, and no comment silences that
 }
 
 // A Test is one entry of the plan with its origin.

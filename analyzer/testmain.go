@@ -1,8 +1,11 @@
 package analyzer
 
 import (
+	"fmt"
 	"go/ast"
+	"go/token"
 	"go/types"
+	"slices"
 	"strings"
 
 	"golang.org/x/tools/go/analysis"
@@ -19,15 +22,20 @@ func (b *bootstrapPass) checkTestMain() {
 		if state == mainFirst {
 			continue
 		}
+		b.lacksMain = state == mainNever
 		// The external test package may need it even if this one does not.
 		b.pass.ExportObjectFact(fn.obj, new(undiverted))
 		switch {
 		case state == mainLate:
 			first := fn.decl.Body.List[0]
-			b.reportRelated(LateMain, fn.decl.Name, []analysis.RelatedInformation{{Pos: first.Pos(), End: first.End(), Message: "this runs in every node"}}, nil,
+			b.reportRelated(LateMain, fn.decl.Name, []analysis.RelatedInformation{{Pos: first.Pos(), End: first.End(), Message: "this runs in every node"}}, b.wrapFix(fn),
 				"TestMain runs statements before dist.Main, on every node too: move them into the Run method of the value passed to dist.Main")
 		case b.result.UsesDist:
-			b.report(NoMain, fn.decl.Name, b.mainFix(fn),
+			fixes := b.mainFix(fn)
+			if fixes == nil {
+				fixes = b.wrapFix(fn)
+			}
+			b.report(NoMain, fn.decl.Name, fixes,
 				"TestMain does not call dist.Main: its first statement should be os.Exit(dist.Main(%s))", paramName(fn.decl))
 		}
 	}
@@ -156,6 +164,83 @@ func (b *bootstrapPass) mainFix(fn *function) []analysis.SuggestedFix {
 	}
 	edits = append(edits, analysis.TextEdit{Pos: run.Pos(), End: run.End(), NewText: []byte(name + "Main(" + m.Name() + ")")})
 	return []analysis.SuggestedFix{{Message: "call dist.Main", TextEdits: edits}}
+}
+
+// wrapFix turns the body of a TestMain into the Run method of a wrapper, which only the test process
+// calls. It is for a TestMain that uses its parameter once, to run the tests, and whose status is plain to see.
+func (b *bootstrapPass) wrapFix(fn *function) []analysis.SuggestedFix {
+	const wrapper = "withSetUp"
+	info, body := b.pass.TypesInfo, fn.decl.Body
+	m := info.Defs[paramIdent(fn.decl)]
+	// The goroutines of dist outlast Run, and goleak would find them.
+	if m == nil || len(body.List) == 0 || b.pass.Pkg.Scope().Lookup(wrapper) != nil || mentions(body, func(name string) bool { return name == "goleak" }) {
+		return nil
+	}
+	edit := func(at analysis.Range, text string) analysis.TextEdit {
+		return analysis.TextEdit{Pos: at.Pos(), End: at.End(), NewText: []byte(text)}
+	}
+	isM := func(x ast.Expr) bool { id, ok := x.(*ast.Ident); return ok && info.Uses[id] == m }
+	var run *ast.CallExpr
+	var edits []analysis.TextEdit
+	exit, ends, plain := "", false, true
+	ast.PreorderStack(body, nil, func(n ast.Node, stack []ast.Node) bool {
+		own := !slices.ContainsFunc(stack, func(n ast.Node) bool { _, ok := n.(*ast.FuncLit); return ok })
+		switch n := n.(type) {
+		case *ast.ReturnStmt:
+			plain = plain && !own
+		case *ast.Ident:
+			plain = plain && !isM(n)
+		case *ast.CallExpr:
+			sel, _ := n.Fun.(*ast.SelectorExpr)
+			stmt, alone := stack[len(stack)-1].(*ast.ExprStmt)
+			last := alone && stmt == body.List[len(body.List)-1]
+			if run == nil && (sel != nil && sel.Sel.Name == "Run" && isM(sel.X) || b.distFunc(n) == "Main" && len(n.Args) == 1 && isM(n.Args[0])) {
+				run, ends = n, ends || last
+				text := m.Name() + ".M.Run()"
+				if last {
+					text = "return " + text
+				}
+				edits = append(edits, edit(n, text))
+				return false
+			}
+			if callee := b.plainFunc(n.Fun); callee != nil && callee.FullName() == "os.Exit" && len(n.Args) == 1 && alone && own {
+				exit, ends = types.ExprString(n.Fun), ends || last
+				edits = append(edits, edit(span{n.Pos(), n.Args[0].Pos()}, "return "), edit(span{n.Args[0].End(), n.End()}, ""))
+			}
+		}
+		return true
+	})
+	dist, imports, ok := b.importDist(fn.file)
+	if run == nil || !ends || !plain || !ok {
+		return nil
+	}
+	if exit == "" {
+		if exit, ok = "os.Exit", b.importOS(fn.file, &imports); !ok {
+			return nil
+		}
+	}
+	head := fmt.Sprintf("{ %s(%sMain(%s{%s})) }\n\ntype %[3]s struct{ %[5]s }\n\nfunc (%[4]s %[3]s) Run() int {",
+		exit, dist, wrapper, m.Name(), types.ExprString(fn.decl.Type.Params.List[0].Type))
+	edits = slices.Concat(imports, []analysis.TextEdit{edit(span{body.Lbrace, body.Lbrace + 1}, head)}, edits)
+	return []analysis.SuggestedFix{{Message: "move the statements into a wrapper for dist.Main", TextEdits: edits}}
+}
+
+// importOS adds the edit, if one is needed, after which f has package os under that name.
+func (b *bootstrapPass) importOS(f *file, edits *[]analysis.TextEdit) bool {
+	if _, obj := b.pass.TypesInfo.Scopes[f.syntax].LookupParent("os", token.NoPos); obj != nil {
+		name, ok := obj.(*types.PkgName)
+		return ok && name.Imported().Path() == "os"
+	}
+	if len(f.syntax.Imports) == 0 {
+		return false
+	}
+	first := f.syntax.Decls[0].(*ast.GenDecl)
+	pos, text := first.Pos(), "import \"os\"\n"
+	if first.Lparen.IsValid() {
+		pos, text = first.Lparen+1, "\n\t\"os\""
+	}
+	*edits = append(*edits, analysis.TextEdit{Pos: pos, End: pos, NewText: []byte(text)})
+	return true
 }
 
 func paramIdent(decl *ast.FuncDecl) *ast.Ident {

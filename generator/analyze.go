@@ -51,7 +51,7 @@ func (g *generation) analyze(units []*unit, pkgs []*packages.Package, ctxt *buil
 				g.errors.add(pos, d.Message)
 			case f.Code == analyzer.NoBootstrap: // that is what we are here for
 			default: // the plan is right whether or not the tests are
-				u.findings.add(pos, d.Message)
+				u.findings.addFinding(pos, f.Code, d.Message)
 			}
 		}
 		result, ok := act.Result.(*analyzer.Result)
@@ -139,6 +139,9 @@ func (g *generation) assemble(u *unit, results map[*packages.Package]*analyzer.R
 	}
 	for _, check := range mains {
 		check()
+	}
+	if len(plans) > 0 {
+		u.checkSharedMain(results)
 	}
 	if len(plans) == 2 {
 		dropRepeated(plans[0], plans[1])
@@ -267,6 +270,20 @@ func (g *generation) checkMain(p *packages.Package, r *analyzer.Result, tests []
 		return
 	}
 	g.errors.add(other, "TestMain is behind a build constraint, and other builds of this package need one too: move it to a file without constraint")
+}
+
+// checkSharedMain finds a TestMain without dist.Main in one of a directory's two packages, where only
+// the other uses dist. They are one test binary, but the analyzer sees one package at a time.
+func (u *unit) checkSharedMain(results map[*packages.Package]*analyzer.Result) {
+	if slices.ContainsFunc(u.findings.all, func(e *Error) bool { return e.Code == analyzer.NoMain }) {
+		return
+	}
+	for _, p := range []*packages.Package{u.pkg, u.external} {
+		if r := results[p]; r != nil && r.LacksMain && !r.UsesDist {
+			u.findings.addFinding(p.Fset.Position(r.TestMain), analyzer.NoMain,
+				fmt.Sprintf("TestMain does not call dist.Main, which the other tests in this directory need: its first statement should be os.Exit(dist.Main(m)) [%s]", analyzer.NoMain))
+		}
+	}
 }
 
 // namedEverywhere reports whether the file around pos is in every build.

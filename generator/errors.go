@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/distkit/dist/analyzer"
 )
 
 // An Error is a mistake in the packages: a file that does not compile, a
@@ -19,6 +21,8 @@ type Error struct {
 	Msg string
 	// Build says that the package cannot be built, which go test finds out as well.
 	Build bool
+	// Code names the finding of distvet, for one of [Package].Findings.
+	Code analyzer.Code
 }
 
 func (e *Error) Error() string {
@@ -57,6 +61,10 @@ type errorList struct {
 
 func (l *errorList) add(pos token.Position, msg string) {
 	l.all = append(l.all, &Error{Pos: pos, Msg: msg})
+}
+
+func (l *errorList) addFinding(pos token.Position, code analyzer.Code, msg string) {
+	l.all = append(l.all, &Error{Pos: pos, Msg: msg, Code: code})
 }
 
 func (l *errorList) addBuild(pos token.Position, msg string) {

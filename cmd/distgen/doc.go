@@ -42,6 +42,9 @@
 // A name in the key after of distributed.toml that is near to that of a group, and that no
 // test here has, is told in the same form. It is no mistake: tests elsewhere may have the group.
 //
+// A TestMain that does not begin with dist.Main gets a warning, with the code to write. The files
+// are written, and the exit status stays 0. //dist:ignore silences it, as it does for distvet.
+//
 // distvet reports everything else. What only the environment or the machine rules out is
 // told when the tests run.
 //

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 
+	"github.com/distkit/dist/analyzer"
 	"github.com/distkit/dist/generator"
 )
 
@@ -59,6 +60,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		for _, w := range p.Warnings {
 			fmt.Fprintln(stderr, w)
 		}
+		warnOfMain(stderr, p.Findings)
 		for i := range p.Files {
 			f := &p.Files[i]
 			if !f.Stale() {
@@ -81,6 +83,28 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		}
 	}
 	return status
+}
+
+// warnOfMain prints the findings about TestMain, which is the one part of a bootstrap that distgen
+// may have to leave to the author. They are no mistakes: a TestMain can get to dist.Main in ways that
+// the analyzer cannot follow, and what it does first may be harmless on nodes.
+func warnOfMain(w io.Writer, findings generator.Errors) {
+	var code analyzer.Code
+	for _, f := range findings {
+		if f.Code == analyzer.NoMain || f.Code == analyzer.LateMain {
+			fmt.Fprintln(w, f)
+			code = f.Code
+		}
+	}
+	if code == "" {
+		return
+	}
+	wrapper, _ := analyzer.Lookup(string(analyzer.LateMain))
+	fmt.Fprint(w, "\tNodes run this binary, too. Setup and cleanup go into a wrapper, which only the test process runs:\n\n")
+	for line := range strings.SplitSeq(wrapper.Good, "\n") {
+		fmt.Fprintln(w, strings.TrimRight("\t\t"+line, "\t"))
+	}
+	fmt.Fprintf(w, "\n\tIf TestMain is right as it is, write above it: //dist:ignore %s REASON\n", code)
 }
 
 // A command is what the command line asks for.

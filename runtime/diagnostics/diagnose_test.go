@@ -479,3 +479,10 @@ func TestGatherBounded(t *testing.T) {
 		t.Errorf("missing: %q", facts.Missing)
 	}
 }
+
+func TestCodeInRemedyIsIndented(t *testing.T) {
+	d := &Diagnosis{Remedies: []string{"write:\nfunc f() {}", "or not"}}
+	if want := "remedy:   write:\n                  func f() {}\n              or not"; !strings.Contains(d.Error(), want) {
+		t.Errorf("got\n%s\nwant\n%s", d.Error(), want)
+	}
+}

@@ -30,7 +30,11 @@ func (r *row) entry(escape func(string) string) string {
 	b.WriteString("- What to do:\n")
 	for _, rem := range r.remedies {
 		on := map[string]string{"": "", "unix": "Linux, macOS: ", "linux": "Linux: ", "darwin": "macOS: ", "windows": "Windows: "}[rem.on]
-		fmt.Fprintf(&b, "  - %s%s\n", on, escape(placeholders(rem.text)))
+		text, code, _ := strings.Cut(rem.text, "\n")
+		fmt.Fprintf(&b, "  - %s%s\n", on, escape(placeholders(text)))
+		if code != "" {
+			fmt.Fprintf(&b, "    ```go\n    %s\n    ```\n", strings.ReplaceAll(code, "\n", "\n    "))
+		}
 	}
 	fmt.Fprintf(&b, "- What dist does: %s.\n", r.response())
 	return b.String()

@@ -168,7 +168,7 @@ func (c Code) Skippable() bool {
 // A remedy is one thing to do, on the operating system it helps on.
 type remedy struct {
 	on   string // runtime.GOOS, "unix" for all but Windows, "" for every one
-	text string
+	text string // lines after the first are Go code
 }
 
 // suits reports whether the remedy helps on goos.
@@ -345,11 +345,7 @@ var table = sync.OnceValue(func() []*row {
 			causes:   []string{"TestMain panicked before it reached dist.Main: {panic}", "this package's TestMain does something before dist.Main, or does not reach it"},
 			explain:  "The package has its own TestMain. A node is the same binary and runs the same TestMain, so all code before dist.Main also runs on every node. If that code exits, no node ever starts.",
 			evidence: "the package's own TestMain, exit status, the last lines of the node's log",
-			remedies: always(
-				"make this the first statement of TestMain: os.Exit(dist.Main(m))",
-				"move setup and teardown into a type with a Run() int method that wraps m, and pass a value of that type to dist.Main",
-				"go vet -vettool=\"$(go tool -n distvet)\" . reports such a TestMain, with the fix",
-			),
+			remedies: mainRemedies,
 		}, {
 			code:    NodeHandshakeTimeout,
 			title:   "a node did not start in time",
@@ -859,7 +855,7 @@ var table = sync.OnceValue(func() []*row {
 			causes:   []string{"{node} ran the tests instead of becoming a node ({exit}){if-ran}", "TestMain must hand over to dist.Main, or the test binary cannot become a node"},
 			explain:  "The package has its own TestMain, so distgen generates everything except TestMain. The first statement of your TestMain must be os.Exit(dist.Main(m)): that call is where a process finds out that it is a node.",
 			evidence: "the package's own TestMain; a node that printed PASS or FAIL",
-			remedies: always("make this the first statement of TestMain: os.Exit(dist.Main(m))", "move setup and teardown into a type with a Run() int method that wraps m, and pass a value of that type to dist.Main"),
+			remedies: mainRemedies,
 		},
 
 		// SIZE
@@ -1350,3 +1346,13 @@ var table = sync.OnceValue(func() []*row {
 		},
 	}
 })
+
+// mainRemedies are for a TestMain that does not begin with dist.Main.
+var mainRemedies = always(
+	"make this the first statement of TestMain: os.Exit(dist.Main(m))",
+	"move setup and cleanup into a wrapper, which only the test process runs:\n"+
+		"type withSetUp struct{ *testing.M }\n"+
+		"func (m withSetUp) Run() int { setUp(); defer cleanUp(); return m.M.Run() }\n"+
+		"func TestMain(m *testing.M) { os.Exit(dist.Main(withSetUp{M: m})) }",
+	"go vet -vettool=\"$(go tool -n distvet)\" -fix . makes either change in a simple TestMain",
+)

@@ -42,7 +42,11 @@ func (d *Diagnosis) Error() string {
 		block("cause:", strings.Split(d.Cause, "\n")...)
 	}
 	block("evidence:", d.Evidence...)
-	block("remedy:", d.Remedies...)
+	var remedies []string
+	for _, r := range d.Remedies {
+		remedies = append(remedies, strings.Split(strings.ReplaceAll(r, "\n", "\n    "), "\n")...)
+	}
+	block("remedy:", remedies...)
 	switch {
 	case d.Fallback != "":
 		block("instead:", d.Fallback)
