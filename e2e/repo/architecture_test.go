@@ -18,7 +18,7 @@ const root = "../.."
 // layers has every library package, from top to bottom. A package may import from its own layer
 // and from those below. See docs/architecture.md.
 var layers = []struct{ name, packages string }{
-	{"tools", "analyzer generator report report/kept report/internal/sample"},
+	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample"},
 	{"searches", "explore internal/crash/verifier"},
 	{"schedules and workloads", "nemesis workload"},
 	{"checkers", "history internal/check internal/check/historyfile internal/check/isolation internal/check/isolation/simulated internal/check/jepsen internal/check/verdict"},

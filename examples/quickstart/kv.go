@@ -210,7 +210,7 @@ func (r *Replica) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if req.Method != http.MethodPost {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		json.NewEncoder(w).Encode(r.entries)
+		_ = json.NewEncoder(w).Encode(r.entries)
 		return
 	}
 	var e Entry
@@ -222,7 +222,7 @@ func (r *Replica) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	json.NewEncoder(w).Encode(e)
+	_ = json.NewEncoder(w).Encode(e)
 }
 
 // client is for talking to other replicas, who may be slow but not for ever.

@@ -12,8 +12,8 @@ func TestKeepsWhatItAcknowledged(t *testing.T) {
 	addr, cmd := startServer(t, dir)
 	put(t, addr, "colour", "green")
 
-	cmd.Process.Kill()
-	cmd.Wait()
+	_ = cmd.Process.Kill()
+	_ = cmd.Wait()
 	addr, _ = startServer(t, dir) // at another address
 	if got := get(t, addr, "colour"); got != "green" {
 		t.Errorf("after the crash: colour = %q; want green", got)

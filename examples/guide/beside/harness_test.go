@@ -48,7 +48,7 @@ func startServer(t *testing.T, dir string) (addr string, cmd *exec.Cmd) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() }) // unless -timeout or ^C come first
+	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }) // unless -timeout or ^C come first
 	for range 100 {
 		resp, err := http.Get("http://" + addr + "/health")
 		if err == nil {

@@ -29,7 +29,7 @@ func main() {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
-		w.Write(value)
+		_, _ = w.Write(value)
 	})
 	http.HandleFunc("PUT /values/{key}", func(w http.ResponseWriter, r *http.Request) {
 		value, err := io.ReadAll(r.Body)
