@@ -114,7 +114,7 @@ func (f frame) checkContext(call *ast.CallExpr, name string) {
 	}
 	remedy := "pass the context that the node function receives"
 	if !f.onNode {
-		remedy = "run this code on a node, with dist.Call, or use the test's *dist.Cluster"
+		remedy = "run this code on a node, with Do or dist.Call, or use the test's *dist.Cluster"
 	}
 	f.note(mistake{code: NotOnNode, at: call.Args[0], text: fmt.Sprintf("dist.%s panics with a context from %s, which belongs to no node: %s", name, from, remedy)})
 }

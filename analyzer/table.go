@@ -173,7 +173,7 @@ var Findings = []Finding{
 		Title: "port that the test has not asked for",
 		Text: "A node has only the ports that `ports=` or `dist.Ports` names. distvet follows each test into the helpers and node functions of its package, but not into their branches, which may be meant for other tests. " +
 			"Not reported for programs, whose ports are in the configuration, if the options are not constant, or where the test expects the failure.",
-		Bad:  "func addr(ctx context.Context, _ int) (string, error) { return dist.Self(ctx).Addr(\"http\"), nil }\n\n//dist:nodes=3\nfunc TestKV(t *testing.T) {\n\tdist.CallAll(t.Context(), dist.Require(t), addr, 0)",
+		Bad:  "//dist:nodes=3\nfunc TestKV(t *testing.T) {\n\tdist.Require(t).Serve(t.Context(), serve)\n}\n\nfunc serve(ctx context.Context) error {\n\tln, err := dist.Self(ctx).Listen(\"http\")",
 		Good: "//dist:nodes=3 ports=http\nfunc TestKV(t *testing.T) {",
 	},
 

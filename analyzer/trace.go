@@ -52,7 +52,7 @@ func (c *callsPass) traceTests(planned []Test) {
 	}
 	sends := make(map[*ast.CallExpr][]ast.Expr)
 	for _, u := range c.uses {
-		if fn := u.nodeFunc(); fn != nil && u.name != "Register" {
+		if fn := u.nodeFunc(); fn != nil && !u.registers() {
 			sends[u.call] = append(sends[u.call], fn)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 //dist:nodes=1
 func TestSelf(t *testing.T) {
 	c, ctx := dist.Require(t), t.Context()
-	dist.Self(ctx)               // want `dist.Self panics with a context from t.Context\(\), which belongs to no node: run this code on a node, with dist.Call, or use the test's \*dist.Cluster \[notonnode\]`
+	dist.Self(ctx)               // want `dist.Self panics with a context from t.Context\(\), which belongs to no node: run this code on a node, with Do or dist.Call, or use the test's \*dist.Cluster \[notonnode\]`
 	dist.T(context.Background()) // want `dist.T panics with a context from context.Background\(\)`
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

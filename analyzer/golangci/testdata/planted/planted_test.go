@@ -2,8 +2,10 @@
 package planted
 
 import (
+	"context"
 	"testing"
 
+	"github.com/distkit/dist"
 	"github.com/distkit/dist/analyzer/golangci/testdata/helper"
 )
 
@@ -15,4 +17,13 @@ func TestPlanted(t *testing.T) {
 	c.Node(4).Kill() //dist:ignore nosuchnode to show that this works
 	c.Node(5).Kill() //nolint:distvet
 	c.WaitHealthy(t.Context())
+	c.Serve(t.Context(), serve)
+	dist.Do(t.Context(), c, check, 1)
 }
+
+func serve(ctx context.Context) error {
+	_, err := dist.Self(ctx).Listen("http")
+	return err
+}
+
+func check(context.Context, int) error { return nil }
