@@ -24,7 +24,7 @@ var dist = policy{
 		{commit: "f3e7fd527c46fb21738e23bb6c88cd0163f4b572"},
 		{commit: "34bc0cf8ff10427a8c030e76af2fc437966c80e9"},
 	},
-	planned: []string{"examples/..."},
+	planned: []string{"analyzer/golangci", "examples/..."},
 }
 
 func main() {
