@@ -22,9 +22,8 @@ func init() {
 			{Name: "TestAgree", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestAgreeBlames", Requirement: requirement.Requirement{Nodes: 3}},
 			{Name: "TestCrashSeenByClient", Requirement: requirement.Requirement{Nodes: 1}},
-			{Name: "TestAgreeTellsStuckFromSlow", Requirement: requirement.Requirement{Nodes: 2}},
 		},
-		Digest: "b1358d49e8d8684a",
+		Digest: "bcb68a032d083068",
 	})
 	runtime.Func("github.com/distkit/dist/history.misbehave", misbehave)         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/history.waitInCleanup", waitInCleanup) // undefined? run: go generate
