@@ -461,7 +461,7 @@ func (n *Node) Try() *Node {
 
 // Try returns the cluster with errors for the test to judge, as [Node.Try] does for its nodes.
 func (c *Cluster) Try() *Cluster {
-	tried := &Cluster{held: c.held, group: c.group, injector: private.Wrap(private.Get(c).Logging(fault.Log{T: c.held.T(), Logf: c.held.Logf}))}
+	tried := &Cluster{held: c.held, group: c.group, injector: c.injector} // on which other packages rely to fail the test
 	for _, n := range c.nodes {
 		tried.nodes = append(tried.nodes, n.Try())
 	}

@@ -44,7 +44,11 @@ type injector = private.Field[*fault.Injector]
 
 func (c *Cluster) apply(op fault.Op) error {
 	c.held.T().Helper()
-	_, err := private.Get(c).Apply(context.Background(), op)
+	in := private.Get(c)
+	if c.tester == nil { // it comes from Try
+		in = in.Logging(fault.Log{T: c.held.T(), Logf: c.held.Logf})
+	}
+	_, err := in.Apply(context.Background(), op)
 	return c.tester.injected(err)
 }
 

@@ -28,15 +28,15 @@ import (
 // workload's Check.
 //
 // Serve returns when each node has bound all its ports, by TCP or UDP, with [runtime.Local.Listen] or on
-// its [runtime.Local.ListenAddr]. That may take start_timeout of the configuration. Calls then run
-// concurrently with fn, so what they share needs a lock. On a late node, fn first runs when that is started.
+// its [runtime.Local.ListenAddr]. That may take start_timeout of the configuration. Calls wait during a restart, and
+// then run concurrently with fn, so what they share needs a lock. On a late node, fn first runs when that is started.
 //
 // ctx bounds only the wait. The context of fn ends when its node is stopped, or when the test has ended,
 // its cleanups included. fn then has half of stop_timeout to return, or half a second at the end of the
 // test, and its error is ignored. An earlier error, or a panic, is the exit of the node: it fails the test,
 // unless a fault explains it or [Node.Wait] expects it.
 //
-// A node can serve several functions, which start in order. Serving the same one with the same argument
+// A node can serve several functions, which start in order: the first has to bind all ports. Serving the same one with the same argument
 // again only waits for it. An error of Serve also fails the test, except with [Cluster.Try].
 func (c *Cluster) Serve(ctx context.Context, fn func(context.Context) error) error {
 	tbOf(c).Helper()

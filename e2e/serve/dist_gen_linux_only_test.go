@@ -27,18 +27,25 @@ func init() {
 			{Name: "TestEndIsNoFailure", Requirement: requirement.Requirement{Nodes: 8, Ports: []string{"http"}}},
 			{Name: "TestTry", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}}, Faults: true},
 			{Name: "TestReuse", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}, Reuse: true}},
+			{Name: "TestShutdown", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}},
+			{Name: "TestCallsWaitForRestart", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 		},
 	})
 	dist.RegisterFunc(beat)                                          // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/serve.called", called) // undefined? run: go generate
+	dist.RegisterFunc(deaf)                                          // undefined? run: go generate
 	dist.RegisterFunc(fails)                                         // undefined? run: go generate
 	dist.RegisterFunc(flushes)                                       // undefined? run: go generate
 	dist.RegisterFunc(follows)                                       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/serve.get", get)       // undefined? run: go generate
+	dist.RegisterFuncArg(graceful)                                   // undefined? run: go generate
 	dist.RegisterFuncArg(hasBeats)                                   // undefined? run: go generate
+	dist.RegisterFunc(isOpen)                                        // undefined? run: go generate
 	dist.RegisterFuncArg(listens)                                    // undefined? run: go generate
 	dist.RegisterFuncArg(misbehaves)                                 // undefined? run: go generate
 	dist.RegisterFunc(nothing)                                       // undefined? run: go generate
+	dist.RegisterFunc(opensSlowly)                                   // undefined? run: go generate
+	dist.RegisterFunc(provoke)                                       // undefined? run: go generate
 	dist.RegisterFunc(receives)                                      // undefined? run: go generate
 	dist.RegisterFunc(serve)                                         // undefined? run: go generate
 }

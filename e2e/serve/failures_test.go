@@ -11,17 +11,24 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"os/signal"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/testenv"
 )
+
+var crash = make(chan chan struct{})
+
+// provoke returns as the served function does, so that only the end of the test can notice.
+func provoke(context.Context) error {
+	returning := make(chan struct{})
+	crash <- returning
+	<-returning
+	return nil
+}
 
 func misbehaves(ctx context.Context, how string) error {
 	self := dist.Self(ctx)
@@ -41,11 +48,14 @@ func misbehaves(ctx context.Context, how string) error {
 	case "binds Addr, and exits":
 		log.Fatal(http.ListenAndServe(self.Addr("http"), nil))
 	case "fails later":
-		crash := make(chan os.Signal, 1)
-		signal.Notify(crash, syscall.SIGUSR1)
 		self.Listen("http")
-		<-crash
+		defer close(<-crash)
 		return errors.New("corrupt index")
+	case "never stops":
+		self.Listen("http")
+		<-ctx.Done()
+		dist.T(ctx).Error("so that the test's log is shown")
+		<-crash
 	case "fails to restart":
 		if lives(ctx) != "1" {
 			return errors.New("torn log")
@@ -80,7 +90,7 @@ func TestSubject(t *testing.T) {
 				return
 			}
 			dist.Serve(t.Context(), c, misbehaves, how)
-			t.Faults(c, explore.Only("kill"))
+			t.Faults(c.Try(), explore.Only("kill"))
 		})
 		return
 	}
@@ -107,12 +117,7 @@ func TestSubject(t *testing.T) {
 		c.Do(ctx, func(context.Context) error { return nil }) //dist:ignore notplain on purpose
 	case "later":
 		dist.Serve(ctx, n, misbehaves, how)
-		syscall.Kill(n.PID(), syscall.SIGUSR1) // the error of a call could tell the test of the exit
-		dist.Eventually(t, time.Minute, func(t testing.TB) {
-			if n.Running() {
-				t.Fail()
-			}
-		})
+		n.Do(ctx, provoke)
 	case "blocks":
 		go n.Try().Do(ctx, serve)
 		os.Stdin.Read(make([]byte, 1))
@@ -144,8 +149,9 @@ func TestFailures(t *testing.T) {
 		"Serve: binds Addr, and exits": `address already in use.*bind ListenAddr`,
 		"Do: binds Addr":               `bind ListenAddr\("http"\)`,
 		"Do: panics":                   `call serve.misbehaves on node-\d: panic: assignment to entry in nil map.*failures_test.go:\d+`,
-		"Do: unknown port":           `on node-1: failures_test.go:\d+: dist: Local.Listen\("rpc"\)[^\n]*\n *the same on node-2`,
-		"later: fails later":           `DIST-NODE-EXIT-UNNOTICED.*corrupt index`,
+		"Do: unknown port":             `on node-1: failures_test.go:\d+: dist: Local.Listen\("rpc"\)[^\n]*\n *the same on node-2`,
+		"later: fails later":           `DIST-NODE-(EXIT-UNNOTICED|SERVE).*corrupt index`,
+		"Serve: never stops":           `misbehaves has not returned within 500ms after its context ended:.*failures_test.go:\d+`,
 		"Restart: fails to restart":    `cannot restart node-1.*DIST-NODE-SERVE.*torn log.*running: false`,
 		"Restart: hangs in a restart":  `cannot restart node-1.*DIST-NODE-NOT-LISTENING.*serve.misbehaves has returned nil.*running: false`,
 		"dial: fails to restart":       `node-1 serves nothing on port http: it was restarted.*Serve`,

@@ -351,3 +351,86 @@ func TestReuse(t *testing.T) {
 		t.Error("no node that has served was reused")
 	}
 }
+
+// graceful takes a listener that is closed under it for a failure, as the example of Server.Shutdown does.
+func graceful(ctx context.Context, how string) error {
+	ln, err := dist.Self(ctx).Listen("http")
+	if err != nil {
+		return err
+	}
+	srv := new(http.Server)
+	serve := func() {
+		if err := srv.Serve(ln); err != http.ErrServerClosed {
+			panic(err)
+		}
+	}
+	shutDown := func() {
+		<-ctx.Done()
+		fmt.Println("shutting down")
+		srv.Shutdown(context.Background())
+	}
+	if how == "serves in the foreground" {
+		serve, shutDown = shutDown, serve
+	}
+	go serve()
+	shutDown()
+	return nil
+}
+
+// deaf has looked at its context, but never returns.
+func deaf(ctx context.Context) error {
+	_, cancel := context.WithTimeout(ctx, time.Minute)
+	cancel()
+	return http.ListenAndServe(dist.Self(ctx).ListenAddr("http"), nil)
+}
+
+//dist:nodes=3 ports=http
+func TestShutdown(t *testing.T) {
+	t.Parallel()
+	c, ctx := dist.Require(t), t.Context()
+	dist.Serve(ctx, c.Node(0), graceful, "serves in the foreground")
+	dist.Serve(ctx, c.Node(1), graceful, "serves in the background")
+	c.Node(2).Serve(ctx, deaf)
+	for _, n := range c.Nodes() {
+		n.Restart(ctx)
+	}
+	if log, _ := os.ReadFile(c.Node(2).Log()); len(log) > 0 {
+		t.Errorf("the deaf server has logged %s", log)
+	}
+}
+
+var opened atomic.Bool
+
+func opensSlowly(ctx context.Context) error {
+	if err := exec.Command("true").Run(); err != nil {
+		return err
+	}
+	opened.Store(true)
+	return serve(ctx)
+}
+
+func isOpen(context.Context) error {
+	if !opened.Load() {
+		return os.ErrClosed
+	}
+	return nil
+}
+
+//dist:nodes=1 ports=http
+func TestCallsWaitForRestart(t *testing.T) {
+	t.Parallel()
+	n := dist.Require(t).Node(0)
+	n.Serve(t.Context(), opensSlowly)
+	n.Kill()
+	restarted, done := context.WithCancel(t.Context())
+	go func() {
+		defer done()
+		n.Restart(t.Context())
+	}()
+	for restarted.Err() == nil {
+		if err := n.Try().Do(t.Context(), isOpen); errors.Is(err, os.ErrClosed) {
+			t.Error("a call has come before the server")
+			<-restarted.Done()
+		}
+	}
+}

@@ -185,7 +185,7 @@ func (in *Injector) excuse(op Op) string {
 	if in.Harm(op.Nodes[0]) == Damaged {
 		return "its files are damaged"
 	}
-	return "a trigger has fired"
+	return "a fault of its disk has ended it"
 }
 
 func checkTrigger(a Args) error {

@@ -162,7 +162,7 @@ var (
 		diagnostics.ProgramStop, diagnostics.TimeDeadline, diagnostics.TimeStart, diagnostics.TimeCanceled,
 	}
 	violations = []diagnostics.Code{
-		diagnostics.NodePanic, diagnostics.NodeRace, diagnostics.NodeExit, diagnostics.NodeExitEarly, diagnostics.NodeExitUnnoticed, diagnostics.NodeSignal,
+		diagnostics.NodePanic, diagnostics.NodeRace, diagnostics.NodeExit, diagnostics.NodeExitEarly, diagnostics.NodeExitUnnoticed, diagnostics.NodeSignal, diagnostics.NodeServe,
 	}
 )
 

@@ -19,9 +19,9 @@ type Lease struct {
 	conn    *wire.Conn // to the test side
 	ctx     context.Context
 	cancel  context.CancelFunc
-	failed  atomic.Bool  // by dist.T
-	watched atomic.Bool  // a function has arranged to learn of the end, by a context or a cleanup
-	grace   atomic.Int64 // how long the end waits for a service, as a time.Duration
+	failed  atomic.Bool // by dist.T
+	watched atomic.Bool // a function has asked for the end of the context
+	retired atomic.Bool // the errors of services no longer count
 
 	serving  sync.Mutex
 	services []*service // only appended to
@@ -50,7 +50,6 @@ var errEnded = errors.New("the lease of this node has ended")
 
 func newLease(id nodeproto.Identity, c *wire.Conn) *Lease {
 	l := &Lease{id: id, conn: c}
-	l.grace.Store(int64(discardGrace))
 	l.ctx, l.cancel = context.WithCancel(context.WithValue(context.Background(), localKey{}, l))
 	return l
 }
@@ -82,11 +81,6 @@ func (l *Lease) Emit(ctx context.Context, e nodeproto.Emission) error {
 
 // Cleanup registers f for the end of the lease, or calls it now if the lease has ended.
 func (l *Lease) Cleanup(f func()) {
-	l.watched.Store(true)
-	l.addCleanup(f)
-}
-
-func (l *Lease) addCleanup(f func()) {
 	l.mu.Lock()
 	ended := l.ended
 	if !ended {
@@ -96,6 +90,12 @@ func (l *Lease) addCleanup(f func()) {
 	if ended {
 		f() // too late to wait for anything
 	}
+}
+
+func (l *Lease) hasCleanups() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.cleanups) > 0
 }
 
 // begin counts a call in, unless the lease has ended.
@@ -122,9 +122,13 @@ func (l *Lease) running() int {
 }
 
 // end ends the lease on this node: the context first, then the cleanups. It
-// returns what the cleanups panicked with.
-func (l *Lease) end() (errs []string) {
-	l.cancel()
+// returns what the cleanups panicked with. Services have grace to return.
+func (l *Lease) end(grace time.Duration) (errs []string) {
+	l.shutDown(grace, l.cancel, func() { errs = l.cleanUp() })
+	return errs
+}
+
+func (l *Lease) cleanUp() (errs []string) {
 	for {
 		l.mu.Lock()
 		n := len(l.cleanups)

@@ -37,7 +37,6 @@ func (l *Lease) serve(f *functions.Function, argument []byte) {
 	if slices.ContainsFunc(l.services, func(o *service) bool { return o.function == f && o.argument == s.argument }) {
 		return
 	}
-	l.addCleanup(func() { l.awaitReturn(s) }) // first, so that the function's own cleanups can end it
 	id := make(chan string)
 	go func() {
 		id <- stack.ID()
@@ -56,11 +55,11 @@ func (l *Lease) run(s *service, argument []byte) {
 		if m, ok := v.(Misuse); ok {
 			v, err = nil, m.at(debug.Stack())
 		}
-		if s.failed.Store(v != nil || err != nil); v != nil {
+		if s.failed.Store(v != nil || err != nil && !l.retired.Load()); v != nil {
 			fmt.Fprintf(os.Stderr, "panic: %v\n\n%s", v, stack.Trim(string(debug.Stack())))
 			os.Exit(2)
 		}
-		if err != nil && l.ctx.Err() == nil && !l.testIsOver() {
+		if s.failed.Load() {
 			fmt.Fprintf(os.Stderr, "%s%s: %v\n", crashlog.ServeFailed, stack.ShortName(s.function.Name), l.explainBind(err))
 			os.Exit(1)
 		}
@@ -68,46 +67,14 @@ func (l *Lease) run(s *service, argument []byte) {
 	_, err = functions.Run(&callContext{Context: serviceContext{l.ctx, l}, l: l}, s.function, argument)
 }
 
-// testIsOver asks whether the lease has begun to end. Other nodes may have been told first, and a
-// function may fail because they are gone.
-func (l *Lease) testIsOver() bool {
-	_, err := l.conn.Call(l.ctx, nodeproto.MethodOngoing, nil)
-	return err != nil
-}
-
-// A serviceContext notes whether a function looks out for its end.
-type serviceContext struct {
-	context.Context
-	l *Lease
-}
-
-func (c serviceContext) Done() <-chan struct{} { return c.l.Context().Done() }
-func (c serviceContext) Err() error            { return c.l.Context().Err() }
-
-// awaitReturn lets a service shut down. One that cannot know of its end, such as http.ListenAndServe, is
-// like a program without a signal handler, and is not waited for.
-func (l *Lease) awaitReturn(s *service) {
-	if !l.watched.Load() {
-		return
-	}
-	grace := time.Duration(l.grace.Load())
-	timer := time.NewTimer(realtime.Local(grace))
-	defer timer.Stop()
-	select {
-	case <-s.returned:
-	case <-timer.C:
-		fmt.Fprintf(os.Stderr, "dist: %s has not returned within %v after its context ended\n", stack.ShortName(s.function.Name), grace)
-	}
-}
-
-// maxBusy is how long a function may go on computing once it has bound its ports, before it counts as ready.
+// maxBusy is how long the node waits for goroutines to finish what they are computing.
 const maxBusy = 250 * time.Millisecond
 
 // awaitReady returns when all ports are bound, and the services have returned or wait for something. A
 // server usually has a few more lines to run after it listens, and may fail in them.
 func (l *Lease) awaitReady(ctx context.Context) error {
 	var busy time.Duration
-	for pause := 50 * time.Microsecond; ; pause = min(pause*3/2, 20*time.Millisecond) {
+	for pause := firstPause; ; pause = nextPause(pause) {
 		if l.unbound() == nil {
 			all := l.started()
 			settled := busy > maxBusy || !slices.ContainsFunc(all, (*service).isBusy)
@@ -141,9 +108,16 @@ func (s *service) trace() string {
 	}
 }
 
-func (s *service) isBusy() bool {
-	_, state, _ := strings.Cut(s.trace(), "[")
-	return slices.ContainsFunc([]string{"runn", "syscall", "preempted", "GC "}, func(busy string) bool { return strings.HasPrefix(state, busy) })
+func (s *service) isBusy() bool { return isBusy(s.trace()) }
+
+func isBusy(trace string) bool {
+	return slices.ContainsFunc([]string{"runn", "syscall", "preempted", "GC assist"}, func(busy string) bool { return strings.HasPrefix(stateOf(trace), busy) })
+}
+
+// stateOf returns a goroutine's trace from its state on.
+func stateOf(trace string) string {
+	_, state, _ := strings.Cut(trace, "[")
+	return state
 }
 
 // status answers MethodStatus.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -108,6 +109,9 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 	switch method {
 	case nodeproto.MethodReady:
 		return nil, n.lease().awaitReady(ctx)
+	case nodeproto.MethodRetire:
+		n.lease().retire()
+		return nil, nil
 	case nodeproto.MethodStatus:
 		return n.lease().status()
 	case nodeproto.MethodPing:
@@ -116,7 +120,7 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 		}
 		return nil, nil
 	case nodeproto.MethodReset:
-		report := n.end()
+		report := n.end(discardGrace)
 		n.mu.Lock()
 		base := n.base
 		n.mu.Unlock()
@@ -141,12 +145,10 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 	case nodeproto.MethodStacks:
 		return stack.All(), nil
 	case nodeproto.MethodStop:
-		if grace, err := time.ParseDuration(string(body)); err == nil {
-			n.lease().grace.Store(int64(grace))
-		}
+		grace, _ := time.ParseDuration(string(body))
 		n.stopped.Store(true)
 		n.conn.Finish()
-		return wire.Marshal(n.end())
+		return wire.Marshal(n.end(cmp.Or(grace, discardGrace)))
 	}
 	return nil, fmt.Errorf("a node does not know the request %q", method)
 }
@@ -247,7 +249,7 @@ func (c *callContext) Value(key any) any {
 }
 
 // end ends the lease, waiting a little for calls that have been cancelled.
-func (n *nodeSide) end() nodeproto.EndReport {
+func (n *nodeSide) end(grace time.Duration) nodeproto.EndReport {
 	n.mu.Lock()
 	l, profiler := n.local, n.profile
 	n.profile = nil
@@ -256,7 +258,7 @@ func (n *nodeSide) end() nodeproto.EndReport {
 		return nodeproto.EndReport{} // a spare that nobody used
 	}
 	defer profiler.Finish()
-	report := nodeproto.EndReport{Errors: l.end()}
+	report := nodeproto.EndReport{Errors: l.end(grace)}
 	for pause := 10 * time.Microsecond; l.running() > 0 && pause < 50*time.Millisecond; pause *= 2 {
 		time.Sleep(realtime.Local(pause))
 	}

@@ -77,7 +77,7 @@ func (d *Diagnosis) follows() int {
 		return 3
 	case NodeHandshakeTimeout, NodeHung, TimeDeadline, Unknown:
 		return 2
-	case NodeExitEarly, NodeExit, NodeExitUnnoticed, ProgramNotReady, ProgramUnhealthy:
+	case NodeExitEarly, NodeExit, NodeExitUnnoticed, NodeServe, NodeNotListening, ProgramNotReady, ProgramUnhealthy:
 		return 1 // it may have ended, or waited, for want of the others
 	}
 	return 0

@@ -14,12 +14,13 @@ import (
 
 // An endpoint is what the test knows of the code on one node.
 type endpoint struct {
-	node    *supervisor.Supervisor
-	program string // "" for the test binary; otherwise the endpoint is unused
-	group   string
-	index   int           // in its group
-	start   time.Duration // how long a service may take to listen
-	left    atomic.Bool   // barriers no longer wait for it
+	node     *supervisor.Supervisor
+	program  string // "" for the test binary; otherwise the endpoint is unused
+	group    string
+	index    int                           // in its group
+	start    time.Duration                 // how long a service may take to listen
+	left     atomic.Bool                   // barriers no longer wait for it
+	starting atomic.Pointer[chan struct{}] // closed when a restart is over; nil without one, or without services
 
 	mu       sync.Mutex
 	pending  map[*call]struct{}

@@ -13,14 +13,13 @@ import (
 // Handler returns what answers the requests of one process of a node.
 func (h *Hub) Handler(node int) wire.Handler {
 	e := h.endpoints[node]
-	return (&handler{endpoint: e, barriers: h.barriers[e.group], say: h.config.Say, lease: h.ctx}).handle
+	return (&handler{endpoint: e, barriers: h.barriers[e.group], say: h.config.Say}).handle
 }
 
 type handler struct {
 	endpoint *endpoint
 	barriers *barriers
 	say      func(node string, w nodeproto.Words) error
-	lease    context.Context
 
 	mu       sync.Mutex
 	arrivals map[uint64]arrival // by the ID that the process has chosen
@@ -37,8 +36,6 @@ func (h *handler) handle(ctx context.Context, method string, body []byte) ([]byt
 	switch method {
 	case nodeproto.MethodSay:
 		return nil, h.log(body)
-	case nodeproto.MethodOngoing:
-		return nil, h.lease.Err()
 	case nodeproto.MethodEmit:
 		return nil, h.emit(ctx, body)
 	case nodeproto.MethodBarrier, nodeproto.MethodBarrierLeave:

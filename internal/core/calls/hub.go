@@ -4,6 +4,7 @@ package calls
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -109,11 +110,14 @@ func (h *Hub) call(ctx context.Context, e *endpoint, op, method string, body []b
 	// First, so that either the end of the lease sees the call and does not reuse the process, or
 	// the call sees the end.
 	e.begin(c)
-	p := e.node.Current()
+	p, err := e.node.Current(), error(nil)
+	if strings.HasPrefix(method, nodeproto.MethodFunc) {
+		p, err = e.process(ctx)
+	}
 	switch {
 	case p == nil:
 		e.finish(c)
-		return nil, supervisor.ErrNotStarted
+		return nil, cmp.Or(err, supervisor.ErrNotStarted)
 	case h.ctx.Err() != nil:
 		e.finish(c)
 		return nil, lease.Over(h.config.Who)

@@ -1,11 +1,13 @@
 package calls
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/distkit/dist/internal/core/supervisor"
@@ -31,34 +33,81 @@ func (e *endpoint) served() []*service {
 // Serves implements [lease.Calls].
 func (h *Hub) Serves(node int) bool { return len(h.endpoints[node].served()) > 0 }
 
-// serve adds a service to a node, and starts it unless the node is late. A function that does not come
-// to listen is forgotten, so that the test can try another.
+// serve adds a service to a node, and starts it unless the node is late. One that fails to start by its own
+// fault is forgotten, so that the test can try another.
 func (h *Hub) serve(ctx context.Context, e *endpoint, op string, s *service) error {
 	e.mu.Lock()
-	e.services = append(e.services, s) // first: a restart may be under way
+	if !slices.ContainsFunc(e.services, func(o *service) bool { return o.function == s.function && bytes.Equal(o.argument, s.argument) }) {
+		e.services = append(e.services, s) // first: a restart may be under way
+	}
 	e.mu.Unlock()
-	if e.node.Current() == nil {
+	p := e.node.Current()
+	if p == nil {
 		return nil
 	}
+	ran := p.Running()
 	err := h.start(ctx, e, op, s)
-	if err != nil && (ctx.Err() == nil || !errors.Is(err, ctx.Err())) {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		e.services = slices.DeleteFunc(e.services, func(o *service) bool { return o == s })
+	lost, _ := errors.AsType[*supervisor.LostError](err)
+	if err == nil || ctx.Err() != nil && errors.Is(err, ctx.Err()) || ran && lost != nil && lost.Diagnosis == nil {
+		return err
 	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.services = slices.DeleteFunc(e.services, func(o *service) bool { return o == s })
 	return err
 }
 
-// Resume starts the services of a node in its new process, and returns when they listen. The error is a
-// *supervisor.LostError if the process exits first, and a diagnosis if the start timeout expires.
-func (h *Hub) Resume(ctx context.Context, node int, op string) (err error) {
+// Start starts a node and its services, and returns when they listen. Calls wait until then. The error is a
+// *supervisor.LostError if the process exits first. Like a program that does not become ready, the node is
+// down after any error.
+func (h *Hub) Start(ctx context.Context, node int, op string, c *supervisor.Control) error {
 	e := h.endpoints[node]
+	if h.Serves(node) {
+		started := make(chan struct{})
+		e.starting.Store(&started)
+		defer close(started)
+		defer e.starting.Store(nil)
+	}
+	if err := c.Start(ctx); err != nil {
+		return err
+	}
 	for _, s := range e.served() {
-		if err = h.start(ctx, e, op, s); err != nil && ctx.Err() == nil {
-			break
+		if err := h.start(ctx, e, op, s); err != nil {
+			c.Kill("killed, because it did not listen in time")
+			return err
 		}
 	}
-	return err
+	return nil
+}
+
+// process returns the process that a call of a function goes to; nil before the first.
+func (e *endpoint) process(ctx context.Context) (*supervisor.Process, error) {
+	for {
+		p := e.node.Current() // first, so that a new one is either ready, or seen to be starting
+		started := e.starting.Load()
+		if started == nil || !p.Running() {
+			return p, nil
+		}
+		select {
+		case <-*started:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// Retire tells all nodes that the errors of their services no longer count. It has to come before any is
+// stopped, since a function may fail because another node is gone.
+func (h *Hub) Retire(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	for i, e := range h.endpoints {
+		if p := e.node.Current(); h.Serves(i) && p.Running() && !p.Paused() {
+			wg.Go(func() { p.Node.Conn().Call(ctx, nodeproto.MethodRetire, nil) })
+		}
+	}
+	wg.Wait()
 }
 
 // start starts a service, even if ctx has ended, and waits until it listens.

@@ -126,18 +126,12 @@ func restart(ctx context.Context, o *operation, c *supervisor.Control) error {
 	return o.start(ctx, c)
 }
 
-// start starts the node, and the functions that it serves. Like a program that does not become ready, it
-// stays down if they do not listen in time.
+// start starts the node, and the functions that it serves.
 func (o *operation) start(ctx context.Context, c *supervisor.Control) error {
-	hub := o.tenancy.cluster.hub
-	if err := c.Start(ctx); err != nil || hub == nil {
-		return err
+	if hub := o.tenancy.cluster.hub; hub != nil {
+		return hub.Start(ctx, o.Node, string(o.Kind)+" "+o.node.Name, c)
 	}
-	err := hub.Resume(ctx, o.Node, string(o.Kind)+" "+o.node.Name)
-	if err != nil && ctx.Err() == nil {
-		c.Kill("killed, because it did not listen in time")
-	}
-	return err
+	return c.Start(ctx)
 }
 
 func restartAs(ctx context.Context, o *operation) error {

@@ -37,6 +37,7 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 
 	ends := make([]lease.Report, len(c.nodes))
 	if c.hub != nil {
+		c.hub.Retire(ctx)
 		each(c.nodes, func(i int) error {
 			ends[i] = c.nodes[i].runner.EndLease(ctx, c.nodes[i].supervisor, keep)
 			return nil

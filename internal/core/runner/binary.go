@@ -175,7 +175,11 @@ func (r *Binary) Stop(ctx context.Context, p *supervisor.Process, discard bool) 
 	defer r.debugger.detach()
 	var grace []byte
 	if !discard {
-		grace = []byte((r.node.Request.Binary.Stop / 2).String())
+		limit := r.node.Request.Binary.Stop
+		if deadline, ok := ctx.Deadline(); ok {
+			limit = min(limit, time.Until(deadline))
+		}
+		grace = []byte((limit / 2).String())
 	}
 	_, unanswered := r.runCleanups(ctx, p, nodeproto.MethodStop, grace)
 	if unanswered == nil {

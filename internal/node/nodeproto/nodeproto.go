@@ -23,6 +23,7 @@ const (
 	MethodFunc    = "fn:"          // prefix of the name of a registered function
 	MethodServe   = "serve:"       // the same, to start the function as a service; its argument → nothing, at once
 	MethodReady   = "dist.ready"   // nothing → nothing, once the services listen
+	MethodRetire  = "dist.retire"  // nothing → nothing; from now on the errors of services are ignored
 	MethodStatus  = "dist.status"  // nothing → Status
 )
 
@@ -32,7 +33,6 @@ const (
 	MethodBarrierLeave = "dist.barrier.leave" // BarrierRequest → nothing; it withdraws an arrival
 	MethodSay          = "dist.say"           // Words → nothing, once they are in the test's log
 	MethodEmit         = "dist.emit"          // Emission → nothing, once the test has buffered it
-	MethodOngoing      = "dist.ongoing"       // nothing → nothing; it fails once the lease has begun to end
 )
 
 // ErrMisuse matches the error of a function that has asked its node for something that the test has not declared.

@@ -1,0 +1,100 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/stack"
+)
+
+// This file ends services. A program is told by a signal, and the kernel knows whether it has a handler. A
+// function may watch its context, or only end when its listener is closed, or never: so the node looks at
+// what its goroutines do.
+
+// A serviceContext notes whether a function has ever looked out for its end.
+type serviceContext struct {
+	context.Context
+	l *Lease
+}
+
+func (c serviceContext) Done() <-chan struct{} { return c.l.Context().Done() }
+func (c serviceContext) Err() error            { return c.l.Context().Err() }
+
+// retire makes the errors of services count no longer. One that is failing just now still exits.
+func (l *Lease) retire() {
+	if all := l.started(); len(all) > 0 && !l.retired.Load() {
+		poll(maxBusy, func() bool {
+			return !slices.ContainsFunc(all, func(s *service) bool { return s.isBusy() || s.failed.Load() })
+		})
+	}
+	l.retired.Store(true)
+}
+
+// shutDown calls cancel, and then cleanUp, which closes the listeners. Services get up to grace to return,
+// if they can: before cleanUp, since a server takes a listener that is closed under it for a failure.
+func (l *Lease) shutDown(grace time.Duration, cancel, cleanUp func()) {
+	l.retire()
+	all, deadline, overdue := l.started(), time.Now().Add(realtime.Local(grace)), false
+	after := func(step func(), told func() bool) {
+		if len(all) == 0 || overdue || !told() {
+			step()
+			return
+		}
+		before := busyGoroutines()
+		step()
+		poll(maxBusy, func() bool { // until what the step has woken has reacted
+			return !slices.ContainsFunc(busyGoroutines(), func(id string) bool { return !slices.Contains(before, id) })
+		})
+		poll(realtime.Until(deadline), func() bool { return !slices.ContainsFunc(all, (*service).mayReturn) })
+		if overdue = time.Now().After(deadline); overdue {
+			l.tellOverdue(grace)
+		}
+	}
+	after(cancel, l.watched.Load)
+	after(cleanUp, func() bool { return l.watched.Load() || l.hasCleanups() })
+}
+
+// tellOverdue puts the services that are still shutting down into the test's log.
+func (l *Lease) tellOverdue(grace time.Duration) {
+	log := (&nodeT{ctx: l.ctx, l: l}).Output()
+	for _, s := range l.started() {
+		if s.mayReturn() {
+			fmt.Fprintf(log, "%s has not returned within %v after its context ended:\n%s", stack.ShortName(s.function.Name), grace, stack.Trim(s.trace()))
+		}
+	}
+}
+
+// mayReturn reports whether it is worth waiting for the function: it is not over, not in select {}, and not
+// accepting connections, as http.Serve does until its listener is closed.
+func (s *service) mayReturn() bool {
+	trace := s.trace()
+	accepting := strings.HasPrefix(stateOf(trace), "IO wait") && (strings.Contains(trace, ").Accept(") || strings.Contains(trace, "net.(*UDPConn)."))
+	return trace != "" && !accepting && !strings.HasPrefix(stateOf(trace), "select (no cases)")
+}
+
+// busyGoroutines returns the IDs of the goroutines that wait for nothing.
+func busyGoroutines() (ids []string) {
+	for trace := range strings.SplitSeq(string(stack.All()), "\n\n") {
+		if isBusy(trace) {
+			id, _, _ := strings.Cut(strings.TrimPrefix(trace, "goroutine "), " ")
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// poll returns when done does, or after limit of the machine's time.
+func poll(limit time.Duration, done func() bool) {
+	deadline := time.Now().Add(realtime.Local(limit))
+	for pause := firstPause; !done() && time.Now().Before(deadline); pause = nextPause(pause) {
+		time.Sleep(realtime.Local(pause))
+	}
+}
+
+const firstPause = 50 * time.Microsecond
+
+func nextPause(d time.Duration) time.Duration { return min(d*3/2, 20*time.Millisecond) }
