@@ -2,12 +2,13 @@ package disk
 
 import (
 	"cmp"
-	"fmt"
 	"hash/crc32"
 	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // Before the power fails, ext4 (data=ordered) may have written more than was synced. Its journal
@@ -162,7 +163,7 @@ func (d *Disk) keepUnsynced(n *inode, name string, o *reordering) (string, error
 	}
 	switch {
 	case bytes > 0:
-		return fmt.Sprintf("%d bytes of %s", bytes, name), nil
+		return plural.Of(int(bytes), "byte") + " of " + name, nil
 	case h.first != 0:
 		return "size of " + name, nil
 	}

@@ -28,23 +28,44 @@ const (
 type Word struct {
 	Name  string
 	Shape string // how a directive has it
+	Doc   string // what it means, in plain text; the first sentence is a summary
 	field func(*Requirement) any
 	check func(value any) error // nil if every value is right
 }
 
 // Words are all words, in canonical order. What treats words alike goes through
-// this table, so that a new one is a line here.
+// this table, so that a new one is an entry here.
 var Words = []Word{
-	{WordNodes, "nodes=N", func(r *Requirement) any { return &r.Nodes }, func(v any) error { return CheckSize(WordNodes, v.(int)) }},
-	{WordMin, "min=N", func(r *Requirement) any { return &r.Min }, func(v any) error { return CheckSize(WordMin, v.(int)) }},
-	{WordProgram, "program=NAME", func(r *Requirement) any { return &r.Program }, func(v any) error { return CheckProgram(v.(string)) }},
-	{WordPorts, "ports=NAME,NAME", func(r *Requirement) any { return &r.Ports }, func(v any) error { return CheckPorts(v.([]string)...) }},
-	{WordLate, "late", func(r *Requirement) any { return &r.Late }, nil},
-	{WordGroup, "group=NAME", func(*Requirement) any { return new(string) }, func(v any) error { return CheckGroup(v.(string)) }}, // see Group
-	{WordReuse, "reuse", func(r *Requirement) any { return &r.Reuse }, nil},
-	{WordShared, "shared", func(r *Requirement) any { return &r.Shared }, nil},
-	{WordOptional, "optional", func(r *Requirement) any { return &r.Optional }, nil},
-	{WordTimeout, "timeout=DURATION", func(r *Requirement) any { return &r.Timeout }, func(v any) error { return CheckTimeout(v.(time.Duration)) }},
+	{WordNodes, "nodes=N",
+		"The number of nodes. The test gets exactly this many, from 1 to 4096, unless it sets min. The default is default_nodes in [cluster] of distributed.toml, which is 2.",
+		func(r *Requirement) any { return &r.Nodes }, func(v any) error { return CheckSize(WordNodes, v.(int)) }},
+	{WordMin, "min=N",
+		"Accept as few as N nodes. This applies if the configured limits or the machine do not allow more.",
+		func(r *Requirement) any { return &r.Min }, func(v any) error { return CheckSize(WordMin, v.(int)) }},
+	{WordProgram, "program=NAME",
+		"Run a server instead of the test binary. [program.NAME] in distributed.toml defines it.",
+		func(r *Requirement) any { return &r.Program }, func(v any) error { return CheckProgram(v.(string)) }},
+	{WordPorts, "ports=NAME,NAME",
+		"Give each node an address for each named port. Programs declare their ports in distributed.toml instead.",
+		func(r *Requirement) any { return &r.Ports }, func(v any) error { return CheckPorts(v.([]string)...) }},
+	{WordLate, "late",
+		"Do not start this group's nodes with the others. They start when the test calls Restart on them. At least one group must not be late.",
+		func(r *Requirement) any { return &r.Late }, nil},
+	{WordGroup, "group=NAME",
+		"Declare one of several groups of nodes. Write one directive for each group, with its own nodes=N. A group that runs a program is named after it by default.",
+		func(*Requirement) any { return new(string) }, func(v any) error { return CheckGroup(v.(string)) }}, // see Group
+	{WordReuse, "reuse",
+		"Reuse nodes from earlier tests if they are verifiably clean. Later tests may reuse this test's nodes too. Tests with network or disk faults get new nodes.",
+		func(r *Requirement) any { return &r.Reuse }, nil},
+	{WordShared, "shared",
+		"Share a program's cluster with tests that run at the same time. They share its data too, and cannot inject faults.",
+		func(r *Requirement) any { return &r.Shared }, nil},
+	{WordOptional, "optional",
+		"Skip the test if no cluster is available. A container that cannot be pulled, built or started still fails it.",
+		func(r *Requirement) any { return &r.Optional }, nil},
+	{WordTimeout, "timeout=DURATION",
+		"How long to wait for the cluster. The value is a Go duration, such as 30s or 1m30s.",
+		func(r *Requirement) any { return &r.Timeout }, func(v any) error { return CheckTimeout(v.(time.Duration)) }},
 }
 
 // OfNodes reports whether w is about nodes: where there are groups, each says it for itself.

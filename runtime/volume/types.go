@@ -6,6 +6,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // An Op is what a disk is asked for.
@@ -116,7 +118,7 @@ func (l Lost) String() string {
 	if len(l.Files) > 0 {
 		var files []string
 		for _, f := range l.Files {
-			files = append(files, fmt.Sprintf("%d bytes of %s", f.Bytes, f.Name))
+			files = append(files, plural.Of(int(f.Bytes), "byte")+" of "+f.Name)
 		}
 		parts = append(parts, "lost "+some(files))
 	}

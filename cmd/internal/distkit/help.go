@@ -5,21 +5,27 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/distkit/dist/analyzer"
+	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-const helpHelp = `usage: go tool distkit help [command | code]
+const helpHelp = `usage: go tool distkit help [command | directives | word | code]
 
-Explains a command, the code of a diagnosis, or a finding of distvet. Without an
-argument, lists the commands.
+Explains a command, directives or one of their words, the code of a diagnosis, or
+a finding of distvet. Without an argument, lists the commands.
 
 Examples:
 
   go tool distkit help
   go tool distkit help test
+  go tool distkit help directives
+  go tool distkit help nodes
   go tool distkit help DIST-NODE-INIT-PANIC
   go tool distkit help beforeparallel
 
@@ -35,7 +41,7 @@ func runHelp(_ context.Context, args []string, s streams) error {
 	}
 	text := helpOn(args[0])
 	if text == "" {
-		return unknownCommand(args[0])
+		return fmt.Errorf("unknown topic %q%s (go tool distkit help lists the topics)", args[0], didYouMean("", args[0], helpTopics()))
 	}
 	if err := noArguments("help", args[1:]); err != nil {
 		return err
@@ -44,22 +50,71 @@ func runHelp(_ context.Context, args []string, s streams) error {
 	return nil
 }
 
-// helpOn is the text on a command, a diagnosis or a finding; "" if there is none.
+// helpOn is the text on a topic; "" if there is none.
 func helpOn(topic string) string {
 	if c := lookup(topic); c != nil {
 		return c.long
 	}
+	if topic == directivesTopic || topic == "directive" {
+		return directivesHelp()
+	}
+	name, _, _ := strings.Cut(strings.TrimPrefix(topic, "//dist:"), "=") // as copied from a test
+	if w, ok := requirement.Lookup(name); ok {
+		return wordHelp(w)
+	}
 	if text := diagnostics.Explain(diagnostics.Code(strings.ToUpper(topic))); text != "" {
-		return wrap(text)
+		return plain(text)
 	}
 	if f, ok := analyzer.Lookup(strings.ToLower(topic)); ok {
-		return wrap(f.Entry())
+		return plain(f.Entry())
 	}
 	return ""
 }
 
+const directivesTopic = "directives"
+
+func directivesHelp() string {
+	var b strings.Builder
+	b.WriteString(`A directive in a test's doc comment declares the cluster that the test needs:
+
+  //dist:nodes=5 min=3 ports=raft
+  func TestFailover(t *testing.T) {
+      c := dist.Require(t)
+
+Write //dist: with no spaces, followed by any of these words, each at most once:
+
+`)
+	for _, w := range requirement.Words {
+		summary, _, _ := strings.Cut(w.Doc, ". ")
+		fmt.Fprintf(&b, "  %-18s%s\n", w.Shape, summary)
+	}
+	b.WriteString(`
+A second // starts a comment. A directive above the package clause of a _test.go file
+applies to every test in the package that does not declare its own size. To suppress
+a finding of distvet, write //dist:ignore CODE REASON.
+
+After changing a directive, run go generate ./..., or test with go tool distkit test.
+Run go tool distkit help <word> for details.
+`)
+	return b.String()
+}
+
+func wordHelp(w requirement.Word) string {
+	scope := "In a test with several groups, it applies to all of them, and goes in just one directive."
+	if w.OfNodes() {
+		scope = "In a test with several groups, it applies per group."
+	}
+	option := "dist." + strings.ToUpper(w.Name[:1]) + w.Name[1:]
+	return "//dist:" + w.Shape + "\n\n" +
+		wrap("", w.Doc+" "+scope) +
+		"\nAs an option of dist.Require, it is " + option + ".\nRun go tool distkit help directives for the other words.\n"
+}
+
 func helpTopics() []string {
-	topics := commandNames()
+	topics := append(commandNames(), directivesTopic)
+	for _, w := range requirement.Words {
+		topics = append(topics, w.Name)
+	}
 	for _, c := range diagnostics.Codes() {
 		topics = append(topics, string(c))
 	}
@@ -69,41 +124,67 @@ func helpTopics() []string {
 	return topics
 }
 
-// wrap breaks the paragraphs and the items of lists in Markdown, each of which has a
-// line, for terminals. Code stays as it is.
-func wrap(text string) string {
-	const width = 88
+var (
+	heading  = regexp.MustCompile(`^#+ `)
+	bold     = regexp.MustCompile(`^\*\*(.+?)\*\*`)
+	codeSpan = regexp.MustCompile("`[^`]+`")
+	bullet   = regexp.MustCompile(`^ *(- )?`)
+)
+
+// plain turns an entry of the manual into text for a terminal. It knows only the Markdown that
+// entries use, in which each paragraph and each item of a list is one line.
+func plain(markdown string) string {
 	var b strings.Builder
 	code := false
-	for line := range strings.Lines(text) {
-		fence := strings.HasPrefix(line, "```")
-		code = code != fence
-		if code || fence {
-			b.WriteString(line)
-			continue
+	for line := range strings.Lines(markdown) {
+		switch {
+		case strings.HasPrefix(strings.TrimSpace(line), "```"):
+			code = !code
+		case strings.TrimSpace(line) == "":
+			b.WriteString("\n")
+		case code:
+			b.WriteString("    " + line)
+		default:
+			line = bold.ReplaceAllString(heading.ReplaceAllString(line, ""), "$1")
+			line = codeSpan.ReplaceAllStringFunc(line, unmark)
+			lead := bullet.FindString(line)
+			b.WriteString(wrap(lead, line[len(lead):]))
 		}
-		indent := len(line) - len(strings.TrimLeft(line, " -"))
-		column := indent
-		b.WriteString(line[:indent])
-		for i, word := range strings.Fields(line) {
-			if i == 0 && word == "-" {
-				continue
-			}
-			switch n := len([]rune(word)); {
-			case column == indent:
-				column += n
-			case column+1+n > width:
-				b.WriteString("\n" + strings.Repeat(" ", indent))
-				column = indent + n
-			default:
-				b.WriteString(" ")
-				column += 1 + n
-			}
-			b.WriteString(word)
-		}
-		b.WriteString("\n")
 	}
 	return b.String()
+}
+
+// unmark removes the backquotes of a code span. It quotes a phrase or a punctuation mark, which
+// would otherwise blend into the sentence.
+func unmark(span string) string {
+	text := strings.Trim(span, "`")
+	if (strings.Contains(text, " ") || !strings.ContainsFunc(text, unicode.IsLetter)) && !strings.Contains(text, `"`) {
+		return `"` + text + `"`
+	}
+	return text
+}
+
+// wrap breaks a paragraph into lines. The first begins with lead, and the others are indented as far.
+func wrap(lead, paragraph string) string {
+	const width = 88
+	var b strings.Builder
+	b.WriteString(lead)
+	column := len(lead)
+	for i, word := range strings.Fields(paragraph) {
+		n := utf8.RuneCountInString(word)
+		switch {
+		case i == 0:
+		case column+1+n > width:
+			b.WriteString("\n" + strings.Repeat(" ", len(lead)))
+			column = len(lead)
+		default:
+			b.WriteString(" ")
+			column++
+		}
+		b.WriteString(word)
+		column += n
+	}
+	return b.String() + "\n"
 }
 
 func listCommands(w io.Writer) {
@@ -112,7 +193,10 @@ func listCommands(w io.Writer) {
 		fmt.Fprintf(w, "  %-12s%s\n", c.name, c.short)
 	}
 	io.WriteString(w, asCalled(`
-Run go tool distkit help <command> for details. Examples:
+Run go tool distkit help <command> for details, and go tool distkit help directives for
+what //dist: comments can say. Help also explains the codes of diagnoses and findings.
+
+Examples:
 
   go tool distkit test ./...                       all tests; nothing has to be generated first
   go tool distkit test -only -v ./...              the tests that need clusters, with each decision

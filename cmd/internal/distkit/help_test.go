@@ -2,8 +2,11 @@ package distkit
 
 import (
 	"flag"
+	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/requirement"
 )
 
 // TestHelp holds the help of each command against its flags.
@@ -24,5 +27,38 @@ func TestHelp(t *testing.T) {
 				t.Errorf("the help of %s does not name -%s", c.name, f.Name)
 			}
 		})
+	}
+}
+
+// TestHelpTopics: every topic has a text of its own, without Markdown.
+func TestHelpTopics(t *testing.T) {
+	markdown := regexp.MustCompile("(?m)^#|\\*\\*|`|\\]\\(")
+	topicOf := make(map[string]string)
+	for _, topic := range helpTopics() {
+		text := helpOn(topic)
+		if other, ok := topicOf[text]; ok || text == "" {
+			t.Errorf("help %s is empty, or the same as help %s", topic, other)
+		}
+		topicOf[text] = topic
+		if mark := markdown.FindString(text); mark != "" {
+			t.Errorf("help %s has the Markdown %q:\n%s", topic, mark, text)
+		}
+	}
+	for _, w := range requirement.Words {
+		if !strings.Contains(w.Doc, ". ") {
+			t.Errorf("the Doc of %s lacks a summary or details: %q", w.Name, w.Doc)
+		}
+		if !strings.Contains(helpOn("directives"), "\n  "+w.Shape+" ") {
+			t.Errorf("help directives lacks %s", w.Shape)
+		}
+	}
+}
+
+func TestPlain(t *testing.T) {
+	long := strings.Repeat("word ", 17)
+	got := plain("## CODE\n\n**Title.** Run `go vet` with `-x`, not `=`.\n\n```go\n# **p  = `a`\n```\n\n- List:\n  - " + long + "end\n")
+	want := "CODE\n\nTitle. Run \"go vet\" with -x, not \"=\".\n\n    # **p  = `a`\n\n- List:\n  - " + strings.TrimSpace(long) + "\n    end\n"
+	if got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 }

@@ -115,7 +115,7 @@ func init() {
 		{"clean", "remove what killed runs left behind", cleanHelp, nothing, false, setupClean},
 		{"completion", "print a shell completion script", completionHelp, shells, false, setupCompletion},
 		{"version", "print the version", versionHelp, nothing, false, setupVersion},
-		{"help", "explain a command, a diagnosis or a distvet finding", helpHelp, helpTopics, false, setupHelp},
+		{"help", "explain a command, directives, a diagnosis or a distvet finding", helpHelp, helpTopics, false, setupHelp},
 	}
 }
 
@@ -136,10 +136,6 @@ func lookup(name string) *command {
 		}
 	}
 	return nil
-}
-
-func unknownCommand(name string) error {
-	return fmt.Errorf("unknown command %q%s (go tool distkit help lists the commands)", name, didYouMean("", name, commandNames()))
 }
 
 // failed is the error of a command that has said all there is to say.
@@ -165,7 +161,7 @@ func run(ctx context.Context, args []string, s streams) int {
 	}
 	c := lookup(name)
 	if c == nil {
-		fmt.Fprintf(s.err, "dist: %s\n", asCalled(unknownCommand(name).Error()))
+		fmt.Fprintf(s.err, "distkit: unknown command %q%s %s\n", name, didYouMean("", name, commandNames()), asCalled("(go tool distkit help lists the commands)"))
 		return exitTrouble
 	}
 	err := c.run(ctx, args, s)

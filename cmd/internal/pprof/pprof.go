@@ -22,7 +22,7 @@ import (
 const patience = 5 * time.Second
 
 // none is why nothing is to be had of a program.
-const none = "it serves net/http/pprof on none of its ports%s, and SIGQUIT would end it: have it serve that, or look at what it logs (go tool distkit logs)"
+const none = "the program does not serve net/http/pprof on any of its ports%s, and SIGQUIT would kill it: add the pprof handlers, or read its log (go tool distkit logs)"
 
 // Ask asks a program at each of its ports, of which one may serve net/http/pprof.
 // addr has host:port by the name of a port. The answer is a profile that was recorded

@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // The limits of an explanation. Width is in characters.
@@ -160,7 +161,7 @@ func faults(l *oplog.Log, ops []int) (lines []string) {
 		}
 		more := ""
 		if i == len(shown)-1 && len(near) > len(shown) {
-			more = fmt.Sprintf(" (and %d more faults)", len(near)-len(shown))
+			more = " (and " + plural.Of(len(near)-len(shown), "more fault") + ")"
 		}
 		lines = append(lines, cut(line+": "+f.Text, MaxWidth-len(more))+more)
 	}
