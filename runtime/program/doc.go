@@ -28,7 +28,8 @@
 // A package that names a version is built from sources that are only there meanwhile:
 //
 //   - "example.com/srv@v1.2.3" in an empty module that requires this version, as if by
-//     go install, but also if the module has replace directives;
+//     go install, but with the module's exclude directives, and those of its replace directives
+//     that name a module and not a directory;
 //   - "./cmd/kv@v1.2.0" in all files of this commit of the repository, as git checks them out:
 //     filters such as those of git-lfs run, and submodules are not there.
 //

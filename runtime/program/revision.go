@@ -36,7 +36,7 @@ func (b *build) revision(ctx context.Context) (*version, error) {
 	if !strings.HasPrefix(commit, name) {
 		v.inputs = refs(dirs, name)
 	}
-	v.fetch = func(ctx context.Context, dir string) (*build, string, error) {
+	v.fetch = func(ctx context.Context, dir string) (*build, []string, error) {
 		return b.checkOut(ctx, dir, commit, filepath.Join(filepath.FromSlash(prefix), filepath.FromSlash(path)))
 	}
 	return v, nil
@@ -75,10 +75,10 @@ func refs(dirs []string, name string) (files []string) {
 
 // checkOut writes all files of a commit, because the module of the package may need others
 // of the repository. The path is that of the package from the root of the repository.
-func (b *build) checkOut(ctx context.Context, dir, commit, path string) (*build, string, error) {
+func (b *build) checkOut(ctx context.Context, dir, commit, path string) (*build, []string, error) {
 	tree := filepath.Join(dir, "tree")
 	if err := os.Mkdir(tree, 0o700); err != nil {
-		return nil, "", b.fail("create a directory for the sources of program "+b.p.Name, err)
+		return nil, nil, b.fail("create a directory for the sources of program "+b.p.Name, err)
 	}
 	// With an index of its own, this is no working tree that the repository knows of.
 	env := []string{"GIT_WORK_TREE=" + tree, "GIT_INDEX_FILE=" + filepath.Join(dir, "index")}
@@ -87,14 +87,14 @@ func (b *build) checkOut(ctx context.Context, dir, commit, path string) (*build,
 	if err != nil {
 		// Git does not say why it cannot write a file.
 		if full := os.WriteFile(filepath.Join(dir, "probe"), make([]byte, 1<<16), 0o600); full != nil {
-			return nil, "", b.fail("check out the sources of program "+b.p.Name, full)
+			return nil, nil, b.fail("check out the sources of program "+b.p.Name, full)
 		}
-		return nil, "", b.absent(said(err), err)
+		return nil, nil, b.absent(said(err), err)
 	}
 	// The go command knows what it has compiled by the directory, too.
 	top := filepath.Join(filepath.Dir(dir), sourceDir)
 	if err := os.Rename(tree, top); err != nil {
-		return nil, "", b.fail("check out the sources of program "+b.p.Name, err)
+		return nil, nil, b.fail("check out the sources of program "+b.p.Name, err)
 	}
 	how := fmt.Sprintf("built from commit %.12s, with all files of the repository as they were", commit)
 	if _, err := os.Stat(filepath.Join(top, ".gitmodules")); err == nil {
@@ -104,9 +104,9 @@ func (b *build) checkOut(ctx context.Context, dir, commit, path string) (*build,
 	at, err := b.below(top, path)
 	if err != nil {
 		_, name := b.p.Source()
-		return nil, "", b.absent(nil, fmt.Errorf("%s has %w", name, err))
+		return nil, nil, b.absent(nil, fmt.Errorf("%s has %w", name, err))
 	}
-	return at, how, nil
+	return at, []string{how}, nil
 }
 
 // below returns the build of a package in a copy of the repository. The module, the workspace

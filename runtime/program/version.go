@@ -21,14 +21,15 @@ type version struct {
 
 	// fetch writes the sources to an empty directory, or to sourceDir beside it. It returns
 	// how to build them, and what to say of that if they do not build.
-	fetch func(ctx context.Context, dir string) (at *build, how string, err error)
+	fetch func(ctx context.Context, dir string) (at *build, how []string, err error)
 }
 
 func (b *build) version(ctx context.Context) (*version, error) {
 	if path, _ := b.p.Source(); strings.HasPrefix(path, ".") {
 		return b.revision(ctx)
 	}
-	return &version{id: strings.Join(b.o.With, " "), fetch: b.getModule}, nil
+	// The prefix rules out executables that earlier releases built without the module's directives.
+	return &version{id: "replace " + strings.Join(b.o.With, " "), fetch: b.getModule}, nil
 }
 
 // fetchEnv are variables of the go command that say where modules come from, and not what
@@ -74,7 +75,7 @@ func (b *build) runVersion(ctx context.Context) (*Executable, error) {
 	output := filepath.Join(temp, "output")
 	if _, err := at.compile(ctx, env, output); err != nil {
 		if e, ok := errors.AsType[*engine.Error](err); ok && e.Code == diagnostics.ProgramBuild {
-			e.Path, e.Dir, e.Details = b.p.Package, b.o.Dir, append([]string{how}, e.Details...)
+			e.Path, e.Dir, e.Details = b.p.Package, b.o.Dir, append(how, e.Details...)
 		}
 		return x, err
 	}
@@ -113,35 +114,56 @@ func (b *build) in(dir, path, work, mod string) *build {
 	return &build{p: &p, o: &o, gob: b.gob}
 }
 
-// getModule makes a module that requires the program's and nothing else. So the program has
-// the dependencies that its own go.mod requires. go install would do the same, but refuses
-// modules with replace directives, which count nowhere but in the module itself.
-func (b *build) getModule(ctx context.Context, dir string) (*build, string, error) {
+// getModule makes a module that requires the program's and nothing else, and has its replace and
+// exclude directives. So the program has the dependencies that its authors build it with. go install
+// refuses modules with such directives.
+func (b *build) getModule(ctx context.Context, dir string) (*build, []string, error) {
 	path, v := b.p.Source()
 	// go get raises the version of Go to what the modules ask for, and no further: it decides
 	// what GODEBUG is.
 	gomod, args := "module program\n\ngo 1.17\n", []string{"get", "-modfile=", "--", b.p.Package}
+	replaced := make(map[string]string)
 	for _, with := range b.o.With {
 		if old, by, replaces := strings.Cut(with, "="); replaces {
 			gomod += "replace " + old + " => " + strings.Replace(by, "@", " ", 1) + "\n"
+			replaced[old] = by
 		} else {
 			args = append(args, with)
 		}
 	}
-	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte(gomod), 0o600); err != nil {
-		return nil, "", b.fail("write the go.mod of program "+b.p.Name, err)
+	write := func(gomod string) error {
+		if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte(gomod), 0o600); err != nil {
+			return b.fail("write the go.mod of program "+b.p.Name, err)
+		}
+		return nil
+	}
+	if err := write(gomod); err != nil { // or a go.mod above dir would count
+		return nil, nil, err
 	}
 	at := b.in(dir, path, "off", "readonly")
+	own, err := at.findModule(ctx, v, replaced)
+	if err != nil {
+		out, _ := at.command(ctx, args...).CombinedOutput() // go get says best what is wrong with a path
+		return nil, nil, b.absent(slices.Concat(lines(out), said(err), at.versions(ctx, v)), err)
+	}
+	if err := write(gomod + own.directives()); err != nil {
+		return nil, nil, err
+	}
 	// If the module cache has everything, there is no need to ask for what else the path of
 	// the package could mean, which takes seconds, or a network.
 	offline := at.command(ctx, args...)
 	offline.Env = append(offline.Env, "GOPROXY=off")
 	if offline.Run() != nil {
 		if out, err := at.command(ctx, args...).CombinedOutput(); err != nil {
-			return nil, "", b.absent(append(lines(out), at.versions(ctx, v)...), err)
+			// Without a network any module fails, whatever its directives are.
+			text := strings.Join(lines(out), "\n")
+			unreachable := strings.Contains(text, "GOPROXY=off") || strings.Contains(text, "dial tcp")
+			mentioned := func(path string) bool { return !unreachable && strings.Contains(text, path) }
+			return nil, nil, b.absent(append(lines(out), own.explain(mentioned)...), err)
 		}
 	}
-	return at, "built in an empty module, with the dependencies that " + v + " requires; no replace directive counts, neither yours nor its own", nil
+	how := []string{"built in an empty module, with the dependencies that " + v + " requires; your replace directives do not apply"}
+	return at, append(how, own.explain(func(string) bool { return true })...), nil
 }
 
 // versions says which versions there are of the module that a package is in: at most ten,
@@ -151,11 +173,7 @@ func (b *build) versions(ctx context.Context, like string) []string {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	args := []string{"list", "-mod=readonly", "-modfile=", "-m", "-e", "-versions", "-f={{if .Versions}}{{.Path}} {{join .Versions \" \"}}{{end}}", "--"}
-	for path := b.p.Package; path != ""; {
-		args = append(args, path) // any of these may be the module
-		path = path[:max(0, strings.LastIndexByte(path, '/'))]
-	}
-	out, _ := b.command(ctx, args...).Output()
+	out, _ := b.command(ctx, append(args, prefixes(b.p.Package)...)...).Output()
 	first, _, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
 	words := strings.Fields(first)
 	if len(words) == 0 {

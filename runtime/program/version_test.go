@@ -135,6 +135,71 @@ func TestModuleVersionErrors(t *testing.T) {
 	wantError(t, err, diagnostics.ProgramVersion, "module lookup disabled by GOPROXY=off")
 }
 
+// TestModuleDirectives builds releases whose go.mod has directives that count only in a main module.
+func TestModuleDirectives(t *testing.T) {
+	testenv.NeedExtended(t)
+	ownCache(t)
+	modules := servers()
+	modules["example.com/fork@v1.0.0"] = map[string]string{"go.mod": "module example.com/lib\n", "lib.go": "package lib\n\nconst Version, Added = \"fork\", \"added\"\n"}
+	modules["example.com/mid@v1.0.0"] = map[string]string{"go.mod": "module example.com/mid\n\nrequire example.com/lib v1.1.0\n"}
+	tests := []struct {
+		name, gomod, prints string
+		with                []string
+		want                string           // what the program prints
+		code                diagnostics.Code // or how the build fails
+		texts               []string
+	}{
+		{name: "forked", gomod: "require example.com/lib v1.0.0\nreplace example.com/lib => example.com/fork v1.0.0", prints: "Added", want: "added"},
+		{name: "unpublished", gomod: "require example.com/lib v0.0.0\nreplace example.com/lib v0.0.0 => example.com/lib v1.1.0", want: "v1.1.0"},
+		{name: "other-version", gomod: "require example.com/lib v1.0.0\nreplace example.com/lib v1.1.0 => example.com/fork v1.0.0", want: "v1.0.0"},
+		{name: "exclude", gomod: "require example.com/lib v1.0.0\nrequire example.com/mid v1.0.0\nexclude example.com/lib v1.1.0", want: "v1.0.0"},
+		{name: "itself", gomod: "require example.com/lib v1.0.0\nreplace example.com/itself => example.com/fork v1.0.0", want: "v1.0.0"},
+		{
+			name: "overridden", gomod: "require example.com/lib v1.0.0\nreplace example.com/lib v1.0.0 => example.com/fork v1.0.0",
+			with: []string{"example.com/lib=example.com/lib@v1.1.0"}, want: "v1.1.0",
+		}, {
+			name: "directory-differs", gomod: "require example.com/lib v1.0.0\nreplace example.com/lib => ../lib", prints: "Added",
+			code: diagnostics.ProgramBuild, texts: []string{"undefined: lib.Added", "the likely cause", "replace example.com/lib => ../lib"},
+		}, {
+			name: "directory-only", gomod: "require example.com/lib v0.0.0\nreplace example.com/lib => ./lib",
+			code: diagnostics.ProgramVersion, texts: []string{"the likely cause", "replace example.com/lib => ./lib"},
+		}, {
+			name: "fork-is-gone", gomod: "require example.com/lib v1.0.0\nreplace example.com/lib => example.com/gone v1.0.0",
+			code: diagnostics.ProgramVersion, texts: []string{"were applied", "replace example.com/lib => example.com/gone v1.0.0"},
+		},
+	}
+	for _, test := range tests {
+		path := "example.com/" + test.name
+		if test.prints == "" {
+			test.prints = "Version"
+		}
+		modules[path+"@v1.0.0"] = map[string]string{
+			"go.mod":      "module " + path + "\n\ngo 1.16\n\n" + test.gomod + "\n",
+			"cmd/main.go": "package main\n\nimport \"example.com/lib\"\n\nfunc main() { println(lib." + test.prints + ") }\n",
+		}
+	}
+	published(t, modules)
+	dir := module(t, files())
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			p, o := &config.Program{Name: "srv", Package: "example.com/" + test.name + "/cmd@v1.0.0"}, Options{Dir: dir, With: test.with}
+			if test.code != "" {
+				_, err := Build(t.Context(), p, o)
+				wantError(t, err, test.code, test.texts...)
+			} else if got := says(t, mustBuild(t, p, o)); got != test.want {
+				t.Errorf("it says %q, want %q", got, test.want)
+			}
+		})
+	}
+
+	t.Setenv("GOPROXY", "off") // the module itself is in the cache by now
+	_, err := Build(t.Context(), &config.Program{Name: "srv", Package: "example.com/directory-only/cmd@v1.0.0"}, Options{Dir: dir})
+	wantError(t, err, diagnostics.ProgramVersion, "GOPROXY=off")
+	if strings.Contains(explain(err), "likely cause") {
+		t.Errorf("offline, a directive is blamed:\n%s", explain(err))
+	}
+}
+
 // TestVersionTogether has several want the same version at once, after one was killed that
 // has left its sources.
 func TestVersionTogether(t *testing.T) {
