@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -89,19 +88,12 @@ func TestGoTestCache(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	copyFile := func(name string, edit func(string) string) {
-		t.Helper()
-		data, err := os.ReadFile(filepath.Join(repo, name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		put(filepath.Join(root, name), edit(string(data)))
+	gomod, gosum, err := testenv.Module("example.com/m", repo)
+	if err != nil {
+		t.Fatal(err)
 	}
-	copyFile("go.sum", func(s string) string { return s })
-	copyFile("go.mod", func(s string) string {
-		s = strings.Replace(s, "module github.com/distkit/dist", "module example.com/m", 1)
-		return s + "\nrequire github.com/distkit/dist v0.0.0\nreplace github.com/distkit/dist => " + strconv.Quote(repo) + "\n"
-	})
+	put(filepath.Join(root, "go.mod"), string(gomod))
+	put(filepath.Join(root, "go.sum"), string(gosum))
 	put(filepath.Join(root, "p/p_test.go"), `package p
 
 import (

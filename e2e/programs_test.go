@@ -233,9 +233,12 @@ func TestEditProgram(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write("go.sum", read(root(), "go.sum"))
-	write("go.mod", strings.Replace(read(root(), "go.mod"), "module github.com/distkit/dist\n",
-		"module example.com/programs\n\nrequire github.com/distkit/dist v0.0.0\n\nreplace github.com/distkit/dist => "+quoted(root())+"\n", 1))
+	gomod, gosum, err := testenv.Module("example.com/programs", root())
+	if err != nil {
+		t.Fatal(err)
+	}
+	write("go.mod", string(gomod))
+	write("go.sum", string(gosum))
 	tests, source := read(dir, "programs_test.go"), strings.Replace(read(dir, "server", "main.go"), "github.com/distkit/dist/testdata/programs", "example.com/programs", 1)
 	if err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		return errors.Join(err, os.Chtimes(path, begin, begin))
@@ -268,12 +271,4 @@ func TestEditProgram(t *testing.T) {
 
 	write("programs_test.go", strings.Replace(tests, "//dist:nodes=3 program=kv ports=kv\nfunc TestStarts(", "//dist:node=2\nfunc TestStarts(", 1))
 	test(1, `DIST-BOOTSTRAP-STALE`, `says node=2, and the bootstrap`)
-}
-
-// quoted is a path as go.mod has it.
-func quoted(path string) string {
-	if strings.ContainsAny(path, " ") {
-		return `"` + path + `"`
-	}
-	return path
 }

@@ -22,7 +22,8 @@ func TestMain(m *testing.M) {
 
 // TestScript runs the scripts in testdata/script, with dist and distgen in PATH. $DIST is the
 // command and $REPO the repository. A script starts in a module example.com/m that requires
-// the repository, unless it has a directory "new" in which to start from nothing.
+// the repository, unless it has a directory "new" in which to start from nothing; there, $TIDY
+// is go mod tidy.
 //
 // Besides testscript's own commands there are
 //
@@ -40,7 +41,7 @@ func TestScript(t *testing.T) {
 	dist := filepath.Join(bin, "dist")
 	goenv := script.GoEnv(t, "GOMODCACHE", "GOCACHE", "CGO_ENABLED", "GOPROXY")
 	env := slices.Concat(script.Offline, goenv[:3], []string{
-		"OUTER_" + goenv[3], "REPO=" + repo, "DIST=" + dist, "TERM=",
+		"OUTER_" + goenv[3], "REPO=" + repo, "DIST=" + dist, "TERM=", "TIDY=" + script.Tidy(t, repo),
 		"PATH=" + bin + string(filepath.ListSeparator) + os.Getenv("PATH"),
 	})
 	work := testenv.StableDir(t, "scripts-of-distkit")

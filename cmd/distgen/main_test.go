@@ -27,6 +27,7 @@ func TestMain(m *testing.M) {
 //	remember FILE...    note the state of the files
 //	untouched FILE...   fail if a file was written since, even with the same bytes
 //	crlf FILE...        end the files' lines as a checkout on Windows might
+//	realmodule          require the repository instead of its stub
 func TestScript(t *testing.T) {
 	root := script.Repository(t)
 	goenv := script.GoEnv(t, "GOMODCACHE", "GOCACHE")
@@ -54,6 +55,9 @@ func TestScript(t *testing.T) {
 			return stubModule(e.WorkDir, root)
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"realmodule": func(ts *testscript.TestScript, _ bool, _ []string) {
+				ts.Check(script.WriteModule(ts.MkAbs("."), "example.com/m", root))
+			},
 			"remember": func(ts *testscript.TestScript, neg bool, args []string) {
 				for _, name := range args {
 					info, err := os.Lstat(ts.MkAbs(name))

@@ -17,14 +17,14 @@ var heavy = regexp.MustCompile(`^(net/http|net/rpc|net/smtp|text/template|html/t
 	`os/user|expvar|plugin|log/slog|database/.*|debug/(elf|dwarf|macho|pe|gosym)|archive/.*|compress/(bzip2|lzw|zlib)|image|go/.*|` +
 	`golang\.org/x/tools/.*|.*/cobra|.*/jennifer/.*)$`)
 
-// goList is what the go command says of the packages of this module, whatever
-// workspace it is in.
+// goList is what the go command says of the packages of this module, with the
+// versions that the tests are built with: others might have to be downloaded.
 func goList(t *testing.T, args ...string) []string {
 	t.Helper()
 	readFile(t, "go.mod") // for the test cache, which does not see what the go command reads
 	readFile(t, "go.sum")
 	cmd := exec.Command("go", append([]string{"list"}, args...)...)
-	cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS=-mod=readonly")
+	cmd.Env = append(os.Environ(), "GOFLAGS=-mod=readonly")
 	out, err := cmd.Output()
 	if err != nil {
 		if exit, ok := err.(*exec.ExitError); ok {

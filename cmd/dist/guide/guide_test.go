@@ -34,6 +34,7 @@ func TestGuide(t *testing.T) {
 	bin := script.Build(t, "github.com/distkit/dist/cmd/dist")
 	goenv := script.GoEnv(t, "GOMODCACHE", "GOCACHE", "GOPROXY")
 	caches, proxy := goenv[:2], goenv[2]
+	tidy := script.Tidy(t, root)
 	for name, text := range manual(t, root) {
 		dir, ok := pages[name]
 		if !ok {
@@ -52,7 +53,7 @@ func TestGuide(t *testing.T) {
 			}
 			t.Cleanup(func() { os.RemoveAll(home) })
 			s := &session{t: t, dir: filepath.Join(home, "src"), replace: strings.NewReplacer(
-				"/path/to/dist", root,
+				"/path/to/dist", root, "go mod tidy", tidy,
 				// Once more shows that a test can be repeated, and tables of
 				// dist test and of the builds of programs what becomes of -race.
 				"-count=20 ", "-count=2 ", " -race ", " ",
@@ -89,7 +90,7 @@ func TestReadme(t *testing.T) {
 	if len(blocks) < 4 || blocks[0].language != "sh" || blocks[1].language != "text" || blocks[2].language != "go" {
 		t.Fatal("the README does not begin with commands, their output and a test")
 	}
-	s := &session{t: t, dir: root, env: os.Environ(), replace: strings.NewReplacer("/path/to/dist", root)}
+	s := &session{t: t, dir: root, env: append(os.Environ(), "GOWORK="), replace: strings.NewReplacer("/path/to/dist", root, "go mod tidy", script.Tidy(t, root))}
 	demo, suite, _ := strings.Cut(blocks[0].text, "\n")
 	if !strings.HasPrefix(suite, "go test ./... ") { // which is running now
 		t.Errorf("the second command is %q", suite)

@@ -3,14 +3,13 @@
 package script
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"golang.org/x/mod/modfile"
 
 	"github.com/distkit/dist/internal/testenv"
 )
@@ -43,35 +42,28 @@ func Repository(t testing.TB) string {
 	return filepath.Dir(strings.TrimPrefix(GoEnv(t, "GOMOD")[0], "GOMOD="))
 }
 
-// WriteModule makes dir the root of a module that requires the repository, and has
-// its tools.
+// WriteModule makes dir the root of a [testenv.Module].
 func WriteModule(dir, module, repository string) error {
-	sums, err := os.ReadFile(filepath.Join(repository, "go.sum"))
+	gomod, gosum, err := testenv.Module(module, repository)
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "go.sum"), sums, 0o666); err != nil {
-		return err
-	}
-	data, err := os.ReadFile(filepath.Join(repository, "go.mod"))
+	return errors.Join(os.WriteFile(filepath.Join(dir, "go.mod"), gomod, 0o666), os.WriteFile(filepath.Join(dir, "go.sum"), gosum, 0o666))
+}
+
+// Tidy returns shell commands to run in place of go mod tidy, in a module that a test starts from
+// nothing. They select the versions of [testenv.Dependencies].
+func Tidy(t testing.TB, repository string) string {
+	t.Helper()
+	dependencies, err := testenv.Dependencies(repository)
 	if err != nil {
-		return err
+		t.Fatal(err)
 	}
-	gomod, err := modfile.Parse("go.mod", data, nil)
-	if err != nil {
-		return err
+	edit := "go mod edit"
+	for _, d := range dependencies {
+		edit += " -require=" + d.Path + "@" + d.Version
 	}
-	// The go command runs no tool of a module that does not name all that the tool needs.
-	var b strings.Builder
-	fmt.Fprintf(&b, "module %s\n\ngo 1.26.0\n\nrequire github.com/distkit/dist v0.0.0\n", module)
-	for _, r := range gomod.Require {
-		fmt.Fprintf(&b, "require %s // indirect\n", r.Mod.Path+" "+r.Mod.Version)
-	}
-	if strings.ContainsAny(repository, " \t") { // as go.mod has it
-		repository = `"` + repository + `"`
-	}
-	fmt.Fprintf(&b, "\nreplace github.com/distkit/dist => %s\n\ntool (\n\tgithub.com/distkit/dist/cmd/distgen\n\tgithub.com/distkit/dist/cmd/distkit\n)\n", repository)
-	return os.WriteFile(filepath.Join(dir, "go.mod"), []byte(b.String()), 0o666)
+	return edit + "; go mod tidy"
 }
 
 // Build builds the commands of the packages into a temporary directory, and returns it. The
