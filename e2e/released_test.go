@@ -161,7 +161,7 @@ func TestReleasedFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	same(text, json.RawMessage(plan.Format()))
+	same(strings.Replace(text, `"version": 1`, `"version": 2`, 1), json.RawMessage(plan.Format()))
 
 	const history = "34bc0cf8/history.jsonl.gz"
 	unzipped, err := gzip.NewReader(strings.NewReader(readReleased(t, history)))
