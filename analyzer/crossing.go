@@ -10,11 +10,12 @@ import (
 
 	"golang.org/x/tools/go/types/typeutil"
 
+	"github.com/distkit/dist/internal/node/protobuf"
 	"github.com/distkit/dist/runtime/wire"
 )
 
 // checkCrossing reports a type of arguments or results whose values do not
-// arrive on the other side as they were. Values cross as CBOR, by value. It is
+// arrive on the other side as they were. Values cross as CBOR or protobuf, by value. It is
 // wire.CheckType, said before anything runs.
 func (c *callsPass) checkCrossing(role string, at ast.Expr, t types.Type) {
 	if hasTypeParam(t) {
@@ -56,7 +57,7 @@ func findFlaw(t types.Type, path string, seen *typeutil.Map) *flaw {
 			return &flaw{path, "is a test, which exists only in its own process: a function on a node uses dist.T(ctx)", false}
 		case isNamed(t, "context", "Context"):
 			return &flaw{path, "is a context, and every call has its own", false}
-		case isNamed(t, "time", "Time"), isNamed(t, "math/big", "Int"):
+		case isNamed(t, "time", "Time"), isNamed(t, "math/big", "Int"), isMessage(t):
 			return nil
 		case reads:
 			return promotedFlaw(t, writes, path)
@@ -115,7 +116,7 @@ func structFlaw(t *types.Struct, path string, seen *typeutil.Map) *flaw {
 		case f.Name() == "_":
 		case f.Exported() && key == wire.LeftOut:
 			found = &flaw{where, `is omitted because of its tag "-"`, true}
-		case f.Embedded() && isStruct(f.Type()):
+		case f.Embedded() && isStruct(f.Type()) && !isMessage(f.Type()):
 			// As in encoding/json, its fields are this one's.
 			found = findFlaw(f.Type(), path, seen)
 		case !f.Exported():
@@ -155,7 +156,7 @@ func hiddenFlaw(t types.Type, path string) (lost *flaw) {
 			}
 			switch {
 			case lost != nil || f.Name() == "_":
-			case !f.Embedded() || named || !isStruct(inner):
+			case !f.Embedded() || named || !isStruct(inner) || isMessage(inner):
 				if other, ok := paths[key]; ok {
 					lost = &flaw{where, fmt.Sprintf("is encoded as %q, and so is %s", key.Name, other), true}
 				}
@@ -177,6 +178,21 @@ func hiddenFlaw(t types.Type, path string) (lost *flaw) {
 func encodesItself(t types.Type) bool {
 	_, reads := marshaler(t)
 	return isNamed(t, "time", "Time") || isNamed(t, "math/big", "Int") || reads
+}
+
+// isMessage reports whether values of t cross in protobuf's wire format.
+func isMessage(t types.Type) bool {
+	s, ok := t.Underlying().(*types.Struct)
+	if !ok || encodesItself(t) {
+		return false
+	}
+	fields := make([]reflect.StructField, s.NumFields())
+	for i := range fields {
+		fields[i] = reflect.StructField{Name: s.Field(i).Name(), Tag: reflect.StructTag(s.Tag(i)), Anonymous: s.Field(i).Embedded()}
+	}
+	methods := types.NewMethodSet(types.NewPointer(t))
+	has := func(name string) bool { return methods.Lookup(nil, name) != nil }
+	return protobuf.IsGenerated(fields, has("ProtoReflect"), has("XXX_Size") && has("XXX_Marshal") && has("XXX_Unmarshal"))
 }
 
 // findSync gives an unexported lock its better name.

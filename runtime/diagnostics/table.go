@@ -1290,11 +1290,11 @@ var table = sync.OnceValue(func() []*row {
 		}, {
 			code:     UseValue,
 			title:    "a value cannot be sent to a node",
-			problem:  "a value of {name} cannot be sent to a node",
+			problem:  "the argument or result of {name} cannot be sent between processes",
 			causes:   []string{"{err}", "the type has parts that have no meaning in another process"},
 			explain:  "dist encodes arguments and results, and sends copies. Channels, functions, unexported fields and interfaces that hold unknown types have no meaning in another process.",
 			evidence: "the type, and the part of it that cannot be sent",
-			remedies: always("pass plain data: exported fields of numbers, strings, slices, maps and structs", "give the type MarshalBinary and UnmarshalBinary methods", "distvet reports such types before the test runs: go vet -vettool=\"$(go tool -n distvet)\" ."),
+			remedies: always("pass plain data: numbers, strings, slices, maps, structs with exported fields, and generated protobuf messages", "give the type MarshalBinary and UnmarshalBinary methods", "distvet reports such types before the test runs: go vet -vettool=\"$(go tool -n distvet)\" ."),
 		},
 
 		// LEFT

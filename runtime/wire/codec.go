@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/distkit/dist/internal/node/protobuf"
 )
 
 // CBOR rather than JSON or gob: byte slices cross as they are, struct{} and nil
@@ -49,10 +51,22 @@ func Marshal[T any](v T) ([]byte, error) {
 	case string:
 		return []byte(v), nil
 	}
-	if t := reflect.TypeFor[T](); recurs(t) && deeper(reflect.ValueOf(v), maxLevels) {
-		return nil, fmt.Errorf("%v contains itself, or is more than %d levels deep: leave out what leads back, such as a pointer to a parent", t, maxLevels)
+	t := reflect.TypeFor[T]()
+	if routeOf(t) != asCBOR {
+		var w walker
+		if err := w.write(reflect.ValueOf(v), maxLevels); err != nil {
+			return nil, err
+		}
+		return w.b, nil
+	}
+	if recurs(t) && deeper(reflect.ValueOf(v), maxLevels) {
+		return nil, tooDeep(t)
 	}
 	return encoder.Marshal(v)
+}
+
+func tooDeep(t reflect.Type) error {
+	return fmt.Errorf("%v contains itself, or is more than %d levels deep: leave out what leads back, such as a pointer to a parent", t, maxLevels)
 }
 
 // IsRaw reports whether Marshal has values of a type go as they are.
@@ -150,6 +164,11 @@ func Unmarshal[T any](b []byte) (T, error) {
 		*p = string(b)
 		return v, nil
 	}
+	if routeOf(reflect.TypeFor[T]()) != asCBOR {
+		w := walker{b: b}
+		err := w.read(reflect.ValueOf(&v).Elem())
+		return v, err
+	}
 	err := decoder.Unmarshal(b, &v)
 	return v, err
 }
@@ -189,9 +208,12 @@ func checkType(t reflect.Type, path []string, seen map[reflect.Type]bool) error 
 		if len(path) > 0 {
 			where = " (at " + strings.Join(path, ".") + ")"
 		}
+		if protobuf.Resembles(t) {
+			where += ": " + protobuf.Remedy
+		}
 		return fmt.Errorf("%v %s%s", t, why, where)
 	}
-	if t == timeType || t == bigIntType {
+	if t == timeType || t == bigIntType || isMessage(t) {
 		return nil
 	}
 	if form := writesOnly(t); form != "" {
@@ -221,7 +243,7 @@ func checkType(t reflect.Type, path []string, seen map[reflect.Type]bool) error 
 				continue
 			}
 			at := append(path[:len(path):len(path)], f.Name)
-			if !f.IsExported() && !(f.Anonymous && f.Type.Kind() == reflect.Struct) {
+			if !f.IsExported() && !embedsFields(f) {
 				return fail("has the unexported field " + f.Name + ", which would be lost")
 			}
 			key, _ := KeyOf(f.Tag, f.Name)
@@ -290,7 +312,7 @@ func hidden(t reflect.Type) (lost, why string) {
 			at := path + f.Name
 			switch {
 			case lost != "" || f.Name == "_":
-			case !f.Anonymous || named || inner.Kind() != reflect.Struct:
+			case !f.Anonymous || named || inner.Kind() != reflect.Struct || isMessage(inner):
 				if other, ok := paths[key]; ok {
 					lost, why = at, fmt.Sprintf("%s has the name %q, too", other, key.Name)
 				}

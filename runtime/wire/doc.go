@@ -15,4 +15,5 @@
 // no deadline), the length of its method's name (uint16) and the name. So does that of a
 // notice, which needs no answer, and is heard before anything that follows is read.
 // Arguments and results are CBOR (RFC 8949), byte slices and strings as they are.
+// A protobuf message in them has its own wire format, after a preview of its fields for Show.
 package wire

@@ -92,9 +92,26 @@ func (s *shower) value(key []byte, level int) {
 		}
 		s.out = append(s.out, '}')
 	case cborTag:
-		s.value(key, level+1) // a time, as its text
+		s.tagged(n, key, level)
 	case cborSimple:
 		s.simple(info, n)
+	}
+}
+
+// tagged writes the item that follows a tag.
+func (s *shower) tagged(tag uint64, key []byte, level int) {
+	switch tag {
+	case tagMessage:
+		s.head()
+		s.value(key, level+1) // the preview
+		if _, _, n, ok := s.head(); ok {
+			s.rest = s.rest[min(n, uint64(len(s.rest))):]
+		}
+	case tagLength:
+		s.value(key, level+1)
+		s.out = append(s.out, " bytes"...)
+	default:
+		s.value(key, level+1) // a time, as its text
 	}
 }
 
@@ -136,12 +153,7 @@ func (s *shower) simple(info byte, n uint64) {
 // text writes a string, in quotes where its end would not be seen, and of other bytes how many
 // there are.
 func (s *shower) text(key, b []byte) {
-	part := b[:min(len(b), shownString)]
-	if len(b) > shownString {
-		for len(part) > 0 && !utf8.RuneStart(b[len(part)]) {
-			part = part[:len(part)-1]
-		}
-	}
+	part := shownPart(b)
 	readable, plain := looks(part)
 	if !readable {
 		s.out = append(strconv.AppendInt(s.out, int64(len(b)), 10), " bytes"...)
@@ -156,6 +168,17 @@ func (s *shower) text(key, b []byte) {
 	if len(part) < len(b) {
 		s.out = append(s.out, "…"...)
 	}
+}
+
+// shownPart returns the beginning of a text, in whole characters.
+func shownPart(b []byte) []byte {
+	part := b[:min(len(b), shownString)]
+	if len(b) > shownString {
+		for len(part) > 0 && !utf8.RuneStart(b[len(part)]) {
+			part = part[:len(part)-1]
+		}
+	}
+	return part
 }
 
 // looks reports whether people can read a text, and whether they see where it ends.

@@ -152,3 +152,48 @@ func registered(ctx context.Context, in hidden) (hidden, error) { return in, nil
 func init() {
 	dist.Register(registered) // want `argument of type hidden loses data` `result of type hidden loses data`
 }
+
+// These have the forms of generated protobuf messages.
+type (
+	Message struct {
+		state int
+		Kind  any `protobuf_oneof:"kind"`
+	}
+	legacy struct {
+		Name             string `protobuf:"bytes,1,opt,name=name"`
+		XXX_unrecognized []byte `json:"-"`
+	}
+	dynamic struct{ known map[int]string }
+
+	messages struct {
+		*Message
+		Kind string
+		Old  map[string][]legacy
+	}
+	besideMessage struct {
+		*Message
+		secret int
+	}
+	besideLegacy struct {
+		*legacy
+		XXX_extra int
+	}
+	renamedMessage Message
+)
+
+func (*Message) ProtoReflect() any                       { return nil }
+func (*dynamic) ProtoReflect() any                       { return nil }
+func (*legacy) XXX_Size() int                            { return 0 }
+func (*legacy) XXX_Marshal([]byte, bool) ([]byte, error) { return nil, nil }
+func (*legacy) XXX_Unmarshal([]byte) error               { return nil }
+
+func TestMessages(t *testing.T) {
+	ctx := t.Context()
+	n := dist.Require(t).Node(0)
+	dist.Call(ctx, n, echo[*Message], nil)
+	dist.Call(ctx, n, echo[[]messages], nil)
+	dist.Call(ctx, n, take[*dynamic], nil)        // want `\.known is unexported`
+	dist.Call(ctx, n, take[*besideMessage], nil)  // want `\.secret is unexported`
+	dist.Call(ctx, n, take[*besideLegacy], nil)   // want `\.legacy is unexported`
+	dist.Call(ctx, n, take[*renamedMessage], nil) // want `\.Kind is an interface`
+}
