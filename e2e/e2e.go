@@ -28,6 +28,7 @@ var (
 	Suite    = &Binary{dir: "testdata/suite"}
 	Programs = &Binary{dir: "testdata/programs", prebuilt: true}
 	Observed = &Binary{dir: "testdata/observed"}
+	Plain    = &Binary{dir: "testdata/plain", prebuilt: true}
 	Failures = &Binary{dir: "testdata/failures"}
 	OwnMain  = &Binary{dir: "testdata/failures/ownmain"}
 	Server   = &Binary{dir: "testdata/failures/server", program: true}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"syscall"
+
+	"github.com/distkit/dist/internal/sys/standby"
 )
 
 // A watcher claims the files of a collector as they are opened. A nil watcher does nothing.
@@ -29,15 +31,14 @@ func watch(c *Collector) *watcher {
 		w.file.Close()
 		return nil
 	}
-	go func() {
-		defer close(w.done)
-		conn.Read(func(uintptr) bool { // until the file is closed
+	standby.Read(w.file, w.file.SetReadDeadline, func() error {
+		return conn.Read(func(uintptr) bool { // until the file is closed
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			w.drain()
 			return false
 		})
-	}()
+	}, func(error) { close(w.done) })
 	return w
 }
 

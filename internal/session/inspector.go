@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/inspect"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -32,7 +33,7 @@ const profileMost = 10 * time.Minute
 // An inspector answers distkit dump. The zero value is ready, and safe for concurrent use.
 type inspector struct {
 	mu     sync.Mutex
-	timer  *time.Timer // nil before the first test
+	timer  *time.Timer // nil until a test asks for a cluster
 	over   bool
 	server *inspect.Server
 
@@ -56,7 +57,9 @@ func (i *inspector) ListenSoon(pkg string) {
 	i.timer = time.AfterFunc(inspectDelay, func() {
 		i.mu.Lock()
 		defer i.mu.Unlock()
-		if !i.over {
+		if standby.Idle() { // the test that runs now is not ours, and may have another HOME
+			i.timer = nil
+		} else if !i.over {
 			i.server, _ = inspect.Listen(pkg, i.inspect)
 		}
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/tenant"
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -39,13 +40,14 @@ type Message struct {
 // called. failed reports whether the test has failed since: a cleanup on a node may fail it.
 func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, failed func() bool) (log []Message) {
 	logf := func(format string, args ...any) { log = append(log, Message{Body: fmt.Sprintf(format, args...)}) }
+	defer standby.Release()
 	s.inspector.Remove(h)
 	scope.Nodes.Delete(h.Scope)
 	o := s.outletOf(h.Scope)
 	report := o.report
 	// Coverage is written when a node exits, and counts if that is before the
 	// tests end.
-	reuse := testing.CoverMode() == ""
+	reuse := testing.CoverMode() == "" && mayKeepIdle()
 	rec, keep := s.recordingOf(h), h.Config.Artifacts.Keep
 	var uncollected atomic.Pointer[[]error] // a teardown that is given up may go on
 	r := s.manager.Release(ctx, h.Lease, reuse, func(problems bool) bool {

@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/plans"
 	"github.com/distkit/dist/internal/session/tenant"
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
@@ -139,6 +140,7 @@ func (s *Session) configured(ctx context.Context, test string) (*config.Config, 
 func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason string), say func(node string, w nodeproto.Words) error) (*tenant.Tenant, error) {
 	name, o := n.request.Path, s.outletOf(n.request.Scope)
 	began := time.Now()
+	standby.Hold() // until the lease is released
 	s.inspector.ListenSoon(s.plans.Package())
 	report := o.report
 	report.Wants(name)
@@ -170,6 +172,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	defer s.mu.Unlock()
 	s.forecast.Asked(name)
 	if err != nil {
+		standby.Release()
 		return nil, err
 	}
 	tenant.Current.Set(h.Scope, h)

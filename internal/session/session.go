@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/recording/summary"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/plans"
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
@@ -63,6 +65,7 @@ func (s *Session) Begin() {
 		return
 	}
 	s.began, s.start = true, time.Now()
+	standby.Enable()
 	s.dir, _ = os.Getwd()
 	s.shared.report = summary.Open(s.plans.All())
 	s.shared.leases, s.shared.ask = &s.stalls.tests, s.stalls.ask
@@ -102,14 +105,16 @@ func (s *Session) prepare(short bool) {
 		if os.Getenv(EnvDebug) != "" {
 			c = patient(c)
 		}
-		if slices.ContainsFunc(s.forecast.Tests(), func(t requirement.Test) bool { return manager.Needs(t, c, short) }) {
+		if mayKeepIdle() && slices.ContainsFunc(s.forecast.Tests(), func(t requirement.Test) bool { return manager.Needs(t, c, short) }) {
 			s.manager.WarmFirst(c)
 		}
 		if s.shared.recording = recording.New(s.plans.Package(), c, &s.shared.artifacts, s.shared.report); s.shared.recording != nil {
 			s.shared.recording.Attach(s.manager)
 			s.shared.place(c.Artifacts.Dir, s.plans.Package())
 		}
-		if !s.warm(c, short, s.manager.Warm) {
+		if s.warm(c, short, s.manager.Warm) {
+			s.manager.Root() // before a test can change TMPDIR; Require reports an error
+		} else {
 			s.manager.GiveUp()
 		}
 	}
@@ -129,11 +134,15 @@ func (s *Session) warm(c *config.Config, short bool, warm func(n int, c *config.
 	n := s.forecast.Next(func(t requirement.Test) int {
 		return manager.Spares(t, c, short)
 	})
-	if n > 0 {
-		warm(n, c)
+	if n == 0 || !mayKeepIdle() {
+		return false
 	}
-	return n > 0
+	warm(n, c)
+	return true
 }
+
+// mayKeepIdle reports whether processes may run that no test has. Without pidfds each needs a goroutine.
+func mayKeepIdle() bool { return runtime.GOOS == "linux" || !standby.Strict() }
 
 // AwaitSpares returns when the nodes that are being started ahead of time are
 // ready, for measurements.
@@ -144,12 +153,15 @@ func (s *Session) AwaitSpares(ctx context.Context) error {
 	if m == nil {
 		return nil
 	}
+	standby.Hold()
+	defer standby.Release()
 	return m.AwaitSpares(ctx)
 }
 
 // End stops what still runs. What reused nodes say at their end is heard here,
 // since no test is left to hear it.
 func (s *Session) End(code int) int {
+	standby.Hold() // for good
 	s.mu.Lock()
 	m, c := s.manager, s.config
 	s.mu.Unlock()

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/sys/standby"
 )
 
 // An inotify is a notifier. Its goroutine sleeps as long as nothing is printed.
@@ -24,13 +26,14 @@ func newNotifier(grown func(map[change]bool)) notifier {
 		return nil // there are too many in use: the files are read in the end
 	}
 	n := &inotify{os.NewFile(uintptr(fd), "inotify")}
-	go func() {
+	// In standby the kernel keeps the changes: an idle program may print all the time.
+	standby.Read(nil, n.f.SetReadDeadline, func() error {
 		var buf [4096]byte
 		changes := make(map[change]bool)
 		for {
 			size, err := n.f.Read(buf[:])
 			if err != nil {
-				return
+				return err
 			}
 			for at := 0; at+unix.SizeofInotifyEvent <= size; {
 				name := at + unix.SizeofInotifyEvent
@@ -45,7 +48,7 @@ func newNotifier(grown func(map[change]bool)) notifier {
 			clear(changes)
 			time.Sleep(notifyPause)
 		}
-	}()
+	}, func(error) {})
 	return n
 }
 

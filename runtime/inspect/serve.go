@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/lockfile"
 	"github.com/distkit/dist/runtime/usersocket"
 )
@@ -63,7 +64,8 @@ func Listen(pkg string, answer func(context.Context, Request) Answer) (*Server, 
 	}
 	s.record.File = s.listen.File()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.wg.Go(s.accept)
+	s.wg.Add(1)
+	standby.Read(s.listen, s.listen.SetDeadline, s.accept, func(error) { s.wg.Done() })
 	return s, nil
 }
 
@@ -87,11 +89,11 @@ func (s *Server) Close() {
 	}
 }
 
-func (s *Server) accept() {
+func (s *Server) accept() error {
 	for {
 		c, err := s.listen.AcceptUnix()
-		if err != nil && s.ctx.Err() != nil {
-			return
+		if err != nil && (s.ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded)) {
+			return err
 		}
 		if err != nil { // no descriptor left, perhaps: others will give some back
 			select {

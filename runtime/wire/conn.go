@@ -8,14 +8,17 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/wire/ring"
 )
 
@@ -126,8 +129,28 @@ func (c *Conn) Hear(l Listener) { c.hears = l }
 
 // Serve reads frames until the stream ends and returns why it did; io.EOF is
 // the peer's orderly end. Requests that come at a time are answered at a time.
-func (c *Conn) Serve() error {
-	c.shut(c.read.serve())
+func (c *Conn) Serve() error { return c.end(c.read.serve()) }
+
+// Start is Serve in the background. In a test process, it needs no goroutine while no test has a cluster.
+func (c *Conn) Start() {
+	file, ok := c.rw.(syscall.Conn)
+	if !ok {
+		go c.Serve()
+		return
+	}
+	standby.Read(file, c.read.deadline, func() error {
+		err := c.read.serve()
+		if err != errInterrupted {
+			c.end(err)
+			return nil
+		}
+		return os.ErrDeadlineExceeded
+	}, func(error) {})
+}
+
+// end follows the last read.
+func (c *Conn) end(cause error) error {
+	c.shut(cause)
 	if c.free != nil {
 		c.write.lock <- struct{}{}
 		c.write.over = true

@@ -68,7 +68,8 @@ func (r *reader) init(c *Conn, from io.Reader) {
 	r.br = bufio.NewReaderSize(from, size)
 }
 
-// serve reads, or has others read, until the stream ends.
+// serve reads, or has others read, until the stream ends. It begins with the role, and keeps it if it
+// returns errInterrupted: it may be called again then.
 func (r *reader) serve() error {
 	for {
 		lone, last := 0, (*request)(nil)
@@ -85,6 +86,9 @@ func (r *reader) serve() error {
 			}
 			return false
 		})
+		if err == errInterrupted {
+			return err
+		}
 		r.release()
 		if err != nil {
 			return err
@@ -195,7 +199,7 @@ func wake(c chan<- struct{}) {
 	}
 }
 
-// errInterrupted is why somebody else than Serve reads no more.
+// errInterrupted is why somebody has stopped reading before the end of the stream.
 var errInterrupted = errors.New("interrupted")
 
 // end leaves the reader some time to find the end of the stream by itself.
@@ -206,12 +210,13 @@ func (r *reader) end(after time.Duration) {
 	r.conn.rw.SetReadDeadline(time.Now().Add(realtime.Local(after)))
 }
 
-func (r *reader) deadline(t time.Time) {
+func (r *reader) deadline(t time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.ending {
-		r.conn.rw.SetReadDeadline(t)
+	if r.ending {
+		return nil
 	}
+	return r.conn.rw.SetReadDeadline(t)
 }
 
 // failed is what an error of the stream means to who reads.

@@ -23,6 +23,7 @@ import (
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/teardown"
 	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/manager/allowance"
@@ -223,7 +224,7 @@ func (p *Pool) charge(s *slot, crashes []lease.Problem) {
 // leave ends a claim, and returns the crashes of a cluster that has been stopped for that. What the
 // claim has broken in one that stays is repaired in the background.
 func (p *Pool) leave(ctx context.Context, c *claim, keep bool) (crashes []lease.Problem) {
-	switch p.table.leave(c, keep) {
+	switch p.table.leave(c, keep && !(c.slot.busyWhenIdle() && standby.Strict())) {
 	case retired:
 		p.vacate(ctx, c.slot, func(found []lease.Problem) { crashes = found })
 	case idle:

@@ -76,6 +76,13 @@ func (s *slot) until(ctx context.Context) (context.Context, context.CancelFunc) 
 
 func (s *slot) isRetired() bool { return s.retired.Err() != nil }
 
+// busyWhenIdle reports whether the cluster needs goroutines between leases, and could be replaced by a
+// new one without the loss of data that tests count on.
+func (s *slot) busyWhenIdle() bool {
+	c := s.occupant.cluster.Load()
+	return c != nil && s.key != "" && !s.request.KeepsData() && (s.request.Linked() || s.request.Disks || c.NeedsRepair())
+}
+
 func (s *slot) releaseGrant() {
 	if g := s.grant.Swap(nil); g != nil {
 		g.Release()

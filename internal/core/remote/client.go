@@ -94,7 +94,7 @@ func Dial(ctx context.Context, r Record) (*Client, error) {
 	c := &Client{Record: r}
 	c.conn = wire.New(stream, c.handle)
 	c.conn.Limit(maxFrame, maxRequests)
-	go c.conn.Serve()
+	c.conn.Start()
 	return c, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/volume"
 )
@@ -107,7 +108,7 @@ func (c *Control) Adopt(process engine.Node) {
 	n.last.Load().next.Store(e)
 	n.last.Store(e)
 	c.lives++
-	go n.watch(p)
+	standby.When(func() { n.watch(p) }, process.Done(), p.detached)
 }
 
 // end has act end the current process, if that is running. why completes "the process was".

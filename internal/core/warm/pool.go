@@ -5,12 +5,14 @@ package warm
 import (
 	"context"
 	"hash/maphash"
+	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/distkit/dist/internal/antithesis"
+	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/manager/allowance"
 )
@@ -23,6 +25,7 @@ type Pool struct {
 	engine     engine.Engine
 	env        func() []string
 	initialEnv uint64
+	args       []string // os.Args, which a test may change while a process starts in the background
 	assertions *antithesis.Collector
 	background sync.WaitGroup // starts and kills
 
@@ -46,7 +49,7 @@ type refill struct {
 // New returns an empty Pool. env returns the environment of nodes at the time.
 func New(e engine.Engine, env func() []string) *Pool {
 	assertions := antithesis.NewCollector(func() (string, error) { return e.Root() }, false)
-	return &Pool{engine: e, env: env, initialEnv: Fingerprint(env()), assertions: assertions}
+	return &Pool{engine: e, env: env, initialEnv: Fingerprint(env()), args: slices.Clone(os.Args), assertions: assertions}
 }
 
 var seed = maphash.MakeSeed()
@@ -80,7 +83,7 @@ func (p *Pool) StartDedicated(e engine.Engine, s engine.Spec, timeout time.Durat
 }
 
 func (p *Pool) startFresh(env []string, timeout time.Duration) *Process {
-	return p.start(&Process{env: Fingerprint(env)}, p.engine, engine.Spec{Env: env}, timeout)
+	return p.start(&Process{env: Fingerprint(env)}, p.engine, engine.Spec{Env: env, Launch: launch.Seal(launch.Options{Args: p.args})}, timeout)
 }
 
 func (p *Pool) start(proc *Process, e engine.Engine, s engine.Spec, timeout time.Duration) *Process {
@@ -88,13 +91,13 @@ func (p *Pool) start(proc *Process, e engine.Engine, s engine.Spec, timeout time
 	proc.Began, proc.deadline, proc.abort = time.Now(), time.Now().Add(timeout), cancel
 	proc.spawned, proc.ready, proc.settled = make(chan struct{}), make(chan struct{}), make(chan struct{})
 	proc.Assertions = p.assertions.Output()
-	p.background.Go(func() {
-		defer cancel()
+	p.background.Add(1)
+	go func() {
 		if s.Away == nil {
 			s.Env = proc.Assertions.Env(s.Env)
 		}
-		proc.start(ctx, e, s)
-	})
+		proc.start(ctx, e, s, p.background.Done)
+	}()
 	return proc
 }
 

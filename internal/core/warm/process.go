@@ -9,8 +9,10 @@ import (
 
 	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/wire"
 )
 
@@ -35,25 +37,38 @@ type Process struct {
 	settled chan struct{} // closed when nothing more happens to it in the background
 }
 
-// start starts the process, and returns when it is settled.
-func (p *Process) start(ctx context.Context, e engine.Engine, s engine.Spec) {
-	defer close(p.settled)
+// start starts the process, and calls done when it is settled, which may be after start has returned.
+func (p *Process) start(ctx context.Context, e engine.Engine, s engine.Spec, done func()) {
 	spawned := sync.OnceFunc(func() { close(p.spawned) })
 	s.Handler = p.handle
 	s.Spawned = func(n engine.Node) {
 		p.node = n
 		spawned()
 	}
+	settle := func(err error) {
+		p.took, p.err = time.Since(p.Began), err
+		p.Assertions.ClaimOwn()
+		close(p.ready)
+		spawned()
+		if err == nil && !p.taken.Load() {
+			p.node.Conn().Call(ctx, nodeproto.MethodPing, rehearsal()) // Assign notices if it has died
+		}
+		p.abort()
+		close(p.settled)
+		done()
+	}
+	// A slow init must not keep a goroutine waiting while a test without a cluster runs.
+	o := launch.Open(s.Launch)
+	if _, local := e.(*process.Engine); local {
+		o.Greeted = settle
+		s.Launch = launch.Seal(o)
+	}
 	n, err := e.Start(ctx, s)
 	if p.node == nil { // it has failed, or the engine does not call Spawned
 		p.node = n
 	}
-	p.took, p.err = time.Since(p.Began), err
-	p.Assertions.ClaimOwn()
-	close(p.ready)
-	spawned()
-	if err == nil && !p.taken.Load() {
-		p.node.Conn().Call(ctx, nodeproto.MethodPing, rehearsal()) // Assign notices if it has died
+	if err != nil || o.Greeted == nil {
+		settle(err)
 	}
 }
 

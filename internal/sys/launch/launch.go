@@ -10,6 +10,11 @@ type Options struct {
 	Clock      *clock.Clock       // nil: the machine's
 	Trace      func(start func()) // calls start so that its network calls are traced; nil: they are not
 	Assertions string             // the file for the output of Antithesis' SDK; "": it gets none
+	Args       []string           // of a node of the test binary; nil: os.Args
+
+	// Greeted, if not nil, makes the process engine's Start return as soon as the process exists. If that
+	// succeeds, Greeted gets the outcome of the handshake later, on another goroutine.
+	Greeted func(error)
 }
 
 // Sealed holds Options that only this module can read.

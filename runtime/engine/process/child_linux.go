@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/sys/lineage"
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/host"
 )
 
@@ -124,24 +125,33 @@ func sysProcAttr(pidfd *int) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, PidFD: pidfd}
 }
 
-// awaitExit returns when the process has ended, and leaves it to be reaped.
-func awaitExit(cmd *exec.Cmd, pidfd int) {
-	if pidfd >= 0 {
-		unix.SetNonblock(pidfd, true) // for the runtime's poller: no thread waits
-		f := os.NewFile(uintptr(pidfd), "pidfd")
-		defer f.Close()
+// afterExit calls then on another goroutine when the process has ended, and leaves it to be reaped.
+func afterExit(cmd *exec.Cmd, pidfd int, then func()) {
+	if pidfd < 0 {
+		go func() {
+			awaitExit(cmd)
+			then()
+		}()
+		return
+	}
+	unix.SetNonblock(pidfd, true) // for the runtime's poller: no thread waits
+	f := os.NewFile(uintptr(pidfd), "pidfd")
+	standby.Read(f, f.SetReadDeadline, func() error { return awaitEnd(f) }, func(err error) {
 		// A process with a debugger has ended before it can be reaped, for which
 		// package os waits by the same open file.
-		defer unix.SetNonblock(pidfd, false)
-		if awaitEnd(f) == nil {
-			return
+		unix.SetNonblock(pidfd, false)
+		f.Close()
+		if err != nil {
+			awaitExit(cmd)
 		}
-	}
-	for {
-		var info unix.Siginfo
-		if err := unix.Waitid(unix.P_PID, cmd.Process.Pid, &info, unix.WEXITED|unix.WNOWAIT, nil); err != unix.EINTR {
-			return
-		}
+		then()
+	})
+}
+
+// awaitExit blocks a thread until the process has ended, and leaves it to be reaped.
+func awaitExit(cmd *exec.Cmd) {
+	var info unix.Siginfo
+	for unix.Waitid(unix.P_PID, cmd.Process.Pid, &info, unix.WEXITED|unix.WNOWAIT, nil) == unix.EINTR {
 	}
 }
 

@@ -25,10 +25,15 @@ func keepForeign() {}
 
 func sysProcAttr(*int) *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
-// awaitExit reaps the process, since this system cannot tell otherwise that it
+// afterExit reaps the process before it calls then, since this system cannot tell otherwise that it
 // has ended. The rest of its group is killed just after, by an id that could
 // in theory belong to somebody else by then.
-func awaitExit(cmd *exec.Cmd, _ int) { cmd.Wait() }
+func afterExit(cmd *exec.Cmd, _ int, then func()) {
+	go func() {
+		cmd.Wait()
+		then()
+	}()
+}
 
 const toldAgain = false // see hasStopped of child_linux.go
 

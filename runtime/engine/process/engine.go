@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"
@@ -98,6 +99,7 @@ type run struct {
 	closing chan struct{} // closed when the run is about to end
 	reaper  *reaper       // nil if it could not be started
 	tidying sync.WaitGroup
+	tidied  sync.Once
 }
 
 // guardDelay is how long after the first node the reaper is started: while that node initialises
@@ -129,7 +131,9 @@ func (r *run) startGuard() {
 			case <-time.After(tidyDelay):
 			case <-r.closing:
 			}
-			r.tidy()
+			if !standby.Idle() { // the test that runs now may have another HOME
+				r.tidied.Do(r.tidy)
+			}
 		})
 	})
 }
@@ -207,15 +211,13 @@ func (r *run) close() error {
 	if r.entry != nil {
 		r.entry.Remove()
 	}
-	r.guard.Do(func() { // it was over at once, or no node has ever answered
-		close(r.guarded)
-		r.tidy()
-	})
+	r.guard.Do(func() { close(r.guarded) }) // it was over at once, or no node has ever answered
 	<-r.guarded
 	if r.reaper != nil {
 		r.reaper.dismiss()
 	}
-	r.tidying.Wait() // a short run is a next run, too
+	r.tidying.Wait()
+	r.tidied.Do(r.tidy) // a short run is a next run, too
 	return err
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/forkexec"
@@ -80,7 +81,7 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 	seq := e.seq.Add(1)
 	hello := make(chan struct{})
 	o := launch.Open(s.Launch)
-	n, err := nettrace.Launch(o.Trace, "", func() (*node, error) { return e.spawn(r, seq, s, o.Clock, hello) })
+	n, err := nettrace.Launch(o.Trace, "", func() (*node, error) { return e.spawn(r, seq, s, o, hello) })
 	if err != nil {
 		return nil, err
 	}
@@ -88,15 +89,27 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 		s.Spawned(n)
 	}
 	r.enter()
-	if s.Channel != nil {
+	switch {
+	case s.Channel != nil:
+		return n, nil
+	case o.Greeted != nil:
+		standby.When(func() { o.Greeted(n.greet(ctx, r, begin, hello)) }, hello, n.conn.Done(), n.done, ctx.Done())
 		return n, nil
 	}
+	if err := n.greet(ctx, r, begin, hello); err != nil {
+		return nil, err
+	}
+	return n, nil
+}
+
+// greet waits for a node's hello. Without one it kills the node, and says why.
+func (n *node) greet(ctx context.Context, r *run, begin time.Time, hello <-chan struct{}) error {
 	f := diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Op: "start a node"}
 	garbled := n.conn.Done()
 	for {
 		select {
 		case <-hello:
-			return n, nil
+			return nil
 		case <-garbled:
 			if garbled = nil; !errors.Is(n.conn.Err(), wire.ErrProtocol) {
 				continue // it has ended, or is about to
@@ -119,7 +132,7 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 		f.Code, f.Err = diagnostics.NodeChannel, err
 	}
 	f.Log, f.Elapsed = engine.LogTail(n), time.Since(begin)
-	return nil, &engine.Error{Failure: f}
+	return &engine.Error{Failure: f}
 }
 
 // stacksTime is how long a node may take to print its stacks.
@@ -142,7 +155,7 @@ func (n *node) question(f *diagnostics.Failure) {
 }
 
 // spawn starts the process. It has not said anything when spawn returns.
-func (e *Engine) spawn(r *run, seq int64, s engine.Spec, c *clock.Clock, hello chan<- struct{}) (_ *node, err error) {
+func (e *Engine) spawn(r *run, seq int64, s engine.Spec, o launch.Options, hello chan<- struct{}) (_ *node, err error) {
 	var closers []*os.File
 	defer func() {
 		for _, f := range closers {
@@ -185,12 +198,15 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, c *clock.Clock, hello c
 	n.cmd = &exec.Cmd{
 		Path: path,
 		// The flags too: what the package's own flags say holds on nodes as well.
-		Args:       os.Args,
+		Args:       o.Args,
 		Dir:        e.wd,
 		Env:        append(s.Env[:len(s.Env):len(s.Env)], envRun+"="+n.id, envNode+"="+protocol+" "+key),
 		Stdout:     log,
 		Stderr:     log,
 		ExtraFiles: []*os.File{theirs, read},
+	}
+	if o.Args == nil {
+		n.cmd.Args = os.Args
 	}
 	var memory wire.Memory
 	defer func() {
@@ -208,7 +224,7 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, c *clock.Clock, hello c
 	}
 	pidfd := -1
 	n.cmd.SysProcAttr = sysProcAttr(&pidfd)
-	if err := n.begin(c, func() error { return begin(n.cmd, s.Host) }); err != nil {
+	if err := n.begin(o.Clock, func() error { return begin(n.cmd, s.Host) }); err != nil {
 		return nil, failed(diagnostics.PhaseExec, "start the test binary as a node", path, err)
 	}
 	n.watch(pidfd)
@@ -223,7 +239,7 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, c *clock.Clock, hello c
 	}
 	n.conn = wire.NewShared(stream, memory, s.Handler)
 	n.conn.Hear(Greeted(hello))
-	go n.conn.Serve()
+	n.conn.Start()
 	return n, nil
 }
 
@@ -325,13 +341,12 @@ func socketpair() (ours, theirs *os.File, err error) {
 // watch follows a process that has just started.
 func (n *node) watch(pidfd int) {
 	n.follow()
-	go n.wait(pidfd)
+	afterExit(n.cmd, pidfd, n.reap)
 }
 
-// wait reaps the process. Its descendants are killed before that: until
+// reap follows the exit of the process. Its descendants are killed before it is reaped: until
 // then the group's id cannot be given to anybody else.
-func (n *node) wait(pidfd int) {
-	awaitExit(n.cmd, pidfd)
+func (n *node) reap() {
 	n.mu.Lock()
 	n.exited = true
 	n.mu.Unlock()

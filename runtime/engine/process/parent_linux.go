@@ -1,13 +1,13 @@
 package process
 
 import (
-	"fmt"
 	"os"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/sys/standby"
 )
 
 // watchParent ends this process when the go command above it has been killed:
@@ -28,23 +28,14 @@ var watchParent = sync.OnceFunc(func() {
 	}
 	f := os.NewFile(uintptr(fd), "parent")
 	parentWatch.Store(f)
-	go awaitParentsEnd(f)
+	standby.Read(f, f.SetReadDeadline, func() error { return awaitEnd(f) }, func(err error) {
+		if err == nil {
+			orphaned()
+		}
+	})
 })
 
 var parentWatch atomic.Pointer[os.File]
-
-var parentForgotten atomic.Bool
-
-// pollParent is the watch without a pidfd. It uses timers, which leave no goroutine behind.
-func pollParent(parent int) {
-	if parentForgotten.Load() {
-		return
-	}
-	if os.Getppid() != parent {
-		orphaned()
-	}
-	time.AfterFunc(100*time.Millisecond, func() { pollParent(parent) })
-}
 
 // ForgetParent ends the watch. What a package does after its tests is its own,
 // and may look for goroutines that are left.
@@ -53,16 +44,4 @@ func ForgetParent() {
 	if f := parentWatch.Swap(nil); f != nil {
 		f.Close()
 	}
-}
-
-func awaitParentsEnd(pidfd *os.File) {
-	if awaitEnd(pidfd) == nil {
-		orphaned()
-	}
-}
-
-// orphaned ends the process. The lifelines and the reaper do the rest.
-func orphaned() {
-	fmt.Fprintln(os.Stderr, "dist: the go command that ran this test binary has been killed: stopping")
-	os.Exit(1)
 }

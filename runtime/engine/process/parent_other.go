@@ -3,11 +3,8 @@
 package process
 
 import (
-	"fmt"
 	"os"
 	"sync"
-	"sync/atomic"
-	"time"
 )
 
 // watchParent ends this process when the go command above it has been killed.
@@ -17,20 +14,9 @@ var watchParent = sync.OnceFunc(func() {
 	if !underGoCommand() || parent == 1 {
 		return
 	}
-	go func() {
-		for os.Getppid() == parent {
-			if forgotten.Load() {
-				return
-			}
-			time.Sleep(100 * time.Millisecond)
-		}
-		fmt.Fprintln(os.Stderr, "dist: the go command that ran this test binary has been killed: stopping")
-		os.Exit(1)
-	}()
+	pollParent(parent)
 })
-
-var forgotten atomic.Bool
 
 // ForgetParent ends the watch. What a package does after its tests is its own,
 // and may look for goroutines that are left.
-func ForgetParent() { forgotten.Store(true) }
+func ForgetParent() { parentForgotten.Store(true) }

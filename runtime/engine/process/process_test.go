@@ -318,7 +318,7 @@ func TestGroupLives(t *testing.T) {
 		t.Error("a process that runs is not found")
 	}
 	cmd.Process.Kill()
-	awaitExit(cmd, -1)
+	awaitExit(cmd)
 	if groupLives(cmd.Process.Pid) {
 		t.Error("a zombie is taken for a process that runs")
 	}
@@ -568,7 +568,7 @@ func TestReaperWaitsForTheEnd(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		awaitExit(reaper, -1)
+		awaitExit(reaper)
 	}()
 	select {
 	case <-ended:

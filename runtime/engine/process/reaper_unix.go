@@ -51,6 +51,9 @@ const (
 // is to clean up in a moment.
 const reaperNice = 4
 
+// ownName is read early: the reaper starts in the background, while a test may change os.Args.
+var ownName = os.Args[0]
+
 func startReaper(r *run) (*reaper, error) {
 	failed := func(err error) error {
 		return &engine.Error{Failure: diagnostics.Failure{Phase: diagnostics.PhaseExec, Op: "start the reaper of this run", Err: err}}
@@ -81,7 +84,7 @@ func startReaper(r *run) (*reaper, error) {
 	title := "(dist: removes what run " + r.id + " leaves)"
 	cmd := &exec.Cmd{
 		Path: path,
-		Args: []string{os.Args[0], title},
+		Args: []string{ownName, title},
 		// Not in the package's directory, which somebody may want to remove.
 		Dir:        "/",
 		Env:        append(withoutCoverage(os.Environ()), envReaper+"="+protocol+" "+key+"\n"+string(told)),

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/sys/standby"
 )
 
 // A seat is this process's place in the directory that all share: a file, and a named
@@ -214,15 +216,15 @@ func (a *Allowance) listen() {
 		return
 	}
 	a.seat.pipe = pipe
-	go func() {
+	standby.Read(pipe, pipe.SetReadDeadline, func() error {
 		b := make([]byte, 64)
 		for {
 			if _, err := pipe.Read(b); err != nil {
-				return // closed
+				return err
 			}
 			a.nudged()
 		}
-	}()
+	}, func(error) {})
 }
 
 // wake has a process look at the directory.

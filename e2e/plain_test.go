@@ -1,0 +1,25 @@
+//go:build linux
+
+package e2e
+
+import (
+	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
+)
+
+func TestPlainTestsFindNoLeaks(t *testing.T) {
+	testenv.NeedExtended(t)
+	// Not parallel: goleak waits for less than half a second.
+	t.Run("in order", func(t *testing.T) {
+		// What needs no goroutines is still kept, across the plain tests.
+		NewRun(t, Plain, "", "-test.v", "-test.timeout=3m").Check(t, 0,
+			`TestReuseAgain dist.outcome reuse`, `TestProgramKilled dist.outcome reuse`, `PASS: TestOwnCheck`)
+	})
+	t.Run("shuffled", func(t *testing.T) {
+		NewRun(t, Plain, "", "-test.timeout=3m", "-test.shuffle=on", times("-test.count=%d", 2)).Check(t, 0)
+	})
+	t.Run("while nodes start", func(t *testing.T) {
+		NewRun(t, Plain, "PLAIN_SLOW_NODES=1", "-test.v", "-test.timeout=3m", "-test.run=TestFirst|TestNever").Check(t, 0, `PASS: TestFirst`)
+	})
+}
