@@ -615,8 +615,8 @@ type (
 //   - types that marshal themselves but do not unmarshal, such as a password
 //     that writes itself as stars;
 //   - values that contain themselves, for example by a pointer to their parent;
-//   - dynamic protobuf messages, and messages of google.golang.org/protobuf in which
-//     a proto2 extension is set; pass the bytes from proto.Marshal.
+//   - dynamic protobuf messages, and extendable messages of google.golang.org/protobuf
+//     that have an extension or an unknown field; pass the bytes from proto.Marshal.
 //
 // # Errors
 //

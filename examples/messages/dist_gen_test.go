@@ -22,7 +22,7 @@ func init() {
 		Digest: "be94781246cb7aeb",
 	})
 	runtime.Func("github.com/distkit/dist/examples/messages.echo[*github.com/distkit/dist/examples/messages.tree]", echo[*tree]) // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/messages.emit", emit)                                                         // undefined? run: go generate
+	dist.RegisterFuncArg(emit)                                                                                                   // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

@@ -78,7 +78,7 @@ var same = cmp.Options{
 
 func echo[T any](_ context.Context, v T) (T, error) { return v, nil }
 
-func emit(ctx context.Context, v *tree) (struct{}, error) { return struct{}{}, dist.Emit(ctx, v) }
+func emit(ctx context.Context, v *tree) error { return dist.Emit(ctx, v) }
 
 func registered(_ context.Context, v []*Opaque) (*Opaque, error) { return v[0], nil }
 
@@ -97,15 +97,15 @@ func TestCalls(t *testing.T) {
 	check(all, []*tree{fullTree(), fullTree()}, err)
 	first, err := dist.Call(ctx, c.Node(0), registered, []*Opaque{opaque()})
 	check(first, opaque(), err)
-	_, err = dist.Call(ctx, c.Node(0), emit, fullTree())
-	if err != nil {
-		t.Fatal(err)
+	dist.Do(ctx, c.Node(0), emit, fullTree())
+	dist.Serve(ctx, c.Node(1), emit, fullTree())
+	for i := range 2 {
+		var emitted *tree
+		for emitted = range dist.Events[*tree](ctx, c.Node(i)) {
+			break
+		}
+		check(emitted, fullTree(), nil)
 	}
-	for got := range dist.Events[*tree](ctx, c.Node(0)) {
-		check(got, fullTree(), nil)
-		return
-	}
-	t.Error("no event")
 }
 
 func send[T any](v T) (got T, err error) {

@@ -129,7 +129,13 @@ func (c *Conn) Hear(l Listener) { c.hears = l }
 
 // Serve reads frames until the stream ends and returns why it did; io.EOF is
 // the peer's orderly end. Requests that come at a time are answered at a time.
-func (c *Conn) Serve() error { return c.end(c.read.serve()) }
+func (c *Conn) Serve() error {
+	err := c.read.serve()
+	if err == errInterrupted { // by a deadline of the stream's owner
+		c.read.release()
+	}
+	return c.end(err)
+}
 
 // Start is Serve in the background. In a test process, it needs no goroutine while no test has a cluster.
 func (c *Conn) Start() {
@@ -139,8 +145,7 @@ func (c *Conn) Start() {
 		return
 	}
 	standby.Read(file, c.read.deadline, func() error {
-		err := c.read.serve()
-		if err != errInterrupted {
+		if err := c.read.serve(); err != errInterrupted {
 			c.end(err)
 			return nil
 		}

@@ -5,6 +5,7 @@
 package plain
 
 import (
+	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -26,7 +27,8 @@ func init() {
 			{Name: "TestOwnCheck", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestNever", Requirement: requirement.Requirement{Nodes: 2}},
 		},
-		Digest: "b40d35359d1e98b6",
+		Digest: "43ac8e3d58ede9c8",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/plain.args", args) // undefined? run: go generate
+	dist.RegisterFunc(serve)                                          // undefined? run: go generate
 }

@@ -14,10 +14,11 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/sys/lineage"
 )
 
 func init() {
-	if os.Getenv("PLAIN_SLOW_NODES") != "" && os.Getenv("DIST_NODE") != "" {
+	if os.Getenv("PLAIN_SLOW_NODES") != "" && os.Getenv(lineage.Env) != "" {
 		time.Sleep(time.Minute) // far longer than goleak waits
 	}
 }
@@ -79,8 +80,20 @@ func TestAfterReuse(t *testing.T) { goleak.VerifyNone(t) }
 //dist:nodes=1 reuse
 func TestReuseAgain(t *testing.T) { call(t) }
 
+func serve(ctx context.Context) error {
+	if _, err := dist.Self(ctx).Listen("kv"); err != nil {
+		return err
+	}
+	<-ctx.Done()
+	return nil
+}
+
 //dist:nodes=2 ports=kv
-func TestLinks(t *testing.T) { dist.Require(t).Isolate(call(t)) }
+func TestLinks(t *testing.T) {
+	c := dist.Require(t)
+	c.Serve(t.Context(), serve)
+	c.Isolate(dial(t))
+}
 
 func TestAfterLinks(t *testing.T) { goleak.VerifyNone(t) }
 

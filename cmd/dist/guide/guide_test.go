@@ -262,7 +262,7 @@ func copyExamples(dir, root string) error {
 func TestGuideShowsTheExamples(t *testing.T) {
 	root := script.Repository(t)
 	var sources []string
-	for _, name := range []string{"guide", "bugs", "containers"} {
+	for _, name := range []string{"guide", "grpc", "bugs", "containers"} {
 		err := filepath.WalkDir(filepath.Join(root, "examples", name), func(path string, e os.DirEntry, err error) error {
 			if err == nil && !e.IsDir() {
 				var b []byte
@@ -286,7 +286,7 @@ func TestGuideShowsTheExamples(t *testing.T) {
 			if !slices.ContainsFunc(sources, func(source string) bool {
 				return b.text == source || b.file == "" && strings.Contains("\n"+source, "\n"+b.text)
 			}) {
-				t.Errorf("docs/%s: the block at line %d is not in examples/guide, examples/bugs or examples/containers:\n%s", name, b.line, b.text)
+				t.Errorf("docs/%s: the block at line %d is not in examples/guide, examples/grpc, examples/bugs or examples/containers:\n%s", name, b.line, b.text)
 			}
 		}
 	}
