@@ -233,14 +233,13 @@ func TestEditProgram(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const module = "github.com/distkit/dist/edited" // the copy imports an internal package
-	gomod, gosum, err := testenv.Module(module, root())
+	gomod, gosum, err := testenv.Module("example.com/programs", root())
 	if err != nil {
 		t.Fatal(err)
 	}
 	write("go.mod", string(gomod))
 	write("go.sum", string(gosum))
-	tests, source := read(dir, "programs_test.go"), strings.Replace(read(dir, "server", "main.go"), "github.com/distkit/dist/testdata/programs", module, 1)
+	tests, source := read(dir, "programs_test.go"), strings.Replace(read(dir, "server", "main.go"), "github.com/distkit/dist/testdata/programs", "example.com/programs", 1)
 	if err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		return errors.Join(err, os.Chtimes(path, begin, begin))
 	}); err != nil {

@@ -5,14 +5,12 @@ import (
 	"log"
 	"os"
 	"sync"
-
-	"github.com/distkit/dist/internal/antithesis"
 )
 
 // These do what releases of Antithesis' SDK before v0.8.0 do, which this module must not depend on.
 var (
 	output = sync.OnceValue(func() *os.File {
-		f, err := os.Create(os.Getenv(antithesis.Env))
+		f, err := os.Create(os.Getenv("ANTITHESIS_SDK_LOCAL_OUTPUT"))
 		if err != nil {
 			log.Fatal(err)
 		}
