@@ -186,7 +186,7 @@ func TestRefused(t *testing.T) {
 		{refusal(new(dynamicpb.Message)), "proto.Marshal"},
 		{refusal[[]proto.Message](nil), "proto.Marshal"},
 		{refusal(cycle), "contains itself"},
-		{refusal(parent), "contains itself"},
+		{refusal(parent), "tree contains itself"},
 		{refusal(wrapperspb.String("\xff")), "invalid UTF-8"},
 		{refusal(struct {
 			*Opaque
@@ -213,7 +213,8 @@ func TestShow(t *testing.T) {
 		{shown(must(anypb.New(secret))), "{type_url: type.googleapis.com/messages.Opaque, value: 45 bytes}"},
 		{shown(wrapperspb.Bytes(make([]byte, 1000))), "1000 bytes"},
 		{shown(&descriptorpb.FileOptions{OptimizeFor: descriptorpb.FileOptions_SPEED.Enum()}), "{optimize_for: SPEED}"},
-		{shown(&gogo.Value{Kind: &gogo.Value_BoolValue{}}), "{bool_value: false}"},
+		{shown(&gogo.Value{Kind: &gogo.Value_BoolValue{}}), "false"},
+		{shown(struct{ Password *gogo.StringValue }{&gogo.StringValue{Value: "s"}}), "{Password: ***}"},
 	} {
 		if test.got != test.want {
 			t.Errorf("got  %s\nwant %s", test.got, test.want)

@@ -65,13 +65,14 @@ func (s *Session) Begin() {
 		return
 	}
 	s.began, s.start = true, time.Now()
-	standby.Enable()
+	engine := process.New()
+	standby.Enable(engine)
 	s.dir, _ = os.Getwd()
 	s.shared.report = summary.Open(s.plans.All())
 	s.shared.leases, s.shared.ask = &s.stalls.tests, s.stalls.ask
 	owner := runsOwner()
 	s.cover = readCoverDirs()
-	s.manager = manager.New(process.New(), s.cover.NodeEnv)
+	s.manager = manager.New(engine, s.cover.NodeEnv)
 	s.manager.Programs(s.cover.ProgramEnv)
 	s.manager.LeaseFrom(owner)
 	scope.TempRoot = s.manager.Root

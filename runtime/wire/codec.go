@@ -52,15 +52,15 @@ func Marshal[T any](v T) ([]byte, error) {
 		return []byte(v), nil
 	}
 	t := reflect.TypeFor[T]()
+	if recurs(t) && deeper(reflect.ValueOf(v), maxLevels) {
+		return nil, tooDeep(t)
+	}
 	if routeOf(t) != asCBOR {
 		var w walker
-		if err := w.write(reflect.ValueOf(v), maxLevels); err != nil {
+		if err := w.write(reflect.ValueOf(v)); err != nil {
 			return nil, err
 		}
 		return w.b, nil
-	}
-	if recurs(t) && deeper(reflect.ValueOf(v), maxLevels) {
-		return nil, tooDeep(t)
 	}
 	return encoder.Marshal(v)
 }
@@ -129,7 +129,7 @@ func recurs(t reflect.Type) bool {
 		if inside, seen := around[t]; seen {
 			return inside
 		}
-		if encodesItself(t) {
+		if encodesItself(t) || isMessage(t) { // package protobuf checks its own
 			return false
 		}
 		around[t] = true

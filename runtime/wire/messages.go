@@ -95,18 +95,12 @@ type walker struct {
 	preview previewer
 }
 
-func (w *walker) write(v reflect.Value, levels int) error {
+func (w *walker) write(v reflect.Value) error {
 	t := v.Type()
-	if levels == 0 {
-		return tooDeep(t)
-	}
 	switch route := routeOf(t); {
 	case route == asMessage:
 		return w.writeMessage(v)
 	case route == asCBOR && v.CanInterface():
-		if deeper(v, levels) {
-			return tooDeep(t)
-		}
 		b, err := encoder.Marshal(v.Interface())
 		w.b = append(w.b, b...)
 		return err
@@ -137,7 +131,7 @@ func (w *walker) write(v reflect.Value, levels int) error {
 		}
 	}
 	for _, part := range parts {
-		if err := w.write(part, levels-1); err != nil {
+		if err := w.write(part); err != nil {
 			return err
 		}
 	}

@@ -16,7 +16,13 @@ type previewer struct{ items int }
 // maxPreview is more items than Show has room for. It holds for all messages of a value together.
 const maxPreview = shownMost / 2
 
-const wellKnown = "google.golang.org/protobuf/types/known/"
+// wellKnown returns the name of one of protobuf's well-known types, of Google or gogo; "" for any other.
+func wellKnown(t reflect.Type) string {
+	if strings.HasPrefix(t.PkgPath(), "google.golang.org/protobuf/types/known/") || t.PkgPath() == "github.com/gogo/protobuf/types" {
+		return t.Name()
+	}
+	return ""
+}
 
 func (p *previewer) append(b []byte, v reflect.Value) []byte {
 	if v = reflect.Indirect(v); !v.IsValid() || p.items > maxPreview {
@@ -57,14 +63,14 @@ func (p *previewer) append(b []byte, v reflect.Value) []byte {
 }
 
 func (p *previewer) appendMessage(b []byte, m reflect.Value) []byte {
-	known, _ := strings.CutPrefix(m.Type().PkgPath(), wellKnown)
+	known := wellKnown(m.Type())
 	n, body := uint64(0), []byte(nil)
 	for name, v := range protobuf.Fields(m) {
-		if known == "wrapperspb" || known == "structpb" { // the name that tells a secret is the outer one
+		if known == "Struct" || strings.HasSuffix(known, "Value") && known != "EnumValue" { // the name that tells a secret is the outer one
 			return p.append(b, v)
 		}
 		n, body = n+1, appendText(body, name)
-		if known == "anypb" && name == "value" { // it has no names either
+		if known == "Any" && name == "value" { // it has no names either
 			body = appendLength(body, v.Len())
 		} else {
 			body = p.append(body, v)

@@ -15,6 +15,8 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/sys/lineage"
+	"github.com/distkit/dist/internal/sys/standby"
+	"github.com/distkit/dist/runtime/engine/process"
 )
 
 func init() {
@@ -111,6 +113,17 @@ func TestAfterProgramKilled(t *testing.T) { goleak.VerifyNone(t) }
 func TestProgramLinks(t *testing.T) { dist.Require(t).Isolate(dial(t)) }
 
 func TestAfterProgramLinks(t *testing.T) { goleak.VerifyNone(t) }
+
+// An engine that a test has made itself knows nothing of leases.
+func TestOwnEngine(t *testing.T) {
+	e := process.New()
+	if _, err := e.Root(); err != nil || standby.Idle() {
+		t.Errorf("its nodes would be served from standby: %v", err)
+	}
+	if e.Close(); !standby.Idle() {
+		t.Error("standby does not resume")
+	}
+}
 
 //dist:nodes=1
 func TestSearch(t *testing.T) { explore.Run(t, func(t *explore.T) { call(t) }) }

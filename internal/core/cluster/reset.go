@@ -84,7 +84,10 @@ func (c *Cluster) Repair(ctx context.Context) error {
 
 // Probe checks each node once.
 func (c *Cluster) Probe(ctx context.Context) error {
-	return each(c.nodes, func(i int) error { return c.nodes[i].supervisor.Probe(ctx) })
+	return each(c.nodes, func(i int) error {
+		c.nodes[i].supervisor.Settle(ctx) // an exit during standby may not have been seen yet
+		return c.nodes[i].supervisor.Probe(ctx)
+	})
 }
 
 // probeInterval is the time between two probes of nodes that are recovering.

@@ -104,7 +104,12 @@ func asLegacy(m reflect.Value) (legacyMessage, bool) {
 }
 
 // call calls a function of a message's protoiface.Methods, and returns its output.
-func call(m reflect.Value, name string, buf []byte) (reflect.Value, error) {
+func call(m reflect.Value, name string, buf []byte) (_ reflect.Value, err error) {
+	defer func() {
+		if v := recover(); v != nil { // check does not see an extension in a lazy field that is still encoded
+			err = fmt.Errorf("it may have extensions, which only protobuf's registry can decode (%v): %s", v, Remedy)
+		}
+	}()
 	message := m.Addr().MethodByName("ProtoReflect").Call(nil)[0]
 	methods := message.MethodByName("ProtoMethods").Call(nil)[0]
 	if methods.IsNil() || methods.Elem().FieldByName(name).IsNil() {
@@ -118,7 +123,7 @@ func call(m reflect.Value, name string, buf []byte) (reflect.Value, error) {
 		depth.SetInt(2*maxDepth + 1) // an entry of a map may count as a level
 	}
 	out := f.Call([]reflect.Value{in})
-	err, _ := out[1].Interface().(error)
+	err, _ = out[1].Interface().(error)
 	return out[0], err
 }
 
@@ -147,7 +152,7 @@ func check(v reflect.Value, depth int) error {
 		}
 		for _, i := range l.extensions {
 			if v.Field(i).Len() > 0 {
-				return fmt.Errorf("%v has protobuf extensions, which only protobuf's registry can decode: %s", v.Type(), Remedy)
+				return fmt.Errorf("%v has protobuf extensions, or unknown fields that may be some, which only protobuf's registry can decode: %s", v.Type(), Remedy)
 			}
 		}
 		for _, f := range l.fields {

@@ -35,15 +35,18 @@ var (
 	mu      sync.Mutex
 	waiters = make(map[*waiter]bool)
 	timer   *time.Timer // nil until Enable
+	managed any         // the engine of Enable
 	holds   int
 	active  time.Time     // when there was last a reason to stay awake
 	poll    time.Duration // the present interval; 0 unless in standby
 )
 
-// Enable lets this process enter standby whenever it has no Hold.
-func Enable() {
+// Enable lets this process enter standby whenever it has no Hold. The caller answers for the Holds
+// that the nodes of its engine need.
+func Enable(engine any) {
 	mu.Lock()
 	defer mu.Unlock()
+	managed = engine
 	if timer == nil {
 		active, timer = time.Now(), time.AfterFunc(linger, tick)
 	}
@@ -63,6 +66,19 @@ func Release() {
 	defer mu.Unlock()
 	holds--
 	wake()
+}
+
+// HoldFor is Hold for as long as an engine has nodes, unless it is that of Enable. A test that uses
+// package manager by itself has an engine of its own.
+func HoldFor(engine any) (release func()) {
+	mu.Lock()
+	exempt := engine == managed
+	mu.Unlock()
+	if exempt {
+		return func() {}
+	}
+	Hold()
+	return Release
 }
 
 // Idle reports whether this process is in standby, or is about to be.

@@ -16,7 +16,7 @@ import (
 // awaitStandby returns when no waiter has a goroutine.
 func awaitStandby(t *testing.T) {
 	t.Helper()
-	Enable()
+	Enable(nil)
 	for deadline := time.Now().Add(time.Minute); ; {
 		err := goleak.Find()
 		if err == nil {
@@ -98,7 +98,7 @@ func TestContains(t *testing.T) {
 
 // goleak.Find, which these tests use, is also what a TestMain calls after dist.Main.
 func TestStrictNeedsAChecker(t *testing.T) {
-	if Enable(); Strict() {
+	if Enable(nil); Strict() {
 		t.Error("this binary is taken to link a leak checker")
 	}
 }

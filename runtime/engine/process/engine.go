@@ -100,6 +100,7 @@ type run struct {
 	reaper  *reaper       // nil if it could not be started
 	tidying sync.WaitGroup
 	tidied  sync.Once
+	release func() // its hold on standby
 }
 
 // guardDelay is how long after the first node the reaper is started: while that node initialises
@@ -196,12 +197,14 @@ func (e *Engine) open() (*run, error) {
 		return nil, prepareError("create the directory of this run", tmp, err)
 	}
 	r := &run{id: id, dir: dir, own: own, entered: make(chan struct{}), guarded: make(chan struct{}), closing: make(chan struct{})}
+	r.release = standby.HoldFor(e)
 	watchParent()
 	e.run = r
 	return r, nil
 }
 
 func (r *run) close() error {
+	defer r.release()
 	close(r.closing)
 	killGroups(r.dir) // nodes whose teardown is overdue
 	err := nodefiles.RemoveAll(r.dir)
