@@ -36,8 +36,9 @@ import (
 // test, and its error is ignored. An earlier error, or a panic, is the exit of the node: it fails the test,
 // unless a fault explains it or [Node.Wait] expects it.
 //
-// A node can serve several functions, which start in order: the first has to bind all ports. Serving the same one with the same argument
-// again only waits for it. An error of Serve also fails the test, except with [Cluster.Try].
+// A node can serve several functions, which start in order: the first has to bind all ports. Serving the same
+// one again only waits for it. An error of Serve also fails the test. With [Cluster.Try], only a mistake
+// does, such as a function that is not registered.
 func (c *Cluster) Serve(ctx context.Context, fn func(context.Context) error) error {
 	tbOf(c).Helper()
 	return run(ctx, c, serving, fn, nil, struct{}{})
@@ -50,15 +51,15 @@ func (n *Node) Serve(ctx context.Context, fn func(context.Context) error) error 
 }
 
 // Serve is [Cluster.Serve] for a function with an argument, which is copied as by [Call]. After a restart
-// it gets the same argument.
+// it gets the same argument. To change that, call Serve again while the node is down.
 func Serve[On *Cluster | *Node, In any](ctx context.Context, on On, fn func(context.Context, In) error, in In) error {
 	tbOf(on).Helper()
 	return run(ctx, on, serving, fn, reflect.TypeFor[In](), in)
 }
 
 // Do runs fn once on every node of the cluster or group, all at once, and waits for it. It is [CallAll]
-// for a function without argument or result, except that any error also fails the test, unless the
-// cluster comes from [Cluster.Try].
+// for a function without argument or result, except that any error also fails the test. With
+// [Cluster.Try], only a mistake does, such as a function that is not registered.
 func (c *Cluster) Do(ctx context.Context, fn func(context.Context) error) error {
 	tbOf(c).Helper()
 	return run(ctx, c, doing, fn, nil, struct{}{})
@@ -124,12 +125,17 @@ func run[In any](ctx context.Context, on any, m mode, fn any, arg reflect.Type, 
 	default:
 		_, err = call.All[In, struct{}](ctx, called(nodes), f, in)
 	}
+	// Try is how a test expects an error, and a mistake must not pass for that.
+	mistaken := call.IsMistake(err) || call.IsMisuse(err)
+	if r == nil && mistaken && nodes[0] != nil {
+		r = &tester{held: nodes[0].held}
+	}
 	if err == nil || r == nil {
 		return err
 	}
 	// To a search, a server that cannot start before any fault is a mistake in the setup.
 	meaning := finding.Classify(finding.Assertion, err)
-	if call.IsMistake(err) || m == serving && len(private.Get(nodes[0]).Applied()) == 0 {
+	if mistaken || m == serving && len(private.Get(nodes[0]).Applied()) == 0 {
 		meaning = finding.Refusal(err)
 	} else if meaning.Signature == "" {
 		meaning.Signature = finding.Gist(err.Error())

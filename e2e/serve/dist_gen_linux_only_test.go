@@ -27,14 +27,16 @@ func init() {
 			{Name: "TestEndIsNoFailure", Requirement: requirement.Requirement{Nodes: 8, Ports: []string{"http"}}},
 			{Name: "TestTry", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}}, Faults: true},
 			{Name: "TestReuse", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}, Reuse: true}},
+			{Name: "TestArgument", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 			{Name: "TestShutdown", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}},
 			{Name: "TestCallsWaitForRestart", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 		},
 	})
 	dist.RegisterFunc(beat)                                          // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/serve.called", called) // undefined? run: go generate
-	dist.RegisterFunc(deaf)                                          // undefined? run: go generate
+	dist.RegisterFuncArg(configured)                                 // undefined? run: go generate
 	dist.RegisterFunc(fails)                                         // undefined? run: go generate
+	dist.RegisterFunc(fatal)                                         // undefined? run: go generate
 	dist.RegisterFunc(flushes)                                       // undefined? run: go generate
 	dist.RegisterFunc(follows)                                       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/serve.get", get)       // undefined? run: go generate

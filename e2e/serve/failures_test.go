@@ -51,6 +51,12 @@ func misbehaves(ctx context.Context, how string) error {
 		self.Listen("http")
 		defer close(<-crash)
 		return errors.New("corrupt index")
+	case "is deaf": // it has looked at its context, and is not worth waiting for all the same
+		_, cancel := context.WithCancel(ctx)
+		cancel()
+		return http.ListenAndServe(self.ListenAddr("http"), nil)
+	case "binds any port":
+		return http.ListenAndServe("127.0.0.1:0", nil)
 	case "never stops":
 		self.Listen("http")
 		<-ctx.Done()
@@ -111,10 +117,13 @@ func TestSubject(t *testing.T) {
 			n.Restart(ctx)
 		}
 		answer(t, n)
+	case "twice":
+		dist.Serve(ctx, n, misbehaves, how)
+		dist.Serve(ctx, n.Try(), misbehaves, "another")
 	case "error":
 		c.Serve(ctx, fails)
 	case "literal":
-		c.Do(ctx, func(context.Context) error { return nil }) //dist:ignore notplain on purpose
+		c.Try().Do(ctx, func(context.Context) error { return nil }) //dist:ignore notplain on purpose
 	case "later":
 		dist.Serve(ctx, n, misbehaves, how)
 		n.Do(ctx, provoke)
@@ -140,6 +149,8 @@ func TestFailures(t *testing.T) {
 	t.Parallel()
 	for what, want := range map[string]string{
 		"error: ":                      `failures_test.go:\d+: dist: cannot run serve.fails on node-\d.*DIST-NODE-SERVE.*cause: +serve.fails: open the log of node-\d: permission denied`,
+		"twice: is deaf":               `already serves it with another argument[^\n]*\nFAIL`,
+		"Serve: binds any port":        `DIST-NODE-NOT-LISTENING.*the node listens on 127.0.0.1:`,
 		"literal: ":                    `DIST-USE-CLOSURE`,
 		"Serve: panics":                `assignment to entry in nil map.*serve.misbehaves.*failures_test.go:\d+`,
 		"Serve: asserts":               `node-\d: failures_test.go:\d+: no leader`,

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net"
 	"net/http"
 	"os"
@@ -377,25 +378,44 @@ func graceful(ctx context.Context, how string) error {
 	return nil
 }
 
-// deaf has looked at its context, but never returns.
-func deaf(ctx context.Context) error {
-	_, cancel := context.WithTimeout(ctx, time.Minute)
-	cancel()
-	return http.ListenAndServe(dist.Self(ctx).ListenAddr("http"), nil)
+func fatal(ctx context.Context) error {
+	ln, err := dist.Self(ctx).Listen("http")
+	log.Fatal(err, http.Serve(ln, nil))
+	return nil
 }
 
+func configured(ctx context.Context, config map[string]string) error {
+	return http.ListenAndServe(dist.Self(ctx).ListenAddr("http"), says(config["version"]))
+}
+
+//dist:nodes=1 ports=http
+func TestArgument(t *testing.T) {
+	t.Parallel()
+	n, ctx := dist.Require(t).Node(0), t.Context()
+	config := map[string]string{"version": "old", "a": "", "b": "", "c": ""}
+	for range 5 {
+		dist.Serve(ctx, n, configured, config)
+	}
+	n.Stop(ctx)
+	config["version"] = "new"
+	dist.Serve(ctx, n, configured, config)
+	n.Restart(ctx)
+	if got := answer(t, n); got != "new" {
+		t.Errorf("the %s version answers", got)
+	}
+}
+
+// None of these shutdowns may count as a crash.
+//
 //dist:nodes=3 ports=http
 func TestShutdown(t *testing.T) {
 	t.Parallel()
 	c, ctx := dist.Require(t), t.Context()
 	dist.Serve(ctx, c.Node(0), graceful, "serves in the foreground")
 	dist.Serve(ctx, c.Node(1), graceful, "serves in the background")
-	c.Node(2).Serve(ctx, deaf)
+	c.Node(2).Serve(ctx, fatal)
 	for _, n := range c.Nodes() {
 		n.Restart(ctx)
-	}
-	if log, _ := os.ReadFile(c.Node(2).Log()); len(log) > 0 {
-		t.Errorf("the deaf server has logged %s", log)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/stack"
+	netsockets "github.com/distkit/dist/internal/sys/sockets"
 	"github.com/distkit/dist/runtime/wire"
 )
 
@@ -29,14 +30,17 @@ type service struct {
 	returned  chan struct{}
 }
 
-// serve starts a function, unless it has been started with the same argument.
-func (l *Lease) serve(f *functions.Function, argument []byte) {
-	s := &service{function: f, argument: string(argument), returned: make(chan struct{})}
+// serve starts a function, unless it has been started.
+func (l *Lease) serve(f *functions.Function, argument []byte) error {
 	l.serving.Lock()
 	defer l.serving.Unlock()
-	if slices.ContainsFunc(l.services, func(o *service) bool { return o.function == f && o.argument == s.argument }) {
-		return
+	if i := slices.IndexFunc(l.services, func(o *service) bool { return o.function == f }); i >= 0 {
+		if !functions.SameArgument(f, []byte(l.services[i].argument), argument) {
+			return Misuse("the node already serves it with another argument: to change that, stop the node, call Serve, and restart it")
+		}
+		return nil
 	}
+	s := &service{function: f, argument: string(argument), returned: make(chan struct{})}
 	id := make(chan string)
 	go func() {
 		id <- stack.ID()
@@ -44,6 +48,7 @@ func (l *Lease) serve(f *functions.Function, argument []byte) {
 	}()
 	s.goroutine = <-id
 	l.services = append(l.services, s)
+	return nil
 }
 
 // run calls the function of a service.
@@ -123,6 +128,9 @@ func stateOf(trace string) string {
 // status answers MethodStatus.
 func (l *Lease) status() ([]byte, error) {
 	status := nodeproto.Status{Restarted: l.id.Life > 0, Unbound: l.unbound(), Listen: l.id.Listen}
+	for _, addr := range netsockets.Bound() {
+		status.Bound = append(status.Bound, addr.String())
+	}
 	for _, s := range l.started() {
 		if status.Serves = true; status.Unbound != nil {
 			status.Stacks += stack.Trim(s.trace())

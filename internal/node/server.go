@@ -102,7 +102,7 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 		f, l, err := n.begin(name)
 		if err == nil {
 			defer l.done()
-			l.serve(f, body)
+			err = l.serve(f, body)
 		}
 		return nil, err
 	}

@@ -1,13 +1,11 @@
 package calls
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/distkit/dist/internal/core/supervisor"
@@ -34,15 +32,19 @@ func (e *endpoint) served() []*service {
 func (h *Hub) Serves(node int) bool { return len(h.endpoints[node].served()) > 0 }
 
 // serve adds a service to a node, and starts it unless the node is late. One that fails to start by its own
-// fault is forgotten, so that the test can try another.
+// fault is forgotten, so that the test can try another. On a node that is down, it changes the argument.
 func (h *Hub) serve(ctx context.Context, e *endpoint, op string, s *service) error {
+	p := e.node.Current()
 	e.mu.Lock()
-	if !slices.ContainsFunc(e.services, func(o *service) bool { return o.function == s.function && bytes.Equal(o.argument, s.argument) }) {
-		e.services = append(e.services, s) // first: a restart may be under way
+	i := slices.IndexFunc(e.services, func(o *service) bool { return o.function == s.function })
+	changes := i >= 0 && !p.Running()
+	if changes {
+		e.services[i] = s
+	} else if i < 0 {
+		e.services = append(e.services, s)
 	}
 	e.mu.Unlock()
-	p := e.node.Current()
-	if p == nil {
+	if p = e.node.Current(); p == nil || changes { // again: a restart that has not seen it may be over
 		return nil
 	}
 	ran := p.Running()
@@ -96,18 +98,18 @@ func (e *endpoint) process(ctx context.Context) (*supervisor.Process, error) {
 	}
 }
 
-// Retire tells all nodes that the errors of their services no longer count. It has to come before any is
-// stopped, since a function may fail because another node is gone.
-func (h *Hub) Retire(ctx context.Context) {
+// Retire tells a node that the errors of its services no longer count, and reports whether it has any, and
+// has answered. At the end of a lease all nodes have to know that before any is stopped, since a function
+// may fail because another node is gone.
+func (h *Hub) Retire(ctx context.Context, node int) bool {
+	p := h.endpoints[node].node.Current()
+	if !h.Serves(node) || !p.Running() || p.Paused() {
+		return false
+	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	var wg sync.WaitGroup
-	for i, e := range h.endpoints {
-		if p := e.node.Current(); h.Serves(i) && p.Running() && !p.Paused() {
-			wg.Go(func() { p.Node.Conn().Call(ctx, nodeproto.MethodRetire, nil) })
-		}
-	}
-	wg.Wait()
+	_, err := p.Node.Conn().Call(ctx, nodeproto.MethodRetire, nil)
+	return err == nil
 }
 
 // start starts a service, even if ctx has ended, and waits until it listens.
@@ -156,6 +158,9 @@ func notListening(e *endpoint, p *supervisor.Process, op string, s *service) err
 			ports = append(ports, fmt.Sprintf("%s (%s)", port, status.Listen[port]))
 		}
 		f.Code, f.Err = diagnostics.NodeNotListening, errors.New("nothing listens on port "+strings.Join(ports, ", "))
+		if status.Bound != nil {
+			f.Err = fmt.Errorf("%w; the node listens on %s", f.Err, strings.Join(status.Bound, ", "))
+		}
 		if f.Details = []string{f.Name + " has returned nil"}; status.Stacks != "" {
 			f.Details = strings.Split(strings.TrimSpace(status.Stacks), "\n")
 		}

@@ -156,6 +156,7 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 				b := runner.NewBinary(n.Node, peers.identity(i, n), c.spec.Warm, first, runner.Channel{
 					Handler: func() wire.Handler { return c.hub.Handler(place) },
 					Pending: func() []dump.Pending { return c.hub.Pending(place) },
+					Retire:  func(ctx context.Context) bool { return c.hub.Retire(ctx, place) },
 				})
 				n.runner, g.binaries = b, append(g.binaries, b)
 			}

@@ -37,7 +37,13 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 
 	ends := make([]lease.Report, len(c.nodes))
 	if c.hub != nil {
-		c.hub.Retire(ctx)
+		var retiring sync.WaitGroup
+		for i := range c.nodes {
+			if c.hub.Serves(i) {
+				retiring.Go(func() { c.hub.Retire(ctx, i) })
+			}
+		}
+		retiring.Wait()
 		each(c.nodes, func(i int) error {
 			ends[i] = c.nodes[i].runner.EndLease(ctx, c.nodes[i].supervisor, keep)
 			return nil

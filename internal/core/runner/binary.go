@@ -28,8 +28,9 @@ import (
 
 // A Channel is the test's end of a node's control channel.
 type Channel struct {
-	Handler func() wire.Handler   // returns what answers a new process
-	Pending func() []dump.Pending // returns the calls that have not returned
+	Handler func() wire.Handler        // returns what answers a new process
+	Pending func() []dump.Pending      // returns the calls that have not returned
+	Retire  func(context.Context) bool // reports whether the node has services, whose errors are ignored from now on
 }
 
 // A Binary runs the test binary as a node. The node has only one lease.
@@ -181,13 +182,14 @@ func (r *Binary) Stop(ctx context.Context, p *supervisor.Process, discard bool) 
 		}
 		grace = []byte((limit / 2).String())
 	}
+	retired := r.channel.Retire != nil && r.channel.Retire(ctx) // an idle process has no channel
 	_, unanswered := r.runCleanups(ctx, p, nodeproto.MethodStop, grace)
 	if unanswered == nil {
 		p.Node.Conn().Close() // until then, a node with running calls waits for them
 	}
 	select {
 	case <-p.Node.Done():
-		return supervisor.Shutdown{Unanswered: unanswered != nil && ctx.Err() == nil}, nil
+		return supervisor.Shutdown{Unanswered: unanswered != nil && ctx.Err() == nil, Served: retired}, nil
 	case <-ctx.Done():
 	}
 	r.debugger.detach()

@@ -45,6 +45,7 @@ type Shutdown struct {
 	Discarded   bool          // the node's data was about to be removed
 	Exiting     bool          // it was already exiting when it was asked to
 	Unanswered  bool          // the test binary did not confirm that its cleanups had run
+	Served      bool          // the test binary had functions of Serve, which were sound until then
 	Forced      bool          // it had to be killed
 	Interrupted bool          // the caller's context ended first, and the caller got that error
 }
@@ -104,6 +105,8 @@ func (e *Evidence) ofStoppedBinary() Verdict {
 	switch {
 	case e.Shutdown.Forced:
 		return Overdue
+	case e.Shutdown.Served && e.Shutdown.Unanswered && e.Status.Code == 1:
+		return Requested // log.Fatal(http.Serve(…)), on the listener that dist has closed
 	case e.Status.Code > 0:
 		return CrashedStopping
 	case e.Status.Signal != "", e.Shutdown.Unanswered:

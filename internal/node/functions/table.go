@@ -1,6 +1,7 @@
 package functions
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,8 @@ import (
 type Function struct {
 	Name string // on the wire: the same in all processes of one binary
 	call func(context.Context, []byte) ([]byte, error)
-	bad  error // why its argument or result cannot cross
+	same func(a, b []byte) bool // reports whether two arguments are equal
+	bad  error                  // why its argument or result cannot cross
 
 	rawIn, rawOut bool // see wire.Show
 }
@@ -54,6 +56,11 @@ func enter[In, Out any](k key, name string, fn func(context.Context, In) (Out, e
 		if err := wire.CheckType(t); err != nil && f.bad == nil {
 			f.bad = err
 		}
+	}
+	f.same = func(a, b []byte) bool {
+		x, _ := wire.Unmarshal[In](a)
+		y, _ := wire.Unmarshal[In](b)
+		return bytes.Equal(a, b) || reflect.DeepEqual(x, y) // maps are encoded in any order
 	}
 	f.call = func(ctx context.Context, body []byte) ([]byte, error) {
 		in, err := wire.Unmarshal[In](body)
@@ -168,6 +175,9 @@ func Named(name string) *Function {
 // Run decodes the argument, calls f in this process, and encodes the result. It is not a method,
 // because package runtime exports Function.
 func Run(ctx context.Context, f *Function, body []byte) ([]byte, error) { return f.call(ctx, body) }
+
+// SameArgument reports whether two encoded arguments of f are equal.
+func SameArgument(f *Function, a, b []byte) bool { return f.same(a, b) }
 
 // Show says for people what a function was asked, and what it answered. There is no answer if
 // out is nil.

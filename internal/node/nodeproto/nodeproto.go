@@ -46,6 +46,7 @@ type Status struct {
 	Restarted bool
 	Listen    map[string]string // as in its Identity
 	Unbound   []string          // the names of the ports that nothing listens on
+	Bound     []string          // the addresses that it does listen on
 	Stacks    string            // of the services that have not returned, if a port is unbound
 }
 

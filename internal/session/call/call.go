@@ -9,7 +9,6 @@ import (
 
 	"github.com/distkit/dist/internal/core/calls"
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/stack"
@@ -24,7 +23,7 @@ func Mistake(err error) error {
 	if IsMistake(err) {
 		return err
 	}
-	return mistake{finding.Mark(err, finding.Unusable, "")}
+	return mistake{err}
 }
 
 type mistake struct{ error }
@@ -64,7 +63,7 @@ func send[In any](ctx context.Context, n *manager.Node, op, method string, in In
 	case n.Program() != "":
 		return nil, Mistake(fmt.Errorf("%s: %w", op, err))
 	case errors.Is(err, nodeproto.ErrMisuse):
-		return nil, finding.Mark(fmt.Errorf("%s: %w", op, &misuse{wire.PanicError{Value: err.Error()}}), finding.Unusable, "")
+		return nil, fmt.Errorf("%s: %w", op, &misuse{wire.PanicError{Value: err.Error()}})
 	case errors.As(err, new(*supervisor.LostError)), errors.As(err, new(*diagnostics.Diagnosis)):
 		return nil, err // says what was called, and where
 	}
@@ -76,6 +75,9 @@ type misuse struct{ wire.PanicError }
 
 func (m *misuse) Error() string { return m.Value }
 func (m *misuse) Unwrap() error { return &m.PanicError }
+
+// IsMisuse reports whether a function has asked its node for something that the test has not declared.
+func IsMisuse(err error) bool { return errors.As(err, new(*misuse)) }
 
 // Serve starts a function of the table on several nodes at once, and returns when they listen.
 func Serve[In any](ctx context.Context, nodes []*manager.Node, f *functions.Function, in In) error {
