@@ -78,6 +78,10 @@ func UntilEnd(ctx context.Context, t testing.TB, margin, grace time.Duration) (c
 		return context.WithDeadline(ctx, d.Add(-margin))
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(Lasting(t), func() { time.AfterFunc(grace, cancel) })
+	trial := Of(t).trial
+	if trial == nil { // without t.Context, which Ginkgo refuses in a cleanup
+		return ctx, cancel
+	}
+	stop := context.AfterFunc(trial.Aborted, func() { time.AfterFunc(grace, cancel) })
 	return ctx, func() { stop(); cancel() }
 }
