@@ -14,11 +14,12 @@ permissions:
 jobs:
   # The runner as users have it: no root, and no unprivileged user namespaces.
   test:
-    runs-on: ubuntu-24.04
+    runs-on: ${{ matrix.os }}
     timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:
+        os: [ubuntu-24.04, ubuntu-latest]
         go: ["1.26", "1.27"]
     steps:
       - uses: actions/checkout@v6
@@ -30,10 +31,29 @@ jobs:
       - uses: actions/upload-artifact@v6
         if: failure()
         with:
-          name: artifacts-go${{ matrix.go }}
+          name: artifacts-${{ matrix.os }}-go${{ matrix.go }}
           path: |
             ~/.cache/dist/artifacts
             /tmp/artifacts-*
+          if-no-files-found: ignore
+
+  # What docs/limits.md says works there. Most of dist's own tests need Linux.
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: go test -count=100 ./examples/note ./examples/quickstart ./examples/guide/visits
+      - run: go test -count=10 -run='^Test(Nodes|Serve|ProgramAndDamage|Explore)$' ./runtime/engine/process/testdata/macos
+      - run: go test ./runtime/manager/allowance
+      - uses: actions/upload-artifact@v6
+        if: failure()
+        with:
+          name: artifacts-macos
+          path: ~/Library/Caches/dist/artifacts
           if-no-files-found: ignore
 
   checks:

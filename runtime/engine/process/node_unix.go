@@ -404,7 +404,9 @@ func (n *node) signal(sig syscall.Signal) error {
 		return os.ErrProcessDone
 	}
 	err := unix.Kill(-n.cmd.Process.Pid, sig)
-	if err == unix.ESRCH { // a zombie that is about to be reaped
+	// A zombie is about to be reaped. macOS refuses a group that has only those (killpg1 in XNU), but not
+	// the zombie itself, as it would a process of another user.
+	if err == unix.ESRCH || err == unix.EPERM && unix.Kill(n.cmd.Process.Pid, 0) != unix.EPERM {
 		return os.ErrProcessDone
 	}
 	return os.NewSyscallError("kill", err)

@@ -211,10 +211,12 @@ func (a *Allowance) listen() {
 	os.Remove(file)
 	unix.Mkfifo(file, 0o600)
 	// For writing too, or it would be at its end whenever nobody else has it open.
-	pipe, err := os.OpenFile(file, os.O_RDWR|unix.O_NONBLOCK|unix.O_NOFOLLOW, 0)
+	// On macOS, os.OpenFile keeps a named pipe out of the poller, and Read would fail with EAGAIN.
+	fd, err := unix.Open(file, unix.O_RDWR|unix.O_NONBLOCK|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return
 	}
+	pipe := os.NewFile(uintptr(fd), file)
 	a.seat.pipe = pipe
 	standby.Read(pipe, pipe.SetReadDeadline, func() error {
 		b := make([]byte, 64)

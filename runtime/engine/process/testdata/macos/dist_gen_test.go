@@ -20,6 +20,7 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestNodes", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}}},
+			{Name: "TestServe", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}}},
 			{Name: "TestProgramAndDamage", Requirement: requirement.Requirement{Nodes: 1, Program: "sleeper"}},
 			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}}, Faults: true},
 			{Name: "TestPowerOff", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
@@ -30,10 +31,11 @@ func init() {
 			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestExploreOnlyPartitions", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 		},
-		Digest: "c1b6283572bbfcad",
+		Digest: "983a66c3d071b7eb",
 	})
 	runtime.Func("github.com/distkit/dist/runtime/engine/process/testdata/macos.echo", echo)     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/runtime/engine/process/testdata/macos.fill", fill)     // undefined? run: go generate
+	dist.RegisterFunc(listen)                                                                    // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/runtime/engine/process/testdata/macos.verify", verify) // undefined? run: go generate
 }
 

@@ -31,6 +31,17 @@ func TestNodes(t *testing.T) {
 	}
 }
 
+func listen(ctx context.Context) error {
+	_, err := dist.Self(ctx).Listen("peer")
+	return err
+}
+
+//dist:nodes=2 ports=peer
+func TestServe(t *testing.T) {
+	c := dist.Require(t)
+	check(t, c.Serve(t.Context(), listen), c.Node(0).Kill(), c.Node(0).Restart(t.Context()))
+}
+
 //dist:nodes=1 program=sleeper
 func TestProgramAndDamage(t *testing.T) {
 	ctx, n := t.Context(), dist.Require(t).Node(0)
