@@ -45,14 +45,14 @@ func (c *Config) fields() []field {
 		{"fallback.reduce", boolValue{&c.Fallback.Reduce},
 			"Whether a test that allows it (`min=N`) may get fewer nodes than it asks for."},
 		{"fallback.unavailable", enumValue{&c.Fallback.Unavailable, []string{"fail", "skip"}},
-			"What happens to a test whose cluster is unavailable. In CI, `ci.unavailable` applies instead."},
+			"What happens to a test whose cluster is unavailable, and to a saved plan with faults that the machine cannot inject. In CI, `ci.unavailable` applies instead."},
 
 		{"ci.max_nodes", nodes(&c.CIConfig.MaxNodes),
 			"In CI, the largest cluster one test may have, if that is less than `cluster.max_nodes`."},
 		{"ci.timeout_factor", floatValue{&c.CIConfig.TimeoutFactor, 0.1, 100},
 			"In CI, the start, stop and readiness timeouts are multiplied by this."},
 		{"ci.unavailable", enumValue{&c.CIConfig.Unavailable, []string{"fail", "skip"}},
-			"In CI, what happens to a test whose cluster is unavailable."},
+			"The same in CI."},
 
 		{"network.addresses", enumValue{&c.Network.Addresses, []string{"auto", "per-node", "ports"}},
 			"`per-node`: each node has its own loopback address. `ports`: all nodes use 127.0.0.1, with different ports. `auto`: `per-node` if the system supports it."},

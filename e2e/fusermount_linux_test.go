@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -64,6 +65,21 @@ func TestFusermount(t *testing.T) {
 		t.Parallel()
 		run(t, "-hide="+fusermount.Path(), suite, "-test.run=^TestProgram$").CheckEnded(t, 1, `make the mounts of a namespace private: permission denied`, `install the package fuse3`)
 		run(t, "-hide=/dev/fuse", "-deny=create", suite, "-test.run=^TestProgram$").CheckEnded(t, 1, `chmod 0666 /dev/fuse`)
+	})
+	t.Run("a plan that needs a disk", func(t *testing.T) {
+		t.Parallel()
+		dir, err := os.MkdirTemp(filepath.Dir(suite), "plans")
+		plans := filepath.Join(dir, "testdata/dist/TestExplore")
+		if err = cmp.Or(err, os.Chmod(dir, 0o755), os.MkdirAll(plans, 0o755),
+			os.WriteFile(filepath.Join(plans, "plan.json"), []byte(`{"version": 2, "seed": 1, "tries": 1, "steps": [{"kind": "power-off", "nodes": ["all"]}]}`), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		locked := func(policy string) *Run {
+			script := `cd "$0" && DIST_FALLBACK_UNAVAILABLE=$1 DIST_CI_UNAVAILABLE=$1 DIST_REPORT=$HOME "$2" '-test.run=^TestExplore$/plan' && cat "$HOME"/*.json`
+			return run(t, "-hide=/dev/fuse", "-deny=create", "/bin/sh", "-c", script, dir, policy, suite)
+		}
+		locked("fail").CheckEnded(t, 1, `cannot be executed on this machine.*--device /dev/fuse --cap-add SYS_ADMIN`, `unavailable = "skip"`)
+		locked("skip").CheckEnded(t, 0, `plan.json is skipped because of .*cannot be executed on this machine`, `"skipped"`)
 	})
 	t.Run("doctor", func(t *testing.T) {
 		t.Parallel()

@@ -107,6 +107,8 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 		for i, s := range steps {
 			if err := x.admit(s); errors.Is(err, fault.ErrUnprepared) {
 				t.refuse("explore: Faults: %v", err)
+			} else if errors.Is(err, fault.ErrUnavailable) {
+				t.unavailable("step %d (%v) cannot be executed on this machine: %v", i+1, s, err)
 			} else if err != nil {
 				t.misfit("step %d (%v) cannot be executed: %v", i+1, s, err)
 			}

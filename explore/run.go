@@ -152,6 +152,15 @@ func (e *exploration) replaySaved(t testing.TB, path string) {
 	e.searcher.replay(ctx, &r, file.Plan, file.Tries)
 	verdict, reason := r.judge(series{tries: file.Tries, single: len(file.Steps) == 0})
 	switch {
+	case r.end != nil && r.end.unavailable && e.settings.skipBy != "":
+		reason := fmt.Sprintf("%s is skipped because of %s: %s", path, e.settings.skipBy, r.end.failure)
+		scope.Skipped(t.Name(), "this machine cannot inject the faults of a saved plan")
+		if !testing.Verbose() {
+			e.live(t)("%s", inert.Text(reason))
+		}
+		t.Skip("explore: " + inert.Text(reason))
+	case r.end != nil && r.end.unavailable:
+		t.Errorf("explore: %s: %s\nTo skip such plans, set unavailable = \"skip\" in [fallback] or [ci] of distributed.toml.", path, inert.Text(r.end.failure))
 	case r.end != nil && r.end.misfit:
 		t.Errorf("explore: %s", misfitText(path, file, r.end.failure))
 	case verdict == failed:

@@ -26,6 +26,7 @@ type settings struct {
 	search   time.Duration // 0: one trial
 	seed     uint64        // 0: not set
 	parallel int
+	skipBy   string        // the setting that skips plans which the machine cannot execute; "" if they fail
 	keep     bool          // the artifacts of the one trial, even if it passes
 	shrink   time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
 }
@@ -54,6 +55,11 @@ func readSettings() (settings, error) {
 	}
 	s.seed, errs[3] = network.Seed()
 	s.keep = s.search == 0 && c != nil && c.Artifacts.Keep == "always"
+	if c != nil {
+		if policy, source := c.Unavailable(); policy == "skip" {
+			s.skipBy = source
+		}
+	}
 	return s, errors.Join(errs[:]...)
 }
 

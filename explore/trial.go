@@ -35,10 +35,11 @@ type spec struct {
 type outcome struct {
 	plan faultplan.Plan // as drawn, or as replayed
 	judgment
-	misfit    bool   // it is unusable because the replayed plan does not fit the test
-	served    bool   // clients have had a write acknowledged
-	log       string // all that it logged, indented as package testing does
-	artifacts string // the directory, which is this trial's alone; "" if nothing was kept
+	misfit      bool   // it is unusable because the replayed plan does not fit the test
+	unavailable bool   // the misfit is that of the machine, and not of the test
+	served      bool   // clients have had a write acknowledged
+	log         string // all that it logged, indented as package testing does
+	artifacts   string // the directory, which is this trial's alone; "" if nothing was kept
 
 	diagnoses []*diagnostics.Diagnosis // the distinct ones that it logged, whether or not they failed it
 
@@ -232,6 +233,15 @@ func (t *T) misfit(format string, args ...any) {
 	t.out.misfit = true
 	t.mu.Unlock()
 	t.refuse(format, args...)
+}
+
+// unavailable is refuse for a replayed plan that needs more than this machine can do.
+func (t *T) unavailable(format string, args ...any) {
+	t.Helper()
+	t.mu.Lock()
+	t.out.unavailable = true
+	t.mu.Unlock()
+	t.misfit(format, args...)
 }
 
 // errInterrupted is the cause of a context that ^C has ended.

@@ -21,6 +21,18 @@ var ErrUnprepared = errors.New("the cluster was not prepared for the fault")
 // Unprepared marks an error as ErrUnprepared, and keeps its text.
 func Unprepared(err error) error { return marked{err, ErrUnprepared} }
 
+// ErrUnavailable marks the error of an op that this machine lacks the means for, such as FUSE or ptrace.
+var ErrUnavailable = errors.New("the machine cannot inject the fault")
+
+// Unavailable marks an error as ErrUnavailable, and keeps its text. It returns nil and errors that are
+// ErrUnprepared as they are.
+func Unavailable(err error) error {
+	if err == nil || errors.Is(err, ErrUnprepared) {
+		return err
+	}
+	return marked{err, ErrUnavailable}
+}
+
 // An Inventory is what a node has that ops can select. It lacks what cannot be found out now.
 type Inventory struct {
 	Files      map[string]int64 // sizes in bytes, by path; also 0 for some that its disk has had

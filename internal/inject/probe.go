@@ -25,9 +25,9 @@ func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 	switch {
 	case e.Kind.Needs&fault.NeedDisk != 0:
 		_, err := l.onDisk(lease.Op{Kind: lease.CheckDisk, Node: node})
-		return err
+		return fault.Unavailable(err)
 	case e.Kind.Needs&fault.NeedClock != 0:
-		return l.probeClock(ctx, e)
+		return fault.Unavailable(l.probeClock(ctx, e))
 	case e.Kind.Needs&fault.NeedFailpoints != 0:
 		// Only the process knows its names. Switching off one that is off changes nothing.
 		if s, err := l.Look(node); err == nil && s.Up && !s.Paused && len(s.Failpoints) == 0 {
@@ -44,11 +44,14 @@ func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 
 func (l Lease) probeNetwork(e fault.Entry) error {
 	net, err := l.Faults()
+	if err != nil && err == l.NoNetwork {
+		return fault.Unavailable(err)
+	}
 	if err != nil || e.Kind.Needs&fault.NeedShaping == 0 || e.Op.IsRepair() {
 		return err
 	}
 	if byKernel(net, e.Targets) {
-		return namespaces.TryShaping()
+		return fault.Unavailable(namespaces.TryShaping())
 	}
 	if chosen, ok := net.(*backend.Network); ok {
 		if proxy, ok := chosen.Faults.(*proxies.Network); ok {

@@ -146,6 +146,9 @@ func FailVerbatim(t testing.TB, message error) {
 	t.Fail()
 }
 
+// Skipped adds a test to the summary of distkit test that is skipped because the machine lacks something.
+var Skipped = func(test, reason string) {}
+
 // AfterTests is called when all tests have run, and reports whether the run fails.
 var AfterTests = func() (fails bool) { return false }
 

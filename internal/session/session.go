@@ -75,7 +75,7 @@ func (s *Session) Begin() {
 	s.manager = manager.New(engine, s.cover.NodeEnv)
 	s.manager.Programs(s.cover.ProgramEnv)
 	s.manager.LeaseFrom(owner)
-	scope.TempRoot = s.manager.Root
+	scope.TempRoot, scope.Skipped = s.manager.Root, s.shared.report.Unable
 	var tests []requirement.Test
 	for _, p := range s.plans.All() {
 		tests = append(tests, p.Tests...)

@@ -100,6 +100,9 @@ func failed(op string, err error) *Unsupported {
 // apparmor is a setting of Ubuntu 23.10 and later.
 const apparmor = "kernel.apparmor_restrict_unprivileged_userns"
 
+// inContainer ends a remedy. It has all flags, because each one alone only leads to the next failure.
+const inContainer = "; a container needs --device " + device + " --cap-add SYS_ADMIN --security-opt apparmor=unconfined"
+
 func remedy(op string, err error) string {
 	restricted, _ := host.Read("/proc/sys/kernel/apparmor_restrict_unprivileged_userns")
 	switch {
@@ -108,15 +111,15 @@ func remedy(op string, err error) string {
 	case op == opFusermount:
 		return fusermount.Path() + " must be setuid root and allowed to mount in " + os.TempDir() + " (try TMPDIR=/tmp), without no_new_privs"
 	case op == "open "+device && errors.Is(err, unix.ENOENT), errors.Is(err, unix.ENODEV), errors.Is(err, unix.ENXIO):
-		return "load the kernel's module as root (modprobe fuse), or give the container the device (docker run --device " + device + ")"
+		return "load the kernel's module as root (modprobe fuse)" + inContainer
 	case op == "open "+device:
-		return "let everybody open it, as most systems do (as root: chmod 0666 " + device + "); a container needs --device " + device
+		return "let everybody open it, as most systems do (as root: chmod 0666 " + device + ")" + inContainer
 	case len(restricted) > 0 && restricted[0] == '1':
-		return "lift AppArmor's restriction of user namespaces as root: sysctl " + apparmor + "=0"
+		return "lift AppArmor's restriction of user namespaces as root: sysctl " + apparmor + "=0" + inContainer
 	case errors.Is(err, unix.ENOSPC), errors.Is(err, unix.EUSERS):
 		return "allow more user namespaces as root: sysctl user.max_user_namespaces=10000"
 	case errors.Is(err, unix.EPERM), errors.Is(err, unix.EACCES):
-		return "allow user namespaces as root (sysctl kernel.unprivileged_userns_clone=1, where there is such a setting); a container needs --cap-add SYS_ADMIN --security-opt apparmor=unconfined"
+		return "allow user namespaces as root (sysctl kernel.unprivileged_userns_clone=1, where there is such a setting)" + inContainer
 	}
 	return ""
 }

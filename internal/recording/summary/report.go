@@ -170,6 +170,11 @@ func (r *Writer) Skipped(test string, u *manager.Unavailable) {
 	r.add(TestReport{Test: test, Outcome: "skipped", Reason: u.Decision.Reason, Code: string(u.Diagnosis.Code), Diagnosis: u.Diagnosis})
 }
 
+// Unable records that a test is skipped because the machine cannot inject its faults.
+func (r *Writer) Unable(test, reason string) {
+	r.add(TestReport{Test: test, Outcome: "skipped", Reason: reason})
+}
+
 // Refused records that a test fails for want of a cluster.
 func (r *Writer) Refused(test string, err error) {
 	t := TestReport{Test: test, Outcome: "failed", Reason: err.Error()}
