@@ -81,8 +81,8 @@ func (b *bootstrapPass) readGenerated() (planned map[string]plannedTest, registe
 					planned[t.Name] = t
 				}
 			case *ast.CallExpr:
-				if len(n.Args) == 2 { // runtime.Func(name, f)
-					if v, ok := b.exprValue(n.Args[1]); ok {
+				if len(n.Args) > 0 { // runtime.Func(name, f), or dist.RegisterFunc(f)
+					if v, ok := b.exprValue(n.Args[len(n.Args)-1]); ok {
 						registered[(&Function{Object: v.obj, TypeArgs: v.typeArgs}).key()] = true
 					}
 				}

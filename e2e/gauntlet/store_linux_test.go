@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/distkit/dist"
@@ -27,7 +26,6 @@ type store struct {
 	standby bool
 	since   time.Time
 
-	mu     sync.Mutex
 	log    *os.File
 	lists  map[string][]string
 	frozen map[string][]string // what a stale store reads

@@ -20,6 +20,8 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
+var counts map[string]int // nil
+
 var crash = make(chan chan struct{})
 
 // provoke returns as the served function does, so that only the end of the test can notice.
@@ -34,8 +36,7 @@ func misbehaves(ctx context.Context, how string) error {
 	self := dist.Self(ctx)
 	switch how {
 	case "panics":
-		var m map[string]int
-		m["boom"]++
+		counts["boom"]++
 	case "asserts":
 		dist.T(ctx).Fatal("no leader")
 	case "never listens":
