@@ -179,15 +179,17 @@ ready = { log = "ready" }`), 0o600)); err != nil {
 
 	// A leak grows with the trials. What a cache, or a teardown in the background, holds does not.
 	for n := *trialCount; ; n *= 2 {
+		added := n - done
 		runUpTo(n)
-		found := leaks(objects, min(n/2, 200))
+		found := leaks(objects, min(added/2, 200))
 		if found == "" {
 			break
 		}
-		if n >= 64 {
+		if n >= 128 {
 			t.Fatalf("%d trials have left %s", n, found)
 		}
 		t.Logf("after %d trials, perhaps not for good: %s", n, found)
+		objects = liveObjects() // a stopped timer may hold on to one trial, with all its operations
 	}
 	dist.Eventually(t, time.Minute, func(t testing.TB) {
 		after := measureUsage(root, artifacts)
