@@ -62,6 +62,8 @@ func look(pid int, mark string) (v victim, ok bool) {
 		v.role = "go"
 	case isNode:
 		v.role = "node"
+	case len(args) > 1 && strings.HasPrefix(args[1], "(dist: "):
+		v.role = "helper" // the test binary again, such as the server of a disk
 	case strings.HasSuffix(base, ".test"):
 		v.role = "test"
 	}
