@@ -7,44 +7,34 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
+	"io"
 	"os"
-	"path/filepath"
 	"regexp"
-	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/docker/cli/cli/config"
 	"github.com/moby/moby/client"
-	"github.com/moby/patternmatcher"
-	"github.com/moby/patternmatcher/ignorefile"
 
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// dockerfileName is the Dockerfile's in the archive of a context, which it may be outside of.
-const dockerfileName = ".dist.Dockerfile"
-
 // Build builds the image of a Dockerfile, once for each state of its context. The daemon's cache
 // of layers makes that quick in later runs.
 func (r *run) Build(ctx context.Context, b plugin.BuildRequest, say func(string)) (plugin.Image, error) {
-	recipe, err := os.ReadFile(b.Dockerfile)
-	var entries []entry
-	var inputs []string
-	if err == nil {
-		entries, inputs, err = readContext(b.Context, b.Dockerfile)
-	}
+	src, err := readSource(b.Context, b.Dockerfile)
 	if err != nil {
 		return plugin.Image{}, &plugin.Problem{Code: diagnostics.EngineBuild, Text: err.Error()}
 	}
 	state := sha256.New()
-	fmt.Fprintf(state, "%q %q %q", b.Name, b.Args, recipe)
-	for _, e := range entries {
+	fmt.Fprintf(state, "%q %q %q", b.Name, b.Args, src.recipe)
+	for _, e := range src.entries {
 		fmt.Fprintln(state, e.Name, e.Size, e.Mode, e.ModTime.UnixNano(), e.Linkname)
 	}
 	volatile := false
 	var unpulled error
-	for _, name := range baseImages(string(recipe), b.Args) {
+	for _, name := range baseImages(src.recipe, b.Args) {
 		// Pulled here, with progress and credentials. The build decides whether it needs the image.
 		base, err := r.obtain(ctx, name, say)
 		if err != nil {
@@ -53,13 +43,7 @@ func (r *run) Build(ctx context.Context, b plugin.BuildRequest, say func(string)
 		fmt.Fprintln(state, base.ID)
 		volatile = volatile || mayBeLocal(name, base)
 	}
-	id, err := r.builds.get(string(state.Sum(nil)), func() (string, error) {
-		return r.build(ctx, b, append(entries,
-			entry{Header: &tar.Header{Name: dockerfileName, Mode: 0o644}, data: recipe},
-			// So that COPY . copies neither. The user's patterns have been applied.
-			entry{Header: &tar.Header{Name: ".dockerignore", Mode: 0o644}, data: []byte(".dockerignore\n" + dockerfileName + "\n")},
-		), throttled(say))
-	})
+	id, err := r.builds.get(string(state.Sum(nil)), func() (string, error) { return r.build(ctx, b, src, say) })
 	if p, ok := errors.AsType[*plugin.Problem](err); ok && unpulled != nil {
 		p.Details = append(p.Details, unpulled.Error())
 	}
@@ -71,7 +55,7 @@ func (r *run) Build(ctx context.Context, b plugin.BuildRequest, say func(string)
 		return plugin.Image{}, err
 	}
 	built := describe(image)
-	built.Inputs, built.Volatile = inputs, volatile
+	built.Inputs, built.Volatile = src.inputs, volatile
 	return built, nil
 }
 
@@ -81,134 +65,112 @@ func mayBeLocal(name string, image client.ImageInspectResult) bool {
 	return len(image.RepoDigests) == 0 || strings.HasPrefix(name, "localhost/") || image.Descriptor != nil && !strings.Contains(name, "@")
 }
 
-// buildLines is how many of a failed build's last lines are shown.
-const buildLines = 20
-
-// build sends a context to the daemon, and returns the id of the image. It is not taken from the
-// tag, which another test binary may move meanwhile.
-func (r *run) build(ctx context.Context, b plugin.BuildRequest, entries []entry, say func(string)) (id string, err error) {
-	options := client.ImageBuildOptions{Tags: []string{b.Name}, Dockerfile: dockerfileName, Remove: true, ForceRemove: true, BuildArgs: make(map[string]*string)}
-	for name, value := range b.Args {
-		options.BuildArgs[name] = &value
+// build returns the id of the image. The tag only keeps "docker image prune" from removing it:
+// another test binary may move it at any time.
+func (r *run) build(ctx context.Context, b plugin.BuildRequest, src source, say func(string)) (id string, err error) {
+	// Not by name: programs that share a Dockerfile make the same image.
+	unlock, err := lockImage(ctx, string(src.recipe), b.Dockerfile, say)
+	if err != nil {
+		return "", err
 	}
-	content := streamTar(entries)
-	defer content.Close()
-	var step string
-	var lines []string
-	answer, err := r.client.ImageBuild(ctx, content, options)
-	if err == nil {
-		defer answer.Body.Close()
-		err = readMessages(answer.Body, func(m message) {
-			var built struct{ ID string }
-			if json.Unmarshal(m.Aux, &built) == nil && built.ID != "" {
-				id = built.ID
-			}
-			for line := range strings.Lines(colors.ReplaceAllString(m.Stream, "")) {
-				if line = strings.TrimRight(line, "\r\n"); strings.HasPrefix(strings.ToLower(line), "step ") {
-					step = line
-				}
-				if strings.TrimSpace(line) != "" {
-					lines = append(lines[max(0, len(lines)-buildLines+1):], diagnostics.Printable(line))
-					say("building " + b.Dockerfile + ": " + step)
-				}
-			}
-		})
+	defer unlock()
+
+	args := make(map[string]*string)
+	for name, value := range b.Args {
+		args[name] = &value
+	}
+	options := client.ImageBuildOptions{BuildArgs: config.LoadDefaultConfigFile(io.Discard).ParseProxyConfig(r.address, args)}
+	say = throttled(say)
+	log := &buildLog{progress: func(step string) { say("building " + b.Dockerfile + ": " + step) }}
+	if wanted, unset := strconv.ParseBool(os.Getenv("DOCKER_BUILDKIT")); !r.podman && (wanted || unset != nil) {
+		id, err = r.buildWithBuildKit(ctx, src, options, log)
+	} else {
+		id, err = r.buildFromArchive(ctx, src, options, log)
 	}
 	switch {
+	case err == nil:
+		// Not by the build: with the containerd store, that deletes the tag's last image, which may be in use.
+		_, err = r.client.ImageTag(ctx, client.ImageTagOptions{Source: id, Target: b.Name})
+		return id, unreachable(err)
 	case isUnreachable(err):
 		return "", unreachable(err)
-	case err != nil:
-		text := reason(err)
-		if step != "" {
-			text = step + ": " + text
-		}
-		return "", &plugin.Problem{Code: diagnostics.EngineBuild, Text: text, Details: lines}
-	case id == "":
-		return "", errors.New("the daemon has not said which image it has built")
+	case log.culprit == nil:
+		return "", &plugin.Problem{Code: diagnostics.EngineBuild, Text: reason(err)}
 	}
-	return id, nil
+	return "", &plugin.Problem{Code: diagnostics.EngineBuild, Text: log.culprit.name + ": " + reason(err), Details: log.culprit.lastLines()}
 }
+
+// buildFromArchive sends the whole context to Podman, or to Docker's classic builder.
+func (r *run) buildFromArchive(ctx context.Context, src source, options client.ImageBuildOptions, log *buildLog) (id string, err error) {
+	// The Dockerfile may be ignored, or outside the context.
+	options.Dockerfile, options.Remove, options.ForceRemove = ".dist.Dockerfile", true, true
+	content := streamTar(append(src.entries,
+		entry{Header: &tar.Header{Name: options.Dockerfile, Mode: 0o644}, data: src.recipe},
+		// So that COPY . copies neither. The user's patterns have been applied.
+		entry{Header: &tar.Header{Name: ".dockerignore", Mode: 0o644}, data: []byte(".dockerignore\n" + options.Dockerfile + "\n")},
+	))
+	defer content.Close()
+	return r.requestBuild(ctx, content, options, func(m message) {
+		for line := range strings.Lines(m.Stream) {
+			if strings.HasPrefix(strings.ToLower(line), "step ") {
+				log.culprit = &step{name: strings.TrimSpace(line)}
+			} else if log.culprit != nil {
+				log.culprit.write(line)
+			}
+		}
+		if log.culprit != nil {
+			log.progress(log.culprit.name)
+		}
+	})
+}
+
+// requestBuild calls update with each message of a build, and returns the id of the image.
+func (r *run) requestBuild(ctx context.Context, content io.Reader, options client.ImageBuildOptions, update func(message)) (id string, err error) {
+	response, err := r.client.ImageBuild(ctx, content, options)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	err = readMessages(response.Body, func(m message) {
+		var built struct{ ID string }
+		if json.Unmarshal(m.Aux, &built) == nil && built.ID != "" {
+			id = built.ID
+		}
+		update(m)
+	})
+	if err == nil && id == "" {
+		err = errors.New("the daemon has not said which image it has built")
+	}
+	return id, err
+}
+
+// A buildLog is what a builder reports while it runs.
+type buildLog struct {
+	progress func(step string)
+	culprit  *step // to show if the build fails; nil if no step is to blame
+}
+
+// A step is one instruction of a Dockerfile, with the end of its output.
+type step struct{ name, output string }
+
+// How much of a failed step's output is shown.
+const (
+	stepLines = 20
+	stepBytes = 16 << 10
+)
 
 var colors = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
-// readContext lists what .dockerignore leaves of a build context. inputs are the paths whose change
-// can change the result.
-func readContext(dir, dockerfile string) (entries []entry, inputs []string, err error) {
-	inputs = []string{dockerfile, dockerfile + ".dockerignore", filepath.Join(dir, ".dockerignore")}
-	var patterns []string
-	for _, name := range inputs[1:] {
-		if f, err := os.Open(name); err == nil {
-			patterns, err = ignorefile.ReadAll(f)
-			f.Close()
-			if err != nil {
-				return nil, nil, fmt.Errorf("read %s: %w", name, err)
-			}
-			break
-		}
-	}
-	ignored, err := patternmatcher.New(patterns)
-	if err != nil {
-		return nil, nil, fmt.Errorf("read .dockerignore: %w", err)
-	}
-	// The separator makes Walk follow a link to the directory.
-	err = filepath.Walk(dir+string(filepath.Separator), func(from string, info fs.FileInfo, walkErr error) error {
-		name, _ := filepath.Rel(dir, from)
-		if name == "." {
-			inputs = append(inputs, dir)
-			return walkErr
-		}
-		skip, err := ignored.MatchesOrParentMatches(name)
-		switch {
-		case err != nil:
-			return fmt.Errorf("read .dockerignore: %w", err)
-		case skip && walkErr != nil:
-			return nil
-		case walkErr != nil:
-			return walkErr
-		case skip && info.IsDir() && !ignored.Exclusions():
-			return filepath.SkipDir
-		case skip || name == ".dockerignore" || info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe|fs.ModeDevice) != 0:
-			return nil
-		}
-		e := entry{Header: &tar.Header{Name: filepath.ToSlash(name), Mode: int64(info.Mode().Perm()), Size: info.Size(), ModTime: info.ModTime()}}
-		switch info.Mode().Type() {
-		case fs.ModeDir:
-			e.Typeflag = tar.TypeDir
-		case fs.ModeSymlink:
-			e.Typeflag = tar.TypeSymlink
-			e.Linkname, err = os.Readlink(from)
-		default:
-			e.from = from
-		}
-		entries, inputs = append(entries, e), append(inputs, from)
-		return err
-	})
-	return entries, inputs, err
+func (s *step) write(text string) {
+	s.output += text
+	s.output = s.output[max(0, len(s.output)-stepBytes):]
 }
 
-var (
-	continuation = regexp.MustCompile(`\\[ \t]*\r?\n`)
-	imageUse     = regexp.MustCompile(`(?im)^[ \t]*(?:FROM\s+(?:--\S+\s+)*(\S+)(?:[ \t]+AS[ \t]+(\S+))?|COPY\s+(?:--\S+\s+)*?--from=(\S+)|ARG\s+(\w+)=(\S+))`)
-)
-
-// baseImages returns the images that a Dockerfile refers to, as far as that can be told at a glance.
-func baseImages(recipe string, args map[string]string) (names []string) {
-	stages, defaults := []string{"scratch"}, make(map[string]string)
-	for _, m := range imageUse.FindAllStringSubmatch(continuation.ReplaceAllString(strings.TrimPrefix(recipe, "\ufeff"), " "), -1) {
-		if m[4] != "" {
-			defaults[m[4]] = strings.Trim(m[5], `"'`)
-			continue
+func (s *step) lastLines() (lines []string) {
+	for line := range strings.Lines(colors.ReplaceAllString(s.output, "")) {
+		if strings.TrimSpace(line) != "" {
+			lines = append(lines, diagnostics.Printable(strings.TrimRight(line, "\r\n")))
 		}
-		name := os.Expand(m[1]+m[3], func(arg string) string {
-			if value, ok := args[arg]; ok {
-				return value
-			}
-			return defaults[arg]
-		})
-		if index := strings.Trim(name, "0123456789") == ""; !index && !slices.Contains(stages, strings.ToLower(name)) && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-		stages = append(stages, strings.ToLower(m[2]))
 	}
-	return names
+	return lines[max(0, len(lines)-stepLines):]
 }

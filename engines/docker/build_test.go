@@ -10,11 +10,22 @@ import (
 )
 
 func TestBaseImages(t *testing.T) {
-	const recipe = "\ufeffARG GO=1.26\r\nARG BASE=alpine\r\nfrom --platform=$BUILDPLATFORM golang:${GO} as Build\r\n" +
-		"RUN psql -c 'select 1 \\\r\n  FROM users'\r\n# FROM comment\r\nFROM build AS test\r\nFROM $BASE\r\n" +
-		"COPY --from=build /a /a\r\nCOPY --from=0 /a /a\r\nCOPY --chown=1 --from=nginx:1 /b /b\r\nFROM scratch\r\n"
-	if got, want := baseImages(recipe, map[string]string{"BASE": "debian"}), []string{"golang:1.26", "debian", "nginx:1"}; !slices.Equal(got, want) {
-		t.Errorf("the base images are %q, want %q", got, want)
+	for _, test := range []struct {
+		recipe string
+		want   []string
+	}{
+		{"\ufeffARG GO=1.26\r\nARG BASE=alpine\r\nfrom --platform=$BUILDPLATFORM golang:${GO} as Build\r\nFROM build AS test\r\nFROM $BASE\r\nFROM scratch\r\n", []string{"debian", "golang:1.26"}},
+		{"FROM a\nRUN psql -c 'select 1 \\\n  FROM users'\n# FROM comment\nRUN psql <<END\nselect 1\nFROM orders\nEND\n", []string{"a"}},
+		{"FROM a AS first\nFROM a\nCOPY --from=first /a /a\nCOPY --from=0 /a /a\nCOPY --chown=1 --from=nginx:1 /b /b\n", []string{"a", "nginx:1"}},
+		{"FROM a AS first\nRUN --mount=type=bind,from=tools,target=/t --mount=from=first,target=/f true\n", []string{"a", "tools"}},
+		{"ARG TAG\nARG NAME=\"a\" FULL=$NAME:${TAG:-1}\nFROM $FULL AS for-linux\nARG FULL=b\nFROM for-$TARGETOS\nFROM $FULL\n", []string{"a:1"}},
+		{"FROM redis AS redis\nFROM redis\n", []string{"redis"}},
+		{"FROM\n", nil},
+		{"", nil},
+	} {
+		if got := baseImages([]byte(test.recipe), map[string]string{"BASE": "debian"}); !slices.Equal(got, test.want) {
+			t.Errorf("the base images of %q are %q, want %q", test.recipe, got, test.want)
+		}
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moby/moby/api/pkg/authconfig"
+	"github.com/docker/cli/cli/config"
 )
 
 func TestCredentials(t *testing.T) {
@@ -15,7 +15,7 @@ func TestCredentials(t *testing.T) {
 		t.Skip("the credential helpers are shell scripts")
 	}
 	dir := t.TempDir()
-	t.Setenv("DOCKER_CONFIG", dir)
+	config.SetDir(dir)
 	t.Setenv("PATH", dir)
 	for name, script := range map[string]string{"good": `echo '{"Username":"helped","Secret":"s"}'`, "locked": "echo the keyring is locked; exit 1"} {
 		if err := os.WriteFile(filepath.Join(dir, "docker-credential-"+name), []byte("#!/bin/sh\n"+script), 0o700); err != nil {
@@ -28,6 +28,7 @@ func TestCredentials(t *testing.T) {
 		{"ghcr.io", `{"auths": {"https://ghcr.io": ` + me + `}}`, "me", ""},
 		{"example.com:5000", `{"auths": {"http://example.com:5000/v1/": ` + me + `}}`, "me", ""},
 		{"docker.io", `{"auths": {"https://index.docker.io/v1/": ` + me + `}}`, "me", ""},
+		{"registry-1.docker.io", `{"auths": {"https://index.docker.io/v1/": ` + me + `}}`, "me", ""},
 		{"docker.io", `{"auths": {"docker.io": ` + me + `}}`, "me", ""},
 		{"ghcr.io", `{"auths": {"https://ghcr.io.example.com": ` + me + `}}`, "", ""},
 		{"ghcr.io", `{"credHelpers": {"ghcr.io": "good"}, "auths": {"ghcr.io": {}}}`, "helped", ""},
@@ -39,8 +40,7 @@ func TestCredentials(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "config.json"), []byte(test.config), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		encoded, err := credentials(test.domain)
-		auth, _ := authconfig.Decode(encoded)
+		auth, err := credentials(test.domain)
 		if auth.Username != test.user || (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
 			t.Errorf("%s with %s: user %q, %v; want %q, %q", test.domain, test.config, auth.Username, err, test.user, test.err)
 		}

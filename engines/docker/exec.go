@@ -115,7 +115,7 @@ func (b *beside) await(ctx context.Context, c plugin.Command) diagnostics.Exit {
 			time.Sleep(pause)
 			continue
 		case err == nil:
-			if info.PID == 0 && info.ExitCode == 126 && c.Stderr != "" {
+			if info.PID == 0 && info.ExitCode != 0 && c.Stderr != "" {
 				os.Rename(c.Log, c.Stderr) // it never ran: its output is the daemon's explanation
 				os.WriteFile(c.Log, nil, 0o600)
 			}

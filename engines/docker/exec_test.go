@@ -63,7 +63,7 @@ func TestExecAfterUnreportedExit(t *testing.T) {
 			}
 		})
 		r := &run{
-			client: c,
+			daemon: daemon{client: c},
 			dirs:   map[string]*directory{"/node-1": {container: "1", running: true, contents: contents{owner: new(owner)}}},
 			hosts:  map[netip.Addr]*host{{}: {endpoint: endpoint{bridge: new(bridge)}, sandbox: &sandbox{id: "2"}}},
 		}

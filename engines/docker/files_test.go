@@ -15,7 +15,7 @@ import (
 )
 
 func TestFileOntoDirectory(t *testing.T) {
-	r := &run{client: fakeDaemon(t, func(w http.ResponseWriter, r *http.Request) {
+	r := &run{daemon: daemon{client: fakeDaemon(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut {
 			io.Copy(io.Discard, r.Body)
 			http.Error(w, "cannot overwrite", http.StatusInternalServerError)
@@ -23,7 +23,7 @@ func TestFileOntoDirectory(t *testing.T) {
 		}
 		stat := fmt.Appendf(nil, `{"mode": %d}`, fs.ModeDir)
 		w.Header().Set("X-Docker-Container-Path-Stat", base64.StdEncoding.EncodeToString(stat))
-	})}
+	})}}
 	n := &directory{Directory: plugin.Directory{Dir: "/node-1"}}
 	err := r.write(t.Context(), n, "1", owner{}, []file{{path: "/etc/kv", data: []byte("x")}}, false)
 	if p, ok := errors.AsType[*plugin.Problem](err); !ok || p.Code != diagnostics.EngineStart || !strings.Contains(p.Text, "/etc/kv is a directory") {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,8 +15,10 @@ import (
 
 	"github.com/distribution/reference"
 	dockerspec "github.com/moby/docker-image-spec/specs-go/v1"
+	"github.com/moby/moby/api/pkg/authconfig"
 	"github.com/moby/moby/client"
 
+	"github.com/distkit/dist/engines/docker/internal/imagelock"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
@@ -33,6 +36,14 @@ func (r *run) Image(ctx context.Context, name string, say func(string)) (plugin.
 func (r *run) obtain(ctx context.Context, name string, say func(string)) (client.ImageInspectResult, error) {
 	image, err := r.client.ImageInspect(ctx, name)
 	if err != nil && !isUnreachable(err) {
+		unlock, locked := lockImage(ctx, name, name, say)
+		if locked != nil {
+			return image, locked
+		}
+		defer unlock()
+		image, err = r.client.ImageInspect(ctx, name) // another process may have pulled it
+	}
+	if err != nil && !isUnreachable(err) {
 		if err := r.pull(ctx, name, say); isUnreachable(err) {
 			return image, unreachable(err)
 		} else if err != nil {
@@ -44,6 +55,12 @@ func (r *run) obtain(ctx context.Context, name string, say func(string)) (client
 		return image, unreachable(fmt.Errorf("look at the image %s: %w", name, err))
 	}
 	return r.images.get(image.ID, func() (client.ImageInspectResult, error) { return r.complete(ctx, image) })
+}
+
+// lockImage takes the lock for making an image, and says so if that takes a while.
+func lockImage(ctx context.Context, key, name string, say func(string)) (unlock func(), err error) {
+	say = throttled(say)
+	return imagelock.Lock(ctx, key, func() { say("another test is making the image of " + name) })
 }
 
 // inspect inspects an image by its id.
@@ -97,7 +114,11 @@ func (r *run) pull(ctx context.Context, name string, say func(string)) error {
 	say("pulling the image " + name)
 	say = throttled(say)
 	// Without credentials the registry may give it to everybody, or say why not.
-	auth, authErr := credentials(reference.Domain(ref))
+	login, authErr := credentials(reference.Domain(ref))
+	auth, err := authconfig.Encode(login)
+	if err != nil {
+		return err
+	}
 	stream, err := r.client.ImagePull(ctx, reference.TagNameOnly(ref).String(), client.ImagePullOptions{RegistryAuth: auth})
 	if err == nil {
 		defer stream.Close()
@@ -123,6 +144,7 @@ func (r *run) pull(ctx context.Context, name string, say func(string)) error {
 // A message is one line of the answer to a pull, an import or a build.
 type message struct {
 	ID, Status, Stream, Error string
+	ErrorDetail               struct{ Message string } // supersedes Error, as of API 1.48
 	ProgressDetail            progress
 	Aux                       json.RawMessage
 }
@@ -138,8 +160,8 @@ func readMessages(answer io.Reader, f func(message)) error {
 		} else if err != nil {
 			return err
 		}
-		if m.Error != "" {
-			return errors.New(strings.TrimSpace(m.Error))
+		if text := cmp.Or(m.ErrorDetail.Message, m.Error); text != "" {
+			return errors.New(strings.TrimSpace(text))
 		}
 		f(m)
 	}

@@ -325,5 +325,5 @@ func (r *run) Leave(nodes []string) {
 		})
 	}
 	all.Wait()
-	r.removeNetwork(ctx, b.name)
+	detach(func(ctx context.Context) error { return r.removeNetwork(ctx, b.name) })
 }

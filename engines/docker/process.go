@@ -102,10 +102,39 @@ func (p *process) await(end client.ContainerWaitResult) diagnostics.Exit {
 			continue
 		case p.orphaned.Load():
 			exit.Cause = diagnostics.CauseRemoved
-		case err == nil && state.OOMKilled && exit.Code != 0, p.limited && exit.Signal == "killed":
+		case p.limited && exit.Signal == "killed", err == nil && p.ranOutOfMemory(exit, state):
 			exit.Cause = diagnostics.CauseOOM
 		}
 		return exit
+	}
+}
+
+// ranOutOfMemory reports whether the kernel's OOM killer explains an exit.
+//
+// The daemon's flag alone does not tell. With cgroup v2 it may be set only after the exit, and it stays
+// set when a container has survived the loss of a process. So where the flag and the exit disagree, the
+// time of the event decides.
+func (p *process) ranOutOfMemory(exit diagnostics.Exit, state *container.State) bool {
+	killed := exit.Signal == "killed"
+	exited, err := time.Parse(time.RFC3339Nano, state.FinishedAt)
+	if exit.Code == 0 || killed == state.OOMKilled || err != nil {
+		return exit.Code != 0 && state.OOMKilled
+	}
+	until := exited
+	if killed {
+		until = exited.Add(eventTime)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), askTime)
+	defer cancel()
+	events := p.client.Events(ctx, client.EventsListOptions{
+		Since: exited.Add(-eventTime).Format(time.RFC3339Nano), Until: until.Format(time.RFC3339Nano),
+		Filters: client.Filters{}.Add("container", p.id).Add("event", "oom"),
+	})
+	select {
+	case <-events.Messages:
+		return true
+	case <-events.Err: // io.EOF when the time is up
+		return false
 	}
 }
 

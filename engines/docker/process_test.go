@@ -5,9 +5,13 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/moby/moby/api/types/container"
 )
 
 func TestResumeOutlastsStaleState(t *testing.T) {
@@ -38,5 +42,36 @@ func TestRefusedPauseIsNoExit(t *testing.T) {
 	p.frozen.Store(true)
 	if err := p.Act(t.Context(), "pause"); err == nil || errors.Is(err, os.ErrProcessDone) {
 		t.Errorf("pause = %v, want the daemon's refusal", err)
+	}
+}
+
+func TestRanOutOfMemory(t *testing.T) {
+	exited := time.Unix(1000, 0)
+	for _, test := range []struct {
+		name   string
+		status int
+		flag   bool
+		event  time.Duration // after the exit
+		want   bool
+	}{
+		{"killed by the kernel", 137, true, -time.Hour, true},
+		{"the event comes late", 137, false, time.Second, true},
+		{"killed by somebody else", 137, false, time.Hour, false},
+		{"gives up when its worker is killed", 1, true, -time.Second, true},
+		{"has survived a kill long ago", 1, true, -time.Minute, false},
+		{"has survived a kill, and succeeds", 0, true, -time.Second, false},
+		{"fails", 1, false, time.Hour, false},
+	} {
+		p := &process{id: "1", client: fakeDaemon(t, func(w http.ResponseWriter, r *http.Request) {
+			since, _ := strconv.ParseFloat(r.FormValue("since"), 64)
+			until, _ := strconv.ParseFloat(r.FormValue("until"), 64)
+			if at := float64(exited.Add(test.event).Unix()); since <= at && at <= until {
+				io.WriteString(w, `{"Type": "container", "Action": "oom"}`)
+			}
+		})}
+		state := &container.State{OOMKilled: test.flag, FinishedAt: exited.Format(time.RFC3339Nano)}
+		if got := p.ranOutOfMemory(exitOf(test.status), state); got != test.want {
+			t.Errorf("%s: out of memory = %t, want %t", test.name, got, test.want)
+		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/moby/moby/client"
+
+	"github.com/distkit/dist/engines/docker/internal/imagelock"
 )
 
 const (
@@ -38,6 +40,11 @@ func (r *run) relayImage(ctx context.Context) (string, error) {
 			}
 		}
 		name := fmt.Sprintf("%s:%.6x", relayRepository, hash.Sum(nil))
+		unlock, err := imagelock.Lock(ctx, name, nil)
+		if err != nil {
+			return "", err
+		}
+		defer unlock()
 		if _, err := r.client.ImageInspect(ctx, name); !errdefs.IsNotFound(err) {
 			return name, err
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http/httptrace"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -30,8 +31,7 @@ const (
 
 // A run is what one test process has here. It implements plugin.Backend.
 type run struct {
-	client *client.Client
-	podman bool
+	daemon
 	labels map[string]string
 	name   string // begins the names of volumes and networks
 	seq    atomic.Int64
@@ -56,12 +56,12 @@ type run struct {
 func open(ctx context.Context, dir string) (plugin.Backend, error) {
 	ctx, cancel := context.WithTimeout(ctx, closeTime) // a daemon that hangs answers nothing
 	defer cancel()
-	c, podman, err := connect(ctx)
+	d, err := connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	r := &run{
-		client: c, podman: podman, labels: map[string]string{labelRun: dir, labelHere: here(), labelIn: holder(dir)}, name: filepath.Base(dir), dirs: make(map[string]*directory),
+		daemon: d, labels: map[string]string{labelRun: dir, labelHere: here(), labelIn: holder(dir)}, name: filepath.Base(dir), dirs: make(map[string]*directory),
 		hosts: make(map[netip.Addr]*host),
 	}
 	// What an earlier program has left of this run has to be gone before there is anything new.
@@ -107,7 +107,7 @@ func (r *run) Survey(ctx context.Context, remove bool) (plugin.Survey, error) {
 	if r.podman {
 		s.Daemon = "Podman"
 	}
-	s.Daemon += " " + version.Version + " at " + r.client.DaemonHost()
+	s.Daemon += " " + version.Version + " at " + r.address
 	found, err := r.list(ctx, r.ofDeadRun())
 	for _, o := range slices.Concat(found[:]...) {
 		s.Leftovers = append(s.Leftovers, o.name)
@@ -145,17 +145,39 @@ func holder(dir string) string {
 // closeTime is how long it may take to remove everything.
 const closeTime = time.Minute
 
-// Close implements plugin.Backend.
+// Close implements plugin.Backend. Networks, which take the daemon longest, may outlast it by a moment.
 func (r *run) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()
 	r.making.Lock() // a daemon goes on making what nobody waits for any more
 	r.closed = true
 	r.making.Unlock()
-	err := r.remove(ctx, r.isOwn)
+	found, err := r.list(ctx, r.isOwn)
+	networks := found[len(found)-1]
+	found[len(found)-1] = nil
+	err = errors.Join(err, removeAll(ctx, found))
+	for _, network := range networks {
+		detach(network.remove)
+	}
 	r.sweep.Do(func() {})
 	r.sweeping.Wait()
 	return err
+}
+
+// detached counts the requests that no test waits for. The program ends after them.
+var detached sync.WaitGroup
+
+// detach returns as soon as a request is sent. The daemon then completes it even if this program is
+// killed, as it is when "go test" was the last command of a CI container.
+func detach(request func(context.Context) error) {
+	sending, sent := context.WithCancel(context.Background())
+	detached.Go(func() {
+		defer sent()
+		ctx, cancel := context.WithTimeout(context.Background(), closeTime)
+		defer cancel()
+		request(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { sent() }}))
+	})
+	<-sending.Done()
 }
 
 // An object is a container, a volume or a network.
@@ -165,8 +187,8 @@ type object struct {
 }
 
 // objects are in the order in which they can be removed: containers of nodes, those of sandboxes,
-// and what they all use.
-type objects [3][]object
+// volumes, and networks.
+type objects [4][]object
 
 // list finds the objects of runs from here whose labels match.
 func (r *run) list(ctx context.Context, match func(labels map[string]string) bool) (found objects, err error) {
@@ -199,7 +221,7 @@ func (r *run) list(ctx context.Context, match func(labels map[string]string) boo
 		return found, unreachable(fmt.Errorf("list networks: %w", err))
 	}
 	for _, n := range networks.Items {
-		add(2, n.Labels, "network "+n.Name, n.ID, r.removeNetwork)
+		add(3, n.Labels, "network "+n.Name, n.ID, r.removeNetwork)
 	}
 	return found, nil
 }

@@ -289,9 +289,12 @@ func (o *opened) remove() (left bool, err error) {
 	defer cancel()
 	_, err = call[nothing](ctx, o.conn, methodClose, "remove the containers of the run", nothing{})
 	o.conn.Close()
+	if err == nil {
+		return false, nil // it may still be waiting for its daemon, which the test need not do
+	}
 	select {
 	case <-o.exited:
-		return err != nil, err
+		return true, err
 	case <-ctx.Done(): // it removes things still, by itself
 		return false, err
 	}

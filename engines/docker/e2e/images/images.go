@@ -22,6 +22,8 @@ import (
 	"time"
 
 	"github.com/moby/moby/client"
+
+	"github.com/distkit/dist/engines/docker/internal/imagelock"
 )
 
 //go:embed Dockerfile
@@ -45,6 +47,11 @@ var Make = sync.OnceValues(func() (daemon *client.Client, err error) {
 	if err != nil {
 		return nil, err
 	}
+	unlock, err := imagelock.Lock(ctx, "localhost/dist-tests", nil) // other packages make them, too
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
 	for _, target := range []string{"one", "two", "broken", "database"} {
 		if err := build(ctx, daemon, target, files); err != nil {
 			return nil, fmt.Errorf("make the image %s: %w", target, err)
@@ -112,6 +119,7 @@ func root(ctx context.Context) ([]byte, error) {
 	return archive(fstest.MapFS{
 		"server":     {Data: server, Mode: 0o755},
 		"etc/passwd": {Data: []byte("root:x:0:0::/:/\nguest:x:1000:1000::/:/\n"), Mode: 0o644},
+		"etc/group":  {Data: []byte("root:x:0:\nguest:x:1000:\n"), Mode: 0o644},
 		"data":       {Mode: os.ModeDir | 0o777},
 		"var/db":     {Mode: os.ModeDir | 0o700, Sys: &tar.Header{Uid: 1000, Gid: 1000}},
 		"var/db/own": {Mode: 0o600, Sys: &tar.Header{Uid: 1000, Gid: 1000}},

@@ -33,7 +33,6 @@ func TestOutOfMemory(t *testing.T) {
 // proxyDaemon returns a socket that leads to the daemon until stop is called. To a client that is a
 // daemon which has been stopped.
 func proxyDaemon(t *testing.T) (host string, stop func()) {
-	dial := images.Need(t).Dialer()
 	dir, err := os.MkdirTemp("", "dist-socket-") // short, as a socket's path has to be
 	if err != nil {
 		t.Fatal(err)
@@ -43,6 +42,12 @@ func proxyDaemon(t *testing.T) (host string, stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return "unix://" + l.Addr().String(), forward(t, l)
+}
+
+// forward connects a listener's clients to the daemon, until stop is called or the test ends.
+func forward(t *testing.T, l net.Listener) (stop func()) {
+	dial := images.Need(t).Dialer()
 	stopped := make(chan struct{})
 	stop = sync.OnceFunc(func() { l.Close(); close(stopped) })
 	t.Cleanup(stop)
@@ -65,7 +70,7 @@ func proxyDaemon(t *testing.T) (host string, stop func()) {
 			}()
 		}
 	}()
-	return "unix://" + l.Addr().String(), stop
+	return stop
 }
 
 // A run that loses its daemon names that as the cause and ends. distkit clean removes the rest.

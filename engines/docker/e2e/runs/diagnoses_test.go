@@ -35,7 +35,7 @@ func TestDiagnoses(t *testing.T) {
 		{"Unprepared", []string{`an init command of program unprepared failed +\[DIST-PROGRAM-INIT\]`, `open /no/such/file: no such file`,
 			`command: docker run --rm --entrypoint=/server localhost/dist-tests:one read /no/such/file\n`}},
 		{"Misspelt", []string{`\[DIST-ENGINE-IMAGE\]`, `!--- SKIP`, `not skipped, because`}},
-		{"Unbuildable", []string{`\[DIST-ENGINE-BUILD\]`, `(?i)step 2/2 ?: RUN \["/server", "fail"\]`, `told to fail`}},
+		{"Unbuildable", []string{`\[DIST-ENGINE-BUILD\]`, `(?i)2/2( ?:|\]) RUN \["/server", "fail"\]`, `told to fail`}},
 		{"Asserts", []string{`always\("before"\) failed`, `always\("after"\) failed`, `PASS: TestAsserts/innocent`, `!cannot collect`}},
 		{"Refused", []string{
 			`Node.Dir: node-1 is in a container of localhost/dist-tests:one, and so its files are not on this machine`,

@@ -20,6 +20,7 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestHang", Requirement: requirement.Requirement{Nodes: 2, Program: "plain"}},
+			{Name: "TestBuilt", Requirement: requirement.Requirement{Nodes: 1, Program: "built"}},
 			{Name: "TestLoses", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 			{Name: "TestLosesUnnoticed", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 			{Name: "TestLosesLater", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
@@ -42,7 +43,7 @@ func init() {
 			{Name: "TestRefused", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}, Disks: true},
 			{Name: "TestAsserts", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 		},
-		Digest: "d912c1fdb20a55d6",
+		Digest: "fd46c38e546c7fa8",
 	})
 }
 

@@ -31,6 +31,9 @@ func TestHang(t *testing.T) {
 	<-time.After(time.Hour)
 }
 
+//dist:nodes=1 program=built
+func TestBuilt(t *testing.T) { dist.Require(t) }
+
 // TestLoses returns when somebody has ended its container.
 //
 //dist:nodes=1 program=plain

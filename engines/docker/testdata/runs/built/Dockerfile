@@ -1,0 +1,2 @@
+FROM localhost/dist-tests:one
+COPY Dockerfile /
