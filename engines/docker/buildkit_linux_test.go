@@ -8,8 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
-	"slices"
-	"strconv"
 	"testing"
 	"testing/fstest"
 
@@ -114,26 +112,24 @@ COPY --link --chmod=444 --from=build /platform /platform
 
 // Each test binary has an engine of its own, and go test runs several at once.
 func TestEnginesShareImageNames(t *testing.T) {
-	dir, name := t.TempDir(), newImageName(t)
-	dockerfile := filepath.Join(dir, "Dockerfile")
-	must(t, os.WriteFile(dockerfile, []byte("FROM scratch\nARG ENGINE\nENV ENGINE=$ENGINE\nCOPY Dockerfile /\n"), 0o600))
+	name := newImageName(t)
 	engines := []*run{openRun(t), openRun(t), openRun(t), openRun(t)}
 	ids := make([]string, len(engines))
 	var all errorGroup
 	for i, r := range engines {
+		dir := t.TempDir()
+		must(t, os.CopyFS(dir, fstest.MapFS{"Dockerfile": {Data: []byte("FROM scratch\nCOPY own /\n")}, "own": {Data: []byte(rand.Text())}}))
 		all.do(func() error {
-			request := plugin.BuildRequest{Name: name, Dockerfile: dockerfile, Context: dir, Args: map[string]string{"ENGINE": strconv.Itoa(i)}}
-			built, err := r.Build(t.Context(), request, func(string) {})
+			built, err := r.Build(t.Context(), plugin.BuildRequest{Name: name, Dockerfile: filepath.Join(dir, "Dockerfile"), Context: dir}, func(string) {})
 			ids[i] = built.ID
 			return err
 		})
 	}
 	must(t, all.wait())
+	// Each image is its engine's own, and has outlived the loss of its tag.
 	for i, id := range ids {
-		image, err := engines[i].client.ImageInspect(t.Context(), id)
-		if err != nil || !slices.Contains(image.Config.Env, "ENGINE="+strconv.Itoa(i)) {
-			t.Errorf("the image of engine %d is gone, or that of another: %+v, %v", i, image.Config, err)
+		if _, err := engines[i].client.ImageRemove(t.Context(), id, client.ImageRemoveOptions{}); err != nil {
+			t.Errorf("remove the image of engine %d: %v", i, err)
 		}
-		engines[i].client.ImageRemove(t.Context(), id, client.ImageRemoveOptions{})
 	}
 }

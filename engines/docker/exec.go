@@ -21,6 +21,7 @@ type beside struct {
 	client    *client.Client
 	id        string
 	container string
+	podman    bool               // which forgets the process id of a command that has exited
 	abandon   context.CancelFunc // stops waiting for it
 	done      chan struct{}
 	exit      diagnostics.Exit // set before done is closed
@@ -73,7 +74,7 @@ func (r *run) exec(ctx context.Context, all *besides, id string, c plugin.Comman
 	}
 	wanted, abandon := context.WithCancel(context.Background())
 	context.AfterFunc(wanted, output.Close)
-	b := &beside{client: r.client, id: made.ID, container: id, abandon: abandon, done: make(chan struct{})}
+	b := &beside{client: r.client, id: made.ID, container: id, podman: r.podman, abandon: abandon, done: make(chan struct{})}
 	all.live.Store(b, nil)
 	go func() {
 		if c.Probe {
@@ -115,7 +116,7 @@ func (b *beside) await(ctx context.Context, c plugin.Command) diagnostics.Exit {
 			time.Sleep(pause)
 			continue
 		case err == nil:
-			if info.PID == 0 && info.ExitCode != 0 && c.Stderr != "" {
+			if !b.podman && info.PID == 0 && info.ExitCode != 0 && c.Stderr != "" {
 				os.Rename(c.Log, c.Stderr) // it never ran: its output is the daemon's explanation
 				os.WriteFile(c.Log, nil, 0o600)
 			}
