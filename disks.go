@@ -20,16 +20,18 @@ import (
 //
 // PowerOff is about the node's directory, [Node.Dir]. What is durable there:
 //
-//   - Data of a file, when the file was synced (fsync, fdatasync, msync). Until then it has its old
-//     bytes and size, and a new file is empty. A write with O_SYNC or O_DSYNC syncs its own blocks.
+//   - Data of a file, when the file was synced (fsync, fdatasync). Until then it has its old bytes and
+//     size, and a new file is empty. A write with O_SYNC or O_DSYNC syncs its own blocks, as msync does.
 //   - What the test itself has changed in the directory.
-//   - Names, when anything in the directory was synced, as on ext4. A file that was renamed and
-//     not synced before has its new name and is empty.
-//   - The size that ftruncate or fallocate gives a new file before any write or sync, with its name.
+//   - Names, in order, as on ext4: all of them when any directory was synced, and those up to a file's
+//     own last change when that file was. Syncing an overwrite persists no rename. A file that was
+//     renamed and not synced before can have its new name and be empty.
+//   - The size that ftruncate or fallocate gives a new file before any write or sync, as names are.
+//   - Everything, after sync(2) or syncfs(2).
 //   - Of the very last write, perhaps the first sectors. The seed of the test decides, see DIST_SEED.
 //
-// sync(2) and syncfs(2) make nothing durable. The test's log says what was lost, and so does [Disk.Lost]. A node that was
-// killed before loses what it had not synced, too.
+// The test's log says what was lost, and so does [Disk.Lost]. A node that was killed before
+// loses what it had not synced, too.
 //
 // This takes Linux with FUSE, and user namespaces or root. dist prepares the nodes of a test for it
 // only if distgen has seen the call.

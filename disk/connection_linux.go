@@ -29,6 +29,7 @@ type connection struct {
 	main               lineage.Process // that process
 	exiting            atomic.Bool     // that process is
 	crashed            atomic.Bool     // a trigger has fired: nothing may happen any more
+	locks              locks
 
 	mu       sync.RWMutex
 	nodes    map[uint64]*node
@@ -54,10 +55,12 @@ type file struct {
 
 // Serve answers the kernel on a descriptor of /dev/fuse that has been mounted, which it closes.
 // ready is called when the mount can be used. Serve returns when it is not mounted any more.
-func (d *Disk) Serve(fd int, ready func()) error { return d.serve(fd, 0, nil, ready) }
+func (d *Disk) Serve(fd int, ready func()) error {
+	return d.serve(fd, 0, nil, func(*recorder) { ready() })
+}
 
 // serve is Serve for the node with this main process. r is nil for a mount in a namespace.
-func (d *Disk) serve(fd, pid int, r *router, ready func()) error {
+func (d *Disk) serve(fd, pid int, r *router, ready func(*recorder)) error {
 	d.survey(".")
 	d.power.Lock()
 	if err := d.followRoot(); err != nil {
@@ -68,23 +71,25 @@ func (d *Disk) serve(fd, pid int, r *router, ready func()) error {
 	c := &connection{
 		RawFileSystem: fuse.NewDefaultRawFileSystem(), d: d, epoch: d.epoch, pid: pid,
 		nodes: make(map[uint64]*node), ids: make(map[*inode]uint64), files: make(map[uint64]*file), nextID: fuse.FUSE_ROOT_ID,
+		locks: locks{holders: make(map[*inode][]*holder), waiting: make(map[*fuse.LkIn]*holder)},
 	}
 	c.main, _ = lineage.Find(pid)
 	c.know(d.root)
 	d.power.Unlock()
-	var fs fuse.RawFileSystem = &recorder{connection: c}
+	front := &recorder{connection: c}
+	var fs fuse.RawFileSystem = front
 	if r != nil {
 		fs = guard{fs, r}
 	}
 	s, err := fuse.NewServer(fs, "/dev/fd/"+strconv.Itoa(fd), &fuse.MountOptions{
-		MaxWrite: maxWrite, MaxBackground: 64, DisableReadDirPlus: true, Name: "dist",
+		MaxWrite: maxWrite, MaxBackground: 64, DisableReadDirPlus: true, EnableLocks: true, Name: "dist",
 	})
 	if err != nil {
 		unix.Close(fd)
 		c.end()
 		return err
 	}
-	ready()
+	ready(front)
 	s.Serve()
 	c.end()
 	return nil
@@ -92,6 +97,7 @@ func (d *Disk) serve(fd, pid int, r *router, ready func()) error {
 
 // end gives back what the kernel does not give back when it is disconnected.
 func (c *connection) end() {
+	c.locks.end()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, f := range c.files {
@@ -432,14 +438,7 @@ func (c *connection) Create(cancel <-chan struct{}, in *fuse.CreateIn, name stri
 		if !made {
 			return c.opened(fd, access(in.Flags), location{dir.key, name}, out)
 		}
-		if err := c.opened(fd, unix.O_RDWR, location{dir.key, name}, out); err != nil {
-			return err
-		}
-		n := c.at(out.NodeId)
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		n.blank = true
-		return nil
+		return c.opened(fd, unix.O_RDWR, location{dir.key, name}, out)
 	})
 }
 
@@ -498,12 +497,18 @@ func (c *connection) close(fh uint64) {
 	delete(c.files, fh)
 	c.mu.Unlock()
 	if f != nil {
+		c.locks.released(f.n, fh)
 		c.d.closeFile(f.n)
 	}
 }
 
 // Flush is the end of one of several descriptors of an open file.
-func (c *connection) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status { return fuse.OK }
+func (c *connection) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status {
+	if f := c.file(in.Fh); f != nil {
+		c.locks.closed(f.n, in.Fh, in.LockOwner)
+	}
+	return fuse.OK
+}
 
 func (c *connection) OpenDir(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
 	return c.Open(cancel, in, out)

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"io"
 	"math"
 	"math/rand/v2"
@@ -40,6 +41,7 @@ type block struct {
 	lost bool
 
 	since tick // of its first write since it was cleared; 0 if there is none
+	needs tick // of its last write that has filled a hole or made the file longer; likewise
 	kept  bool // by a reordering, as it is now
 }
 
@@ -61,8 +63,8 @@ func (d *Disk) markDirty(n *inode) {
 	}
 }
 
-// save keeps block i of a dirty file, which is about to be written or cleared from off on.
-func (d *Disk) save(n *inode, fd int, i, off int64, write bool) error {
+// save keeps block i of a dirty file, of which a span is about to be written or cleared.
+func (d *Disk) save(n *inode, fd int, i int64, s span, write bool) error {
 	if n.gone {
 		return nil
 	}
@@ -80,14 +82,18 @@ func (d *Disk) save(n *inode, fd int, i, off int64, write bool) error {
 		b.intact = int32(durable)
 		b.hole = b.old == 0 && d.needsSpace(n, fd, span{start, start + durable})
 	}
-	if off < start+int64(b.intact) {
+	if s.off < start+int64(b.intact) {
 		b.intact = 0
 	}
 	b.lost, b.written = false, b.written || write
 	if !write {
-		b.since = 0
-	} else if b.since == 0 {
-		b.since = tick(d.clock.Load())
+		b.since, b.needs = 0, 0
+	} else {
+		now := tick(d.clock.Load())
+		b.since = cmp.Or(b.since, now)
+		if n.holes.remove(span{start, start + blockSize}) || min(s.end, start+blockSize) > n.stamp.size {
+			b.needs = now
+		}
 	}
 	a.blocks[i] = b
 	return nil
@@ -96,20 +102,22 @@ func (d *Disk) save(n *inode, fd int, i, off int64, write bool) error {
 // saveCleared keeps the blocks of a span that is about to be cleared. Holes cost nothing.
 func (d *Disk) saveCleared(n *inode, fd int, s span) error {
 	for off, ok := nextData(fd, s.off); ok && off < s.end; off, ok = nextData(fd, roundUp(off+1)) {
-		if err := d.save(n, fd, off/blockSize, off, false); err != nil {
+		if err := d.save(n, fd, off/blockSize, span{off, s.end}, false); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// write writes to an open file.
-func (d *Disk) write(n *inode, b []byte, off int64) error {
+// write writes to an open file. mapped is set for the pages of a mapping.
+func (d *Disk) write(n *inode, b []byte, off int64, mapped bool) error {
 	return d.edit(n, func() error {
 		d.markDirty(n)
 		s := span{off, off + int64(len(b))}
+		n.mapped = n.mapped || mapped
+		n.holes.add(span{roundUp(n.stamp.size), roundDown(off)})
 		for i := range s.blocks() {
-			if err := d.save(n, n.fd, i, off, true); err != nil {
+			if err := d.save(n, n.fd, i, s, true); err != nil {
 				return err
 			}
 		}
@@ -121,15 +129,27 @@ func (d *Disk) write(n *inode, b []byte, off int64) error {
 	})
 }
 
+// resize is edit for a change of size. open is set if that is made through an open file.
+func (d *Disk) resize(n *inode, open bool, f func() error) error {
+	first := false
+	err := d.edit(n, func() error {
+		blank := open && n.blank && n.stamp.size == 0
+		err := f()
+		first = blank && !n.blank && err == nil
+		return err
+	})
+	if first {
+		d.presize(n)
+	}
+	return err
+}
+
 // truncate sets the size of a pinned file, which fd has open for reading and writing.
 func (d *Disk) truncate(n *inode, fd int, size int64) error {
-	return d.edit(n, func() error {
+	return d.resize(n, fd == n.fd, func() error { // by ftruncate
 		cut := span{size, n.stamp.size}
 		if cut.off == cut.end {
 			return nil
-		}
-		if n.blank && cut.end == 0 && fd == n.fd { // by ftruncate
-			defer d.clean(n)
 		}
 		d.markDirty(n)
 		if err := d.saveCleared(n, fd, cut); err != nil {
@@ -140,7 +160,7 @@ func (d *Disk) truncate(n *inode, fd int, size int64) error {
 			return err
 		}
 		n.data.resized = size
-		n.data.history.resize(size, tick(d.clock.Add(1)))
+		d.noteResize(n, size)
 		if cut.off < cut.end {
 			n.data.cleared = n.data.cleared.with(cut)
 			d.setReservation(n, d.reservation(n).without(span{size, math.MaxInt64}))
@@ -154,10 +174,7 @@ const clearingModes = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_ZERO_RANGE
 
 // allocate is fallocate on an open file.
 func (d *Disk) allocate(n *inode, mode uint32, s span) error {
-	return d.edit(n, func() error {
-		if n.blank && n.stamp.size == 0 {
-			defer d.clean(n)
-		}
+	return d.resize(n, true, func() error {
 		d.markDirty(n)
 		if mode&clearingModes != 0 {
 			if err := d.saveCleared(n, n.fd, s); err != nil {
@@ -175,8 +192,11 @@ func (d *Disk) allocate(n *inode, mode uint32, s span) error {
 		if mode&unix.FALLOC_FL_KEEP_SIZE == 0 {
 			a.resized = max(a.resized, s.end)
 		}
-		if size := stampOf(n.fd).size; size != n.stamp.size || mode&clearingModes != 0 {
-			a.history.resize(size, tick(d.clock.Add(1)))
+		if size := stampOf(n.fd).size; size != n.stamp.size || mode&clearingModes != 0 && s.off < size {
+			d.noteResize(n, size)
+		}
+		if mode&clearingModes != 0 {
+			n.holes.add(span{roundUp(s.off), roundDown(s.end)})
 		}
 		if mode&unix.FALLOC_FL_PUNCH_HOLE != 0 {
 			d.setReservation(n, d.reservation(n).without(span{roundUp(s.off), roundDown(s.end)}))
@@ -198,7 +218,7 @@ func (d *Disk) syncData(n *inode) {
 	}
 	a.dirty, a.cleared = false, nil
 	for i := range a.blocks {
-		d.syncBlock(a, i)
+		d.syncBlock(n, i)
 	}
 	d.complete(n)
 	if len(a.blocks) == 0 {
@@ -206,15 +226,16 @@ func (d *Disk) syncData(n *inode) {
 	}
 }
 
-func (d *Disk) syncBlock(a *data, i int64) {
-	if b := a.blocks[i]; !b.lost {
+func (d *Disk) syncBlock(n *inode, i int64) {
+	if b, ok := n.data.blocks[i]; ok && !b.lost {
+		n.layout = max(n.layout, b.needs)
 		d.undo.release(b.old)
-		delete(a.blocks, i)
+		delete(n.data.blocks, i)
 	}
 }
 
-// syncSpan makes the blocks of a synchronous write durable, with the metadata that it takes to read
-// them. Other writes to the file stay unsynced.
+// syncSpan makes the blocks of a synchronous write or of an msync durable, with the metadata that it
+// takes to read them. Other writes to the file stay unsynced.
 func (d *Disk) syncSpan(n *inode, s span) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -223,9 +244,9 @@ func (d *Disk) syncSpan(n *inode, s span) error {
 		return nil
 	}
 	for i := range s.blocks() {
-		d.syncBlock(a, i)
+		d.syncBlock(n, i)
 	}
-	if err := d.syncCleared(a); err != nil {
+	if err := d.syncCleared(n); err != nil {
 		return err
 	}
 	a.resized = max(a.resized, min(roundUp(s.end), n.stamp.size))
@@ -239,14 +260,15 @@ func (d *Disk) syncSpan(n *inode, s span) error {
 }
 
 // syncCleared makes truncations and punched holes durable.
-func (d *Disk) syncCleared(a *data) error {
+func (d *Disk) syncCleared(n *inode) error {
+	a := &n.data
 	if a.cleared == nil {
 		return nil
 	}
 	var old [blockSize]byte
 	for i, b := range a.blocks {
 		if !b.written && !b.lost {
-			d.syncBlock(a, i)
+			d.syncBlock(n, i)
 			continue
 		}
 		if err := d.undo.get(b.old, &old); err != nil {
@@ -341,16 +363,7 @@ func (d *Disk) revert(n *inode, w lastWrite, torn int64) (lost int64, err error)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	a := &n.data
-	fd, err := n.open(unix.O_RDWR)
-	if err == unix.EACCES { // its owner may not write it either
-		var st unix.Stat_t
-		if err = unix.Fstat(n.fd, &st); err == nil {
-			if err = unix.Chmod(n.link(), 0o600); err == nil {
-				defer unix.Chmod(n.link(), uint32(st.Mode&^unix.S_IFMT))
-				fd, err = n.open(unix.O_RDWR)
-			}
-		}
-	}
+	fd, err := n.forceOpen()
 	if err != nil {
 		return 0, err
 	}
@@ -360,6 +373,7 @@ func (d *Disk) revert(n *inode, w lastWrite, torn int64) (lost int64, err error)
 		return 0, err
 	}
 	size := st.Size
+	n.holes = nil
 	if a.dirty {
 		size = a.size
 		d.setReservation(n, a.reserved)

@@ -152,6 +152,9 @@ func dump(root string, sync bool) string {
 		fmt.Fprintln(&s, target)
 		return nil
 	}))
+	if sync {
+		check(lives["sync"](root))
+	}
 	return s.String()
 }
 

@@ -37,7 +37,7 @@ type Disk struct {
 	// inode, and mu.
 
 	naming    sync.Mutex
-	names     []change // since the last sync of anything, in order
+	names     []change // that are not durable, in order
 	buried    int      // so far: names in the grave
 	now       tick     // of the changes that are being noted: a rename may be two
 	committed tick     // the last one that is durable
@@ -101,10 +101,7 @@ func (d *Disk) change(epoch int, f func() error) error {
 func (d *Disk) Sync() {
 	d.power.Lock()
 	defer d.power.Unlock()
-	for _, n := range d.unsynced() {
-		d.syncData(n)
-	}
-	d.commit()
+	d.syncAll()
 }
 
 // unsynced are the files with data that are not durable.

@@ -38,16 +38,20 @@ type inode struct {
 	idle   *list.Element // in Disk.idle
 	buried int           // of its names are in the grave
 
-	fresh     bool // its creation is not durable; under Disk.naming
-	reclaimed bool // it was removed while fresh, and its data is gone; likewise
+	fresh   bool // its creation is not durable; under Disk.naming
+	changed tick // of the last change of its names or attributes; likewise
 
 	mu    sync.Mutex
 	gone  bool  // it has no name any more, and never will: nothing needs to be kept
 	stamp stamp // after the last change through the disk
 	data  data
 
-	// blank is set from a file's creation until it is changed or synced. A size that it gets then counts
-	// as part of its creation: stores such as Badger create a segment, size it and sync only the
+	layout tick // of the last entry of the journal that any sync of the file has to commit
+	holes  holeSet
+	mapped bool // the kernel has written back a page of a mapping
+
+	// blank is set from a file's creation until it is changed or synced. A size that it gets then becomes
+	// durable as names do: stores such as Badger create a segment, size it and sync only the
 	// directory, after which ext4 never leaves them an empty file.
 	blank bool
 }
@@ -323,6 +327,21 @@ func (n *inode) open(flags int) (int, error) {
 			return fd, err
 		}
 	}
+}
+
+// forceOpen opens the pinned file for reading and writing, even if its owner may not.
+func (n *inode) forceOpen() (int, error) {
+	fd, err := n.open(unix.O_RDWR)
+	if err == unix.EACCES {
+		var st unix.Stat_t
+		if err = unix.Fstat(n.fd, &st); err == nil {
+			if err = unix.Chmod(n.link(), 0o600); err == nil {
+				defer unix.Chmod(n.link(), uint32(st.Mode&^unix.S_IFMT))
+				fd, err = n.open(unix.O_RDWR)
+			}
+		}
+	}
+	return fd, err
 }
 
 // name is the path of the inode below the root, as it is now; "" if it has none there.

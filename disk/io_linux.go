@@ -2,6 +2,7 @@ package disk
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
@@ -43,7 +44,7 @@ func (c *connection) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte
 	// A real disk refuses a store to a mapped hole at once, by SIGBUS. Here the store has succeeded
 	// already, so msync gets the error, but dropping the page would lose what no full disk loses.
 	if err == nil || err == unix.ENOSPC && r.writeback && r.room {
-		err = cmp.Or(c.d.change(c.epoch, func() error { return c.d.write(f.n, data, s.off) }), err)
+		err = cmp.Or(c.d.change(c.epoch, func() error { return c.d.write(f.n, data, s.off, r.writeback) }), err)
 	}
 	if err != nil {
 		return 0, fuse.ToStatus(err)
@@ -68,13 +69,23 @@ func (f *file) expectSync(tid uint32, s span) {
 	f.syncing[tid] = s
 }
 
-// takeSync returns the span that a thread's sync request is for.
-func (f *file) takeSync(tid uint32) span {
+// takeSync returns the span that a sync request is for.
+func (f *file) takeSync(in *fuse.FsyncIn) span {
 	f.mu.Lock()
-	defer f.mu.Unlock()
-	defer delete(f.syncing, tid)
-	return cmp.Or(f.syncing[tid], wholeFile)
+	s, ok := f.syncing[in.Pid]
+	delete(f.syncing, in.Pid)
+	f.mu.Unlock()
+	switch {
+	case ok:
+		return s
+	case dataOnly(in):
+		return msyncSpan(in.Pid, f.n)
+	}
+	return wholeFile
 }
+
+// dataOnly reports whether a request has FUSE_FSYNC_FDATASYNC, as for fdatasync, O_DSYNC and msync.
+func dataOnly(in *fuse.FsyncIn) bool { return in.FsyncFlags&1 != 0 }
 
 func (c *connection) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.Status {
 	if in.Mode&^(clearingModes|unix.FALLOC_FL_KEEP_SIZE) != 0 {
@@ -85,31 +96,46 @@ func (c *connection) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fus
 	return c.write(cancel, &in.InHeader, "", room, func(n *inode) error { return c.d.allocate(n, in.Mode, s) })
 }
 
-// Fsync makes a file durable, and all names. What lies below need not be written for that:
+// fsync syncs a span of a file, or a directory. What lies below need not be written for that:
 // this machine is not going to lose its power.
-func (c *connection) Fsync(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
-	f := c.file(in.Fh)
-	s := f.takeSync(in.Pid)
-	failure := c.inject(fileRequest(volume.Sync, cancel, &in.InHeader, f.n))
+func (c *connection) fsync(cancel <-chan struct{}, in *fuse.FsyncIn, n *inode, s span) fuse.Status {
+	failure := c.inject(fileRequest(volume.Sync, cancel, &in.InHeader, n))
 	if failure == errKilled {
 		return fuse.ToStatus(failure)
 	}
 	return fuse.ToStatus(c.d.change(c.epoch, func() error {
 		if failure != nil {
-			c.d.failSync(f.n, s)
+			c.d.failSync(n, s)
 			return failure
 		}
-		if s == wholeFile {
-			c.d.syncData(f.n)
-		} else if err := c.d.syncSpan(f.n, s); err != nil {
-			return err
-		}
-		defer c.d.begin()()
-		c.d.commit()
-		return nil
+		return c.d.sync(n, s, dataOnly(in))
 	}))
 }
 
-func (c *connection) FsyncDir(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
-	return c.Fsync(cancel, in)
+// syncfs syncs the whole disk for a thread. Faults select it by any file that it has to write.
+func (c *connection) syncfs(tid uint32) fuse.Status {
+	h := &fuse.InHeader{Opcode: opSyncfs, Caller: fuse.Caller{Pid: tid}}
+	r, files := request{op: volume.Sync, header: h}, c.d.unsynced()
+	for _, n := range files {
+		c.d.retain(n)
+		defer c.d.release(n, 1)
+		r.targets = append(r.targets, entry{dir: n})
+	}
+	failure := c.inject(r)
+	if failure == errKilled {
+		return fuse.ToStatus(failure)
+	}
+	return fuse.ToStatus(c.d.change(c.epoch, func() error {
+		if failure == nil {
+			c.d.syncAll()
+			return nil
+		}
+		for _, n := range files {
+			one := fileRequest(volume.Sync, nil, h, n)
+			if slices.ContainsFunc(c.d.faults.Load().list(), func(f volume.Fault) bool { return f.Errno != 0 && c.d.selects(f, &one) }) {
+				c.d.failSync(n, wholeFile)
+			}
+		}
+		return failure
+	}))
 }

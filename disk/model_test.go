@@ -308,7 +308,10 @@ func TestModel(t *testing.T) {
 	for round := range 40 {
 		var ops []op
 		for range 1 + m.rand.IntN(60) {
-			ops = append(ops, m.next())
+			o := m.next()
+			if ops = append(ops, o); o.Op == "sync" { // the model takes each sync to commit all names
+				ops = append(ops, op{Op: "sync", Path: "."})
+			}
 		}
 		text, err := json.Marshal(ops)
 		if err != nil {

@@ -18,6 +18,7 @@ type change struct {
 	grave   string   // the name of what was removed, which is uses[0]; "" if nothing was
 	entries []entry  // as the change has left them
 	creates *inode   // nil unless it is the first name of this
+	sizes   *inode   // nil unless it is the first size of this
 	at      tick
 }
 
@@ -49,6 +50,7 @@ func (d *Disk) note(c change) {
 	d.mu.Lock()
 	for _, n := range c.uses {
 		n.refs++
+		n.changed = d.now
 	}
 	d.mu.Unlock()
 	c.at = d.now
@@ -73,7 +75,8 @@ func (d *Disk) commit() { d.commitFirst(len(d.names)) }
 // commitFirst is commit for the oldest changes.
 func (d *Disk) commitFirst(count int) {
 	names := d.names[:count]
-	d.names = append([]change(nil), d.names[count:]...)
+	defer clear(names)
+	d.names = d.names[count:]
 	if d.committed = tick(d.clock.Load()); len(d.names) > 0 {
 		d.committed = d.names[0].at - 1
 	}
@@ -119,13 +122,26 @@ func (d *Disk) reclaim(n *inode) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	// A reordering may keep the file's creation and lose its removal.
-	if st.Nlink == 0 || n.fresh && d.reordering() == nil && unix.Truncate(n.link(), 0) == nil {
-		n.reclaimed = n.reclaimed || st.Size > 0
-		n.stamp = stampOf(n.fd)
+	switch {
+	case st.Nlink == 0:
 		d.clean(n)
-		d.setReservation(n, nil)
+	// A reordering may keep the file's data and lose its removal.
+	case n.fresh && d.reordering() == nil && unix.Truncate(n.link(), 0) == nil:
+		// Its creation and its sizes are still in the journal, so it may come back without its data.
+		unix.Truncate(n.link(), st.Size)
+		a := &n.data
+		for _, b := range a.blocks {
+			d.undo.release(b.old)
+		}
+		if a.history.appends = nil; a.blocks != nil {
+			a.blocks = make(map[int64]block)
+		}
+		d.complete(n)
+	default:
+		return
 	}
+	n.stamp = stampOf(n.fd)
+	d.setReservation(n, nil)
 }
 
 // path is the path of a name below the root.
@@ -306,6 +322,9 @@ func (d *Disk) make(what string, dir *inode, name string, f func() error) error 
 	}
 	if what == "create" {
 		n.fresh, c.creates = true, n
+		n.mu.Lock()
+		n.blank, n.layout = true, d.now
+		n.mu.Unlock()
 	}
 	d.reconcile(n)
 	d.note(c)

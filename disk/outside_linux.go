@@ -93,7 +93,7 @@ func (d *Disk) keepData(n *inode) bool {
 	if now == n.stamp {
 		return false
 	}
-	n.stamp = now
+	n.stamp, n.holes = now, nil
 	if n.data.blocks != nil {
 		d.noteKept("data of " + d.name(n))
 		d.clean(n)
@@ -107,21 +107,22 @@ func (d *Disk) keepData(n *inode) bool {
 func (d *Disk) keepNames(changed map[*inode]bool) {
 	superseded := make(map[location]bool)
 	for i, c := range slices.Backward(d.names) {
+		conflict := changed[c.sizes]
 		for _, e := range c.entries {
 			at := location{e.dir.key, e.name}
-			conflict := changed[e.n]
+			conflict = conflict || changed[e.n]
 			if dirChanged, examine := changed[e.dir]; examine && !superseded[at] {
 				// A removed file must not come back into a directory that was wiped or restored.
 				conflict = conflict || dirChanged && c.grave != "" || !d.intact(e)
 			}
 			superseded[at] = true
-			if conflict {
-				for _, c := range d.names[:i+1] {
-					d.noteKept(c.what())
-				}
-				d.commitFirst(i + 1)
-				return
+		}
+		if conflict {
+			for _, c := range d.names[:i+1] {
+				d.noteKept(c.what())
 			}
+			d.commitFirst(i + 1)
+			return
 		}
 	}
 }

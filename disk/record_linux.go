@@ -28,6 +28,7 @@ type recorder struct {
 
 	order  sync.Mutex
 	writes triggers // only to tell the pieces of a write from the next one
+	logged tick     // the newest change in the log
 }
 
 // GetXAttr executes the commands of package record.
@@ -88,7 +89,7 @@ func (r *recorder) snapshot() {
 }
 
 func (r *recorder) mark(kind record.Kind) {
-	r.do(func() fuse.Status { return fuse.OK }, func() { r.log.Add(record.Op{Kind: kind}) })
+	r.do(func() fuse.Status { return fuse.OK }, func() { r.add(record.Op{Kind: kind}) })
 }
 
 // do executes a request. While recording, it then calls log if the request has succeeded.
@@ -104,9 +105,24 @@ func (r *recorder) do(request func() fuse.Status, log func()) fuse.Status {
 	if status.Ok() {
 		log()
 	} else {
-		r.log.Add(record.Op{Kind: record.Other})
+		r.add(record.Op{Kind: record.Other})
 	}
 	return status
+}
+
+// add logs an op, with what the journal holds after it.
+func (r *recorder) add(op record.Op) {
+	d := r.d
+	d.naming.Lock()
+	op.Committed = int64(d.committed)
+	if len(d.names) > 0 {
+		last := d.names[len(d.names)-1]
+		op.Journal = int64(last.at)
+		op.Presized = last.at > r.logged && last.sizes != nil
+		r.logged = last.at
+	}
+	d.naming.Unlock()
+	r.log.Add(op)
 }
 
 func (r *recorder) ino(id uint64) uint64 { return r.at(id).key.ino }
@@ -126,7 +142,7 @@ func (r *recorder) describe(kind record.Kind, id uint64) (op record.Op) {
 func (r *recorder) named(kind record.Kind, dir uint64, name string, out *fuse.EntryOut) {
 	op := r.describe(kind, out.NodeId)
 	op.Dir, op.Name = r.ino(dir), name
-	r.log.Add(op)
+	r.add(op)
 }
 
 func (r *recorder) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, out *fuse.CreateOut) fuse.Status {
@@ -161,12 +177,12 @@ func (r *recorder) Link(cancel <-chan struct{}, in *fuse.LinkIn, name string, ou
 
 func (r *recorder) Unlink(cancel <-chan struct{}, h *fuse.InHeader, name string) fuse.Status {
 	return r.do(func() fuse.Status { return r.connection.Unlink(cancel, h, name) },
-		func() { r.log.Add(record.Op{Kind: record.Remove, Dir: r.ino(h.NodeId), Name: name}) })
+		func() { r.add(record.Op{Kind: record.Remove, Dir: r.ino(h.NodeId), Name: name}) })
 }
 
 func (r *recorder) Rmdir(cancel <-chan struct{}, h *fuse.InHeader, name string) fuse.Status {
 	return r.do(func() fuse.Status { return r.connection.Rmdir(cancel, h, name) },
-		func() { r.log.Add(record.Op{Kind: record.Remove, Dir: r.ino(h.NodeId), Name: name}) })
+		func() { r.add(record.Op{Kind: record.Remove, Dir: r.ino(h.NodeId), Name: name}) })
 }
 
 func (r *recorder) Rename(cancel <-chan struct{}, in *fuse.RenameIn, old, name string) fuse.Status {
@@ -175,18 +191,18 @@ func (r *recorder) Rename(cancel <-chan struct{}, in *fuse.RenameIn, old, name s
 		if in.Flags&unix.RENAME_EXCHANGE != 0 {
 			op.Kind = record.Exchange
 		}
-		r.log.Add(op)
+		r.add(op)
 	})
 }
 
 func (r *recorder) SetXAttr(cancel <-chan struct{}, in *fuse.SetXAttrIn, attr string, data []byte) fuse.Status {
 	return r.do(func() fuse.Status { return r.connection.SetXAttr(cancel, in, attr, data) },
-		func() { r.log.Add(r.describe(record.SetMeta, in.NodeId)) })
+		func() { r.add(r.describe(record.SetMeta, in.NodeId)) })
 }
 
 func (r *recorder) RemoveXAttr(cancel <-chan struct{}, h *fuse.InHeader, attr string) fuse.Status {
 	return r.do(func() fuse.Status { return r.connection.RemoveXAttr(cancel, h, attr) },
-		func() { r.log.Add(r.describe(record.SetMeta, h.NodeId)) })
+		func() { r.add(r.describe(record.SetMeta, h.NodeId)) })
 }
 
 func (r *recorder) SetAttr(cancel <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {
@@ -197,11 +213,11 @@ func (r *recorder) SetAttr(cancel <-chan struct{}, in *fuse.SetAttrIn, out *fuse
 			op.Kind = record.SetMeta
 		}
 		if meta || !resize {
-			r.log.Add(op)
+			r.add(op)
 		}
 		if resize {
-			op.Kind, op.Joined, op.Open = record.Truncate, meta, in.Valid&fuse.FATTR_FH != 0
-			r.log.Add(op)
+			op.Kind, op.Joined = record.Truncate, meta
+			r.add(op)
 		}
 	})
 }
@@ -216,7 +232,7 @@ func (r *recorder) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) 
 		piece := fileRequest(volume.Write, cancel, &in.InHeader, r.file(in.Fh).n)
 		piece.written = span{op.Off, op.Off + int64(len(data))}
 		op.Joined = op.Mapped || r.writes.continues(&piece)
-		r.log.Add(op)
+		r.add(op)
 	})
 	return n, status
 }
@@ -231,7 +247,7 @@ func (r *recorder) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.
 		if in.Mode&unix.FALLOC_FL_KEEP_SIZE == 0 {
 			op.Size = int64(in.Offset + in.Length)
 		}
-		r.log.Add(op)
+		r.add(op)
 	})
 }
 
@@ -240,11 +256,19 @@ func (r *recorder) Fsync(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
 		return fuse.OK
 	}
 	f := r.file(in.Fh)
-	f.mu.Lock()
-	s := f.syncing[in.Pid]
-	f.mu.Unlock()
-	return r.do(func() fuse.Status { return r.connection.Fsync(cancel, in) },
-		func() { r.log.Add(record.Op{Kind: record.Sync, File: f.n.key.ino, Off: s.off, Len: s.end - s.off}) })
+	s := f.takeSync(in)
+	return r.do(func() fuse.Status { return r.fsync(cancel, in, f.n, s) }, func() {
+		op := record.Op{Kind: record.Sync, File: f.n.key.ino}
+		if s != wholeFile {
+			op.Off, op.Len = s.off, s.end-s.off
+		}
+		r.add(op)
+	})
+}
+
+// syncDisk is sync(2) or syncfs(2) by a thread.
+func (r *recorder) syncDisk(tid uint32) fuse.Status {
+	return r.do(func() fuse.Status { return r.syncfs(tid) }, func() { r.add(record.Op{Kind: record.SyncAll}) })
 }
 
 func (r *recorder) FsyncDir(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {

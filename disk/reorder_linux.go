@@ -96,26 +96,21 @@ func newReordering(seed uint64, cuts []tick) *reordering {
 
 // cuts returns where the journal can end. d.power is held for writing.
 func (d *Disk) cuts() []tick {
-	// Only the durable and the current contents of a file are known, so no cut lies within what
-	// has discarded those between: a series of truncations, or the life of a reclaimed file.
+	// Only the durable and the current contents of a file are known, so no cut lies within a
+	// series of truncations, which has discarded those between.
 	type interval struct{ first, last tick }
-	unknown := make(map[*inode]interval)
+	var intervals []interval
 	cuts := []tick{journalEnd}
 	for _, n := range d.unsynced() {
 		if h := n.data.history; n.data.dirty && h.first != 0 {
-			unknown[n], cuts = interval{h.first, h.last}, append(cuts, h.first)
+			intervals, cuts = append(intervals, interval{h.first, h.last}), append(cuts, h.first)
 		}
 	}
 	for _, c := range d.names {
 		cuts = append(cuts, c.at)
-		if n := c.creates; n != nil && n.reclaimed {
-			unknown[n] = interval{c.at, c.at}
-		} else if c.grave != "" && c.uses[0].reclaimed && c.uses[0].fresh {
-			unknown[c.uses[0]] = interval{unknown[c.uses[0]].first, c.at}
-		}
 	}
 	slices.Sort(cuts)
-	intervals := slices.SortedFunc(maps.Values(unknown), func(a, b interval) int { return cmp.Compare(a.first, b.first) })
+	slices.SortFunc(intervals, func(a, b interval) int { return cmp.Compare(a.first, b.first) })
 	past := d.committed
 	return slices.DeleteFunc(slices.Compact(cuts), func(cut tick) bool {
 		for ; len(intervals) > 0 && intervals[0].first < cut; intervals = intervals[1:] {
@@ -134,7 +129,7 @@ func (d *Disk) keepUnsynced(n *inode, name string, o *reordering) (string, error
 		return "", nil
 	}
 	if h.first != 0 {
-		if err := d.syncCleared(a); err != nil {
+		if err := d.syncCleared(n); err != nil {
 			return "", err
 		}
 		a.size, a.reserved = h.size, d.reservation(n)

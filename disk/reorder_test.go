@@ -69,10 +69,10 @@ func explains(past []moment, cut int, got map[string]*thing) error {
 	for path, x := range past[cut].paths {
 		// base has the last sync and the journal's truncations, the last of them at moment from.
 		base, from := past[0].data[x], 0
-		for i, m := range past[:cut+1] {
+		for i, m := range past {
 			if m.file == x && m.op.Op == "sync" {
 				base, from = m.data[x], i
-			} else if m.file == x && m.op.Op == "truncate" && len(m.data[x]) != len(past[i-1].data[x]) {
+			} else if i <= cut && m.file == x && m.op.Op == "truncate" && len(m.data[x]) != len(past[i-1].data[x]) {
 				base, from = resized(base, int(m.op.Len)), i
 			}
 		}
@@ -117,7 +117,7 @@ func TestReorderModel(t *testing.T) {
 		past, synced := []moment{m.moment(op{})}, 0
 		for i := range 1 + m.rand.IntN(40) {
 			o := m.next()
-			if ops, past = append(ops, o), append(past, m.moment(o)); o.Op == "sync" {
+			if ops, past = append(ops, o), append(past, m.moment(o)); o.Op == "sync" && o.Path == "." {
 				synced = i + 1
 			}
 		}

@@ -48,6 +48,23 @@ func command(dir string, words []string) error {
 		return os.Rename(name, other)
 	case "ln":
 		return os.Link(name, other)
+	case "exchange":
+		return unix.Renameat2(unix.AT_FDCWD, name, unix.AT_FDCWD, other, unix.RENAME_EXCHANGE)
+	case "create": // FILE MODE
+		return unix.Mknod(name, unix.S_IFREG|uint32(off), 0)
+	case "chmod":
+		return unix.Chmod(name, uint32(off))
+	case "fdatasync":
+		return withFile(name, unix.Fdatasync)
+	case "syncfs":
+		return withFile(name, unix.Syncfs)
+	case "sync-all":
+		unix.Sync()
+		return nil
+	case "writeback":
+		return withFile(name, func(fd int) error {
+			return unix.SyncFileRange(fd, 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
+		})
 	case "sync":
 		return lives["sync"](name)
 	case "tmpfile", "tmpfile-sync":
@@ -59,39 +76,55 @@ func command(dir string, words []string) error {
 		}
 		return unix.Linkat(unix.AT_FDCWD, fdPath(fd), unix.AT_FDCWD, name, unix.AT_SYMLINK_FOLLOW)
 	}
-	flags := map[string]int{"dsync": unix.O_DSYNC, "dsync-fsync": unix.O_DSYNC, "direct": unix.O_DIRECT | unix.O_SYNC, "direct-read": unix.O_DIRECT}[verb]
+	flags := map[string]int{"osync": unix.O_SYNC, "dsync": unix.O_DSYNC, "dsync-fsync": unix.O_DSYNC, "direct": unix.O_DIRECT | unix.O_SYNC, "direct-read": unix.O_DIRECT}[verb]
 	fd, err := unix.Open(name, unix.O_CREAT|unix.O_RDWR|flags, 0o600)
 	if err != nil {
 		return err
 	}
 	defer unix.Close(fd)
 	switch verb {
-	case "write", "dsync":
+	case "write", "dsync", "osync":
 		return pwrite(fd, data(), off)
 	case "dsync-fsync":
 		return errors.Join(pwrite(fd, data(), off), unix.Fsync(fd))
-	case "rwf-dsync":
-		_, err = unix.Pwritev2(fd, [][]byte{data()}, off, unix.RWF_DSYNC)
+	case "rwf-dsync", "rwf-sync":
+		_, err = unix.Pwritev2(fd, [][]byte{data()}, off, map[string]int{"rwf-dsync": unix.RWF_DSYNC, "rwf-sync": unix.RWF_SYNC}[verb])
 		return err
 	case "direct":
 		return pwrite(fd, aligned[:copy(aligned, data())], off)
 	case "direct-read":
 		_, err = unix.Pread(fd, aligned[:size], off)
 		return err
-	case "msync":
-		m := must(unix.Mmap(fd, off, int(size), unix.PROT_WRITE, unix.MAP_SHARED))
-		copy(m, data())
-		return unix.Msync(m, unix.MS_SYNC)
+	case "store", "msync", "store-syncfs":
+		m := must(unix.Mmap(fd, 0, int(off+size), unix.PROT_WRITE, unix.MAP_SHARED))
+		copy(m[off:], data())
+		if verb == "msync" {
+			err = unix.Msync(m[off:], unix.MS_SYNC)
+		} else if verb == "store-syncfs" {
+			err = unix.Syncfs(fd)
+		}
+		return errors.Join(err, unix.Munmap(m))
 	case "truncate":
 		return unix.Ftruncate(fd, off)
 	case "allocate":
 		return unix.Fallocate(fd, 0, off, size)
 	case "reserve":
 		return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, off, size)
+	case "zero":
+		return unix.Fallocate(fd, unix.FALLOC_FL_ZERO_RANGE, off, size)
 	case "punch":
 		return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE|unix.FALLOC_FL_PUNCH_HOLE, off, size)
 	}
 	return errors.New("unknown command")
+}
+
+func withFile(name string, f func(fd int) error) error {
+	fd, err := unix.Open(name, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd)
+	return f(fd)
 }
 
 // contents describes the files of a directory in a line.
@@ -109,7 +142,7 @@ func contents(dir string) string {
 
 func TestDurability(t *testing.T) {
 	for _, c := range []struct{ name, script, want, lost string }{
-		{"large file removed", "write a 0 3 1; truncate b 0x80000000; rm b", "", "undone: create a, create b, remove b"},
+		{"large file removed", "write a 0 3 1; truncate b 0x80000000; rm b", "", "undone: create a, create b, size of b, remove b"},
 		{"append", "write a 0 100 1; sync a; write a 100 7 2", "a 100×1", "lost 7 bytes of a"},
 		{"overwrite", "write a 0 5000 1; sync a; write a 1 1 2", "a 5000×1", "lost 4096 bytes of a"},
 		{"holes are no data", "write a 0 3 1; sync a; truncate a 0x80000000", "a 3×1", "undone: size of a"},

@@ -58,17 +58,17 @@ func (s *server) answer(r volume.Request, fds []int) (a volume.Reply, err error)
 	}
 	switch r.Op {
 	case volume.OpMount:
-		if len(fds) == 0 {
+		if len(fds) < 2 {
 			return a, errors.New("there is no descriptor of /dev/fuse")
 		}
 		var router *router
-		if len(fds) > 1 {
-			if router, err = startRouter(fds[1], s.d.dir, r.PID); err != nil {
-				unix.Close(fds[0])
+		if len(fds) > 2 {
+			if router, err = startRouter(fds[2], s.d.dir, r.PID); err != nil {
+				passfd.CloseAll(fds[:2])
 				return a, err
 			}
 		}
-		return a, s.mount(fds[0], r.PID, router)
+		return a, s.mount(fds[0], fds[1], r.PID, router)
 	case volume.OpAwait:
 		return a, s.await()
 	case volume.OpPowerOff:
@@ -99,19 +99,46 @@ func (s *server) settle() []volume.Crash {
 }
 
 // mount returns when a mount can be used.
-func (s *server) mount(fd, pid int, r *router) error {
+func (s *server) mount(socket, fd, pid int, r *router) error {
 	ended, ready := make(chan struct{}), make(chan error, 1)
 	s.mu.Lock()
 	s.mounts[ended] = true
 	s.mu.Unlock()
 	go func() {
-		ready <- s.d.serve(fd, pid, r, func() { ready <- nil })
+		err := s.d.serve(fd, pid, r, func(c *recorder) {
+			go serveSyncs(socket, c)
+			ready <- nil
+		})
+		if ready <- err; err != nil {
+			unix.Close(socket)
+		}
 		s.mu.Lock()
 		delete(s.mounts, ended)
 		s.mu.Unlock()
 		close(ended)
 	}()
 	return <-ready
+}
+
+// serveSyncs answers on the socket of a mount, which it closes. Each message is a thread that syncs the
+// whole disk, with a socket for the errno. The messages end when the node has exited, and so do its
+// locks: the end of the mount may come later than the test's next attempt to take them.
+func serveSyncs(socket int, c *recorder) {
+	defer unix.Close(socket)
+	defer c.locks.end()
+	for {
+		var thread uint32
+		fds, err := passfd.Receive(socket, &thread)
+		if err != nil && err != passfd.ErrLost {
+			return
+		}
+		for _, fd := range fds {
+			go func() { // a fault may delay it
+				defer unix.Close(fd)
+				passfd.Send(fd, syscall.Errno(c.syncDisk(thread)))
+			}()
+		}
+	}
 }
 
 // awaitTime is how long the end of a mount may take after that of a node. A process that is not

@@ -154,8 +154,11 @@ func writeCalls(tid uint32) (int64, bool) {
 	return calls, err == nil
 }
 
-// opSetAttr is the opcode of FUSE that a truncation has.
-const opSetAttr = 4
+// Opcodes of FUSE.
+const (
+	opSetAttr = 4 // also of a truncation
+	opSyncfs  = 50
+)
 
 // verbs names the requests that faults select, by their opcodes in linux/fuse.h.
 var verbs = map[uint32]string{
@@ -166,6 +169,9 @@ var verbs = map[uint32]string{
 
 // describe names a request: "sync wal/1", "rename a to b".
 func (d *Disk) describe(r *request) string {
+	if r.header.Opcode == opSyncfs {
+		return "sync the disk"
+	}
 	path := func(e entry) string {
 		if name := d.path(e.dir, e.name); name != "" {
 			return name

@@ -53,7 +53,8 @@ import (
 // test if fill fails, acknowledges nothing or changes no file, and if -timeout is too near to finish.
 //
 // A write that is torn while a store is created in an empty directory, before the first sync and
-// the first Ack, puts no data at stake: a failure there is only logged.
+// the first Ack, puts no data at stake: a failure there is only logged. So is a store that passes
+// only because the sync of an unrelated file or directory has persisted its changes of names.
 //
 // fill and verify are node functions, as for [dist.Call]. What the directory holds before the call is
 // durable; afterwards it is as fill left it. Crashes needs what [dist.Node.PowerOff] needs. The method

@@ -39,7 +39,7 @@ func runScript(ctx context.Context, s script) (struct{}, error) {
 	r := rand.New(rand.NewPCG(s.Seed, 0))
 	name := func() string { return []string{"a", "b", "d/c"}[r.IntN(3)] }
 	for i := range 20 {
-		switch choice := r.IntN(14); choice {
+		switch choice := r.IntN(16); choice {
 		case 0:
 			unix.Mkdir("d", 0o700)
 		case 1:
@@ -57,8 +57,12 @@ func runScript(ctx context.Context, s script) (struct{}, error) {
 				unix.Ftruncate(fd, off)
 			case 6:
 				unix.Fallocate(fd, []uint32{0, unix.FALLOC_FL_KEEP_SIZE, unix.FALLOC_FL_KEEP_SIZE | unix.FALLOC_FL_PUNCH_HOLE}[r.IntN(3)], off, n)
-			case 7, 8:
+			case 7:
 				unix.Fsync(fd)
+			case 8, 9:
+				unix.Fdatasync(fd)
+			case 10:
+				unix.Syncfs(fd)
 			default:
 				unix.Pwrite(fd, value(i, int(n)), off)
 				unix.Pwrite(fd, []byte{1}, 7)

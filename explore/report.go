@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -96,6 +97,11 @@ func (s *sweep) report() int {
 	for _, g := range s.creation.bySymptom {
 		capture.Notef(s.t, "%s\nThis does not fail the test: the write was torn while the store was being created, before its first sync and Ack.", s.headline(g))
 	}
+	// ext4 cannot leave these states, and beside a failure they would only repeat it.
+	if g := s.unrelated.bySymptom[""]; g != nil && s.groups.states == 0 {
+		capture.Notef(s.t, "explore: the store relies on an unrelated sync: it survives only because the journal of ext4 persists names in order, which POSIX does not promise. "+
+			"Sync the directory after each change that is undone below. This does not fail the test.\n%s\n%s", strings.TrimPrefix(s.headline(g), "explore: "), strings.TrimSpace(s.describe(g.example)))
+	}
 	all := slices.SortedFunc(maps.Values(s.groups.bySymptom), func(a, b *group) int { return cmp.Compare(a.example.index, b.example.index) })
 	for i, g := range all {
 		if i == maxGroups {
@@ -144,7 +150,8 @@ func (s *sweep) headline(g *group) string {
 		plural.Of(g.states, "state"), len(points), s.timeline.Points(), strings.Join(models, ", "), excerpt(symptom, ""))
 }
 
-func (s *sweep) explain(f failure) string {
+// describe says where a crash was, and what it has lost.
+func (s *sweep) describe(f failure) string {
 	var b strings.Builder
 	if f.index == 0 {
 		b.WriteString("It fails on the directory as fill left it, with nothing lost. Either verify is wrong, or acknowledged writes never left the process.\n")
@@ -164,6 +171,16 @@ func (s *sweep) explain(f failure) string {
 	b.WriteString("\n")
 	if text := details(f.Result); text != "" {
 		fmt.Fprintln(&b, text)
+	}
+	return b.String()
+}
+
+// explain describes a failure, and keeps its directory.
+func (s *sweep) explain(f failure) string {
+	var b strings.Builder
+	b.WriteString(s.describe(f))
+	if err := nettrace.Available(); err != nil && f.state.Model != crash.Kill {
+		fmt.Fprintf(&b, "if the store relies on sync(2) or syncfs(2), it may be correct: dist cannot see those calls here: %v\n", err)
 	}
 	if kept, err := s.keep(f, b.String()); err != nil {
 		fmt.Fprintf(&b, "the directory was not kept: %v\nrun the sweep again: DIST_SEED=%d %s", err, s.seed, goTest(s.t))

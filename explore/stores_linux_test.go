@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -23,6 +24,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/sys/nettrace"
 )
 
 //go:generate go run github.com/distkit/dist/cmd/distgen
@@ -33,6 +35,7 @@ type store struct {
 	fill   func(ctx context.Context, ack func(int))
 	verify func(ctx context.Context, acked []string) error
 	fails  string // the models that must find it out, and no others but reorder; "": none at all
+	relies bool   // on an unrelated sync
 }
 
 func check(err error) {
@@ -68,6 +71,16 @@ func twice(put func(i int)) func(context.Context, func(int)) {
 			ack(i)
 		}
 	}
+}
+
+// replaceThen replaces a file without a sync of its directory, and does something else before each Ack.
+func replaceThen(f func(i int)) func(context.Context, func(int)) {
+	return twice(func(i int) {
+		write("new", value(i, 600))
+		fsync("new")
+		check(os.Rename("new", "state"))
+		f(i)
+	})
 }
 
 // holds verifies that the first of some files that exists has a whole value, and no stale one.
@@ -165,12 +178,41 @@ var stores = []store{
 		fsync("new")
 		check(os.Rename("new", "state"))
 	})},
+	{name: "overwrites a log after the rename", fails: "power", verify: holds(600, "state"), fill: replaceThen(func(i int) {
+		f := open("store", 0)
+		must(f.WriteString("o"))
+		check(unix.Fdatasync(int(f.Fd())))
+	})},
+	{name: "appends to a log after the rename", relies: true, verify: holds(600, "state"), fill: replaceThen(func(i int) { appendLine(i, os.O_SYNC) })},
+	{name: "creates a file after the rename", relies: true, verify: holds(600, "state"), fill: replaceThen(func(i int) {
+		check(open(strconv.Itoa(i), 0).Sync())
+	})},
+	{name: "syncs the wrong directory", relies: true, verify: holds(600, "state"), fill: replaceThen(func(int) {
+		os.Mkdir("other", 0o700)
+		fsync("other")
+	})},
+	{name: "syncs the file after the rename", verify: holds(600, "state"), fill: replaceThen(func(int) { fsync("state") })},
+	{name: "calls syncfs", verify: logged, fill: twice(func(i int) {
+		appendLine(i, 0)
+		check(unix.Syncfs(int(open("log", 0).Fd())))
+	})},
+	{name: "does not sync an unlink", relies: true, fill: func(_ context.Context, ack func(int)) {
+		check(open("intent", 0).Sync())
+		check(os.Remove("intent"))
+		appendLine(1, os.O_SYNC)
+		ack(1)
+	}, verify: func(_ context.Context, acked []string) error {
+		if _, err := os.Stat("intent"); err == nil && len(acked) > 0 {
+			return errors.New("the intent is back")
+		}
+		return nil
+	}},
 	{name: "renames before it syncs", fails: "names", verify: holds(600, "state"), fill: twice(func(i int) {
 		write("new", value(i, 600))
 		check(os.Rename("new", "state"))
 		fsync("state")
 	})},
-	{name: "unlinks before it syncs", fails: "names", verify: holds(600, "1", "2"), fill: twice(func(i int) {
+	{name: "unlinks before it syncs", fails: "power names", verify: holds(600, "1", "2"), fill: twice(func(i int) {
 		write(strconv.Itoa(i), value(i, 600))
 		os.Remove(strconv.Itoa(i - 1))
 		fsync(strconv.Itoa(i))
@@ -303,6 +345,7 @@ var stores = []store{
 		if _, err := unix.Getxattr("new/b", "user.version", nil); err == nil {
 			write("has attributes", nil)
 		}
+		fsync("new")
 		check(os.Rename("new", "dir"))
 		check(os.Chmod("dir", 0o500))
 		fsync(".")
@@ -355,6 +398,9 @@ func TestStores(t *testing.T) {
 	for _, s := range stores {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
+			if err := nettrace.Available(); err != nil && s.name == "calls syncfs" {
+				t.Skip(err)
+			}
 			r := sweep(t, s.name)
 			var models []string
 			for _, m := range []string{"kill", "power", "names", "torn", "reorder"} {
@@ -364,6 +410,10 @@ func TestStores(t *testing.T) {
 			}
 			if got := strings.Join(models, " "); got != s.fails || s.fails == "" && len(r.errors) > 0 {
 				t.Errorf("found by %q, want %q:\n%s", got, s.fails, r)
+			}
+			if log := strings.Join(r.logs, "\n"); strings.Contains(log, "relies on an unrelated sync") != s.relies ||
+				s.relies && !regexp.MustCompile(`undone: .*(rename new to state|remove intent)`).MatchString(log) {
+				t.Errorf("relies on an unrelated sync: want %t, got\n%s", s.relies, log)
 			}
 			if text := r.String(); strings.Contains(text, "panic") || strings.Contains(text, "even without") || strings.Contains(text, "explore.Crashes:") {
 				t.Errorf("another failure than the store's bug:\n%s", r)

@@ -45,12 +45,13 @@ type sweep struct {
 	turn   sync.RWMutex // a verifier that runs alone has it for writing
 	serial atomic.Bool  // all do
 
-	mu       sync.Mutex
-	timeout  time.Duration // of verify
-	verified int
-	groups   groups
-	creation groups          // one, of the states that were torn at creation
-	isKey    map[string]bool // made by the first failure
+	mu        sync.Mutex
+	timeout   time.Duration // of verify
+	verified  int
+	groups    groups
+	creation  groups          // one, of the states that were torn at creation
+	unrelated groups          // one, of the states of crash.Unrelated
+	isKey     map[string]bool // made by the first failure
 }
 
 // The time that verify may compute and sleep. These are variables for tests.
@@ -110,6 +111,8 @@ func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash
 		}
 		switch s.verified++; {
 		case r.Symptom == "":
+		case states[i].Model == crash.Unrelated:
+			s.unrelated.add("", failure{i, states[i], r})
 		case s.timeline.TornAtCreation(states[i]):
 			s.creation.add("", failure{i, states[i], r})
 		default:

@@ -32,11 +32,13 @@ func init() {
 			{Name: "TestHealEndsStall", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPauseDuringStall", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestKillDuringStall", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestSyncfsAndLocksWithNetworkFaults", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}}, Faults: true, Disks: true},
 		},
 	})
-	runtime.Func("github.com/distkit/dist/disk/stores.crowd", crowd)             // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/disk/stores.everyKind", everyKind)     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/disk/stores.mapTable", mapTable)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/disk/stores.sh", sh)                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/disk/stores.storeMapped", storeMapped) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/disk/stores.crowd", crowd)                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/disk/stores.everyKind", everyKind)           // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/disk/stores.mapTable", mapTable)             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/disk/stores.saveWithSyncfs", saveWithSyncfs) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/disk/stores.sh", sh)                         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/disk/stores.storeMapped", storeMapped)       // undefined? run: go generate
 }

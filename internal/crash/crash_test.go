@@ -61,7 +61,6 @@ func resized(b []byte, size int) []byte {
 // A plainFile is the oracle's file: whole copies, and no sharing.
 type plainFile struct {
 	since [][]byte // all contents since the last sync, the durable one first
-	blank bool
 }
 
 func (f *plainFile) now() []byte { return f.since[len(f.since)-1] }
@@ -94,7 +93,7 @@ func draw(r *rand.Rand, n int) (ops []record.Op, moments []moment) {
 		switch choice := r.IntN(16); {
 		case id == 0:
 			id = uint64(len(ops) + 2)
-			op, names[a], f = create(id, a), id, plainFile{[][]byte{{}}, true}
+			op, names[a], f = create(id, a), id, plainFile{[][]byte{{}}}
 		case choice < 7:
 			off := len(f.now())
 			if choice < 4 {
@@ -104,7 +103,7 @@ func draw(r *rand.Rand, n int) (ops []record.Op, moments []moment) {
 			data = resized(f.now(), max(len(f.now()), off+len(op.Data)))
 			copy(data[off:], op.Data)
 		case choice == 7:
-			op.Kind, op.Open, op.Size = record.Truncate, true, int64(r.IntN(9000))
+			op.Kind, op.Size = record.Truncate, int64(r.IntN(9000))
 			if data = resized(f.now(), int(op.Size)); len(data) == len(f.now()) {
 				data = nil
 			}
@@ -128,9 +127,7 @@ func draw(r *rand.Rand, n int) (ops []record.Op, moments []moment) {
 		default:
 			op = record.Op{Kind: record.Ack}
 		}
-		if data != nil && f.blank && op.Kind != record.Write {
-			f = plainFile{since: [][]byte{data}}
-		} else if data != nil {
+		if data != nil {
 			f = plainFile{since: append(slices.Clip(f.since), data)}
 		}
 		m.files[id], m.names = f, append(slices.Clip(m.names), names)
@@ -179,6 +176,9 @@ func TestModelsAgainstOracle(t *testing.T) {
 			}
 			tried[key{tree.hash(), s.Acks}] = s
 			got := tree.flat()
+			if s.Model == Unrelated { // ext4 cannot leave it
+				continue
+			}
 			if !slices.ContainsFunc(m.names, func(names map[string]uint64) bool {
 				return maps.EqualFunc(names, got, func(id uint64, data string) bool { return m.files[id].possible([]byte(data)) })
 			}) && s.Model != Torn { // which tears blocks, too

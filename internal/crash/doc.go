@@ -5,5 +5,5 @@
 // state costs time in proportion to its size, not to the length of the record. All of it is pure,
 // apart from [Tree.Write] and [Read].
 //
-// What is durable follows the rules of package disk. A [Model] says what else survives.
+// The record says which names the disk has made durable. A [Model] says what else survives.
 package crash

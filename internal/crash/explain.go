@@ -42,7 +42,11 @@ func (t *Timeline) Around(s State, n int, keys []string) (before []string, next 
 func (t *Timeline) Lost(s State) (lost volume.Lost) {
 	tree, journal := t.tree(s)
 	pos := t.points[s.Point-1].pos
-	for _, i := range t.namesBetween(journal, pos) {
+	var undone []int
+	if s.Model == Unrelated {
+		undone = t.direct.missing(pos, journal)
+	}
+	for _, i := range append(undone, t.namesBetween(journal, pos)...) {
 		lost.Names = append(lost.Names, t.steps[i].text)
 	}
 	for _, e := range tree {

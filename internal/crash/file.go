@@ -12,7 +12,7 @@ import (
 type file struct {
 	versions history[version]
 	resizes  []resize // ascending
-	blank    bool     // it has been neither changed nor synced since it was created
+	presized int      // the position from which it has its first size, if that is a change of names
 }
 
 // A version is a file after an op.
@@ -66,7 +66,7 @@ func (f *file) apply(pos int, op *record.Op) {
 		}
 		r := resize{next, op}
 		v.current = r.apply(v.current)
-		if durable = durable || f.blank && (op.Open || op.Kind == record.Allocate); !durable {
+		if durable = durable || op.Presized; !durable {
 			f.resizes = append(f.resizes, r)
 		}
 	case record.Sync:
@@ -83,11 +83,10 @@ func (f *file) apply(pos int, op *record.Op) {
 	if pos == 0 {
 		v.synced = 0
 	}
-	f.blank = false
 	f.versions.set(pos, v)
 }
 
-// syncSpan returns what is durable after a write with O_SYNC: its blocks, the size that it takes to
+// syncSpan returns what is durable after O_SYNC or msync: the blocks, the size that it takes to
 // read them, and earlier resizes.
 func (f *file) syncSpan(v version, off, end int64) content {
 	c := v.durable

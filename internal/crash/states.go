@@ -14,15 +14,18 @@ type Model int
 
 // The models.
 const (
-	Kill    Model = iota // everything
-	Power                // only what is durable
-	Names                // all changes of names, and only durable data
-	Torn                 // everything but the last sectors of the last write
-	Reorder              // by seed, what ext4 could have written meanwhile
-	Models               // how many there are
+	Kill      Model = iota // everything
+	Power                  // only what is durable
+	Names                  // all changes of names, and only durable data
+	Torn                   // everything but the last sectors of the last write
+	Reorder                // by seed, what ext4 could have written meanwhile
+	Unrelated              // as Power, without the names that only an unrelated sync has made durable
+	Models                 // how many there are
 )
 
-func (m Model) String() string { return [...]string{"kill", "power", "names", "torn", "reorder"}[m] }
+func (m Model) String() string {
+	return [...]string{"kill", "power", "names", "torn", "reorder", "unrelated"}[m]
+}
 
 // Explain says what the crash is.
 func (m Model) Explain() string {
@@ -32,6 +35,7 @@ func (m Model) Explain() string {
 		"a power failure that keeps all names and no unsynced data",
 		"a power failure that tears the last write at a sector boundary",
 		"a power failure that keeps some of the unsynced names and data",
+		"a power failure on a file system where a sync does not persist other files' names",
 	}[m]
 }
 
@@ -140,6 +144,24 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 			}
 		}
 	}
+	// These come last, so that they never take the place of a state that ext4 can leave.
+	for i, p := range t.points {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		if len(t.direct.missing(p.pos, t.commits.at(p.pos))) == 0 {
+			continue
+		}
+		s := State{Crash: Crash{i + 1, Unrelated}, Acks: p.acks}
+		k := key{t.Tree(s).hash(), s.Acks}
+		j, ok := known[k]
+		if !ok {
+			j, known[k], states = len(states), len(states), append(states, s)
+		}
+		if states[j].Model == Unrelated {
+			states[j].Crashes = append(states[j].Crashes, s.Crash)
+		}
+	}
 	final := known[key{t.Tree(t.Final()).hash(), t.Acks}]
 	states[0], states[final] = states[final], states[0]
 	for i := range states {
@@ -155,7 +177,7 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 // TornAtCreation reports whether a state has only a part of the first writes to an empty directory,
 // before anything was synced or acknowledged.
 func (t *Timeline) TornAtCreation(s State) bool {
-	return s.Model >= Torn && s.Acks == 0 && t.commits.at(t.points[s.Point-1].pos) == 0 && len(t.root.entries.at(0)) == 0
+	return (s.Model == Torn || s.Model == Reorder) && s.Acks == 0 && t.commits.index(t.points[s.Point-1].pos) == 0 && len(t.root.entries.at(0)) == 0
 }
 
 // tears returns where to tear the write just before a position, if there is one: at its first
@@ -215,12 +237,15 @@ func (t *Timeline) tree(s State) (_ Tree, journal int) {
 	pos := t.points[s.Point-1].pos
 	journal = pos
 	data := func(n *inode) content { return n.versions.at(pos).current }
+	durable := func(n *inode) content { return n.versions.at(pos).durable }
 	switch {
-	case s.Model == Power:
+	case s.Model == Unrelated:
 		journal = t.commits.at(pos)
-		fallthrough
+		return t.buildFrom(journal, func(dir *inode) []*dirent { return dir.direct.at(pos) }, durable), journal
+	case s.Model == Power:
+		journal, data = t.commits.at(pos), durable
 	case s.Model == Names:
-		data = func(n *inode) content { return n.versions.at(pos).durable }
+		data = durable
 	case s.Model == Torn:
 		w, others := t.steps[s.tear.step], data
 		data = func(n *inode) content {

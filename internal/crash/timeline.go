@@ -39,6 +39,7 @@ func (h history[T]) last() T      { return h[len(h)-1].value }
 type inode struct {
 	meta    history[record.Meta]
 	entries history[[]*dirent] // of a directory, sorted by name
+	direct  history[[]*dirent] // those of them that need no unrelated sync; see directSyncs
 	file                       // of a regular file
 	target  string             // of a symbolic link
 
@@ -59,32 +60,42 @@ func (n *inode) path() string {
 	return path.Join(n.parent.path(), n.name)
 }
 
-func (n *inode) search(name string) (int, bool) {
-	return slices.BinarySearchFunc(n.entries.last(), name, func(e *dirent, name string) int { return strings.Compare(e.name, name) })
+func search(entries []*dirent, name string) (int, bool) {
+	return slices.BinarySearchFunc(entries, name, func(e *dirent, name string) int { return strings.Compare(e.name, name) })
 }
 
 // lookup returns nil if there is no such entry.
 func (n *inode) lookup(name string) *inode {
-	if i, ok := n.search(name); ok {
+	if i, ok := search(n.entries.last(), name); ok {
 		return n.entries.last()[i].inode
 	}
 	return nil
 }
 
 // bind has a name in a directory lead to an inode, or removes it if that is nil.
-func (n *inode) bind(pos int, name string, to *inode) {
-	entries := n.entries.last()
+func (t *Timeline) bind(pos int, dir *inode, name string, to *inode) {
+	if to != nil {
+		to.parent, to.name = dir, name
+	}
+	setEntry(&dir.entries, pos, name, to)
 	if pos > 0 {
+		t.direct.add(pos-1, binding{slot{dir, name}, to})
+	}
+}
+
+func setEntry(h *history[[]*dirent], pos int, name string, to *inode) {
+	entries := h.last()
+	if (*h)[len(*h)-1].from != pos { // else nothing shares them yet
 		entries = slices.Clone(entries)
 	}
-	i, ok := n.search(name)
+	i, ok := search(entries, name)
 	if ok {
 		entries = slices.Delete(entries, i, i+1)
 	}
 	if to != nil {
-		entries, to.parent, to.name = slices.Insert(entries, i, &dirent{name, to}), n, name
+		entries = slices.Insert(entries, i, &dirent{name, to})
 	}
-	n.entries.set(pos, entries)
+	h.set(pos, entries)
 }
 
 // A Timeline is a directory at every moment of a record. It is safe for concurrent use.
@@ -99,6 +110,7 @@ type Timeline struct {
 	steps   []step            // one for each op
 	names   []int             // the indexes of the ops that change names or metadata
 	commits history[int]      // the position up to which those are durable
+	direct  directSyncs
 	points  []point
 }
 
@@ -153,6 +165,9 @@ func replay(snapshot, ops []record.Op) (*Timeline, error) {
 		return nil, errors.New("the record has no snapshot")
 	}
 	t.names = nil
+	for _, n := range t.inodes {
+		n.direct.set(0, n.entries.last())
+	}
 	copied := 0
 	for i := range ops {
 		op := &ops[i]
@@ -169,6 +184,7 @@ func replay(snapshot, ops []record.Op) (*Timeline, error) {
 			return nil, fmt.Errorf("the workload has too many operations for files or directories of this size, after %d: make either smaller", t.Operations)
 		}
 		t.steps = append(t.steps, s)
+		t.commit()
 		t.Active = t.Active || op.Kind != record.Other && op.Kind < record.Ack
 		switch {
 		case op.Kind == record.Ack:
@@ -182,6 +198,24 @@ func replay(snapshot, ops []record.Op) (*Timeline, error) {
 	t.points = append(t.points, point{pos: len(ops), acks: t.Acks})
 	t.markLate()
 	return t, nil
+}
+
+// commit follows a step. If that is a sync, the changes of names that the disk has committed are durable.
+func (t *Timeline) commit() {
+	pos := len(t.steps)
+	last := t.steps[pos-1]
+	if last.Kind != record.Sync && last.Kind != record.SyncAll {
+		return
+	}
+	through := pos
+	for _, i := range t.namesBetween(t.commits.last(), pos) {
+		if t.steps[i].Journal > last.Committed {
+			through = i
+			break
+		}
+	}
+	t.commits.set(pos, through)
+	t.direct.sync(t, last, pos, through)
 }
 
 // markLate finds the points at which a mapped page may have been dirty. Such a page is written back
@@ -204,6 +238,7 @@ func newInode(op *record.Op) *inode {
 	n := &inode{target: op.Target, name: "a file without a name"}
 	n.meta.set(0, op.Meta)
 	n.entries.set(0, nil)
+	n.direct.set(0, nil)
 	n.versions.set(0, version{current: content{time: op.Time}, durable: content{time: op.Time}})
 	return n
 }
@@ -216,7 +251,6 @@ func (t *Timeline) apply(pos int, op *record.Op) (step, error) {
 		t.root.name, t.inodes[op.File] = ".", t.root
 	case op.Kind == record.Create:
 		t.inodes[op.File] = newInode(op) // the number may have been used before
-		t.inodes[op.File].blank = pos > 0 && op.Name != ""
 	case n == nil && op.File != 0:
 		t.inodes[op.File] = newInode(op) // it is open, and lost its name before the snapshot
 	}
@@ -251,10 +285,16 @@ func (t *Timeline) apply(pos int, op *record.Op) (step, error) {
 		s.text = "fallocate " + n.path()
 	case record.Sync:
 		n.file.apply(pos, op)
-		t.commits.set(pos, pos)
 		if s.text = "sync " + n.path(); op.Len > 0 {
-			s.text += " (O_SYNC)"
+			s.text = fmt.Sprintf("sync %d bytes of %s at %d", op.Len, n.path(), op.Off)
 		}
+	case record.SyncAll:
+		for _, n := range t.inodes {
+			if v := n.versions.last(); v.synced != len(n.versions)-1 || !v.current.equal(v.durable) {
+				n.file.apply(pos, &record.Op{Kind: record.Sync})
+			}
+		}
+		s.text = "sync the disk"
 	case record.Other:
 		if s.text = "an operation that failed"; n != nil {
 			s.text = "set the times of " + n.path()
@@ -262,6 +302,9 @@ func (t *Timeline) apply(pos int, op *record.Op) (step, error) {
 			v.current.time = op.Time
 			n.versions.set(pos, v)
 		}
+	}
+	if op.Presized {
+		n.presized, t.names = pos, append(t.names, pos-1)
 	}
 	return s, nil
 }
@@ -275,16 +318,16 @@ func (t *Timeline) changeNames(pos int, op *record.Op, n *inode) (string, error)
 	name, old := path.Join(dir.path(), op.Name), dir.lookup(op.Name)
 	switch {
 	case op.Kind == record.Create:
-		dir.bind(pos, op.Name, n)
+		t.bind(pos, dir, op.Name, n)
 		return "create " + name, nil
 	case op.Kind == record.Link:
 		text := "link " + name + " to " + n.path()
-		dir.bind(pos, op.Name, n)
+		t.bind(pos, dir, op.Name, n)
 		return text, nil
 	case old == nil:
 		return "", fmt.Errorf("%w: %s is unknown", errOutside, name)
 	case op.Kind == record.Remove:
-		dir.bind(pos, op.Name, nil)
+		t.bind(pos, dir, op.Name, nil)
 		return "remove " + name, nil
 	}
 	to := t.inodes[op.NewDir]
@@ -296,7 +339,7 @@ func (t *Timeline) changeNames(pos int, op *record.Op, n *inode) (string, error)
 	if op.Kind == record.Rename && other != old { // two names of one file both stay
 		text, other = "rename "+name+" to "+newName, nil
 	}
-	dir.bind(pos, op.Name, other)
-	to.bind(pos, op.NewName, old)
+	t.bind(pos, dir, op.Name, other)
+	t.bind(pos, to, op.NewName, old)
 	return text, nil
 }

@@ -21,18 +21,25 @@ type entry struct {
 func (e *entry) is(fileType uint32) bool { return e.meta.Mode&record.TypeMask == fileType }
 
 // build returns the tree with the names of a position. It calls data once for each regular file.
-func (t *Timeline) build(pos int, data func(*inode) content) (tree Tree) {
+func (t *Timeline) build(pos int, data func(*inode) content) Tree {
+	return t.buildFrom(pos, func(dir *inode) []*dirent { return dir.entries.at(pos) }, data)
+}
+
+// buildFrom is build with other entries for the directories.
+func (t *Timeline) buildFrom(pos int, entries func(*inode) []*dirent, data func(*inode) content) (tree Tree) {
 	first := make(map[*inode]string)
 	var walk func(string, *inode)
 	walk = func(name string, n *inode) {
 		e := entry{path: name, meta: n.meta.at(pos), link: first[n], inode: n}
 		if e.link == "" {
-			if first[n] = name; e.is(record.TypeRegular) {
+			if first[n] = name; e.is(record.TypeRegular) && n.presized <= pos {
 				e.content = data(n)
+			} else {
+				e.content.time = n.versions.at(pos).current.time
 			}
 		}
 		tree = append(tree, e)
-		for _, child := range n.entries.at(pos) {
+		for _, child := range entries(n) {
 			walk(path.Join(name, child.name), child.inode)
 		}
 	}

@@ -9,7 +9,10 @@
 //     disk over its directory, hands the descriptor of /dev/fuse to the server, and then
 //     becomes the node's program (launch_linux.go).
 //
-// So the mount ends with the processes that see it, and the connection with the server,
+// Linux does not pass sync(2) and syncfs(2) on to FUSE. The test process catches them with package
+// nettrace, and tells the server (sync_linux.go).
+//
+// The mount ends with the processes that see it, and the connection with the server,
 // whatever ends them. Nothing of either has a name in the file system.
 //
 // Where a user may not mount in a namespace, the test process has fusermount3 mount the disk instead

@@ -45,10 +45,11 @@ func (s *Started) mount() (fds []int, err error) {
 	return []int{disk, router}, nil
 }
 
-// Release removes what fusermount3 has mounted for the process. Call it after Run, once the process
-// and its descendants have exited: they would reach the plain directory. A mount namespace needs no
-// release. If unmounting fails, the next Run or [Volume.Close] reports it.
+// Release ends the file locks of the process, and removes what fusermount3 has mounted for it. Call it
+// after Run, once the process and its descendants have exited: they would reach the plain directory.
+// If unmounting fails, the next Run or [Volume.Close] reports it.
 func (s *Started) Release() {
+	s.disconnect()
 	s.v.mounting.Lock()
 	defer s.v.mounting.Unlock()
 	if s.v.mountedFor == s {

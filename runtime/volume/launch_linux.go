@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/sys/launcher"
+	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/runtime/passfd"
 )
 
@@ -31,7 +32,8 @@ type launch struct {
 // mounted is what a process reports with its descriptor of /dev/fuse.
 type mounted struct {
 	Failed
-	PID int
+	PID    int
+	Traced bool // the last descriptor is the listener for its syncs
 }
 
 // This runs before the code of any package that knows of us.
@@ -60,7 +62,11 @@ func (l *launch) run(socket int) (op string, err error) {
 	case l.Path == "":
 		return probeFusermount()
 	}
-	if err := passfd.Send(socket, &mounted{PID: os.Getpid()}, fds...); err != nil {
+	listener, traced := nettrace.TraceSyncs(l.Path)
+	if traced {
+		fds = append(fds, listener)
+	}
+	if err := passfd.Send(socket, &mounted{PID: os.Getpid(), Traced: traced}, fds...); err != nil {
 		return "pass on " + device, err
 	}
 	passfd.CloseAll(fds)
@@ -107,6 +113,9 @@ type Started struct {
 	v      *Volume
 	ours   int // a socket
 	theirs *os.File
+
+	socket   *os.File      // to the server, for this mount; nil before that
+	released chan struct{} // ends the tracer of its syncs; nil unless it has one of its own
 }
 
 // Prepare changes a command so that its process has the volume as its disk. When it has been
@@ -168,12 +177,21 @@ func (s *Started) Run() error {
 	if err != nil {
 		return failed(f.Op, err)
 	}
+	if f.Traced {
+		s.released = make(chan struct{})
+		go nettrace.Tracer{Sync: s.v.Sync, Done: s.released}.Serve(fds[len(fds)-1])
+		fds = fds[:len(fds)-1]
+	}
 	if Fallback() != nil {
 		if fds, err = s.mount(); err != nil {
 			return err
 		}
 	}
-	_, err = s.v.ask(Request{Op: OpMount, PID: f.PID}, fds...)
+	socket, err := s.connect()
+	if err == nil {
+		fds = append([]int{socket}, fds...)
+		_, err = s.v.ask(Request{Op: OpMount, PID: f.PID}, fds...)
+	}
 	passfd.CloseAll(fds) // or the connection would outlast the server, and the process would wait for it
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ type Request struct {
 
 const (
 	OpOpen     = "open"
-	OpMount    = "mount" // answer on a descriptor of /dev/fuse, which comes with the request; a second one is the router of package fusermount
+	OpMount    = "mount" // with descriptors: the mount's own socket (see Volume.Sync), /dev/fuse, and perhaps the router of package fusermount
 	OpAwait    = "await" // the end of all mounts
 	OpPowerOff = "power off"
 	OpFaults   = "faults"

@@ -31,6 +31,9 @@ type Volume struct {
 	mounting   sync.Mutex // not mu: a request may be waiting for the unmount
 	mountedFor *Started   // by fusermount3; nil if nothing is mounted
 
+	syncing sync.Mutex // nor this: a node exits and syncs whatever request is waiting
+	socket  *os.File   // of the latest mount
+
 	mu      sync.Mutex
 	server  *launcher.Server // nil: there is none
 	lost    error            // why nobody knows any more what was synced

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os/exec"
 	"runtime"
+	"syscall"
 )
 
 var errNone error = &Unsupported{Op: "mount a file system", Err: errors.New("not on " + runtime.GOOS), Remedy: "run the tests on Linux"}
@@ -36,6 +37,7 @@ func (*Started) Run() error                          { return errNone }
 func (*Started) Cancel()                             {}
 func (*Started) Release()                            {}
 func (v *Volume) Dir() string                        { return v.dir }
+func (*Volume) Sync(thread, fd int) syscall.Errno    { return 0 }
 func (*Volume) Abort()                               {}
 func (*Volume) Await() error                         { return errNone }
 func (*Volume) PowerOff(seed uint64) (Lost, error)   { return Lost{}, errNone }

@@ -73,10 +73,10 @@ func (s *Site) Env(env []string) []string {
 }
 
 // PrepareLinks readies the links for the node's next process, and returns its launch.Options.Trace.
-func (s *Site) PrepareLinks() (trace func(start func())) {
+func (s *Site) PrepareLinks() *nettrace.Tracer {
 	if s.links != nil {
-		if launch := s.links.Prepare(s.index); s.traced {
-			return launch
+		if s.links.Prepare(s.index); s.traced {
+			return s.links.Tracer(s.index)
 		}
 	}
 	return nil

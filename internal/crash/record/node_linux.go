@@ -8,6 +8,8 @@ import (
 	"runtime"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/sys/nettrace"
 )
 
 // Send gives a command to the server of the disk that this process has mounted at dir.
@@ -52,7 +54,7 @@ func writeBack(dir string) error {
 	if err := unix.Fstat(int(d.Fd()), &st); err != nil {
 		return &os.PathError{Op: "stat", Path: dir, Err: err}
 	}
-	unix.Syncfs(int(d.Fd()))
+	nettrace.Syncfs(int(d.Fd()))
 	maps, err := os.ReadFile("/proc/self/maps")
 	if err != nil {
 		return err

@@ -48,6 +48,7 @@ const (
 	Truncate             // File to Size
 	Allocate             // so that File has at least Size, with the Len bytes from Off zeroed
 	Sync                 // File, or only the Len bytes from Off
+	SyncAll              // the whole disk
 
 	Ack      // the node has acknowledged a write
 	Flushing // the node begins to write back its mapped pages
@@ -66,9 +67,13 @@ type Op struct {
 	Target            string // of a symbolic link
 	Time              int64  // of File's last modification, in nanoseconds since 1970
 
-	Open   bool // Truncate: by ftruncate
-	Mapped bool // Write: the kernel wrote back a mapped page, some time after the store
-	Joined bool // no operation of its own: Mapped, or a further part of one system call
+	// The disk decides which changes of names are durable. After the op, Journal numbers the newest one
+	// that is not, if there is any, and all up to Committed are.
+	Journal, Committed int64
+
+	Presized bool // Truncate, Allocate: the first size of a new file, which becomes durable as names do
+	Mapped   bool // Write: the kernel wrote back a mapped page, some time after the store
+	Joined   bool // no operation of its own: Mapped, or a further part of one system call
 
 	Data []byte `cbor:"-"`
 }

@@ -2,15 +2,18 @@
 // They travel in structs that are released, so their type there is opaque, and they can still grow.
 package launch
 
-import "github.com/distkit/dist/internal/clock"
+import (
+	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/sys/nettrace"
+)
 
 // Options apply to the node's own process, and not to commands that run beside it. The zero value
 // starts it like any other.
 type Options struct {
-	Clock      *clock.Clock       // nil: the machine's
-	Trace      func(start func()) // calls start so that its network calls are traced; nil: they are not
-	Assertions string             // the file for the output of Antithesis' SDK; "": it gets none
-	Args       []string           // of a node of the test binary; nil: os.Args
+	Clock      *clock.Clock     // nil: the machine's
+	Trace      *nettrace.Tracer // of its network calls; nil: they are not traced
+	Assertions string           // the file for the output of Antithesis' SDK; "": it gets none
+	Args       []string         // of a node of the test binary; nil: os.Args
 
 	// Greeted, if not nil, makes the process engine's Start return as soon as the process exists. If that
 	// succeeds, Greeted gets the outcome of the handshake later, on another goroutine.

@@ -19,38 +19,49 @@ func Available() error { return available() }
 var available = sync.OnceValue(func() (err error) {
 	launcher.OnDisposableThread(func() {
 		var fd int
-		if fd, err = install(); err != nil {
+		if fd, err = install(true); err != nil {
 			return
 		}
 		defer unix.Close(fd)
-		if resume(uintptr(fd), 0) != unix.ENOENT {
+		if respond(uintptr(fd), proceed(0)) != unix.ENOENT {
 			err = errors.New("tracing needs Linux 5.5")
 		}
 	})
 	return err
 })
 
-// Start calls start, and traces the processes that it forks on its own goroutine. observe gets
-// their calls one at a time, each before it takes effect. If Start fails, start was not called.
-//
-// Tracing ends when the last process has exited, or when done is closed. In a process that is
-// still alive then, the traced calls fail with ENOSYS.
-func Start(start func(), observe func(Call), done <-chan struct{}) (err error) {
-	if err := Available(); err != nil {
-		return err
-	}
+// start is Launch. If it fails, start was not called.
+func (t Tracer) start(start func()) (err error) {
 	launcher.OnDisposableThread(func() {
 		var fd int
-		if fd, err = install(); err == nil {
-			go serve(fd, observe, done)
+		if fd, err = install(true); err == nil {
+			go t.Serve(fd)
 			start()
 		}
 	})
 	return err
 }
 
-// install puts the filter on the calling thread, and returns the descriptor for notifications.
-func install() (int, error) {
+// TraceSyncs makes the calling thread, which is about to execute the program at path, report its
+// syncs, and returns the descriptor for [Tracer.Serve]. It returns false if the thread has a listener
+// already, if the program would lose its privileges, and where nothing can be traced.
+func TraceSyncs(path string) (fd int, ok bool) {
+	if gainsPrivileges(path) {
+		return -1, false
+	}
+	fd, err := install(false)
+	return fd, err == nil
+}
+
+// unreported is a second argument, which Linux ignores, of a syncfs that the filter lets through.
+const unreported = 0x64697374
+
+// Syncfs is syncfs(2) that no tracer gets. On FUSE it only writes back mapped pages.
+func Syncfs(fd int) { unix.Syscall(unix.SYS_SYNCFS, uintptr(fd), unreported, 0) }
+
+// install puts the filter on the calling thread, and returns the descriptor for notifications. The
+// filter reports syncs, and network calls on request.
+func install(network bool) (int, error) {
 	var arch uint32
 	switch runtime.GOARCH { // the offsets in this package are for 64 bits, little endian
 	case "amd64":
@@ -65,10 +76,18 @@ func install() (int, error) {
 		jeq  = unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K
 		ret  = unix.BPF_RET | unix.BPF_K
 	)
+	other := uint8(9) // past the network calls
+	if network {
+		other = 2
+	}
 	filter := []unix.SockFilter{
 		{Code: load, K: 4},
-		{Code: jeq, K: arch, Jf: 8},
+		{Code: jeq, K: arch, Jf: 12},
 		{Code: load, K: 0},
+		{Code: jeq, K: unix.SYS_SYNC, Jt: 9},
+		{Code: jeq, K: unix.SYS_SYNCFS, Jf: other},
+		{Code: load, K: 16 + 1*8},
+		{Code: jeq, K: unreported, Jt: 7, Jf: 6},
 		{Code: jeq, K: unix.SYS_CONNECT, Jt: 5},
 		{Code: jeq, K: unix.SYS_SENDMSG, Jt: 4},
 		{Code: jeq, K: unix.SYS_SENDMMSG, Jt: 3},
@@ -108,15 +127,15 @@ func gainsPrivileges(path string) bool {
 	return err == nil && os.Geteuid() != 0 || info.Mode()&(os.ModeSetuid|os.ModeSetgid) != 0
 }
 
-// serve answers the notifications of one filter, and closes fd.
-func serve(fd int, observe func(Call), done <-chan struct{}) {
+// Serve answers the notifications of one filter until tracing ends, and closes fd.
+func (t Tracer) Serve(fd int) {
 	unix.SetNonblock(fd, true) // for Go's poller
 	f := os.NewFile(uintptr(fd), "seccomp")
 	ended := make(chan struct{})
 	defer close(ended)
 	go func() {
 		select {
-		case <-done:
+		case <-t.Done:
 		case <-ended:
 		}
 		f.Close()
@@ -133,10 +152,20 @@ func serve(fd int, observe func(Call), done <-chan struct{}) {
 				return p[0].Revents != 0
 			}
 			var c Call
-			if _, _, errno := unix.Syscall(unix.SYS_IOCTL, fd, unix.SECCOMP_IOCTL_NOTIF_RECV, uintptr(unsafe.Pointer(&c))); errno == 0 {
-				observe(c)
-				resume(fd, c.id)
+			if _, _, errno := unix.Syscall(unix.SYS_IOCTL, fd, unix.SECCOMP_IOCTL_NOTIF_RECV, uintptr(unsafe.Pointer(&c))); errno != 0 {
+				continue
 			}
+			switch {
+			case c.number != unix.SYS_SYNC && c.number != unix.SYS_SYNCFS:
+				t.Observe(c)
+			case t.Sync != nil:
+				go func() {
+					r := t.sync(c)
+					raw.Control(func(fd uintptr) { respond(fd, r) })
+				}()
+				continue
+			}
+			respond(fd, proceed(c.id))
 		}
 	}
 	// If Go's poller meets that POLLERR, it refuses the descriptor until the next event.
@@ -152,14 +181,34 @@ func serve(fd int, observe func(Call), done <-chan struct{}) {
 	}
 }
 
-// resume lets a call proceed. It returns ENOENT if the caller no longer waits.
-func resume(fd uintptr, id uint64) unix.Errno {
-	response := struct { // seccomp_notif_resp
-		id, _    uint64
-		_, flags uint32
-	}{id: id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+func (t Tracer) sync(c Call) response {
+	if c.number == unix.SYS_SYNC {
+		t.Sync(int(c.thread), -1)
+		return response{id: c.id}
+	}
+	if fd := int32(c.args[0]); fd >= 0 {
+		if errno := t.Sync(int(c.thread), int(fd)); errno != 0 {
+			return response{id: c.id, err: -int32(errno)}
+		}
+	}
+	return proceed(c.id)
+}
+
+// A response is a struct seccomp_notif_resp.
+type response struct {
+	id, _ uint64
+	err   int32
+	flags uint32
+}
+
+func proceed(id uint64) response {
+	return response{id: id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+}
+
+// respond returns ENOENT if the caller no longer waits.
+func respond(fd uintptr, r response) unix.Errno {
 	for {
-		if _, _, errno := unix.Syscall(unix.SYS_IOCTL, fd, unix.SECCOMP_IOCTL_NOTIF_SEND, uintptr(unsafe.Pointer(&response))); errno != unix.EINTR {
+		if _, _, errno := unix.Syscall(unix.SYS_IOCTL, fd, unix.SECCOMP_IOCTL_NOTIF_SEND, uintptr(unsafe.Pointer(&r))); errno != unix.EINTR {
 			return errno
 		}
 	}

@@ -7,4 +7,9 @@ import "errors"
 // Available returns why processes cannot be traced here.
 func Available() error { return errors.New("tracing needs Linux") }
 
+// A Call is a system call. None is traced on this system.
+type Call struct{}
+
+func (Tracer) start(func()) error { return Available() }
+
 func gainsPrivileges(string) bool { return false }

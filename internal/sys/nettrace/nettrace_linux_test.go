@@ -30,7 +30,8 @@ func TestCalls(t *testing.T) {
 			defer l.Close()
 			to := c.LocalAddr().(*net.UDPAddr)
 			seen := make(chan string, 100)
-			err = Start(func() {
+			observe := func(c Call) { seen <- fmt.Sprint(c.number, c.Protocol(), c.Destinations()) }
+			err = Tracer{Observe: observe, Done: t.Context().Done()}.start(func() {
 				c.WriteTo([]byte{1}, to)
 				c.WriteMsgUDP([]byte{1}, nil, to)
 				sendTwice(c)
@@ -39,7 +40,7 @@ func TestCalls(t *testing.T) {
 				} else {
 					conn.Close()
 				}
-			}, func(c Call) { seen <- fmt.Sprint(c.number, c.Protocol(), c.Destinations()) }, t.Context().Done())
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -78,6 +79,9 @@ func sendTwice(c *net.UDPConn) {
 }
 
 func TestSetuidIsNotTraced(t *testing.T) {
+	if err := Available(); err != nil {
+		t.Skip(err)
+	}
 	path := t.TempDir() + "/program"
 	if err := os.WriteFile(path, nil, 0o700); err != nil {
 		t.Fatal(err)
@@ -87,8 +91,9 @@ func TestSetuidIsNotTraced(t *testing.T) {
 			t.Fatal(err)
 		}
 		traced := false
-		launch := func(start func()) { traced = true; start() }
-		if started, _ := Launch(launch, path, func() (bool, error) { return true, nil }); !started || traced != want {
+		tracer := &Tracer{Sync: func(int, int) unix.Errno { return unix.EDOM }, Done: t.Context().Done()}
+		start := func() (bool, error) { traced = unix.Syncfs(1<<30) == unix.EDOM; return true, nil }
+		if started, _ := Launch(tracer, path, start); !started || traced != want {
 			t.Errorf("%v: started %t, traced %t", mode, started, traced)
 		}
 	}

@@ -34,7 +34,7 @@ func (e *Engine) Run(ctx context.Context, c engine.Command) (engine.Node, error)
 	r.enter()
 	e.Guard()
 	o := launch.Open(c.Launch)
-	return nettrace.Launch(o.Trace, c.Path, func() (*node, error) { return e.command(r, e.seq.Add(1), c, o.Clock) })
+	return nettrace.Launch(tracer(o, c.Disk), c.Path, func() (*node, error) { return e.command(r, e.seq.Add(1), c, o.Clock) })
 }
 
 // command starts the process.

@@ -81,7 +81,7 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 	seq := e.seq.Add(1)
 	hello := make(chan struct{})
 	o := launch.Open(s.Launch)
-	n, err := nettrace.Launch(o.Trace, "", func() (*node, error) { return e.spawn(r, seq, s, o, hello) })
+	n, err := nettrace.Launch(tracer(o, s.Disk), "", func() (*node, error) { return e.spawn(r, seq, s, o, hello) })
 	if err != nil {
 		return nil, err
 	}
@@ -100,6 +100,17 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 		return nil, err
 	}
 	return n, nil
+}
+
+// tracer returns the tracer of a node's network calls, or nil. It takes the place of the one that the
+// node's disk would have.
+func tracer(o launch.Options, disk *volume.Volume) *nettrace.Tracer {
+	if o.Trace == nil || disk == nil {
+		return o.Trace
+	}
+	t := *o.Trace
+	t.Sync = disk.Sync
+	return &t
 }
 
 // greet waits for a node's hello. Without one it kills the node, and says why.

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/netip"
 	"sync/atomic"
+
+	"github.com/distkit/dist/internal/sys/nettrace"
 )
 
 type finder struct{ commands atomic.Bool }
@@ -46,3 +48,6 @@ func (*Network) checkHidden(_ protocol, client, server netip.AddrPort) {}
 func (*Network) Prepare(node int) (launch func(start func())) {
 	return func(start func()) { start() }
 }
+
+// Tracer returns nil: nothing is traced on this system.
+func (*Network) Tracer(node int) *nettrace.Tracer { return nil }

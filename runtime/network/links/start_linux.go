@@ -15,15 +15,15 @@ import (
 // datagrams that bypass a fault.
 func (n *Network) Prepare(node int) (launch func(start func())) {
 	n.releaseOrphans(node)
-	return func(start func()) {
-		err := nettrace.Start(start, func(c nettrace.Call) { n.observe(node, c) }, n.done)
-		if err == nil {
-			return
-		}
-		if nettrace.Available() == nil {
-			n.fail(fmt.Sprintf("trace the connections of node-%d", node+1), err)
-		}
-		start()
+	return n.Tracer(node).Launch
+}
+
+// Tracer returns what the result of [Network.Prepare] traces with. It is for dist's own use.
+func (n *Network) Tracer(node int) *nettrace.Tracer {
+	return &nettrace.Tracer{
+		Observe: func(c nettrace.Call) { n.observe(node, c) },
+		Failed:  func(err error) { n.fail(fmt.Sprintf("trace the connections of node-%d", node+1), err) },
+		Done:    n.done,
 	}
 }
 

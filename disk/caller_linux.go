@@ -1,0 +1,70 @@
+package disk
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// FUSE drops some arguments of system calls. /proc has them while the caller waits for its answer,
+// provided that this process may trace it.
+
+// A systemCall is the number and the first arguments of a call.
+type systemCall struct {
+	number int
+	args   [2]uint64
+}
+
+// callOf returns the call in which a thread waits for the disk, or false if that is unknown.
+func callOf(tid uint32) (c systemCall, ok bool) {
+	for pause := 10 * time.Microsecond; pause < time.Second; pause *= 2 {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/syscall", tid))
+		if !bytes.HasPrefix(text, []byte("running")) {
+			if err == nil {
+				_, err = fmt.Sscan(string(text), &c.number, &c.args[0], &c.args[1])
+			}
+			return c, err == nil
+		}
+		time.Sleep(pause) // it has sent its request, and is not asleep yet
+	}
+	return c, false
+}
+
+// msyncSpan returns the part of a file that a thread is syncing with msync. For any other call, and
+// when in doubt, it returns wholeFile.
+func msyncSpan(tid uint32, n *inode) span {
+	n.mu.Lock()
+	mapped, size := n.mapped && n.data.dirty, n.stamp.size
+	n.mu.Unlock()
+	if !mapped {
+		return wholeFile
+	}
+	call, ok := callOf(tid)
+	if !ok || call.number != unix.SYS_MSYNC {
+		return wholeFile
+	}
+	page := uint64(os.Getpagesize())
+	from, to := call.args[0], (call.args[0]+call.args[1]+page-1)/page*page
+	s := span{size, 0}
+	maps, _ := os.ReadFile(fmt.Sprintf("/proc/%d/maps", tid))
+	for line := range bytes.Lines(maps) {
+		// 7f0c6a400000-7f0c6a401000 rw-s 00000000 00:2f 12 /path
+		if _, rest, _ := bytes.Cut(line, []byte(" ")); len(rest) < 4 || rest[3] != 's' {
+			continue
+		}
+		var start, end, off, ino uint64
+		var mode, device string
+		fmt.Sscanf(string(line), "%x-%x %s %x %s %d", &start, &end, &mode, &off, &device, &ino)
+		if ino == n.key.ino && start < to && from < end {
+			s.off = min(s.off, int64(off+max(from, start)-start))
+			s.end = max(s.end, min(size, int64(off+min(to, end)-start)))
+		}
+	}
+	if s.off >= s.end || s == (span{0, size}) {
+		return wholeFile
+	}
+	return s
+}

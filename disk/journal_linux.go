@@ -1,0 +1,124 @@
+package disk
+
+import (
+	"slices"
+	"sort"
+
+	"golang.org/x/sys/unix"
+)
+
+// This file decides how much of the journal a sync commits. Nothing else does: the crash states of
+// a sweep take the answer from the recording.
+//
+// ext4 commits its journal for the sync of a directory. For a file, it waits only for the
+// transaction with that file's last change (ext4_sync_file in Linux), and for fdatasync only the
+// last change that is needed to read the data. Whether later changes are in the same transaction
+// depends on timers and on other processes, so here they never are.
+
+// sync makes a span of an open file durable, or a directory. dataOnly is the flag of fdatasync.
+func (d *Disk) sync(n *inode, s span, dataOnly bool) error {
+	if s == wholeFile {
+		d.syncData(n)
+	} else if err := d.syncSpan(n, s); err != nil {
+		return err
+	}
+	d.naming.Lock()
+	defer d.naming.Unlock()
+	n.mu.Lock()
+	through := n.layout
+	n.mu.Unlock()
+	switch {
+	case n.isDir:
+		d.commit()
+	case dataOnly:
+		d.commitThrough(through)
+	default:
+		d.commitThrough(max(through, n.changed))
+	}
+	return nil
+}
+
+// syncAll makes everything durable, except what a failed sync has lost. d.power is held.
+func (d *Disk) syncAll() {
+	for _, n := range d.unsynced() {
+		d.syncData(n)
+	}
+	d.naming.Lock()
+	defer d.naming.Unlock()
+	d.commit()
+}
+
+// commitThrough makes the journal durable up to and including a tick. d.naming is held.
+func (d *Disk) commitThrough(t tick) {
+	if t > d.committed {
+		d.commitFirst(sort.Search(len(d.names), func(i int) bool { return d.names[i].at > t }))
+		d.committed = t
+	}
+}
+
+// noteResize enters a truncation or an fallocate in the journal. n.mu is held, and n.stamp is that
+// from before.
+func (d *Disk) noteResize(n *inode, size int64) {
+	n.layout = tick(d.clock.Add(1))
+	n.data.history.resize(size, n.layout)
+	n.holes.add(span{roundUp(n.stamp.size), roundUp(size)})
+}
+
+// presize makes the first size of a blank file, which it has just got, a change like that of a name.
+// The kernel holds the file's lock, so no sync comes between.
+func (d *Disk) presize(n *inode) {
+	defer d.begin()()
+	n.mu.Lock()
+	d.clean(n)
+	n.layout = d.now
+	n.mu.Unlock()
+	d.note(change{
+		what: func() string { return "size of " + d.name(n) },
+		undo: func() error { // any sync of the file would have committed this, so it has no durable data
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			fd, err := n.forceOpen()
+			if err != nil {
+				return err
+			}
+			defer unix.Close(fd)
+			err = unix.Ftruncate(fd, 0)
+			n.stamp = stampOf(fd)
+			d.clean(n)
+			d.setReservation(n, nil)
+			return err
+		},
+		uses: []*inode{n}, sizes: n,
+	})
+}
+
+// A holeSet is the parts of a file that have never been written, in ascending order. The first write
+// to such a block needs the journal, even if fallocate has reserved it. SEEK_DATA cannot tell: it
+// counts reserved blocks as data once they are cached. A hole that is not in the set only makes a
+// sync commit less.
+type holeSet []span
+
+func (h *holeSet) add(s span) {
+	if s.off < s.end {
+		h.remove(s)
+		*h = slices.Insert(*h, h.after(s.off), s)
+	}
+}
+
+// remove reports whether any of the span was in the set.
+func (h *holeSet) remove(s span) bool {
+	i := h.after(s.off)
+	j := i
+	for j < len(*h) && (*h)[j].off < s.end {
+		j++
+	}
+	if i < j {
+		*h = slices.Replace(*h, i, j, spans((*h)[i:j]).without(s)...)
+	}
+	return i < j
+}
+
+// after returns the index of the first hole that ends after an offset.
+func (h holeSet) after(off int64) int {
+	return sort.Search(len(h), func(i int) bool { return h[i].end > off })
+}

@@ -1,0 +1,91 @@
+package crash
+
+import (
+	"math"
+	"slices"
+
+	"github.com/distkit/dist/internal/crash/record"
+)
+
+// directSyncs finds the changes of names that a store has synced itself, unlike those that the journal
+// has committed along with something else. A change is synced directly by a sync of the disk, of a
+// directory that it has changed, or of the file that it has named. What it builds on is synced with
+// it: earlier changes of the same names, and the creation of the directories above.
+type directSyncs struct {
+	changes []*change // in order
+	pending []*change // those that no direct sync has covered yet
+}
+
+// A change is an op on directory entries.
+type change struct {
+	step     int
+	bindings []binding
+	synced   int // the position from which it is synced directly
+}
+
+// A binding is what a change leaves in a slot; nil for nothing.
+type binding struct {
+	slot
+	to *inode
+}
+
+type slot struct {
+	dir  *inode
+	name string
+}
+
+const never = math.MaxInt
+
+func (d *directSyncs) add(step int, b binding) {
+	if n := len(d.changes); n == 0 || d.changes[n-1].step != step {
+		c := &change{step: step, synced: never}
+		d.changes, d.pending = append(d.changes, c), append(d.pending, c)
+	}
+	c := d.changes[len(d.changes)-1]
+	c.bindings = append(c.bindings, b)
+}
+
+// sync follows a sync that has committed the journal up to a position.
+func (d *directSyncs) sync(t *Timeline, s step, pos, committed int) {
+	slots, dirs := make(map[slot]bool), make(map[*inode]bool)
+	need := func(dir *inode) {
+		for ; dir != nil && !dirs[dir]; dir = dir.parent {
+			dirs[dir] = true
+		}
+	}
+	need(s.inode)
+	for _, c := range slices.Backward(d.pending) {
+		if c.step >= committed || s.Kind != record.SyncAll && !slices.ContainsFunc(c.bindings, func(b binding) bool {
+			return b.dir == s.inode || b.to == s.inode || slots[b.slot] || dirs[b.to] && t.steps[c.step].Kind == record.Create
+		}) {
+			continue
+		}
+		c.synced = pos
+		for _, b := range c.bindings {
+			slots[b.slot] = true
+			need(b.dir)
+		}
+	}
+	d.pending = slices.DeleteFunc(d.pending, func(c *change) bool {
+		if c.synced == never {
+			return false
+		}
+		for _, b := range c.bindings {
+			setEntry(&b.dir.direct, pos, b.name, b.to)
+		}
+		return true
+	})
+}
+
+// missing returns the steps of the changes that are committed at a position, and not synced directly.
+func (d *directSyncs) missing(pos, committed int) (steps []int) {
+	for _, c := range d.changes {
+		if c.step >= committed {
+			break
+		}
+		if c.synced > pos {
+			steps = append(steps, c.step)
+		}
+	}
+	return steps
+}
