@@ -111,6 +111,8 @@ func install(network bool) (int, error) {
 		case errno == unix.EACCES && !restricted:
 			restricted = true
 			unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
+		case errno == unix.EBUSY:
+			return -1, fmt.Errorf("install a seccomp filter: %w: a process can have one seccomp listener, and the tests already run under one, as in WSL's mirrored networking mode", errno)
 		default:
 			return -1, fmt.Errorf("install a seccomp filter: %w", errno)
 		}

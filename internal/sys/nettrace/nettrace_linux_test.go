@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"unsafe"
 
@@ -76,6 +77,16 @@ func sendTwice(c *net.UDPConn) {
 		}
 		unix.Syscall6(unix.SYS_SENDMMSG, fd, uintptr(unsafe.Pointer(&messages)), 2, 0, 0, 0)
 	})
+}
+
+func TestSecondListener(t *testing.T) {
+	var second error
+	if err := Start(func() { _, second = install() }, func(Call) {}, t.Context().Done()); err != nil {
+		t.Skip(err)
+	}
+	if second == nil || !strings.Contains(second.Error(), "already run under one") {
+		t.Errorf("got %v, want an error that names the other listener", second)
+	}
 }
 
 func TestSetuidIsNotTraced(t *testing.T) {

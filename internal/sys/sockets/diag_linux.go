@@ -47,7 +47,7 @@ type Diag struct {
 func Open() (*Diag, error) {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_SOCK_DIAG)
 	if err != nil {
-		return nil, os.NewSyscallError("socket", err)
+		return nil, fmt.Errorf("open the kernel's socket table (sock_diag): %w", os.NewSyscallError("socket", err))
 	}
 	// Linux answers during the request; this is for emulations that never do.
 	if err := unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &unix.Timeval{Sec: 1}); err != nil {
