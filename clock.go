@@ -15,6 +15,8 @@ import (
 //	n.Clock().Step(-30 * time.Second)
 //	c.Clock().Rate(5)
 //
+// The node reads the time from this clock, and its absolute deadlines expire by it. The test's log
+// names what the kernel keeps on the machine's clock, such as the times of files.
 // The test's own clock does not change, and neither do dist's deadlines inside the node.
 //
 // Clocks need Linux on amd64 or arm64, nodes that are local processes, and the permission to

@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -22,7 +23,14 @@ func TestClocks(t *testing.T) {
 	t.Run("ordinary user", func(t *testing.T) {
 		t.Parallel()
 		asOrdinaryUser(t, NewRun(t, clocks, "", "-test.v")).Check(t, 0, `PASS: TestStep`, `PASS: TestNotDumpable`,
-			`rate of 2: only Go programs get it, not process \d+ \(sleep\)`)
+			`rate of 2: only Go programs get it, not process \d+ \(sleep\)`, `a clock rate does not apply to .*nanosleep`,
+			`slows down every system call of a node in which \S+ has a seccomp filter of its own`)
+		for test, env := range map[string]string{"^TestSystemCallsWithNetwork$": "", "^TestSearch$": "DIST_EXPLORE=300ms"} {
+			out := asOrdinaryUser(t, NewRun(t, clocks, env, "-test.v", "-test.run="+test)).Check(t, 0, `!slows down`)
+			if n := strings.Count(out, "does not move file timestamps"); n != 1 {
+				t.Errorf("the log names the limits of a clock fault %d times, want once:\n%s", n, out)
+			}
+		}
 		asOrdinaryUser(t, NewRun(t, clocks, "BYPASS=1", "-test.run=Bypassed")).Check(t, 1,
 			`DIST-FAULT-INEFFECTIVE`, `a process of node-1 bypassed its clock fault: process \d+ \(date\)`, `dumpable`)
 	})

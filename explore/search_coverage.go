@@ -23,6 +23,7 @@ type coverage struct {
 	uncounted  map[string]bool  // kinds that were injected where hits cannot be counted
 	planned    map[string]bool  // kinds of steps
 	leftOut    map[string]bool
+	limits     []string // sorted
 	sometimes  map[string]bool
 
 	missed  map[int]int // by index: in how many trials that step had no effect
@@ -57,6 +58,7 @@ func (c *coverage) add(o outcome) {
 	for _, what := range o.leftOut {
 		c.leftOut[what] = true
 	}
+	c.limits = slices.Compact(slices.Sorted(slices.Values(append(c.limits, o.limits...))))
 	for name, held := range o.sometimes {
 		c.sometimes[name] = c.sometimes[name] || held
 	}
@@ -152,6 +154,9 @@ func (c *coverage) details() string {
 	line("hits", ", ", hit...)
 	line("never hit", ", ", never...)
 	line("left out of some or all trials", "; ", slices.Sorted(maps.Keys(c.leftOut))...)
+	for _, limit := range c.limits {
+		line("note", "", limit)
+	}
 	var unmet []string
 	for _, name := range slices.Sorted(maps.Keys(c.sometimes)) {
 		if !c.sometimes[name] {

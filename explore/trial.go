@@ -55,6 +55,7 @@ type outcome struct {
 	exposed    int                    // those of them that ran during Faults
 	hits       map[string]int64       // by kind, of all faults that were injected; 0: never hit; negative: cannot be counted
 	leftOut    []string               // faults that this machine cannot inject, each with the reason
+	limits     []string               // how its faults differ from real ones
 	sometimes  map[string]bool        // whether each Sometimes or Reachable of the programs has held
 }
 
@@ -176,7 +177,7 @@ func (t *T) conclude() outcome {
 
 	counts := t.scope.Tally.Counts()
 	o.operations, o.hits, o.sometimes, o.excuses = counts.Operations, counts.Hits, counts.Sometimes, counts.Excuses
-	o.served = counts.Answers > 0
+	o.served, o.limits = counts.Answers > 0, counts.Limits
 	o.misfit = o.verdict == unusable && (o.misfit || o.failure == e.misfit)
 	keep := t.spec.keep || o.verdict == failed || o.verdict == unusable && !o.misfit || o.excuse == excuse.Starved
 	o.artifacts = t.closeArtifacts(keep && !t.spec.discard, o.plan)

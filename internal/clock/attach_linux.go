@@ -36,7 +36,7 @@ func (t *tracer) attach() error {
 	if err := t.stop(); err != nil {
 		return err
 	}
-	return t.release()
+	return t.restart()
 }
 
 // seizeAll goes on until it finds nothing new. What a seized thread starts is traced from birth.
@@ -98,7 +98,8 @@ func reapWhileBlocked(threads *sync.Map) (stop func()) {
 
 // seize starts to trace a thread, without stopping it. It reports false if that has exited.
 func seize(id int) (bool, error) {
-	const options = unix.PTRACE_O_TRACECLONE | unix.PTRACE_O_TRACEFORK | unix.PTRACE_O_TRACEVFORK | unix.PTRACE_O_TRACEEXEC
+	const options = unix.PTRACE_O_TRACECLONE | unix.PTRACE_O_TRACEFORK | unix.PTRACE_O_TRACEVFORK | unix.PTRACE_O_TRACEEXEC |
+		unix.PTRACE_O_TRACESECCOMP | unix.PTRACE_O_TRACESYSGOOD
 	err := asOwner(id, func() error { return ptrace(unix.PTRACE_SEIZE, id, 0, options) })
 	tracer := 0
 	if err != nil {

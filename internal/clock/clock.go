@@ -22,6 +22,7 @@ type Status struct {
 	Started  int64  // processes that have had the clock
 	Exited   int64  // those of them that are gone
 	Bypassed string // why some process has run on the machine's clock; "" if none has
+	AllCalls string // why every system call of the node has had to stop for the tracer; "" if not
 
 	// Only Go programs get a rate.
 	GoRunning, GoExited int64
@@ -62,8 +63,9 @@ func readMachine() (now vdso.Readings) {
 }
 
 // Follow gives the clock to a running node, by its first process: a child of this process that
-// is not reaped meanwhile. Paused processes stay paused. Following it again does nothing.
-func (c *Clock) Follow(first int) error {
+// is not reaped meanwhile. netTraced says whether that has started under the seccomp filter of
+// package nettrace. Paused processes stay paused. Following it again does nothing.
+func (c *Clock) Follow(first int, netTraced bool) error {
 	c.acting.Lock()
 	defer c.acting.Unlock()
 	if c.current().follows(first) {
@@ -72,7 +74,7 @@ func (c *Clock) Follow(first int) error {
 	c.mu.Lock()
 	c.timeline = c.timeline.restarted(readMachine())
 	c.mu.Unlock()
-	t, err := trace(c, first)
+	t, err := trace(c, first, netTraced)
 	if err == nil {
 		c.mu.Lock()
 		c.tracer = t

@@ -20,7 +20,7 @@ func (*Gate) Cancel()                  {}
 
 type tracer struct{}
 
-func trace(*Clock, int) (*tracer, error)                 { return nil, Try() }
+func trace(*Clock, int, bool) (*tracer, error)           { return nil, Try() }
 func (*tracer) follows(int) bool                         { return false }
 func (*tracer) whileStopped(float64, func() error) error { return Try() }
 func (*tracer) do(func()) bool                           { return false }

@@ -110,7 +110,7 @@ func Try() error {
 		return fmt.Errorf("start a process to try clocks on: %w", err)
 	}
 	c := New()
-	err = c.Follow(cmd.Process.Pid)
+	err = c.Follow(cmd.Process.Pid, false)
 	cmd.Process.Kill()
 	if err == nil {
 		<-c.current().done // or Wait might take a ptrace stop for the exit

@@ -160,16 +160,5 @@ func (r *registers) transfer(request, thread int) {
 	unix.Syscall6(unix.SYS_PTRACE, uintptr(request), uintptr(thread), unix.NT_PRSTATUS, uintptr(unsafe.Pointer(&v)), 0, 0)
 }
 
-func (r *registers) pc() uint64 {
-	if runtime.GOARCH == "arm64" {
-		return r[32]
-	}
-	return r[16]
-}
-
-func (r *registers) sp() uint64 {
-	if runtime.GOARCH == "arm64" {
-		return r[31]
-	}
-	return r[19]
-}
+func (r *registers) pc() uint64 { return r[abi.pc] }
+func (r *registers) sp() uint64 { return r[abi.sp] }

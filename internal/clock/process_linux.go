@@ -21,6 +21,8 @@ type process struct {
 	pid     int
 	isGo    bool
 	address uint64      // of its vDSO
+	size    uint64      // of that
+	memory  *os.File    // stays usable if the process makes itself not dumpable; nil with err
 	image   *vdso.Image // nil with err
 	err     error       // why it cannot be patched
 	version uint64      // of the timeline that it has; 0 if it has none
@@ -29,9 +31,28 @@ type process struct {
 
 // load looks at a process that is new, or has a new program, through one of its threads.
 func (p *process) load(thread int) {
-	p.waker.stop()
+	p.unload()
 	*p = process{pid: p.pid, isGo: runsGo(thread)}
-	p.address, p.image, p.err = readVDSO(thread)
+	var m mapping
+	if m, p.image, p.err = readVDSO(thread); p.err == nil {
+		p.address, p.size = m.begin, m.end-m.begin
+		p.memory, p.err = open(thread, "mem", os.O_RDWR)
+	}
+}
+
+func (p *process) unload() {
+	p.waker.stop()
+	p.memory.Close()
+}
+
+// read fills in a value of a fixed size from the process's memory.
+func (p *process) read(address uint64, value any) error {
+	return binary.Read(io.NewSectionReader(p.memory, int64(address), int64(binary.Size(value))), binary.NativeEndian, value)
+}
+
+// store is the opposite of read.
+func (p *process) store(address uint64, value any) error {
+	return binary.Write(io.NewOffsetWriter(p.memory, int64(address)), binary.NativeEndian, value)
 }
 
 func (p *process) inKernelCode(address uint64) bool {
@@ -102,10 +123,10 @@ func readCode(thread int) (code []mapping, err error) {
 	return code, err
 }
 
-func readVDSO(thread int) (address uint64, image *vdso.Image, err error) {
+func readVDSO(thread int) (_ mapping, image *vdso.Image, err error) {
 	code, err := readCode(thread)
 	if err != nil {
-		return 0, nil, fmt.Errorf("%w: the process may not be dumpable", err)
+		return mapping{}, nil, fmt.Errorf("%w: the process may not be dumpable", err)
 	}
 	for _, m := range code {
 		if m.vdso {
@@ -113,10 +134,10 @@ func readVDSO(thread int) (address uint64, image *vdso.Image, err error) {
 			if err == nil {
 				image, err = vdso.Parse(b)
 			}
-			return m.begin, image, err
+			return m, image, err
 		}
 	}
-	return 0, nil, errors.New("it has no vDSO: boot the kernel without vdso=0")
+	return mapping{}, nil, errors.New("it has no vDSO: boot the kernel without vdso=0")
 }
 
 // open opens a file in the /proc directory of a thread.

@@ -53,7 +53,7 @@ func (l timeline) restarted(now vdso.Readings) timeline {
 }
 
 // params returns the patch for a process. Other programs than Go's get the steps alone: they pass
-// absolute monotonic deadlines to the kernel, whose clock has not moved.
+// their timeouts to the kernel as durations, which it measures in real time.
 func (l timeline) params(isGo bool) vdso.Params {
 	if isGo {
 		return l.scaled
@@ -63,6 +63,17 @@ func (l timeline) params(isGo bool) vdso.Params {
 		p.Value[id] = int64(l.Offset)
 	}
 	return p
+}
+
+// filters returns how many of the lists of timeCalls the timeline affects.
+func (l timeline) filters() int {
+	switch {
+	case l.scaled.Changes(vdso.Monotonic):
+		return 2
+	case l.scaled.Changes(vdso.Realtime):
+		return 1
+	}
+	return 0
 }
 
 // The range of a node's wall clock. Shortly after the end, Go's time.Now has no room for its

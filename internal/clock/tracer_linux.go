@@ -30,7 +30,11 @@ type tracer struct {
 	sigchld   chan os.Signal
 	threads   map[int]*thread
 	processes map[int]*process
+	serving   bool // attach has succeeded
 	ended     bool
+	inherited int  // how many seccomp filters the node has started with
+	filters   int  // how many of timeCalls each thread is to have a filter for
+	allCalls  bool // every system call stops instead
 }
 
 // A thread is a tracee.
@@ -42,10 +46,20 @@ type thread struct {
 	event     int  // PTRACE_EVENT_* of that stop; 0 if a signal is about to be delivered
 	signal    unix.Signal
 	listening bool // it was left in a stop by SIGSTOP or the like
+
+	filters  int          // see tracer
+	stepping bool         // it is to stop at the next entry or exit of a system call
+	call     *translation // may be nil
+	detour   *detour      // may be nil
+}
+
+// atSyscall reports whether a thread that is held is at the entry or the exit of a system call.
+func (th *thread) atSyscall() bool {
+	return th.event == unix.PTRACE_EVENT_SECCOMP || th.signal == unix.SIGTRAP|0x80 // by PTRACE_O_TRACESYSGOOD
 }
 
 // trace attaches to a node, and returns when its processes have the clock.
-func trace(c *Clock, first int) (*tracer, error) {
+func trace(c *Clock, first int, netTraced bool) (*tracer, error) {
 	t := &tracer{
 		clock: c, first: first, requests: make(chan func()), done: make(chan struct{}),
 		sigchld: make(chan os.Signal, 1), threads: make(map[int]*thread), processes: make(map[int]*process),
@@ -55,6 +69,9 @@ func trace(c *Clock, first int) (*tracer, error) {
 		signal.Notify(t.sigchld, unix.SIGCHLD)
 		defer signal.Stop(t.sigchld)
 		defer close(t.done)
+		if t.inherited = statusOf(unix.Gettid(), "Seccomp_filters:"); netTraced {
+			t.inherited++
+		}
 		err := t.attach()
 		attached <- err
 		if err == nil {
@@ -69,7 +86,7 @@ func (t *tracer) serve() {
 	// In case the test takes SIGCHLD away by signal.Reset.
 	fallback := time.NewTicker(100 * time.Millisecond)
 	defer fallback.Stop()
-	for !t.ended {
+	for t.serving = true; !t.ended; {
 		select {
 		case f := <-t.requests:
 			f()
@@ -126,7 +143,7 @@ func (t *tracer) whileStopped(rate float64, change func() error) (err error) {
 		if err = t.stop(); err == nil {
 			err = change()
 		}
-		err = cmp.Or(err, t.release())
+		err = cmp.Or(err, t.restart())
 	})
 	if up {
 		return err
@@ -203,12 +220,25 @@ func (t *tracer) stop() error {
 	}
 }
 
+// restart is release after stop, when the timeline may have changed.
+func (t *tracer) restart() error {
+	installing := t.intercept(t.clock.now())
+	err := t.release()
+	if installing && err == nil {
+		t.awaitFilters()
+	}
+	return err
+}
+
 // release resumes the threads that are held, each after its process has got the current timeline.
 func (t *tracer) release() (err error) {
 	now := t.clock.now()
 	for _, th := range t.threads {
 		if th.held {
 			err = cmp.Or(err, th.process.update(th, now, t.bypassed))
+			if err := t.serveCall(th, now); err != nil {
+				t.bypassed(err)
+			}
 			th.resume()
 		}
 	}
@@ -218,14 +248,18 @@ func (t *tracer) release() (err error) {
 // resume lets a thread do what it would do without a tracer, if it is held. The calls fail only
 // for one that was killed.
 func (th *thread) resume() {
+	proceed := unix.PtraceCont
+	if th.stepping {
+		proceed = unix.PtraceSyscall
+	}
 	switch {
 	case !th.held:
 	case th.event == unix.PTRACE_EVENT_STOP && th.signal != unix.SIGTRAP:
 		th.listening = ptrace(unix.PTRACE_LISTEN, th.id, 0, 0) == nil
-	case th.event == 0:
-		unix.PtraceCont(th.id, int(th.signal))
+	case th.event == 0 && !th.atSyscall():
+		proceed(th.id, int(th.signal))
 	default:
-		unix.PtraceCont(th.id, 0)
+		proceed(th.id, 0)
 	}
 	th.held = false
 }
@@ -282,6 +316,7 @@ func (t *tracer) next() bool {
 	if th.event == unix.PTRACE_EVENT_EXEC {
 		maps.DeleteFunc(t.threads, func(_ int, other *thread) bool { return other != th && other.process == th.process })
 		th.process.load(id)
+		th.filters, th.call, th.detour = min(t.filtersOf(id), t.filters), nil, nil // another thread may have taken over this id
 	}
 	return true
 }
@@ -299,7 +334,7 @@ func (t *tracer) thread(id int) *thread {
 		t.processes[pid] = p
 		t.clock.note(func(s *Status) { s.Started++ })
 	}
-	t.threads[id] = &thread{id: id, process: p}
+	t.threads[id] = &thread{id: id, process: p, filters: min(t.filtersOf(id), t.filters)}
 	return t.threads[id]
 }
 
@@ -307,12 +342,19 @@ func (t *tracer) end() {
 	t.ended = true
 	clear(t.threads)
 	for _, p := range t.processes {
+		// Without a tracer the filtered calls fail, and libc aborts with a message that would look like
+		// the cause of the exit. So no thread may run until the engine kills what is left of the node.
+		if t.serving && t.filters > 0 && p.pid != t.first { // which may have been reaped
+			for _, id := range procfs.Threads(p.pid) {
+				unix.Tgkill(p.pid, id, unix.SIGSTOP)
+			}
+		}
 		t.forget(p)
 	}
 }
 
 func (t *tracer) forget(p *process) {
-	p.waker.stop()
+	p.unload()
 	delete(t.processes, p.pid)
 	t.clock.note(func(s *Status) {
 		s.Exited++

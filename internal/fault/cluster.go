@@ -89,6 +89,7 @@ type Result struct {
 	Witness func() bool  // reports a hit that Count has missed, even after the op; may be nil
 	Trigger Trigger      // of an op that waits for one; nil otherwise
 	Detail  fmt.Stringer // what came of it, for the log; may be nil
+	Limits  []string     // how the fault differs from a real one; each is logged once for a cluster
 	PID     int          // of the node's process afterwards, for the log; 0 if there is none
 	Anyway  bool         // it has taken effect in spite of the error
 }
@@ -99,6 +100,7 @@ type Applied struct {
 	Text   string       // "cut node-1 → node-2"
 	Hits   int64        // so far, or Unknown; 0 for a repair
 	Detail fmt.Stringer // of its Result
+	Limits []string     // of its Result
 	Over   time.Time    // when it was over, in the results of Injector.Applied; zero while it lasts
 }
 

@@ -21,6 +21,7 @@ type Injector struct {
 // state is shared by all Injectors of a cluster.
 type state struct {
 	settings sync.Map // the IDs of ops that are no faults, see KeepSpeedUp
+	limits   sync.Map // those of Results that have been logged
 
 	cluster  Cluster
 	topology func() *topology // most tests never need it
@@ -102,6 +103,11 @@ func (in *Injector) Apply(ctx context.Context, op Op) (Applied, error) {
 	switch {
 	case a.Err == nil:
 		in.Logf(a.Op.Subject(), "%s", a.line())
+		for _, limit := range a.Limits {
+			if _, logged := in.limits.LoadOrStore(limit, true); !logged {
+				in.Logf(a.Op.Subject(), "%s", limit)
+			}
+		}
 	case errors.Is(a.Err, ErrExcused):
 		in.Logf(a.Op.Subject(), "%s was not %s, which is tolerated because %s: %v", a.Op.Subject(), a.done, in.excuse(a.Op), brief(a.Err))
 	case in.log.Fail == nil:
@@ -223,7 +229,7 @@ func (in *Injector) execute(ctx context.Context, a *attempt) {
 	}
 
 	r, err := in.cluster.Executors[at.layer].Execute(ctx, c)
-	a.Err, a.Hits, a.Detail, a.pid = err, r.Hits, r.Detail, r.PID
+	a.Err, a.Hits, a.Detail, a.Limits, a.pid = err, r.Hits, r.Detail, r.Limits, r.PID
 	if r.Detail != nil {
 		a.Text += ": " + r.Detail.String()
 	}

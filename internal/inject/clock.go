@@ -76,10 +76,27 @@ func (k *clocks) Execute(ctx context.Context, c fault.Change) (r fault.Result, e
 	if c.Op.Kind == fault.ClockRate && !c.Op.IsRepair() && before.NotGo != nil {
 		r.Detail = withoutRate(before.NotGo)
 	}
+	if !c.Op.IsRepair() {
+		r.Limits = []string{clockLimits}
+		if c.Op.Kind == fault.ClockRate {
+			r.Limits = append(r.Limits, rateLimits)
+		}
+		if before.AllCalls != "" {
+			r.Limits = append(r.Limits, "a clock fault slows down every system call of a node in which "+before.AllCalls)
+		}
+	}
 	state, _ := k.lease.Look(node)
 	r.PID = state.PID
 	return r, nil
 }
+
+// What stays on the machine's clock. docs/clocks.md has the consequences.
+const (
+	clockLimits = "a clock fault does not move file timestamps (mtime), packet timestamps, io_uring timeouts, the times in /proc, " +
+		"or a timerfd or POSIX timer that is already armed"
+	rateLimits = "a clock rate does not apply to programs that are not written in Go, or to durations that a program passes to the kernel itself " +
+		"(nanosleep, poll, socket timeouts, timer intervals)"
+)
 
 // withoutRate are the processes of a node that a rate does not apply to.
 type withoutRate []string

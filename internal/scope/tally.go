@@ -3,6 +3,7 @@ package scope
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,6 +26,7 @@ type Counts struct {
 	Hits       map[string]int64       // by kind of fault that was injected; negative if they cannot be counted
 	Excuses    map[*excuse.Excuse]int // how often each was used
 	Sometimes  map[string]bool        // whether each such assertion of the programs has held
+	Limits     []string               // how its faults differ from real ones
 }
 
 // Counts returns the counts so far. Hits and Sometimes are known once the cluster has been released.
@@ -113,6 +115,13 @@ func (t *Tally) Hit(kind string, hits int64) {
 	} else {
 		t.counts.Hits[kind] = min(sum, hits)
 	}
+}
+
+// Limit notes how a fault differs from a real one.
+func (t *Tally) Limit(limits ...string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.counts.Limits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.counts.Limits, limits))))
 }
 
 // Excuse counts n things that have been forgiven.

@@ -113,6 +113,7 @@ func countHits(h *tenant.Tenant) {
 		}
 		if !a.Op.IsRepair() {
 			h.Scope.Tally.Hit(a.Op.Kind, a.Hits)
+			h.Scope.Tally.Limit(a.Limits...)
 		}
 	}
 }

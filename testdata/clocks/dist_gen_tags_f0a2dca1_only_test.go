@@ -5,6 +5,8 @@
 package clocks
 
 import (
+	"time"
+
 	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
@@ -34,10 +36,19 @@ func init() {
 			{Name: "TestNotDumpable", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestBypassed", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestNemesis", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestSystemCalls", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestSystemCallsWithNetwork", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"unused"}}, Faults: true},
+			{Name: "TestSandbox", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestWaitsFollowSteps", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestChildAtExit", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestSearch", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestRuntimes", Requirement: requirement.Requirement{Nodes: 1, Program: "ticker", Timeout: time.Minute}},
 		},
 	})
+	runtime.Func("github.com/distkit/dist/testdata/clocks.beginWaits", beginWaits)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.compareFunctions", compareFunctions) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.date", date)                         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/clocks.endWaits", endWaits)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.eventually", eventually)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.expire", expire)                     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.findFunctions", findFunctions)       // undefined? run: go generate
@@ -46,10 +57,13 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/clocks.read", read)                         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.readAtInit", readAtInit)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.runUnreadable", runUnreadable)       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/clocks.sandbox", sandbox)                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.sleep", sleep)                       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.spin", spin)                         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.spinsAddress", spinsAddress)         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.startSleep", startSleep)             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/clocks.startWaiter", startWaiter)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.stopSpinning", stopSpinning)         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/clocks.timeLeft", timeLeft)                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/clocks.useSystemCalls", useSystemCalls)     // undefined? run: go generate
 }

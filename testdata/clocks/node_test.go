@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/clock/vdso"
 )
 
 type none = struct{}
@@ -89,11 +90,7 @@ func eventually(ctx context.Context, d time.Duration) (none, error) {
 	return none{}, nil
 }
 
-func machine(id int32) int64 {
-	var ts unix.Timespec
-	unix.ClockGettime(id, &ts) // a system call
-	return ts.Nano()
-}
+func machine(id int32) int64 { return vdso.Machine(int(id)) }
 
 var (
 	spinners sync.WaitGroup

@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"runtime"
 	"slices"
+	"strings"
+	"sync"
 )
 
 // hooked are the functions that tell the time, in the order of the stub's entry points.
@@ -89,6 +92,13 @@ func (m *Image) InKernelCode(offset uint64) bool {
 	return offset < uint64(m.loaded) && !(ok && offset-uint64(sigreturn) <= sigreturnSize)
 }
 
+// readsInUserMode reports whether the kernel's code gets by without a system call, which it does not
+// with a clock source such as hpet. That call would stop for the tracer, unlike the stub's own.
+var readsInUserMode = sync.OnceValue(func() bool {
+	source, err := os.ReadFile("/sys/devices/system/clocksource/clocksource0/current_clocksource")
+	return err != nil || slices.Contains([]string{"tsc", "kvm-clock", "hyperv_clocksource_tsc_page", "arch_sys_counter"}, strings.TrimSpace(string(source)))
+})
+
 // Patch returns the writes that give the process these Params. No thread may run meanwhile, and
 // none may be [Image.InKernelCode]. From then on the Image is that of a patched vDSO.
 func (m *Image) Patch(p Params) []Write {
@@ -99,7 +109,7 @@ func (m *Image) Patch(p Params) []Write {
 	}
 	code := slices.Clone(stub())
 	original := m.arch.trampoline(m.bytes, m.symbols[hooked[0]], at)
-	if original == nil {
+	if original == nil || !readsInUserMode() {
 		original = m.arch.syscall
 	}
 	copy(code, original)

@@ -1,6 +1,7 @@
 package vdso
 
 import (
+	"math"
 	"math/bits"
 	"unsafe"
 )
@@ -35,6 +36,18 @@ var sourceOf = [16]int8{
 	2: -1, 3: -1, 10: -1,
 }
 
+// Source returns the one of [Sources] that answers for a clock id, if any does.
+func Source(id int) (source int, ok bool) {
+	if uint(id) >= clockIDs {
+		return 0, false
+	}
+	return int(sourceOf[id]), sourceOf[id] >= 0
+}
+
+// MachineMark, as a third argument of the system call clock_gettime, asks for the machine's time
+// even in a node. The kernel ignores it.
+const MachineMark = 0x64697374
+
 // One is a rate of 1, in the fixed point of [Params].
 const One = 1 << 32
 
@@ -62,6 +75,21 @@ func (p *Params) Map(machine Readings) (mapped Readings) {
 		mapped[id] = p.Value[id] + int64(hi<<32|lo>>32)
 	}
 	return mapped
+}
+
+// Changes reports whether one of [Sources] differs from the machine's.
+func (p *Params) Changes(id int) bool { return p.Rate != One || p.Base[id] != p.Value[id] }
+
+// Deadline is the inverse of Map for one of [Sources], given the machine's present readings: it
+// returns the machine's time at which that clock has reached at. The result is positive, because
+// the kernel refuses a negative time and takes 0 for none.
+func (p *Params) Deadline(id int, at int64, machine Readings) int64 {
+	const far = 1 << 62
+	left := at - p.Map(machine)[id]
+	if p.Rate != One { // rounded up, or the program would wake too early and have to wait again
+		left = int64(max(-far, min(math.Ceil((float64(left)+1)*One/float64(p.Rate)), far)))
+	}
+	return max(machine[id]+min(left, far), 1)
 }
 
 // A block is the data that follows the stub's code. The assembler reads its layout.

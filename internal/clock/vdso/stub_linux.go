@@ -47,9 +47,9 @@ func OwnRate() (rate float64, patched bool) {
 	return float64(atomic.LoadInt64(&(*block)(unsafe.Add(base, offset)).params.Rate)) / One, true
 }
 
-// Machine reads one of the machine's clocks, in nanoseconds, by a system call that no patch affects.
+// Machine reads one of the machine's clocks, in nanoseconds, by a system call that no clock fault affects.
 func Machine(id int) int64 {
 	var t unix.Timespec
-	unix.RawSyscall(unix.SYS_CLOCK_GETTIME, uintptr(id), uintptr(unsafe.Pointer(&t)), 0) // fails only for an unknown id
+	unix.RawSyscall(unix.SYS_CLOCK_GETTIME, uintptr(id), uintptr(unsafe.Pointer(&t)), MachineMark) // fails only for an unknown id
 	return t.Nano()
 }

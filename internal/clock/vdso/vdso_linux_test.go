@@ -86,6 +86,25 @@ func TestParse(t *testing.T) {
 	}
 }
 
+func TestDeadline(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for i := range 1000 {
+		p, now := Params{Rate: One}, Readings{Realtime: 1e18}
+		if i%2 == 0 {
+			p.Rate = One/1000 + r.Int64N(1000*One)>>r.IntN(20)
+		}
+		p.Base[Realtime], p.Value[Realtime] = now[Realtime]-r.Int64N(1e12), r.Int64N(5e18)
+		at := p.Map(now)[Realtime] + r.Int64N(1e13) - 1e12
+		got := p.Deadline(Realtime, at, now)
+		if p.Map(Readings{Realtime: got})[Realtime] < at || p.Map(Readings{Realtime: got - 3000})[Realtime] >= at {
+			t.Fatalf("%+v does not reach %d just before %d", p, at, got)
+		}
+		if first, last := p.Deadline(Realtime, 0, now), p.Deadline(Realtime, 7e18, now); first < 1 || first > now[Realtime] || last < now[Realtime] {
+			t.Fatalf("%+v: the extreme deadlines are %d and %d", p, first, last)
+		}
+	}
+}
+
 func TestMap(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 1000 {

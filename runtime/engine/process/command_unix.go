@@ -13,7 +13,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -34,11 +33,11 @@ func (e *Engine) Run(ctx context.Context, c engine.Command) (engine.Node, error)
 	r.enter()
 	e.Guard()
 	o := launch.Open(c.Launch)
-	return nettrace.Launch(tracer(o, c.Disk), c.Path, func() (*node, error) { return e.command(r, e.seq.Add(1), c, o.Clock) })
+	return nettrace.Launch(tracer(o, c.Disk), c.Path, func() (*node, error) { return e.command(r, e.seq.Add(1), c, o) })
 }
 
 // command starts the process.
-func (e *Engine) command(r *run, seq int64, c engine.Command, own *clock.Clock) (_ *node, err error) {
+func (e *Engine) command(r *run, seq int64, c engine.Command, o launch.Options) (_ *node, err error) {
 	failed := func(phase diagnostics.Phase, op, path string, err error) error {
 		return &engine.Error{Failure: diagnostics.Failure{Phase: phase, Op: op, Path: path, Dir: c.Dir, Err: err}}
 	}
@@ -81,7 +80,7 @@ func (e *Engine) command(r *run, seq int64, c engine.Command, own *clock.Clock) 
 		n.cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(c.User.UID), Gid: uint32(c.User.GID)}
 	}
 	keepForeign()
-	err = n.begin(own, func() (err error) {
+	err = n.begin(o, func() (err error) {
 		if c.Host != nil {
 			if err = c.Host.Start(n.cmd); err == nil {
 				setMark(n.cmd.Process.Pid, n.id, n.cmd.SysProcAttr.Credential)

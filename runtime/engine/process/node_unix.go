@@ -54,6 +54,7 @@ type node struct {
 	mounted  *volume.Started   // its start on that disk
 	runDir   string
 	tree     tree
+	traced   bool // by package nettrace
 
 	mu       sync.Mutex
 	exited   bool // the process id may belong to somebody else
@@ -235,7 +236,7 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, o launch.Options, hello
 	}
 	pidfd := -1
 	n.cmd.SysProcAttr = sysProcAttr(&pidfd)
-	if err := n.begin(o.Clock, func() error { return begin(n.cmd, s.Host) }); err != nil {
+	if err := n.begin(o, func() error { return begin(n.cmd, s.Host) }); err != nil {
 		return nil, failed(diagnostics.PhaseExec, "start the test binary as a node", path, err)
 	}
 	n.watch(pidfd)
@@ -261,8 +262,10 @@ type gate interface {
 }
 
 // begin has start start the process, and returns when that is on its way to the node's program,
-// on a disk of its own if it is to have one, and with the clock c unless that is nil.
-func (n *node) begin(c *clock.Clock, start func() error) (err error) {
+// on a disk of its own if it is to have one, and with its clock unless that is nil.
+func (n *node) begin(o launch.Options, start func() error) (err error) {
+	c := o.Clock
+	n.traced = o.Trace != nil
 	var gate gate
 	switch {
 	case n.disk != nil:
@@ -311,7 +314,7 @@ func (n *node) UseClock(c *clock.Clock) error {
 		return os.ErrProcessDone
 	}
 	before := n.clock.Swap(c)
-	err := c.Follow(n.PID())
+	err := c.Follow(n.PID(), n.traced)
 	if err != nil {
 		n.clock.Store(before)
 	}
