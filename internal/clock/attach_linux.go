@@ -36,7 +36,7 @@ func (t *tracer) attach() error {
 	if err := t.stop(); err != nil {
 		return err
 	}
-	return t.restart()
+	return t.release()
 }
 
 // seizeAll goes on until it finds nothing new. What a seized thread starts is traced from birth.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"runtime"
-	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -17,12 +16,12 @@ import (
 // installed from within: the tracer puts that in the place of the thread's next system call, and
 // then has the thread repeat that call. Where no filter can be installed, all calls stop.
 
-// intercept starts to intercept the calls that a timeline affects. No thread may be in user mode.
-// It reports whether there are filters to install.
-func (t *tracer) intercept(l timeline) bool {
+// intercept starts to intercept the calls that a timeline affects. That changes only while no
+// thread is in user mode.
+func (t *tracer) intercept(l timeline) {
 	wanted := l.filters()
 	if wanted <= t.filters {
-		return false
+		return
 	}
 	for _, th := range t.threads {
 		if t.filtersOf(th.id) > t.filters { // a sandbox may answer seccomp(2) with SIGKILL
@@ -31,7 +30,6 @@ func (t *tracer) intercept(l timeline) bool {
 		}
 	}
 	t.filters = wanted
-	return true
 }
 
 // filtersOf returns how many filters a thread has got since its node started; 0 before Linux 5.9.
@@ -42,28 +40,6 @@ func (t *tracer) stopAllCalls(th *thread, why string) {
 	t.allCalls = true
 	p, _ := host.Stat(th.process.pid)
 	t.clock.note(func(s *Status) { s.AllCalls = cmp.Or(s.AllCalls, p.Comm+" "+why) })
-}
-
-// awaitFilters gives threads a moment to install their filters. They block signals meanwhile, so
-// one that the test sends next would go to another thread than usual. A thread that makes no system
-// call needs no filter yet.
-func (t *tracer) awaitFilters() {
-	timeout := time.After(100 * time.Millisecond)
-	for {
-		waiting := false
-		for _, th := range t.threads {
-			waiting = waiting || !th.listening && (th.detour != nil || t.lacksFilter(th))
-		}
-		if !waiting {
-			return
-		}
-		select {
-		case <-t.sigchld:
-			t.catchUp()
-		case <-timeout:
-			return
-		}
-	}
 }
 
 func (t *tracer) lacksFilter(th *thread) bool {

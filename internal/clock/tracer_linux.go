@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unsafe"
@@ -143,7 +144,7 @@ func (t *tracer) whileStopped(rate float64, change func() error) (err error) {
 		if err = t.stop(); err == nil {
 			err = change()
 		}
-		err = cmp.Or(err, t.restart())
+		err = cmp.Or(err, t.release())
 	})
 	if up {
 		return err
@@ -220,29 +221,47 @@ func (t *tracer) stop() error {
 	}
 }
 
-// restart is release after stop, when the timeline may have changed.
-func (t *tracer) restart() error {
-	installing := t.intercept(t.clock.now())
-	err := t.release()
-	if installing && err == nil {
-		t.awaitFilters()
-	}
-	return err
-}
-
 // release resumes the threads that are held, each after its process has got the current timeline.
 func (t *tracer) release() (err error) {
 	now := t.clock.now()
+	t.intercept(now)
 	for _, th := range t.threads {
 		if th.held {
 			err = cmp.Or(err, th.process.update(th, now, t.bypassed))
 			if err := t.serveCall(th, now); err != nil {
 				t.bypassed(err)
 			}
+			t.redirectSignal(th)
 			th.resume()
 		}
 	}
 	return err
+}
+
+// redirectSignal hands a signal of dist's that a held thread is about to handle to the main thread.
+// Linux prefers that one too, but not while it is in a ptrace stop, as all threads are after SIGCONT.
+// Python runs its handlers only there, and would sleep through its stop signal.
+func (t *tracer) redirectSignal(th *thread) {
+	pid := th.process.pid
+	main := t.threads[pid]
+	if th.event != 0 || th.atSyscall() || th.signal == unix.SIGCONT || main == nil || main == th || th.process.isGo {
+		return
+	}
+	const byKill = 0 // SI_USER
+	var info childInfo
+	unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GETSIGINFO, uintptr(th.id), 0, uintptr(unsafe.Pointer(&info)), 0, 0)
+	if info.code != byKill || int(info.pid) != os.Getpid() || stateOf(pid) == "Z" {
+		return
+	}
+	status, _ := host.Read(fmt.Sprintf("/proc/%d/status", pid))
+	caught, _ := strconv.ParseUint(host.Value(status, "SigCgt:"), 16, 64)
+	blocked, _ := strconv.ParseUint(host.Value(status, "SigBlk:"), 16, 64)
+	if main.detour != nil {
+		blocked = main.detour.mask
+	}
+	if caught&^blocked&(1<<(th.signal-1)) != 0 && unix.Tgkill(pid, pid, th.signal) == nil {
+		th.signal = 0
+	}
 }
 
 // resume lets a thread do what it would do without a tracer, if it is held. The calls fail only
@@ -264,7 +283,7 @@ func (th *thread) resume() {
 	th.held = false
 }
 
-// A childInfo is the siginfo_t that waitid fills in, on 64-bit systems.
+// A childInfo is the siginfo_t that waitid or kill fills in, on 64-bit systems.
 type childInfo struct {
 	_, _, code, _  int32
 	pid, _, status int32

@@ -41,6 +41,7 @@ func init() {
 			{Name: "TestSandbox", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestWaitsFollowSteps", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestChildAtExit", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestStopSignal", Requirement: requirement.Requirement{Nodes: 1, Program: "threads"}},
 			{Name: "TestSearch", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestRuntimes", Requirement: requirement.Requirement{Nodes: 1, Program: "ticker", Timeout: time.Minute}},
 		},

@@ -123,6 +123,23 @@ func init() {
 	}
 }
 
+// Python sleeps on unless its main thread gets the signal.
+//
+//dist:nodes=1 program=threads
+func TestStopSignal(t *testing.T) {
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip(err)
+	}
+	n := dist.Require(t).Node(0)
+	dist.Eventually(t, time.Minute, func(t testing.TB) {
+		if stat := must(os.ReadFile(procfs.ThreadFile(n.PID(), n.PID(), "stat"))); !strings.Contains(string(stat), ") S ") {
+			t.Error("it does not sleep yet")
+		}
+	})
+	n.Clock().Step(day)
+	n.Stop(t.Context())
+}
+
 // Package e2e checks that the summary names the limits once.
 //
 //dist:nodes=1
