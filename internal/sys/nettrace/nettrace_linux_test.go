@@ -81,7 +81,7 @@ func sendTwice(c *net.UDPConn) {
 
 func TestSecondListener(t *testing.T) {
 	var second error
-	if err := Start(func() { _, second = install() }, func(Call) {}, t.Context().Done()); err != nil {
+	if err := (Tracer{Observe: func(Call) {}, Done: t.Context().Done()}).start(func() { _, second = install(true) }); err != nil {
 		t.Skip(err)
 	}
 	if second == nil || !strings.Contains(second.Error(), "already run under one") {
