@@ -32,9 +32,9 @@ func (r *run) Build(ctx context.Context, b plugin.BuildRequest, say func(string)
 	for _, e := range src.entries {
 		fmt.Fprintln(state, e.Name, e.Size, e.Mode, e.ModTime.UnixNano(), e.Linkname)
 	}
-	volatile := false
+	bases, volatile := references(src.recipe, b.Args)
 	var unpulled error
-	for _, name := range baseImages(src.recipe, b.Args) {
+	for _, name := range bases {
 		// Pulled here, with progress and credentials. The build decides whether it needs the image.
 		base, err := r.obtain(ctx, name, say)
 		if err != nil {
@@ -79,15 +79,17 @@ func (r *run) build(ctx context.Context, b plugin.BuildRequest, src source, say 
 	for name, value := range b.Args {
 		args[name] = &value
 	}
-	options := client.ImageBuildOptions{BuildArgs: config.LoadDefaultConfigFile(io.Discard).ParseProxyConfig(r.address, args)}
+	args = config.LoadDefaultConfigFile(io.Discard).ParseProxyConfig(r.address, args)
 	say = throttled(say)
 	log := &buildLog{progress: func(step string) { say("building " + b.Dockerfile + ": " + step) }}
 	if wanted, unset := strconv.ParseBool(os.Getenv("DOCKER_BUILDKIT")); !r.podman && (wanted || unset != nil) {
-		id, err = r.buildWithBuildKit(ctx, src, options, log)
+		id, err = r.buildWithBuildKit(ctx, src, args, log)
 	} else {
-		id, err = r.buildFromArchive(ctx, src, options, log)
+		id, err = r.buildFromArchive(ctx, src, args, log)
 	}
 	switch {
+	case err == nil && id == "":
+		return "", errors.New("the daemon has not said which image it has built")
 	case err == nil:
 		// Not by the build: with the containerd store, that deletes the tag's last image, which may be in use.
 		_, err = r.client.ImageTag(ctx, client.ImageTagOptions{Source: id, Target: b.Name})
@@ -101,16 +103,24 @@ func (r *run) build(ctx context.Context, b plugin.BuildRequest, src source, say 
 }
 
 // buildFromArchive sends the whole context to Podman, or to Docker's classic builder.
-func (r *run) buildFromArchive(ctx context.Context, src source, options client.ImageBuildOptions, log *buildLog) (id string, err error) {
-	// The Dockerfile may be ignored, or outside the context.
-	options.Dockerfile, options.Remove, options.ForceRemove = ".dist.Dockerfile", true, true
+func (r *run) buildFromArchive(ctx context.Context, src source, args map[string]*string, log *buildLog) (id string, err error) {
+	const dockerfile = ".dist.Dockerfile" // the user's may be ignored, or outside the context
 	content := streamTar(append(src.entries,
-		entry{Header: &tar.Header{Name: options.Dockerfile, Mode: 0o644}, data: src.recipe},
+		entry{Header: &tar.Header{Name: dockerfile, Mode: 0o644}, data: src.recipe},
 		// So that COPY . copies neither. The user's patterns have been applied.
-		entry{Header: &tar.Header{Name: ".dockerignore", Mode: 0o644}, data: []byte(".dockerignore\n" + options.Dockerfile + "\n")},
+		entry{Header: &tar.Header{Name: ".dockerignore", Mode: 0o644}, data: []byte(".dockerignore\n" + dockerfile + "\n")},
 	))
 	defer content.Close()
-	return r.requestBuild(ctx, content, options, func(m message) {
+	response, err := r.client.ImageBuild(ctx, content, client.ImageBuildOptions{Dockerfile: dockerfile, BuildArgs: args, Remove: true, ForceRemove: true})
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	err = readMessages(response.Body, func(m message) {
+		var built struct{ ID string }
+		if json.Unmarshal(m.Aux, &built) == nil && built.ID != "" {
+			id = built.ID
+		}
 		for line := range strings.Lines(m.Stream) {
 			if strings.HasPrefix(strings.ToLower(line), "step ") {
 				log.culprit = &step{name: strings.TrimSpace(line)}
@@ -122,25 +132,6 @@ func (r *run) buildFromArchive(ctx context.Context, src source, options client.I
 			log.progress(log.culprit.name)
 		}
 	})
-}
-
-// requestBuild calls update with each message of a build, and returns the id of the image.
-func (r *run) requestBuild(ctx context.Context, content io.Reader, options client.ImageBuildOptions, update func(message)) (id string, err error) {
-	response, err := r.client.ImageBuild(ctx, content, options)
-	if err != nil {
-		return "", err
-	}
-	defer response.Body.Close()
-	err = readMessages(response.Body, func(m message) {
-		var built struct{ ID string }
-		if json.Unmarshal(m.Aux, &built) == nil && built.ID != "" {
-			id = built.ID
-		}
-		update(m)
-	})
-	if err == nil && id == "" {
-		err = errors.New("the daemon has not said which image it has built")
-	}
 	return id, err
 }
 

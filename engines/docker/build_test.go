@@ -9,22 +9,26 @@ import (
 	"github.com/moby/moby/client"
 )
 
-func TestBaseImages(t *testing.T) {
+func TestReferences(t *testing.T) {
 	for _, test := range []struct {
-		recipe string
-		want   []string
+		recipe    string
+		want      []string
+		downloads bool
 	}{
-		{"\ufeffARG GO=1.26\r\nARG BASE=alpine\r\nfrom --platform=$BUILDPLATFORM golang:${GO} as Build\r\nFROM build AS test\r\nFROM $BASE\r\nFROM scratch\r\n", []string{"debian", "golang:1.26"}},
-		{"FROM a\nRUN psql -c 'select 1 \\\n  FROM users'\n# FROM comment\nRUN psql <<END\nselect 1\nFROM orders\nEND\n", []string{"a"}},
-		{"FROM a AS first\nFROM a\nCOPY --from=first /a /a\nCOPY --from=0 /a /a\nCOPY --chown=1 --from=nginx:1 /b /b\n", []string{"a", "nginx:1"}},
-		{"FROM a AS first\nRUN --mount=type=bind,from=tools,target=/t --mount=from=first,target=/f true\n", []string{"a", "tools"}},
-		{"ARG TAG\nARG NAME=\"a\" FULL=$NAME:${TAG:-1}\nFROM $FULL AS for-linux\nARG FULL=b\nFROM for-$TARGETOS\nFROM $FULL\n", []string{"a:1"}},
-		{"FROM redis AS redis\nFROM redis\n", []string{"redis"}},
-		{"FROM\n", nil},
-		{"", nil},
+		{"\ufeffARG GO=1.26\r\nARG BASE=alpine\r\nfrom --platform=$BUILDPLATFORM golang:${GO} as Build\r\nFROM build AS test\r\nFROM $BASE\r\nCOPY --from=test / /\r\n", []string{"debian", "golang:1.26"}, false},
+		{"FROM a\nRUN psql -c 'select 1 \\\n  FROM users'\n# FROM comment\nRUN psql <<END\nselect 1\nFROM orders\nEND\n", []string{"a"}, false},
+		{"FROM a\nFROM unused\nADD https://example.com/x /\nFROM scratch\nCOPY --from=0 /a /a\nCOPY --chown=1 --from=nginx:1 /b /b\n", []string{"a", "nginx:1"}, false},
+		{"FROM a AS first\nFROM b\nRUN --mount=type=bind,from=tools,target=/t --mount=from=first,target=/f true\n", []string{"a", "b", "tools"}, false},
+		{"ARG TAG\nARG NAME=\"a\" FULL=$NAME:${TAG:-1}\nFROM $FULL AS for-linux\nARG FULL=b\nFROM for-$TARGETOS\n", []string{"a:1"}, false},
+		{"FROM redis AS redis\nFROM redis\n", []string{"redis"}, false},
+		{"FROM scratch\nADD https://example.com/x /\n", nil, true},
+		{"FROM scratch\nADD --checksum=sha256:1 https://example.com/x /\nADD x.tar $DIR\n", nil, false},
+		{"# syntax=docker/dockerfile:1\nFROM scratch\n", nil, true},
+		{"FROM\n", nil, false},
+		{"", nil, false},
 	} {
-		if got := baseImages([]byte(test.recipe), map[string]string{"BASE": "debian"}); !slices.Equal(got, test.want) {
-			t.Errorf("the base images of %q are %q, want %q", test.recipe, got, test.want)
+		if got, downloads := references([]byte(test.recipe), map[string]string{"BASE": "debian"}); !slices.Equal(got, test.want) || downloads != test.downloads {
+			t.Errorf("%q refers to %q, and downloads: %t; want %q, %t", test.recipe, got, downloads, test.want, test.downloads)
 		}
 	}
 }

@@ -2,59 +2,104 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
 	"strings"
+	"syscall"
+	"time"
 
 	controlapi "github.com/moby/buildkit/api/services/control"
 	"github.com/moby/buildkit/session"
 	"github.com/moby/buildkit/session/auth"
 	"github.com/moby/buildkit/session/filesync"
-	"github.com/moby/moby/api/types/build"
-	"github.com/moby/moby/client"
 	"github.com/tonistiigi/fsutil"
 	fstypes "github.com/tonistiigi/fsutil/types"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
 )
 
-// buildWithBuildKit builds as "docker build" does. The daemon fetches the files and credentials that
-// it needs through a session, and applies .dockerignore itself.
-func (r *run) buildWithBuildKit(ctx context.Context, src source, options client.ImageBuildOptions, log *buildLog) (id string, err error) {
+// buildWithBuildKit builds as "docker build" does. The daemon fetches the files and credentials that it
+// needs through a session, and applies .dockerignore itself.
+//
+// It speaks BuildKit's own API. With the daemon's, a registry's image would win over a local one.
+func (r *run) buildWithBuildKit(ctx context.Context, src source, args map[string]*string, log *buildLog) (id string, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	s, err := r.startSession(ctx, src, cancel)
+	if err != nil {
+		return "", err
+	}
+	defer s.Close()
+	conn, err := grpc.NewClient("passthrough:///daemon", grpc.WithTransportCredentials(insecure.NewCredentials()), // TLS is the dialer's
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+			return r.client.DialHijack(ctx, "/grpc", "h2c", nil)
+		}))
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	control := controlapi.NewControlClient(conn)
+
+	request := &controlapi.SolveRequest{
+		Ref: rand.Text(), Session: s.ID(), Frontend: "dockerfile.v0", Cache: new(controlapi.CacheOptions),
+		FrontendAttrs: map[string]string{"filename": filepath.Base(src.dockerfile), "image-resolve-mode": "local"},
+		Exporters:     []*controlapi.Exporter{{Type: "moby"}}, ExporterDeprecated: "moby", // the daemon's image store
+	}
+	for name, value := range args {
+		request.FrontendAttrs["build-arg:"+name] = *value
+	}
+	followed := make(chan struct{})
+	go func() {
+		defer close(followed)
+		follow(ctx, control, request.Ref, log)
+	}()
+	response, err := control.Solve(ctx, request)
+	if err == nil {
+		cancel(nil)
+	}
+	// The last output of a failed step may still be on its way.
+	defer time.AfterFunc(copyTime, func() { cancel(nil) }).Stop()
+	if <-followed; err == nil {
+		return response.ExporterResponse["containerimage.digest"], nil
+	}
+	if cause := context.Cause(ctx); status.Code(err) == codes.Canceled && cause != nil {
+		return "", cause
+	}
+	if status.Code(err) == codes.Unavailable {
+		return "", fmt.Errorf("%w: %s", syscall.ECONNRESET, status.Convert(err).Message())
+	}
+	return "", errors.New(status.Convert(err).Message())
+}
+
+// startSession offers the daemon the files of a build. fail is called if the daemon cannot be reached.
+func (r *run) startSession(ctx context.Context, src source, fail func(error)) (_ *session.Session, err error) {
 	dirs := make(filesync.StaticDirSource)
 	for name, dir := range map[string]string{"context": src.dir, "dockerfile": filepath.Dir(src.dockerfile)} {
 		if dirs[name], err = ownedByRoot(dir); err != nil {
-			return "", err
+			return nil, err
 		}
 	}
 	// With the same key as last time, only the files that have changed are sent.
 	s, err := session.NewSession(ctx, fmt.Sprintf("%x", sha256.Sum256([]byte(r.labels[labelHere]+src.dir+src.dockerfile))))
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	defer s.Close()
 	s.Allow(filesync.NewFSSyncProvider(dirs))
 	s.Allow(logins{})
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	go func() {
 		if err := s.Run(ctx, func(ctx context.Context, protocol string, meta map[string][]string) (net.Conn, error) {
 			return r.client.DialHijack(ctx, "/session", protocol, meta)
 		}); err != nil {
-			cancel(err)
+			fail(err)
 		}
 	}()
-
-	options.Version, options.SessionID, options.RemoteContext = build.BuilderBuildKit, s.ID(), "client-session"
-	options.Dockerfile = filepath.Base(src.dockerfile)
-	steps := steps{log: log, byDigest: make(map[string]*step)}
-	id, err = r.requestBuild(ctx, nil, options, steps.update)
-	if ctx.Err() != nil {
-		return "", context.Cause(ctx)
-	}
-	return id, err
+	return s, nil
 }
 
 // ownedByRoot returns the files of a directory, with the owner that COPY gives them.
@@ -82,34 +127,31 @@ func (logins) Credentials(_ context.Context, request *auth.CredentialsRequest) (
 	return &auth.CredentialsResponse{Username: login.Username, Secret: login.Password}, nil
 }
 
-// steps follows a build whose steps run in parallel, and leaves the one that failed in the log.
-type steps struct {
-	log      *buildLog
-	byDigest map[string]*step
-}
-
-func (s steps) update(m message) {
-	var encoded []byte
-	var status controlapi.StatusResponse
-	if m.ID != "moby.buildkit.trace" || json.Unmarshal(m.Aux, &encoded) != nil || status.UnmarshalVT(encoded) != nil {
-		return
-	}
-	for _, v := range status.Vertexes {
-		if s.byDigest[v.Digest] == nil {
-			s.byDigest[v.Digest] = &step{name: v.Name}
+// follow reports the progress of a build, whose steps run in parallel, and leaves the one that failed in
+// the log. It returns when the build or ctx has ended.
+func follow(ctx context.Context, control controlapi.ControlClient, ref string, log *buildLog) {
+	updates, err := control.Status(ctx, &controlapi.StatusRequest{Ref: ref})
+	steps := make(map[string]*step) // by digest
+	for err == nil {
+		var update *controlapi.StatusResponse
+		update, err = updates.Recv()
+		for _, v := range update.GetVertexes() {
+			if steps[v.Digest] == nil {
+				steps[v.Digest] = &step{name: v.Name}
+			}
+			if v.Started != nil {
+				log.progress(v.Name)
+			}
+			// A failure cancels the other steps.
+			if v.Error != "" && log.culprit == nil && !strings.HasSuffix(v.Error, context.Canceled.Error()) {
+				log.culprit = steps[v.Digest]
+			}
 		}
-		if v.Started != nil {
-			s.log.progress(v.Name)
-		}
-		// A failure cancels the other steps.
-		if v.Error != "" && s.log.culprit == nil && !strings.HasSuffix(v.Error, context.Canceled.Error()) {
-			s.log.culprit = s.byDigest[v.Digest]
-		}
-	}
-	for _, output := range status.Logs {
-		if step := s.byDigest[output.Vertex]; step != nil {
-			step.write(string(output.Msg))
-			s.log.progress(step.name)
+		for _, output := range update.GetLogs() {
+			if step := steps[output.Vertex]; step != nil {
+				step.write(string(output.Msg))
+				log.progress(step.name)
+			}
 		}
 	}
 }

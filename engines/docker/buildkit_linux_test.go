@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -132,4 +134,21 @@ func TestEnginesShareImageNames(t *testing.T) {
 			t.Errorf("remove the image of engine %d: %v", i, err)
 		}
 	}
+}
+
+// A base image that was built here is the one to test, whatever its registry has.
+func TestLocalBaseImageWins(t *testing.T) {
+	r := openRun(t)
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		t.Errorf("the registry was asked for %s", request.URL)
+	}))
+	defer registry.Close()
+	base := registry.Listener.Addr().String() + "/base:1"
+	_, err := r.client.ImageTag(t.Context(), client.ImageTagOptions{Source: "localhost/dist-tests:two", Target: base})
+	must(t, err)
+	defer r.client.ImageRemove(t.Context(), base, client.ImageRemoveOptions{})
+	dir := t.TempDir()
+	must(t, os.CopyFS(dir, fstest.MapFS{"Dockerfile": {Data: []byte("FROM " + base + "\nCOPY Dockerfile /\n")}}))
+	_, err = r.Build(t.Context(), plugin.BuildRequest{Name: newImageName(t), Dockerfile: filepath.Join(dir, "Dockerfile"), Context: dir}, func(string) {})
+	must(t, err)
 }

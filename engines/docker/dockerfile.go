@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/moby/buildkit/frontend/dockerfile/parser"
@@ -95,8 +96,36 @@ func readContext(dir, dockerfile string) (entries []entry, inputs []string, err 
 	return entries, inputs, err
 }
 
-// baseImages returns the images that a Dockerfile refers to. It leaves reporting errors to the build.
-func baseImages(recipe []byte, args map[string]string) (names []string) {
+// A stage is what one FROM of a Dockerfile begins.
+type stage struct {
+	name      string   // in lower case; "" if it has none
+	uses      []string // images, and the indexes of other stages
+	downloads bool
+}
+
+// references returns the images that the last stage of a Dockerfile depends on, and whether it also has
+// the builder download something. It leaves reporting errors to the build.
+func references(recipe []byte, args map[string]string) (images []string, downloads bool) {
+	stages := parseStages(recipe, args)
+	needed := map[string]bool{strconv.Itoa(len(stages) - 1): true}
+	for i, s := range slices.Backward(stages) {
+		if !needed[strconv.Itoa(i)] {
+			continue
+		}
+		downloads = downloads || s.downloads
+		for _, name := range s.uses {
+			if needed[name] = true; name != "scratch" && strings.Trim(name, "0123456789") != "" {
+				images = append(images, name)
+			}
+		}
+	}
+	if frontend, _, _, ok := parser.DetectSyntax(recipe); ok && !strings.Contains(frontend, "@") {
+		downloads = true // its tag may move
+	}
+	return slices.Compact(slices.Sorted(slices.Values(images))), downloads
+}
+
+func parseStages(recipe []byte, args map[string]string) (stages []stage) {
 	parsed, err := parser.Parse(bytes.NewReader(recipe))
 	if err != nil {
 		return nil
@@ -109,13 +138,22 @@ func baseImages(recipe []byte, args map[string]string) (names []string) {
 		word, _, _ = shell.NewLex(parsed.EscapeToken).ProcessWord(word, shell.EnvsFromSlice(globals))
 		return word
 	}
-	var stages []string
+	resolve := func(word string) string {
+		name := expand(word)
+		if i := slices.IndexFunc(stages, func(s stage) bool { return s.name == strings.ToLower(name) }); i >= 0 && name != "" {
+			return strconv.Itoa(i)
+		}
+		return name
+	}
 	for _, instruction := range parsed.AST.Children {
 		var words []string
 		for word := instruction.Next; word != nil; word = word.Next {
 			words = append(words, word.Value)
 		}
 		switch keyword := strings.ToUpper(instruction.Value); {
+		case keyword == "FROM" && len(words) > 0:
+			name := strings.Join(words[min(2, len(words)):], "") // after AS
+			stages = append(stages, stage{name: strings.ToLower(name), uses: []string{resolve(words[0])}})
 		case keyword == "ARG" && stages == nil:
 			for _, word := range words {
 				name, value, hasDefault := strings.Cut(word, "=")
@@ -125,23 +163,22 @@ func baseImages(recipe []byte, args map[string]string) (names []string) {
 					globals = append(globals, name+"="+expand(value))
 				}
 			}
-		case keyword == "FROM" && len(words) > 0:
-			if base := expand(words[0]); !slices.Contains(stages, strings.ToLower(base)) {
-				names = append(names, base)
-			}
-			stages = append(stages, strings.ToLower(strings.Join(words[min(2, len(words)):], ""))) // after AS
-		default: // COPY --from=NAME, RUN --mount=type=bind,from=NAME
-			for _, flag := range instruction.Flags {
-				for field := range strings.SplitSeq(strings.TrimPrefix(flag[min(2, len(flag)):], "mount="), ",") {
-					if name, ok := strings.CutPrefix(field, "from="); ok && !slices.Contains(stages, strings.ToLower(name)) {
-						names = append(names, expand(name))
+		case stages != nil:
+			s := &stages[len(stages)-1]
+			pinned := false
+			for _, flag := range instruction.Flags { // COPY --from=NAME, RUN --mount=type=bind,from=NAME
+				pinned = pinned || strings.HasPrefix(flag, "--checksum=")
+				for field := range strings.SplitSeq(strings.TrimPrefix(strings.TrimPrefix(flag, "--"), "mount="), ",") {
+					if name, ok := strings.CutPrefix(field, "from="); ok {
+						s.uses = append(s.uses, resolve(name))
 					}
 				}
 			}
+			// A source that begins with a variable may be a URL.
+			s.downloads = s.downloads || keyword == "ADD" && !pinned && slices.ContainsFunc(words[:max(len(words)-1, 0)], func(from string) bool {
+				return strings.Contains(from, "://") || strings.HasPrefix(from, "git@") || strings.HasPrefix(from, "$")
+			})
 		}
 	}
-	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
-		return name == "scratch" || strings.Trim(name, "0123456789") == "" // or the index of a stage
-	})
+	return stages
 }
