@@ -25,6 +25,7 @@ func TestClocks(t *testing.T) {
 		asOrdinaryUser(t, NewRun(t, clocks, "", "-test.v")).Check(t, 0, `PASS: TestStep`, `PASS: TestNotDumpable`,
 			`rate of 2: only Go programs get it, not process \d+ \(sleep\)`, `a clock rate does not apply to .*nanosleep`,
 			`slows down every system call of a node in which \S+ has a seccomp filter of its own`)
+		NewRun(t, clocks, "", "-test.v", "-test.run=^TestSystemCallsWithDisk$").Check(t, 0, `!slows down`)
 		for test, env := range map[string]string{"^TestSystemCallsWithNetwork$": "", "^TestSearch$": "DIST_EXPLORE=300ms"} {
 			out := asOrdinaryUser(t, NewRun(t, clocks, env, "-test.v", "-test.run="+test)).Check(t, 0, `!slows down`)
 			if n := strings.Count(out, "does not move file timestamps"); n != 1 {

@@ -38,6 +38,7 @@ func init() {
 			{Name: "TestNemesis", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestSystemCalls", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestSystemCallsWithNetwork", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"unused"}}, Faults: true},
+			{Name: "TestSystemCallsWithDisk", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSandbox", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestWaitsFollowSteps", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestChildAtExit", Requirement: requirement.Requirement{Nodes: 1}},

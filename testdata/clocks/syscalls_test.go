@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/sys/procfs"
+	"github.com/distkit/dist/runtime/volume"
 )
 
 var runtimes = flag.Bool("runtimes", false, "run TestRuntimes, which needs python3, java and node")
@@ -36,6 +37,20 @@ func TestSystemCallsWithNetwork(t *testing.T) {
 	c := dist.Require(t)
 	c.Isolate(c.Node(0))
 	wantOneClock(t, c.Node(0))
+}
+
+// A disk has a seccomp filter, too, which is no sandbox.
+//
+//dist:nodes=1
+func TestSystemCallsWithDisk(t *testing.T) {
+	if err := volume.Try(); err != nil {
+		t.Skip(err)
+	}
+	n := dist.Require(t).Node(0)
+	wantOneClock(t, n)
+	n.PowerOff(t.Context())
+	n.Restart(t.Context())
+	wantOneClock(t, n)
 }
 
 //dist:nodes=1

@@ -265,7 +265,7 @@ type gate interface {
 // on a disk of its own if it is to have one, and with its clock unless that is nil.
 func (n *node) begin(o launch.Options, start func() error) (err error) {
 	c := o.Clock
-	n.traced = o.Trace != nil
+	n.traced = o.Trace != nil || n.disk != nil && nettrace.Available() == nil // a disk has its syncs traced
 	var gate gate
 	switch {
 	case n.disk != nil:
