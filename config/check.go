@@ -55,6 +55,13 @@ func checkText(text string) (problem, remedy string) {
 	return "", ""
 }
 
+func checkPattern(text string) (problem, remedy string) {
+	if text == "" || strings.ContainsAny(text, "@*") {
+		return "is not a package pattern", `write one such as "./..." or "github.com/hashicorp/raft", without a version`
+	}
+	return checkText(text)
+}
+
 func checkPackage(text string) (problem, remedy string) {
 	path, version, versioned := strings.Cut(text, "@")
 	switch {

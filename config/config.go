@@ -21,6 +21,9 @@ type Config struct {
 	Programs   map[string]*Program `toml:"program"`
 	Attach     map[string]*Attach  `toml:"attach"`
 
+	// Instrument is the key instrument of [cluster]: as [Program.Instrument], for nodes of the test binary.
+	Instrument []string `toml:"-" json:",omitempty"`
+
 	// Warnings are findings that are no reason to stop: variables that look
 	// like a misspelt override, or that name a program this file does not have.
 	Warnings []string `toml:"-"`

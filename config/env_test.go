@@ -47,6 +47,8 @@ func another(t *testing.T, f field) string {
 		"ready.grpc":                "a",
 		"reset":                     "none",
 		"user":                      "other",
+		"instrument":                "./...",
+		"cluster.instrument":        "./...",
 		"after":                     "other",
 		"files":                     `{ f = "/dev/null" }`,
 		"copy":                      `{ f = "/" }`,

@@ -37,6 +37,8 @@ func (c *Config) fields() []field {
 			"How long a cluster may take to start."},
 		{"cluster.stop_timeout", timeout(&c.Cluster.StopTimeout),
 			"How long a cluster may take to stop before its processes are killed."},
+		{"cluster.instrument", listValue{&c.Instrument, "a list of package patterns", true, checkPattern},
+			"The packages in which a search [looks for races](races.md), on nodes of the test binary."},
 
 		{"fallback.retries", intValue{&c.Fallback.Retries, 0, 100},
 			"How many times a start is retried after a transient failure."},
@@ -119,6 +121,8 @@ func (p *Program) fields() []field {
 			"The CPU limit of each container: 0.5 is half a processor."},
 		{"failpoints", boolValue{&p.Failpoints},
 			"Whether a `package` is built with its `// gofail:` comments enabled, for [`Node.Failpoint`](failpoints.md). For a `command`, declares that it was built that way."},
+		{"instrument", listValue{&p.Instrument, "a list of package patterns", true, checkPattern},
+			"The packages of a `package`, dependencies included, in which a search [looks for races](races.md)."},
 		{"args", listValue{&p.Args, "a list of strings", true, checkText},
 			"Arguments; Go templates."},
 		{"env", envValue{&p.Env},

@@ -299,8 +299,8 @@ func TestWrongFile(t *testing.T) {
 			`distributed.toml:1:2: unknown section [clusters]; did you mean [cluster]?`,
 			`distributed.toml:2:3: unknown section ["a\tb"]; known are cluster, fallback, ci, network, resources, kubernetes, artifacts, program, attach`}},
 		{"unknown table", "[cluster.x]\n[program.x.y]\n[program.x]\ncommand = ['x']", nil, []string{
-			`distributed.toml:1:10: unknown key "x" in [cluster]; known are mode, engine, default_nodes, max_nodes, reuse, short, start_timeout, stop_timeout`,
-			`distributed.toml:2:12: unknown key "y" in [program.x]; known are package, command, image, dockerfile, context, build_args, entrypoint, memory, cpus, failpoints, args, env, ports, derived_ports, ready, stop, reset, user, after, files, copy, init`}},
+			`distributed.toml:1:10: unknown key "x" in [cluster]; known are mode, engine, default_nodes, max_nodes, reuse, short, start_timeout, stop_timeout, instrument`,
+			`distributed.toml:2:12: unknown key "y" in [program.x]; known are package, command, image, dockerfile, context, build_args, entrypoint, memory, cpus, failpoints, instrument, args, env, ports, derived_ports, ready, stop, reset, user, after, files, copy, init`}},
 		{"section as a value", "cluster = 3\nprogram = 'x'", nil, []string{
 			`distributed.toml:1:11: cluster is the integer 3; it must be a table: [cluster]`,
 			`distributed.toml:2:11: program is the string "x"; write a section [program.NAME]`}},

@@ -31,6 +31,9 @@ type Program struct {
 	Image      string         `toml:"image" json:",omitempty"`      // each node is a container of this image
 	Numbers    map[string]int `toml:"-" json:",omitempty"`          // by Ports: those that the program in the image listens on, where ports says so
 
+	// Instrument has the patterns of the packages that are built with sites for the fault "preempt".
+	Instrument []string `toml:"instrument" json:",omitempty"`
+
 	DerivedPorts map[string]DerivedPort `toml:"derived_ports" json:",omitempty"` // those of Ports that the program computes from another one
 
 	// Copy says what is copied as it is into each fresh directory of a node: from the destination

@@ -117,6 +117,9 @@ func (l *loader) checkProgram(p *Program) {
 		p.Package += "@" + version
 	}
 	l.joined(p)
+	if len(p.Instrument) > 0 && p.Package == "" {
+		l.failKey(prefix+"instrument", section, "is given for a program that dist does not build", "build the program from its package, or add instrument = []")
+	}
 	if _, set := p.Env["GOFAIL_HTTP"]; set && p.Failpoints {
 		l.failKey(prefix+"env", section, "sets GOFAIL_HTTP, and so does failpoints = true", "remove it: each node gets an address of its own, for Node.Failpoint")
 	}

@@ -5,6 +5,7 @@
 package explore
 
 import (
+	"github.com/distkit/dist"
 	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
@@ -16,6 +17,9 @@ func init() {
 		Config:  "../distributed.toml",
 		OwnMain: true,
 		Tests: []requirement.Test{
+			{Name: "TestActionsAreStepsWithAnUndo", Requirement: requirement.Requirement{Nodes: 2}, Faults: true, Disks: true},
+			{Name: "TestOnlyAnnouncedExitsAreNoCrashes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
+			{Name: "TestActionMistakes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestFaultsOverlap", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsRestartWhatHasCrashed", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsFollowRoles", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
@@ -45,4 +49,5 @@ func init() {
 	runtime.Func("github.com/distkit/dist/explore.gossip", gossip)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.keepJournal", keepJournal) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.leaveMark", leaveMark)     // undefined? run: go generate
+	dist.RegisterFunc(resign)                                                // undefined? run: go generate
 }

@@ -24,6 +24,7 @@ type Option func(*options)
 type options struct {
 	started func(context.Context, *dist.Node) error
 	roles   []*role
+	actions map[string]action
 	only    []string
 	also    []string
 	err     error
@@ -75,7 +76,7 @@ func Also(kinds ...string) Option {
 // defaultKinds are what any replicated store should survive.
 var defaultKinds = []string{
 	fault.Kill, fault.Pause, fault.Cut, fault.Sever, fault.Delay,
-	fault.PowerOff, fault.KillAt, fault.PowerOffAt, fault.DiskReorder,
+	fault.PowerOff, fault.KillAt, fault.PowerOffAt, fault.DiskReorder, fault.Preempt,
 }
 
 // Faults injects a few seconds of faults into the running nodes of c, which may be a group. It returns
@@ -86,8 +87,8 @@ var defaultKinds = []string{
 //
 // A search draws the faults from the trial's seed; a replay takes them from its plan. By default they are
 // kills, pauses, cut, severed and slow links, and power failures: also at file operations, also of all
-// nodes at once. Kinds that the machine or the cluster cannot have are left out, and the search's summary
-// says so.
+// nodes at once. If the nodes are instrumented, half of the trials preempt goroutines: see docs/races.md.
+// Kinds that the machine or the cluster cannot have are left out, and the search's summary says so.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	t.Helper()
 	x, err := newExecutor(t, t.site(), c, opts)
@@ -96,9 +97,14 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	}
 	x.ctx, x.stop = context.WithCancel(t.Context())
 	defer x.stop()
+	t.spec.tracker.enter(awaitingService)
+	began := time.Now()
 	if err := t.scope.Tally.AwaitService(); err != nil {
 		t.Fatal(finding.Classify(finding.Unusable, err).Text(err.Error()))
 	}
+	x.observe(time.Since(began))
+	t.spec.tracker.enter(injecting)
+	defer t.spec.tracker.enter(checking)
 	steps := t.spec.plan.Steps
 	if t.spec.replay {
 		if saved := t.spec.plan.Nodes; len(steps) > 0 && saved != nil && !slices.Equal(saved, x.cluster.Nodes) {
@@ -142,7 +148,7 @@ func anyFileAsAll(steps []faultplan.Step) []faultplan.Step {
 func (o *options) check() error {
 	known := append(faultplan.Kinds(), fault.DiskReorder)
 	for _, kind := range slices.Concat(o.only, o.also) {
-		if !slices.Contains(known, kind) {
+		if !slices.Contains(known, kind) && o.actions[kind] == nil && o.err == nil {
 			return fmt.Errorf("there is no kind of fault %q to draw: use %s", kind, strings.Join(known, ", "))
 		}
 	}
@@ -152,11 +158,13 @@ func (o *options) check() error {
 	return o.err
 }
 
+// kinds returns those of the faults to draw. Actions are always drawn.
 func (o *options) kinds() []string {
+	kinds := slices.Concat(o.only, o.also)
 	if o.only == nil {
-		return slices.Concat(defaultKinds, o.also)
+		kinds = append(kinds, defaultKinds...)
 	}
-	return slices.Concat(o.only, o.also)
+	return slices.DeleteFunc(kinds, func(name string) bool { return o.actions[name] != nil })
 }
 
 func newExecutor(t *T, at string, c *dist.Cluster, opts []Option) (*executor, error) {
@@ -166,7 +174,7 @@ func newExecutor(t *T, at string, c *dist.Cluster, opts []Option) (*executor, er
 	if !t.faultsAt.CompareAndSwap(nil, &at) {
 		return nil, errors.New("it was called twice in one trial, and a plan has one list of steps: call it once, with all nodes")
 	}
-	x := &executor{t: t, nodes: make(map[string]*member), able: make(map[string][]string)}
+	x := &executor{t: t, nodes: make(map[string]*member), able: make(map[string][]string), operator: operator{turn: make(chan struct{}, 1)}}
 	for _, opt := range opts {
 		if opt == nil {
 			return nil, errors.New("an option is nil")
@@ -205,7 +213,7 @@ const clientsTimeout = 100 * time.Millisecond
 
 // space returns what can be drawn, and records what is left out.
 func (x *executor) space() (faultplan.Space, error) {
-	s := faultplan.Space{Cluster: x.cluster, Kinds: make(map[string][]string)}
+	s := faultplan.Space{Cluster: x.cluster, Kinds: make(map[string][]string), Actions: slices.Sorted(maps.Keys(x.actions))}
 	x.poll(clientsTimeout, fastPoll, func() bool {
 		s.Clients = x.t.scope.Tally.Counts().Operations > 0
 		return s.Clients
@@ -215,10 +223,12 @@ func (x *executor) space() (faultplan.Space, error) {
 	}
 	leftOut := make(map[string][]string) // kinds, by reason
 	for _, kind := range slices.Compact(slices.Sorted(slices.Values(x.kinds()))) {
-		err := x.probe(kind, faultplan.Example(kind, s.Failpoints))
+		err := x.probe(faultplan.Step{Kind: kind, Args: faultplan.Example(kind, s.Failpoints)})
 		switch {
 		case errors.Is(err, fault.ErrUnprepared):
 			return s, err
+		case kind == fault.Preempt && err != nil && !slices.Contains(slices.Concat(x.only, x.also), kind):
+			continue // it is a default only where the configuration asks for it
 		case kind == fault.Failpoint && s.Failpoints == nil:
 			err = errors.New("no node has failpoints: add failpoints = true to the program's section")
 		case err == nil && faultplan.Harms(kind) && !slices.ContainsFunc(x.able[kind], func(n string) bool { return x.cluster.Minority(n) > 0 }):
@@ -237,20 +247,21 @@ func (x *executor) space() (faultplan.Space, error) {
 		lines = append(lines, strings.Join(leftOut[reason], ", ")+": "+reason)
 		x.t.leaveOut(lines[len(lines)-1])
 	}
-	if !slices.ContainsFunc(faultplan.Kinds(), func(kind string) bool { return s.Kinds[kind] != nil }) {
+	if s.Actions == nil && !slices.ContainsFunc(faultplan.Kinds(), func(kind string) bool { return s.Kinds[kind] != nil }) {
 		return s, fmt.Errorf("none of the faults can be injected, so the trials would test nothing:\n%s", strings.Join(lines, "\n"))
 	}
 	return s, nil
 }
 
 // probe finds the nodes on which a fault works. It returns an error if there is none.
-func (x *executor) probe(kind string, args fault.Args) (err error) {
+func (x *executor) probe(s faultplan.Step) (err error) {
+	kind := s.Kind
 	if fault.Lookup(kind).Layer == fault.Network && len(x.cluster.Nodes) < 2 {
 		return errors.New("a single node has no links")
 	}
 	var able []string
 	for _, node := range x.cluster.Nodes {
-		op := x.ops(faultplan.Step{Kind: kind, Args: args}, []string{node}, x.cluster.Nodes)[0]
+		op := x.ops(faultplan.Step{Kind: kind, Args: s.Args, Sites: s.Sites}, []string{node}, x.cluster.Nodes)[0]
 		if refused := x.in.Check(x.t.Context(), op); refused == nil {
 			able = append(able, node)
 		} else if err == nil {
@@ -269,12 +280,18 @@ func (x *executor) admit(s faultplan.Step) error {
 	if err := cmp.Or(s.Validate(), x.cluster.Fits(s)); err != nil {
 		return err
 	}
+	if s.Kind == faultplan.Action {
+		if x.actions[s.Action] == nil {
+			return fmt.Errorf("the test passes no explore.Action(%q, …) to Faults", s.Action)
+		}
+		return nil
+	}
 	if s.Reorder {
-		if err := x.probe(fault.DiskReorder, fault.Args{}); err != nil {
+		if err := x.probe(faultplan.Step{Kind: fault.DiskReorder}); err != nil {
 			return err
 		}
 	}
-	if err := x.probe(s.Kind, s.Args); err != nil {
+	if err := x.probe(s); err != nil {
 		return err
 	}
 	for _, target := range s.Nodes {

@@ -47,7 +47,7 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 	m := x.nodes[op.Nodes[0]]
 	select {
 	case m.turn <- struct{}{}:
-	case <-time.After(turnTimeout):
+	case <-time.After(x.paced(turnTimeout)):
 		x.t.Logf("explore: %s is spared %s, since it is still starting", m.Name(), op.Kind)
 		return nothing, false
 	}
@@ -104,7 +104,7 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 		op, _ := x.apply(ctx, op)
 		unlock()
 		x.armed(func(ctx context.Context) { // it may fire in a process that has yet to start
-			x.poll(faultplan.ArmedFor, slowPoll, func() bool {
+			x.poll(x.paced(faultplan.ArmedFor), slowPoll, func() bool {
 				x.in.Settle()
 				return !x.in.IsActive(op.ID) || ctx.Err() != nil
 			})
@@ -137,7 +137,7 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 // is given up.
 func (x *executor) armed(await func(context.Context)) {
 	defer x.t.scope.Pace.Hurry()()
-	ctx, cancel := context.WithTimeout(x.ctx, faultplan.ArmedFor)
+	ctx, cancel := context.WithTimeout(x.ctx, x.paced(faultplan.ArmedFor))
 	defer cancel()
 	enough := x.t.answers() + faultplan.ArmedAnswers
 	go func() {
@@ -168,7 +168,7 @@ func (x *executor) try(m *member, op fault.Op) (fault.Op, bool) {
 	return a.Op, err == nil
 }
 
-// undo ends a fault of a link, a disk or a clock.
+// undo ends a fault of a link, a disk or a clock, or a preemption.
 func (x *executor) undo(op fault.Op) {
 	if x.in.IsActive(op.ID) {
 		x.apply(x.t.Context(), op.Undo())
@@ -201,11 +201,15 @@ func (x *executor) start(m *member, kind string) {
 	damaged := kind == fault.Restart && x.in.Harm(m.Name()) == fault.Damaged
 	if damaged {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, damagedTimeout)
+		ctx, cancel = context.WithTimeout(ctx, x.paced(damagedTimeout))
 		defer cancel()
 	}
 	m.stale, m.unstarted = false, false
+	began, alone := time.Now(), x.active.Load() <= 1
 	_, ok := x.apply(ctx, fault.Op{Kind: kind, Nodes: []string{m.Name()}})
+	if ok && alone { // otherwise it may have waited for another fault to end
+		x.observe(time.Since(began))
+	}
 	if !ok && damaged {
 		x.t.scope.Tally.Excuse(excuse.DamagedNode, 1)
 	}

@@ -27,8 +27,12 @@ type executor struct {
 	nodes   map[string]*member
 	able    map[string][]string // by kind: the nodes that it works on
 
+	operator operator
+
 	ctx  context.Context // ends the waits of all steps, once the trial has its verdict
 	stop context.CancelFunc
+
+	slowest atomic.Int64 // see observe; in nanoseconds
 
 	active atomic.Int64 // steps that have been triggered, and whose nodes are not back yet
 	begun  atomic.Int64 // steps that have been triggered
@@ -39,25 +43,33 @@ const methodOfExecutor = "github.com/distkit/dist/explore.(*executor)."
 
 // A progress tells later steps how far one is.
 type progress struct {
-	triggered, injected, healed context.Context
-	trigger, inject, heal       context.CancelFunc
+	triggered, injected, undoing, healed context.Context
+	trigger, inject, undo, heal          context.CancelFunc
 }
 
-// run executes steps, and returns them with the file patterns that they were given.
+// run executes steps, and returns them with the file patterns and the sites that they were given.
 func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
 	defer x.t.scope.Pace.Limit()()
 	steps = slices.Clone(steps)
 	all := make([]progress, len(steps))
 	for _, r := range x.roles { // a step may first ask when there is no holder
-		x.poll(faultplan.Patience, slowPoll, func() bool { return r.look(x).last != "" })
+		x.poll(x.paced(faultplan.Patience), slowPoll, func() bool { return r.look(x).last != "" })
 	}
 	began := time.Now()
 	var wg sync.WaitGroup
+	for i := range all {
+		p := &all[i]
+		p.healed, p.heal = context.WithCancel(x.ctx)
+		p.undoing, p.undo = context.WithCancel(p.healed)
+		p.injected, p.inject = context.WithCancel(p.undoing)
+		p.triggered, p.trigger = context.WithCancel(p.injected)
+	}
 	for i := range steps {
 		s, p := &steps[i], &all[i]
-		p.healed, p.heal = context.WithCancel(x.ctx)
-		p.injected, p.inject = context.WithCancel(p.healed)
-		p.triggered, p.trigger = context.WithCancel(p.injected)
+		var next *progress
+		if s.Across && i+1 < len(steps) && !steps[i+1].Healed { // which would wait for this one
+			next = &all[i+1]
+		}
 		wg.Go(func() {
 			defer p.heal()
 			x.sleep(time.Duration(s.At) - time.Since(began))
@@ -80,7 +92,7 @@ func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
 				s.Args.Files = x.pattern(i, *s)
 			}
 			if x.ctx.Err() == nil {
-				x.step(i, *s, p.inject)
+				*s = x.step(i, *s, p, next)
 			} else {
 				x.t.miss(i, "not reached")
 			}
@@ -88,6 +100,7 @@ func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
 	}
 	wg.Wait()
 	x.revive()
+	x.finishActions()
 	return steps
 }
 
@@ -111,20 +124,44 @@ func (x *executor) pattern(i int, s faultplan.Step) string {
 	return chosen
 }
 
-// step injects the fault of a step that has been triggered, and undoes it.
-func (x *executor) step(i int, s faultplan.Step, injected func()) {
-	nodes := slices.DeleteFunc(x.resolve(s.Nodes), func(node string) bool { return !slices.Contains(x.able[s.Kind], node) })
-	ops := x.ops(s, nodes, x.resolve(s.Peers))
-	if ops == nil {
+// step injects the fault of a step that has been triggered, and undoes it. It returns the step as it is
+// to be replayed. next is the progress of the step that it lasts across, or nil.
+func (x *executor) step(i int, s faultplan.Step, own, next *progress) faultplan.Step {
+	nodes := x.resolve(s.Nodes)
+	var ops []fault.Op
+	if s.Kind != faultplan.Action {
+		nodes = slices.DeleteFunc(nodes, func(node string) bool { return !slices.Contains(x.able[s.Kind], node) })
+		ops = x.ops(s, nodes, x.resolve(s.Peers))
+	}
+	if len(nodes) == 0 || ops == nil && s.Kind != faultplan.Action {
 		x.t.Logf("explore: step %d is skipped, since it has no target now: %v", i+1, s)
 		x.t.miss(i, "skipped: no target")
-		return
+		return s
 	}
 	x.t.Logf("explore: step %d: %v", i+1, s)
 	x.begun.Add(1)
 	x.active.Add(1)
 	defer x.active.Add(-1)
 
+	switch s.Kind {
+	case faultplan.Action:
+		x.act(i, s, nodes, own)
+	case fault.Preempt:
+		parked := x.preempt(s, ops, own, next)
+		if x.t.addParked(i, parked); parked == nil {
+			x.t.miss(i, "no goroutine arrived")
+		}
+		if !x.t.spec.replay {
+			s = withSites(s, parked)
+		}
+	default:
+		x.strike(i, s, ops, own)
+	}
+	return s
+}
+
+// strike applies the ops of a step, and undoes them.
+func (x *executor) strike(i int, s faultplan.Step, ops []fault.Op, own *progress) {
 	// Targets are independent of each other: one may be restarting, and wait for another to be back.
 	var left atomic.Int64
 	var effective atomic.Bool
@@ -138,12 +175,13 @@ func (x *executor) step(i int, s faultplan.Step, injected func()) {
 			defer undo()
 			// Of armed faults, the first that fires lets the next step go.
 			if left.Add(-1) == 0 || struck && faultplan.Armed(s.Kind) {
-				injected()
+				own.inject()
 			}
 			if struck {
 				effective.Store(true)
 				until()
 				x.sleep(time.Duration(s.For))
+				own.undo() // not later: a restart may need a goroutine that is parked across it
 			}
 		})
 	}
@@ -156,7 +194,7 @@ func (x *executor) step(i int, s faultplan.Step, injected func()) {
 
 // ops returns what a step amounts to on some nodes; nil if it is nothing.
 func (x *executor) ops(s faultplan.Step, nodes, peers []string) (ops []fault.Op) {
-	op := fault.Op{Kind: s.Kind, Args: s.Args, Overlay: fault.Lookup(s.Kind).Layer != fault.Process}
+	op := fault.Op{Kind: s.Kind, Args: s.Args, Sites: s.Sites, Overlay: fault.Lookup(s.Kind).Layer != fault.Process}
 	switch {
 	case len(nodes) == 0:
 	case faultplan.OnLinks(s.Kind):
@@ -184,7 +222,7 @@ func (x *executor) role(name string) *role { return x.roles[slices.Index(x.clust
 func (x *executor) resolve(targets []faultplan.Target) []string {
 	return x.cluster.Resolve(targets, func(name string, former bool) string {
 		var h holders
-		x.poll(faultplan.Patience, slowPoll, func() bool {
+		x.poll(x.paced(faultplan.Patience), slowPoll, func() bool {
 			h = x.role(name).look(x)
 			return h.last != ""
 		})
@@ -204,7 +242,7 @@ func (x *executor) expect(e faultplan.Event, every time.Duration) (wait func()) 
 	}
 	return func() {
 		if e.New != "" {
-			x.poll(faultplan.Patience, every, func() bool { return x.role(e.New).look(x).handovers > before.handovers })
+			x.poll(x.paced(faultplan.Patience), every, func() bool { return x.role(e.New).look(x).handovers > before.handovers })
 		}
 		if e.Answers > 0 {
 			x.awaitAnswers(x.t.answers() + e.Answers)
@@ -218,13 +256,28 @@ func (x *executor) awaitAnswers(n int) {
 	defer x.t.scope.Pace.Hurry()()
 	for rounds := 2; rounds >= 0; rounds-- {
 		before := x.t.answers()
-		ctx, cancel := context.WithTimeout(x.ctx, faultplan.Patience)
+		ctx, cancel := context.WithTimeout(x.ctx, x.paced(faultplan.Patience))
 		err := x.t.awaitAnswers(ctx, n)
 		cancel()
 		if now := x.t.answers(); err == nil || now+rounds*(now-before) < n {
 			return
 		}
 	}
+}
+
+// maxSlowness limits how much longer steps wait for a slow system.
+const maxSlowness = 10
+
+// observe notes how long the system has taken to serve its first write, or to restart a node.
+func (x *executor) observe(took time.Duration) {
+	for slowest := x.slowest.Load(); int64(took) > slowest && !x.slowest.CompareAndSwap(slowest, int64(took)); {
+		slowest = x.slowest.Load()
+	}
+}
+
+// paced stretches a limit that suits a system which recovers within a second to the pace of this one.
+func (x *executor) paced(limit time.Duration) time.Duration {
+	return time.Duration(float64(limit) * min(max(time.Duration(x.slowest.Load()).Seconds(), 1), maxSlowness))
 }
 
 // poll waits until a condition holds, for at most some time.

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -38,6 +39,9 @@ import (
 // seconds, or up to 5 minutes for slow trials; with 0 it is neither saved nor shrunk). A plain go test
 // shrinks only if that variable is set.
 //
+// A plan with "known": "why" is a failure that you accept for now. Its replay is skipped, and other trials
+// go on past failures with its signature.
+//
 // A pass has to be earned. Run also fails the test if a saved plan is damaged or no longer fits body, if
 // most verdicts are unknown, if a trial was stuck when -timeout came near, and if no fault of a search has
 // hit anything. It skips the test if every trial is skipped. docs/verdicts.md lists all that it forgives.
@@ -55,6 +59,11 @@ func Run(t testing.TB, body func(t *T)) {
 	files, err := planFiles(e.dir)
 	if err != nil {
 		t.Fatalf("explore.Run: list the saved plans: %v", err)
+	}
+	for _, path := range files {
+		if file, err := readPlan(path); err == nil && file.Known != "" && file.Signature != "" {
+			e.known = append(e.known, file.Signature)
+		}
 	}
 	var names []string
 	ok, selected, skips := true, 0, 0
@@ -109,6 +118,7 @@ type exploration struct {
 	test     testing.TB
 	dir      string // of its plans, relative to packageDir
 	searcher *searcher
+	known    []string // the signatures of the failures that its trials go past; changed only while none runs
 }
 
 func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
@@ -130,12 +140,16 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	if s.search > 0 {
 		bypassTestCache()
 	}
-	files := new(fileDraw)
+	e, files := &exploration{settings: s, test: t, dir: planDir(name)}, new(fileDraw)
 	run := func(ctx context.Context, sp spec) outcome {
-		sp.files, sp.keep = files, s.keep && !sp.replay
+		sp.files, sp.keep, sp.known = files, s.keep && !sp.replay, e.known
 		return runTrial(ctx, t, sp, body)
 	}
-	return &exploration{settings: s, test: t, dir: planDir(name), searcher: &searcher{run: run, parallel: s.parallel, overloaded: load.Overloaded}}, nil
+	e.searcher = &searcher{run: run, parallel: s.parallel, overloaded: load.Overloaded}
+	if s.adaptive {
+		e.searcher.parallel, e.searcher.most = 1, s.parallel
+	}
+	return e, nil
 }
 
 // replaySaved is the subtest of a saved plan.
@@ -148,6 +162,12 @@ func (e *exploration) replaySaved(t testing.TB, path string) {
 	}
 	ctx, cancel := beforeTimeout(e.test)
 	defer cancel()
+	if file.Known != "" {
+		e.skipKnown(ctx, t, path, file)
+	}
+	// One anomaly can have two causes. This plan's has not been accepted, whatever others say.
+	defer func(all []string) { e.known = all }(e.known)
+	e.known = slices.DeleteFunc(slices.Clone(e.known), func(s string) bool { return s == file.Signature || file.Signature == "" })
 	var r tally
 	e.searcher.replay(ctx, &r, file.Plan, file.Tries)
 	verdict, reason := r.judge(series{tries: file.Tries, single: len(file.Steps) == 0})
@@ -181,6 +201,22 @@ func (e *exploration) replaySaved(t testing.TB, path string) {
 	}
 }
 
+// skipKnown skips the subtest of a plan that is marked as known. If the plan does not say how it fails,
+// because it is old or was written by hand, a replay has to tell.
+func (e *exploration) skipKnown(ctx context.Context, t testing.TB, path string, file faultplan.File) {
+	t.Helper()
+	if file.Signature == "" {
+		var r tally
+		if e.searcher.replay(ctx, &r, file.Plan, file.Tries); r.end != nil && r.end.verdict == failed {
+			e.known = append(e.known, r.end.signature)
+			t.Logf("explore: to save this replay, add to %s: \"signature\": %q,", path, r.end.signature)
+			discard(*r.end)
+		}
+	}
+	scope.Skipped(t.Name(), "the failure of a saved plan is known")
+	t.Skipf("explore: %s is a known failure: %s", path, inert.Line(file.Known))
+}
+
 // search is the subtest of new trials.
 func (e *exploration) search(t testing.TB) {
 	t.Helper()
@@ -197,15 +233,15 @@ func (e *exploration) search(t testing.TB) {
 		ctx, stop = untilInterrupt(ctx)
 		defer stop()
 		seed, say = cmp.Or(e.settings.seed, newSeed(rand.Uint64())), e.live(t)
-		say("searching for %v with DIST_SEED=%d, %s at once", e.settings.search, seed, plural.Of(e.settings.parallel, "trial"))
+		say("searching for %v with DIST_SEED=%d, up to %s at once", e.settings.search, seed, plural.Of(e.settings.parallel, "trial"))
 		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < e.settings.search {
 			say("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second))
 		}
 		e.searcher.running, stop = keepLastWords(e.command("search"))
 		defer stop()
-		e.searcher.progress = func() {
+		e.searcher.progress = func(stalled string) {
 			elapsed := time.Since(began)
-			say("elapsed: %v, %s, %.3g trials/sec", elapsed.Round(time.Second), r.counts(), float64(r.trials())/elapsed.Seconds())
+			say("elapsed: %v, %s, %.3g trials/sec%s", elapsed.Round(time.Second), r.counts(), float64(r.trials())/elapsed.Seconds(), stalled)
 		}
 	}
 	e.searcher.find(ctx, &r, seed, began.Add(e.settings.search))
@@ -220,7 +256,7 @@ func (e *exploration) search(t testing.TB) {
 	case e.settings.search == 0:
 		summary += "; " + envExplore + "=1m searches for a minute"
 	}
-	if e.searcher.parallel < e.settings.parallel {
+	if e.searcher.starved && e.searcher.parallel < e.settings.parallel {
 		summary += fmt.Sprintf("; timeouts reduced it to %s at once", plural.Of(e.searcher.parallel, "trial"))
 	}
 	e.searcher.running = nil // from here on a plan is saved
@@ -262,7 +298,7 @@ func conclude(t testing.TB, r *tally, v verdict, reason string, say func(string,
 
 // save saves the plan of a discovery, in place of the one that it had.
 func (e *exploration) save(f *discovery, file faultplan.File) {
-	file.Failure = firstLine(f.failure.failure)
+	file.Failure, file.Signature = firstLine(f.failure.failure), f.failure.signature
 	path, err := savePlan(e.dir, file, f.path)
 	if f.notSaved = err; err == nil {
 		f.path, f.command = path, e.command(path)
@@ -286,7 +322,7 @@ func (e *exploration) pursue(ctx context.Context, t testing.TB, f *discovery) {
 	}
 
 	k, before := newShrinker(e.searcher, failure), e.searcher.started
-	e.searcher.progress = func() {
+	e.searcher.progress = func(string) {
 		c := k.leader()
 		say("shrinking: elapsed: %v, %s, best: %s, failed %d of %s", time.Since(began).Round(time.Second),
 			plural.Of(e.searcher.started-before, "trial"), plural.Of(len(c.plan.Steps), "step"), c.failures, plural.Of(c.runs, "time"))

@@ -56,9 +56,12 @@ func TestSubject(t *testing.T) {
 				go panic("in a client library")
 				<-t.Context().Done()
 			}
-		case "large fails":
+		case "large fails", "large fails twice":
 			if size == "large" {
 				t.Error("too large")
+			}
+			if size == "large" && mode == "large fails twice" {
+				t.Error("another bug")
 			}
 		case "hangs in replays": // so that shrinking lasts until ^C
 			if t.Name() != "TestSubject/trial-1" {
@@ -304,4 +307,18 @@ type fatal struct {
 func (f *fatal) Fatalf(format string, args ...any) {
 	f.text = args[0].(error).Error()
 	panic(f)
+}
+
+func TestRunGoesPastKnownFailures(t *testing.T) {
+	s := newSubject(t)
+	path := filepath.Join(s.dir, s.run("large fails", `too large.*plan: +(\S+)`, "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=1ms")[1])
+	found := string(must(os.ReadFile(path)))
+	marked := strings.Replace(found, "{", `{"known": "issue 7",`, 1)
+	for _, plan := range []string{regexp.MustCompile(`"signature".*`).ReplaceAllString(marked, ""), marked} {
+		write(path, []byte(plan))
+		s.run("large fails", `is a known failure: issue 7.*\(\d+ known\).*excused: \d+ trials? met a known failure.*--- PASS: TestSubject/search`, "-test.v", "DIST_EXPLORE=300ms")
+	}
+	s.run("large fails twice", `found a failure.*another bug.*\nFAIL\n`, "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")
+	s.save("second cause.json", found)
+	s.run("large fails", `the saved plan fails.*too large.*\nFAIL\n`)
 }

@@ -2,9 +2,11 @@ package explore
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -58,9 +60,9 @@ func (f discovery) String() string {
 		}
 		fmt.Fprintf(&b, "chosen: %s\n", firstLine(strings.Join(values, ", ")))
 	}
-	n, missed := len(f.plan.Steps), f.failure.missed
+	n, missed, race := len(f.plan.Steps), f.failure.missed, f.failure.race()
 	if !reflect.DeepEqual(f.failure.plan.Steps, f.plan.Steps) { // no run of the shrunk plan was recorded
-		missed = nil
+		missed, race = nil, ""
 	}
 	if b.WriteString(plural.Of(n, "step")); f.shrunkFrom > n {
 		fmt.Fprintf(&b, ", shrunk from %d", f.shrunkFrom)
@@ -74,6 +76,9 @@ func (f discovery) String() string {
 		fmt.Fprintf(&b, "%s\n  … and %d more", stepLines(f.plan.Steps[:maxSteps], missed), n-maxSteps)
 	} else {
 		b.WriteString(stepLines(f.plan.Steps, missed))
+	}
+	if race != "" {
+		b.WriteString("\n" + race)
 	}
 	if f.repeats != "" {
 		b.WriteString("\n" + f.repeats)
@@ -95,6 +100,20 @@ func (f discovery) String() string {
 		b.WriteString(reportLine("first failure", f.first))
 	}
 	return b.String()
+}
+
+// race shows where the trial's goroutines were parked, if that narrows its cause down; otherwise it is "".
+func (o outcome) race() string {
+	var parts []string
+	for _, step := range slices.Sorted(maps.Keys(o.parked)) {
+		for _, g := range o.parked[step] {
+			parts = append(parts, fmt.Sprintf("step %d parked a goroutine at %v", step+1, g))
+		}
+	}
+	if len(parts) > faultplan.FewSites {
+		return ""
+	}
+	return strings.Join(parts, "\n")
 }
 
 // maxDiagnoses is how many diagnoses are shown besides the failure.

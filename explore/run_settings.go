@@ -26,6 +26,7 @@ type settings struct {
 	search   time.Duration // 0: one trial
 	seed     uint64        // 0: not set
 	parallel int
+	adaptive bool          // parallel is only the limit
 	skipBy   string        // the setting that skips plans which the machine cannot execute; "" if they fail
 	keep     bool          // the artifacts of the one trial, even if it passes
 	shrink   time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
@@ -49,7 +50,7 @@ func readSettings() (settings, error) {
 		}
 	}
 	if text := os.Getenv(envParallel); text == "" {
-		s.parallel = defaultParallel(c)
+		s.parallel, s.adaptive = defaultParallel(c), true
 	} else if s.parallel, errs[2] = strconv.Atoi(text); errs[2] != nil || s.parallel < 1 || s.parallel > maxParallel {
 		errs[2] = fmt.Errorf("%s=%s is not a number of trials to run at once: write one from 1 to %d", envParallel, text, maxParallel)
 	}

@@ -18,12 +18,15 @@ import (
 type searcher struct {
 	run        func(context.Context, spec) outcome
 	parallel   int                  // how many trials run at once
+	most       int                  // up to which parallel adapts; 0: it only falls, when trials are starved
 	overloaded func() bool          // reports whether the trials are starving each other now; may be nil
-	progress   func()               // called every progressEvery while trials run; may be nil
+	progress   func(stalled string) // called every progressEvery; if no trial has ended meanwhile, with what they do; may be nil
 	running    func(seeds []uint64) // is told of each change of the trials that run; may be nil
 
 	started int           // trials, for their names
 	served  bool          // some trial has had a write acknowledged, or has passed
+	starved bool          // some trial has timed out on an overloaded machine
+	ended   bool          // some trial has, since progress was last called
 	shown   time.Time     // when progress was last called
 	latest  time.Duration // what the trial took that done was last called for
 	usual   time.Duration // a moving average of what trials take
@@ -34,10 +37,11 @@ type flight struct {
 	spec
 	began    time.Time
 	parallel int  // of the searcher at that time
+	adapted  bool // the searcher has been to it
 	spared   bool // no other trial starts until it has ended
 }
 
-// each runs the trials that next returns, up to parallel at once, and passes their outcomes to done.
+// each runs the trials that next returns, as many at once as the searcher and parallel allow, and passes their outcomes to done.
 // next is asked again after each outcome. each returns when no trial is running and next has no more,
 // when ctx ends, or when done returns false, which cancels the other trials. The result has the trials
 // that were cut off while their outcome was still wanted.
@@ -49,6 +53,7 @@ func (s *searcher) each(ctx context.Context, parallel int, next func() (spec, bo
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results, flights := make(chan result), make(map[*flight]bool)
+	serving := make(chan struct{}, 1)
 	for wanted := true; ; {
 		for len(flights) < min(parallel, s.parallel) && ctx.Err() == nil && !s.spares(flights) {
 			sp, ok := next()
@@ -56,7 +61,7 @@ func (s *searcher) each(ctx context.Context, parallel int, next func() (spec, bo
 				break
 			}
 			s.started++
-			sp.name = fmt.Sprint("trial-", s.started)
+			sp.name, sp.tracker = fmt.Sprint("trial-", s.started), &tracker{serving: serving}
 			f := &flight{spec: sp, began: time.Now(), parallel: s.parallel}
 			flights[f] = true
 			s.announce(flights)
@@ -70,8 +75,17 @@ func (s *searcher) each(ctx context.Context, parallel int, next func() (spec, bo
 		}
 		select {
 		case <-time.After(time.Until(s.shown.Add(progressEvery))):
-			if s.shown = time.Now(); s.progress != nil {
-				s.progress()
+			if s.progress != nil && s.ended {
+				s.progress("")
+			} else if s.progress != nil {
+				s.progress("; running: " + activities(flights))
+			}
+			s.shown, s.ended = time.Now(), false
+		case <-serving:
+			for f := range flights {
+				if phase(f.tracker.phase.Load()) >= injecting {
+					s.adapt(f)
+				}
 			}
 		case r := <-results:
 			delete(flights, r.flight)
@@ -106,10 +120,12 @@ func (s *searcher) announce(flights map[*flight]bool) {
 // learn adapts the search to a trial that has ended.
 func (s *searcher) learn(f *flight, o outcome) {
 	s.served = s.served || o.served || o.verdict == passed
-	if o.excuse == excuse.Starved && f.parallel == s.parallel {
+	s.ended, s.starved = true, s.starved || o.excuse == excuse.Starved
+	if o.excuse == excuse.Starved && f.parallel <= s.parallel {
 		s.parallel = max(s.parallel/2, 1)
 	}
 	if o.verdict == passed {
+		s.adapt(f)
 		if s.usual == 0 {
 			s.usual = o.took
 		}
@@ -154,7 +170,7 @@ func (s *searcher) find(ctx context.Context, t *tally, seed uint64, until time.T
 	seeds, drawn := rand.New(rand.NewPCG(seed, 0)), 0
 	for t.end == nil && t.unresolved == nil {
 		suspects := s.untilSuspect(ctx, t, func() (spec, bool) {
-			if drawn > 0 && !time.Now().Before(until.Add(t.earliest.setup)) || t.trials() >= giveUpAfter && t.verdicts[passed] == 0 {
+			if drawn > 0 && !time.Now().Before(until.Add(t.earliest.setup)) || t.trials() >= giveUpAfter && t.verdicts[passed]+t.verdicts[known] == 0 {
 				return spec{}, false
 			}
 			// A trial that is cut off has no verdict, and one that has lost data is the likeliest to be.
@@ -173,7 +189,7 @@ func (s *searcher) find(ctx context.Context, t *tally, seed uint64, until time.T
 		const aloneTries = 2 // the search stands still meanwhile
 		s.repeatAlone(ctx, t, suspects, aloneTries)
 		if t.end == nil && len(suspects) > max(s.parallel/2, 1) {
-			s.parallel = max(s.parallel/2, 1) // the machine is overloaded
+			s.starved, s.parallel = true, max(s.parallel/2, 1) // the machine is overloaded
 		}
 	}
 }
@@ -199,7 +215,7 @@ func (s *searcher) replay(ctx context.Context, t *tally, plan faultplan.Plan, tr
 // untilSuspect runs trials until one ends the series, or times out under an unknown load. After such a
 // timeout it lets the running trials finish, and returns all that have timed out.
 func (s *searcher) untilSuspect(ctx context.Context, t *tally, next func() (spec, bool)) (suspects []outcome) {
-	cutOff := s.each(ctx, s.parallel, func() (spec, bool) {
+	cutOff := s.each(ctx, maxParallel, func() (spec, bool) {
 		if len(suspects) > 0 {
 			return spec{}, false
 		}

@@ -48,8 +48,8 @@ func (c *coverage) add(o outcome) {
 	c.verdicts[o.verdict]++
 	c.operations, c.exposed = c.operations+o.operations, c.exposed+o.exposed
 	for _, step := range o.plan.Steps {
-		c.hits[step.Kind] += 0 // also if its trigger never fired
-		c.planned[step.Kind] = true
+		c.hits[step.Name()] += 0 // also if its trigger never fired
+		c.planned[step.Name()] = true
 	}
 	for kind, n := range o.hits {
 		c.hits[kind] += max(n, 0)
@@ -127,7 +127,7 @@ func (c *coverage) missedAll() bool {
 // counts returns "12 trials (1 unknown), 3400 operations".
 func (c *coverage) counts() string {
 	var odd []string
-	for _, v := range []verdict{unknown, skipped} {
+	for _, v := range []verdict{unknown, known, skipped} {
 		if n := c.verdicts[v]; n > 0 {
 			odd = append(odd, fmt.Sprint(n, " ", v))
 		}

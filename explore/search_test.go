@@ -321,3 +321,55 @@ func TestSearchEndsBeforeItsDeadline(t *testing.T) {
 		}
 	})
 }
+
+// Each trial of the simulation is served after a time that grows with the number of those that run.
+func TestParallelismFollowsTheLoad(t *testing.T) {
+	for _, test := range []struct {
+		name      string
+		start     time.Duration // of a cluster that has the machine to itself
+		tolerated int           // how many trials do not overload the machine
+		from, to  int           // the most that may ever run
+	}{
+		{"light servers on a busy machine", 100 * time.Millisecond, 0, 8, 8},
+		{"heavy servers on a large machine", 10 * time.Second, 8, 8, 8},
+		{"heavy servers on a small machine", 10 * time.Second, 2, 2, 4},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var mu sync.Mutex
+			running, most := 0, 0
+			add := func(n int) int {
+				mu.Lock()
+				defer mu.Unlock()
+				running += n
+				most = max(most, running)
+				return running
+			}
+			var progress []string
+			s := &searcher{parallel: 1, most: 8, overloaded: func() bool { return add(0) > test.tolerated }, progress: func(stalled string) { progress = append(progress, stalled) }}
+			s.run = func(_ context.Context, sp spec) outcome {
+				defer add(-1)
+				sp.tracker.enter(awaitingService)
+				time.Sleep(test.start * time.Duration(add(1)))
+				sp.tracker.enter(injecting)
+				time.Sleep(test.start * 20)
+				return outcome{}
+			}
+			s.find(t.Context(), new(tally), 1, time.Now().Add(1000*test.start))
+			if most < test.from || most > test.to {
+				t.Errorf("%s: up to %d trials at once, want %d to %d", test.name, most, test.from, test.to)
+			}
+			if want := "; running: 1 waiting for the first acknowledged write"; test.start > progressEvery && progress[0] != want {
+				t.Errorf("%s: the first progress is %q, want %q", test.name, progress[0], want)
+			}
+		})
+	}
+}
+
+func TestWaitsFollowTheSystem(t *testing.T) {
+	var x executor
+	for _, step := range []struct{ observed, want time.Duration }{{time.Millisecond, time.Second}, {3 * time.Second, 3 * time.Second}, {time.Second, 3 * time.Second}, {time.Hour, 10 * time.Second}} {
+		if x.observe(step.observed); x.paced(time.Second) != step.want {
+			t.Errorf("after %v, a second becomes %v, want %v", step.observed, x.paced(time.Second), step.want)
+		}
+	}
+}

@@ -40,6 +40,11 @@ func (c *candidate) worth(rate float64) float64 {
 	if len(c.plan.Steps) > fewSteps {
 		w /= 5
 	}
+	if sites := len(sitesOf(c.plan.Steps)); sites > faultplan.FewSites { // only so few name the race
+		w *= 0.3 / math.Sqrt(float64(sites))
+	} else if sites > 1 {
+		w *= 0.6
+	}
 	return w
 }
 
@@ -126,7 +131,14 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 		}
 		return nil
 	}})
-	k.deleteSteps(ctx, percent(65), percent(85))
+	if len(sitesOf(k.original.plan.Steps)) > 1 {
+		// Each deletion makes the next easier: trials get shorter, and fewer goroutines are in the way.
+		k.deleteEpisodes(ctx, percent(35), percent(55))
+		k.deleteSites(ctx, percent(70), percent(85))
+		k.deleteSteps(ctx, k.shortest(), percent(78), percent(85))
+	} else {
+		k.deleteSteps(ctx, k.original, percent(65), percent(85))
+	}
 	k.compete(ctx, time.Now().Add(min(share/6, time.Until(percent(85)))))
 	k.measureLeader(ctx, percent(100))
 	c := k.leader()
@@ -152,7 +164,7 @@ type round struct {
 
 // try runs a round. Only a failure with the original's signature counts as one.
 func (k *shrinker) try(ctx context.Context, r round) {
-	parallel := k.parallel
+	parallel := maxParallel
 	if r.alone {
 		parallel = 1
 	}
@@ -187,21 +199,62 @@ func (k *shrinker) try(ctx context.Context, r round) {
 }
 
 // deleteSteps finds candidates with fewer steps. It goes on until latest if they still have many.
-func (k *shrinker) deleteSteps(ctx context.Context, until, latest time.Time) {
+func (k *shrinker) deleteSteps(ctx context.Context, from *candidate, until, latest time.Time) {
+	steps := from.plan.Steps
+	k.reduce(ctx, from, len(steps), fewSteps, until, latest, func(keep func(int) bool) []faultplan.Step { return keepSteps(steps, keep) })
+}
+
+// deleteEpisodes is deleteSteps for runs of steps that overlap. A race needs all of one, and rarely another.
+func (k *shrinker) deleteEpisodes(ctx context.Context, until, latest time.Time) {
 	steps := k.original.plan.Steps
-	groups := min(len(steps), 64) // beyond that, neighbors share a bit
-	d := newReducer(k.rand, groups, k.original.failures, k.original.runs)
+	episodes := make([]int, len(steps)) // of each step
+	for i := 1; i < len(steps); i++ {
+		if episodes[i] = episodes[i-1]; steps[i].Healed {
+			episodes[i]++
+		}
+	}
+	k.reduce(ctx, k.original, episodes[len(steps)-1]+1, 1, until, latest, func(keep func(int) bool) []faultplan.Step {
+		return keepSteps(steps, func(i int) bool { return keep(episodes[i]) })
+	})
+}
+
+// shortest returns the simplest candidate that has failed, even if by luck: it has the parts that matter.
+func (k *shrinker) shortest() *candidate { return k.best(func(*candidate) float64 { return 1 }) }
+
+// deleteSites is deleteSteps for the sites of the best candidate so far.
+func (k *shrinker) deleteSites(ctx context.Context, until, latest time.Time) {
+	for last := math.MaxInt; ; {
+		c := k.shortest()
+		sites := sitesOf(c.plan.Steps)
+		if len(sites) <= 1 || last <= maxParts || len(sites) >= last {
+			return
+		}
+		last = len(sites)
+		k.reduce(ctx, c, len(sites), faultplan.FewSites, until, latest, func(keep func(int) bool) []faultplan.Step {
+			return keepSites(c.plan.Steps, func(site string) bool { return keep(slices.Index(sites, site)) })
+		})
+	}
+}
+
+// maxParts is how many parts of a plan a reducer tells apart. Beyond that, neighbors go together.
+const maxParts = 64
+
+// reduce tries a candidate without some of its parts, which are numbered. It goes on until latest if more
+// than few are left.
+func (k *shrinker) reduce(ctx context.Context, from *candidate, parts, few int, until, latest time.Time, with func(keep func(part int) bool) []faultplan.Step) {
+	groups := min(parts, maxParts)
+	d := newReducer(k.rand, groups, few, from.failures, from.runs)
 	proposed := make(map[*candidate][]subset) // several if the plan has equal steps
 	k.try(ctx, round{until: latest, next: func() *candidate {
-		if d.current.size() <= fewSteps && time.Now().After(until) {
+		if d.current.size() <= few && time.Now().After(until) {
 			return nil
 		}
 		kept, ok := d.propose()
 		if !ok {
 			return nil
 		}
-		p := k.original.plan
-		p.Steps = keepSteps(steps, func(i int) bool { return kept.has(i * groups / len(steps)) })
+		p := from.plan
+		p.Steps = with(func(i int) bool { return kept.has(i * groups / parts) })
 		c := k.candidate(p)
 		proposed[c] = append(proposed[c], kept)
 		return c
@@ -209,6 +262,23 @@ func (k *shrinker) deleteSteps(ctx context.Context, until, latest time.Time) {
 		d.record(proposed[c][0], failed)
 		proposed[c] = proposed[c][1:]
 	}})
+}
+
+// sitesOf returns the sites that some steps name, each once.
+func sitesOf(steps []faultplan.Step) (sites []string) {
+	for _, step := range steps {
+		sites = append(sites, step.Sites...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(sites)))
+}
+
+// keepSites returns steps with some of their sites. A step that has lost all of them is deleted.
+func keepSites(steps []faultplan.Step, keep func(site string) bool) []faultplan.Step {
+	steps = slices.Clone(steps)
+	for i := range steps {
+		steps[i].Sites = slices.DeleteFunc(slices.Clone(steps[i].Sites), func(site string) bool { return !keep(site) })
+	}
+	return keepSteps(steps, func(i int) bool { return steps[i].Sites == nil || len(steps[i].Sites) > 0 })
 }
 
 // keepSteps returns some of the steps. One that waited for a deleted step takes its place: otherwise it

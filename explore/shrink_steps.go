@@ -31,6 +31,7 @@ func (s subset) members() (all []int) {
 // delta debugging (Wang et al., FSE 2021) to flaky tests and concurrent trials.
 type reducer struct {
 	rand    *rand.Rand
+	few     int     // of so many steps, less certainty is enough
 	current subset  // the smallest that has failed
 	guesses []guess // at the subset that is needed, all within current
 	runs    []run
@@ -48,8 +49,8 @@ type run struct {
 }
 
 // newReducer returns a reducer for a plan of up to 64 steps that has failed in some of its runs.
-func newReducer(r *rand.Rand, steps, failures, runs int) *reducer {
-	d := &reducer{rand: r}
+func newReducer(r *rand.Rand, steps, few, failures, runs int) *reducer {
+	d := &reducer{rand: r, few: few}
 	d.narrow(1<<steps - 1)
 	for i := range runs {
 		d.runs = append(d.runs, run{d.current, true, i < failures})
@@ -115,7 +116,7 @@ func (d *reducer) posterior() []float64 {
 // propose returns the steps to try next, or false if all the current ones are probably needed.
 func (d *reducer) propose() (kept subset, ok bool) {
 	p, enough := d.posterior(), 0.9
-	if d.current.size() > fewSteps {
+	if d.current.size() > d.few {
 		enough = 0.995
 	}
 	if p[0] > enough {

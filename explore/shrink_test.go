@@ -3,9 +3,11 @@ package explore
 import (
 	"context"
 	"flag"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -212,6 +214,40 @@ func TestTriesFor(t *testing.T) {
 	for _, test := range [][3]int{{5, 5, 4}, {40, 40, 2}, {4, 5, 6}, {4, 20, 29}, {0, 20, maxTries}} {
 		if got := triesFor(test[0], test[1]); got != test[2] {
 			t.Errorf("%d of %d: %d tries, want %d", test[0], test[1], got, test[2])
+		}
+	}
+}
+
+// A straggler matters only together with the fault that it is parked across.
+func TestShrinkNarrowsTheSites(t *testing.T) {
+	for _, sites := range []int{6, 40} {
+		narrowed := 0
+		for seed := range uint64(*shrinkSeeds) {
+			failure := simulatedFailure
+			failure.plan = numberedPlan(6)
+			failure.plan.Seed = seed + 1
+			for i := 0; i < 6; i += 2 {
+				failure.plan.Steps[i].Healed = i > 0
+				for site := range sites {
+					failure.plan.Steps[i].Sites = append(failure.plan.Steps[i].Sites, fmt.Sprint(i, "/", site))
+				}
+			}
+			culprit := fmt.Sprint("2/", int(seed)%sites)
+			m := simulation{judge: atRate(func(p faultplan.Plan) float64 {
+				if hasSteps(p, 3) && slices.Contains(sitesOf(p.Steps), culprit) {
+					return 0.6
+				}
+				return 0
+			})}
+			synctest.Test(t, func(t *testing.T) {
+				c := newShrinker(m.searcher(seed, 6), failure).shrink(t.Context(), simulatedBudget)
+				if left := sitesOf(c.plan.Steps); len(left) <= faultplan.FewSites && slices.Contains(left, culprit) {
+					narrowed++
+				}
+			})
+		}
+		if 10*narrowed < 9**shrinkSeeds {
+			t.Errorf("of %d sites in each step, %d of %d runs have kept the one that matters and at most one more", sites, narrowed, *shrinkSeeds)
 		}
 	}
 }

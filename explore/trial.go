@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -28,6 +29,8 @@ type spec struct {
 	limit   time.Duration // after which the body counts as hung; 0: defaultLimit
 	keep    bool          // its artifacts, even if it passes
 	files   *fileDraw     // of the search
+	tracker *tracker      // may be nil
+	known   []string      // see evidence
 	discard bool          // keep no artifacts even if it fails, as for the replays of a shrink
 }
 
@@ -47,16 +50,17 @@ type outcome struct {
 	starved bool
 	stack   string // of its goroutine
 
-	missed     map[int]string         // by index, why steps had no effect
-	excuses    map[*excuse.Excuse]int // for parts of it
-	took       time.Duration          // without setup
-	setup      time.Duration          // spent on building, waiting for capacity, starting and stopping the cluster
-	operations int                    // of the clients of workloads and histories
-	exposed    int                    // those of them that ran during Faults
-	hits       map[string]int64       // by kind, of all faults that were injected; 0: never hit; negative: cannot be counted
-	leftOut    []string               // faults that this machine cannot inject, each with the reason
-	limits     []string               // how its faults differ from real ones
-	sometimes  map[string]bool        // whether each Sometimes or Reachable of the programs has held
+	missed     map[int]string           // by index, why steps had no effect
+	excuses    map[*excuse.Excuse]int   // for parts of it
+	took       time.Duration            // without setup
+	setup      time.Duration            // spent on building, waiting for capacity, starting and stopping the cluster
+	operations int                      // of the clients of workloads and histories
+	exposed    int                      // those of them that ran during Faults
+	hits       map[string]int64         // by kind, of all faults that were injected; 0: never hit; negative: cannot be counted
+	leftOut    []string                 // faults that this machine cannot inject, each with the reason
+	limits     []string                 // how its faults differ from real ones
+	sometimes  map[string]bool          // whether each Sometimes or Reachable of the programs has held
+	parked     map[int][]preempt.Parked // by index of the step: the last goroutine at each site
 }
 
 const (
@@ -98,6 +102,7 @@ func runTrial(ctx context.Context, parent testing.TB, s spec, body func(*T)) out
 	t.ctx, t.cancel = context.WithCancel(aborted)
 	t.aborted = aborted
 	t.scope = scope.Begin(scope.Trial{Name: parent.Name() + "/" + s.name, Seed: s.plan.Seed, Limit: s.limit, Discard: s.discard, Aborted: aborted, Log: t.said})
+	s.tracker.begin(t.scope)
 	due, _ := t.scope.Due()
 	watch := t.scope.Measure(s.limit)
 	defer watch.Stop()
@@ -159,7 +164,7 @@ func (t *T) conclude() outcome {
 	t.mu.Lock()
 	t.over = true
 	o, e := t.out, t.evidence
-	o.log = string(t.log)
+	o.log, e.known = string(t.log), t.spec.known
 	e.aborted = e.aborted && context.Cause(t.aborted) != errHung
 	if len(t.unchosen) > 0 {
 		e.misfit = fmt.Sprintf("choice %d is %q, but the test makes no such call of Choose", t.unchosen[0].call+1, t.unchosen[0].Value)
@@ -180,7 +185,7 @@ func (t *T) conclude() outcome {
 	o.served, o.limits = counts.Answers > 0, counts.Limits
 	o.misfit = o.verdict == unusable && (o.misfit || o.failure == e.misfit)
 	keep := t.spec.keep || o.verdict == failed || o.verdict == unusable && !o.misfit || o.excuse == excuse.Starved
-	o.artifacts = t.closeArtifacts(keep && !t.spec.discard, o.plan)
+	o.artifacts = t.closeArtifacts(keep && !t.spec.discard, o)
 	return o
 }
 
@@ -203,6 +208,21 @@ func (t *T) miss(step int, why string) {
 			t.out.missed = make(map[int]string)
 		}
 		t.out.missed[step] = why
+	}
+}
+
+// addParked records the goroutines that a step has parked.
+func (t *T) addParked(step int, all []preempt.Parked) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.over {
+		return
+	}
+	if t.out.parked == nil {
+		t.out.parked = make(map[int][]preempt.Parked)
+	}
+	for _, g := range all {
+		t.out.parked[step] = append(slices.DeleteFunc(t.out.parked[step], func(earlier preempt.Parked) bool { return earlier.Name == g.Name }), g)
 	}
 }
 

@@ -557,7 +557,7 @@ func (t *T) ownDir() string {
 }
 
 // closeArtifacts ends the trial's recording, and returns its directory if that is kept.
-func (t *T) closeArtifacts(keep bool, plan faultplan.Plan) (dir string) {
+func (t *T) closeArtifacts(keep bool, o outcome) (dir string) {
 	t.mu.Lock()
 	files := t.tempDir
 	t.mu.Unlock()
@@ -569,6 +569,9 @@ func (t *T) closeArtifacts(keep bool, plan faultplan.Plan) (dir string) {
 	}
 	// As with all artifacts, an error here must not change the verdict.
 	os.WriteFile(filepath.Join(dir, logArtifact), t.output(), 0o600)
-	os.WriteFile(filepath.Join(dir, replay.PlanFile), faultplan.File{Plan: plan}.Format(), 0o600)
+	os.WriteFile(filepath.Join(dir, replay.PlanFile), faultplan.File{Plan: o.plan}.Format(), 0o600)
+	if text := o.race(); text != "" {
+		os.WriteFile(filepath.Join(dir, replay.ParkedFile), []byte(text), 0o600)
+	}
 	return dir
 }

@@ -20,13 +20,14 @@ const (
 	passed   verdict = iota
 	failed           // the system has misbehaved
 	unknown          // there is an excuse for what went wrong
+	known            // it has failed in a way that the user has accepted for now
 	skipped          // by the body, or because the configuration says so
 	unusable         // a mistake of the test, a cluster that cannot start, or a plan that does not fit
 	canceled         // the context ended, or -timeout came near, before there was a verdict
 )
 
 func (v verdict) String() string {
-	return [...]string{"passed", "failed", "unknown", "skipped", "unusable", "cut off"}[v]
+	return [...]string{"passed", "failed", "unknown", "known", "skipped", "unusable", "cut off"}[v]
 }
 
 // A trialFailure is one call of Error or Fail.
@@ -41,14 +42,15 @@ type evidence struct {
 	failures []trialFailure // in order, without those that an abort may have caused
 	aborted  bool           // by the search, before its end
 	skipped  bool
-	diskFull string // why the temporary directory could not be written to at the first failure; "" if it could
-	misfit   string // what the replayed plan has that the trial has not used; "" if nothing
+	diskFull string   // why the temporary directory could not be written to at the first failure; "" if it could
+	misfit   string   // what the replayed plan has that the trial has not used; "" if nothing
+	known    []string // the signatures of the failures that the user has accepted
 }
 
 // A judgment is the verdict on a trial, and its reason.
 type judgment struct {
 	verdict   verdict
-	excuse    *excuse.Excuse // of an unknown verdict
+	excuse    *excuse.Excuse // of an unknown or known verdict
 	signature string         // equal for the same failure: checker and anomaly, diagnosis, or place
 	failure   string         // "file:line: message" that decided the verdict; the reason, if it was skipped
 	message   int            // the number of that message; 0 if there is none
@@ -56,8 +58,22 @@ type judgment struct {
 	unserved  bool           // it failed before the system had served at all
 }
 
-// judge returns the verdict on a trial.
+// judge returns the verdict on a trial. Beside a known failure, any other one counts.
 func (e evidence) judge() judgment {
+	j := e.decide()
+	if j.verdict != failed || !slices.Contains(e.known, j.signature) {
+		return j
+	}
+	e.failures = slices.DeleteFunc(slices.Clone(e.failures), func(f trialFailure) bool { return slices.Contains(e.known, f.Signature) })
+	if other := e.decide(); other.verdict == failed {
+		return other
+	}
+	j.verdict, j.excuse, j.timedOut = known, excuse.Known, false
+	return j
+}
+
+// decide is judge, with no failure known.
+func (e evidence) decide() judgment {
 	first := func(such func(trialFailure) bool) int { return slices.IndexFunc(e.failures, such) }
 	kind := func(k finding.Kind) int { return first(func(f trialFailure) bool { return f.Kind == k }) }
 	by := func(i int, v verdict, because *excuse.Excuse) judgment {
@@ -130,9 +146,11 @@ func (t *tally) judge(s series) (_ verdict, reason string) {
 			t.stuck.plan.Seed, t.stuck.took.Round(time.Second), t.slowest.Round(time.Millisecond), t.stuck.stack)
 	case t.trials() > 0 && t.verdicts[skipped] == t.trials():
 		return skipped, t.skipped
+	case t.verdicts[passed] == 0 && t.verdicts[known] > t.verdicts[unknown]:
+		return skipped, "explore: no trial has passed: " + excuse.Known.Line(t.verdicts[known])
 	case t.verdicts[passed] == 0:
 		return unknown, "no trial reached a verdict"
-	case t.verdicts[unknown] > t.verdicts[passed]:
+	case t.verdicts[unknown] > t.verdicts[passed]+t.verdicts[known]:
 		return unknown, "most verdicts are unknown"
 	case s.single:
 	case t.missedAll() && s.tries > 0:

@@ -43,9 +43,14 @@ func (c *cell) run(t *testing.T) (out string, passed bool) {
 	env := []string{"DIST_CONFIG=/dev/null", "DIST_ARTIFACTS_KEEP=never", "DIST_SEED=", "DIST_EXPLORE=3s", "DIST_EXPLORE_SHRINK=0", "DIST_EXPLORE_PARALLEL=2", "GORACE=atexit_sleep_ms=0"}
 	if c.Plan != "" {
 		dir := filepath.Join(c.Dir, "testdata/dist/TestSubject")
-		plan := `{"version": 2, "seed": 1, "tries": 3, "steps": [` + c.Plan + `]}`
+		plan := `{"version": 2, "signature": "its own", "seed": 1, "tries": 3, "steps": [` + c.Plan + `]}`
 		if err := cmp.Or(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "plan.json"), []byte(plan), 0o600)); err != nil {
 			t.Fatal(err)
+		}
+		if known := `{"version": 2, "known": "why", "signature": "accepted", "seed": 1, "steps": []}`; c.Condition == "known failure" {
+			if err := os.WriteFile(filepath.Join(dir, "known.json"), []byte(known), 0o600); err != nil {
+				t.Fatal(err)
+			}
 		}
 		argv = append(argv, "-test.skip=/search")
 	}
@@ -140,6 +145,7 @@ func TestExcuses(t *testing.T) {
 		excuse.Unrepeated:        {cell{Condition: "timeout", Rare: true, Load: load.Unmeasured}, cell{Condition: "timeout", Load: load.Unmeasured}},
 		excuse.Accident:          {cell{Condition: "port taken", Rare: true}, cell{Condition: "port taken", Bug: "lose", Rare: true}},
 		excuse.Undecided:         {cell{Condition: "empty history", Rare: true}, cell{Condition: "empty history"}},
+		excuse.Known:             {cell{Condition: "known failure", Rare: true}, cell{Condition: "known failure", Bug: "lose", Rare: true}},
 		excuse.CutOff:            {cell{Condition: "near -timeout", Rare: true, Load: load.Starved}, cell{Condition: "near -timeout", Bug: "deadlock", Rare: true, Liveness: time.Hour, Load: load.Calm}},
 		excuse.DiskExit:          {cell{Plan: failingDisk}, cell{Bug: "crash"}},
 		excuse.DamagedMajority:   {damaged, intact},

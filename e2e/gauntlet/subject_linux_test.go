@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/history"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -132,6 +133,8 @@ func (c cell) mishap(t testing.TB) {
 		}
 	case "empty history":
 		history.Linearizable[int](history.New[int, int](t), nil, nil)
+	case "known failure":
+		t.Error(finding.Finding{Kind: finding.Violation, Signature: "accepted"}.Text("as always"))
 	case "port taken":
 		capture.Errorf(t, "%v", diagnostics.Diagnose(diagnostics.Failure{Code: diagnostics.AddrInUse}))
 	}

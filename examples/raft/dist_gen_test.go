@@ -17,6 +17,7 @@ import (
 func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/examples/raft",
+		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestFastClocks", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}, Faults: true, Disks: true},
@@ -27,17 +28,19 @@ func init() {
 			{Name: "TestSnapshot", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestAllCrash", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 		},
-		Digest: "a07e90bdef188b68",
+		Digest: "e5d79ac3d50de163",
 	})
+	dist.RegisterFunc(bulkImport)                                          // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.compact", compact) // undefined? run: go generate
-	dist.RegisterFuncArg(do)                                               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.follow", follow)   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.get", get)         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.inspect", inspect) // undefined? run: go generate
 	dist.RegisterFunc(lead)                                                // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.put", put)         // undefined? run: go generate
+	dist.RegisterFunc(snapshot)                                            // undefined? run: go generate
 	dist.RegisterFuncArg(start)                                            // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.status", status)   // undefined? run: go generate
+	dist.RegisterFunc(transfer)                                            // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/raft.values", values)   // undefined? run: go generate
 }
 

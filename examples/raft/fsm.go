@@ -3,6 +3,7 @@ package raft
 import (
 	"context"
 	"encoding/json"
+	"hash/crc32"
 	"io"
 	"maps"
 	"sync"
@@ -17,6 +18,7 @@ type entry struct{ Key, Value string }
 type state struct {
 	Index  uint64 // of the last entry in it
 	Values map[string]string
+	Sum    uint32 // of all entries in it: in Values, later writes would hide that replicas have diverged
 }
 
 // An fsm is the state machine that raft drives.
@@ -37,7 +39,7 @@ func (f *fsm) Apply(l *raft.Log) any {
 		panic("the log holds what no Put has written: " + err.Error())
 	}
 	f.change(func() {
-		f.state.Index = l.Index
+		f.state.Index, f.state.Sum = l.Index, crc32.Update(f.state.Sum, crc32.IEEETable, l.Data)
 		f.state.Values[e.Key] = e.Value
 	})
 	return nil
@@ -47,7 +49,7 @@ func (f *fsm) Apply(l *raft.Log) any {
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return &state{f.state.Index, maps.Clone(f.state.Values)}, nil
+	return &state{f.state.Index, maps.Clone(f.state.Values), f.state.Sum}, nil
 }
 
 // Restore implements raft.FSM.

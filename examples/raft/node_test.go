@@ -27,8 +27,9 @@ const heartbeat = 100 * time.Millisecond
 
 // settings are the part of a Config that tests vary.
 type settings struct {
-	Heartbeat    time.Duration
-	TrailingLogs uint64
+	Heartbeat       time.Duration
+	TrailingLogs    uint64
+	QueueHeartbeats bool
 }
 
 // start starts the node's server, with what an earlier one has left in the node's directory.
@@ -47,7 +48,8 @@ func start(ctx context.Context, with settings) error {
 		Heartbeat: with.Heartbeat,
 		Log:       os.Stderr, // shown with a test that fails
 
-		TrailingLogs: with.TrailingLogs,
+		TrailingLogs:    with.TrailingLogs,
+		QueueHeartbeats: with.QueueHeartbeats,
 	})
 	if err != nil {
 		return err
@@ -80,7 +82,7 @@ type replica struct {
 func inspect(context.Context, struct{}) (replica, error) {
 	snapshot, err := store().fsm.Snapshot()
 	s := snapshot.(*state)
-	return replica{s.Index, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, s.Values)))}, err
+	return replica{s.Index, fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, s.Values, s.Sum)))}, err
 }
 
 // values returns what the node has, once it has applied the log up to an index.

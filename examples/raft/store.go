@@ -26,6 +26,9 @@ type Config struct {
 	Log       io.Writer
 
 	TrailingLogs uint64 // entries that stay in the log after a snapshot
+
+	// QueueHeartbeats has raft's main goroutine handle heartbeats, and not the transport's.
+	QueueHeartbeats bool
 }
 
 // A Store is one server of a replicated key-value store.
@@ -84,12 +87,20 @@ func Open(c Config) (_ *Store, err error) {
 	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
 		return nil, fmt.Errorf("bootstrap: %w", err)
 	}
+	var peers raft.Transport = transport
+	if c.QueueHeartbeats {
+		peers = noFastPath{transport}
+	}
 	s := &Store{fsm: newFSM(), db: db}
-	if s.raft, err = raft.NewRaft(rc, s.fsm, db, db, snapshots, transport); err != nil {
+	if s.raft, err = raft.NewRaft(rc, s.fsm, db, db, snapshots, peers); err != nil {
 		return nil, fmt.Errorf("start raft: %w", err)
 	}
 	return s, nil
 }
+
+type noFastPath struct{ *raft.NetworkTransport }
+
+func (noFastPath) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // Close stops the server.
 func (s *Store) Close() error {

@@ -42,6 +42,11 @@ var (
 		Evidence: "The checker says why it could not decide, and nothing else has failed.",
 		Noun:     "trial", Outcome: "could not be checked",
 	}
+	Known = &Excuse{
+		Name: "known", Forgives: "A failure of a trial",
+		Evidence: "A saved plan with `known` has the same signature, and nothing else has failed in the trial.",
+		Noun:     "trial", Outcome: "met a known failure",
+	}
 	CutOff = &Excuse{
 		Name: "cut off", Forgives: "A trial that Ctrl-C or `-timeout` has ended",
 		Evidence: "Nothing had failed in it. Under `-timeout`, it was starved, or had run for less than 5 s or three times as long as the slowest trial that passed.",
@@ -85,6 +90,6 @@ var (
 
 // Table has all excuses, in the order of the summary.
 var Table = []*Excuse{
-	Starved, Unrepeated, Accident, Undecided, CutOff,
+	Starved, Unrepeated, Accident, Undecided, Known, CutOff,
 	DiskExit, DamagedMajority, DamagedNode, StartDuringFaults, UnansweredDequeue, Missed,
 }

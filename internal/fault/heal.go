@@ -46,7 +46,7 @@ func (in *Injector) Heal(ctx context.Context) error {
 			repair = Op{Kind: Heal}
 		case e.Kind.Layer == Disk:
 			repair.Kind = DiskHeal
-		case e.Kind.Layer == Clock:
+		case e.Kind.Layer == Clock, e.Op.Kind == Preempt:
 			repair = e.Op.Undo()
 		case e.Op.Kind == Pause:
 			repair.Kind = Resume

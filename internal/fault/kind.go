@@ -55,10 +55,11 @@ const (
 	NeedRunning         // the node's process exists
 	NeedDown            // it does not
 	NeedClock           // the permission to trace the node
+	NeedSites           // a node that is instrumented
 )
 
 func (n Need) String() string {
-	return members(n, "network", "shaping", "disk", "failpoints", "a running node", "a node that is down", "clock")
+	return members(n, "network", "shaping", "disk", "failpoints", "a running node", "a node that is down", "clock", "instrument")
 }
 
 // A Place is a set of places where nodes run.

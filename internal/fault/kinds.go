@@ -21,6 +21,9 @@ const (
 	Failpoint = "failpoint"
 	PowerOff  = "power-off"
 
+	Preempt = "preempt"
+	Release = "release"
+
 	FlipBits = "flip-bits"
 	Truncate = "truncate"
 	Replace  = "replace"
@@ -72,11 +75,17 @@ type Args struct {
 	Delay    time.Duration `json:"delay,omitempty"`
 	Jitter   time.Duration `json:"jitter,omitempty"`
 	Rate     int64         `json:"rate,omitempty"`     // bytes per second
-	Fraction float64       `json:"fraction,omitempty"` // of the packets, 0 to 1
+	Fraction float64       `json:"fraction,omitempty"` // of the packets, or of the sites; 0 to 1
+
+	Window     time.Duration `json:"window,omitempty"`     // for which sites wait for a goroutine
+	Goroutines int           `json:"goroutines,omitempty"` // to park at most; 0: as many as arrive
 }
 
 // MaxDelay is the longest delay of a link, and the longest jitter.
 const MaxDelay = time.Hour
+
+// MaxWindow is the longest window of a preemption. Other faults of the node's process wait meanwhile.
+const MaxWindow = 10 * time.Second
 
 // selectors are the methods of package dist that return a type whose methods make faults.
 var selectors = map[string]string{"Cluster.Link": "Link", "Cluster.Links": "Link", "Cluster.Client": "Link", "Node.Disk": "Disk", "Node.Clock": "Clock", "Cluster.Clock": "Clock"}
@@ -141,6 +150,26 @@ var Kinds = []Kind{
 		Name: PowerOff, Methods: []string{"Node.PowerOff"}, Nemesis: []string{"PowerOff"},
 		Layer: Process, Needs: NeedDisk, Places: InProcess, Hits: "bytes lost",
 		ends: all, random: func(Args) bool { return true }, say: verb("take the power of", "powered off"),
+	},
+	{
+		Name:  Preempt,
+		Layer: Process, Needs: NeedSites, Places: InProcess, Hits: "goroutines parked", Band: BandSlow,
+		check: func(a Args) error {
+			switch {
+			case a.Window <= 0 || a.Window > MaxWindow:
+				return fmt.Errorf("the window must be above 0 and at most %v, and is %v", MaxWindow, a.Window)
+			case !(a.Fraction >= 0 && a.Fraction <= 1):
+				return fmt.Errorf("the fraction must be from 0 to 1, and is %v", a.Fraction)
+			case a.Goroutines < 0:
+				return fmt.Errorf("the number of goroutines must not be negative, and is %d", a.Goroutines)
+			}
+			return nil
+		},
+		random: func(Args) bool { return true }, say: verb("preempt", "preempted"),
+	},
+	{
+		Name: Release, Layer: Process, Places: InProcess,
+		ends: only(Preempt), say: verb("release the goroutines of", "released"),
 	},
 
 	{

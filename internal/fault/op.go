@@ -22,6 +22,7 @@ type Op struct {
 	Peers []string   `json:"peers,omitempty"`
 	Both  bool       `json:"both,omitempty"`  // the links from Peers to Nodes, too
 	Sides [][]string `json:"sides,omitempty"` // of a partition
+	Sites []string   `json:"sites,omitempty"` // of a preemption; empty means any
 	Args  Args       `json:"args,omitzero"`
 	// Seed decides all that the op leaves to chance. Apply chooses one if it is 0. It is a
 	// string in JSON, where many tools round numbers above 2⁵³.
@@ -33,9 +34,11 @@ type Op struct {
 	Undoes int `json:"undoes,omitempty"`
 }
 
-// Undo returns the op that ends an applied network, disk or clock fault, and no other.
+// Undo returns the op that ends an applied network, disk or clock fault or a preemption, and no other.
 func (op Op) Undo() Op {
 	switch Lookup(op.Kind).Layer {
+	case Process:
+		return Op{Kind: Release, Nodes: op.Nodes, Undoes: op.ID}
 	case Disk:
 		return Op{Kind: DiskHeal, Nodes: op.Nodes, Undoes: op.ID}
 	case Clock:

@@ -16,7 +16,9 @@ func (in *Injector) describe(a *attempt) {
 			a.amount = "undo " + r.Text
 		}
 		in.mu.Unlock()
-		a.done = "healed (" + a.amount + ")"
+		if a.kind.Layer != Process {
+			a.done = "healed (" + a.amount + ")"
+		}
 	} else if a.amount != "" && a.Op.IsRepair() {
 		a.amount = "none"
 	}

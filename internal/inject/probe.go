@@ -28,6 +28,9 @@ func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 		return fault.Unavailable(err)
 	case e.Kind.Needs&fault.NeedClock != 0:
 		return fault.Unavailable(l.probeClock(ctx, e))
+	case e.Kind.Needs&fault.NeedSites != 0:
+		_, err := l.Do(ctx, preemptOp(lease.CheckPreempt, e))
+		return err
 	case e.Kind.Needs&fault.NeedFailpoints != 0:
 		// Only the process knows its names. Switching off one that is off changes nothing.
 		if s, err := l.Look(node); err == nil && s.Up && !s.Paused && len(s.Failpoints) == 0 {

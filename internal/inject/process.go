@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/runtime/program"
 )
 
@@ -44,6 +45,12 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 	case fault.Failpoint:
 		r.Count = func() int64 { return p.evaluations(node, args.Name) }
 		_, err = p.Do(ctx, lease.Op{Kind: lease.SetFailpoint, Node: node, Name: args.Name, Terms: args.Terms})
+	case fault.Preempt:
+		reply, err := p.Do(ctx, preemptOp(lease.Preempt, c.Entry))
+		return fault.Result{Hits: int64(len(reply.Parked)), Detail: preempt.Goroutines(reply.Parked)}, failed(c, err)
+	case fault.Release:
+		_, err := p.Do(ctx, lease.Op{Kind: lease.Unpark, Node: node, Preempt: preempt.Request{ID: c.Op.Undoes}})
+		return r, failed(c, err)
 	case fault.PowerOff:
 		r, err = p.powerOff(c)
 	case fault.FlipBits, fault.Truncate:
@@ -65,6 +72,13 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 		return r, fault.Excused(err)
 	}
 	return r, excuse(c, err)
+}
+
+func preemptOp(kind lease.Kind, e fault.Entry) lease.Op {
+	op := e.Op
+	return lease.Op{Kind: kind, Node: e.Targets[0].From, Preempt: preempt.Request{
+		ID: op.ID, Sites: op.Sites, Fraction: op.Args.Fraction, Limit: op.Args.Goroutines, Window: op.Args.Window, Seed: op.Seed,
+	}}
 }
 
 // Close leaves the nodes to their cluster, which repairs them before another test gets them.

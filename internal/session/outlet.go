@@ -39,7 +39,7 @@ func (s *Session) outletOf(sc *scope.Scope) *outlet {
 	}
 	o := &outlet{
 		leases: &s.stalls.trials, ask: s.stalls.askAsTrial,
-		terms: lease.Terms{Disposable: true, MayMiss: sc.MayMiss, Sinks: new(lease.Sinks), Sometimes: sc.Tally.Sometimes},
+		terms: lease.Terms{Disposable: true, Preemptible: true, MayMiss: sc.MayMiss, Sinks: new(lease.Sinks), Sometimes: sc.Tally.Sometimes},
 	}
 	o.terms.Tolerated = func() { sc.Tally.Excuse(excuse.DiskExit, 1) }
 	if firstChild.Default(sc.Top(), sc) == sc { // it stands for all the trials of its test

@@ -145,7 +145,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	report := o.report
 	report.Wants(name)
 	flags := program.OwnFlags
-	if n.merged.Programs() != nil {
+	if n.merged.Programs() != nil || o.terms.Preemptible && len(n.config.Instrument) > 0 {
 		flags = program.TestFlags
 	}
 	request := manager.Request{

@@ -8,7 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sys/procfs"
 )
 
 // Binary returns the path to start this binary by, and what tells it from other programs. A
@@ -24,17 +24,9 @@ func Binary() (path, key string, err error) {
 		}
 	}
 	const running = "/proc/self/exe"
-	key, err = fileKey(path)
-	if own, gone := fileKey(running); gone == nil && own != key {
+	key, err = procfs.FileKey(path)
+	if own, gone := procfs.FileKey(running); gone == nil && own != key {
 		return running, own, nil
 	}
 	return path, key, err
-}
-
-func fileKey(name string) (string, error) {
-	var st unix.Stat_t
-	if err := unix.Stat(name, &st); err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("%d:%d", st.Dev, st.Ino), nil
 }

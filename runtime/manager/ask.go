@@ -58,6 +58,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	if !r.Requirement.RunsPrograms() {
 		a.Binary = &lease.Binary{
 			Used: used, Reuse: reusable(r.Requirement, r.Config), Stop: r.Config.StopTimeout(), CoverDir: r.CoverDir, Debug: r.Debug, Say: r.Say,
+			Instrument: r.Config.Instrument,
 		}
 	}
 	return a

@@ -10,6 +10,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/inject"
+	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/events"
@@ -97,6 +98,11 @@ func (l *Lease) recordOp(f fault.Event) {
 		return
 	}
 	e.Op, _ = json.Marshal(op) // fails for a fraction that is not a number, which was refused
+	if parked, ok := f.Detail.(preempt.Goroutines); ok {
+		for _, g := range parked {
+			e.Out += g.String() + "\n"
+		}
+	}
 	if f.Err == nil && !op.Lasts() && !op.IsRepair() {
 		e.Hits = &f.Hits
 	}

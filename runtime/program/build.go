@@ -300,23 +300,33 @@ func (b *build) compile(ctx context.Context, env *goEnv, output string) (*source
 		s, err := b.list(ctx, env)
 		listed <- listing{s, err}
 	}()
-	args := append([]string{"build", "-o", output, "-buildvcs=false"}, b.o.Flags.Args...)
+	args := []string{"build"}
+	if b.isTestBinary() {
+		args = []string{"test", "-c", "-vet=off"}
+	}
+	args = slices.Concat(args, []string{"-o", output, "-buildvcs=false"}, b.o.Flags.Args)
 	var l listing
-	if b.p.Failpoints { // what to build has to be known first
+	var selected instrumentation
+	rewrites := b.p.Failpoints || len(b.p.Instrument) > 0
+	if rewrites { // what to build has to be known first
 		l = <-listed
 		if l.err == nil && l.broken == nil { // otherwise go build says what is wrong
-			dir := filepath.Join(filepath.Dir(output), sourceDir+"-gofail")
+			dir := filepath.Join(filepath.Dir(output), sourceDir+"-rewritten")
 			os.RemoveAll(dir) // of a build that was killed
 			defer os.RemoveAll(dir)
-			flags, err := b.switchOn(ctx, l.packages, dir)
-			if err != nil {
+			var flags []string
+			var err error
+			if flags, selected, err = b.rewrite(ctx, env, l.packages, dir); err != nil {
 				return l.sources, err
 			}
 			args = append(args, flags...)
 		}
 	}
-	out, err := b.command(ctx, append(args, "--", b.p.Package)...).CombinedOutput()
-	if !b.p.Failpoints {
+	if !b.isTestBinary() { // for go test, the rest would be arguments of the tests
+		args = append(args, "--")
+	}
+	out, err := b.command(ctx, append(args, b.p.Package)...).CombinedOutput()
+	if !rewrites {
 		l = <-listed
 	}
 	switch {
@@ -324,12 +334,34 @@ func (b *build) compile(ctx context.Context, env *goEnv, output string) (*source
 		return l.sources, b.buildError(b.explainFolder(lines(out)), err)
 	case l.err != nil:
 		return nil, b.fail("list the source files of program "+b.p.Name, l.err)
-	case b.p.Failpoints && l.broken != nil:
+	case rewrites && l.broken != nil:
 		return nil, b.fail("list the packages of program "+b.p.Name, l.broken)
-	case l.Name != "main":
+	case l.Name != "main" && !b.isTestBinary():
 		return l.sources, b.buildError([]string{fmt.Sprintf("%s is package %s, not main: name the package of a command", b.p.Package, l.Name)}, errors.New("not a command"))
+	case selected != nil:
+		return l.sources, b.checkSites(selected, output)
 	}
 	return l.sources, nil
+}
+
+// rewrite returns the flags that add failpoints and sites to a program. What they name is below dir.
+func (b *build) rewrite(ctx context.Context, env *goEnv, packages []listed, dir string) (flags []string, selected instrumentation, err error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, nil, b.fail("create a directory for the sources of program "+b.p.Name, err)
+	}
+	if b.p.Failpoints {
+		if flags, err = b.switchOn(ctx, packages, dir); err != nil {
+			return nil, nil, err
+		}
+	}
+	if len(b.p.Instrument) == 0 {
+		return flags, nil, nil
+	}
+	if selected, err = b.selectPackages(packages); err != nil {
+		return nil, nil, err
+	}
+	more, err := b.instrument(ctx, env, selected, dir)
+	return append(flags, more...), selected, err
 }
 
 // command returns the go command for this build.

@@ -47,9 +47,6 @@ func (b *build) switchOn(ctx context.Context, packages []listed, dir string) (fl
 	if err != nil {
 		return nil, b.failpointsError(said(err), err)
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, b.fail("create a directory for the failpoints of program "+b.p.Name, err)
-	}
 	g := &gofailBuild{build: b, env: env, dir: dir, overlay: make(map[string]string)}
 	all, err := g.rewrite(ctx, packages)
 	if err != nil {

@@ -119,6 +119,8 @@ type goEnv struct {
 	text      string // all of it
 	mod, work string // GOMOD, GOWORK
 	modCache  string // GOMODCACHE
+
+	root, version string // of the toolchain
 }
 
 // environment asks the go command for its environment. Some variables may be left out.
@@ -137,7 +139,7 @@ func (b *build) environment(ctx context.Context, but ...string) (*goEnv, error) 
 		delete(vars, name)
 	}
 	text, err := json.Marshal(vars)
-	return &goEnv{string(text), vars["GOMOD"], vars["GOWORK"], modCache}, err
+	return &goEnv{string(text), vars["GOMOD"], vars["GOWORK"], modCache, vars["GOROOT"], vars["GOVERSION"]}, err
 }
 
 // A listed is a package in the output of go list.
@@ -166,6 +168,9 @@ const listFields = "-json=Dir,ImportPath,Name,Standard,DepOnly,Error,Module," +
 // command could still find out.
 func (b *build) list(ctx context.Context, env *goEnv) (*sources, error) {
 	args := append([]string{"list", "-e", "-deps", listFields}, listArgs(b.o.Flags.Args)...)
+	if b.isTestBinary() {
+		args = append(args, "-test")
+	}
 	cmd := b.command(ctx, append(args, "--", b.p.Package)...)
 	out, err := cmd.Output()
 	if err != nil {
@@ -187,6 +192,9 @@ func (b *build) list(ctx context.Context, env *goEnv) (*sources, error) {
 		}
 		if !p.DepOnly {
 			s.Name = p.Name
+		}
+		if b.isTestBinary() && p.ImportPath == b.p.Package+".test" {
+			continue // the go command writes its only file
 		}
 		if !p.Standard {
 			s.packages = append(s.packages, p)

@@ -32,6 +32,9 @@ func (b *build) dir() (string, error) {
 	if b.p.Failpoints {
 		with = []string{gofail + gofailVersion, safeCount}
 	}
+	if len(b.p.Instrument) > 0 {
+		with = slices.Concat(with, []string{instrumentKey()}, b.p.Instrument)
+	}
 	h := sha256.New()
 	for _, part := range slices.Concat(
 		[]string{gob, b.o.Dir, b.p.Package, "args"}, b.o.Flags.Args, []string{"env"}, b.o.Flags.Env,

@@ -153,7 +153,7 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 				} else if len(reserved) > 0 && n.Site.Plain() {
 					first, reserved = reserved[0], reserved[1:]
 				}
-				b := runner.NewBinary(n.Node, peers.identity(i, n), c.spec.Warm, first, runner.Channel{
+				b := runner.NewBinary(n.Node, c.spec.Built[i], peers.identity(i, n), c.spec.Warm, first, runner.Channel{
 					Handler: func() wire.Handler { return c.hub.Handler(place) },
 					Pending: func() []dump.Pending { return c.hub.Pending(place) },
 					Retire:  func(ctx context.Context) bool { return c.hub.Retire(ctx, place) },

@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
@@ -36,6 +37,8 @@ var handlers = map[lease.Kind]handler{
 	lease.PowerOff:      {"without power", onDisk(powerOff)},
 	lease.SetDiskFaults: {"fail", onDisk(setDiskFaults)},
 	lease.SetFailpoint:  {"fail", noticing(setFailpoint)},
+	lease.Preempt:       {"preempted", onBoard(park)},
+	lease.Unpark:        {"preempted", onBoard(unpark)},
 	lease.Clock:         {"run on changed clocks", changeClock},
 
 	lease.Wait:           {"", wait},
@@ -45,6 +48,7 @@ var handlers = map[lease.Kind]handler{
 	lease.WriteFile:      {"", accessFile},
 	lease.FailpointHits:  {"", failpointHits},
 	lease.FailpointNames: {"", failpointNames},
+	lease.CheckPreempt:   {"", onBoard(checkPreempt)},
 	lease.CheckDisk:      {"", onDisk(func(*operation) error { return nil })},
 	lease.DiskHits:       {"", onDisk(diskHits)},
 	lease.DiskMatch:      {"", onDisk(diskMatch)},
@@ -105,6 +109,29 @@ func onDisk(f func(*operation) error) func(context.Context, *operation) error {
 		return f(o)
 	}
 }
+
+// onBoard is for an operation that needs an instrumented node.
+func onBoard(f func(context.Context, *operation, *preempt.Board) error) func(context.Context, *operation) error {
+	return func(ctx context.Context, o *operation) error {
+		board, err := o.node.runner.Board()
+		if err != nil {
+			return err
+		}
+		return f(ctx, o, board)
+	}
+}
+
+func park(ctx context.Context, o *operation, b *preempt.Board) (err error) {
+	o.reply.Parked, err = b.Park(ctx, o.Preempt)
+	return err
+}
+
+func unpark(_ context.Context, o *operation, b *preempt.Board) error {
+	b.Release(o.Preempt.ID)
+	return nil
+}
+
+func checkPreempt(_ context.Context, o *operation, b *preempt.Board) error { return b.Check(o.Preempt) }
 
 func kill(_ context.Context, _ *operation, c *supervisor.Control) error {
 	return c.Kill("killed by the test")

@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/program"
 	"github.com/distkit/dist/runtime/volume"
@@ -31,6 +32,8 @@ const (
 	PowerOff      Kind = "take the power of"     // Kill, and the loss of unsynced writes as Op.Seed chooses → Lost
 	SetDiskFaults Kind = "make the disk fail of" // replaces its disk's faults with Op.DiskFaults
 	SetFailpoint  Kind = "set a failpoint of"    // Op.Name to Op.Terms, until the process or the lease ends
+	Preempt       Kind = "preempt"               // parks goroutines by Op.Preempt → Parked
+	Unpark        Kind = "release goroutines of" // those of Op.Preempt.ID
 	Clock         Kind = "change the clock of"   // Op.Clock → Clock
 )
 
@@ -44,6 +47,7 @@ const (
 	WriteFile      Kind = "write a file of"        // Op.Name, Op.Data, Op.Perm
 	FailpointHits  Kind = "count a failpoint of"   // Op.Name → Hits; a lower bound if it has ended the process
 	FailpointNames Kind = "list the failpoints of" // → Names; none if it cannot be asked now
+	CheckPreempt   Kind = "check the sites of"     // fails unless it can serve Op.Preempt
 	CheckDisk      Kind = "check the disk of"      // fails unless it can have faults
 	DiskHits       Kind = "count a disk fault of"  // Op.Fault → Hits
 	DiskMatch      Kind = "match the files of"     // the pattern Op.Name → Found, or else some Names
@@ -73,6 +77,7 @@ type Op struct {
 	Fault      int            // an ID of DiskFaults
 	DiskFaults []volume.Fault `cbor:"-"` // only a cluster in the same process has disks
 	Clock      clock.Request
+	Preempt    preempt.Request
 	Argv       []string
 	Data       []byte
 	Perm       fs.FileMode
@@ -92,6 +97,7 @@ type Reply struct {
 	Hits   int64 // UnknownHits if they cannot be counted
 	Found  bool
 	Names  []string
+	Parked []preempt.Parked
 	Report Report
 }
 

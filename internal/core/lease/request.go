@@ -49,6 +49,8 @@ type Terms struct {
 	Disposable bool
 	// MayMiss says that a fault which happens to hit nothing is only logged.
 	MayMiss bool
+	// Preemptible asks for nodes that are instrumented, as far as their configuration says how.
+	Preemptible bool
 	// Tolerated, if not nil, is called for each exit that a disk fault excuses.
 	Tolerated func()
 
@@ -76,6 +78,8 @@ type Binary struct {
 	CoverDir string        // where nodes write coverage; "": they do not
 	Debug    Debug
 
+	Instrument []string // patterns of packages, relative to Request.Dir
+
 	// Say, if not nil, writes to the test's log for a node.
 	Say func(node string, w nodeproto.Words) error
 }
@@ -95,13 +99,27 @@ func (r *Request) Containers() int {
 }
 
 // Warm returns how many nodes can be processes of the test binary that were started ahead of time.
-// Those cannot move to a network of their own, be traced, or get a disk.
+// Those cannot move to a network of their own, be traced, get a disk, or be instrumented.
 func (r *Request) Warm() int {
 	n := r.count(func(g Group) bool { return g.Program == nil && !g.Late })
-	if n > 0 && (r.Disks || r.Pods != nil || r.Linked() && (backend.Apart(r.Network.Faults) || nettrace.Enabled(r.Network.Trace))) {
+	if n > 0 && (r.Disks || r.Instrumented(nil) != nil || r.Pods != nil || r.Linked() && (backend.Apart(r.Network.Faults) || nettrace.Enabled(r.Network.Trace))) {
 		return 0
 	}
 	return n
+}
+
+// Instrumented returns the patterns that a program is instrumented by, or nil. A nil program is the
+// test binary.
+func (r *Request) Instrumented(p *config.Program) (patterns []string) {
+	if p != nil {
+		patterns = p.Instrument
+	} else if r.Binary != nil {
+		patterns = r.Binary.Instrument
+	}
+	if !r.Preemptible || r.Pods != nil || len(patterns) == 0 {
+		return nil
+	}
+	return patterns
 }
 
 func (r *Request) count(match func(Group) bool) (nodes int) {

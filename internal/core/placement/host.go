@@ -3,13 +3,18 @@
 package placement
 
 import (
+	"cmp"
 	"context"
 	"os"
+	"path"
+	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/plugin"
@@ -95,7 +100,8 @@ type Builder struct {
 }
 
 // BuildAll builds the programs of a request, all at once. The result has an element for each group,
-// which is nil for the test binary. After an error it still names the inputs that are known.
+// which is nil for the test binary unless that is
+// instrumented. After an error it still names the inputs that are known.
 func (b Builder) BuildAll(ctx context.Context, r *lease.Request) ([]*program.Executable, error) {
 	built := make([]*program.Executable, len(r.Groups))
 	errs := make([]error, len(r.Groups))
@@ -103,6 +109,8 @@ func (b Builder) BuildAll(ctx context.Context, r *lease.Request) ([]*program.Exe
 	for i, g := range r.Groups {
 		if g.Program != nil {
 			wg.Go(func() { built[i], errs[i] = b.Build(ctx, r, g.Program, r.Dir) })
+		} else if r.Instrumented(nil) != nil {
+			wg.Go(func() { built[i], errs[i] = b.testBinary(ctx, r) })
 		}
 	}
 	wg.Wait()
@@ -117,12 +125,40 @@ func (b Builder) BuildAll(ctx context.Context, r *lease.Request) ([]*program.Exe
 // Build builds a program with the flags and the environment of a request. dir is that of the
 // distributed.toml which defines it.
 func (b Builder) Build(ctx context.Context, r *lease.Request, p *config.Program, dir string) (*program.Executable, error) {
+	if p.Instrument != nil {
+		p = new(*p)
+		p.Instrument = r.Instrumented(p)
+	}
 	return program.Build(ctx, p, program.Options{
 		Dir: dir, Env: r.Env, Flags: r.Flags, Root: b.Root,
 		Image: func(ctx context.Context, _ string) (*program.Executable, error) {
 			return b.image(ctx, p, plugin.Source{Dir: dir, Env: r.Env}, r.Announce)
 		},
 	})
+}
+
+// testBinaries has the instrumented test binaries of this process, by their patterns. Each is built once,
+// so that it stays the same program as this one while its sources are edited.
+var testBinaries sync.Map
+
+// testBinary builds the tests of this process again, instrumented.
+func (b Builder) testBinary(ctx context.Context, r *lease.Request) (*program.Executable, error) {
+	p := &config.Program{Name: path.Base(r.Package) + ".test", Package: r.Package}
+	for _, pattern := range r.Binary.Instrument {
+		if preempt.IsRelative(pattern) { // distributed.toml may be outside the module
+			pattern = filepath.Join(r.Dir, pattern)
+		}
+		p.Instrument = append(p.Instrument, pattern)
+	}
+	key := strings.Join(p.Instrument, "\n")
+	if x, ok := testBinaries.Load(key); ok {
+		return x.(*program.Executable), nil
+	}
+	x, err := program.Build(ctx, p, program.Options{Dir: cmp.Or(program.TestedModule(), r.Dir), Flags: r.Flags, Root: b.Root})
+	if err == nil {
+		testBinaries.Store(key, x)
+	}
+	return x, err
 }
 
 func (b Builder) image(ctx context.Context, p *config.Program, source plugin.Source, announce func(string)) (*program.Executable, error) {

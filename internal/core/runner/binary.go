@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/core/warm"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -42,6 +43,9 @@ type Binary struct {
 	debugger debugger
 	reserved *warm.Process // for the first start; only commands use it
 
+	instrumented *program.Executable // nil: the node runs the executable of this process
+	preemption   preemption
+
 	mu       sync.Mutex
 	current  *warm.Process
 	history  []string // of current
@@ -50,12 +54,13 @@ type Binary struct {
 	outputs  []*antithesis.Output // of its processes, the current one last
 }
 
-// NewBinary returns the runner of a node. reserved, if not nil, is a process for its first start.
-func NewBinary(n Node, id nodeproto.Identity, pool *warm.Pool, reserved *warm.Process, c Channel) *Binary {
+// NewBinary returns the runner of a node. instrumented, if not nil, is the build of the test binary that
+// it runs. reserved, if not nil, is a process for its first start.
+func NewBinary(n Node, instrumented *program.Executable, id nodeproto.Identity, pool *warm.Pool, reserved *warm.Process, c Channel) *Binary {
 	debug := n.Request.Binary.Debug
 	id.Debug = slices.Contains(debug.Nodes, n.Name)
 	return &Binary{
-		node: n, identity: id, pool: pool, channel: c, reserved: reserved,
+		node: n, identity: id, pool: pool, channel: c, reserved: reserved, instrumented: instrumented,
 		debugger: debugger{node: n.Name, test: n.Request.Test, tell: debug.Tell, engine: n.Host.Engine},
 	}
 }
@@ -95,10 +100,19 @@ func historyOf(p *warm.Process) []string {
 // Start implements [Runner].
 func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Started, error) {
 	site := &r.node.Site
+	var extra []string
+	binary := ""
+	if r.instrumented != nil {
+		var err error
+		if extra, err = r.preemption.begin(&r.node, nil, r.instrumented, []string{}); err != nil {
+			return supervisor.Started{}, err
+		}
+		binary = r.instrumented.Path
+	}
 	spawn := func(log string) *warm.Process {
 		return r.pool.StartDedicated(site.Engine, engine.Spec{
-			Env: site.Env(r.pool.Env()), Log: log, Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod,
-			Launch: launch.Seal(launch.Options{Clock: l.Clock.ForStart(), Trace: site.PrepareLinks()}),
+			Env: append(slices.Clip(site.Env(r.pool.Env())), extra...), Log: log, Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod,
+			Launch: launch.Seal(launch.Options{Clock: l.Clock.ForStart(), Trace: site.PrepareLinks(), Binary: binary}),
 		}, r.node.Group.Start)
 	}
 	id := r.identity
@@ -170,6 +184,7 @@ func (r *Binary) Kill(p *supervisor.Process) error {
 
 // Stop implements [Runner]. With discard, a process that does not stop is diagnosed as hung.
 func (r *Binary) Stop(ctx context.Context, p *supervisor.Process, discard bool) (s supervisor.Shutdown, err error) {
+	r.preemption.board.Load().ReleaseAll() // a shutdown waits for its goroutines
 	if p.Paused() {
 		p.Resume()
 	}
@@ -315,6 +330,7 @@ func (r *Binary) Abort(_ context.Context, c *supervisor.Control) {
 
 // Remove implements [Runner]. The directory goes with that of the cluster.
 func (r *Binary) Remove(log string) {
+	r.preemption.board.Load().Close()
 	r.mu.Lock()
 	p, clean := r.current, r.clean
 	for _, o := range r.outputs {
@@ -358,6 +374,9 @@ func (r *Binary) Successor(context.Context, lease.As) (func(*supervisor.Control)
 func (r *Binary) Failpoints() (*Failpoints, error) {
 	return nil, errors.New("the node runs the test binary, and only programs have failpoints: let it run one with failpoints = true in its [program.NAME]")
 }
+
+// Board implements [Runner].
+func (r *Binary) Board() (*preempt.Board, error) { return r.preemption.get(&r.node) }
 
 // AwaitDebugger implements [Runner].
 func (r *Binary) AwaitDebugger(ctx context.Context, c *supervisor.Control) error {

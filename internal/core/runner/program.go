@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
@@ -28,6 +29,7 @@ type Program struct {
 	dir        directory
 	failpoints *Failpoints
 	assertions assertions
+	preemption preemption
 }
 
 // NewProgram returns the runner of a node whose templates see view, and whose output goes to log. The
@@ -71,6 +73,9 @@ func (r *Program) Start(ctx context.Context, l supervisor.Launch) (s supervisor.
 	if spec.Gofail, err = r.failpoints.begin(spec); err != nil {
 		return s, err
 	}
+	if spec.Env, err = r.preemption.begin(n, spec.Program, spec.Executable, spec.Env); err != nil {
+		return s, err
+	}
 	spec.Launch = launch.Seal(launch.Options{Clock: l.Clock.ForStart(), Trace: n.Site.PrepareLinks(), Assertions: output})
 	spec.Spawned = func(p engine.Node) {
 		s.Node = p
@@ -96,6 +101,7 @@ const discardGrace = 500 * time.Millisecond
 
 // Stop implements [Runner].
 func (r *Program) Stop(ctx context.Context, p *supervisor.Process, discard bool) (s supervisor.Shutdown, err error) {
+	r.preemption.board.Load().ReleaseAll() // a shutdown waits for its goroutines
 	spec := r.spec()
 	if discard && !r.node.Request.Flags.Has("-cover") && (spec.Grace <= 0 || spec.Grace > discardGrace) {
 		spec.Grace = discardGrace
@@ -205,6 +211,9 @@ func (r *Program) Failpoints() (*Failpoints, error) {
 	return r.failpoints, nil
 }
 
+// Board implements [Runner].
+func (r *Program) Board() (*preempt.Board, error) { return r.preemption.get(&r.node) }
+
 // AwaitDebugger implements [Runner]. It fails.
 func (r *Program) AwaitDebugger(context.Context, *supervisor.Control) error {
 	return fmt.Errorf("the node runs program %s, and only the test binary waits for a debugger", r.own.Program.Name)
@@ -224,6 +233,7 @@ func (r *Program) Abort(ctx context.Context, c *supervisor.Control) {
 // Remove implements [Runner].
 func (r *Program) Remove(log string) {
 	r.failpoints.close()
+	r.preemption.board.Load().Close()
 	r.assertions.output.Close()
 	r.node.Site.Engine.Discard(r.node.Dir)
 	os.Remove(log)

@@ -9,6 +9,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
 	"github.com/distkit/dist/runtime/volume"
@@ -28,6 +29,8 @@ type Runner interface {
 	Successor(ctx context.Context, as lease.As) (start func(*supervisor.Control) error, inputs []string, err error)
 	// Failpoints returns those of the node, or why it cannot have any.
 	Failpoints() (*Failpoints, error)
+	// Board returns what preempts the node's goroutines, or why nothing can.
+	Board() (*preempt.Board, error)
 	// AwaitDebugger returns when the node has continued under a debugger.
 	AwaitDebugger(ctx context.Context, c *supervisor.Control) error
 

@@ -19,7 +19,8 @@ type Space struct {
 	// allows power failures that reorder.
 	Kinds      map[string][]string
 	Failpoints []string
-	Clients    bool // their answers can be counted
+	Actions    []string // the names of the test's
+	Clients    bool     // their answers can be counted
 }
 
 // AnyFile is the Args.Files of a drawn step that is to get the [Pattern] of one of their files when it is
@@ -38,18 +39,25 @@ func Draw(seed uint64, space Space) []Step {
 	d := &drawer{Space: space, Rand: rand.New(rand.NewPCG(seed, 1))}
 	for _, kind := range Kinds() {
 		switch {
-		case space.Kinds[kind] == nil:
+		case space.Kinds[kind] == nil, kind == fault.Preempt:
 		case Harms(kind):
 			d.harmful = append(d.harmful, kind)
 		default:
 			d.harmless = append(d.harmless, kind)
 		}
 	}
+	if space.Kinds[fault.Preempt] != nil && (d.harmless == nil && d.harmful == nil && d.Actions == nil || d.chance(raceShare)) {
+		d.races()
+		return d.steps
+	}
 	if d.harmful != nil && d.chance(max(0.15, float64(len(d.harmful))/float64(len(d.harmful)+len(d.harmless)))) && d.damage() {
 		return d.steps
 	}
 	for d.harmless != nil && d.took < span {
 		d.episode(d.shape())
+	}
+	for d.Actions != nil && d.took < span {
+		d.episode((*drawer).maintain)
 	}
 	if len(d.Nodes) > 1 && d.chance(0.35) { // any later election or state transfer would repair a catch-up that has gone wrong
 		d.episode((*drawer).lag)
@@ -105,6 +113,10 @@ func (d *drawer) episode(shape func(*drawer)) {
 	if len(d.steps) == d.first {
 		return
 	}
+	// An action may hit any node, so none meets the loss of data.
+	if d.Actions != nil && d.expendable == nil && d.steps[d.first].Kind != Action && !d.steps[d.first].Across && d.chance(0.6) {
+		d.meddle()
+	}
 	s := &d.steps[d.first]
 	s.With, s.Then, s.Healed, s.On, s.After = false, false, d.first > 0, Event{}, d.ms(0, 100)
 	if d.Clients && (d.first == 0 || d.chance(0.75)) { // otherwise it meets the recovery from the last
@@ -141,6 +153,9 @@ func (d *drawer) add(s Step) {
 		s.Nodes, s.Peers = []Target{Target(oneOf(d, d.expendable...))}, nil
 	}
 	able := d.Kinds[s.Kind]
+	if s.Kind == Action {
+		able = d.Nodes
+	}
 	s.Nodes = slices.Clone(s.Nodes)
 	for i, t := range s.Nodes {
 		if slices.Contains(d.Nodes, string(t)) && !slices.Contains(able, string(t)) {
@@ -195,6 +210,8 @@ func (d *drawer) args(kind string) (a fault.Args) {
 		}
 	case fault.Failpoint:
 		a.Name, a.Terms = oneOf(d, d.Failpoints...), "panic"
+	case fault.Preempt:
+		a.Window = time.Millisecond // only for Example
 	case fault.DiskFail:
 		a.Errno, a.Files = syscall.EIO, oneOf(d, "", AnyFile)
 		a.Syncs = d.chance(0.3)

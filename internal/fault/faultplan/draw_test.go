@@ -29,9 +29,13 @@ func TestDrawnStepsAreValid(t *testing.T) {
 	for _, kind := range Kinds() {
 		spaces = append(spaces, spaceOf("node-1 node-2 node-3", "leader", kind))
 	}
+	for _, space := range []Space{spaces[0], spaces[3], spaceOf("node-1 node-2", "leader", fault.Preempt), spaceOf("node-1", "")} {
+		space.Actions = []string{"compact"}
+		spaces = append(spaces, space)
+	}
 	for _, space := range spaces {
 		drawn := make(map[string]bool)
-		for seed := range uint64(12 * len(space.Kinds)) {
+		for seed := range uint64(24*len(space.Kinds) + len(space.Actions)) {
 			steps := Draw(seed, space)
 			if len(steps) == 0 || len(steps) > 20 || !reflect.DeepEqual(steps, Draw(seed, space)) {
 				t.Fatalf("seed %d: got %v, want the same 1 to 20 steps each time", seed, steps)
@@ -54,6 +58,9 @@ func TestDrawnStepsAreValid(t *testing.T) {
 					}
 				}
 			}
+		}
+		if drawn[Action] != (space.Actions != nil) {
+			t.Errorf("of the actions %v, one was drawn: %v", space.Actions, drawn[Action])
 		}
 		for _, kind := range all {
 			if drawn[kind] != (space.Kinds[kind] != nil) {

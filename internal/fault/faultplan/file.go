@@ -33,6 +33,9 @@ type File struct {
 	Repeats string // how often it repeated that, such as "4 of 5"; only for the reader
 	Tries   int    // how often a replay runs it before it passes
 
+	Signature string // equal for failures that are the same
+	Known     string // why the user accepts that failure for now; "" if not
+
 	// Where Parse found the choices and the steps, from 1.
 	ChoiceLines, StepLines []int
 }
@@ -41,11 +44,10 @@ type File struct {
 func (f File) Format() []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "{\n  \"version\": %d,\n", Version)
-	if f.Failure != "" {
-		fmt.Fprintf(&b, "  \"failure\": %s,\n", oneLine(f.Failure))
-	}
-	if f.Repeats != "" {
-		fmt.Fprintf(&b, "  \"repeats\": %s,\n", oneLine(f.Repeats))
+	for _, key := range textFields {
+		if text := *f.text(key); text != "" {
+			fmt.Fprintf(&b, "  %q: %s,\n", key, oneLine(text))
+		}
 	}
 	fmt.Fprintf(&b, "  \"tries\": %d,\n  \"seed\": %d,\n", max(f.Tries, 1), f.Seed)
 	if f.Partial {
@@ -56,6 +58,13 @@ func (f File) Format() []byte {
 	}
 	fmt.Fprintf(&b, "  \"choices\": %s,\n  \"steps\": %s\n}\n", list(f.Choices), list(f.Steps))
 	return b.Bytes()
+}
+
+// textFields are the fields of a file that are strings, in its order.
+var textFields = []string{"known", "failure", "signature", "repeats"}
+
+func (f *File) text(key string) *string {
+	return []*string{&f.Known, &f.Failure, &f.Signature, &f.Repeats}[slices.Index(textFields, key)]
 }
 
 func list[E any](elements []E) string {
@@ -134,7 +143,7 @@ const (
 	repair = "correct the file, restore it from version control, or delete it"
 )
 
-var fields = []string{"version", "failure", "repeats", "tries", "seed", "partial", "nodes", "choices", "steps"}
+var fields = []string{"version", "known", "failure", "signature", "repeats", "tries", "seed", "partial", "nodes", "choices", "steps"}
 
 // A parser walks through the tokens of a file, because package json tells no lines.
 type parser struct {
@@ -223,13 +232,12 @@ func (p *parser) field(f *File, key string) (err error) {
 		if p.dec.Decode(&p.version) != nil || p.version < 1 {
 			return fmt.Errorf(`"version" is not a version: write %d`, Version)
 		}
-	case "failure", "repeats":
-		text := &f.Failure
-		if key == "repeats" {
-			text = &f.Repeats
-		}
-		if p.dec.Decode(text) != nil {
+	case "known", "failure", "signature", "repeats":
+		if p.dec.Decode(f.text(key)) != nil {
 			return fmt.Errorf("%q is not a string: put it in quotes, or remove it", key)
+		}
+		if key == "known" && strings.TrimSpace(f.Known) == "" {
+			return errors.New(`"known" is empty: say why the failure is accepted, or remove it`)
 		}
 	case "tries":
 		if f.Tries = 0; p.dec.Decode(&f.Tries) != nil || f.Tries < 1 || f.Tries > MaxTries {

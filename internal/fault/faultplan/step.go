@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -23,18 +24,23 @@ type Step struct {
 	On     Event    `json:"on,omitzero"`
 	After  Duration `json:"after,omitempty"` // a further wait
 
-	// Kind is a name in [fault.Kinds]. Those that crash a node at a file operation or a failpoint are
+	// Kind is [Action], or a name in [fault.Kinds]. Those that crash a node at a file operation or a failpoint are
 	// armed at the trigger, and take effect when the node gets there.
 	Kind    string     `json:"kind"`
+	Action  string     `json:"action,omitempty"` // the name of that
 	Nodes   []Target   `json:"nodes"`
 	Peers   []Target   `json:"peers,omitempty"` // the other end of links
 	Both    bool       `json:"both,omitempty"`  // the links from Peers to Nodes, too
 	Args    fault.Args `json:"args,omitzero"`
 	Reorder bool       `json:"reorder,omitempty"` // a power failure keeps some of what was not synced
+	Sites   []string   `json:"sites,omitempty"`   // of a preemption; nil: any
+	// Rounds repeats an action, or a preemption at each of its sites in turn. For is then the limit of its wait for Until.
+	Rounds int `json:"rounds,omitempty"`
 
-	// The step is undone after these two, one after the other. A node that it has ended restarts then.
-	Until Event    `json:"until,omitzero"`
-	For   Duration `json:"for,omitempty"`
+	// The step is undone after these three, one after the other. A node that it has ended restarts then.
+	Across bool     `json:"across,omitempty"` // the next step is being undone; only for a preemption
+	Until  Event    `json:"until,omitzero"`
+	For    Duration `json:"for,omitempty"`
 }
 
 // An Event is something that a step waits for. With both fields, the role comes first. The step goes
@@ -50,6 +56,8 @@ const (
 	// ArmedFor and ArmedAnswers limit how long a step waits for a file operation or a failpoint.
 	ArmedFor     = time.Second
 	ArmedAnswers = 100
+	// MaxRounds is the limit of Step.Rounds.
+	MaxRounds = 1000
 	// MaxTime is the limit of each time in a step.
 	MaxTime = Duration(10 * time.Minute)
 )
@@ -85,7 +93,7 @@ func Kinds() (names []string) {
 
 // OnLinks reports whether steps of a kind have Peers.
 func OnLinks(kind string) bool {
-	return fault.Lookup(kind).Layer == fault.Network && kind != fault.Isolate && kind != fault.Partition
+	return kind != Action && fault.Lookup(kind).Layer == fault.Network && kind != fault.Isolate && kind != fault.Partition
 }
 
 // Armed reports whether steps of a kind wait for the node to reach a file operation or a failpoint.
@@ -102,8 +110,8 @@ func losesPower(kind string) bool { return kind == fault.PowerOff || kind == fau
 
 // Validate returns what is wrong with the step on any cluster.
 func (s Step) Validate() error {
-	if !slices.Contains(Kinds(), s.Kind) {
-		return fmt.Errorf("a step cannot be of kind %q: use one of %s", s.Kind, strings.Join(Kinds(), ", "))
+	if !slices.Contains(Kinds(), s.Kind) && s.Kind != Action {
+		return fmt.Errorf("a step cannot be of kind %q: use one of %s", s.Kind, strings.Join(append(Kinds(), Action), ", "))
 	}
 	switch {
 	case len(s.Nodes) == 0:
@@ -118,6 +126,16 @@ func (s Step) Validate() error {
 		return fmt.Errorf(`"at", "after" and "for" must be from 0s to %v`, MaxTime)
 	case min(s.On.Answers, s.Until.Answers) < 0:
 		return errors.New(`"answers" must not be negative`)
+	case (s.Kind == Action) != (s.Action != ""):
+		return errors.New(`a step has the name of an "action" if and only if its "kind" is "action"`)
+	case s.Kind != fault.Preempt && (s.Sites != nil || s.Rounds != 0 && s.Kind != Action || s.Across):
+		return fmt.Errorf(`%s is not a preemption: remove "sites", "rounds" and "across"`, s.Kind)
+	case s.Sites != nil && len(s.Sites) == 0:
+		return errors.New(`"sites" is empty: name some, or remove it to allow any`)
+	case s.Rounds < 0 || s.Rounds > MaxRounds:
+		return fmt.Errorf(`"rounds" must be from 1 to %d`, MaxRounds)
+	case s.Rounds > 0 && s.Kind == fault.Preempt && (s.Across || s.Until.New != ""):
+		return errors.New(`a round waits only for "answers": remove "rounds", or "across" and "new"`)
 	case s.Kind == fault.Failpoint && s.Args.Name == "":
 		return errors.New(`the failpoint has no name: add "args": {"name": …, "terms": "panic"}`)
 	}
@@ -125,6 +143,9 @@ func (s Step) Validate() error {
 		if _, err := t.parse(); err != nil {
 			return err
 		}
+	}
+	if s.Kind == Action {
+		return CheckAction(s.Action)
 	}
 	op := fault.Op{Kind: s.Kind, Args: s.Args}
 	if op.IsRepair() {
@@ -135,6 +156,9 @@ func (s Step) Validate() error {
 	}
 	return nil
 }
+
+// Name returns the name of the step's action, or else its kind.
+func (s Step) Name() string { return cmp.Or(s.Action, s.Kind) }
 
 // String describes the step in one line: "at 300ms: sever leader ↔ all, for 200ms".
 func (s Step) String() string {
@@ -155,7 +179,7 @@ func (s Step) String() string {
 	if s.After > 0 {
 		when = append(when, "after "+s.After.String())
 	}
-	what := s.Kind + " " + join(s.Nodes)
+	what := s.Name() + " " + join(s.Nodes)
 	switch {
 	case s.Both:
 		what += " ↔ " + join(s.Peers)
@@ -165,7 +189,16 @@ func (s Step) String() string {
 	if details := s.details(); details != nil {
 		what += " (" + strings.Join(details, ", ") + ")"
 	}
+	if s.Across {
+		what += ", across the next step"
+	}
 	switch {
+	case s.Rounds > 0 && s.Until != Event{}:
+		what += fmt.Sprintf(", %s until %v", plural.Of(s.Rounds, "time"), s.Until)
+	case s.Rounds > 0:
+		what += fmt.Sprintf(", %s for %v", plural.Of(s.Rounds, "time"), s.For)
+	case s.Across && s.Until == Event{} && s.For > 0:
+		what += fmt.Sprintf(" and %v more", s.For)
 	case s.Until != Event{} && s.For > 0:
 		what += fmt.Sprintf(", until %v and %v more", s.Until, s.For)
 	case s.Until != Event{}:
@@ -175,6 +208,9 @@ func (s Step) String() string {
 	}
 	return strings.Join(when, ", ") + ": " + what
 }
+
+// FewSites is how many sites of a step are worth naming.
+const FewSites = 2
 
 func (s Step) details() (parts []string) {
 	a := s.Args
@@ -196,7 +232,12 @@ func (s Step) details() (parts []string) {
 	add(a.Jitter != 0, "jitter %v", a.Jitter)
 	add(a.Factor != 0, "rate %v", a.Factor)
 	add(a.Rate != 0, "%d bytes a second", a.Rate)
-	add(a.Fraction != 0, "%.4g %%", 100*a.Fraction)
+	add(a.Fraction != 0 && s.Kind != fault.Preempt, "%.4g %%", 100*a.Fraction)
+	add(a.Fraction != 0 && s.Kind == fault.Preempt, "%.4g %% of the sites", 100*a.Fraction)
+	add(len(s.Sites) > FewSites, "%d sites", len(s.Sites))
+	for _, site := range s.Sites {
+		add(len(s.Sites) <= FewSites, "%s", preempt.Brief(site))
+	}
 	add(s.Reorder, "reordered")
 	return parts
 }
@@ -227,6 +268,7 @@ func (s Step) Simpler() (steps []Step) {
 	try(s.Kind == fault.PowerOffAt, func(s *Step) { s.Kind, s.Args = fault.PowerOff, fault.Args{} })
 	try(s.Kind == fault.PowerOff && !s.Reorder, func(s *Step) { s.Kind = fault.Kill })
 	try(s.Reorder, func(s *Step) { s.Reorder = false })
+	try(s.Kind == Action && s.Rounds > 1, func(s *Step) { s.Rounds = 0 })
 	try(s.On != Event{}, func(s *Step) { s.On = Event{} })
 	for i := range s.Nodes {
 		try(len(s.Nodes) > 1, func(s *Step) { s.Nodes = slices.Delete(slices.Clone(s.Nodes), i, i+1) })

@@ -14,25 +14,27 @@ import (
 	"github.com/distkit/dist/internal/text/inert"
 )
 
-// The files in a trial's directory. Either may be absent.
+// The files in a trial's directory. Any may be absent.
 const (
 	PlanFile    = "plan.json"
+	ParkedFile  = "parked.txt" // where its goroutines were preempted, if at few sites
 	CommandFile = "replay.txt" // the command, and in a second line the path of the saved plan, if there is one
 )
 
-// maxCommand is the size limit of CommandFile, in bytes.
-const maxCommand = 16 << 10
+// maxText is the size limit of CommandFile and ParkedFile, in bytes.
+const maxText = 16 << 10
 
 // A Trial is its plan and its command. Each string is one line that is safe to print.
 type Trial struct {
 	Choices []string `json:"choices,omitempty"`
 	Steps   []string `json:"steps,omitempty"`
+	Parked  []string `json:"parked,omitempty"` // the lines of ParkedFile
 	Command string   `json:"replay,omitempty"`
 	Saved   string   `json:"saved,omitempty"`  // the path of the plan in the package's testdata
 	Errors  []string `json:"errors,omitempty"` // why a file that exists was not read
 }
 
-// Read returns nil if dir has neither file. Anybody may have written dir, so no link may lead out of it.
+// Read returns nil if dir has neither a plan nor a command. Anybody may have written dir, so no link may lead out of it.
 func Read(dir string) *Trial {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -40,11 +42,15 @@ func Read(dir string) *Trial {
 	}
 	defer root.Close()
 	t := new(Trial)
-	planErr, commandErr := t.readPlan(root.FS()), t.readCommand(root.FS())
+	planErr := t.readPlan(root.FS())
+	command, commandErr := readLines(root.FS(), CommandFile)
 	if errors.Is(planErr, fs.ErrNotExist) && errors.Is(commandErr, fs.ErrNotExist) {
 		return nil
 	}
-	for _, err := range []error{planErr, commandErr} {
+	command = append(command, "", "")
+	t.Command, t.Saved = strings.TrimSpace(command[0]), strings.TrimSpace(command[1])
+	t.Parked, err = readLines(root.FS(), ParkedFile)
+	for _, err := range []error{planErr, commandErr, err} {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			t.Errors = append(t.Errors, inert.Line(err.Error()))
 		}
@@ -66,24 +72,23 @@ func (t *Trial) readPlan(dir fs.FS) error {
 	return nil
 }
 
-func (t *Trial) readCommand(dir fs.FS) error {
-	info, err := fs.Stat(dir, CommandFile)
+// readLines returns the lines of a small text file, safe to print.
+func readLines(dir fs.FS, name string) (lines []string, err error) {
+	info, err := fs.Stat(dir, name)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if !info.Mode().IsRegular() || info.Size() > maxCommand { // opening a named pipe would block
-		return fmt.Errorf("%s: not a regular file of at most %d KiB: take the command from the test's output", CommandFile, maxCommand>>10)
+	if !info.Mode().IsRegular() || info.Size() > maxText { // opening a named pipe would block
+		return nil, fmt.Errorf("%s: not a regular file of at most %d KiB: take it from the test's output", name, maxText>>10)
 	}
-	f, err := dir.Open(CommandFile)
+	f, err := dir.Open(name)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer f.Close()
-	lines := bufio.NewScanner(io.LimitReader(f, maxCommand))
-	for _, to := range []*string{&t.Command, &t.Saved} {
-		if lines.Scan() {
-			*to = strings.TrimSpace(inert.Line(lines.Text()))
-		}
+	scanner := bufio.NewScanner(io.LimitReader(f, maxText))
+	for scanner.Scan() {
+		lines = append(lines, inert.Line(strings.ReplaceAll(scanner.Text(), "\t", "    ")))
 	}
-	return lines.Err()
+	return lines, scanner.Err()
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -203,6 +204,10 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, o launch.Options, hello
 	}
 	closers = append(closers, log)
 	path, key, err := host.Binary()
+	if o.Binary != "" {
+		path = o.Binary
+		key, err = procfs.FileKey(path)
+	}
 	if err != nil {
 		return nil, failed(diagnostics.PhaseExec, "find the test binary", path, err)
 	}

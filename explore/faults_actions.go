@@ -1,0 +1,224 @@
+package explore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/unattended"
+)
+
+const (
+	// actionTimeout limits a call of an action or of its undo. Other faults may keep it from ever ending.
+	actionTimeout = 10 * time.Second
+	// undoTimeout is how long an undo is tried again, once all faults have healed.
+	undoTimeout = 30 * time.Second
+)
+
+// Action adds something that an operator does, such as compacting a log, transferring leadership, or
+// upgrading a node. It is a step like any fault: drawn for some node, overlapped with faults and preemptions,
+// saved, shrunk and counted. The name is one word, and not that of a kind of fault. [Only] and [Also] accept it.
+//
+// f gets the node as from [dist.Node.Try], and a context that ends after ten seconds, or later for a slow system.
+// An error means that the outcome is unknown: it fails nothing, and does not count as a hit. Actions run one
+// at a time.
+//
+// Shrinking may delete any step. So f leaves the cluster whole, or says with [Undo] how to make it whole
+// again. Nodes that it has stopped are restarted like those of any other step.
+func Action(name string, f func(ctx context.Context, n *dist.Node) error) Option {
+	return func(o *options) {
+		switch err := faultplan.CheckAction(name); {
+		case err != nil:
+			o.err = err
+		case f == nil:
+			o.err = fmt.Errorf("the function of action %q is nil", name)
+		case o.actions[name] != nil:
+			o.err = fmt.Errorf("two actions are called %q: rename one", name)
+		case o.actions == nil:
+			o.actions = map[string]action{name: f}
+		default:
+			o.actions[name] = f
+		}
+	}
+}
+
+type action func(context.Context, *dist.Node) error
+
+// Undo has f called when the step of an [Action] ends. ctx is the context of that action. Call Undo before
+// the operation that f undoes: it may take effect even if it returns an error, so f has to work either way.
+//
+// If f returns an error, it is called again once all faults have healed, for up to 30 seconds, and then
+// fails the trial. No other action begins until it has succeeded. Several are called in reverse order.
+// Undo panics if ctx is not that of an action.
+func Undo(ctx context.Context, f func(ctx context.Context) error) {
+	c := callOf(ctx, "Undo")
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.undos = append(c.undos, f)
+}
+
+// ExpectExit announces that an [Action] may make the current process of n exit, as removing a member does.
+// ctx is the context of that action. The exit is then no crash, and no step restarts the node until the
+// action has been undone. ExpectExit panics if ctx is not that of an action.
+func ExpectExit(ctx context.Context, n *dist.Node) {
+	c := callOf(ctx, "ExpectExit")
+	m := c.x.nodes[n.Name()]
+	if m == nil {
+		panic(fmt.Sprintf("explore.ExpectExit: %s was not among the running nodes that Faults was given", n.Name()))
+	}
+	m.lock()
+	defer m.unlock()
+	m.holds++
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.held = append(c.held, m)
+	c.waits.Go(func() { m.Try().Wait(c.expecting) })
+}
+
+// An actionCall is one call of an action, until it has been undone.
+type actionCall struct {
+	x    *executor
+	name string
+
+	expecting context.Context // ends when exits are crashes again
+	stop      context.CancelFunc
+	waits     sync.WaitGroup
+
+	mu    sync.Mutex
+	undos []func(context.Context) error
+	held  []*member
+}
+
+type actionKey struct{}
+
+func callOf(ctx context.Context, function string) *actionCall {
+	c, ok := ctx.Value(actionKey{}).(*actionCall)
+	if !ok {
+		panic("explore." + function + ": the context is not that of an action: pass the one that explore.Action gives to its function")
+	}
+	return c
+}
+
+// An operator runs one action at a time.
+type operator struct {
+	turn    chan struct{} // a lock for pending, held during an action, which can be given up on
+	pending *actionCall   // whose undo has failed
+}
+
+// act executes a step that is an action.
+func (x *executor) act(i int, s faultplan.Step, nodes []string, own *progress) {
+	select {
+	case x.operator.turn <- struct{}{}:
+		defer func() { <-x.operator.turn }()
+	case <-time.After(x.paced(faultplan.Patience)):
+		x.t.miss(i, "skipped: another action was running")
+		return
+	}
+	defer x.t.scope.Pace.Refill()
+	own.inject() // the next step is to overlap it
+	until, hits, why := x.expect(s.Until, slowPoll), int64(0), "skipped: its nodes were down"
+	for round := 0; round < max(s.Rounds, 1)*len(nodes) && x.ctx.Err() == nil; round++ {
+		if pending := x.operator.pending; pending != nil && pending.undo() != nil {
+			why = "skipped: " + pending.name + " had not been undone"
+			break
+		}
+		x.operator.pending = nil
+		m := x.nodes[nodes[round%len(nodes)]]
+		if !m.Running() {
+			continue
+		}
+		c := &actionCall{x: x, name: s.Action}
+		c.expecting, c.stop = context.WithCancel(x.t.Context())
+		began := time.Now()
+		if err := c.call("action "+c.name, func(ctx context.Context) error { return x.actions[c.name](ctx, m.Try()) }); err != nil {
+			why = "its outcome is unknown"
+			x.t.Logf("explore: %s on %s has an unknown outcome: %v", c.name, m.Name(), err)
+		} else {
+			hits++
+			x.t.Logf("explore: %s on %s done in %v", c.name, m.Name(), time.Since(began).Round(time.Millisecond))
+		}
+		if round == 0 {
+			until()
+		}
+		x.sleep(time.Duration(s.For))
+		own.undo()
+		if c.undo() != nil {
+			x.operator.pending = c
+		}
+		m.lock()
+		x.restart(m)
+		m.unlock()
+	}
+	if x.t.scope.Tally.Hit(s.Action, hits); hits == 0 {
+		x.t.miss(i, why)
+	}
+}
+
+// call runs a function of the test.
+func (c *actionCall) call(what string, f func(context.Context) error) (err error) {
+	ctx, cancel := context.WithTimeout(context.WithValue(c.x.ctx, actionKey{}, c), c.x.paced(actionTimeout))
+	defer cancel()
+	err = fmt.Errorf("%s has panicked", what)
+	defer c.x.guard(what)
+	// Its errors fail nothing, so a panic on a node must not pass for one.
+	return f(unattended.With(ctx, func(err error) { c.x.t.Error(finding.Classify(finding.Violation, err).Text(err.Error())) }))
+}
+
+// undo calls the undos that have not succeeded yet. After the last, it lets the held nodes restart.
+func (c *actionCall) undo() error {
+	for {
+		c.mu.Lock()
+		last := len(c.undos) - 1
+		undos := c.undos
+		c.mu.Unlock()
+		if last < 0 {
+			break
+		}
+		if err := c.call("the undo of action "+c.name, undos[last]); err != nil {
+			c.x.t.Logf("explore: %s is not undone yet: %v", c.name, err)
+			return err
+		}
+		c.mu.Lock()
+		c.undos = slices.Delete(c.undos, last, last+1)
+		c.mu.Unlock()
+	}
+	c.stop()
+	c.waits.Wait()
+	for _, m := range c.held {
+		m.lock()
+		m.holds, m.stale = m.holds-1, m.stale || !m.Running()
+		c.x.restart(m)
+		m.unlock()
+	}
+	return nil
+}
+
+// finishActions undoes the last action if that has failed during the faults, which have all healed.
+func (x *executor) finishActions() {
+	c := x.operator.pending
+	if c == nil || x.ctx.Err() != nil {
+		return
+	}
+	var err error
+	for round := 1; x.ctx.Err() == nil; round++ {
+		x.poll(undoTimeout, 10*slowPoll, func() bool {
+			err = c.undo()
+			return err == nil
+		})
+		if err == nil || x.ctx.Err() != nil {
+			return
+		}
+		if state := x.t.scope.Load(undoTimeout); state != load.Starved || round == eventually.MaxRounds {
+			f := finding.Finding{Kind: finding.Timeout, Load: state, Signature: "action " + c.name + " cannot be undone"}
+			x.t.Error(f.Text(fmt.Sprintf("explore: action %s was not undone within %v after all faults had healed: %v", c.name, time.Duration(round)*undoTimeout, err)))
+			x.stop()
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/distkit/dist"
+)
+
+func idle(context.Context, *dist.Node) error { return nil }
+
+// A diary lists what the functions of a test were called for.
+type diary struct {
+	mu      sync.Mutex
+	entries []string
+}
+
+func (d *diary) add(entry string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.entries = append(d.entries, entry)
+}
+
+//dist:nodes=2
+func TestActionsAreStepsWithAnUndo(t *testing.T) {
+	t.Parallel()
+	var d diary
+	// The undo of the first step fails for as long as node-2 is down, which outlasts the second action.
+	o := replaySteps(t, `
+		{"kind":"action","action":"compact","nodes":["all"]},
+		{"healed":true,"kind":"action","action":"fail","nodes":["node-1"]},
+		{"healed":true,"kind":"kill","nodes":["node-2"],"until":{"new":"gate"}},
+		{"then":true,"kind":"action","action":"drain","nodes":["node-1"]},
+		{"then":true,"kind":"action","action":"compact","nodes":["node-1"]}`, func(t *T) {
+		c := dist.Require(t)
+		var refusals atomic.Int32
+		t.Faults(c, Started(idle),
+			Role("gate", func(context.Context) (*dist.Node, error) { return c.Node(min(int(refusals.Load())/2, 1)), nil }),
+			Action("compact", func(_ context.Context, n *dist.Node) error {
+				d.add("compact " + n.Name())
+				return nil
+			}),
+			Action("fail", func(context.Context, *dist.Node) error { return errors.New("no leader") }),
+			Action("drain", func(ctx context.Context, n *dist.Node) error {
+				Undo(ctx, func(context.Context) error {
+					if refusals.Add(1) <= 2 {
+						return errors.New("no quorum")
+					}
+					d.add("undo, with node-2 running: " + strconv.FormatBool(c.Node(1).Running()))
+					return nil
+				})
+				return n.Stop(ctx)
+			}))
+		wantOps(t, c, "stop restart", "kill restart")
+	})
+	wantVerdict(t, o, passed, "")
+	if got, want := strings.Join(d.entries, "; "), "compact node-1; compact node-2; undo, with node-2 running: true"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if o.hits["compact"] != 2 || o.hits["fail"] != 0 || o.hits["drain"] != 1 || o.missed[1] == "" || o.missed[4] == "" {
+		t.Errorf("hits: %v; missed: %v", o.hits, o.missed)
+	}
+}
+
+func resign(context.Context) error {
+	os.Exit(1)
+	return nil
+}
+
+//dist:nodes=1
+func TestOnlyAnnouncedExitsAreNoCrashes(t *testing.T) {
+	t.Parallel()
+	for announced, want := range map[bool]verdict{true: passed, false: failed} {
+		o := replaySteps(t, `{"kind":"action","action":"remove","nodes":["node-1"]}`, func(t *T) {
+			c := dist.Require(t)
+			t.Faults(c, Started(idle), Action("remove", func(ctx context.Context, n *dist.Node) error {
+				if announced {
+					ExpectExit(ctx, n)
+				}
+				return n.Do(ctx, resign)
+			}))
+			wantOps(t, c, "restart")
+		})
+		if o.verdict != want {
+			t.Errorf("announced: %t: %v, want %v:\n%s", announced, o.verdict, want, o.log)
+		}
+	}
+}
+
+//dist:nodes=1
+func TestActionMistakes(t *testing.T) {
+	t.Parallel()
+	for want, option := range map[string]Option{
+		`cannot be called "kill"`:          Action("kill", idle),
+		"write one word":                   Action("two words", idle),
+		`passes no explore.Action("other"`: Action("compact", idle),
+		"action other has panicked":        Action("other", func(context.Context, *dist.Node) error { panic("oops") }),
+		"the context is not that of an action": Action("other", func(context.Context, *dist.Node) error {
+			Undo(context.Background(), nil)
+			return nil
+		}),
+	} {
+		o := replaySteps(t, `{"kind":"action","action":"other","nodes":["node-1"]}`, func(t *T) { t.Faults(dist.Require(t), Started(idle), option) })
+		if o.verdict != unusable || !strings.Contains(o.failure, want) {
+			t.Errorf("%v: %s, want %s", o.verdict, o.failure, want)
+		}
+	}
+}

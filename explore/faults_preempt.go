@@ -1,0 +1,104 @@
+package explore
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/preempt"
+)
+
+// maxPace limits what a round of a preemption is given for the slowness of the clients.
+const maxPace = 200 * time.Millisecond
+
+// preempt executes a step that parks goroutines, and returns those that it has parked. next is the
+// progress of the step that they stay parked across, or nil.
+func (x *executor) preempt(s faultplan.Step, ops []fault.Op, own, next *progress) (parked []preempt.Parked) {
+	var mu sync.Mutex
+	park := func(op fault.Op) (release func(), ok bool) {
+		defer x.t.scope.Pace.Hurry()() // goroutines arrive while they have work
+		op, goroutines := x.tryPreempt(op)
+		mu.Lock()
+		defer mu.Unlock()
+		parked = append(parked, goroutines...)
+		return func() { x.undo(op) }, len(goroutines) > 0
+	}
+	var all, parking sync.WaitGroup
+	for _, op := range ops {
+		if s.Rounds > 0 {
+			all.Go(func() { x.takeTurns(s, op, park) })
+			continue
+		}
+		parking.Add(1)
+		all.Go(func() {
+			until := x.expect(s.Until, slowPoll)
+			release, ok := park(op)
+			defer release()
+			if parking.Done(); !ok {
+				return
+			}
+			if next != nil {
+				<-next.undoing.Done()
+			}
+			until()
+			x.sleep(time.Duration(s.For))
+		})
+	}
+	parking.Wait()
+	own.inject()
+	all.Wait()
+	return parked
+}
+
+// tryPreempt applies a preemption if its node runs.
+func (x *executor) tryPreempt(op fault.Op) (_ fault.Op, parked preempt.Goroutines) {
+	if !x.nodes[op.Nodes[0]].Running() {
+		return op, nil
+	}
+	a, _ := x.in.Apply(x.ctx, op)
+	parked, _ = a.Detail.(preempt.Goroutines)
+	return a.Op, parked
+}
+
+// takeTurns parks one goroutine after the other, each until the clients have had some answers without it.
+func (x *executor) takeTurns(s faultplan.Step, op fault.Op, park func(fault.Op) (release func(), ok bool)) {
+	defer x.t.scope.Pace.Hurry()()
+	await := func(limit time.Duration) {
+		ctx, cancel := context.WithTimeout(x.ctx, limit)
+		defer cancel()
+		if s.Until.Answers == 0 || x.t.awaitAnswers(ctx, x.t.answers()+s.Until.Answers) != nil {
+			<-ctx.Done()
+		}
+	}
+	// A goroutine may hold a lock that all operations need. How long they take without it tells.
+	var pace time.Duration
+	if began := time.Now(); s.Until.Answers > 0 {
+		await(maxPace)
+		pace = time.Since(began)
+	}
+	op.Args.Window = max(op.Args.Window, 2*pace)
+	for round := 0; round < s.Rounds && x.ctx.Err() == nil; round++ {
+		if s.Sites != nil {
+			op.Sites = []string{s.Sites[round%len(s.Sites)]}
+		}
+		release, ok := park(op)
+		if ok {
+			await(max(time.Duration(s.For), 2*pace))
+		}
+		release()
+	}
+}
+
+// withSites returns a drawn step with the sites at which it has parked goroutines, so that a replay
+// parks them there again.
+func withSites(s faultplan.Step, parked []preempt.Parked) faultplan.Step {
+	for _, g := range parked {
+		if !slices.Contains(s.Sites, g.Where()) {
+			s.Sites, s.Args.Fraction = append(s.Sites, g.Where()), 0
+		}
+	}
+	return s
+}

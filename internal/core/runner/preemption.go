@@ -1,0 +1,58 @@
+package runner
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync/atomic"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/runtime/program"
+)
+
+// preemption has the Board of a node, from its first instrumented process on.
+type preemption struct {
+	board atomic.Pointer[preempt.Board]
+}
+
+// begin returns env with what the next process of a node needs to be preempted. p is nil for the test binary.
+func (pr *preemption) begin(n *Node, p *config.Program, x *program.Executable, env []string) (_ []string, err error) {
+	board := pr.board.Load()
+	if board == nil && n.Request.Instrumented(p) == nil {
+		return env, nil
+	}
+	root, err := n.Host.Engine.Root()
+	if board == nil && err == nil {
+		board, err = preempt.NewBoard(root, p != nil && p.User != "")
+		pr.board.Store(board)
+	}
+	variable := ""
+	if err == nil {
+		variable, err = board.Begin(x.Path)
+	}
+	if err != nil {
+		return nil, failure.Prepare("prepare "+n.Name+" for preemptions", root, err)
+	}
+	if env == nil {
+		env = os.Environ()
+	}
+	return append(slices.Clip(env), variable), nil
+}
+
+// get returns the Board of a node, or why it has none.
+func (pr *preemption) get(n *Node) (*preempt.Board, error) {
+	if board := pr.board.Load(); board != nil {
+		return board, nil
+	}
+	if n.Request.Instrumented(n.Group.Program) != nil {
+		return nil, errors.New("the node has not been started")
+	}
+	section := "cluster"
+	if p := n.Group.Program; p != nil {
+		section = "program." + p.Name
+	}
+	return nil, fmt.Errorf(`the node is not instrumented: add instrument = ["./..."] to [%s] of distributed.toml`, section)
+}

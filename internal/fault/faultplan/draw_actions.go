@@ -1,0 +1,48 @@
+package faultplan
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/distkit/dist/internal/fault"
+)
+
+// Action is the Kind of a step that calls a function of the test.
+const Action = "action"
+
+// CheckAction returns why an action cannot have a name.
+func CheckAction(name string) error {
+	if ok, _ := regexp.MatchString(`^[\pL\pN_.-]+$`, name); !ok {
+		return fmt.Errorf(`%q is not a name for an action: write one word, such as "transfer"`, name)
+	}
+	if fault.Lookup(name) != nil || name == Action {
+		return fmt.Errorf("an action cannot be called %q, which is a kind of step: choose another name", name)
+	}
+	return nil
+}
+
+// action returns a step with one of the test's actions.
+func (d *drawer) action() Step {
+	return Step{
+		Kind: Action, Action: oneOf(d, d.Actions...), Nodes: oneOf(d, d.holder(), d.holder(), d.other(), d.anyNode()),
+		Rounds: oneOf(d, 0, 0, 2, 4), For: d.ms(10, 200),
+	}
+}
+
+// maintain is an action by itself.
+func (d *drawer) maintain() { d.add(d.action()) }
+
+// meddle has an action meet the episode that has just been drawn: it begins just before the first fault, or
+// soon after the last.
+func (d *drawer) meddle() {
+	s := d.action()
+	if d.chance(0.4) {
+		first := &d.steps[d.first]
+		first.With, first.Then, first.Healed, first.After = false, true, false, d.ms(0, 30)
+		d.steps = slices.Insert(d.steps, d.first, s)
+		return
+	}
+	s.With, s.After = true, d.ms(0, 300)
+	d.add(s)
+}

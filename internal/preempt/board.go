@@ -1,0 +1,286 @@
+package preempt
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"github.com/gofrs/flock"
+
+	"github.com/distkit/dist/internal/preempt/hook"
+)
+
+// A Board parks and releases the goroutines of one node. It is safe for concurrent use, but calls of Park
+// must not overlap. A nil Board has nothing to release or close.
+type Board struct {
+	path string
+	lock *flock.Flock // tells parked goroutines that this process lives
+
+	mu      sync.Mutex
+	shared  *hook.Board // nil once it is closed
+	unmap   func()
+	sites   []Site         // of the current process
+	catches map[uint32]int // by site, in the current process
+	owners  [len(hook.Board{}.Spots)]int
+}
+
+// NewBoard creates a Board in a directory. With public, processes of other users can use it.
+func NewBoard(dir string, public bool) (_ *Board, err error) {
+	f, err := os.CreateTemp(dir, "preempt-*")
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b := &Board{path: f.Name(), lock: flock.New(f.Name())}
+	// Written and not truncated: on a full disk, a store to a hole would be a SIGBUS.
+	if _, err = f.Write(make([]byte, unsafe.Sizeof(hook.Board{}))); err == nil && public {
+		err = f.Chmod(0o666)
+	}
+	if err == nil {
+		err = b.lock.Lock()
+	}
+	if err == nil {
+		b.shared, b.unmap, err = hook.Map(int(f.Fd()))
+	}
+	if err != nil {
+		b.Close()
+		return nil, err
+	}
+	return b, nil
+}
+
+// Begin prepares the Board for a new process of an executable, after the last one has exited. It returns
+// the variable for that process's environment.
+func (b *Board) Begin(executable string) (variable string, err error) {
+	sites, err := Sites(executable)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.shared != nil {
+		for i := range b.shared.Spots {
+			b.shared.Spots[i].State.Store(hook.Free)
+		}
+	}
+	b.sites, b.catches = sites, make(map[uint32]int)
+	clear(b.owners[:])
+	return hook.Env + "=" + b.path, err
+}
+
+// Close removes the Board. Goroutines that are still parked go on.
+func (b *Board) Close() {
+	if b == nil {
+		return
+	}
+	b.ReleaseAll()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.shared != nil {
+		b.unmap()
+		b.shared = nil
+	}
+	b.lock.Close()
+	os.Remove(b.path)
+}
+
+// A Request says which goroutines to park.
+type Request struct {
+	ID       int      // by which they are released; not 0
+	Sites    []string // see [Select]; nil: any
+	Fraction float64  // of those sites that is armed; 0: all
+	Limit    int      // of goroutines; 0: as many as the Board has room for
+	Window   time.Duration
+	Seed     uint64
+}
+
+// A Parked is a goroutine at a site.
+type Parked struct {
+	Site
+	Stack string // two lines for each frame, as in a panic
+}
+
+// Where returns the name by which a Request parks such a goroutine again: the site, and its caller.
+func (g Parked) Where() string {
+	if frames := strings.Split(g.Stack, "\n"); len(frames) > 3 {
+		return g.Name + calledBy + frames[2]
+	}
+	return g.Name
+}
+
+// String has the position, the source line and the stack.
+func (g Parked) String() string {
+	_, operation, _ := strings.Cut(g.Name, ": ")
+	stack := strings.ReplaceAll(strings.TrimSpace(g.Stack), "\n", "\n  ")
+	return fmt.Sprintf("%s:%d, %s:\n  %d | %s\n  %s", g.File, g.Line, operation, g.Line, g.Source, stack)
+}
+
+// Check returns why a Request cannot be served.
+func (b *Board) Check(r Request) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	_, err := b.candidates(r)
+	return err
+}
+
+func (b *Board) candidates(r Request) ([]Site, error) {
+	switch {
+	case b.shared == nil:
+		return nil, errors.New("the node has been removed")
+	case len(b.sites) == 0:
+		return nil, errors.New("the node has not been started, or runs a program that is not instrumented")
+	case r.Sites == nil:
+		return b.sites, nil
+	}
+	return Select(b.sites, r.Sites)
+}
+
+// pollInterval is the time between two looks at the sites that are armed.
+const pollInterval = 500 * time.Microsecond
+
+// Park arms sites, each of which parks at most one goroutine. It disarms them when the window is over,
+// the limit is reached, none is left, or ctx ends. The goroutines stay until they are released.
+func (b *Board) Park(ctx context.Context, r Request) ([]Parked, error) {
+	a, err := b.arm(r)
+	if err != nil {
+		return nil, err
+	}
+	for began := time.Now(); ctx.Err() == nil && time.Since(began) < r.Window; time.Sleep(pollInterval) {
+		if b.poll(a, float64(time.Since(began))/float64(r.Window)) {
+			break
+		}
+	}
+	return b.disarm(a), nil
+}
+
+// An attempt is a Request whose sites are armed.
+type attempt struct {
+	id    int
+	sites map[uint32]Site
+	spots []int
+}
+
+func (b *Board) arm(r Request) (attempt, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	a := attempt{id: r.ID, sites: make(map[uint32]Site)}
+	candidates, err := b.candidates(r)
+	if err != nil {
+		return a, err
+	}
+	for i := range b.shared.Spots {
+		if (r.Limit == 0 || len(a.spots) < r.Limit) && b.shared.Spots[i].State.CompareAndSwap(hook.Free, hook.Open) {
+			a.spots, b.owners[i] = append(a.spots, i), r.ID
+		}
+	}
+	random := rand.New(rand.NewPCG(r.Seed, 0))
+	filters := b.shared.Callers[:]
+	for _, s := range candidates {
+		// The busiest sites would win every time. Once they have had their turn, they give way.
+		if turns := float64(1 + b.catches[s.id]); r.Fraction > 0 && random.Float64()*turns*turns*turns >= r.Fraction {
+			continue
+		}
+		if s.caller != "" && len(filters) > 0 {
+			filters[0].Store(hook.Filter(s.id, s.caller))
+			filters = filters[1:]
+		}
+		s.caller = ""
+		a.sites[s.id] = s
+		// Not always the first to arrive, which is often at the same point of its work.
+		atomic.StoreUint32(b.shared.Slot(s.id), s.id&^hook.Countdown|uint32(1+random.IntN(2)*random.IntN(8)))
+	}
+	return a, nil
+}
+
+// poll reports whether an attempt can park no more goroutines. As its window elapses, from 0 to 1, its
+// sites get less choosy.
+func (b *Board) poll(a attempt, elapsed float64) (done bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.shared == nil {
+		return true
+	}
+	parked := 0
+	for _, i := range a.spots {
+		if b.shared.Spots[i].State.Load() == hook.Parked {
+			parked++
+		}
+	}
+	// The caller may have been renamed since the plan was saved.
+	if elapsed > 0.75 {
+		b.dropFilters()
+	}
+	if elapsed > 0.4 {
+		for id := range a.sites {
+			if armed := atomic.LoadUint32(b.shared.Slot(id)); armed&hook.Countdown > 1 {
+				atomic.CompareAndSwapUint32(b.shared.Slot(id), armed, armed&^hook.Countdown|1)
+			}
+		}
+	}
+	return parked == min(len(a.spots), len(a.sites))
+}
+
+func (b *Board) dropFilters() {
+	for i := range b.shared.Callers {
+		b.shared.Callers[i].Store(0)
+	}
+}
+
+func (b *Board) disarm(a attempt) (parked []Parked) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.shared == nil {
+		return nil
+	}
+	for id := range a.sites {
+		atomic.StoreUint32(b.shared.Slot(id), 0)
+	}
+	b.dropFilters()
+	for _, i := range a.spots {
+		// A goroutine that has not said where it is goes on, or a failure could have a cause that nobody knows.
+		spot := &b.shared.Spots[i]
+		if spot.State.CompareAndSwap(hook.Open, hook.Free) || spot.State.CompareAndSwap(hook.Claimed, hook.Released) || spot.State.Load() != hook.Parked {
+			continue
+		}
+		b.catches[spot.Site]++
+		parked = append(parked, Parked{a.sites[spot.Site], string(spot.Stack[:min(int(spot.Length), len(spot.Stack))])})
+	}
+	return parked
+}
+
+// Release lets the goroutines of a Request go on, as soon as their process runs.
+func (b *Board) Release(id int) { b.release(func(owner int) bool { return owner == id }) }
+
+// ReleaseAll is Release for all requests.
+func (b *Board) ReleaseAll() { b.release(func(int) bool { return true }) }
+
+func (b *Board) release(matches func(owner int) bool) {
+	if b == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i, owner := range b.owners {
+		if b.shared != nil && matches(owner) {
+			state := &b.shared.Spots[i].State
+			_ = state.CompareAndSwap(hook.Open, hook.Free) || state.CompareAndSwap(hook.Claimed, hook.Released) || state.CompareAndSwap(hook.Parked, hook.Released)
+		}
+	}
+}
+
+// Goroutines are those of one Request.
+type Goroutines []Parked
+
+// String lists their positions.
+func (all Goroutines) String() string {
+	var positions []string
+	for _, g := range all {
+		positions = append(positions, fmt.Sprintf("%s:%d", g.File, g.Line))
+	}
+	return cmp.Or(strings.Join(positions, ", "), "no goroutine has arrived")
+}

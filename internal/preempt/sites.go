@@ -1,0 +1,133 @@
+// Package preempt parks goroutines of an instrumented Go program, while the rest of its process runs on.
+//
+// A site is a point where the scheduler could have switched anyway: around locks, atomics, channel
+// operations, select and go. So a correct program cannot tell a preemption from a slow processor.
+// The idea is that of Antithesis' thread pausing, without the hypervisor.
+//
+//	toolexec   adds the sites while the program is compiled
+//	hook       is what they call
+//	Sites      lists them, from the executable
+//	Board      arms them, and releases the goroutines
+package preempt
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// A Site is a point in a program at which a goroutine can be parked.
+type Site struct {
+	// Name says where it is without a line number, so that it survives edits:
+	// "example.com/kv.(*Store).Put: before s.mu.Lock()", with " #2" if the function does that twice.
+	Name    string
+	Package string // as the compiler calls it: "main" for a command
+	File    string // without its directory
+	Line    int
+	Source  string // of that line
+
+	id     uint32
+	caller string // that it is restricted to, in a result of Select; "" if none
+}
+
+// Function returns the part of a site's name that names its function.
+func Function(site string) string {
+	function, _, _ := strings.Cut(site, ": ")
+	return function
+}
+
+// calledBy joins the name of a site and that of a function which calls the site's. A getter has many callers,
+// and a race is usually about one of them.
+const calledBy = ", called by "
+
+// Brief returns a site's name without its caller and the directories of its package.
+func Brief(site string) string {
+	site, _, _ = strings.Cut(site, calledBy)
+	return site[strings.LastIndexByte(Function(site), '/')+1:]
+}
+
+var tables sync.Map // from the path of an executable to a function that returns its sites
+
+// Sites returns the sites of an executable, sorted by name. The file must never change: it is read once.
+func Sites(executable string) ([]Site, error) {
+	read, _ := tables.LoadOrStore(executable, sync.OnceValues(func() ([]Site, error) { return ReadSites(executable) }))
+	sites, err := read.(func() ([]Site, error))()
+	if err != nil {
+		tables.Delete(executable)
+	}
+	return sites, err
+}
+
+// marker begins the description of a site. See toolexec.
+const marker = "\x00\x01site\x02"
+
+// ReadSites is [Sites] for a file that may change.
+func ReadSites(executable string) (sites []Site, err error) {
+	f, err := os.Open(executable)
+	if err != nil {
+		return nil, fmt.Errorf("list the sites of a program: %w", err)
+	}
+	defer f.Close()
+	descriptions := bufio.NewScanner(f)
+	descriptions.Buffer(make([]byte, 1<<20), 0)
+	descriptions.Split(splitDescriptions)
+	for descriptions.Scan() {
+		// A test binary has the marker for this very function, too.
+		if fields := strings.Split(descriptions.Text(), "\t"); len(fields) == 6 {
+			if id, err := strconv.ParseUint(fields[0], 16, 32); err == nil {
+				line, _ := strconv.Atoi(fields[4])
+				sites = append(sites, Site{id: uint32(id), Package: fields[1], Name: fields[2], File: fields[3], Line: line, Source: fields[5]})
+			}
+		}
+	}
+	if err := descriptions.Err(); err != nil {
+		return nil, fmt.Errorf("list the sites of %s: %w", executable, err)
+	}
+	slices.SortFunc(sites, func(a, b Site) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.Compact(sites), nil
+}
+
+// splitDescriptions is a [bufio.SplitFunc] for what stands between a marker and the next newline.
+func splitDescriptions(data []byte, atEOF bool) (advance int, token []byte, err error) {
+	const longest = 4096
+	start := bytes.Index(data, []byte(marker))
+	switch {
+	case start < 0:
+		return max(len(data)-len(marker), 0), nil, nil
+	case len(data)-start < longest && !atEOF:
+		return start, nil, nil
+	}
+	start += len(marker)
+	token, _, _ = bytes.Cut(data[start:min(start+longest, len(data))], []byte("\n"))
+	return start, token, nil
+}
+
+// Select returns the sites that some names stand for. The name of a function stands for all of its sites.
+// So does that of a site which the function no longer has, because fixing a race often removes its site.
+func Select(all []Site, names []string) (selected []Site, err error) {
+	for _, name := range names {
+		name, caller, _ := strings.Cut(name, calledBy)
+		i, exact := slices.BinarySearchFunc(all, name, func(s Site, name string) int { return cmp.Compare(s.Name, name) })
+		if exact {
+			selected = append(selected, all[i])
+			selected[len(selected)-1].caller = caller
+			continue
+		}
+		before := len(selected)
+		for _, s := range all {
+			if Function(s.Name) == Function(name) {
+				selected = append(selected, s)
+			}
+		}
+		if len(selected) == before {
+			return nil, fmt.Errorf("the program has no sites in %s: it has been renamed or removed, no longer synchronizes, or is not instrumented", Function(name))
+		}
+	}
+	return selected, nil
+}

@@ -1,0 +1,128 @@
+//go:build unix
+
+// Toolexec runs between the go command and its tools, and adds sites to the packages that it compiles:
+//
+//	go build -toolexec='toolexec IMPORTCFG' -gcflags=PACKAGE=-dist-instrument=KEY
+//
+// The flag selects a package, and puts KEY into its key in the build cache. So only such packages and
+// their importers are compiled again, and no source file is written to, not even an overlay, which the
+// go command refuses for the module cache. IMPORTCFG lists the archives of package hook, in its last
+// line, and of that package's dependencies.
+//
+// dist embeds this program, and builds it with the toolchain of the build, whose syntax and export
+// data it has to read. It may import only the standard library.
+package main
+
+import (
+	"fmt"
+	"go/version"
+	"log"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+func main() {
+	log.SetFlags(0)
+	log.SetPrefix("dist: instrument: ")
+	if len(os.Args) < 3 {
+		log.Fatal("usage: toolexec IMPORTCFG TOOL [ARGUMENT ...]")
+	}
+	command := os.Args[2:]
+	marker := slices.IndexFunc(command, func(arg string) bool { return strings.HasPrefix(arg, "-dist-instrument=") })
+	var err error
+	switch {
+	case marker >= 0:
+		command = slices.Delete(command, marker, marker+1)
+		err = compile(command, os.Args[1])
+	case filepath.Base(command[0]) == "link" && slices.Contains(command, "-importcfg"):
+		_, _, err = addHook(command, os.Args[1])
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+	if !filepath.IsAbs(command[0]) { // cgo's C compiler
+		command = append([]string{"/usr/bin/env"}, command...)
+	}
+	log.Fatalf("run %s: %v", command[0], syscall.Exec(command[0], command, os.Environ()))
+}
+
+// value returns the argument that follows a flag, for the caller to read or replace.
+func value(command []string, flag string) *string {
+	if i := slices.Index(command, flag); i >= 0 && i+1 < len(command) {
+		return &command[i+1]
+	}
+	return new(string)
+}
+
+// addHook gives a command an importcfg that also has the packages in the file extra. It returns the
+// archives by import path, and the import path of the hook.
+func addHook(command []string, extra string) (archives map[string]string, hook string, err error) {
+	name := value(command, "-importcfg")
+	config, err := os.ReadFile(*name)
+	if err != nil {
+		return nil, "", err
+	}
+	more, err := os.ReadFile(extra)
+	if err != nil {
+		return nil, "", err
+	}
+	archives = make(map[string]string)
+	aliases := make(map[string]string)
+	var merged strings.Builder
+	for line := range strings.Lines(string(config) + "\n" + string(more)) {
+		verb, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		path, target, _ := strings.Cut(rest, "=")
+		switch verb {
+		case "importmap":
+			aliases[path] = target
+		case "packagefile":
+			if hook = path; archives[path] != "" {
+				continue
+			}
+			archives[path] = target
+		}
+		merged.WriteString(line)
+	}
+	for path, target := range aliases {
+		archives[path] = archives[target]
+	}
+	*name += ".dist"
+	return archives, hook, os.WriteFile(*name, []byte(merged.String()), 0o600)
+}
+
+// compile changes a command of the compiler to read instrumented copies of its files. They are in the
+// go command's work directory.
+func compile(command []string, extra string) error {
+	archives, hook, err := addHook(command, extra)
+	if err != nil {
+		return err
+	}
+	first := len(command)
+	for first > 0 && strings.HasSuffix(command[first-1], ".go") {
+		first--
+	}
+	files := command[first:]
+	rewritten, err := instrument(*value(command, "-p"), files, archives, hook)
+	if err != nil {
+		return err
+	}
+	for i, text := range rewritten {
+		if text == nil {
+			continue
+		}
+		files[i] = filepath.Join(filepath.Dir(*value(command, "-importcfg")), fmt.Sprintf("dist%d_%s", i, filepath.Base(files[i])))
+		if err := os.WriteFile(files[i], text, 0o600); err != nil {
+			return err
+		}
+	}
+	// hook.After is generic. Up to Go 1.21, a later version of the language changes no program's meaning.
+	for i, arg := range command {
+		if lang, ok := strings.CutPrefix(arg, "-lang="); ok && version.Compare(lang, "go1.18") < 0 {
+			command[i] = "-lang=go1.18"
+		}
+	}
+	return nil
+}
