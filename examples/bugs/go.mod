@@ -10,7 +10,9 @@ require (
 	github.com/dgraph-io/badger/v4 v4.9.6
 	github.com/distkit/dist v0.0.0
 	github.com/hashicorp/raft v1.8.0
+	github.com/hashicorp/raft-wal v0.4.0
 	github.com/nats-io/nats.go v1.56.0
+	github.com/nsqio/go-diskqueue v1.1.0
 	github.com/syndtr/goleveldb v1.0.0
 	github.com/tidwall/buntdb v1.4.0
 	github.com/tidwall/wal v1.2.1
@@ -18,6 +20,14 @@ require (
 	go.etcd.io/etcd/api/v3 v3.7.3
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/zap v1.27.1
+)
+
+require (
+	github.com/armon/go-metrics v0.4.1 // indirect
+	github.com/benbjohnson/immutable v0.4.0 // indirect
+	github.com/coreos/etcd v3.3.27+incompatible // indirect
+	github.com/coreos/go-systemd v0.0.0-20191104093116-d3cd4ed1dbcf // indirect
+	github.com/coreos/pkg v0.0.0-20220810130054-c7d1c02cb6cf // indirect
 )
 
 require (

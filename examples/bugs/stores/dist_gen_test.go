@@ -23,16 +23,20 @@ func init() {
 			{Name: "TestBadger1847", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestBbolt", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestBuntdb", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestDiskqueue", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestGoleveldb335", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPebble", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPogreb", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPogrebCompaction", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestRaftWAL", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSQLiteWAL", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSQLiteJournal", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestWAL", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
-		Digest: "e0686274bfa43872",
+		Digest: "a3164307974de786",
 	})
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fillDiskqueue", fillDiskqueue)                                                                    // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fillRaftWAL", fillRaftWAL)                                                                        // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fillWAL", fillWAL)                                                                                // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fill[github.com/distkit/dist/examples/bugs/stores.badgerStore]", fill[badgerStore])               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fill[github.com/distkit/dist/examples/bugs/stores.boltStore]", fill[boltStore])                   // undefined? run: go generate
@@ -44,6 +48,8 @@ func init() {
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fill[github.com/distkit/dist/examples/bugs/stores.pogrebStore]", fill[pogrebStore])               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fill[github.com/distkit/dist/examples/bugs/stores.sqliteJournal]", fill[sqliteJournal])           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fill[github.com/distkit/dist/examples/bugs/stores.sqliteWAL]", fill[sqliteWAL])                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.verifyDiskqueue", verifyDiskqueue)                                                                // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.verifyRaftWAL", verifyRaftWAL)                                                                    // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.verifyWAL", verifyWAL)                                                                            // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.verify[github.com/distkit/dist/examples/bugs/stores.badgerStore]", verify[badgerStore])           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.verify[github.com/distkit/dist/examples/bugs/stores.boltStore]", verify[boltStore])               // undefined? run: go generate
