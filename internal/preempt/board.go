@@ -107,10 +107,10 @@ type Parked struct {
 
 // Where returns the name by which a Request parks such a goroutine again: the site, and its caller.
 func (g Parked) Where() string {
-	if frames := strings.Split(g.Stack, "\n"); len(frames) > 3 {
-		return g.Name + calledBy + frames[2]
+	if g.Caller == "" {
+		return g.Name
 	}
-	return g.Name
+	return g.Name + calledBy + g.Caller
 }
 
 // String has the position, the source line and the stack.
@@ -182,17 +182,16 @@ func (b *Board) arm(r Request) (attempt, error) {
 	filters := b.shared.Callers[:]
 	for _, s := range candidates {
 		// The busiest sites would win every time. Once they have had their turn, they give way.
-		if turns := float64(1 + b.catches[s.id]); r.Fraction > 0 && random.Float64()*turns*turns*turns >= r.Fraction {
+		if turns := float64(1 + b.catches[s.ID]); r.Fraction > 0 && random.Float64()*turns*turns*turns >= r.Fraction {
 			continue
 		}
-		if s.caller != "" && len(filters) > 0 {
-			filters[0].Store(hook.Filter(s.id, s.caller))
+		if s.Caller != "" && len(filters) > 0 {
+			filters[0].Store(hook.Filter(s.ID, s.Caller))
 			filters = filters[1:]
 		}
-		s.caller = ""
-		a.sites[s.id] = s
+		a.sites[s.ID] = s
 		// Not always the first to arrive, which is often at the same point of its work.
-		atomic.StoreUint32(b.shared.Slot(s.id), s.id&^hook.Countdown|uint32(1+random.IntN(2)*random.IntN(8)))
+		atomic.StoreUint32(b.shared.Slot(s.ID), s.ID&^hook.Countdown|uint32(1+random.IntN(2)*random.IntN(8)))
 	}
 	return a, nil
 }
@@ -248,7 +247,9 @@ func (b *Board) disarm(a attempt) (parked []Parked) {
 			continue
 		}
 		b.catches[spot.Site]++
-		parked = append(parked, Parked{a.sites[spot.Site], string(spot.Stack[:min(int(spot.Length), len(spot.Stack))])})
+		g := Parked{a.sites[spot.Site], string(spot.Stack[:min(int(spot.Length), len(spot.Stack))])}
+		g.Caller = append(strings.Split(g.Stack, "\n"), "", "")[2]
+		parked = append(parked, g)
 	}
 	return parked
 }

@@ -31,9 +31,9 @@ type Site struct {
 	File    string // without its directory
 	Line    int
 	Source  string // of that line
+	ID      uint32 // by which the program knows it
 
-	id     uint32
-	caller string // that it is restricted to, in a result of Select; "" if none
+	Caller string // the function that calls the site's; "" for any, or if there is none
 }
 
 // Function returns the part of a site's name that names its function.
@@ -82,7 +82,7 @@ func ReadSites(executable string) (sites []Site, err error) {
 		if fields := strings.Split(descriptions.Text(), "\t"); len(fields) == 6 {
 			if id, err := strconv.ParseUint(fields[0], 16, 32); err == nil {
 				line, _ := strconv.Atoi(fields[4])
-				sites = append(sites, Site{id: uint32(id), Package: fields[1], Name: fields[2], File: fields[3], Line: line, Source: fields[5]})
+				sites = append(sites, Site{ID: uint32(id), Package: fields[1], Name: fields[2], File: fields[3], Line: line, Source: fields[5]})
 			}
 		}
 	}
@@ -116,7 +116,7 @@ func Select(all []Site, names []string) (selected []Site, err error) {
 		i, exact := slices.BinarySearchFunc(all, name, func(s Site, name string) int { return cmp.Compare(s.Name, name) })
 		if exact {
 			selected = append(selected, all[i])
-			selected[len(selected)-1].caller = caller
+			selected[len(selected)-1].Caller = caller
 			continue
 		}
 		before := len(selected)

@@ -35,7 +35,7 @@ var protocols = map[int]string{
 	10: "50660376fb4609a1", // the actions of damage, Replace, clocks, and the settings of pods
 	11: "c9a10001f5bb1af5", // one Op and one Reply for all operations on a lease
 	12: "6f2cb3fa4d33938c", // the signature of a diagnosis
-	13: "c61d717143ba725d", // preemptions
+	13: "edd339d70f645d34", // preemptions
 }
 
 func TestProtocol(t *testing.T) {
