@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"runtime"
 	"slices"
@@ -218,7 +219,7 @@ func TestAssertionInVerify(t *testing.T) {
 	t.Parallel()
 	r := sweep(t, "asserts")
 	r.want(`fails on \d states? .*the assertion always\("not one"\) failed.*for example at point`)
-	if want := (finding.Finding{Kind: finding.Violation, Signature: "assertion: not one"}); r.findings[0] != want {
+	if want := (finding.Finding{Kind: finding.Violation, Signature: "assertion: not one"}); !reflect.DeepEqual(r.findings[0], want) {
 		t.Errorf("got %v, want %v", r.findings[0], want)
 	}
 }

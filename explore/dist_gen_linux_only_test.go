@@ -20,6 +20,7 @@ func init() {
 			{Name: "TestActionsAreStepsWithAnUndo", Requirement: requirement.Requirement{Nodes: 2}, Faults: true, Disks: true},
 			{Name: "TestOnlyAnnouncedExitsAreNoCrashes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestActionMistakes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
+			{Name: "TestActionsLeaveTheNodesServing", Requirement: requirement.Requirement{Nodes: 3}, Faults: true, Disks: true},
 			{Name: "TestFaultsOverlap", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsRestartWhatHasCrashed", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsFollowRoles", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},

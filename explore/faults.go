@@ -193,7 +193,7 @@ func newExecutor(t *T, at string, c *dist.Cluster, opts []Option) (*executor, er
 		}
 		if n.Running() {
 			x.cluster.Nodes = append(x.cluster.Nodes, n.Name())
-			x.nodes[n.Name()] = &member{Node: n, turn: make(chan struct{}, 1)}
+			x.nodes[n.Name()] = &member{Node: n, pid: n.PID(), turn: make(chan struct{}, 1)}
 		}
 	}
 	if x.cluster.Nodes == nil {
@@ -227,7 +227,7 @@ func (x *executor) space() (faultplan.Space, error) {
 		switch {
 		case errors.Is(err, fault.ErrUnprepared):
 			return s, err
-		case kind == fault.Preempt && err != nil && !slices.Contains(slices.Concat(x.only, x.also), kind):
+		case kind == fault.Preempt && err != nil && !x.t.spec.instrumented && !slices.Contains(slices.Concat(x.only, x.also), kind):
 			continue // it is a default only where the configuration asks for it
 		case kind == fault.Failpoint && s.Failpoints == nil:
 			err = errors.New("no node has failpoints: add failpoints = true to the program's section")

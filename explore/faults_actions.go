@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
@@ -24,7 +25,7 @@ const (
 
 // Action adds something that an operator does, such as compacting a log, transferring leadership, or
 // upgrading a node. It is a step like any fault: drawn for some node, overlapped with faults and preemptions,
-// saved, shrunk and counted. The name is one word, and not that of a kind of fault. [Only] and [Also] accept it.
+// saved, shrunk and counted. The name is one word, and not that of a kind of fault. It is drawn whatever [Only] says.
 //
 // f gets the node as from [dist.Node.Try], and a context that ends after ten seconds, or later for a slow system.
 // An error means that the outcome is unknown: it fails nothing, and does not count as a hit. Actions run one
@@ -65,8 +66,8 @@ func Undo(ctx context.Context, f func(ctx context.Context) error) {
 }
 
 // ExpectExit announces that an [Action] may make the current process of n exit, as removing a member does.
-// ctx is the context of that action. The exit is then no crash, and no step restarts the node until the
-// action has been undone. ExpectExit panics if ctx is not that of an action.
+// ctx is the context of that action. The exit is then no crash. No step restarts the node until the action
+// has been undone; if the process still runs then, it is killed and restarted. ExpectExit panics if ctx is not that of an action.
 func ExpectExit(ctx context.Context, n *dist.Node) {
 	c := callOf(ctx, "ExpectExit")
 	m := c.x.nodes[n.Name()]
@@ -78,7 +79,7 @@ func ExpectExit(ctx context.Context, n *dist.Node) {
 	m.holds++
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.held = append(c.held, m)
+	c.held = append(c.held, process{m, m.PID()})
 	c.waits.Go(func() { m.Try().Wait(c.expecting) })
 }
 
@@ -93,7 +94,13 @@ type actionCall struct {
 
 	mu    sync.Mutex
 	undos []func(context.Context) error
-	held  []*member
+	held  []process
+}
+
+// A process is one that is expected to exit.
+type process struct {
+	*member
+	expected int // its id
 }
 
 type actionKey struct{}
@@ -129,7 +136,10 @@ func (x *executor) act(i int, s faultplan.Step, nodes []string, own *progress) {
 			why = "skipped: " + pending.name + " had not been undone"
 			break
 		}
-		x.operator.pending = nil
+		if x.operator.pending != nil {
+			x.operator.pending = nil
+			x.settle()
+		}
 		m := x.nodes[nodes[round%len(nodes)]]
 		if !m.Running() {
 			continue
@@ -152,9 +162,7 @@ func (x *executor) act(i int, s faultplan.Step, nodes []string, own *progress) {
 		if c.undo() != nil {
 			x.operator.pending = c
 		}
-		m.lock()
-		x.restart(m)
-		m.unlock()
+		x.settle()
 	}
 	if x.t.scope.Tally.Hit(s.Action, hits); hits == 0 {
 		x.t.miss(i, why)
@@ -189,15 +197,36 @@ func (c *actionCall) undo() error {
 		c.undos = slices.Delete(c.undos, last, last+1)
 		c.mu.Unlock()
 	}
-	c.stop()
-	c.waits.Wait()
 	for _, m := range c.held {
 		m.lock()
+		if m.Running() && m.PID() == m.expected { // its exit may yet come
+			c.x.apply(c.x.t.Context(), fault.Op{Kind: fault.Kill, Nodes: []string{m.Name()}})
+		}
 		m.holds, m.stale = m.holds-1, m.stale || !m.Running()
-		c.x.restart(m)
 		m.unlock()
 	}
+	c.stop()
+	c.waits.Wait()
 	return nil
+}
+
+// settle restarts the nodes that an action has left down, and starts again what ran on those that it has
+// restarted itself.
+func (x *executor) settle() {
+	var wg sync.WaitGroup
+	for _, m := range x.nodes {
+		wg.Go(func() {
+			m.lock()
+			defer m.unlock()
+			if x.in.Harm(m.Name()) != fault.Damaged {
+				x.restart(m)
+			}
+			if x.started != nil && m.Running() && m.PID() != m.pid && x.ctx.Err() == nil {
+				x.startWhatRan(x.t.Context(), m, false)
+			}
+		})
+	}
+	wg.Wait()
 }
 
 // finishActions undoes the last action if that has failed during the faults, which have all healed.
@@ -213,6 +242,7 @@ func (x *executor) finishActions() {
 			return err == nil
 		})
 		if err == nil || x.ctx.Err() != nil {
+			x.settle()
 			return
 		}
 		if state := x.t.scope.Load(undoTimeout); state != load.Starved || round == eventually.MaxRounds {

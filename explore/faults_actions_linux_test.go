@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -110,5 +111,26 @@ func TestActionMistakes(t *testing.T) {
 		if o.verdict != unusable || !strings.Contains(o.failure, want) {
 			t.Errorf("%v: %s, want %s", o.verdict, o.failure, want)
 		}
+	}
+}
+
+//dist:nodes=3
+func TestActionsLeaveTheNodesServing(t *testing.T) {
+	t.Parallel()
+	var d diary
+	o := replaySteps(t, `{"kind":"action","action":"upgrade","nodes":["node-1"]},{"healed":true,"kind":"pause","nodes":["all"]}`, func(t *T) {
+		c := dist.Require(t)
+		t.Faults(c, Started(func(_ context.Context, n *dist.Node) error {
+			d.add(n.Name())
+			return nil
+		}), Action("upgrade", func(ctx context.Context, n *dist.Node) error {
+			ExpectExit(ctx, c.Node(2)) // which does not come in time
+			return errors.Join(n.Restart(ctx), c.Node(1).Stop(ctx))
+		}))
+		wantOps(t, c, "restart pause resume", "stop restart pause resume", "kill restart pause resume")
+	})
+	wantVerdict(t, o, passed, "")
+	if slices.Sort(d.entries); strings.Join(d.entries, " ") != "node-1 node-2 node-3" {
+		t.Errorf("Started was called for %v, want each node once", d.entries)
 	}
 }

@@ -29,6 +29,7 @@ type member struct {
 	*dist.Node
 	turn chan struct{} // a lock for the node's process and for the fields below, which can be given up on
 
+	pid       int  // of the last process that the test or the function of Started has set up
 	holds     int  // steps that keep it from restarting
 	stale     bool // it has to restart even if it runs
 	unstarted bool // the function of Started has failed, which other faults may explain
@@ -213,9 +214,14 @@ func (x *executor) start(m *member, kind string) {
 	if !ok && damaged {
 		x.t.scope.Tally.Excuse(excuse.DamagedNode, 1)
 	}
-	if !ok || x.started == nil {
-		return
+	if ok && x.started != nil {
+		x.startWhatRan(ctx, m, damaged)
 	}
+}
+
+// startWhatRan calls the function of Started for a node's new process. m is locked.
+func (x *executor) startWhatRan(ctx context.Context, m *member, damaged bool) {
+	m.pid = m.PID()
 	ctx, cancel := context.WithTimeout(ctx, startedTimeout)
 	defer cancel()
 	defer x.guard("the function of Started")

@@ -11,6 +11,9 @@ import (
 	"github.com/distkit/dist/internal/preempt"
 )
 
+// maxAcross limits how long goroutines stay parked across the next step. It covers a failover.
+const maxAcross = 3 * faultplan.Patience
+
 // maxPace limits what a round of a preemption is given for the slowness of the clients.
 const maxPace = 200 * time.Millisecond
 
@@ -41,7 +44,10 @@ func (x *executor) preempt(s faultplan.Step, ops []fault.Op, own, next *progress
 				return
 			}
 			if next != nil {
-				<-next.undoing.Done()
+				select { // an action may be waiting for the very goroutine
+				case <-next.undoing.Done():
+				case <-time.After(x.paced(maxAcross)):
+				}
 			}
 			until()
 			x.sleep(time.Duration(s.For))

@@ -143,6 +143,7 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	e, files := &exploration{settings: s, test: t, dir: planDir(name)}, new(fileDraw)
 	run := func(ctx context.Context, sp spec) outcome {
 		sp.files, sp.keep, sp.known = files, s.keep && !sp.replay, e.known
+		sp.instrumented = s.instrumented
 		return runTrial(ctx, t, sp, body)
 	}
 	e.searcher = &searcher{run: run, parallel: s.parallel, overloaded: load.Overloaded}

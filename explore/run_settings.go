@@ -23,13 +23,14 @@ const (
 
 // settings are what the environment asks of [Run].
 type settings struct {
-	search   time.Duration // 0: one trial
-	seed     uint64        // 0: not set
-	parallel int
-	adaptive bool          // parallel is only the limit
-	skipBy   string        // the setting that skips plans which the machine cannot execute; "" if they fail
-	keep     bool          // the artifacts of the one trial, even if it passes
-	shrink   time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
+	search       time.Duration // 0: one trial
+	seed         uint64        // 0: not set
+	parallel     int
+	instrumented bool          // see spec
+	adaptive     bool          // parallel is only the limit
+	skipBy       string        // the setting that skips plans which the machine cannot execute; "" if they fail
+	keep         bool          // the artifacts of the one trial, even if it passes
+	shrink       time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
 }
 
 // maxParallel is far more than a machine can run, and guards against a slip of the finger.
@@ -57,6 +58,10 @@ func readSettings() (settings, error) {
 	s.seed, errs[3] = network.Seed()
 	s.keep = s.search == 0 && c != nil && c.Artifacts.Keep == "always"
 	if c != nil {
+		s.instrumented = len(c.Instrument) > 0
+		for _, p := range c.Programs {
+			s.instrumented = s.instrumented || len(p.Instrument) > 0
+		}
 		if policy, source := c.Unavailable(); policy == "skip" {
 			s.skipBy = source
 		}

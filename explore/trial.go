@@ -23,15 +23,16 @@ import (
 
 // A spec says which trial to run.
 type spec struct {
-	name    string         // below the test's name: "trial-3"
-	plan    faultplan.Plan // without replay only the seed is set; Choose and Faults draw the rest
-	replay  bool
-	limit   time.Duration // after which the body counts as hung; 0: defaultLimit
-	keep    bool          // its artifacts, even if it passes
-	files   *fileDraw     // of the search
-	tracker *tracker      // may be nil
-	known   []string      // see evidence
-	discard bool          // keep no artifacts even if it fails, as for the replays of a shrink
+	name         string         // below the test's name: "trial-3"
+	plan         faultplan.Plan // without replay only the seed is set; Choose and Faults draw the rest
+	replay       bool
+	limit        time.Duration // after which the body counts as hung; 0: defaultLimit
+	keep         bool          // its artifacts, even if it passes
+	files        *fileDraw     // of the search
+	tracker      *tracker      // may be nil
+	known        []string      // see evidence
+	instrumented bool          // the configuration asks for preemptions of some nodes
+	discard      bool          // keep no artifacts even if it fails, as for the replays of a shrink
 }
 
 // An outcome is what has come of a trial.

@@ -64,8 +64,16 @@ func (e evidence) judge() judgment {
 	if j.verdict != failed || !slices.Contains(e.known, j.signature) {
 		return j
 	}
-	e.failures = slices.DeleteFunc(slices.Clone(e.failures), func(f trialFailure) bool { return slices.Contains(e.known, f.Signature) })
-	if other := e.decide(); other.verdict == failed {
+	all := e.failures
+	e.failures = nil
+	for _, f := range all {
+		for _, f.Finding = range append([]finding.Finding{f.Finding}, f.Also...) {
+			if !slices.Contains(e.known, f.Signature) {
+				e.failures = append(e.failures, f)
+			}
+		}
+	}
+	if other := e.decide(); other.verdict == failed || other.verdict == unusable {
 		return other
 	}
 	j.verdict, j.excuse, j.timedOut = known, excuse.Known, false

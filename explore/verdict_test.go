@@ -144,3 +144,26 @@ func TestPlanDirOfLongNames(t *testing.T) {
 		t.Errorf("the directories are %s and %s", a, b)
 	}
 }
+
+func TestKnownFailureHidesNoOther(t *testing.T) {
+	accepted := finding.Finding{Kind: finding.Violation, Signature: "accepted"}
+	for _, test := range []struct {
+		beside finding.Finding
+		want   verdict
+	}{
+		{accepted, known},
+		{finding.Finding{Kind: finding.Unknown}, known},
+		{finding.Finding{Kind: finding.Timeout, Load: load.Starved}, known},
+		{finding.Finding{Kind: finding.Timeout, Load: load.Calm}, failed},
+		{finding.Finding{Kind: finding.Violation, Signature: "another"}, failed},
+		{finding.Finding{Kind: finding.Unusable}, unusable},
+	} {
+		joined := accepted
+		joined.Also = []finding.Finding{test.beside}
+		for _, failures := range [][]trialFailure{{{Finding: accepted}, {Finding: test.beside}}, {{Finding: joined}}} {
+			if got := (evidence{failures: failures, known: []string{"accepted"}}).judge().verdict; got != test.want {
+				t.Errorf("%+v: %v, want %v", failures, got, test.want)
+			}
+		}
+	}
+}

@@ -359,18 +359,26 @@ func (w *Workload) conclude(problems []error) {
 
 // meaning says what a failed Check means to a trial of explore.Run.
 func meaning(workload string, c check.Conclusion, problems []error) finding.Finding {
-	if c.Verdict == check.Invalid {
-		return finding.Finding{Kind: finding.Violation, Signature: workload + ": " + c.Anomalies[0].Name}
-	}
-	if c.Mistake {
+	if c.Mistake && c.Verdict != check.Invalid {
 		return finding.Finding{Kind: finding.Unusable}
+	}
+	var all []finding.Finding
+	if c.Verdict == check.Invalid {
+		for _, a := range c.Anomalies {
+			all = append(all, finding.Finding{Kind: finding.Violation, Signature: workload + ": " + a.Name})
+		}
 	}
 	worst := finding.Finding{Kind: finding.Unknown, Signature: workload + ": not checked"}
 	for _, err := range problems {
-		if f := finding.Classify(finding.Unknown, err); f.Kind > worst.Kind || f.Kind == worst.Kind && f.Load == load.Calm {
+		f := finding.Classify(finding.Unknown, err)
+		if all = append(all, f); f.Kind > worst.Kind || f.Kind == worst.Kind && f.Load == load.Calm {
 			worst = f
 		}
 	}
+	if c.Verdict == check.Invalid {
+		worst = all[0]
+	}
+	worst.Also = all
 	return worst
 }
 

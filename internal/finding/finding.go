@@ -36,6 +36,8 @@ type Finding struct {
 	// Signature is equal for failures that are the same, on whatever node and in whatever run.
 	// "" stands for the place that reported the failure.
 	Signature string
+	// Also has what else the same message reports. It counts if this failure is a known one.
+	Also []Finding
 
 	// These are of a Timeout.
 	Load     load.State // during the wait; 0 if the raiser has not measured it

@@ -157,7 +157,7 @@ func TestSelect(t *testing.T) {
 
 func TestMatches(t *testing.T) {
 	for pattern, want := range map[string]bool{
-		"all": true, "example.com/kv/store": true, "example.com/...": true, "example.com/kv/store/...": true, ".../store": true,
+		"all": true, "example.com/kv/store/": true, "example.com/kv/store": true, "example.com/...": true, "example.com/kv/store/...": true, ".../store": true,
 		"./...": true, "./store": true, "../kv/...": true, "/src/kv/...": true,
 		".": false, "example.com/kv": false, "example.com/kv/sto/...": false, "./other/...": false, "example_com/...": false,
 	} {

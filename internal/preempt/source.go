@@ -36,7 +36,7 @@ func Matches(pattern, base, path, dir string) bool {
 	} else if IsRelative(pattern) {
 		pattern, path = filepath.Join(base, pattern), dir
 	}
-	expr := regexp.QuoteMeta(pattern)
+	expr := regexp.QuoteMeta(strings.TrimSuffix(pattern, "/"))
 	if stem, ok := strings.CutSuffix(expr, `/\.\.\.`); ok {
 		expr = stem + `(/\.\.\.)?`
 	}

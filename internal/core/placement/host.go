@@ -5,14 +5,17 @@ package placement
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"path"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync"
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/antithesis"
+	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -143,6 +146,9 @@ var testBinaries sync.Map
 
 // testBinary builds the tests of this process again, instrumented.
 func (b Builder) testBinary(ctx context.Context, r *lease.Request) (*program.Executable, error) {
+	if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Path, "command-line-arguments") {
+		return nil, failure.Prepare("instrument the test binary", "", errors.New("go test was given files, which cannot be built again: give it a package"))
+	}
 	p := &config.Program{Name: path.Base(r.Package) + ".test", Package: r.Package}
 	for _, pattern := range r.Binary.Instrument {
 		if preempt.IsRelative(pattern) { // distributed.toml may be outside the module

@@ -102,7 +102,7 @@ func TestOwnFailuresAreKnown(t *testing.T) {
 	Errorf(l, "dist: no such port")
 	Errorf(l, "workload: %v", lost.Text("lost write\n::error::of a server"))
 	Fatalf(l, "history: %v", lost.Text("another"))
-	if l.last != lost {
+	if !reflect.DeepEqual(l.last, lost) {
 		t.Errorf("a trial would see %+v, want %+v", l.last, lost)
 	}
 	if strings.Contains(l.log.String(), " ::error") {

@@ -262,6 +262,9 @@ func (r *rewriter) classify(n ast.Node) effect {
 }
 
 func (r *rewriter) classifyCall(call *ast.CallExpr) effect {
+	if r.info.Types[call.Fun].IsType() { // a conversion
+		return 0
+	}
 	name, _ := ast.Unparen(call.Fun).(*ast.Ident)
 	if selector, ok := ast.Unparen(call.Fun).(*ast.SelectorExpr); ok {
 		// By name, for the locks of other packages.

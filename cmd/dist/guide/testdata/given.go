@@ -53,6 +53,8 @@ type (
 var (
 	ErrNotLeader error
 
+	addMember, removeMember func(context.Context, *dist.Node) error
+
 	store, replica interface {
 		Get(ctx context.Context, key string) (string, error)
 		Put(ctx context.Context, key, value string) error
