@@ -81,6 +81,9 @@ func (n *Network) observe(from int, c nettrace.Call) {
 	n.mu.Lock()
 	conditions, matters := n.conditions, n.observed == nil && n.distinguishes(from)
 	n.mu.Unlock()
+	if len(conditions) > 0 && c.Connects() { // a proxy may soon ask whose it is
+		n.finder.note(c.Socket(), from)
+	}
 	if !matters && !n.finder.commands.Load() {
 		return
 	}

@@ -22,7 +22,8 @@
 // the proxy asks the kernel which socket is at the other end, and /proc which
 // process has that socket open. A node is the process that dist has started and
 // all of its descendants. The proxy asks when a fault depends on the
-// answer, once for all connections there are.
+// answer, once for all connections there are. It need not ask /proc about a
+// connection that a traced node opens during a fault.
 //
 // Some connections are treated differently:
 //

@@ -37,7 +37,7 @@ func (n *Network) checkHidden(p protocol, client, server netip.AddrPort) {
 func hasVisibleOwner(socket uint32) (found bool) {
 	all, _ := host.PIDs()
 	return slices.ContainsFunc(all, func(pid int) bool {
-		new(look).sockets(pid, func(inode uint32) { found = found || inode == socket })
+		new(survey).sockets(pid, func(inode uint32) { found = found || inode == socket })
 		return found
 	})
 }

@@ -24,6 +24,29 @@ type finder struct {
 	looking sync.Mutex // one look after the other
 	asking  sync.Mutex
 	next    *look // that has not begun; nil if nobody waits for one
+
+	noting sync.Mutex
+	traced map[uint32]int // by inode: the nodes that were seen to connect a socket, which saves a look
+}
+
+// maxTraced bounds finder.traced. A socket that is dropped from it is found by a look.
+const maxTraced = 1024
+
+// note records that a node is connecting a socket.
+func (f *finder) note(inode uint32, node int) {
+	f.noting.Lock()
+	defer f.noting.Unlock()
+	if f.traced == nil || len(f.traced) >= maxTraced {
+		f.traced = make(map[uint32]int)
+	}
+	f.traced[inode] = node
+}
+
+func (f *finder) noted(inode uint32) (node int, ok bool) {
+	f.noting.Lock()
+	defer f.noting.Unlock()
+	node, ok = f.traced[inode]
+	return node, ok
 }
 
 func newFinder() (*finder, error) {
@@ -50,13 +73,20 @@ func (f *finder) findIn(looked func() *look, p protocol, client, server netip.Ad
 	if err != nil || inode == 0 {
 		return unknown
 	}
-	i := looked().owner(inode)
-	if i != foreign && i != command {
+	if i, ok := f.noted(inode); ok {
 		return i
 	}
-	// Nobody's, or closed in the meantime by one that is not asked any more?
-	if again, err := f.inode(p, client, server); err != nil || again != inode {
+	l := looked()
+	if i, ok := l.direct(inode); ok {
+		return i
+	}
+	// Most such sockets have just been closed, and no pass over /proc would find them.
+	if f.socket(p, client, server) != inode {
 		return unknown
+	}
+	i := l.owner(inode)
+	if (i == foreign || i == command) && f.socket(p, client, server) != inode {
+		return unknown // closed during the pass
 	}
 	return i
 }
@@ -71,18 +101,23 @@ func (f *finder) bound(p protocol, addr netip.AddrPort) bool {
 // A look is what the processes had open at one time. To look at all of a process's
 // descriptors takes as long as to look for one of them that is not there.
 type look struct {
-	once  sync.Once
-	nodes map[uint32]int  // by the inode of a socket: who has it, an index into pids
-	own   map[uint32]bool // those of this process
-	blind bool            // there was no descriptor to look with
+	once sync.Once
+	self bool // this process is one of the nodes
+
+	// Each of these costs more than the one before, so it waits until a socket turns up that is
+	// not known otherwise. Finding descendants takes a pass over all of /proc.
+	own                 func(inode uint32) (bool, error)
+	firsts, descendants func() *survey
+}
+
+// A survey is what some of the nodes' processes had open.
+type survey struct {
+	nodes map[uint32]int // by the inode of a socket: who has it, an index into pids
+	blind bool           // there was no descriptor to look with
 
 	// managed has the sockets of all else that dist has started: probes, Node.Exec, the nodes of
 	// other clusters. It is nil unless the finder tells commands from those.
 	managed map[uint32]bool
-
-	// descendants is the same for the nodes' other processes. Finding those takes a pass over
-	// all of /proc, so it waits until a socket turns up that is not known otherwise.
-	descendants func() *look
 }
 
 // look looks at the nodes of now. Those who ask while somebody looks share the next
@@ -101,8 +136,19 @@ func (f *finder) look(pids func() []int) *look {
 		f.next = nil
 		f.asking.Unlock()
 		firsts := pids()
-		l.at(firsts)
-		l.descendants = sync.OnceValue(func() *look {
+		l.self = slices.Contains(firsts, os.Getpid())
+		var own sockets.Own
+		l.own = func(inode uint32) (bool, error) {
+			f.looking.Lock()
+			defer f.looking.Unlock()
+			return own.Has(inode)
+		}
+		l.firsts = sync.OnceValue(func() *survey {
+			f.looking.Lock()
+			defer f.looking.Unlock()
+			return lookAt(firsts)
+		})
+		l.descendants = sync.OnceValue(func() *survey {
 			f.looking.Lock()
 			defer f.looking.Unlock()
 			return lookBelow(firsts, f.commands.Load())
@@ -111,55 +157,61 @@ func (f *finder) look(pids func() []int) *look {
 	return l
 }
 
-func (l *look) at(pids []int) {
-	l.nodes, l.own = make(map[uint32]int), make(map[uint32]bool)
+// lookAt looks at the nodes' first processes.
+func lookAt(pids []int) *survey {
+	s := &survey{nodes: make(map[uint32]int)}
 	for i, pid := range pids {
 		if pid > 0 {
-			l.sockets(pid, func(inode uint32) { l.nodes[inode] = i })
+			s.sockets(pid, func(inode uint32) { s.nodes[inode] = i })
 		}
 	}
-	own, err := sockets.Own()
-	l.blind = l.blind || outOfFiles(err)
-	for _, inode := range own {
-		l.own[uint32(inode)] = true
-	}
+	return s
 }
 
 // lookBelow looks at the descendants of the nodes' first processes.
-func lookBelow(firsts []int, commands bool) *look {
+func lookBelow(firsts []int, commands bool) *survey {
 	all, err := host.PIDs()
-	l := &look{nodes: make(map[uint32]int), blind: outOfFiles(err)}
+	s := &survey{nodes: make(map[uint32]int), blind: outOfFiles(err)}
 	if i := slices.Index(firsts, os.Getpid()); i >= 0 { // all other nodes would be a part of this one
 		firsts = slices.Clone(firsts)
 		firsts[i] = 0
 	}
 	if commands {
-		l.managed = make(map[uint32]bool)
+		s.managed = make(map[uint32]bool)
 	}
 	census := lineage.Of(firsts...)
 	for _, pid := range all {
 		if i, ok := census.Owner(pid); ok && pid != firsts[i] {
-			l.sockets(pid, func(inode uint32) { l.nodes[inode] = i })
+			s.sockets(pid, func(inode uint32) { s.nodes[inode] = i })
 		} else if !ok && commands && lineage.Managed(pid) {
-			l.sockets(pid, func(inode uint32) { l.managed[inode] = true })
+			s.sockets(pid, func(inode uint32) { s.managed[inode] = true })
 		}
 	}
-	return l
+	return s
+}
+
+// direct is owner for the nodes' first processes and this one, which takes no pass over /proc.
+func (l *look) direct(inode uint32) (owner int, ok bool) {
+	own, err := l.own(inode)
+	if own && !l.self {
+		return outside, true
+	}
+	if i, ok := l.firsts().nodes[inode]; ok {
+		return i, true
+	}
+	return unknown, outOfFiles(err)
 }
 
 // owner returns who has a socket open; unknown where that could not be seen.
 func (l *look) owner(inode uint32) int {
-	if i, ok := l.nodes[inode]; ok {
+	if i, ok := l.direct(inode); ok {
 		return i
-	}
-	if l.own[inode] {
-		return outside
 	}
 	below := l.descendants()
 	if i, ok := below.nodes[inode]; ok {
 		return i
 	}
-	if l.blind || below.blind {
+	if l.firsts().blind || below.blind {
 		return unknown
 	}
 	if below.managed != nil && !below.managed[inode] {
@@ -171,7 +223,7 @@ func (l *look) owner(inode uint32) int {
 // dialler returns who has a socket open: this process, before all others, since
 // it dials nodes itself.
 func (l *look) dialler(inode uint32) int {
-	if l.own[inode] {
+	if own, _ := l.own(inode); own {
 		return outside
 	}
 	return l.owner(inode)
@@ -179,12 +231,12 @@ func (l *look) dialler(inode uint32) int {
 
 // sockets tells of the sockets that a process has open, by the 32 bits of their inodes that
 // netlink has, too.
-func (l *look) sockets(pid int, tell func(inode uint32)) {
+func (s *survey) sockets(pid int, tell func(inode uint32)) {
 	open, err := host.OpenSockets(pid)
 	if len(open) == 0 {
 		procfs.AsOwner(pid, func() { open, err = host.OpenSockets(pid) })
 	}
-	l.blind = l.blind || outOfFiles(err)
+	s.blind = s.blind || outOfFiles(err)
 	for _, inode := range open {
 		tell(uint32(inode))
 	}

@@ -5,13 +5,16 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/sys/sockets"
+	"github.com/distkit/dist/runtime/network"
 )
 
 func TestRestartBehindCutWithoutReuseAddr(t *testing.T) {
@@ -89,4 +92,29 @@ func TestBypassOfOtherCluster(t *testing.T) {
 			t.Errorf("from the same cluster: %t; error: %v", from == w, err)
 		}
 	}
+}
+
+// The tracer has seen who connects, so a fault applies without reading any node's descriptors.
+func TestTracedDialCostsNoLook(t *testing.T) {
+	if err := nettrace.Available(); err != nil {
+		t.Skip(err)
+	}
+	w := newWorld(t, 2)
+	w.set(map[network.Pair]network.Condition{{From: 0, To: 1}: {Delay: time.Millisecond}})
+	var looks atomic.Int32
+	pids := w.Network.pids
+	w.Network.pids = func() []int {
+		looks.Add(1)
+		return pids()
+	}
+	in := w.dialInSession(0, w.addrs[1])
+	server := w.accept(1)
+	if n := looks.Load(); n != 0 {
+		t.Errorf("%d looks for a traced connection", n)
+	}
+	w.set(both)
+	io.WriteString(in, "x")
+	silent(t, server)
+	w.set(nil)
+	hear(t, server, "x")
 }
