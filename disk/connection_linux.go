@@ -83,6 +83,8 @@ func (d *Disk) serve(fd, pid int, r *router, ready func(*recorder)) error {
 	}
 	s, err := fuse.NewServer(fs, "/dev/fd/"+strconv.Itoa(fd), &fuse.MountOptions{
 		MaxWrite: maxWrite, MaxBackground: 64, DisableReadDirPlus: true, EnableLocks: true, Name: "dist",
+		// Otherwise the kernel asks for a file's capabilities before each write. See dropSetID.
+		ExtraCapabilities: fuse.CAP_HANDLE_KILLPRIV_V2,
 	})
 	if err != nil {
 		unix.Close(fd)
@@ -253,6 +255,9 @@ func (c *connection) failsReads(n *inode) bool {
 func (c *connection) SetAttr(cancel <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {
 	size, resize := in.GetSize()
 	return c.write(cancel, &in.InHeader, "", false, func(n *inode) error {
+		if in.Valid&fuse.FATTR_KILL_SUIDGID != 0 {
+			c.d.dropSetID(n)
+		}
 		var before unix.Stat_t
 		if err := unix.Fstat(n.fd, &before); err != nil {
 			return err
@@ -303,6 +308,23 @@ func (c *connection) SetAttr(cancel <-chan struct{}, in *fuse.SetAttrIn, out *fu
 		}
 		return c.attr(n, &out.Attr)
 	})
+}
+
+// dropSetID clears the setuid and setgid bits of a file, as Linux does when its owner changes or an
+// unprivileged process modifies it. With CAP_HANDLE_KILLPRIV_V2, the kernel leaves that to the server.
+func (d *Disk) dropSetID(n *inode) {
+	var st unix.Stat_t
+	if unix.Fstat(n.fd, &st) != nil {
+		return
+	}
+	before := st.Mode &^ unix.S_IFMT
+	after := before &^ unix.S_ISUID
+	if before&unix.S_IXGRP != 0 {
+		after &^= unix.S_ISGID
+	}
+	if after != before { // only an unprivileged server can fail here, and then its own write clears them
+		d.amend("mode", n, func() error { return unix.Chmod(n.link(), after) }, func() error { return unix.Chmod(n.link(), before) })
+	}
 }
 
 func (c *connection) truncate(n *inode, in *fuse.SetAttrIn, size int64) error {

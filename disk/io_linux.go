@@ -44,7 +44,12 @@ func (c *connection) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte
 	// A real disk refuses a store to a mapped hole at once, by SIGBUS. Here the store has succeeded
 	// already, so msync gets the error, but dropping the page would lose what no full disk loses.
 	if err == nil || err == unix.ENOSPC && r.writeback && r.room {
-		err = cmp.Or(c.d.change(c.epoch, func() error { return c.d.write(f.n, data, s.off, r.writeback) }), err)
+		err = cmp.Or(c.d.change(c.epoch, func() error {
+			if in.WriteFlags&fuse.WRITE_KILL_SUIDGID != 0 {
+				c.d.dropSetID(f.n)
+			}
+			return c.d.write(f.n, data, s.off, r.writeback)
+		}), err)
 	}
 	if err != nil {
 		return 0, fuse.ToStatus(err)
@@ -93,7 +98,12 @@ func (c *connection) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fus
 	}
 	n, s := c.file(in.Fh).n, span{int64(in.Offset), int64(in.Offset + in.Length)}
 	room := in.Mode&unix.FALLOC_FL_PUNCH_HOLE == 0 && c.d.needsSpace(n, n.fd, s)
-	return c.write(cancel, &in.InHeader, "", room, func(n *inode) error { return c.d.allocate(n, in.Mode, s) })
+	return c.write(cancel, &in.InHeader, "", room, func(n *inode) error {
+		if in.Uid != 0 { // this request has no flag for it
+			c.d.dropSetID(n)
+		}
+		return c.d.allocate(n, in.Mode, s)
+	})
 }
 
 // fsync syncs a span of a file, or a directory. What lies below need not be written for that:

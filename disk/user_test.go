@@ -33,7 +33,7 @@ func TestOrdinaryUser(t *testing.T) {
 	if err := os.Chown(dir, nobody, nobody); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(binary, "-test.v", "-test.run=^(TestModel|TestSame|TestFailedSync|TestDurability)$")
+	cmd := exec.Command(binary, "-test.v", "-test.run=^(TestModel|TestSame|TestFailedSync|TestDurability|TestModifyingDropsSetID)$")
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "TMPDIR="+dir, "HOME="+dir)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
 	out, err := cmd.CombinedOutput()
