@@ -114,14 +114,17 @@ func Select(all []Site, names []string) (selected []Site, err error) {
 	for _, name := range names {
 		name, caller, _ := strings.Cut(name, calledBy)
 		i, exact := slices.BinarySearchFunc(all, name, func(s Site, name string) int { return cmp.Compare(s.Name, name) })
-		if exact {
+		if !exact { // a plan that is written by hand may have it as the output shows it
+			i = slices.IndexFunc(all, func(s Site) bool { return Brief(s.Name) == name })
+		}
+		if i >= 0 {
 			selected = append(selected, all[i])
 			selected[len(selected)-1].Caller = caller
 			continue
 		}
 		before := len(selected)
 		for _, s := range all {
-			if Function(s.Name) == Function(name) {
+			if Function(s.Name) == Function(name) || Function(Brief(s.Name)) == Function(name) {
 				selected = append(selected, s)
 			}
 		}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
@@ -30,7 +31,7 @@ var place = flag.String("place", "process", "where the configuration puts the no
 
 // A scene has two nodes without faults. a has a connection to b.
 type scene struct {
-	*testing.T
+	testing.TB
 	c    *dist.Cluster
 	a, b *dist.Node
 	ab   *dist.Link
@@ -59,8 +60,10 @@ var observations = map[string]func(s scene){
 		s.ends(func() { s.a.Replace(s.Context()) }, missing)
 		s.want(s.a, "read "+s.word, missing)
 	},
-	fault.Pause:  pauses,
-	fault.Resume: pauses,
+	fault.Pause:   pauses,
+	fault.Resume:  pauses,
+	fault.Preempt: preempts,
+	fault.Release: preempts,
 	fault.Failpoint: func(s scene) {
 		s.a.Failpoint(s.Context(), "answer", `return("injected")`)
 		s.want(s.a, "failpoint", "injected")
@@ -145,11 +148,10 @@ func TestKinds(t *testing.T) {
 	_ = (*dist.Node).Disk // which the table hides from distgen
 	for _, k := range fault.Kinds {
 		t.Run(k.Name, func(t *testing.T) {
-			observe := observations[k.Name]
-			if observe == nil {
+			if observations[k.Name] == nil {
 				t.Fatal("this kind has no observation: add one")
 			}
-			s := scene{t, c, c.Node(0), c.Node(1), c.Link(c.Node(0), c.Node(1)), k.Name}
+			s := newScene(t, c, k.Name)
 			switch {
 			case !strings.Contains(k.Places.String(), *place):
 				s.refused(k, "is a "+*place)
@@ -162,24 +164,36 @@ func TestKinds(t *testing.T) {
 				t.Skip(volume.Try())
 			case k.Needs&fault.NeedClock != 0 && clock.Check(clock.Setting{Rate: 2}, 0) != nil:
 				t.Skip(clock.Check(clock.Setting{Rate: 2}, 0))
+			case k.Name == fault.Preempt, k.Name == fault.Release: // only trials have instrumented nodes
+				explore.Run(t, func(t *explore.T) { newScene(t, dist.Require(t), k.Name).observe(k) })
+				return
 			}
-			c.Heal()
-			s.want(s.a, "dial "+s.b.Addr("rpc"), "ok")
-			s.want(s.a, "exchange hello", "ok")
-			before := len(private.Get(c).Applied())
-			observe(s)
-			if applied := private.Get(c).Applied()[before:]; !slices.ContainsFunc(applied, func(a fault.Applied) bool {
-				return a.Op.Kind == k.Name && (a.Hits != 0 || k.Hits == "")
-			}) {
-				t.Errorf("no op of this kind has hit anything: %+v", applied)
-			}
+			s.observe(k)
 		})
+	}
+}
+
+func newScene(t testing.TB, c *dist.Cluster, word string) scene {
+	return scene{t, c, c.Node(0), c.Node(1), c.Link(c.Node(0), c.Node(1)), word}
+}
+
+// observe checks that an op has its effect, and counts as a hit.
+func (s scene) observe(k fault.Kind) {
+	s.c.Heal()
+	s.want(s.a, "dial "+s.b.Addr("rpc"), "ok")
+	s.want(s.a, "exchange hello", "ok")
+	before := len(private.Get(s.c).Applied())
+	observations[k.Name](s)
+	if applied := private.Get(s.c).Applied()[before:]; !slices.ContainsFunc(applied, func(a fault.Applied) bool {
+		return a.Op.Kind == k.Name && (a.Hits != 0 || k.Hits == "")
+	}) {
+		s.Errorf("no op of this kind has hit anything: %+v", applied)
 	}
 }
 
 // refused checks that an op fails where it cannot work.
 func (s scene) refused(k fault.Kind, want string) {
-	op := fault.Op{Kind: k.Name, Nodes: []string{s.a.Name()}, Peers: []string{s.b.Name()}, Args: fault.Args{At: 1, Errno: syscall.EIO, Delay: silence, Rate: 1, Fraction: 1, Factor: 1}}
+	op := fault.Op{Kind: k.Name, Nodes: []string{s.a.Name()}, Peers: []string{s.b.Name()}, Args: fault.Args{At: 1, Errno: syscall.EIO, Delay: silence, Rate: 1, Fraction: 1, Factor: 1, Window: silence}}
 	if k.Needs&fault.NeedDown != 0 { // damage takes no other arguments
 		op.Args = fault.Args{Bits: 1, Bytes: 1}
 	}
@@ -272,6 +286,39 @@ func pauses(s scene) {
 	s.a.Resume()
 	if got, err := answer(c, time.Minute); got != same {
 		s.Errorf("after the pause: %q, %v", got, err)
+	}
+}
+
+// preempts checks that one request stands still until it is released, while the node answers others.
+func preempts(s scene) {
+	faults, done := private.Get(s.a), make(chan fault.Applied, 1)
+	go func() {
+		op := fault.Op{Kind: fault.Preempt, Nodes: []string{s.a.Name()}, Sites: []string{"target.(*server).do: before s.notes.Load(arg)"}, Args: fault.Args{Window: fault.MaxWindow}}
+		a, _ := faults.Apply(s.Context(), op) // an error fails the test
+		done <- a
+	}()
+	var waiting []net.Conn // without an answer so far
+	for len(done) == 0 {
+		c := s.dial(s.a)
+		defer c.Close()
+		fmt.Fprintln(c, "has nothing")
+		if _, err := answer(c, silence); err != nil {
+			waiting = append(waiting, c)
+		}
+	}
+	s.want(s.a, "has nothing", "false")
+	waiting = slices.DeleteFunc(waiting, func(c net.Conn) bool { // those that were only slow
+		_, err := answer(c, silence)
+		return err == nil
+	})
+	if len(waiting) == 0 {
+		s.Fatal("no request stands still")
+	}
+	faults.Apply(s.Context(), (<-done).Op.Undo())
+	for _, c := range waiting {
+		if got, err := answer(c, time.Minute); got != "false" {
+			s.Errorf("after the release: %q, %v", got, err)
+		}
 	}
 }
 
