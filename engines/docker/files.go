@@ -284,7 +284,7 @@ func (r *run) read(ctx context.Context, id, name string) (data []byte, err error
 // open calls f with the archive of a file or directory of a container, at its first entry. It
 // follows symbolic links.
 func (r *run) open(ctx context.Context, id, name string, f func(*tar.Header, *tar.Reader) error) error {
-	for range 8 {
+	for try := range 8 {
 		got, err := r.client.CopyFromContainer(ctx, id, client.CopyFromContainerOptions{SourcePath: name})
 		if errdefs.IsNotFound(err) {
 			return fs.ErrNotExist
@@ -293,6 +293,10 @@ func (r *run) open(ctx context.Context, id, name string, f func(*tar.Header, *ta
 		}
 		content := tar.NewReader(got.Content)
 		h, err := content.Next()
+		if err == io.EOF && try < 2 { // under load, Podman may send nothing for a container that does not run
+			got.Content.Close()
+			continue
+		}
 		if err == nil && h.Typeflag == tar.TypeSymlink {
 			got.Content.Close()
 			name = inside(path.Dir(name), h.Linkname)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"strconv"
 	"strings"
@@ -26,10 +27,10 @@ type process struct {
 	id       string
 	pid      int
 	besides  *besides
-	killed   atomic.Bool // on request
-	frozen   atomic.Bool // by the last request that succeeded
-	orphaned atomic.Bool // killed because its relay is gone
-	limited  bool        // take a kill for the memory limit's: Podman does not always say
+	killed   atomic.Bool   // on request
+	frozen   atomic.Bool   // by the last request that succeeded
+	orphaned atomic.Bool   // killed because its relay is gone
+	blind    time.Duration // how long after its start the daemon may miss that the memory limit has killed it
 	done     chan struct{}
 	exit     diagnostics.Exit // set before done is closed
 }
@@ -60,7 +61,13 @@ func (r *run) start(ctx context.Context, n *directory, id string, c plugin.Comma
 		}
 		return nil, refused(err)
 	}
-	p := &process{client: r.client, id: id, besides: &n.besides, limited: r.podman && c.Memory > 0, done: make(chan struct{})}
+	p := &process{client: r.client, id: id, besides: &n.besides, done: make(chan struct{})}
+	if c.Memory > 0 {
+		p.blind = eventTime // Docker begins to watch when the process already runs
+		if r.podman {
+			p.blind = math.MaxInt64
+		}
+	}
 	if info, err := r.client.ContainerInspect(ctx, id, client.ContainerInspectOptions{}); err == nil && info.Container.State != nil {
 		p.pid = visible(info.Container.State.Pid, id)
 	}
@@ -102,7 +109,7 @@ func (p *process) await(end client.ContainerWaitResult) diagnostics.Exit {
 			continue
 		case p.orphaned.Load():
 			exit.Cause = diagnostics.CauseRemoved
-		case p.limited && exit.Signal == "killed", err == nil && p.ranOutOfMemory(exit, state):
+		case err == nil && p.ranOutOfMemory(exit, state):
 			exit.Cause = diagnostics.CauseOOM
 		}
 		return exit
@@ -117,6 +124,9 @@ func (p *process) await(end client.ContainerWaitResult) diagnostics.Exit {
 func (p *process) ranOutOfMemory(exit diagnostics.Exit, state *container.State) bool {
 	killed := exit.Signal == "killed"
 	exited, err := time.Parse(time.RFC3339Nano, state.FinishedAt)
+	if started, _ := time.Parse(time.RFC3339Nano, state.StartedAt); killed && p.blind > max(exited.Sub(started), 0) {
+		return true
+	}
 	if exit.Code == 0 || killed == state.OOMKilled || err != nil {
 		return exit.Code != 0 && state.OOMKilled
 	}

@@ -52,24 +52,26 @@ func TestRanOutOfMemory(t *testing.T) {
 		status int
 		flag   bool
 		event  time.Duration // after the exit
+		ran    time.Duration
 		want   bool
 	}{
-		{"killed by the kernel", 137, true, -time.Hour, true},
-		{"the event comes late", 137, false, time.Second, true},
-		{"killed by somebody else", 137, false, time.Hour, false},
-		{"gives up when its worker is killed", 1, true, -time.Second, true},
-		{"has survived a kill long ago", 1, true, -time.Minute, false},
-		{"has survived a kill, and succeeds", 0, true, -time.Second, false},
-		{"fails", 1, false, time.Hour, false},
+		{"killed before the daemon watches", 137, false, time.Hour, time.Millisecond, true},
+		{"killed by the kernel", 137, true, -time.Hour, time.Hour, true},
+		{"the event comes late", 137, false, time.Second, time.Hour, true},
+		{"killed by somebody else", 137, false, time.Hour, time.Hour, false},
+		{"gives up when its worker is killed", 1, true, -time.Second, time.Hour, true},
+		{"has survived a kill long ago", 1, true, -time.Minute, time.Hour, false},
+		{"has survived a kill, and succeeds", 0, true, -time.Second, time.Hour, false},
+		{"fails", 1, false, time.Hour, time.Hour, false},
 	} {
-		p := &process{id: "1", client: fakeDaemon(t, func(w http.ResponseWriter, r *http.Request) {
+		p := &process{id: "1", blind: eventTime, client: fakeDaemon(t, func(w http.ResponseWriter, r *http.Request) {
 			since, _ := strconv.ParseFloat(r.FormValue("since"), 64)
 			until, _ := strconv.ParseFloat(r.FormValue("until"), 64)
 			if at := float64(exited.Add(test.event).Unix()); since <= at && at <= until {
 				io.WriteString(w, `{"Type": "container", "Action": "oom"}`)
 			}
 		})}
-		state := &container.State{OOMKilled: test.flag, FinishedAt: exited.Format(time.RFC3339Nano)}
+		state := &container.State{OOMKilled: test.flag, StartedAt: exited.Add(-test.ran).Format(time.RFC3339Nano), FinishedAt: exited.Format(time.RFC3339Nano)}
 		if got := p.ranOutOfMemory(exitOf(test.status), state); got != test.want {
 			t.Errorf("%s: out of memory = %t, want %t", test.name, got, test.want)
 		}
