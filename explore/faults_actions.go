@@ -132,11 +132,11 @@ func (x *executor) act(i int, s faultplan.Step, nodes []string, own *progress) {
 	own.inject() // the next step is to overlap it
 	until, hits, why := x.expect(s.Until, slowPoll), int64(0), "skipped: its nodes were down"
 	for round := 0; round < max(s.Rounds, 1)*len(nodes) && x.ctx.Err() == nil; round++ {
-		if pending := x.operator.pending; pending != nil && pending.undo() != nil {
-			why = "skipped: " + pending.name + " had not been undone"
-			break
-		}
-		if x.operator.pending != nil {
+		if pending := x.operator.pending; pending != nil {
+			if pending.undo() != nil {
+				why = "skipped: " + pending.name + " had not been undone"
+				break
+			}
 			x.operator.pending = nil
 			x.settle()
 		}

@@ -41,11 +41,11 @@ type flight struct {
 	spared   bool // no other trial starts until it has ended
 }
 
-// each runs the trials that next returns, as many at once as the searcher and parallel allow, and passes their outcomes to done.
+// each runs the trials that next returns, as many at once as the searcher allows, or each alone, and passes their outcomes to done.
 // next is asked again after each outcome. each returns when no trial is running and next has no more,
 // when ctx ends, or when done returns false, which cancels the other trials. The result has the trials
 // that were cut off while their outcome was still wanted.
-func (s *searcher) each(ctx context.Context, parallel int, next func() (spec, bool), done func(spec, outcome) bool) (cutOff []outcome) {
+func (s *searcher) each(ctx context.Context, alone bool, next func() (spec, bool), done func(spec, outcome) bool) (cutOff []outcome) {
 	type result struct {
 		*flight
 		outcome
@@ -55,7 +55,7 @@ func (s *searcher) each(ctx context.Context, parallel int, next func() (spec, bo
 	results, flights := make(chan result), make(map[*flight]bool)
 	serving := make(chan struct{}, 1)
 	for wanted := true; ; {
-		for len(flights) < min(parallel, s.parallel) && ctx.Err() == nil && !s.spares(flights) {
+		for len(flights) < s.parallel && (!alone || len(flights) == 0) && ctx.Err() == nil && !s.spares(flights) {
 			sp, ok := next()
 			if !ok {
 				break
@@ -215,7 +215,7 @@ func (s *searcher) replay(ctx context.Context, t *tally, plan faultplan.Plan, tr
 // untilSuspect runs trials until one ends the series, or times out under an unknown load. After such a
 // timeout it lets the running trials finish, and returns all that have timed out.
 func (s *searcher) untilSuspect(ctx context.Context, t *tally, next func() (spec, bool)) (suspects []outcome) {
-	cutOff := s.each(ctx, maxParallel, func() (spec, bool) {
+	cutOff := s.each(ctx, false, func() (spec, bool) {
 		if len(suspects) > 0 {
 			return spec{}, false
 		}
@@ -238,7 +238,7 @@ func (s *searcher) untilSuspect(ctx context.Context, t *tally, next func() (spec
 // Each has a try, and all together have at least so many.
 func (s *searcher) repeatAlone(ctx context.Context, t *tally, suspects []outcome, tries int) {
 	started, ended, repeated := 0, 0, -1
-	s.each(ctx, 1, func() (spec, bool) {
+	s.each(ctx, true, func() (spec, bool) {
 		if t.end != nil || started == max(tries, len(suspects)) {
 			return spec{}, false
 		}

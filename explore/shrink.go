@@ -164,11 +164,7 @@ type round struct {
 
 // try runs a round. Only a failure with the original's signature counts as one.
 func (k *shrinker) try(ctx context.Context, r round) {
-	parallel := maxParallel
-	if r.alone {
-		parallel = 1
-	}
-	k.each(ctx, parallel, func() (spec, bool) {
+	k.each(ctx, r.alone, func() (spec, bool) {
 		if !time.Now().Before(r.until) {
 			return spec{}, false
 		}

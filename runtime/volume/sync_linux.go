@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/sys/procfs"
+	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/passfd"
 )
 
@@ -95,10 +96,8 @@ func (s *Started) disconnect() {
 // any copy of a descriptor does that. The kernel's own writeback for the call comes too late, and the
 // server must not ask for it, since it could not be killed while it waits for itself.
 func writeBack(thread int, onDisk func(fd int) bool) {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", thread))
-	_, rest, _ := strings.Cut(string(status), "\nTgid:\t")
-	text, _, _ := strings.Cut(rest, "\n")
-	pid, _ := strconv.Atoi(text)
+	status, _ := host.Read(fmt.Sprintf("/proc/%d/status", thread))
+	pid, _ := strconv.Atoi(host.Value(status, "Tgid:"))
 	pidfd, err := unix.PidfdOpen(pid, 0)
 	if err != nil {
 		return

@@ -103,8 +103,7 @@ type Builder struct {
 }
 
 // BuildAll builds the programs of a request, all at once. The result has an element for each group,
-// which is nil for the test binary unless that is
-// instrumented. After an error it still names the inputs that are known.
+// which is nil for the test binary unless that is instrumented. After an error it still names the inputs that are known.
 func (b Builder) BuildAll(ctx context.Context, r *lease.Request) ([]*program.Executable, error) {
 	built := make([]*program.Executable, len(r.Groups))
 	errs := make([]error, len(r.Groups))
@@ -146,9 +145,6 @@ var testBinaries sync.Map
 
 // testBinary builds the tests of this process again, instrumented.
 func (b Builder) testBinary(ctx context.Context, r *lease.Request) (*program.Executable, error) {
-	if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Path, "command-line-arguments") {
-		return nil, failure.Prepare("instrument the test binary", "", errors.New("go test was given files, which cannot be built again: give it a package"))
-	}
 	p := &config.Program{Name: path.Base(r.Package) + ".test", Package: r.Package}
 	for _, pattern := range r.Binary.Instrument {
 		if preempt.IsRelative(pattern) { // distributed.toml may be outside the module
@@ -159,6 +155,9 @@ func (b Builder) testBinary(ctx context.Context, r *lease.Request) (*program.Exe
 	key := strings.Join(p.Instrument, "\n")
 	if x, ok := testBinaries.Load(key); ok {
 		return x.(*program.Executable), nil
+	}
+	if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Path, "command-line-arguments") {
+		return nil, failure.Prepare("instrument the test binary", "", errors.New("go test was given files, which cannot be built again: give it a package"))
 	}
 	x, err := program.Build(ctx, p, program.Options{Dir: cmp.Or(program.TestedModule(), r.Dir), Flags: r.Flags, Root: b.Root})
 	if err == nil {

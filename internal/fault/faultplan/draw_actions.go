@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"sync"
 
 	"github.com/distkit/dist/internal/fault"
 )
@@ -11,9 +12,12 @@ import (
 // Action is the Kind of a step that calls a function of the test.
 const Action = "action"
 
+// actionName is compiled on first use: most programs that link this package have no action.
+var actionName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\pN_.-]+$`) })
+
 // CheckAction returns why an action cannot have a name.
 func CheckAction(name string) error {
-	if ok, _ := regexp.MatchString(`^[\pL\pN_.-]+$`, name); !ok {
+	if !actionName().MatchString(name) {
 		return fmt.Errorf(`%q is not a name for an action: write one word, such as "transfer"`, name)
 	}
 	if fault.Lookup(name) != nil || name == Action {
