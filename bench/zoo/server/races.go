@@ -7,7 +7,12 @@ import (
 	"time"
 )
 
-// This file has the code with planted races. Each window is a few instructions wide.
+// This file has the code with planted races. Each window is a few instructions wide. Two requests that run
+// on two cores meet in such a window within seconds, so those races that need no fault take several
+// whole requests to pass through it.
+
+// auditEvery says which requests get a ticket and an arena.
+const auditEvery = 8
 
 // tickets number requests, so that a leader can refuse to carry one out twice.
 type tickets struct {
@@ -17,8 +22,9 @@ type tickets struct {
 
 func (t *tickets) take() int64 {
 	if bug("ticket-not-atomic") {
-		t.last.Store(t.last.Load() + 1)
-		return t.last.Load()
+		ticket := t.last.Load() + 1
+		t.last.Store(ticket)
+		return ticket
 	}
 	return t.last.Add(1)
 }
@@ -31,28 +37,30 @@ func (t *tickets) redeem(ticket int64) bool {
 	return isNew
 }
 
-// spare is a buffer that no request is using.
-var spare = make(chan []byte, 1)
+// buffers are used in turn.
+var buffers struct {
+	turn atomic.Uint32
+	ring [auditEvery]struct {
+		busy atomic.Bool
+		data []byte
+	}
+}
 
 // render returns the bytes of an answer.
-func render(body string) string {
-	var buf []byte
-	select {
-	case buf = <-spare:
-	default:
+func render(body string) []byte {
+	b := &buffers.ring[buffers.turn.Add(1)%auditEvery]
+	if !b.busy.CompareAndSwap(false, true) {
+		return []byte(body)
 	}
-	buf = append(buf[:0], body...)
-	if !bug("buffer-reused-early") {
-		body = string(buf)
-	}
-	select {
-	case spare <- buf:
-	default:
-	}
+	b.data = append(b.data[:0], body...)
+	data, answer := b.data, make([]byte, len(body))
 	if bug("buffer-reused-early") {
-		body = string(buf)
+		b.busy.Store(false)
+	} else {
+		defer b.busy.Store(false)
 	}
-	return body
+	copy(answer, data)
+	return answer
 }
 
 // An arena is shared by two requests, and freed by the last of them.
