@@ -15,7 +15,6 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/internal/unattended"
 )
 
 // The optional methods of adapters, besides io.Closer.
@@ -118,7 +117,7 @@ func guard[T any](w *Workload, k callKind, ctx, giveUp context.Context, f func(c
 		err   error
 	}
 	results, abandoned := make(chan result), make(chan struct{})
-	go func() {
+	w.callers.Go(func() {
 		r, returned := result{err: errors.New("the adapter has not returned")}, false
 		defer func() {
 			if v := recover(); v != nil {
@@ -134,9 +133,9 @@ func guard[T any](w *Workload, k callKind, ctx, giveUp context.Context, f func(c
 				late(r.value, r.err)
 			}
 		}()
-		unattended.Do(ctx, func(err error) { w.fail(fmt.Errorf("a node panicked: %w", err)) }, func(ctx context.Context) { r.value, r.err = f(ctx) })
+		r.value, r.err = f(w.callers.Mark(ctx))
 		returned = true
-	}()
+	})
 	select {
 	case r := <-results:
 		return r.value, r.err

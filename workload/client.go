@@ -127,6 +127,7 @@ func (w *Workload) closeAll() {
 		wg.Go(c.disconnect)
 	}
 	wg.Wait()
+	w.callers.Close()
 }
 
 // step tries one operation, and returns how long to rest before the next.

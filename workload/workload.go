@@ -26,6 +26,7 @@ import (
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/unattended"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/network"
@@ -44,6 +45,8 @@ type Workload struct {
 	began  time.Time
 	ctx    context.Context                 // of the clients until Check
 	save   func() (file string, err error) // nil if no artifacts are kept
+
+	callers *unattended.Pool // of the goroutines that call adapters
 
 	replicas atomic.Bool   // an adapter has had the method State
 	worked   atomic.Uint32 // the kinds of call that adapters have answered without an error
@@ -134,6 +137,7 @@ func newPrefix() string { return fmt.Sprintf("w%08x-", rand.Uint32()) }
 func start[C any](t testing.TB, c *dist.Cluster, name, model string, dial func(*dist.Node) (C, error), opts []Option, gen func(*options) generator) *Workload {
 	t.Helper()
 	w := &Workload{t: t, scope: scope.Of(t), ctx: t.Context(), began: time.Now(), stop: func() {}, log: oplog.Log{Workload: name, Model: model, Initial: oplog.Nil}}
+	w.callers = unattended.NewPool(func(err error) { w.fail(fmt.Errorf("a node panicked: %w", err)) })
 	w.options = options{timeout: time.Second, liveness: 30 * time.Second}
 	for _, opt := range opts {
 		if w.require(opt != nil, "an option is nil"); opt != nil {

@@ -19,7 +19,7 @@ var goroutines sync.Map // goroutine id → Reporter
 // Do runs f. Calls are unattended if they use f's context. Since a closure may well use the test's
 // context instead, so are all calls by this goroutine and by those that it starts directly.
 func Do(ctx context.Context, r Reporter, f func(context.Context)) {
-	id, _ := stack.Goroutine()
+	id := stack.ID()
 	goroutines.Store(id, r)
 	defer goroutines.Delete(id)
 	f(With(ctx, r))
