@@ -304,7 +304,11 @@ func (r *rewriter) source(n ast.Node) string {
 	if before, _, found := strings.Cut(text, "func("); found {
 		text = before + "func"
 	}
-	return fmt.Sprintf("%.*s", maxSource, strings.Join(strings.Fields(text), " "))
+	line := []rune(strings.Join(strings.Fields(text), " "))
+	if len(line) > maxSource {
+		line = append(line[:maxSource], '…')
+	}
+	return string(line)
 }
 
 func (r *rewriter) call(n ast.Node, side, what string) string {
