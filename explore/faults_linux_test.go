@@ -119,6 +119,10 @@ func TestFaultsOverlap(t *testing.T) {
 				return slices.ContainsFunc(c.Faults(), func(f dist.Fault) bool { return f.Kind == fault.DiskFail && f.Hits > 0 })
 			})))
 		wantOps(t, c, "kill power-off restart", "pause kill restart disk-fail disk-heal restart", "kill-at restart")
+		ops := private.Get(c).Applied()
+		if healed, restarted := ops[len(ops)-2], ops[len(ops)-1]; restarted.Over.Sub(healed.Over) < aftermath {
+			t.Errorf("node-2 had only %v to go on after its disk error", restarted.Over.Sub(healed.Over))
+		}
 	})
 	wantVerdict(t, o, passed, "")
 }

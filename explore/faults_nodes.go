@@ -21,6 +21,9 @@ const (
 	startedTimeout = 30 * time.Second
 	// damagedTimeout limits the start of a node with damaged files, which may never become ready.
 	damagedTimeout = 5 * time.Second
+	// A node that has survived a disk error restarts after so many answers, or this long.
+	aftermathAnswers = 8
+	aftermath        = 200 * time.Millisecond
 )
 
 // A member is a node that steps act on. Steps overlap, so a node restarts only when the last one that
@@ -98,8 +101,14 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 	case fault.DiskFail, fault.DiskFull: // a node that starts on such a disk may well exit
 		m.holds++
 		op, ok := x.apply(ctx, op)
-		// Few programs go on after an error of their disk, and some exit only much later.
-		return func() { x.undo(op); release(x.hasHit(op)) }, ok
+		return func() {
+			x.undo(op)
+			hit := x.hasHit(op)
+			if hit && m.Running() { // if it has swallowed the error, it now builds on what is missing
+				x.answered(aftermathAnswers, x.paced(aftermath))
+			}
+			release(hit) // some programs exit only much later
+		}, ok
 
 	case fault.KillAt, fault.PowerOffAt:
 		op, _ := x.apply(ctx, op)

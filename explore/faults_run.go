@@ -253,16 +253,24 @@ func (x *executor) expect(e faultplan.Event, every time.Duration) (wait func()) 
 // awaitAnswers waits until the clients have had n answers in all. It is more patient while they keep a
 // pace that will soon get there, so that a step means the same on a busy machine.
 func (x *executor) awaitAnswers(n int) {
-	defer x.t.scope.Pace.Hurry()()
 	for rounds := 2; rounds >= 0; rounds-- {
 		before := x.t.answers()
-		ctx, cancel := context.WithTimeout(x.ctx, x.paced(faultplan.Patience))
-		err := x.t.awaitAnswers(ctx, n)
-		cancel()
-		if now := x.t.answers(); err == nil || now+rounds*(now-before) < n {
+		if x.answered(n-before, x.paced(faultplan.Patience)) {
+			return
+		}
+		if now := x.t.answers(); now+rounds*(now-before) < n {
 			return
 		}
 	}
+}
+
+// answered lets the clients run at full speed until they have had n more answers, and reports whether
+// that was within a limit.
+func (x *executor) answered(n int, limit time.Duration) bool {
+	defer x.t.scope.Pace.Hurry()()
+	ctx, cancel := context.WithTimeout(x.ctx, limit)
+	defer cancel()
+	return x.t.awaitAnswers(ctx, x.t.answers()+n) == nil
 }
 
 // maxSlowness limits how much longer steps wait for a slow system.
