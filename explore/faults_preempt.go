@@ -1,7 +1,6 @@
 package explore
 
 import (
-	"context"
 	"slices"
 	"sync"
 	"time"
@@ -27,7 +26,7 @@ func (x *executor) preempt(s faultplan.Step, ops []fault.Op, own, next *progress
 		mu.Lock()
 		defer mu.Unlock()
 		parked = append(parked, goroutines...)
-		return func() { x.undo(op) }, len(goroutines) > 0
+		return sync.OnceFunc(func() { x.undo(op) }), len(goroutines) > 0
 	}
 	var all, parking sync.WaitGroup
 	for _, op := range ops {
@@ -69,32 +68,37 @@ func (x *executor) tryPreempt(op fault.Op) (_ fault.Op, parked preempt.Goroutine
 	return a.Op, parked
 }
 
-// takeTurns parks one goroutine after the other, each until the clients have had some answers without it.
+// takeTurns parks one goroutine after the other. One that the clients can do without stays parked during
+// the next rounds, so the same operations overtake several.
 func (x *executor) takeTurns(s faultplan.Step, op fault.Op, park func(fault.Op) (release func(), ok bool)) {
 	defer x.t.scope.Pace.Hurry()()
-	await := func(limit time.Duration) {
-		ctx, cancel := context.WithTimeout(x.ctx, limit)
-		defer cancel()
-		if s.Until.Answers == 0 || x.t.awaitAnswers(ctx, x.t.answers()+s.Until.Answers) != nil {
-			<-ctx.Done()
+	overtaken := func(limit time.Duration) bool {
+		if s.Until.Answers == 0 {
+			x.sleep(limit)
+			return true
 		}
+		return x.answered(s.Until.Answers, limit)
 	}
 	// A goroutine may hold a lock that all operations need. How long they take without it tells.
 	var pace time.Duration
 	if began := time.Now(); s.Until.Answers > 0 {
-		await(maxPace)
+		overtaken(maxPace)
 		pace = time.Since(began)
 	}
-	op.Args.Window = max(op.Args.Window, 2*pace)
+	op.Args.Window, op.Args.Goroutines = max(op.Args.Window, 2*pace), 1
+	var releases []func() // by round
 	for round := 0; round < s.Rounds && x.ctx.Err() == nil; round++ {
+		if oldest := round - max(s.Args.Goroutines, 1); oldest >= 0 {
+			releases[oldest]()
+		}
 		if s.Sites != nil {
 			op.Sites = []string{s.Sites[round%len(s.Sites)]}
 		}
 		release, ok := park(op)
-		if ok {
-			await(max(time.Duration(s.For), 2*pace))
+		defer release()
+		if releases = append(releases, release); !ok || !overtaken(max(time.Duration(s.For), 2*pace)) {
+			release()
 		}
-		release()
 	}
 }
 

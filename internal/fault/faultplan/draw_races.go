@@ -13,13 +13,13 @@ const raceShare = 0.5
 // races makes a trial of preemptions. Most have stragglers, and several of them: an outage tries only one
 // site of each goroutine, and takes little CPU time compared with the start of a cluster.
 func (d *drawer) races() {
-	if (d.cutOff() != "" || d.crash() != "" || d.Actions != nil) && d.chance(0.75) {
+	if (d.cutOff() != "" || d.crash() != "" || d.Actions != nil) && d.chance(2.0/3) {
 		for range 5 {
 			d.episode((*drawer).straggle)
 		}
 		return
 	}
-	for range 2 {
+	for range 3 {
 		d.episode((*drawer).interleave)
 	}
 }
@@ -49,11 +49,12 @@ func (d *drawer) straggle() {
 	d.add(outage)
 }
 
-// interleave parks one goroutine after the other, without any fault, while clients overtake it.
+// interleave parks one goroutine after the other, without any fault, while clients overtake them. It takes
+// one node: on all at once, some goroutine that the clients need would always be parked.
 func (d *drawer) interleave() {
 	d.add(Step{
-		Kind: fault.Preempt, Nodes: oneOf(d, d.holder(), d.holder(), d.holder(), d.other(), []Target{All}),
-		Args:   fault.Args{Fraction: 0.5, Window: 20 * time.Millisecond, Goroutines: 1},
-		Rounds: 40, Until: Event{Answers: 2 << d.IntN(3)}, For: d.ms(5, 20),
+		Kind: fault.Preempt, Nodes: oneOf(d, d.holder(), d.holder(), d.holder(), d.holder(), d.other()),
+		Args:   fault.Args{Fraction: 0.5, Window: 20 * time.Millisecond, Goroutines: 6},
+		Rounds: 50, Until: Event{Answers: oneOf(d, 2, 2, 4)}, For: d.ms(5, 20),
 	})
 }
