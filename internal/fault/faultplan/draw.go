@@ -53,6 +53,10 @@ func Draw(seed uint64, space Space) []Step {
 	if d.harmful != nil && d.chance(max(0.15, float64(len(d.harmful))/float64(len(d.harmful)+len(d.harmless)))) && d.damage() {
 		return d.steps
 	}
+	if d.harmless != nil && d.chance(freeShare) {
+		d.episode((*drawer).free)
+		return d.steps
+	}
 	for d.harmless != nil && d.took < span {
 		d.episode(d.shape())
 	}

@@ -43,16 +43,23 @@ func (d *drawer) shape() func(*drawer) {
 	return shapes[next].draw
 }
 
-func (d *drawer) crash() string { return d.kind(fault.Kill, fault.PowerOff, fault.Stop) }
+var (
+	crashes = []string{fault.Kill, fault.PowerOff, fault.Stop}
+	// cutOffs take a node away and keep its memory. A kind that is repeated is drawn more often.
+	cutOffs = []string{fault.Sever, fault.Sever, fault.Sever, fault.Cut, fault.Pause, fault.Isolate, fault.Partition}
+)
+
+func takesAway(kind string) bool {
+	return slices.Contains(crashes, kind) || slices.Contains(cutOffs, kind) || Armed(kind)
+}
+
+func (d *drawer) crash() string { return d.kind(crashes...) }
 
 func (d *drawer) armed() string {
 	return d.kind(fault.KillAt, fault.PowerOffAt, fault.PowerOffAt, fault.Failpoint)
 }
 
-// cutOff returns a kind that takes a node away and keeps its memory.
-func (d *drawer) cutOff() string {
-	return d.kind(fault.Sever, fault.Sever, fault.Sever, fault.Cut, fault.Pause, fault.Isolate, fault.Partition)
-}
+func (d *drawer) cutOff() string { return d.kind(cutOffs...) }
 
 func (d *drawer) outage() string {
 	if d.chance(0.5) {
@@ -73,24 +80,6 @@ func (d *drawer) outlast(usual Duration) Duration {
 		return d.ms(2000, 3500)
 	}
 	return usual
-}
-
-// mixed is one to three overlapping faults of any kind, for what the other shapes have not foreseen.
-func (d *drawer) mixed() {
-	for range 1 + d.IntN(3) {
-		s := Step{Kind: oneOf(d, d.harmless...), Nodes: d.anyNode(), After: d.ms(0, 200), For: d.outlast(oneOf(d, d.ms(10, 60), d.ms(200, 600)))}
-		if OnLinks(s.Kind) {
-			switch d.IntN(4) {
-			case 0: // outbound
-				s.Peers = []Target{All}
-			case 1: // inbound
-				s.Nodes, s.Peers = []Target{All}, s.Nodes
-			case 2: // one link, which leaves a bridge
-				s.Peers, s.Both = []Target{s.Nodes[0] + "+1"}, true
-			}
-		}
-		d.add(s)
-	}
 }
 
 // lag has a replica miss a little or a lot, so that it catches up from the log or from a snapshot. It
