@@ -299,17 +299,20 @@ func keepSteps(steps []faultplan.Step, keep func(i int) bool) (kept []faultplan.
 // by rare luck. It also tries simpler steps in them.
 func (k *shrinker) compete(ctx context.Context, until time.Time) {
 	k.try(ctx, round{until: until, next: func() *candidate {
-		c := k.best(func(c *candidate) float64 { return k.beta(c.failures, c.runs-c.failures+1) })
-		settled := c.runs+c.running > minRuns
-		if len(c.variants) > 0 && (settled || k.rand.IntN(2) == 0) {
-			v := k.candidate(c.variants[0])
-			v.simplified, c.variants = c.simplified+1, c.variants[1:]
-			return v
+		const draws = 8 // one would end the round while a better candidate is still likely
+		for range draws {
+			c := k.best(func(c *candidate) float64 { return k.beta(c.failures, c.runs-c.failures+1) })
+			settled := c.runs+c.running > minRuns
+			if len(c.variants) > 0 && (settled || k.rand.IntN(2) == 0) {
+				v := k.candidate(c.variants[0])
+				v.simplified, c.variants = c.simplified+1, c.variants[1:]
+				return v
+			}
+			if !settled || c.failures < minRuns {
+				return c
+			}
 		}
-		if settled && c.failures >= minRuns {
-			return nil
-		}
-		return c
+		return nil
 	}})
 }
 
