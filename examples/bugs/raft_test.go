@@ -27,7 +27,7 @@ import (
 //dist:nodes=3 ports=raft group=control
 func TestRaft697(t *testing.T) {
 	reproduce(t, 1, func(t *testing.T, c *dist.Cluster) (seen symptom) {
-		if _, err := dist.CallAll(t.Context(), c, startRaft, struct{}{}); err != nil {
+		if _, err := dist.CallAll(t.Context(), c, startRaft, raftTransport{Timeout: time.Second}); err != nil {
 			t.Fatal(err)
 		}
 		old := raftLeader(t, c.Nodes())
@@ -50,6 +50,51 @@ func TestRaft697(t *testing.T) {
 		return seen
 	})
 }
+
+// A transfer of leadership waits for the goroutine that replicates to its target. If that is stuck for two transfers,
+// and exits because the leader is deposed, the second never ends. When the server leads again, it refuses all writes.
+//
+// No release has a fix. The control is the same release in the same scenario, but with one transfer.
+//
+//dist:nodes=3 ports=raft group=raft-1_8_0
+//dist:nodes=3 ports=raft group=control
+func TestRaft696(t *testing.T) {
+	reproduce(t, 1, func(t *testing.T, c *dist.Cluster) symptom {
+		// A pipeline would get past the second transfer by chance.
+		if _, err := dist.CallAll(t.Context(), c, startRaft, raftTransport{Timeout: time.Minute, MaxRPCsInFlight: 1}); err != nil {
+			t.Fatal(err)
+		}
+		old := raftLeader(t, c.Nodes())
+		others := slices.DeleteFunc(c.Nodes(), func(n *dist.Node) bool { return n == old })
+		c.Link(old, others[0]).Both().Cut()
+		callRaft(t, old, commitAroundSnapshot, 1) // so that the target lags
+		callRaft(t, old, transferTo, others[0].Index())
+		if !strings.HasPrefix(old.Name(), "control") {
+			callRaft(t, old, transferTo, others[0].Index())
+		}
+		c.Isolate(old)
+		raftLeader(t, others)
+		c.Heal()
+		dist.Eventually(t, time.Minute, func(t testing.TB) {
+			for _, n := range others {
+				callRaft(t, n, transferTo, old.Index())
+			}
+			if !callRaft(t, old, raftStatus, struct{}{}).Elected {
+				t.Errorf("%s does not lead again", old.Name())
+			}
+		})
+		for end := time.Now().Add(3 * time.Second); time.Now().Before(end); time.Sleep(100 * time.Millisecond) { // a transfer times out after 1 s
+			if _, err := dist.Call(t.Context(), old, commitAroundSnapshot, 1); err == nil {
+				return ""
+			} else if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+				t.Fatal(err)
+			}
+		}
+		return symptomf("the leader refuses every write: %v", raft.ErrLeadershipTransferInProgress)
+	})
+}
+
+func init() { dist.RegisterErrors(raft.ErrLeadershipTransferInProgress) }
 
 func callRaft[In, Out any](t testing.TB, n *dist.Node, fn func(context.Context, In) (Out, error), in In) Out {
 	t.Helper()
@@ -78,7 +123,12 @@ var (
 	raftFSM    entryCounter
 )
 
-func startRaft(ctx context.Context, _ struct{}) (struct{}, error) {
+type raftTransport struct {
+	Timeout         time.Duration
+	MaxRPCsInFlight int
+}
+
+func startRaft(ctx context.Context, with raftTransport) (struct{}, error) {
 	self := dist.Self(ctx)
 	var members raft.Configuration
 	for _, addr := range self.Addrs("raft") {
@@ -88,7 +138,7 @@ func startRaft(ctx context.Context, _ struct{}) (struct{}, error) {
 	if err != nil {
 		return struct{}{}, err
 	}
-	transport, err := raft.NewTCPTransport(self.ListenAddr("raft"), addr, 3, time.Second, nil)
+	transport, err := raft.NewTCPTransportWithConfig(self.ListenAddr("raft"), addr, &raft.NetworkTransportConfig{MaxPool: 3, Timeout: with.Timeout, MaxRPCsInFlight: with.MaxRPCsInFlight})
 	if err != nil {
 		return struct{}{}, err
 	}
@@ -104,13 +154,27 @@ func startRaft(ctx context.Context, _ struct{}) (struct{}, error) {
 }
 
 type raftState struct {
+	Elected            bool
 	Leads              bool // and has committed in its term
 	Applied, Snapshots uint64
 }
 
 func raftStatus(context.Context, struct{}) (raftState, error) {
-	leads := raftServer.State() == raft.Leader && raftServer.Barrier(0).Error() == nil
-	return raftState{leads, raftFSM.applied.Load(), raftFSM.restored.Load()}, nil
+	elected := raftServer.State() == raft.Leader
+	return raftState{elected, elected && raftServer.Barrier(0).Error() == nil, raftFSM.applied.Load(), raftFSM.restored.Load()}, nil
+}
+
+// transferTo tries to hand the leadership to the node with an index. Like an operator, it tries again if the
+// last transfer has not quite ended.
+func transferTo(ctx context.Context, index int) (struct{}, error) {
+	addr := dist.Self(ctx).Addrs("raft")[index]
+	for range 10 {
+		if raftServer.LeadershipTransferToServer(raft.ServerID(addr), raft.ServerAddress(addr)).Error() != raft.ErrLeadershipTransferInProgress {
+			break
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	return struct{}{}, nil
 }
 
 // appendUncommitted returns when a leader without followers has taken the entries, and stepped down.
