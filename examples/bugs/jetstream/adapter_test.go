@@ -26,8 +26,8 @@ type client struct {
 	node *dist.Node
 }
 
-func dial(n *dist.Node) (client, error) {
-	conn, err := nats.Connect(n.Addr("client"), nats.NoReconnect())
+func dial(n *dist.Node, options ...nats.Option) (client, error) {
+	conn, err := nats.Connect(n.Addr("client"), append(options, nats.NoReconnect())...)
 	if err != nil {
 		return client{}, err
 	}

@@ -1,8 +1,10 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,6 +21,7 @@ var faults = map[string]explore.Option{
 	"":        explore.Also("stop"),
 	"kills":   explore.Only("kill"),
 	"crashes": explore.Only("kill", "kill-at", "stop", "pause", "cut", "sever", "delay"), // no power failures
+	"outages": explore.Only("pause", "cut", "sever", "delay", "preempt"),                 // no restarts
 	"damage":  explore.Only("stop", "flip-bits"),
 }
 
@@ -29,7 +32,15 @@ var faults = map[string]explore.Option{
 func TestExplore(t *testing.T) {
 	kinds, ok := faults[os.Getenv("NATS_FAULTS")]
 	if !ok {
-		t.Fatalf("NATS_FAULTS is %q: set it to kills, crashes or damage, or unset it", os.Getenv("NATS_FAULTS"))
+		t.Fatalf("NATS_FAULTS is %q: set it to kills, crashes, outages or damage, or unset it", os.Getenv("NATS_FAULTS"))
+	}
+	options := []explore.Option{kinds}
+	for name := range strings.SplitSeq(cmp.Or(os.Getenv("NATS_ACTIONS"), allActions), ",") {
+		if f := actions[name]; f != nil {
+			options = append(options, explore.Action(name, f))
+		} else if name != "none" {
+			t.Fatalf("NATS_ACTIONS has %q: set it to none or to some of %s, or unset it", name, allActions)
+		}
 	}
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
@@ -52,7 +63,7 @@ func TestExplore(t *testing.T) {
 				return queue{client}, err
 			})
 		}
-		t.Faults(c, explore.Role("leader", leader(c)), kinds)
+		t.Faults(c, append([]explore.Option{explore.Role("leader", leader(c))}, options...)...)
 		w.Check()
 	})
 }
