@@ -71,6 +71,13 @@ func (c client) do(ctx context.Context, method, path string, body []byte, answer
 	return fmt.Errorf("%s: %s", resp.Status, bytes.TrimSpace(body))
 }
 
+// post returns an action that sends one request to its node.
+func post(path string) func(context.Context, *dist.Node) error {
+	return func(ctx context.Context, n *dist.Node) error {
+		return client{"http://" + n.Addr("client"), http.DefaultClient}.do(ctx, "POST", path, nil, new(any))
+	}
+}
+
 // leader returns a function that finds the leader of the latest term.
 func leader(c *dist.Cluster) func(context.Context) (*dist.Node, error) {
 	return func(ctx context.Context) (found *dist.Node, _ error) {

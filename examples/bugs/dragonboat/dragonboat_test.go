@@ -19,7 +19,8 @@ func TestExplore(t *testing.T) {
 			explore.Choose(t, "-keep=5", "-keep=100"),
 			explore.Choose(t, "-check-quorum=true", "-check-quorum=false")))
 		w := workload.Register(t, c, dial)
-		t.Faults(c, explore.Role("leader", leader(c)), explore.Also("disk-fail"))
+		t.Faults(c, explore.Role("leader", leader(c)), explore.Also("disk-fail"),
+			explore.Action("snapshot", post("/snapshot")), explore.Action("transfer", post("/transfer")))
 		w.Check()
 	})
 }

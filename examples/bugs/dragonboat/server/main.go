@@ -2,6 +2,8 @@
 //
 //	GET /get?key=K   a linearizable read
 //	POST /write      {"Key": K, "Value": V, "Old": O}; the answer is whether it has written
+//	POST /snapshot   takes a snapshot of this replica, and compacts its log
+//	POST /transfer   asks for a new leader: this server, or the next if this one leads
 //	GET /digest      of this replica
 //	GET /status      the leader and its term, as far as this server knows
 //
@@ -66,6 +68,16 @@ func main() {
 		}
 		result, err := nh.SyncPropose(ctx, nh.GetNoOPSession(shard), entry)
 		return result.Value == 1, err
+	})
+	handle("POST /snapshot", func(ctx context.Context, _ *http.Request) (any, error) {
+		return nh.SyncRequestSnapshot(ctx, shard, dragonboat.DefaultSnapshotOption)
+	})
+	handle("POST /transfer", func(context.Context, *http.Request) (any, error) {
+		to := replica.NodeID
+		if info := leader.Load(); info != nil && info.LeaderID == to {
+			to = to%uint64(len(addrs)) + 1
+		}
+		return nil, nh.RequestLeaderTransfer(shard, to)
 	})
 	handle("GET /digest", func(context.Context, *http.Request) (any, error) { return nh.StaleRead(shard, digest{}) })
 	handle("GET /status", func(context.Context, *http.Request) (any, error) { return leader.Load(), nil })

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"io"
 
 	sm "github.com/lni/dragonboat/v3/statemachine"
@@ -25,6 +26,7 @@ type digest struct {
 type store struct {
 	Applied uint64 // writes, not entries
 	Values  map[string]string
+	Sum     uint32 // of all writes: in Values, later ones would hide that replicas have diverged
 }
 
 func newStore(_, _ uint64) sm.IStateMachine { return &store{Values: make(map[string]string)} }
@@ -35,7 +37,7 @@ func (s *store) Update(entry []byte) (sm.Result, error) {
 	if err := json.Unmarshal(entry, &w); err != nil {
 		return sm.Result{}, err
 	}
-	s.Applied++
+	s.Applied, s.Sum = s.Applied+1, crc32.Update(s.Sum, crc32.IEEETable, entry)
 	if w.Old != nil && *w.Old != s.Values[w.Key] {
 		return sm.Result{}, nil
 	}
@@ -48,7 +50,7 @@ func (s *store) Lookup(query any) (any, error) {
 	if key, ok := query.(string); ok {
 		return s.Values[key], nil
 	}
-	sorted, err := json.Marshal(s.Values)
+	sorted, err := json.Marshal(s)
 	return digest{s.Applied, fmt.Sprintf("%.8x", sha256.Sum256(sorted))}, err
 }
 
