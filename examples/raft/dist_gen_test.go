@@ -28,20 +28,21 @@ func init() {
 			{Name: "TestSnapshot", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 			{Name: "TestAllCrash", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"raft"}}},
 		},
-		Digest: "e5d79ac3d50de163",
+		Digest: "5a4804cf35697dd4",
 	})
-	dist.RegisterFunc(bulkImport)                                          // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.compact", compact) // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.follow", follow)   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.get", get)         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.inspect", inspect) // undefined? run: go generate
-	dist.RegisterFunc(lead)                                                // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.put", put)         // undefined? run: go generate
-	dist.RegisterFunc(snapshot)                                            // undefined? run: go generate
-	dist.RegisterFuncArg(start)                                            // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.status", status)   // undefined? run: go generate
-	dist.RegisterFunc(transfer)                                            // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/examples/raft.values", values)   // undefined? run: go generate
+	dist.RegisterFunc(bulkImport)                                                // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.compact", compact)       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.follow", follow)         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.get", get)               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.inspect", inspect)       // undefined? run: go generate
+	dist.RegisterFunc(lead)                                                      // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.put", put)               // undefined? run: go generate
+	dist.RegisterFunc(snapshot)                                                  // undefined? run: go generate
+	dist.RegisterFuncArg(start)                                                  // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.status", status)         // undefined? run: go generate
+	dist.RegisterFunc(transfer)                                                  // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.transferTo", transferTo) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/raft.values", values)         // undefined? run: go generate
 }
 
 // TestMain decides which life this process leads. Nodes are this test binary run

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -25,6 +26,9 @@ var trailingLogs = flag.Uint64("trailing-logs", raft.DefaultConfig().TrailingLog
 // a race that no release has fixed either.
 var fastHeartbeats = flag.Bool("fast-heartbeats", false, "keep raft's fast path for heartbeats in TestExplore")
 
+// With transfers of leadership to a given server, which may lag, a search may run into https://github.com/hashicorp/raft/issues/696.
+var handOvers = flag.Bool("hand-overs", false, "also transfer leadership to given servers in TestExplore")
+
 // TestExplore checks that the store is linearizable and that its replicas converge, under any faults and
 // maintenance. DIST_EXPLORE=5m searches.
 //
@@ -38,10 +42,23 @@ func TestExplore(t *testing.T) {
 		leader := election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
 			return dist.Call(ctx, n, status, struct{}{})
 		})
-		t.Faults(c, explore.Role("leader", leader),
+		options := []explore.Option{explore.Role("leader", leader),
 			explore.Action("snapshot", func(ctx context.Context, _ *dist.Node) error { return c.Try().Do(ctx, snapshot) }),
 			explore.Action("transfer", func(ctx context.Context, n *dist.Node) error { return n.Do(ctx, transfer) }),
-			explore.Action("import", func(ctx context.Context, n *dist.Node) error { return n.Do(ctx, bulkImport) }))
+			explore.Action("import", func(ctx context.Context, n *dist.Node) error { return n.Do(ctx, bulkImport) })}
+		if *handOvers {
+			options = append(options, explore.Action("hand-over", func(ctx context.Context, n *dist.Node) error { return handOver(ctx, leader, n) }))
+		}
+		t.Faults(c, options...)
+		if *handOvers { // a server may have become unfit to lead, which shows only when it does
+			for _, n := range c.Nodes() {
+				dist.Eventually(t, 10*time.Second, func(t testing.TB) {
+					if err := handOver(t.Context(), leader, n); err != nil {
+						t.Fatal(err)
+					}
+				})
+			}
+		}
 		w.Check()
 	})
 }
@@ -49,6 +66,22 @@ func TestExplore(t *testing.T) {
 func snapshot(context.Context) error { return store().Compact() }
 
 func transfer(context.Context) error { return store().raft.LeadershipTransfer().Error() }
+
+// handOver has the leader transfer its leadership to n.
+func handOver(ctx context.Context, leader func(context.Context) (*dist.Node, error), n *dist.Node) error {
+	from, err := leader(ctx)
+	if from == nil {
+		return cmp.Or(err, raft.ErrNotLeader)
+	} else if from == n {
+		return nil
+	}
+	_, err = dist.Call(ctx, from.Try(), transferTo, raft.Server{ID: raft.ServerID(n.Name()), Address: raft.ServerAddress(n.Addr("raft"))})
+	return err
+}
+
+func transferTo(_ context.Context, to raft.Server) (struct{}, error) {
+	return struct{}{}, store().raft.LeadershipTransferToServer(to.ID, to.Address).Error()
+}
 
 // bulkImport writes many keys at once.
 func bulkImport(context.Context) error {
