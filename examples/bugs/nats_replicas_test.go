@@ -3,6 +3,7 @@ package bugs
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -28,9 +29,9 @@ func TestNATS7774(t *testing.T) {
 		leadStream(t, js, "orders", slow) // elections give the old log a higher term than the new one will have
 		leadStream(t, js, "orders", leader)
 		slow.Disk().Files("_meta_").Slow(time.Minute)
-		slow.Clock().Rate(5) // it is the first to campaign
 		scale(t, js, 1)
 		last := publish(t, js)
+		slow.Clock().Rate(5) // it will be the first to campaign
 		scale(t, js, 3)
 		for end := time.Now().Add(15 * time.Second); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 			seq := publish(t, js)
@@ -43,10 +44,14 @@ func TestNATS7774(t *testing.T) {
 	})
 }
 
+// scale changes the number of replicas. It waits for those that go, which 2.15 removes after it has answered.
 func scale(t *testing.T, js jetstream.JetStream, replicas int) {
 	t.Helper()
 	retry(t, func(ctx context.Context) error {
-		_, err := js.UpdateStream(ctx, jetstream.StreamConfig{Name: "orders", Replicas: replicas})
+		stream, err := js.UpdateStream(ctx, jetstream.StreamConfig{Name: "orders", Replicas: replicas})
+		if err == nil && replicas == 1 && len(stream.CachedInfo().Cluster.Replicas) > 0 {
+			err = errors.New("the stream still has followers")
+		}
 		return err
 	})
 }
