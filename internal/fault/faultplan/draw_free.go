@@ -15,12 +15,18 @@ func (d *drawer) free() { d.combine(4 + d.IntN(5)) }
 // mixed is an episode without one.
 func (d *drawer) mixed() { d.combine(1 + d.IntN(3)) }
 
-// combine adds steps of any kind and target. Each begins with the one before, during it, as it ends, or
+// combine adds faults and actions of any kind and target. Each begins with the one before, during it, as it ends, or
 // once all have healed.
 func (d *drawer) combine(steps int) {
 	var last Step
 	for range steps {
 		s := d.anyStep()
+		if d.Actions != nil && d.expendable == nil && d.chance(0.25) {
+			s = d.action()
+		}
+		if last.Nodes != nil && s.Peers == nil && s.Until.New == "" && d.chance(0.25) { // trouble adds up on one node
+			s.Nodes = last.Nodes
+		}
 		switch d.IntN(8) {
 		case 0:
 			s.With = true
