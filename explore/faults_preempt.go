@@ -107,7 +107,7 @@ func (x *executor) takeTurns(s faultplan.Step, op fault.Op, park func(fault.Op) 
 func withSites(s faultplan.Step, parked []preempt.Parked) faultplan.Step {
 	for _, g := range parked {
 		if !slices.Contains(s.Sites, g.Where()) {
-			s.Sites, s.Args.Fraction = append(s.Sites, g.Where()), 0
+			s.Sites, s.Args.Fraction, s.Args.Rare = append(s.Sites, g.Where()), 0, false
 		}
 	}
 	return s

@@ -79,6 +79,7 @@ type Args struct {
 
 	Window     time.Duration `json:"window,omitempty"`     // for which sites wait for a goroutine
 	Goroutines int           `json:"goroutines,omitempty"` // to park at most; 0: as many as arrive
+	Rare       bool          `json:"rare,omitempty"`       // only at sites outside of the node's ordinary work
 }
 
 // MaxDelay is the longest delay of a link, and the longest jitter.

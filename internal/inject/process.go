@@ -77,7 +77,7 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 func preemptOp(kind lease.Kind, e fault.Entry) lease.Op {
 	op := e.Op
 	return lease.Op{Kind: kind, Node: e.Targets[0].From, Preempt: preempt.Request{
-		ID: op.ID, Sites: op.Sites, Fraction: op.Args.Fraction, Limit: op.Args.Goroutines, Window: op.Args.Window, Seed: op.Seed,
+		ID: op.ID, Sites: op.Sites, Fraction: op.Args.Fraction, Rare: op.Args.Rare, Limit: op.Args.Goroutines, Window: op.Args.Window, Seed: op.Seed,
 	}}
 }
 

@@ -27,8 +27,9 @@ type Board struct {
 	mu      sync.Mutex
 	shared  *hook.Board // nil once it is closed
 	unmap   func()
-	sites   []Site         // of the current process
-	catches map[uint32]int // by site, in the current process
+	sites   []Site          // of the current process
+	catches map[uint32]int  // by site, in the current process
+	busy    map[uint32]bool // the sites of its ordinary work
 	owners  [len(hook.Board{}.Spots)]int
 }
 
@@ -68,9 +69,31 @@ func (b *Board) Begin(executable string) (variable string, err error) {
 			b.shared.Spots[i].State.Store(hook.Free)
 		}
 	}
-	b.sites, b.catches = sites, make(map[uint32]int)
+	b.sites, b.catches, b.busy = sites, make(map[uint32]int), make(map[uint32]bool)
 	clear(b.owners[:])
+	b.beginCount()
 	return hook.Env + "=" + b.path, err
+}
+
+// busyAfter is how many arrivals between two requests make a site part of the ordinary work.
+const busyAfter = 8
+
+// beginCount has the sites count their arrivals. Without an open spot, a countdown ends and parks nobody.
+func (b *Board) beginCount() {
+	for _, s := range b.sites {
+		if b.shared != nil && !b.busy[s.ID] {
+			atomic.StoreUint32(b.shared.Slot(s.ID), s.ID&^hook.Countdown|busyAfter)
+		}
+	}
+}
+
+func (b *Board) endCount() {
+	for _, s := range b.sites {
+		if atomic.LoadUint32(b.shared.Slot(s.ID)) == 0 {
+			b.busy[s.ID] = true
+		}
+	}
+	clear(b.shared.Slots[:])
 }
 
 // Close removes the Board. Goroutines that are still parked go on.
@@ -94,6 +117,7 @@ type Request struct {
 	ID       int      // by which they are released; not 0
 	Sites    []string // see [Select]; nil: any
 	Fraction float64  // of those sites that is armed; 0: all
+	Rare     bool     // only those that the process has hardly reached so far
 	Limit    int      // of goroutines; 0: as many as the Board has room for
 	Window   time.Duration
 	Seed     uint64
@@ -173,6 +197,7 @@ func (b *Board) arm(r Request) (attempt, error) {
 	if err != nil {
 		return a, err
 	}
+	b.endCount()
 	for i := range b.shared.Spots {
 		if (r.Limit == 0 || len(a.spots) < r.Limit) && b.shared.Spots[i].State.CompareAndSwap(hook.Free, hook.Open) {
 			a.spots, b.owners[i] = append(a.spots, i), r.ID
@@ -181,6 +206,9 @@ func (b *Board) arm(r Request) (attempt, error) {
 	random := rand.New(rand.NewPCG(r.Seed, 0))
 	filters := b.shared.Callers[:]
 	for _, s := range candidates {
+		if r.Rare && b.busy[s.ID] {
+			continue
+		}
 		// The busiest sites would win every time. Once they have had their turn, they give way.
 		if turns := float64(1 + b.catches[s.ID]); r.Fraction > 0 && random.Float64()*turns*turns*turns >= r.Fraction {
 			continue
@@ -190,8 +218,11 @@ func (b *Board) arm(r Request) (attempt, error) {
 			filters = filters[1:]
 		}
 		a.sites[s.ID] = s
-		// Not always the first to arrive, which is often at the same point of its work.
-		atomic.StoreUint32(b.shared.Slot(s.ID), s.ID&^hook.Countdown|uint32(1+random.IntN(2)*random.IntN(8)))
+		countdown := 1
+		if b.busy[s.ID] { // the first to arrive is often at the same point of its work
+			countdown += random.IntN(2) * random.IntN(8)
+		}
+		atomic.StoreUint32(b.shared.Slot(s.ID), s.ID&^hook.Countdown|uint32(countdown))
 	}
 	return a, nil
 }
@@ -240,14 +271,20 @@ func (b *Board) disarm(a attempt) (parked []Parked) {
 		atomic.StoreUint32(b.shared.Slot(id), 0)
 	}
 	b.dropFilters()
+	defer b.beginCount()
 	for _, i := range a.spots {
 		// A goroutine that has not said where it is goes on, or a failure could have a cause that nobody knows.
 		spot := &b.shared.Spots[i]
 		if spot.State.CompareAndSwap(hook.Open, hook.Free) || spot.State.CompareAndSwap(hook.Claimed, hook.Released) || spot.State.Load() != hook.Parked {
 			continue
 		}
-		b.catches[spot.Site]++
-		g := Parked{a.sites[spot.Site], string(spot.Stack[:min(int(spot.Length), len(spot.Stack))])}
+		site, armed := a.sites[spot.Site]
+		if !armed { // its countdown had ended just before the spot was opened
+			spot.State.Store(hook.Released)
+			continue
+		}
+		b.catches[site.ID]++
+		g := Parked{site, string(spot.Stack[:min(int(spot.Length), len(spot.Stack))])}
 		g.Caller = append(strings.Split(g.Stack, "\n"), "", "")[2]
 		parked = append(parked, g)
 	}
@@ -259,6 +296,18 @@ func (b *Board) Release(id int) { b.release(func(owner int) bool { return owner 
 
 // ReleaseAll is Release for all requests.
 func (b *Board) ReleaseAll() { b.release(func(int) bool { return true }) }
+
+// stopDelay is how long goroutines stay parked into the shutdown of their process.
+const stopDelay = 50 * time.Millisecond
+
+// Stopping releases all goroutines soon, or when done is called. A shutdown may race with them, but also waits for them.
+func (b *Board) Stopping() (done func()) {
+	timer := time.AfterFunc(stopDelay, b.ReleaseAll)
+	return func() {
+		timer.Stop()
+		b.ReleaseAll()
+	}
+}
 
 func (b *Board) release(matches func(owner int) bool) {
 	if b == nil {

@@ -105,6 +105,28 @@ func TestParkAndRelease(t *testing.T) {
 	}
 }
 
+func TestParkAtRareSites(t *testing.T) {
+	b, workers := attach(t, "p.f: before a")
+	b.Begin(executable(t, "p.f: before a", "p.g: before b")) // the second has no worker
+	workers[0].goesOn(t)
+	hook.Site(0x202, "")
+	a, err := b.arm(Request{ID: 1, Rare: true})
+	if _, rare := a.sites[0x202]; err != nil || !rare || len(a.sites) != 1 {
+		t.Errorf("armed %v (%v), want only the site that was reached once", a.sites, err)
+	}
+	b.disarm(a)
+}
+
+func TestShutdownWaitsOnlyBriefly(t *testing.T) {
+	b, workers := attach(t, "p.f: before a")
+	park(t, b, Request{ID: 1})
+	began := time.Now()
+	defer b.Stopping()()
+	if workers[0].goesOn(t); time.Since(began) < stopDelay {
+		t.Errorf("the goroutine went on after only %v", time.Since(began))
+	}
+}
+
 //go:noinline
 func getter() { hook.Site(0x101, "") }
 

@@ -36,6 +36,7 @@ var protocols = map[int]string{
 	11: "c9a10001f5bb1af5", // one Op and one Reply for all operations on a lease
 	12: "6f2cb3fa4d33938c", // the signature of a diagnosis
 	13: "edd339d70f645d34", // preemptions
+	14: "049c74b7f11d407f", // at rare sites
 }
 
 func TestProtocol(t *testing.T) {

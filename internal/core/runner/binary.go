@@ -184,7 +184,7 @@ func (r *Binary) Kill(p *supervisor.Process) error {
 
 // Stop implements [Runner]. With discard, a process that does not stop is diagnosed as hung.
 func (r *Binary) Stop(ctx context.Context, p *supervisor.Process, discard bool) (s supervisor.Shutdown, err error) {
-	r.preemption.board.Load().ReleaseAll() // a shutdown waits for its goroutines
+	defer r.preemption.board.Load().Stopping()()
 	if p.Paused() {
 		p.Resume()
 	}

@@ -101,7 +101,7 @@ const discardGrace = 500 * time.Millisecond
 
 // Stop implements [Runner].
 func (r *Program) Stop(ctx context.Context, p *supervisor.Process, discard bool) (s supervisor.Shutdown, err error) {
-	r.preemption.board.Load().ReleaseAll() // a shutdown waits for its goroutines
+	defer r.preemption.board.Load().Stopping()()
 	spec := r.spec()
 	if discard && !r.node.Request.Flags.Has("-cover") && (spec.Grace <= 0 || spec.Grace > discardGrace) {
 		spec.Grace = discardGrace

@@ -13,40 +13,63 @@ const raceShare = 0.5
 // races makes a trial of preemptions. Most have stragglers, and several of them: an outage tries only one
 // site of each goroutine, and takes little CPU time compared with the start of a cluster.
 func (d *drawer) races() {
-	if (d.cutOff() != "" || d.crash() != "" || d.Actions != nil) && d.chance(2.0/3) {
-		for range 5 {
-			d.episode((*drawer).straggle)
+	shape, episodes := (*drawer).interleave, 1
+	if d.cutOff() != "" || d.crash() != "" || d.Actions != nil {
+		switch n := d.IntN(10); {
+		case n < 5:
+			shape, episodes = (*drawer).straggle, 6
+		case n < 7:
+			shape, episodes = (*drawer).ambush, 3
 		}
-		return
 	}
-	for range 3 {
-		d.episode((*drawer).interleave)
+	for range episodes {
+		d.episode(shape)
 	}
+}
+
+// upheaval returns a step after which a node's view of the cluster is out of date.
+func (d *drawer) upheaval() Step {
+	s := Step{Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(2 << d.IntN(4)), For: d.ms(20, 150)}
+	switch n := d.IntN(15); {
+	case d.Actions != nil && (n >= 13 || s.Kind == "" && d.crash() == ""):
+		return d.action()
+	case len(d.Nodes) == 1:
+		return Step{Kind: d.crash(), Nodes: d.holder(), After: d.ms(10, 50), For: d.ms(0, 50)}
+	case n < 2 || s.Kind == "":
+		s.Kind, s.After = d.crash(), d.ms(0, 30)
+	case n == 2: // a replica falls behind and catches up
+		return Step{Kind: d.outage(), Nodes: d.other(), Until: Event{Answers: 25}, For: d.ms(10, 20)}
+	}
+	return s
 }
 
 // straggle keeps goroutines parked across a fault or an action. They then go on with what they knew before it.
 func (d *drawer) straggle() {
-	park := Step{
+	d.add(Step{
 		Kind: fault.Preempt, Nodes: oneOf(d, d.holder(), d.holder(), d.holder(), d.holder(), d.other()), Across: true, For: d.ms(0, 300),
 		Args: fault.Args{Fraction: oneOf(d, 1.0/4, 1.0/8, 1.0/16, 1.0/32), Window: time.Duration(d.ms(20, 100))},
+	})
+	d.add(d.upheaval())
+}
+
+// ambush is straggle for code that ordinary work does not reach: that of an action, an election or a catch-up.
+func (d *drawer) ambush() {
+	park := Step{
+		Kind: fault.Preempt, Nodes: []Target{All}, Across: true, For: d.ms(0, 300),
+		Args: fault.Args{Fraction: oneOf(d, 1.0/2, 1.0/4, 1.0/8, 1.0/16), Rare: true, Window: time.Duration(d.ms(200, 600))},
 	}
-	outage := Step{Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(2 << d.IntN(4)), For: d.ms(20, 150)}
-	switch n := d.IntN(16); {
-	case d.Actions != nil && (n >= 14 || outage.Kind == "" && d.crash() == ""):
-		outage = d.action()
-	case len(d.Nodes) == 1:
-		outage = Step{Kind: d.crash(), Nodes: d.holder(), After: d.ms(10, 50), For: d.ms(0, 50)}
-	case n < 2 || outage.Kind == "":
-		outage.Kind, outage.After = d.crash(), d.ms(0, 30)
-	case n == 2: // a replica falls behind and catches up
-		outage = Step{Kind: d.outage(), Nodes: d.other(), Until: Event{Answers: 25}, For: d.ms(10, 20)}
-	case n == 3: // the goroutines are those that deal with the fault
-		park.Nodes, park.Across, park.Until = oneOf(d, d.others(), []Target{All}), false, d.handover(0)
-		park.Args.Fraction, park.Args.Window = park.Args.Fraction/2, 4*park.Args.Window
-		park, outage = outage, park
+	cause, second := d.upheaval(), d.upheaval()
+	switch cut := d.kind(fault.Sever, fault.Cut); { // a node cannot be resumed or restarted during the window
+	case d.Actions != nil && d.chance(0.5):
+		cause = d.action()
+		cause.Rounds = 2 // the first may be over before the sites are armed
+	case cut != "" && d.chance(0.5):
+		cause = Step{Kind: cut, Nodes: d.other(), Until: Event{Answers: oneOf(d, 25, 100)}, For: d.ms(10, 20)}
+		park.On, second = cause.Until, oneOf(d, cause, second)
 	}
+	d.add(cause)
 	d.add(park)
-	d.add(outage)
+	d.add(second)
 }
 
 // interleave parks one goroutine after the other, without any fault, while clients overtake them. It takes
@@ -55,6 +78,6 @@ func (d *drawer) interleave() {
 	d.add(Step{
 		Kind: fault.Preempt, Nodes: oneOf(d, d.holder(), d.holder(), d.holder(), d.holder(), d.other()),
 		Args:   fault.Args{Fraction: 0.5, Window: 20 * time.Millisecond, Goroutines: 6},
-		Rounds: 50, Until: Event{Answers: oneOf(d, 2, 2, 4)}, For: d.ms(5, 20),
+		Rounds: 150, Until: Event{Answers: oneOf(d, 2, 2, 4)}, For: d.ms(5, 20),
 	})
 }

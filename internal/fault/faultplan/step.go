@@ -234,6 +234,7 @@ func (s Step) details() (parts []string) {
 	add(a.Rate != 0, "%d bytes a second", a.Rate)
 	add(a.Fraction != 0 && s.Kind != fault.Preempt, "%.4g %%", 100*a.Fraction)
 	add(a.Fraction != 0 && s.Kind == fault.Preempt, "%.4g %% of the sites", 100*a.Fraction)
+	add(a.Rare, "only rare ones")
 	add(len(s.Sites) > FewSites, "%d sites", len(s.Sites))
 	for _, site := range s.Sites {
 		add(len(s.Sites) <= FewSites, "%s", preempt.Brief(site))
