@@ -24,6 +24,9 @@ import (
 // TestExplore checks what etcd promises under any faults and maintenance: operations are linearizable,
 // revisions never go back, and members agree on revision and hash. DIST_EXPLORE=5m searches.
 //
+// Two kinds of search take another build of etcd. -upgrade starts each trial on the previous minor release, and
+// DIST_PROGRAM_ETCD_INSTRUMENT=go.etcd.io/... also looks for races in the server, raft and bbolt.
+//
 //dist:nodes=3 program=etcd ports=client
 func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
@@ -31,32 +34,47 @@ func TestExplore(t *testing.T) {
 		busy := choose(t, "busy", "busy", "quiet") == "busy"
 		// Swarm testing (Groce et al., 2012): one feature can mask the bugs of another, so each trial omits some.
 		requests := []request{put, remove, transact}
-		for _, f := range features {
-			if choose(t, f.name, f.name, "no "+f.name) == f.name {
-				requests = append(requests, f.request)
-			}
+		o := &operator{t: t}
+		var actions []explore.Option
+		// A compaction is no action: etcd #17780 takes a crash within milliseconds of one that follows a delete.
+		if uses(t, "compaction") {
+			requests = append(requests, compact)
 		}
-		c := dist.Require(t, dist.Nodes(members),
+		if uses(t, "defragmentation") {
+			actions = append(actions, explore.Action("defragment", o.defragment))
+		}
+		if uses(t, "history") {
+			requests = append(requests, readHistory)
+		}
+		if members > 1 && uses(t, "membership") {
+			actions = append(actions, explore.Action("remove", o.remove))
+		}
+		// Releases differ in these names, and ignore an unknown variable but not an unknown flag. 3.6 refuses to have both.
+		program, env := "previous", []string{"ETCD_COMPACTION_BATCH_LIMIT=1", "ETCD_SNAPSHOT_CATCHUP_ENTRIES=10"}
+		if !*upgrade {
+			program, env = "etcd", append(env, "ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT=1", "ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES=10")
+		}
+		c := dist.Require(t, dist.Nodes(members), dist.Program(program), dist.Env(env...),
 			dist.Args("--heartbeat-interval=20", "--election-timeout=200",
+				"--strict-reconfig-check=false", // it refuses changes of membership for 5 s after any fault
 				choose(t, "--snapshot-count=50", "--snapshot-count=10000"),
-				choose(t, "--backend-batch-interval=1ms", "--backend-batch-interval=10ms", "--backend-batch-interval=10s")),
-			// Releases differ in these names, and ignore an unknown variable but not an unknown flag.
-			dist.Env("ETCD_COMPACTION_BATCH_LIMIT=1", "ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT=1",
-				"ETCD_SNAPSHOT_CATCHUP_ENTRIES=10", "ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES=10"))
+				choose(t, "--backend-batch-interval=1ms", "--backend-batch-interval=10ms", "--backend-batch-interval=10s")))
+		if *upgrade {
+			o.outdated, actions = c.Nodes(), append(actions, explore.Action("upgrade", o.upgrade))
+		}
 		writers := 0
 		if busy && choose(t, "overloaded", "paced", "paced") == "overloaded" {
 			writers = 50
 		}
 
 		revisions := &revisions{t: t}
-		var clients []*clientv3.Client
 		for _, n := range c.Nodes() {
 			client, err := revisions.connect(n)
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer client.Close()
-			clients = append(clients, client)
+			o.clients = append(o.clients, client)
 		}
 		register := sync.OnceValue(func() *workload.Workload {
 			return workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) {
@@ -67,14 +85,19 @@ func TestExplore(t *testing.T) {
 		if busy { // a quiet cluster gets these clients only after the faults
 			register()
 		}
-		stop := operate(t.Context(), clients, requests, writers)
+		stop := operate(t.Context(), o.clients, requests, writers)
 		defer stop()
-		t.Faults(c, explore.Role("leader", election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
+		t.Faults(c, append(actions, explore.Role("leader", election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
 			// Client.Status would open a connection each time.
-			s, err := pb.NewMaintenanceClient(clients[n.Index()].ActiveConnection()).Status(ctx, &pb.StatusRequest{})
+			s, err := pb.NewMaintenanceClient(o.clients[n.Index()].ActiveConnection()).Status(ctx, &pb.StatusRequest{})
 			return election.Status{Term: s.GetRaftTerm(), Leads: s.GetLeader() == s.GetHeader().GetMemberId()}, err
-		})))
+		})))...)
 		stop()
+		for len(o.outdated) > 0 {
+			if o.start(o.outdated[0]) != nil {
+				return // it has failed the trial
+			}
+		}
 		register().Check()
 		for _, n := range c.Nodes() {
 			n.Kill() // a graceful stop waits for pending compactions, and 3.5.2 then panics
@@ -82,11 +105,19 @@ func TestExplore(t *testing.T) {
 	})
 }
 
-var omit = flag.String("omit", "", "choices that TestExplore avoids, to search past a bug that it has found; as in history,single")
+var (
+	omit    = flag.String("omit", "", "choices that TestExplore avoids, to search past a bug that it has found; as in history,single")
+	upgrade = flag.Bool("upgrade", false, "have TestExplore start on the program \"previous\", and upgrade one member after the other")
+)
 
 func choose(t *explore.T, values ...string) string {
 	t.Helper()
 	return explore.Choose(t, slices.DeleteFunc(values, func(v string) bool { return slices.Contains(strings.Split(*omit, ","), v) })...)
+}
+
+func uses(t *explore.T, feature string) bool {
+	t.Helper()
+	return choose(t, feature, "no "+feature) == feature
 }
 
 // A request uses a part of the API that workload.Register does not, on a few keys of its own.
@@ -103,17 +134,12 @@ func transact(ctx context.Context, c *clientv3.Client, revision int64) {
 	c.Txn(ctx).If(unchanged).Then(clientv3.OpDelete(anyKey())).Else(clientv3.OpPut(anyKey(), "else")).Commit()
 }
 
-var features = []struct {
-	name string
-	request
-}{
-	{"compaction", func(ctx context.Context, c *clientv3.Client, revision int64) {
-		c.Compact(ctx, revision, clientv3.WithCompactPhysical())
-	}},
-	{"defragmentation", func(ctx context.Context, c *clientv3.Client, _ int64) { c.Defragment(ctx, c.Endpoints()[0]) }},
-	{"history", func(ctx context.Context, c *clientv3.Client, revision int64) {
-		c.Txn(ctx).Then(clientv3.OpGet(anyKey(), clientv3.WithRev(revision-rand.Int64N(10))), clientv3.OpPut(anyKey(), "then")).Commit()
-	}},
+func compact(ctx context.Context, c *clientv3.Client, revision int64) {
+	c.Compact(ctx, revision, clientv3.WithCompactPhysical())
+}
+
+func readHistory(ctx context.Context, c *clientv3.Client, revision int64) {
+	c.Txn(ctx).Then(clientv3.OpGet(anyKey(), clientv3.WithRev(revision-rand.Int64N(10))), clientv3.OpPut(anyKey(), "then")).Commit()
 }
 
 // operate sends random requests to random members, one at a time, until it is stopped. Errors are to be expected.
