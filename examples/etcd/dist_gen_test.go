@@ -23,12 +23,12 @@ func init() {
 			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}, Faults: true},
 			{Name: "TestAllCrash", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}},
 			{Name: "TestFresh", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}},
-			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}, Faults: true, Disks: true},
+			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"client"}}, Faults: true, Disks: true},
 			{Name: "TestLinearizable", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}},
 			{Name: "TestRegisterUnderPartitions", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}, Faults: true},
 			{Name: "TestSerializableReadsAreStale", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}, Faults: true},
 		},
-		Digest: "e00439286c52a725",
+		Digest: "f2bfda498f3b3443",
 	})
 }
 

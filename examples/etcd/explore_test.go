@@ -27,7 +27,7 @@ import (
 // Two kinds of search take another build of etcd. -upgrade starts each trial on the previous minor release, and
 // DIST_PROGRAM_ETCD_INSTRUMENT=go.etcd.io/... also looks for races in the server, raft and bbolt.
 //
-//dist:nodes=3 program=etcd ports=client
+//dist:nodes=3 ports=client
 func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		members := map[string]int{"single": 1, "cluster": 3}[choose(t, "single", "cluster", "cluster")]
