@@ -105,10 +105,16 @@ func miss(t *testing.T, c *dist.Cluster, client *clientv3.Client, follower *dist
 // leaderAndFollowers returns the members of a cluster, the leader first.
 func leaderAndFollowers(t *testing.T, c *dist.Cluster) []*dist.Node {
 	t.Helper()
-	nodes := c.Nodes()
+	return leaderFirst(t, c.Nodes())
+}
+
+// leaderFirst waits until one of some members leads, and moves it to the front.
+func leaderFirst(t *testing.T, nodes []*dist.Node) []*dist.Node {
+	t.Helper()
+	client := dial(t, nodes...)
 	for {
 		for i, n := range nodes {
-			s, err := dial(t, n).Status(t.Context(), n.Addr("client"))
+			s, err := client.Status(t.Context(), n.Addr("client"))
 			if err != nil {
 				t.Fatal(err)
 			}
