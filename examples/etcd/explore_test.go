@@ -34,18 +34,13 @@ func TestExplore(t *testing.T) {
 		busy := choose(t, "busy", "busy", "quiet") == "busy"
 		// Swarm testing (Groce et al., 2012): one feature can mask the bugs of another, so each trial omits some.
 		requests := []request{put, remove, transact}
+		for _, f := range features {
+			if uses(t, f.name) {
+				requests = append(requests, f.request)
+			}
+		}
 		o := &operator{t: t}
 		var actions []explore.Option
-		// A compaction is no action: etcd #17780 takes a crash within milliseconds of one that follows a delete.
-		if uses(t, "compaction") {
-			requests = append(requests, compact)
-		}
-		if uses(t, "defragmentation") {
-			actions = append(actions, explore.Action("defragment", o.defragment))
-		}
-		if uses(t, "history") {
-			requests = append(requests, readHistory)
-		}
 		if members > 1 && uses(t, "membership") {
 			actions = append(actions, explore.Action("remove", o.remove))
 		}
@@ -134,12 +129,19 @@ func transact(ctx context.Context, c *clientv3.Client, revision int64) {
 	c.Txn(ctx).If(unchanged).Then(clientv3.OpDelete(anyKey())).Else(clientv3.OpPut(anyKey(), "else")).Commit()
 }
 
-func compact(ctx context.Context, c *clientv3.Client, revision int64) {
-	c.Compact(ctx, revision, clientv3.WithCompactPhysical())
-}
-
-func readHistory(ctx context.Context, c *clientv3.Client, revision int64) {
-	c.Txn(ctx).Then(clientv3.OpGet(anyKey(), clientv3.WithRev(revision-rand.Int64N(10))), clientv3.OpPut(anyKey(), "then")).Commit()
+// features are requests, and not actions, which come only a few times in a trial: etcd #17780 and #14685 take
+// a crash between a compaction or a defragmentation and the next commit.
+var features = []struct {
+	name string
+	request
+}{
+	{"compaction", func(ctx context.Context, c *clientv3.Client, revision int64) {
+		c.Compact(ctx, revision, clientv3.WithCompactPhysical())
+	}},
+	{"defragmentation", func(ctx context.Context, c *clientv3.Client, _ int64) { c.Defragment(ctx, c.Endpoints()[0]) }},
+	{"history", func(ctx context.Context, c *clientv3.Client, revision int64) {
+		c.Txn(ctx).Then(clientv3.OpGet(anyKey(), clientv3.WithRev(revision-rand.Int64N(10))), clientv3.OpPut(anyKey(), "then")).Commit()
+	}},
 }
 
 // operate sends random requests to random members, one at a time, until it is stopped. Errors are to be expected.

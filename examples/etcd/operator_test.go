@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -29,12 +28,6 @@ type operator struct {
 	t        *explore.T
 	clients  []*clientv3.Client // by the index of their node
 	outdated []*dist.Node       // those that run the previous release
-}
-
-func (o *operator) defragment(ctx context.Context, n *dist.Node) error {
-	// Client.Defragment would open a connection each time.
-	_, err := pb.NewMaintenanceClient(o.clients[n.Index()].ActiveConnection()).Defragment(ctx, &pb.DefragmentRequest{})
-	return err
 }
 
 // upgrade restarts a member as the current release, or another one if that has been done.
