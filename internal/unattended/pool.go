@@ -6,7 +6,7 @@ import (
 )
 
 // A Pool has goroutines whose calls are unattended, as in [Do]. It reuses them: a new one costs a stack
-// trace and the growth of its stack, which is more than a call to a node does.
+// trace and the growth of its stack.
 type Pool struct {
 	// Close ends each goroutine as soon as it is idle. The Pool still works afterwards, without reuse.
 	Close func()
