@@ -19,6 +19,7 @@ func init() {
 		Tests: []requirement.Test{
 			{Name: "TestActionsAreStepsWithAnUndo", Requirement: requirement.Requirement{Nodes: 2}, Faults: true, Disks: true},
 			{Name: "TestOnlyAnnouncedExitsAreNoCrashes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
+			{Name: "TestAnnouncedExitOverlapsTheUndo", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestActionMistakes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestActionsLeaveTheNodesServing", Requirement: requirement.Requirement{Nodes: 3}, Faults: true, Disks: true},
 			{Name: "TestFaultsOverlap", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
@@ -49,6 +50,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/explore.dieOf", dieOf)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.gossip", gossip)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.keepJournal", keepJournal) // undefined? run: go generate
+	dist.RegisterFunc(leave)                                                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.leaveMark", leaveMark)     // undefined? run: go generate
 	dist.RegisterFunc(resign)                                                // undefined? run: go generate
 }

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"os"
@@ -92,6 +93,26 @@ func TestOnlyAnnouncedExitsAreNoCrashes(t *testing.T) {
 			t.Errorf("announced: %t: %v, want %v:\n%s", announced, o.verdict, want, o.log)
 		}
 	}
+}
+
+// leave begins an exit that takes a while, since the kernel has much memory to free.
+func leave(context.Context) error {
+	ballast := bytes.Repeat([]byte{1}, 64<<20)
+	go os.Exit(int(ballast[0]))
+	return nil
+}
+
+//dist:nodes=1
+func TestAnnouncedExitOverlapsTheUndo(t *testing.T) {
+	t.Parallel()
+	o := replaySteps(t, `{"kind":"action","action":"remove","nodes":["node-1"],"rounds":5}`, func(t *T) {
+		t.Faults(dist.Require(t), Started(idle), Action("remove", func(ctx context.Context, n *dist.Node) error {
+			ExpectExit(ctx, n)
+			n.Do(ctx, leave) // the answer may be lost
+			return nil
+		}))
+	})
+	wantVerdict(t, o, passed, "")
 }
 
 //dist:nodes=1

@@ -211,7 +211,9 @@ func wait(ctx context.Context, o *operation) error {
 	if p == nil {
 		return supervisor.ErrNotStarted
 	}
+	tell := o.tenancy.notice
 	if p.Running() { // an exit that is known already counts even if ctx has ended
+		tell = o.tenancy.foresaw
 		select {
 		case <-p.Exited():
 		case <-ctx.Done():
@@ -219,7 +221,7 @@ func wait(ctx context.Context, o *operation) error {
 		}
 	}
 	if !o.Unattended {
-		o.tenancy.notice(p)
+		tell(p)
 	}
 	o.reply.Exit = o.tenancy.exitOf(p)
 	return nil

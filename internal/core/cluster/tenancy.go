@@ -138,6 +138,16 @@ func (t *Tenancy) notice(p *supervisor.Process) {
 	}
 }
 
+// foresaw is notice for a test that was already waiting when p exited. A kill or a restart that has
+// raced with that exit changes nothing then.
+func (t *Tenancy) foresaw(p *supervisor.Process) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p.Exit().Verdict == supervisor.Crashed && !t.shared {
+		t.noticed[p] = true
+	}
+}
+
 // exitOf describes the exit of p, which may be nil or running.
 func (t *Tenancy) exitOf(p *supervisor.Process) lease.Exit {
 	if p == nil || p.Running() {
