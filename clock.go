@@ -20,7 +20,7 @@ import (
 // The test's own clock does not change, and neither do dist's deadlines inside the node.
 //
 // Clocks need Linux on amd64 or arm64, nodes that are local processes, and the permission to
-// ptrace them. As with other faults, an error also fails the test. docs/clocks.md has the limits.
+// ptrace them. As with other faults, an error also fails the test. docs/reference/clocks.md has the limits.
 type Clock struct{ nodes []*Node }
 
 // Clock returns the node's clock.

@@ -26,7 +26,7 @@
 //
 // Put the line "//go:generate go tool distgen" in one of the package's files, then run go
 // generate and go test. Run go generate again after changing a directive or a node function.
-// docs/first-test.md walks through this. The vet tool [github.com/distkit/dist/cmd/distvet] finds common mistakes.
+// docs/tutorial.md walks through this. The vet tool [github.com/distkit/dist/cmd/distvet] finds common mistakes.
 //
 // Nodes can also run any server binary or container image: see [Program]. Other packages build on this one:
 //
@@ -40,7 +40,7 @@
 //
 // What the test depends on fails the test if it does not happen, even if the result is ignored: a fault,
 // Serve, Do, and any mistake in the use of dist. What the system under test answers is returned.
-// [Cluster.Try] and [Node.Try] leave all errors to the test. docs/writing-tests.md has the details.
+// [Cluster.Try] and [Node.Try] leave all errors to the test. docs/reference/tests.md has the details.
 //
 // # Faults
 //

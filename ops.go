@@ -11,7 +11,7 @@ import (
 
 // A Fault is one that the test has injected, by hand or by a schedule.
 type Fault struct {
-	// Kind is "kill", "cut", "disk-fail" and so on. docs/faults.md lists the kinds, and what
+	// Kind is "kill", "cut", "disk-fail" and so on. docs/reference/faults.md lists the kinds, and what
 	// the hits of each are.
 	Kind string
 	// Nodes has the names of its targets. For a link, the senders come before the receivers.

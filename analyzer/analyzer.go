@@ -21,7 +21,7 @@ distgen has to regenerate.`
 var Analyzer = &analysis.Analyzer{
 	Name:       "dist",
 	Doc:        doc,
-	URL:        "https://github.com/distkit/dist/blob/main/docs/findings.md",
+	URL:        "https://github.com/distkit/dist/blob/main/docs/reference/findings.md",
 	Run:        run,
 	ResultType: reflect.TypeFor[*Result](),
 	Requires:   []*analysis.Analyzer{planAnalyzer, callsAnalyzer, bootstrapAnalyzer},

@@ -11,7 +11,7 @@ import (
 )
 
 // A Code names one finding for good: it is the Category of the diagnostic, and
-// its heading in docs/findings.md.
+// its heading in docs/reference/findings.md.
 type Code string
 
 // Those of the directive's grammar have the names that the parser gives them.

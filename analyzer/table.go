@@ -37,7 +37,7 @@ func Lookup(category string) (Finding, bool) {
 }
 
 // Findings are all that the Analyzer may report, in the order of the
-// documentation, docs/findings.md, which is written from here.
+// documentation, docs/reference/findings.md, which is written from here.
 var Findings = []Finding{
 	// The directive.
 	{

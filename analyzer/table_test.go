@@ -7,7 +7,7 @@ import (
 )
 
 func TestFindingsAreDocumented(t *testing.T) {
-	golden(t, "../docs/findings.md", document())
+	golden(t, "../docs/reference/findings.md", document())
 }
 
 const usage = "    go vet -vettool=\"$(go tool -n distvet)\" ./...\n\n" +

@@ -8,14 +8,14 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write the reference in docs/configuration.md from the table of keys")
+var update = flag.Bool("update", false, "write the reference in docs/reference/configuration.md from the table of keys")
 
 const (
-	docsFile    = "../docs/configuration.md"
+	docsFile    = "../docs/reference/configuration.md"
 	exampleFile = "../distributed.toml"
 )
 
-// TestReference compares the parts of docs/configuration.md that are drawn
+// TestReference compares the parts of docs/reference/configuration.md that are drawn
 // from the table of keys with that table.
 func TestReference(t *testing.T) {
 	data, err := os.ReadFile(docsFile)

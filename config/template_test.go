@@ -234,9 +234,9 @@ func TestSizesNotTried(t *testing.T) {
 	}
 }
 
-// TestProgramsPage reads what docs/programs.md shows.
+// TestProgramsPage reads what docs/reference/programs.md shows.
 func TestProgramsPage(t *testing.T) {
-	page, err := os.ReadFile("../docs/programs.md")
+	page, err := os.ReadFile("../docs/reference/programs.md")
 	if err != nil {
 		t.Fatal(err)
 	}

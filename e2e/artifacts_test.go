@@ -260,7 +260,7 @@ func TestNothingCanBeKept(t *testing.T) {
 	}
 }
 
-// Faults of the network have the names that docs/events.md lists, and say how much
+// Faults of the network have the names that docs/reference/events.md lists, and say how much
 // of them there is.
 func TestEventsOfNetworkFaults(t *testing.T) {
 	t.Parallel()

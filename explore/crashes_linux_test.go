@@ -46,7 +46,7 @@ func (r *result) Logf(format string, args ...any) {
 func (r *result) Deadline() (time.Time, bool) { return r.deadline, !r.deadline.IsZero() }
 func (r *result) String() string              { return strings.Join(r.errors, "\n") }
 
-// headline is the form that docs/crashes.md promises.
+// headline is the form that docs/reference/crashes.md promises.
 var headline = regexp.MustCompile(`^explore: \S+ fails (?:even without a crash, and )?on \d+ states? at \d+ of \d+ crash points \(([^)]+)\): `)
 
 // points returns at how many points a model has found something.

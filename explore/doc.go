@@ -20,5 +20,5 @@
 //	//dist:nodes=1
 //	func TestCrashes(t *testing.T) { explore.Crashes(t, dist.Require(t).Node(0), fill, verify) }
 //
-// docs/explore.md and docs/crashes.md are the manual.
+// docs/reference/explore.md and docs/reference/crashes.md are the manual.
 package explore

@@ -58,7 +58,7 @@ func Role(name string, f func(ctx context.Context) (*dist.Node, error)) Option {
 }
 
 // Only replaces the default kinds of fault. Kinds have the names of [dist.Fault]: "kill", "pause",
-// "cut" and so on. docs/explore-faults.md lists them.
+// "cut" and so on. docs/reference/explore-faults.md lists them.
 func Only(kinds ...string) Option {
 	return func(o *options) {
 		if o.only = append(o.only, kinds...); len(kinds) == 0 {
@@ -87,7 +87,7 @@ var defaultKinds = []string{
 //
 // A search draws the faults from the trial's seed; a replay takes them from its plan. By default they are
 // kills, pauses, cut, severed and slow links, and power failures: also at file operations, also of all
-// nodes at once. If the nodes are instrumented, half of the trials preempt goroutines: see docs/races.md.
+// nodes at once. If the nodes are instrumented, half of the trials preempt goroutines: see docs/reference/races.md.
 // Kinds that the machine or the cluster cannot have are left out, and the search's summary says so.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	t.Helper()

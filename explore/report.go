@@ -127,7 +127,7 @@ func (s *sweep) fail(r verifier.Result, text string) {
 	capture.Errorf(s.t, "%v", f.Text(text))
 }
 
-// headline has a fixed form, which docs/crashes.md gives.
+// headline has a fixed form, which docs/reference/crashes.md gives.
 func (s *sweep) headline(g *group) string {
 	points := make(map[int]bool)
 	var byModel [crash.Models]int

@@ -44,9 +44,9 @@ import (
 //
 // A pass has to be earned. Run also fails the test if a saved plan is damaged or no longer fits body, if
 // most verdicts are unknown, if a trial was stuck when -timeout came near, and if no fault of a search has
-// hit anything. It skips the test if every trial is skipped. docs/verdicts.md lists all that it forgives.
+// hit anything. It skips the test if every trial is skipped. docs/reference/verdicts.md lists all that it forgives.
 //
-// Call Run once in a test or subtest. docs/explore.md has a complete example.
+// Call Run once in a test or subtest. docs/reference/explore.md has a complete example.
 func Run(t testing.TB, body func(t *T)) {
 	t.Helper()
 	e, err := newExploration(t, body)

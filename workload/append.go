@@ -28,7 +28,7 @@ type Op struct {
 	List  []int // the result of a read, oldest first, for the adapter to set
 }
 
-// An Isolation is a level of isolation between transactions. docs/isolation.md has the anomalies that
+// An Isolation is a level of isolation between transactions. docs/reference/isolation.md has the anomalies that
 // each forbids.
 type Isolation string
 

@@ -6,7 +6,7 @@
 //	w.Check()
 //
 // [Register] checks linearizability, [Set] durability, [Append] the isolation of transactions, and
-// [Queue] the delivery of messages. docs/workloads.md is the manual.
+// [Queue] the delivery of messages. docs/reference/workloads.md is the manual.
 //
 // # Adapters
 //

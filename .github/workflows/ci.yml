@@ -37,7 +37,7 @@ jobs:
             /tmp/artifacts-*
           if-no-files-found: ignore
 
-  # What docs/limits.md says works there. Most of dist's own tests need Linux.
+  # What docs/reference/limits.md says works there. Most of dist's own tests need Linux.
   macos:
     runs-on: macos-latest
     timeout-minutes: 30

@@ -10,7 +10,7 @@
 // no bootstrap has been generated, reports the mistakes that distvet finds, and counts
 // what became of the tests that need clusters. "distkit plan" says what those tests
 // need and what would be done about it here. "distkit up" keeps a cluster of a program
-// for tests to share, and "distkit doctor" looks at the machine. See docs/dist.md for
+// for tests to share, and "distkit doctor" looks at the machine. See docs/reference/commands.md for
 // the manual.
 //
 // "go get -tool github.com/distkit/dist/cmd/distkit" makes it known to a module.

@@ -1,6 +1,6 @@
 // Distvet checks distributed tests: directives that mean nothing to Go,
 // requirements that contradict each other, functions and values that cannot go
-// to a node, generated files that are missing or stale. docs/findings.md lists
+// to a node, generated files that are missing or stale. docs/reference/findings.md lists
 // what it may say.
 //
 // It is a tool for go vet, which runs it on what has changed only:

@@ -16,7 +16,7 @@ import (
 const root = "../.."
 
 // layers has every library package, from top to bottom. A package may import from its own layer
-// and from those below. See docs/architecture.md.
+// and from those below. See docs/reference/architecture.md.
 var layers = []struct{ name, packages string }{
 	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample"},
 	{"searches", "explore internal/crash/verifier"},

@@ -22,13 +22,13 @@ func TestReadme(t *testing.T) {
 // Links between the documents lead to a file, and to a heading that it has.
 func TestDocumentsLinkToFiles(t *testing.T) {
 	t.Chdir(root)
-	docs, err := filepath.Glob("docs/*.md")
+	docs, err := filepath.Glob("docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	link := regexp.MustCompile(`\]\(([^)#]*)(?:#([^)]*))?\)`)
 	code := regexp.MustCompile("(?s)\n```.*?\n```|`[^`\n]*`") // New[op](t) is none
-	for _, doc := range append(docs, "README.md", "SECURITY.md", "examples/README.md") {
+	for _, doc := range append(docs, "docs/tutorial.md", "README.md", "SECURITY.md", "examples/README.md") {
 		for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(readFile(t, doc), ""), -1) {
 			if strings.Contains(m[1], "://") {
 				continue

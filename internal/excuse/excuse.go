@@ -1,7 +1,7 @@
 // Package excuse is the table of all that dist forgives. What has no row here is not forgiven.
 //
 // Whoever forgives something counts it in the test's scope, and the summary of a search has a line for
-// each row that was used. docs/verdicts.md is generated from the table.
+// each row that was used. docs/reference/verdicts.md is generated from the table.
 package excuse
 
 import (

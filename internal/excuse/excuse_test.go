@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the table in docs/verdicts.md")
+var update = flag.Bool("update", false, "rewrite the table in docs/reference/verdicts.md")
 
 func TestManual(t *testing.T) {
-	const file, begin, end = "../../docs/verdicts.md", "<!-- excuses -->\n", "<!-- /excuses -->"
+	const file, begin, end = "../../docs/reference/verdicts.md", "<!-- excuses -->\n", "<!-- /excuses -->"
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -9,11 +9,11 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the table in docs/faults.md")
+var update = flag.Bool("update", false, "rewrite the table in docs/reference/faults.md")
 
 // The manual's table is this package's.
 func TestManual(t *testing.T) {
-	const file, begin, end = "../../docs/faults.md", "<!-- kinds -->\n", "<!-- /kinds -->"
+	const file, begin, end = "../../docs/reference/faults.md", "<!-- kinds -->\n", "<!-- /kinds -->"
 	code := func(names []string) string {
 		if names == nil {
 			return ""

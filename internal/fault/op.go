@@ -7,7 +7,7 @@ import (
 	"github.com/distkit/dist/internal/fault/nodeset"
 )
 
-// An Op is a fault or a repair. Its JSON is part of recordings (docs/events.md), so fields
+// An Op is a fault or a repair. Its JSON is part of recordings (docs/reference/events.md), so fields
 // can be added but never changed.
 type Op struct {
 	// ID is unique in a cluster, from 1. Apply chooses one if it is 0.

@@ -90,7 +90,7 @@ func (k *clocks) Execute(ctx context.Context, c fault.Change) (r fault.Result, e
 	return r, nil
 }
 
-// What stays on the machine's clock. docs/clocks.md has the consequences.
+// What stays on the machine's clock. docs/reference/clocks.md has the consequences.
 const (
 	clockLimits = "a clock fault does not move file timestamps (mtime), packet timestamps, io_uring timeouts, the times in /proc, " +
 		"or a timerfd or POSIX timer that is already armed"

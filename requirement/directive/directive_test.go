@@ -297,10 +297,10 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// TestDocs holds docs/writing-tests.md to the grammar: its first table has a row for
+// TestDocs holds docs/reference/tests.md to the grammar: its first table has a row for
 // each word, as it is written, and its directives are right.
 func TestDocs(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "writing-tests.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "tests.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

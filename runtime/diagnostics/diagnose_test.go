@@ -442,7 +442,7 @@ func TestJSON(t *testing.T) {
 		"cause": "some process has /x open for writing", "evidence": []any{syscall.ETXTBSY.Error(), "phase: exec, while starting the process"}, "phase": "exec",
 		"remedies": []any{"write the program under another name and rename it when it is complete"},
 		"retry":    true, "retry_after": "50ms", "retry_after_ns": 5e7, "reduce": false, "skip": false,
-		"error": syscall.ETXTBSY.Error(), "more": "docs/diagnoses.md#dist-exec-busy",
+		"error": syscall.ETXTBSY.Error(), "more": "docs/reference/diagnoses.md#dist-exec-busy",
 	}
 	if diff := cmp.Diff(want, fields); diff != "" {
 		t.Errorf("fields (-want +got):\n%s", diff)

@@ -4,7 +4,7 @@
 //
 // It is one table and three small steps. The table (table.go) has a row for
 // every diagnosis: its code, its words, its remedies by operating system and
-// the fallbacks that fit; docs/diagnoses.md is drawn from it. [Gather] measures
+// the fallbacks that fit; docs/reference/diagnoses.md is drawn from it. [Gather] measures
 // what bears on a failure: who holds the address, which limit is used up, how
 // the file is mounted. [Diagnose] then chooses the row and fills in its words: a
 // pure function of the [Failure], so that it can be tested, and replayed, without

@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/diagnoses.md from the table")
+var update = flag.Bool("update", false, "rewrite docs/reference/diagnoses.md from the table")
 
-// TestDocs compares docs/diagnoses.md with the table it is drawn from.
+// TestDocs compares docs/reference/diagnoses.md with the table it is drawn from.
 func TestDocs(t *testing.T) {
-	file := filepath.Join("..", "..", "docs", "diagnoses.md")
+	file := filepath.Join("..", "..", "docs", "reference", "diagnoses.md")
 	want := docs()
 	if *update {
 		if err := os.WriteFile(file, want, 0o666); err != nil {
@@ -26,7 +26,7 @@ func TestDocs(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got, want) {
-		t.Errorf("docs/diagnoses.md is not what the table says: go test ./runtime/diagnostics -run TestDocs -update")
+		t.Errorf("docs/reference/diagnoses.md is not what the table says: go test ./runtime/diagnostics -run TestDocs -update")
 	}
 }
 
@@ -43,7 +43,7 @@ diagnosis, the cause, the evidence, what to do, and what dist did instead.
 
 If several nodes fail for the same cause, there is one message for all of them. If one cause stops many tests of a package,
 only the first test prints the full message. The others print the code, the cause and the name of the first test.
-[When it fails](when-it-fails.md) describes the rest of the output, and which files are kept, and where.
+[When it fails](failures.md) describes the rest of the output, and which files are kept, and where.
 
 This page lists every diagnosis by its code. Words in capitals in a cause or a remedy (PATH, ADDRESS, …) are placeholders: the message has the real values.
 A remedy for one operating system is shown only on that system.

@@ -10,7 +10,7 @@ func (c Code) doc() string {
 	if c == "" {
 		return ""
 	}
-	return "docs/diagnoses.md#" + strings.ToLower(string(c))
+	return "docs/reference/diagnoses.md#" + strings.ToLower(string(c))
 }
 
 // maxLines bounds one line's wish to be many: a label's lines beyond it are

@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// TestDocs holds that docs/events.md has the fields and kinds that there are, and
+// TestDocs holds that docs/reference/events.md has the fields and kinds that there are, and
 // examples that can be read.
 func TestDocs(t *testing.T) {
-	b, err := os.ReadFile("../../docs/events.md")
+	b, err := os.ReadFile("../../docs/reference/events.md")
 	if err != nil {
 		t.Fatal(err)
 	}

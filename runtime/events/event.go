@@ -11,7 +11,7 @@ const Schema = "dist.events/1"
 // A Kind says what an event is about.
 type Kind string
 
-// The kinds of events. docs/events.md says when each is written, and what is in
+// The kinds of events. docs/reference/events.md says when each is written, and what is in
 // it.
 const (
 	Run       Kind = "run"
@@ -84,7 +84,7 @@ type Event struct {
 	Cuts [][2]string `json:"cuts,omitzero"`
 	In   string      `json:"in,omitempty"`  // the argument of a call
 	Out  string      `json:"out,omitempty"` // its result
-	// Op is a Fault as data, see docs/events.md.
+	// Op is a Fault as data, see docs/reference/events.md.
 	Op json.RawMessage `json:"op,omitempty"`
 	// Hits is what a fault has touched; -1 if that cannot be counted. A fault that lasts has it
 	// in its FaultDone.

@@ -36,7 +36,7 @@ Exit status: 0, also if there was nothing to remove; 1 if something could not be
 removed.
 `
 
-// cleaned is what dist clean prints. Its JSON form is documented in docs/dist.md.
+// cleaned is what dist clean prints. Its JSON form is documented in docs/reference/commands.md.
 type cleaned struct {
 	Removed []*leftover `json:"removed"` // or would be, with -n
 	Failed  []*leftover `json:"failed,omitempty"`

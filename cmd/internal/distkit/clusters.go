@@ -18,7 +18,7 @@ import (
 )
 
 // An owned cluster is one that some process on this machine has, and the
-// connection to that process. Its JSON form is documented in docs/dist.md.
+// connection to that process. Its JSON form is documented in docs/reference/commands.md.
 type owned struct {
 	lease.Info
 	Owner owner `json:"owner"`

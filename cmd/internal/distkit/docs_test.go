@@ -13,11 +13,11 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/dist.md from the help of the commands")
+var update = flag.Bool("update", false, "rewrite docs/reference/commands.md from the help of the commands")
 
-// TestDocs compares docs/dist.md with the help texts that it consists of.
+// TestDocs compares docs/reference/commands.md with the help texts that it consists of.
 func TestDocs(t *testing.T) {
-	file := filepath.Join("..", "..", "..", "docs", "dist.md")
+	file := filepath.Join("..", "..", "..", "docs", "reference", "commands.md")
 	want := docs(t)
 	if *update {
 		if err := os.WriteFile(file, want, 0o666); err != nil {
@@ -29,7 +29,7 @@ func TestDocs(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got, want) {
-		t.Error("docs/dist.md is not what the help texts say: go test ./cmd/internal/distkit -run TestDocs -update")
+		t.Error("docs/reference/commands.md is not what the help texts say: go test ./cmd/internal/distkit -run TestDocs -update")
 	}
 }
 

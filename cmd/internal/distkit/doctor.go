@@ -45,7 +45,7 @@ Exit status: 0 if this machine can run clusters, 1 if not, 2 for usage.
 `
 
 // An examination is what dist doctor prints. Its JSON form is documented in
-// docs/dist.md.
+// docs/reference/commands.md.
 type examination struct {
 	OK     bool     `json:"ok"`
 	Checks []*check `json:"checks"`

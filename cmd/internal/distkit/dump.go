@@ -54,7 +54,7 @@ Exit status: 0; 1 if nothing matching is running, or a process could not be quer
 `
 
 // A dumped is what could be had of a process. Its JSON form is documented in
-// docs/dist.md.
+// docs/reference/commands.md.
 type dumped struct {
 	Package string   `json:"package,omitempty"` // of the test binary
 	Test    string   `json:"test,omitempty"`    // that has the node

@@ -20,7 +20,7 @@ import (
 
 // A leftover is something of this user's that dist has made, that nobody uses
 // any more, and that proves to be both. Its JSON form is documented in
-// docs/dist.md.
+// docs/reference/commands.md.
 type leftover struct {
 	Kind      string   `json:"kind"` // run | test | owner | build | container
 	Path      string   `json:"path"`

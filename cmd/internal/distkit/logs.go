@@ -82,7 +82,7 @@ func setupLogs(flags *flag.FlagSet) action {
 	}
 }
 
-// A logLine is what dist logs -json prints. It is documented in docs/dist.md.
+// A logLine is what dist logs -json prints. It is documented in docs/reference/commands.md.
 type logLine struct {
 	Cluster string `json:"cluster"`
 	Node    string `json:"node"`

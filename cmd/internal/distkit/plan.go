@@ -43,7 +43,7 @@ Exit status: 0, whatever dist would do; 1 if there are mistakes in the tests, 2 
 usage and environment.
 `
 
-// A plan is what dist plan prints. Its JSON form is documented in docs/dist.md.
+// A plan is what dist plan prints. Its JSON form is documented in docs/reference/commands.md.
 type plan struct {
 	Limit   *limit        `json:"limit,omitempty"`    // the largest cluster that any test may have here
 	CI      string        `json:"ci,omitempty"`       // the service that was detected

@@ -32,7 +32,7 @@ Examples:
 Exit status: 0, also if no cluster is up.
 `
 
-// A listing is what dist ps prints. Its JSON form is documented in docs/dist.md.
+// A listing is what dist ps prints. Its JSON form is documented in docs/reference/commands.md.
 type listing struct {
 	Clusters []owned          `json:"clusters"`
 	Tests    []allowance.User `json:"tests"` // test binaries

@@ -19,7 +19,7 @@ import (
 )
 
 // A summary is what became of the tests that need clusters, over all test
-// binaries of a run. Its JSON form is documented in docs/dist.md.
+// binaries of a run. Its JSON form is documented in docs/reference/commands.md.
 type summary struct {
 	Packages   int        `json:"packages"`             // with tests that need clusters
 	Tests      int        `json:"tests"`                // that had a cluster, each run of a test counting

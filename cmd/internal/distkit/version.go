@@ -23,7 +23,7 @@ Exit status: 0.
 `
 
 // A versionInfo says what this command is. Its JSON form is documented in
-// docs/dist.md.
+// docs/reference/commands.md.
 type versionInfo struct {
 	Version  string `json:"version"`
 	Revision string `json:"revision,omitempty"` // of the repository it was built in

@@ -10,7 +10,7 @@ import (
 	oci "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
-// images follow the official ones in what docs/recipes.md depends on: users, volumes, ports,
+// images follow the official ones in what docs/reference/recipes.md depends on: users, volumes, ports,
 // signals, variables, and which commands there are.
 var images = map[string]func() (image, error){
 	"etcd":     etcd,

@@ -1,4 +1,4 @@
-// Package recipes runs the sections of docs/recipes.md. go run ./images makes the images.
+// Package recipes runs the sections of docs/reference/recipes.md. go run ./images makes the images.
 package recipes
 
 import (
@@ -28,7 +28,7 @@ func TestPageShowsWhatIsRun(t *testing.T) {
 		require.NoError(t, err)
 		return regexp.MustCompile(`(?m)^image = .*`).ReplaceAllString(string(data), "image")
 	}
-	page := read("../../../docs/recipes.md")
+	page := read("../../../docs/reference/recipes.md")
 	var shown []string
 	for _, block := range regexp.MustCompile("(?s)```toml\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		shown = append(shown, block[1])

@@ -1,4 +1,4 @@
-// Package crashes is the example of docs/crashes.md.
+// Package crashes is the example of docs/reference/crashes.md.
 package crashes
 
 import (

@@ -2,7 +2,7 @@
 //
 // Since each element is appended once, a read shows who wrote the key and in which order (Kingsbury
 // and Alvaro, Elle, 2020). That gives the dependencies between transactions (keys.go), whose cycles
-// (graph.go, cycles.go) are the anomalies of Adya's thesis. See docs/isolation.md.
+// (graph.go, cycles.go) are the anomalies of Adya's thesis. See docs/reference/isolation.md.
 package isolation
 
 import (

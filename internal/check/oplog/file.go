@@ -15,7 +15,7 @@ import (
 	"unicode/utf8"
 )
 
-// The name and the latest version of the format that docs/history-format.md describes.
+// The name and the latest version of the format that docs/reference/history-format.md describes.
 const (
 	FormatName    = "distkit-history"
 	FormatVersion = 2

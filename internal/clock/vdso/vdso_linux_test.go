@@ -21,7 +21,7 @@ func TestStubFits(t *testing.T) {
 		t.Errorf("the stub is longer than %d bytes", codeSize)
 	}
 	if patchSize != 608 {
-		t.Errorf("the patch has %d bytes: update docs/clocks.md", patchSize)
+		t.Errorf("the patch has %d bytes: update docs/reference/clocks.md", patchSize)
 	}
 }
 

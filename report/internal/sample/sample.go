@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// A line is one of a file of events; its fields are those of docs/events.md.
+// A line is one of a file of events; its fields are those of docs/reference/events.md.
 type line = map[string]any
 
 // A recorder writes events as a run does: at their end.

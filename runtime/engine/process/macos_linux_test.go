@@ -107,7 +107,7 @@ func macOSOverlay(t *testing.T, dirs ...string) string {
 	return write("overlay.json", string(overlay))
 }
 
-// What docs/limits.md says of macOS: each feature works, or fails the test and says why.
+// What docs/reference/limits.md says of macOS: each feature works, or fails the test and says why.
 func TestMacOSFeatures(t *testing.T) {
 	if !*macOS {
 		t.Skip("needs -macos")

@@ -1,5 +1,5 @@
 // Package keeper forwards to package cluster, which has replaced it.
-// docs/compatibility.md lists the fields and methods that differ.
+// docs/reference/compatibility.md lists the fields and methods that differ.
 //
 // Deprecated: Use [github.com/distkit/dist/runtime/cluster].
 package keeper
