@@ -8,13 +8,12 @@ import (
 	"github.com/distkit/dist/internal/fault/nodeset"
 )
 
-// A Client is the test as one more end of links. Its traffic is what the test process, and the
-// commands that it starts with package os/exec, exchange with the [Node.Addr] of a node, by TCP or
-// UDP. Calls, readiness probes and [Node.Exec] are no part of it.
+// A Client is the test as a network endpoint. Its traffic is the TCP and UDP that the test process,
+// and commands it starts with os/exec, exchange with a [Node.Addr]. Calls, readiness probes and
+// [Node.Exec] are not affected.
 //
-// [Cluster.Partition] and [Cluster.Isolate] neither cut nor heal the client's links.
-// [Cluster.Heal] ends their faults. They behave as with the backend "links", whichever is in use.
-// Links to pods are refused.
+// [Cluster.Partition] and [Cluster.Isolate] neither cut nor heal the client's links; [Cluster.Heal]
+// heals them. With either backend, they behave as with "links". Links to pods are not supported.
 type Client struct{ c *Cluster }
 
 // Client returns the test's own end of the network:
@@ -27,7 +26,7 @@ func (c *Cluster) Client() *Client { return &Client{c} }
 // other direction, and [Link.Both] both.
 func (cl *Client) Link(to *Node) *Link { return cl.Links([]*Node{to}) }
 
-// Links returns the links from the client to some nodes as one.
+// Links returns the client's links to the given nodes as one Link.
 func (cl *Client) Links(to []*Node) *Link {
 	err := cl.c.owns(to...)
 	if len(to) == 0 {
@@ -39,12 +38,12 @@ func (cl *Client) Links(to []*Node) *Link {
 	return &Link{c: cl.c, ends: &fault.Op{Nodes: []string{fault.ClientName}, Peers: nodeset.Names(to)}}
 }
 
-// Replies returns the direction of a [Client]'s link that carries what the node sends back.
-// While only that is cut or severed, requests still arrive, on new connections too, and the
-// client waits for an answer until its own deadline. When the link heals, the replies arrive
-// late after [Link.Cut]. After [Link.Sever] they never do: the connections are reset.
+// Replies returns the direction of a [Client]'s link from the node to the client. If only that
+// direction is cut or severed, requests still arrive, even on new connections, and the client
+// blocks until its own deadline. Healing delivers the replies after [Link.Cut], and resets the
+// connections instead after [Link.Sever].
 //
-// On a link between nodes, any fault of the result fails the test.
+// If l is a link between nodes, any fault on the result fails the test.
 func (l *Link) Replies() *Link {
 	switch {
 	case l.err != nil:

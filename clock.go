@@ -7,27 +7,28 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// A Clock is the clock of one node, or the clocks of all nodes of a cluster. Its faults need no
-// change to the program and no root. They affect all processes of the node and no others, and last
-// until [Clock.Heal] or the end of the test, through restarts. They can be injected while the node
-// is down or paused.
+// A Clock is the clock of one node, or of all nodes in a cluster. Clock faults need neither root
+// nor changes to the program. They affect all of the node's processes and no others, and persist
+// across restarts until [Clock.Heal] or the end of the test. They can be injected while the node is
+// down or paused.
 //
 //	n.Clock().Step(-30 * time.Second)
 //	c.Clock().Rate(5)
 //
-// The node reads the time from this clock, and its absolute deadlines expire by it. The test's log
-// names what the kernel keeps on the machine's clock, such as the times of files.
-// The test's own clock does not change, and neither do dist's deadlines inside the node.
+// The node's time readings and absolute deadlines follow this clock. The test log lists what the
+// kernel keeps on real time, such as file timestamps. The test's own clock and dist's deadlines
+// inside the node are not affected.
 //
-// Clocks need Linux on amd64 or arm64, nodes that are local processes, and the permission to
-// ptrace them. As with other faults, an error also fails the test. docs/reference/clocks.md has the limits.
+// Clock faults need Linux on amd64 or arm64, nodes that are local processes, and permission to
+// ptrace them. As with other faults, an error also fails the test. See docs/reference/clocks.md for
+// the limits.
 type Clock struct{ nodes []*Node }
 
 // Clock returns the node's clock.
 func (n *Node) Clock() *Clock { return &Clock{[]*Node{n}} }
 
-// Clock returns the clocks of all nodes. Its methods change one node after the other, and stop at
-// the first error.
+// Clock returns the clocks of all nodes. Its methods change one node at a time, and stop at the
+// first error.
 func (c *Cluster) Clock() *Clock { return &Clock{c.nodes} }
 
 // Step makes the wall clock jump by d, as settimeofday(2) would. The monotonic clock is not
@@ -37,11 +38,11 @@ func (c *Clock) Step(d time.Duration) error {
 	return c.apply(fault.ClockStep, fault.Args{Step: d})
 }
 
-// Rate makes the wall clock and the monotonic clock run at a multiple of real time, from 0.001 to
-// 1000: at 5, timers fire five times sooner. It replaces an earlier rate, without a jump, so
-// Rate(1) keeps what the clock has gained or lost.
+// Rate makes the wall and monotonic clocks run at a multiple of real time, from 0.001 to 1000: at
+// 5, timers fire five times sooner. It replaces the previous rate without a jump, so Rate(1) keeps
+// the accumulated skew.
 //
-// Rate works for Go programs only, and fails on a node that runs none.
+// Rate affects only Go programs, and fails if the node runs none.
 func (c *Clock) Rate(factor float64) error {
 	c.nodes[0].held.T().Helper()
 	return c.apply(fault.ClockRate, fault.Args{Factor: factor})

@@ -11,46 +11,45 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// PowerOff ends the node as a power failure does: all its processes are killed, and what they
-// had written and not synced is gone. [Node.Restart] starts the node again with what a disk would
-// have:
+// PowerOff simulates a power failure: it kills all of the node's processes and discards their
+// unsynced writes. [Node.Restart] then starts the node with what a real disk would hold:
 //
 //	n.PowerOff(ctx)
 //	n.Restart(ctx)
 //
-// PowerOff is about the node's directory, [Node.Dir]. What is durable there:
+// PowerOff affects only [Node.Dir], where the following is durable:
 //
-//   - Data of a file, when the file was synced (fsync, fdatasync). Until then it has its old bytes and
-//     size, and a new file is empty. A write with O_SYNC or O_DSYNC syncs its own blocks, as msync does.
-//   - What the test itself has changed in the directory.
-//   - Names, in order, as on ext4: all of them when any directory was synced, and those up to a file's
-//     own last change when that file was. Syncing an overwrite persists no rename. A file that was
-//     renamed and not synced before can have its new name and be empty.
-//   - The size that ftruncate or fallocate gives a new file before any write or sync, as names are.
+//   - File data, after fsync or fdatasync. Until then a file keeps its old contents and size, and a
+//     new file is empty. An O_SYNC or O_DSYNC write, or an msync, syncs only its own blocks.
+//   - Changes made by the test itself.
+//   - Names, in order, as on ext4. Syncing any directory commits all of them, and syncing a file
+//     commits those up to its own last change. Syncing an overwrite commits no rename. A file
+//     renamed before it is synced can end up empty under its new name.
+//   - The size that ftruncate or fallocate gives a new file before any write or sync, like a name.
 //   - Everything, after sync(2) or syncfs(2).
-//   - Of the very last write, perhaps the first sectors. The seed of the test decides, see DIST_SEED.
+//   - Possibly the first sectors of the last write, depending on the test's seed (DIST_SEED).
 //
-// The test's log says what was lost, and so does [Disk.Lost]. A node that was killed before
-// loses what it had not synced, too.
+// The test log and [Disk.Lost] report what was lost. A node that was already killed also loses its
+// unsynced writes.
 //
-// This takes Linux with FUSE, and user namespaces or root. dist prepares the nodes of a test for it
-// only if distgen has seen the call.
+// PowerOff needs Linux with FUSE, and user namespaces, root or fusermount3; see
+// docs/reference/disks.md. A test's nodes are set up for it only if distgen has seen the call.
 func (n *Node) PowerOff(ctx context.Context) error {
 	n.held.T().Helper()
 	return n.apply(ctx, fault.PowerOff, fault.Args{})
 }
 
-// A Disk is the disk that a node has its directory on, [Node.Dir], or a part of what is on it. Its
-// faults last until [Disk.Heal], through restarts, or until the test ends.
+// A Disk is the disk that holds [Node.Dir], or a selection of its files and operations. Its faults
+// persist across restarts until [Disk.Heal] or the end of the test.
 //
 //	n.Disk().Full()
 //	n.Disk().Files("wal").Syncs().Fail(syscall.EIO)
 //
-// A program may end because its disk fails or is full. That does not fail the test: [Node.Wait]
-// waits for it, and [Node.Restart] starts the node again.
+// Once a fault has failed one of its operations, a process may exit without failing the test. Use
+// [Node.Wait] and [Node.Restart] to bring it back.
 //
-// As with other faults of a [Node], an error also fails the test. What is needed is what
-// [Node.PowerOff] needs.
+// As with other faults, an error also fails the test. Except for damage, disk faults have the
+// requirements of [Node.PowerOff].
 type Disk struct {
 	n        *Node
 	selected fault.Args
@@ -59,54 +58,52 @@ type Disk struct {
 // Disk returns the node's disk.
 func (n *Node) Disk() *Disk { return &Disk{n: n} }
 
-// Files selects files by a pattern as of [path.Match], relative to the node's directory, with what
-// is in directories that match. A pattern without a slash selects names in all directories.
-// Symbolic links are not followed, and a second call replaces the pattern.
-// A trailing slash is ignored, and the pattern may start with "./" or with [Node.Dir].
+// Files selects the files that match a [path.Match] pattern, relative to the node's directory, and
+// everything below matching directories. A pattern without a slash matches names in any directory.
+// A trailing slash is ignored, and the pattern may start with "./" or [Node.Dir]. Symbolic links
+// are not followed. A second call replaces the pattern.
 //
-// If the pattern of a fault matches no file at any time of the test, on any node that it is used on,
-// the test fails at its end.
+// If a fault's pattern never matches a file on any node it is used on, the test fails at the end.
 func (d *Disk) Files(pattern string) *Disk {
 	c := *d
 	c.selected.Files = pattern
 	return &c
 }
 
-// Reads selects reading the contents of files. With [Disk.Fail], even data that the kernel has
-// cached cannot be read; a page of a mapped file that has to be read raises SIGBUS.
+// Reads selects reads of file contents. With [Disk.Fail], even reads of cached data fail, and
+// faulting in a page of a mapped file raises SIGBUS.
 func (d *Disk) Reads() *Disk {
 	c := *d
 	c.selected.Reads = true
 	return &c
 }
 
-// Writes selects what changes something: writing, creating, renaming and the like. Syncs are
-// not among it.
+// Writes selects operations that modify the disk, such as write, create and rename, but not syncs.
 func (d *Disk) Writes() *Disk {
 	c := *d
 	c.selected.Writes = true
 	return &c
 }
 
-// Syncs selects fsync and its like.
+// Syncs selects fsync and similar calls.
 func (d *Disk) Syncs() *Disk {
 	c := *d
 	c.selected.Syncs = true
 	return &c
 }
 
-// Full leaves no room on the disk: what needs more fails with ENOSPC. That includes appending and
-// writing into a hole, unless fallocate has reserved the space. Files can be overwritten and removed.
+// Full makes operations that need more space fail with ENOSPC. That includes appending and writing
+// into a hole, unless fallocate has reserved the space. Overwriting and deleting still work.
 func (d *Disk) Full() error {
 	d.n.held.T().Helper()
 	return d.n.apply(context.Background(), fault.DiskFull, d.selected)
 }
 
-// Fail has writes and syncs fail with an error such as syscall.EIO, or else what is
-// selected. Nothing is written then.
+// Fail makes the selected operations, by default writes and syncs, fail with errno and write
+// nothing.
 //
-// After a sync that has failed, what it should have written is lost, although a later one succeeds:
-// Linux takes the pages for written. PowerOff shows that.
+// The data of a failed sync is lost even if a later sync succeeds, because Linux marks the pages
+// clean. [Node.PowerOff] exposes the loss.
 func (d *Disk) Fail(errno syscall.Errno) error {
 	d.n.held.T().Helper()
 	args := d.selected
@@ -114,8 +111,8 @@ func (d *Disk) Fail(errno syscall.Errno) error {
 	return d.n.apply(context.Background(), fault.DiskFail, args)
 }
 
-// Slow has each read, write and sync take longer, or only those that are selected. What the kernel
-// has in memory is read as fast as ever. A node that waits for its disk can still be killed.
+// Slow delays the selected operations, by default every read, write and sync. Reads from the page
+// cache are not delayed. A node that is waiting for its disk can still be killed.
 func (d *Disk) Slow(delay time.Duration) error {
 	d.n.held.T().Helper()
 	args := d.selected
@@ -123,28 +120,28 @@ func (d *Disk) Slow(delay time.Duration) error {
 	return d.n.apply(context.Background(), fault.DiskSlow, args)
 }
 
-// Reorder lets power failures keep some of what was not synced, as ext4 may have written it
-// meanwhile: a prefix of the changes of names and sizes, a prefix of each file's appends, and any of
-// its overwritten blocks. The seed of the test chooses. One failure in three keeps all names and no
-// unsynced data, which loses a file that was replaced before its successor was synced.
+// Reorder makes power failures keep some unsynced changes, as ext4's writeback might: a prefix of
+// the name and size changes, a prefix of each file's appends, and any of its overwritten blocks.
+// The test's seed chooses which. One power failure in three keeps all names and no unsynced data,
+// which loses a file replaced before its replacement was synced.
 //
-// Reorder lasts until [Disk.Heal], and takes no selection. [Lost] says what was kept.
+// Reorder lasts until [Disk.Heal], and takes no selectors. [Lost] reports what survived.
 func (d *Disk) Reorder() error {
 	d.n.held.T().Helper()
 	return d.n.apply(context.Background(), fault.DiskReorder, d.selected)
 }
 
-// At selects the moment just before the k-th of the selected file operations, counted from 1 and
-// from the call of the Trigger's method:
+// At returns a trigger that fires just before the k-th selected file operation, counting from 1
+// once it is armed:
 //
 //	n.Disk().Files("*.snap").Syncs().At(2).PowerOff()
 //	… // make the node take snapshots
 //	n.Wait(ctx)
 //	n.Restart(ctx)
 //
-// Unless [Disk.Reads], [Disk.Writes] or [Disk.Syncs] say otherwise, writes and syncs count, of all
-// the node's threads and processes. A write with O_SYNC is one of each. A store to a mapped page is
-// no operation; its msync is.
+// Without [Disk.Reads], [Disk.Writes] or [Disk.Syncs], it counts writes and syncs, across all of
+// the node's threads and processes. An O_SYNC write counts as one of each. A store to a mapped page
+// does not count, but its msync does.
 func (d *Disk) At(k int) *Trigger {
 	t := &Trigger{n: d.n, op: fault.Op{Nodes: []string{d.n.Name()}, Args: d.selected}}
 	t.op.Args.At = int64(k)
@@ -153,13 +150,14 @@ func (d *Disk) At(k int) *Trigger {
 }
 
 // A Trigger crashes a node at a file operation, once. That operation and all later ones have no
-// effect, and the node sees no result of them. The crash does not fail the test.
+// effect and never return. The crash does not fail the test.
 //
-// Its methods return when it is armed. [Node.Wait] waits for the crash, and the test's log then names
-// the operation. A trigger stays armed through restarts, and can be armed while the node is down. If
-// it fires before the node is ready, [Node.Restart] returns a *[LostError] and does not fail the test.
+// Kill and PowerOff return once the trigger is armed. [Node.Wait] waits for the crash, and the test
+// log then names the operation. A trigger stays armed across restarts, and can be armed while the
+// node is down. If it fires before the node is ready, [Node.Restart] returns a *[LostError] without
+// failing the test.
 //
-// A trigger that has not fired when the test ends fails it, unless [Disk.Heal] or [Node.Replace] has
+// A trigger that never fires fails the test at the end, unless [Disk.Heal] or [Node.Replace]
 // disarmed it. A test that calls [Disk.At] also fails if none of its triggers ever fires.
 type Trigger struct {
 	n      *Node
@@ -168,14 +166,14 @@ type Trigger struct {
 	id     atomic.Int64 // of the op that has armed it last
 }
 
-// Kill arms the trigger to end the node as [Node.Kill] does. All that was written stays, also by
-// stores to mapped pages.
+// Kill arms the trigger to crash the node like [Node.Kill]. All writes survive, including stores to
+// mapped pages.
 func (t *Trigger) Kill() error {
 	t.n.held.T().Helper()
 	return t.arm(fault.KillAt)
 }
 
-// PowerOff arms the trigger to end the node as [Node.PowerOff] does.
+// PowerOff arms the trigger to crash the node like [Node.PowerOff].
 func (t *Trigger) PowerOff() error {
 	t.n.held.T().Helper()
 	return t.arm(fault.PowerOffAt)
@@ -191,26 +189,36 @@ func (t *Trigger) arm(kind string) error {
 	return t.n.tester.injected(err)
 }
 
-// Fired reports whether the trigger has crashed the node since it was last armed. A client may notice
-// the crash a moment earlier, so ask after [Disk.Heal] or [Node.Wait].
+// Fired reports whether the trigger has crashed the node since it was last armed. A client may see
+// the crash slightly earlier, so call it after [Disk.Heal] or [Node.Wait].
 func (t *Trigger) Fired() bool {
 	t.n.held.T().Helper()
 	_, fired := private.Get(t.n).Progress(int(t.id.Load()))
 	return fired
 }
 
-// Heal ends all faults of the node's disk, whatever is selected. Delayed operations go on at once,
-// and triggers that have not fired are disarmed.
+// Heal ends all of the disk's faults, regardless of selectors. Delayed operations resume at once,
+// and pending triggers are disarmed.
 func (d *Disk) Heal() error {
 	d.n.held.T().Helper()
 	return d.n.apply(context.Background(), fault.DiskHeal, fault.Args{})
 }
 
-// Lost is what a power failure has undone. String has it in a line.
+// Lost describes what a power failure rolled back. Its String method returns a one-line summary.
+// Its fields are:
+//
+//	Files    []volume.LostFile // the Name and lost Bytes of each file
+//	Names    []string          // directory changes that were undone: "rename a to b"
+//	Kept     []string          // unsynced changes that survived because the test edited those files
+//	Survived []string          // unsynced changes that survived because of Disk.Reorder
+//
+// For details, see [volume.Lost] or run
+//
+//	go doc github.com/distkit/dist/runtime/volume.Lost
 type Lost = volume.Lost
 
-// Lost returns what the last [Node.PowerOff] or [Trigger.PowerOff] has undone. The zero Lost is nothing:
-// a test that always gets that has taken the power at moments when everything was synced.
+// Lost returns what the last [Node.PowerOff] or [Trigger.PowerOff] rolled back. If that is always
+// the zero value, the test only cuts the power when everything is synced.
 func (d *Disk) Lost() Lost {
 	d.n.held.T().Helper()
 	private.Get(d.n).Settle()

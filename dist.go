@@ -25,31 +25,29 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// Require leases a cluster to the test and returns it when every node has
-// answered. The lease lasts until the test has ended, its own cleanups
-// included. A second call by the same test or its subtests returns the same
-// cluster. Options that do not fit that cluster fail the test.
+// Require returns a cluster for the test, once all of its nodes are ready. The test keeps the
+// cluster until it ends, including cleanups registered after the call. A second call by the same
+// test or its subtests returns the same cluster. Options that conflict with that cluster fail the
+// test.
 //
-// If the test cannot have a cluster, Require ends the test with the diagnosis.
-// The test is skipped if it is [Optional], if the configuration says so, or if
-// distributed tests are switched off; otherwise it fails. Like t.FailNow,
-// Require must be called from the goroutine that runs the test.
+// If no cluster is available, Require stops the test with a diagnosis. The test is skipped if it is
+// [Optional], if the configuration says so, or if distributed tests are disabled; otherwise it
+// fails. Like t.FailNow, Require must be called from the goroutine running the test.
 //
-// When the lease ends, the nodes retire, unless [Reuse] or the configuration
-// keeps them for later tests. The test then fails if something went wrong on a
-// node that the test did not notice, such as a data race or a crash.
+// When the test ends, the nodes are stopped, unless [Reuse] or the configuration keeps them for
+// later tests. The test then fails if a node had a problem that went unnoticed, such as a data race
+// or a crash.
 //
-// The test gets attributes, which go test -json prints as actions "attr" and -v as
-// lines "=== ATTR". Benchmarks have none.
+// Require sets these attributes on tests, but not on benchmarks. go test prints them as "attr"
+// actions with -json, and as "=== ATTR" lines with -v.
 //
 //   - dist.outcome: start, reuse, skip or fail
-//   - dist.reason: why, in a line
-//   - dist.cluster, dist.nodes: the cluster's name, and how many nodes it has
-//   - dist.program: what the nodes run, if that is not the test binary
+//   - dist.reason: the reason, in one line
+//   - dist.cluster, dist.nodes: the cluster's name and size
+//   - dist.program: what the nodes run, if not the test binary
 //   - dist.backend: what started the nodes: process, docker or kubernetes
-//   - dist.code: the code of the diagnosis, if there is no cluster
-//   - dist.artifacts: the directory with the files that are kept of the run, if the
-//     test has failed or the files of every run are kept
+//   - dist.code: the diagnosis code, if there is no cluster
+//   - dist.artifacts: the artifacts directory, if the test failed or artifacts are always kept
 func Require(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
 	r, err := required(opts)
@@ -114,8 +112,26 @@ func RegisterFuncArg[In any](fn func(context.Context, In) error) { functions.Reg
 // compared.
 func RegisterErrors(errs ...error) { runtime.RegisterErrors(errs...) }
 
-// Local is a node as the functions that run on it see it. [runtime.Local] has
-// its methods.
+// Local is a node as seen by the functions that run on it. [Self] returns it. Its methods are:
+//
+//	Name() string                   // "node-1" for index 0
+//	Index() int                     // the node's index in its group
+//	Size() int                      // the number of nodes in its group
+//	Names() []string                // their names, by index
+//	Group(name string) *LocalGroup  // the Size, Names and Addrs of any group
+//	Dir() string                    // a data directory that survives restarts
+//	Context() context.Context       // lasts until the test ends, unlike the ctx of a call
+//	Cleanup(f func())               // runs f when the test ends or the node is stopped
+//	Addr(port string) string        // the address that others dial
+//	Addrs(port string) []string     // that address for each node in its group
+//	ListenAddr(port string) string  // the address to bind
+//	Listen(port string) (net.Listener, error)
+//	ListenPacket(port string) (net.PacketConn, error)
+//	Barrier(ctx context.Context, name string) error
+//
+// For their full documentation, see [runtime.Local] or run
+//
+//	go doc -all github.com/distkit/dist/runtime.Local
 type Local = runtime.Local
 
 // Self returns the node that a function runs on. ctx must be the context that
@@ -123,9 +139,8 @@ type Local = runtime.Local
 // Self panics and says so.
 func Self(ctx context.Context) *Local { return runtime.Self(ctx) }
 
-// T returns a testing.TB for a function that runs on a node, so that the function can use
-// what is written for tests, such as testify's require. ctx must be the context that the function was
-// given, or a context derived from it.
+// T returns a testing.TB for a function that runs on a node, for use with test helpers such as
+// testify's require. ctx must be the context passed to the function, or one derived from it.
 //
 //	func spec(ctx context.Context, want int) (struct{}, error) {
 //		t := dist.T(ctx)
@@ -133,22 +148,23 @@ func Self(ctx context.Context) *Local { return runtime.Self(ctx) }
 //		return struct{}{}, nil
 //	}
 //
-// What is said by it appears in the test's log at once, with the node's name, the file and the line.
-// Error fails the test. Fatal and FailNow also end the function, and the test gets an error that
-// says where; so does a [runtime.Local.Barrier] that is not passed. Cleanup and Context
-// are those of [Self]: they last as long as the test has the node, not only until the function returns. So do the
-// changes of Setenv and Chdir, and the directories of TempDir. A node cannot skip the test: Skip fails it.
+// Messages appear in the test log immediately, with the node's name, file and line. Error fails the
+// test. Fatal, FailNow and a failed [runtime.Local.Barrier] also end the function, and the call
+// returns an error that says where. Cleanup and Context are those of [Self]: they last until the
+// test ends, not just until the function returns. So do the effects of Setenv, Chdir and TempDir. A
+// node cannot skip the test: Skip fails it.
 func T(ctx context.Context) testing.TB { return runtime.T(ctx) }
 
-// Eventually calls f until f fails nothing, and no longer than limit. Then it fails t with what the
-// last try has failed with, and ends it like t.FailNow.
+// Eventually retries f until it passes. If limit expires first, it fails t with the last attempt's
+// failures and stops it, like t.FailNow.
 //
 //	dist.Eventually(t, 10*time.Second, func(t testing.TB) {
 //		require.Equal(t, want, cache.Get("k"))
 //	})
 //
-// It can be used in a test, and with [T] on a node. Each try has a testing.TB of its own, whose Context ends when the
-// time is over, and runs on a goroutine of its own. Between two tries there are 1 to 100 ms.
+// It works in a test, and with [T] on a node. Attempts are 1 to 100 ms apart. Each has its own
+// goroutine and testing.TB, whose Context is done when time runs out. In a trial of package
+// explore, an overloaded machine gets up to four times limit.
 func Eventually(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	t.Helper()
 	runtime.Eventually(t, limit, f)
@@ -180,12 +196,11 @@ func Emit[T any](ctx context.Context, v T) error { return runtime.Emit(ctx, v) }
 //	}
 func Events[T any](ctx context.Context, n *Node) iter.Seq[T] { return runtime.Events[T](ctx, n.node) }
 
-// A Cluster is the cluster of a test, or one of its groups. It lasts until the test has
-// ended, its cleanups included. It is safe for concurrent use.
+// A Cluster is a test's cluster, or one of its groups. It is valid until the test and its cleanups
+// have finished, and is safe for concurrent use.
 //
-// Network faults are the methods [Cluster.Partition], [Cluster.Isolate],
-// [Cluster.Link] and [Cluster.Heal]. See the section on faults in the package
-// documentation.
+// [Cluster.Partition], [Cluster.Isolate], [Cluster.Link], [Cluster.Links] and [Cluster.Client]
+// inject network faults, and [Cluster.Heal] ends them. See Faults in the package documentation.
 type Cluster struct {
 	held   *runtime.Held
 	tester *tester
@@ -311,26 +326,31 @@ func (c *Cluster) Barrier(ctx context.Context, name string) error {
 // If the test ends such a node while [CallAll] waits for it, that is no error of CallAll.
 func (c *Cluster) Leave(nodes ...*Node) { c.held.Leave(placesOf(nodes)...) }
 
-// A BarrierError says that a barrier was not passed, who was there and who was
-// missing. errors.As finds it on nodes and in the test. If a node's function
-// returns it, the test gets a *RemoteError with the whole text.
+// A BarrierError reports a failed barrier. Use errors.As to find it, on a node or in the test. If a
+// node's function returns it, the test gets a *RemoteError with the same text. Its fields are:
+//
+//	Name    string    // the barrier's name
+//	Arrived []string  // node names, and "the test"
+//	Missing []Missing // those that had not arrived, or have since exited
+//	Err     error     // the context's error; nil if a node can no longer arrive
 type BarrierError = runtime.BarrierError
 
-// Missing is a node, or the test, that is not at a barrier. It says where the
-// missing one is instead.
+// Missing describes a node, or the test, that has not reached a barrier. Its fields are:
+//
+//	Node   string
+//	Reason string // where it is instead, or why it cannot arrive
+//	Stack  string // stacks of the functions running on it; "" if it does not respond
 type Missing = runtime.Missing
 
-// A Node is one process of a test's cluster. After a Restart, it is the process
-// that took its place. A Node is safe for concurrent use.
+// A Node is one member of a test's cluster: a process with its descendants, a container or a pod.
+// It remains valid across restarts, and is safe for concurrent use.
 //
-// If Kill, PowerOff, Stop, Restart, RestartAs, Pause, Resume or Failpoint fails, it returns the error
-// and also marks the test as failed: a test must not pass because its fault did
-// not happen. [Node.Try] is for faults that may fail. These methods may be called from any goroutine. The test's log has
-// each call with its duration. When the test ends, dist repairs the nodes before
-// another test gets them.
+// If a fault such as Kill, Pause or Restart fails, so does the test. If the fault could not be
+// injected at all, the test also stops: at once on the goroutine that called [Require], otherwise
+// at its next call or fault. Use [Node.Try] for faults that may fail. The test log records each
+// fault and how long it took. dist repairs the nodes before another test gets them.
 //
-// A test that is [Shared] cannot call these methods, because other tests may use
-// the nodes at the same time.
+// A [Shared] test cannot inject faults, because other tests may be using the nodes.
 type Node struct {
 	held   *runtime.Held
 	tester *tester
@@ -347,8 +367,8 @@ func (n *Node) Name() string { return n.node.Name() }
 // Index returns the node's place in its cluster, from 0; if the test has groups, in its group.
 func (n *Node) Index() int { return n.node.Index() }
 
-// PID returns the id of the node's process. If the process has ended, its id is
-// still returned.
+// PID returns the ID of the node's latest process, even if it has exited. It is 0 if the node has
+// never started or has no process on this machine, as in a pod.
 func (n *Node) PID() int { return n.node.PID() }
 
 // Addr returns the address, as host:port, under which the test and other nodes
@@ -363,9 +383,9 @@ func (n *Node) Addr(port string) string {
 	return addr
 }
 
-// Dir returns the directory for the node's data. The directory is kept through
-// a restart and removed when the test ends. If the node is in a container or a pod, its data are there,
-// and the test fails: use [Node.ReadFile], [Node.WriteFile] or [Node.Exec].
+// Dir returns the node's data directory. Its contents survive restarts, and are discarded after the
+// test unless a program's "reset" keeps them. For a node in a container or pod, Dir fails the test:
+// use [Node.ReadFile], [Node.WriteFile] or [Node.Exec].
 func (n *Node) Dir() string {
 	n.held.T().Helper()
 	dir, err := n.node.Dir()
@@ -392,10 +412,10 @@ func (n *Node) WaitLog(ctx context.Context, pattern string) (string, error) {
 	return n.node.WaitLog(ctx, re)
 }
 
-// Goroutines returns the stacks of all goroutines of the node, as the Go
-// runtime prints them. Only nodes of the test binary have them. If the node is
-// gone, the error is a *LostError. The command dist dump prints the goroutines
-// without the help of the test, also those of programs that serve net/http/pprof.
+// Goroutines returns the stack traces of all goroutines on the node, in the Go runtime's format.
+// The node must run the test binary. If it has exited, the error is a *LostError. The command
+// "distkit dump" prints them from outside the test, and also works for programs that serve
+// net/http/pprof.
 func (n *Node) Goroutines(ctx context.Context) ([]byte, error) {
 	return n.held.Goroutines(ctx, n.node)
 }
@@ -415,8 +435,8 @@ func (n *Node) Profile(ctx context.Context, name string, d time.Duration) ([]byt
 	return n.held.Profile(ctx, n.node, name, d)
 }
 
-// Running reports whether the node's process exists, paused or not. If the process has ended
-// by itself, the test still fails in the end, unless it calls [Node.Wait].
+// Running reports whether the node's process exists, even if paused. Unlike [Node.Wait], it does
+// not keep an unexpected exit from failing the test.
 func (n *Node) Running() bool { return n.node.Running() }
 
 // An Exit is how a process has ended.
@@ -432,12 +452,12 @@ func (e Exit) Success() bool { return e.Code == 0 && e.Signal == "" }
 // String is "exit status 2" or "signal: killed".
 func (e Exit) String() string { return (*diagnostics.Exit)(&e).String() }
 
-// Wait waits until the process that the node has now has ended, and returns how. If it has
-// ended already, Wait returns at once. A bad exit status is no error.
+// Wait waits for the node's current process to exit, and returns its status. If it has already
+// exited, Wait returns immediately. A nonzero status is not an error.
 //
-// A process that ends by itself fails the test, because the test has not noticed. Wait is how
-// a test says that it expects the end. The process may then end while Wait waits, or before.
-// After [Trigger.PowerOff] it also waits until the disk has lost what was not synced.
+// A node that exits on its own fails the test, unless a fault explains it or it is a program with
+// status 0. Calling Wait, before or after the exit, marks it as expected. After [Trigger.PowerOff],
+// Wait also waits until unsynced writes are discarded.
 func (n *Node) Wait(ctx context.Context) (Exit, error) {
 	n.held.T().Helper()
 	e, err := n.node.Wait(ctx)
@@ -445,15 +465,15 @@ func (n *Node) Wait(ctx context.Context) (Exit, error) {
 	return Exit(e), err
 }
 
-// Try returns the node with errors for the test to judge: if one of its faults or calls fails,
-// the test does not.
+// Try returns a view of the node whose faults and calls return their errors without failing the
+// test. Misuse of Serve or Do still fails it.
 //
 //	if err := n.Try().Restart(ctx); err == nil {
 //		t.Error("it starts on damaged data")
 //	}
 //
-// If the new process ends instead of getting ready, the error is a *[LostError] with its exit
-// status and its last lines.
+// If the new process exits before it is ready, the error is a *[LostError] with its exit status and
+// last log lines.
 func (n *Node) Try() *Node {
 	tried := *n
 	tried.tester = nil
@@ -461,7 +481,7 @@ func (n *Node) Try() *Node {
 	return &tried
 }
 
-// Try returns the cluster with errors for the test to judge, as [Node.Try] does for its nodes.
+// Try is like [Node.Try], but for the cluster and all of its nodes.
 func (c *Cluster) Try() *Cluster {
 	tried := &Cluster{held: c.held, group: c.group, injector: c.injector} // on which other packages rely to fail the test
 	for _, n := range c.nodes {
@@ -485,10 +505,9 @@ func (n *Node) Kill() error {
 	return n.apply(context.Background(), fault.Kill, fault.Args{})
 }
 
-// Stop ends the node gracefully. On a node of the test binary the context of
-// the lease ends, the cleanups run, and coverage is written. A program is
-// stopped as "stop" in distributed.toml says. If ctx ends first, the node is
-// killed. A panic or fatal signal during the stop fails the test.
+// Stop stops the node gracefully. A node that runs the test binary cancels [runtime.Local.Context],
+// runs its cleanups and writes its coverage. A program is stopped as its "stop" setting says. If
+// ctx is done first, the node is killed. A panic or fatal signal during shutdown fails the test.
 func (n *Node) Stop(ctx context.Context) error {
 	n.held.T().Helper()
 	return n.apply(ctx, fault.Stop, fault.Args{})
@@ -568,13 +587,25 @@ func (n *Node) Failpoint(ctx context.Context, name, terms string) error {
 // These are the outcomes of a Call besides a result. errors.As finds them in the
 // error of the call.
 type (
-	// RemoteError is an error that the function returned on the node. It has the
-	// text of that error, and errors.Is finds the errors that [Call] lists.
+	// A RemoteError is an error returned by the function on the node. errors.Is matches the errors
+	// that [Call] lists. Its field is:
+	//
+	//	Text string // the original error's text
 	RemoteError = runtime.RemoteError
-	// PanicError is a panic of the function, with the node's stack.
+	// A PanicError reports that the function panicked. Its fields are:
+	//
+	//	Value string // the argument of panic, as text
+	//	Stack string // the stack trace on the node
 	PanicError = runtime.PanicError
-	// LostError says that the node was gone before the function returned. It has
-	// the exit status and the last lines of the node's log.
+	// A LostError reports that the node exited before it replied. Its fields are:
+	//
+	//	Node      string
+	//	Op        string                 // the interrupted operation
+	//	Reason    string                 // such as "killed by the test", if the test caused the exit
+	//	Exit      diagnostics.Exit       // converts to Exit
+	//	At        time.Time              // when the exit was seen
+	//	Log       []string               // the last lines of the node's log
+	//	Diagnosis *diagnostics.Diagnosis // nil if the test caused the exit
 	LostError = supervisor.LostError
 )
 
@@ -667,8 +698,8 @@ func Call[In, Out any](ctx context.Context, n *Node, fn func(context.Context, In
 	return out, err
 }
 
-// Restart restarts a node, as [Node.Restart] does, and then calls fn on it: a node comes back with what its
-// function makes of in. If the restart fails, so does the test, and fn is not called.
+// Restart restarts a node, like [Node.Restart], and then calls fn on it, like [Call]. If the
+// restart fails, so does the test, and fn is not called.
 func Restart[In, Out any](ctx context.Context, n *Node, fn func(context.Context, In) (Out, error), in In) (Out, error) {
 	n.held.T().Helper()
 	if err := n.Restart(ctx); err != nil {

@@ -8,21 +8,21 @@ import (
 	"github.com/distkit/dist/internal/logwatch"
 )
 
-// WaitLog is [Node.WaitLog] for any node of the cluster, and also returns the node that has
-// printed the line. Nodes that are down are an error only if all are.
+// WaitLog is like [Node.WaitLog], but waits for any node and also returns the one that printed the
+// line. Exited nodes cause an error only if all are down.
 func (c *Cluster) WaitLog(ctx context.Context, pattern string) (*Node, string, error) {
 	return watchLog(logwatch.Current, "any node", c.nodes, pattern).Next(ctx)
 }
 
-// WatchLog watches for lines that any node prints from now on, through restarts, and that match
-// a regular expression. Start the watch before what causes the line, so that it cannot be missed:
+// WatchLog watches all nodes, across restarts, for new log lines that match a regular expression.
+// Call it before the action that causes the line, so that the line cannot be missed:
 //
 //	elected := c.WatchLog("became leader")
 //	leader.Kill()
 //	leader, _, err = elected.Next(ctx)
 //
-// The output of a container or pod reaches its log a moment late, so there a line from just
-// before the call may count.
+// Output from a container or pod reaches its log with a short delay, so a line printed just before
+// the call may match.
 func (c *Cluster) WatchLog(pattern string) *LogWatch {
 	return watchLog(logwatch.FromNow, "any node", c.nodes, pattern)
 }
@@ -32,8 +32,8 @@ func (n *Node) WatchLog(pattern string) *LogWatch {
 	return watchLog(logwatch.FromNow, n.Name(), []*Node{n}, pattern)
 }
 
-// A LogWatch returns matching lines of logs, each once. It needs no closing, and is for one
-// goroutine at a time.
+// A LogWatch returns each matching log line once. It need not be closed, and is not safe for
+// concurrent use.
 type LogWatch struct {
 	nodes []*Node
 	watch *logwatch.Watch
@@ -52,8 +52,8 @@ func watchLog(start func(string, *regexp.Regexp, ...logwatch.Source) *logwatch.W
 	return &LogWatch{nodes: nodes, watch: start(of, re, sources...)}
 }
 
-// Next waits for the next matching line, and returns it with the node that has printed it. The
-// lines of one node come in their order. The error is that of the pattern or of ctx, or a
+// Next waits for the next matching line, and returns it with the node that printed it. Each node's
+// lines are returned in order. Next fails if the pattern is invalid or ctx is done, and with a
 // *LostError if all watched nodes are down.
 func (w *LogWatch) Next(ctx context.Context) (*Node, string, error) {
 	if w.err != nil {

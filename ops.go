@@ -9,24 +9,24 @@ import (
 	"github.com/distkit/dist/internal/private"
 )
 
-// A Fault is one that the test has injected, by hand or by a schedule.
+// A Fault describes a fault injected by the test or by a schedule.
 type Fault struct {
-	// Kind is "kill", "cut", "disk-fail" and so on. docs/reference/faults.md lists the kinds, and what
-	// the hits of each are.
+	// Kind is "kill", "cut", "disk-fail" and so on. docs/reference/faults.md lists the kinds and
+	// what counts as a hit for each.
 	Kind string
-	// Nodes has the names of its targets. For a link, the senders come before the receivers.
-	// "client" stands for [Cluster.Client].
+	// Nodes holds the names of the targets. For a link, senders come before receivers. "client"
+	// stands for [Cluster.Client].
 	Nodes []string
-	// Hits is what the fault has touched so far, such as connections held or file operations
-	// failed. It is -1 where that cannot be counted.
+	// Hits counts what the fault has affected so far, such as connections held or file operations
+	// failed. It is -1 if dist cannot count.
 	Hits int64
 }
 
-// Faults returns the faults that have taken effect so far, in order, whether or not they have
-// ended. What only ends faults, such as Heal and Resume, is left out. For a [Cluster.Group] it
-// returns the faults that target any of the group's nodes.
+// Faults returns the faults injected so far, in order, including those that have ended. It omits
+// repairs such as Heal and Resume. For a [Cluster.Group], it returns the faults that target any of
+// the group's nodes.
 //
-// A test can use it to make sure that a fault has met the traffic that it was meant for.
+// Use it to check that a fault hit the traffic it was meant for.
 func (c *Cluster) Faults() []Fault {
 	var faults []Fault
 	own := nodeset.Names(c.nodes)

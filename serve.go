@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/session/call"
 )
 
-// Serve runs a server on every node of the cluster or group, and makes the nodes behave like a program
+// Serve runs a server on every node of the cluster or group. The nodes then behave like a program
 // whose main function is fn:
 //
 //	func serve(ctx context.Context) error {
@@ -23,22 +23,23 @@ import (
 //		return kv.Serve(ctx, ln, dist.Self(ctx).Dir())
 //	}
 //
-// fn is a package-level function. It usually blocks; if it returns nil, it has left its server running
-// in the background. It runs again after every restart, whether by the test, a schedule, a search or a
-// workload's Check.
+// fn must be a package-level function. It can block, or return nil and leave its server running in
+// the background. It runs again after every restart, whether by the test, a schedule, a search or a
+// workload's Check. On a late node, it first runs when the node is started.
 //
-// Serve returns when each node has bound all its ports, by TCP or UDP, with [runtime.Local.Listen] or on
-// its [runtime.Local.ListenAddr]. That may take start_timeout of the configuration. Calls wait during a restart, and
-// then run concurrently with fn, so what they share needs a lock. On a late node, fn first runs when that is started.
+// Serve returns once each node has bound all of its ports, by TCP or UDP, with
+// [runtime.Local.Listen] or on its [runtime.Local.ListenAddr]. It waits up to the configured
+// start_timeout. Calls block during a restart, and then run concurrently with fn, so shared state
+// needs a lock.
 //
-// ctx bounds only the wait. The context of fn ends when its node is stopped, or when the test has ended,
-// its cleanups included. fn then has half of stop_timeout to return, or half a second at the end of the
-// test, and its error is ignored. An earlier error, or a panic, is the exit of the node: it fails the test,
-// unless a fault explains it or [Node.Wait] expects it.
+// ctx bounds only the wait. fn's context is canceled when its node is stopped, or after the test
+// and its cleanups finish. fn then has half of stop_timeout to return, or half a second at the end
+// of the test, and its error is ignored. An earlier error or a panic counts as an exit of the node:
+// it fails the test, unless a fault explains it or [Node.Wait] expects it.
 //
-// A node can serve several functions, which start in order: the first has to bind all ports. Serving the same
-// one again only waits for it. An error of Serve also fails the test. With [Cluster.Try], only a mistake
-// does, such as a function that is not registered.
+// A node can serve several functions. They start in order, and the first must bind all ports.
+// Serving the same one again only waits for it. An error from Serve also fails the test. With
+// [Cluster.Try], only misuse does, such as an unregistered function.
 func (c *Cluster) Serve(ctx context.Context, fn func(context.Context) error) error {
 	tbOf(c).Helper()
 	return run(ctx, c, serving, fn, nil, struct{}{})
@@ -50,16 +51,16 @@ func (n *Node) Serve(ctx context.Context, fn func(context.Context) error) error 
 	return run(ctx, n, serving, fn, nil, struct{}{})
 }
 
-// Serve is [Cluster.Serve] for a function with an argument, which is copied as by [Call]. After a restart
-// it gets the same argument. To change that, call Serve again while the node is down.
+// Serve is [Cluster.Serve] for a function with an argument, which is copied as by [Call]. Restarts
+// reuse the same argument. To change it, call Serve again while the node is down.
 func Serve[On *Cluster | *Node, In any](ctx context.Context, on On, fn func(context.Context, In) error, in In) error {
 	tbOf(on).Helper()
 	return run(ctx, on, serving, fn, reflect.TypeFor[In](), in)
 }
 
-// Do runs fn once on every node of the cluster or group, all at once, and waits for it. It is [CallAll]
-// for a function without argument or result, except that any error also fails the test. With
-// [Cluster.Try], only a mistake does, such as a function that is not registered.
+// Do runs fn concurrently on every node of the cluster or group, and waits for it. It is like
+// [CallAll] for a function with no argument or result, except that any error also fails the test.
+// With [Cluster.Try], only misuse does, such as an unregistered function.
 func (c *Cluster) Do(ctx context.Context, fn func(context.Context) error) error {
 	tbOf(c).Helper()
 	return run(ctx, c, doing, fn, nil, struct{}{})

@@ -190,35 +190,30 @@ type (
 	Missing      = nodeproto.Missing
 )
 
-// Barrier waits until every node of this node's group has called Barrier with this
-// name. If the test names no groups, that is every node of the cluster. If the test has called [github.com/distkit/dist.Cluster.Join] for the
-// name, Barrier also waits for the test. Barriers of different tests have
-// nothing to do with each other.
+// Barrier waits until every node in this node's group, or in the cluster if it has no groups, has
+// called Barrier with the same name. It also waits for the test after
+// [github.com/distkit/dist.Cluster.Join], and does not wait for nodes passed to
+// [github.com/distkit/dist.Cluster.Leave]. Barriers of different tests are independent.
 //
-// A name can be used again, for example in a loop: who has passed the barrier
-// and calls Barrier again waits until all meet again. Several calls on one node
-// at the same time are one arrival.
+// A name can be reused, for example in a loop: the next call waits until all nodes arrive again.
+// Concurrent calls on one node count as one arrival.
 //
-// A barrier that is not passed gives a *BarrierError. The error says who is
-// there, who is missing, and where the missing ones are:
+// A failed barrier returns a *BarrierError, which lists who arrived, who is missing, and where the
+// missing nodes are:
 //
-//   - If ctx ends, only this caller gets the error, which wraps the error of
-//     ctx. The arrival of this node is taken back, and the others go on
-//     waiting.
-//   - If a node ends, by itself or by a fault, everybody who waits gets the
-//     error at once. So does everybody who comes before that node has been
-//     restarted. The error says how the node ended. Then everybody has to
-//     arrive anew.
-//   - If a function has returned without coming here, and one that the same CallAll or CallNodes
-//     runs waits, everybody gets the error at once, with what the function has returned.
-//   - A paused node is waited for. A barrier has no time limit of its own.
+//   - If ctx is done, only this caller gets the error, which wraps ctx.Err(). Its arrival is
+//     withdrawn, and the others keep waiting.
+//   - If a node exits, on its own or by a fault, all waiters immediately get an error that says
+//     how. So do those that arrive before it is restarted. All nodes must then arrive again.
+//   - If a function returns without reaching the barrier while another from the same CallAll or
+//     CallNodes is waiting, all waiters immediately get the error, with that function's result.
+//   - Barrier waits for paused nodes, and has no timeout of its own.
 //
-// In a function that has called [github.com/distkit/dist.T], Barrier does not return then: the
-// function ends, with this error for the test. So it need not look at the error.
+// In a function that has called [github.com/distkit/dist.T], a failed Barrier does not return: it
+// ends the function and passes the error to the test, so there is no need to check it.
 //
-// If the test ends, everybody who still waits gets an error that says that the
-// lease has ended.
+// When the test ends, any remaining waiters get an error saying that the lease has ended.
 //
-// The idea is that of enterBarrier in the test conductor of Akka and Pekko.
-// There a timeout fails the barrier for everybody.
+// Barrier is modeled on enterBarrier in the test conductor of Akka and Pekko, where a timeout fails
+// the barrier for everyone.
 func (l *Local) Barrier(ctx context.Context, name string) error { return l.lease().Barrier(ctx, name) }
