@@ -10,15 +10,14 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// ClockStep makes the wall clocks of nodes jump by d, and back when it is undone. See
+// ClockStep makes the targets' wall clocks jump by d, and jump back when it is undone. See
 // [dist.Clock.Step].
 func ClockStep(d time.Duration, v Victims) Fault {
 	return onClock(fmt.Sprintf("step by %v the clock of", d), v, fault.Op{Kind: fault.ClockStep, Args: fault.Args{Step: d}})
 }
 
-// ClockRate makes the clocks of nodes run at a multiple of real time, or of a rate that they have
-// already. When the last rate of a node is undone, its wall clock jumps by what it has gained or
-// lost. See [dist.Clock.Rate].
+// ClockRate multiplies the rate of the targets' clocks by factor. When a node's last rate fault is
+// undone, its wall clock jumps to cancel the accumulated skew. See [dist.Clock.Rate].
 func ClockRate(factor float64, v Victims) Fault {
 	return onClock(fmt.Sprintf("run at rate %v the clock of", factor), v, fault.Op{Kind: fault.ClockRate, Args: fault.Args{Factor: factor}})
 }

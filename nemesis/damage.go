@@ -15,18 +15,19 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// FlipBits kills nodes, flips n bits in a file of each that matches the pattern, and restarts them,
-// followed by Options.Started. See [dist.Disk.FlipBits]. The pattern "" matches all files.
+// FlipBits kills each target, flips n bits in one file that matches pattern, restarts it, and calls
+// Options.Started. The empty pattern matches all files. See [dist.Disk.FlipBits].
 //
-// Damage is never undone. A damaged node may stay down or exit, and neither that nor an error of
-// Options.Started for it ends the schedule. It counts against the minority for the rest of the test:
-// [Any] and [Minority] choose so that a majority is neither damaged, nor replaced, nor their target,
-// and [Halves] puts it on the smaller side.
+// Damage is never undone. A damaged node may stay down or exit; neither that nor an error from
+// Options.Started for it ends the schedule. It counts toward the minority for the rest of the test:
+// [Any] and [Minority] leave a majority that is not damaged, replaced or targeted, and [Halves]
+// puts it on the smaller side.
 //
-// Other faults prefer nodes that are alive. One that never finds any fails the test, unless the
-// schedule's own damage is the reason.
+// Other faults prefer live nodes. One that never hits a live node fails the test, unless the
+// schedule's own damage is the cause.
 //
-// A round in which no file matches only restarts the nodes. If that is so in all rounds, the test fails.
+// A round in which no file matches only restarts the targets. If no round finds a file, the test
+// fails.
 func FlipBits(pattern string, n int, v Victims) Fault {
 	what := fmt.Sprintf("flip %s in %q of", plural.Of(n, "bit"), pattern)
 	return damage(what, v, fault.Op{Kind: fault.FlipBits, Args: fault.Args{Files: pattern, Bits: int64(n)}})
@@ -40,8 +41,8 @@ func Truncate(pattern string, n int64, v Victims) Fault {
 	return damage(what, v, fault.Op{Kind: fault.Truncate, Args: fault.Args{Files: pattern, Bytes: n}})
 }
 
-// Replace gives nodes an empty disk and starts them, followed by Options.Started. See
-// [dist.Node.Replace]. They have to start, and count against the minority as after [FlipBits].
+// Replace restarts the targets with empty disks, and calls Options.Started. They must start, and
+// count toward the minority as with [FlipBits]. See [dist.Node.Replace].
 func Replace(v Victims) Fault {
 	return permanent(on("replace", v, func(ctx context.Context, s *Scene, n *dist.Node) error {
 		s.T.Helper()

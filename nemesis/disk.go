@@ -16,8 +16,8 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// PowerOff takes the power of nodes: they lose what they had written and not synced. A restart
-// undoes it, followed by Options.Started. See [dist.Node.PowerOff].
+// PowerOff kills the targets and discards their unsynced writes. It is undone by a restart,
+// followed by Options.Started. See [dist.Node.PowerOff].
 func PowerOff(v Victims) Fault {
 	return on("power off", v, func(ctx context.Context, s *Scene, n *dist.Node) error {
 		s.T.Helper()
@@ -26,11 +26,11 @@ func PowerOff(v Victims) Fault {
 	}, restart, fault.Op{Kind: fault.PowerOff})
 }
 
-// KillAt kills nodes just before one of their next writes or syncs, which is drawn from the first
-// within. See [dist.Disk.At]. A node that does not get there is killed at the end of the round instead.
-// A restart undoes it, followed by Options.Started.
+// KillAt kills each target just before its k-th next write or sync, for a random k from 1 to
+// within. One that does not get that far is killed at the end of the round. It is undone by a
+// restart, followed by Options.Started. See [dist.Disk.At].
 //
-// The test fails if no node ever gets there, and none makes even a tenth of within operations in a round.
+// The test fails if it never fires and no target performs even within/10 operations in a round.
 func KillAt(within int, v Victims) Fault { return at("kill", fault.KillAt, fault.Kill, within, v) }
 
 // PowerOffAt is [KillAt] with a power failure.
@@ -110,9 +110,9 @@ func (s *schedule) outOfReach() error {
 	return errors.Join(errs...)
 }
 
-// Reorder lets the power failures of a fault keep some of what was not synced:
-// Reorder(PowerOff(Any)). It applies to the nodes that f takes, or to all if a fault of your own takes
-// none. A fault of this package without a power failure is refused. See [dist.Disk.Reorder].
+// Reorder makes the power failures in f keep some unsynced writes, as in Reorder(PowerOff(Any)). It
+// applies to f's targets, or to all free nodes if f is a custom fault that takes none. It rejects a
+// built-in fault without a power failure. See [dist.Disk.Reorder].
 func Reorder(f Fault) Fault {
 	return builtin(func(s *Scene) (Strike, error) {
 		if s.skips(f) {
@@ -141,14 +141,14 @@ func Reorder(f Fault) Fault {
 	})
 }
 
-// DiskFull leaves no room on the disks of nodes. When it is undone, nodes that have ended are
-// restarted, followed by Options.Started. So are those that exit while Options.After runs.
+// DiskFull fills the targets' disks. When it is undone, those that have exited are restarted,
+// followed by Options.Started. So are those that exit while Options.After runs.
 func DiskFull(v Victims) Fault {
 	return onDisk("fill the disk of", v, fault.DiskFull, fault.Args{})
 }
 
-// DiskFail has writes and syncs of nodes fail with an error such as syscall.EIO. When it is undone,
-// the nodes are restarted, followed by Options.Started: hardly any program goes on after that.
+// DiskFail makes the targets' writes and syncs fail with errno, such as syscall.EIO. Few programs
+// recover from that, so undoing it also restarts them, followed by Options.Started.
 func DiskFail(errno syscall.Errno, v Victims) Fault {
 	return onDisk(fmt.Sprintf("fail with %q the disk of", errno.Error()), v, fault.DiskFail, fault.Args{Errno: errno})
 }
@@ -159,7 +159,7 @@ func DiskFailSyncs(errno syscall.Errno, v Victims) Fault {
 	return onDisk(fmt.Sprintf("fail with %q the syncs of", errno.Error()), v, fault.DiskFail, fault.Args{Errno: errno, Syncs: true})
 }
 
-// DiskSlow has each read, write and sync of nodes take longer.
+// DiskSlow delays every read, write and sync of the targets.
 func DiskSlow(delay time.Duration, v Victims) Fault {
 	return onDisk(fmt.Sprintf("slow down by %v the disk of", delay), v, fault.DiskSlow, fault.Args{Delay: delay})
 }

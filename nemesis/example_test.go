@@ -38,7 +38,7 @@ func ExampleWho() {
 	}
 }
 
-// A custom fault takes its turn with the built-in ones.
+// A custom fault can be mixed with the built-in ones.
 func ExampleFaultFunc() {
 	var (
 		t       *testing.T

@@ -13,8 +13,7 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// Victims chooses the nodes that a fault strikes, among the nodes of
-// [Scene.Free].
+// Victims chooses a fault's targets from [Scene.Free].
 type Victims func(s *Scene) ([]*dist.Node, error)
 
 // Any chooses one node. Where there is damage it spares a majority: see [FlipBits].
@@ -28,9 +27,9 @@ func Any(s *Scene) ([]*dist.Node, error) {
 	return s.some(1)
 }
 
-// Minority chooses one node or more, but fewer than half of those that have been started.
-// Nodes that another fault of the same round strikes count as chosen, and so do those
-// that have been damaged or replaced. A cluster needs three nodes to have a minority.
+// Minority chooses at least one node, but fewer than half of those started. Damaged and replaced
+// nodes, and the targets of other faults in the round, count toward that limit. It needs at least
+// three nodes.
 func Minority(s *Scene) ([]*dist.Node, error) {
 	size := len(s.members())
 	most := (size-1)/2 - (size - len(s.Free()))
@@ -61,13 +60,12 @@ func Majority(s *Scene) ([]*dist.Node, error) {
 	return s.some(least + s.Rand.IntN(min(size-1, len(s.Free()))-least+1))
 }
 
-// All chooses all nodes.
+// All chooses all of [Scene.Free].
 func All(s *Scene) ([]*dist.Node, error) { return s.some(len(s.Free())) }
 
-// Who chooses the node that f names, for example the leader. If another fault
-// of the same round strikes that node already, Who chooses nobody. When a
-// schedule is repeated, f is asked in the same rounds and may give another
-// answer.
+// Who chooses the node that f returns, such as the leader, or no node if another fault in the round
+// already targets it. When a schedule is repeated, f is called in the same rounds, but may return a
+// different node.
 func Who(f func(ctx context.Context) (*dist.Node, error)) Victims {
 	return func(s *Scene) ([]*dist.Node, error) {
 		n, err := f(s.Context)
@@ -226,8 +224,8 @@ func on(what string, v Victims, do, undo func(context.Context, *Scene, *dist.Nod
 	})
 }
 
-// Together makes several faults in one round, in order. Each fault strikes other
-// nodes; network faults overlap on the links that they share. The faults are undone in the opposite order.
+// Together injects several faults in one round, in order, and undoes them in reverse. Each gets
+// different targets; network faults overlap on the links they share.
 func Together(faults ...Fault) Fault {
 	return builtin(func(s *Scene) (Strike, error) {
 		var names []string

@@ -104,8 +104,8 @@ func (s *Scene) members() []*dist.Node {
 	return s.started
 }
 
-// Free returns the nodes that no fault strikes yet in this round, by index. Late nodes are
-// left out until they have been started.
+// Free returns the nodes that no fault targets yet in this round, in index order. It omits late
+// nodes that have not been started.
 func (s *Scene) Free() (nodes []*dist.Node) {
 	for _, n := range s.members() {
 		if !s.taken[n.Name()] {
@@ -115,7 +115,7 @@ func (s *Scene) Free() (nodes []*dist.Node) {
 	return nodes
 }
 
-// Take notes that a fault is going to strike nodes.
+// Take marks nodes as targets in this round.
 func (s *Scene) Take(nodes ...*dist.Node) {
 	if s.taken == nil {
 		s.taken = make(map[string]bool)
@@ -131,7 +131,7 @@ type Options struct {
 	// datagrams, jitter, torn writes. 0: the seed of DIST_SEED, or a random one
 	// if that is not set.
 	Seed uint64
-	// Rounds is the number of faults. 0: faults go on until the Context ends.
+	// Rounds is the number of rounds. If 0, they continue until Context is done.
 	Rounds int
 	// Context ends the schedule. nil: the context of the test.
 	Context context.Context
@@ -140,9 +140,9 @@ type Options struct {
 	// progress in spite of the fault. An error ends the schedule. nil: the fault
 	// lasts for a random time, see Lasting.
 	During func(ctx context.Context) error
-	// After is called when the fault has been undone. The next round begins
-	// when After returns. An error ends the schedule. nil:
-	// [dist.Cluster.WaitHealthy], and a random time, see Lasting.
+	// After is called once the fault is undone, and the next round begins when it returns. An error
+	// ends the schedule. If nil, Run waits until all undamaged nodes are healthy, then for a random
+	// time; see Lasting.
 	After func(ctx context.Context) error
 	// Lasting has the shortest and the longest time that a fault lasts, and
 	// that the cluster is left alone after the fault. The zero value is 100 ms
@@ -166,24 +166,21 @@ func (o *Options) check(faults []Fault) error {
 	return nil
 }
 
-// Run makes one fault in each round, and chooses it from faults. The fault is
-// made, lasts, and is undone. Then the cluster is left alone for a while. The
-// test's log has each round.
+// Run injects one of faults in each round, holds it, undoes it, and then lets the cluster recover.
+// Each round is logged.
 //
-// Run returns nil when all rounds are over. If Options.Rounds is 0, it returns
-// nil when the context ends. Otherwise it returns the first error of a fault, of
-// During, After or Started. If the context ends before the last round, Run
-// returns the error of the context.
+// Run returns nil after the last round or, if Options.Rounds is 0, when the context is done.
+// Otherwise it returns the first error from a fault, During, After or Started, or the context's
+// error if that is done before the last round.
 //
-// A fault that cannot be made or undone also fails the test, and so does a schedule that ends
-// before its first round. Run checks beforehand that the faults of this package can work on the
-// cluster. An error of During or After is for the test to judge, unless its call discards
-// the result: then that fails the test, too.
+// The test also fails if a fault cannot be injected or undone, if it never has an effect (see
+// [Failpoint], [KillAt] and [FlipBits]), or if the schedule ends before its first round. Run checks
+// in advance that this package's faults can work on the cluster. An error from During or After
+// fails the test only if the caller discards Run's result.
 //
-// Whatever happens, Run undoes what it has done before it returns: after an
-// error, after t.Fatal, and when the context ends. If Run is called in a
-// goroutine of its own, the schedule ends with the test, and everything is
-// undone before the test's cleanups go on.
+// Run always undoes its faults, except permanent ones, before it returns: after an error, after
+// t.Fatal, and when the context is done. If Run is called in its own goroutine, the schedule ends
+// with the test, and its faults are undone before earlier cleanups run.
 func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 	t.Helper()
 	if err := o.check(faults); err != nil {
