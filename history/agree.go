@@ -17,13 +17,13 @@ import (
 	"github.com/distkit/dist/internal/unattended"
 )
 
-// Agree fails the test unless all nodes come to the same state. look returns how far a node is, for
-// example the index of the last entry that it has applied, and a state or its hash. Nodes that are
-// equally far must have the same state. Agree waits up to limit for those that are behind, so
-// nobody should write meanwhile, and up to four times as long on an overloaded machine. It may be called in a cleanup.
+// Agree checks convergence: it fails the test unless all nodes reach the same state. look returns a
+// node's position, such as its last applied index, and its state or a hash of it. Nodes at the same
+// position must have the same state. Agree waits up to limit for lagging nodes, or four times as
+// long on an overloaded machine, so stop all writes first. It may be called in a cleanup.
 //
-// There is nothing to check, and the test fails, with fewer than two nodes, or if look returns only
-// zero values. For nodes that have no position, let At be struct{}: a zero state then counts.
+// With fewer than two nodes, or if look returns only zero values, there is nothing to check and the
+// test fails. If nodes have no position, use struct{} for At; a zero state is then accepted.
 func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dist.Node, look func(context.Context, *dist.Node) (At, State, error)) {
 	t.Helper()
 	if !slices.ContainsFunc(nodes, func(n *dist.Node) bool { return n != nodes[0] }) {

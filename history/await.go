@@ -11,13 +11,13 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// Await returns a function that waits until the clients have n more answers, or until its context
-// ends, which is an error: for [github.com/distkit/dist/nemesis.Options], whose faults then last until clients were
-// served in spite of them. The error lists the clients' last errors.
+// Await returns a function that waits for n more successful operations. Use it as During in
+// [github.com/distkit/dist/nemesis.Options] to hold each fault until clients make progress. If its
+// context is done first, it returns an error that lists the clients' last errors.
 //
-// The function has no timeout of its own. It fails the test, besides returning an error, if n is
-// not positive, if the test waits although no client runs, or if -timeout is about to end the test
-// binary. In a cleanup, it runs the clients again for as long as it waits, unless they were stopped.
+// The function has no timeout of its own. It also fails the test if n is not positive, if the test
+// calls it while no clients are running, or if -timeout is about to expire. In a cleanup, it
+// resumes the clients while it waits, unless they were stopped.
 func (h *History[In, Out]) Await(n int) func(context.Context) error {
 	return func(ctx context.Context) error {
 		h.t.Helper()

@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/unattended"
 )
 
-// A History is what clients asked for, and what they were told. It is safe for concurrent use.
+// A History records the operations of clients and their results. It is safe for concurrent use.
 type History[In, Out comparable] struct {
 	t      testing.TB
 	scope  *scope.Scope
@@ -47,15 +47,15 @@ type History[In, Out comparable] struct {
 	more     chan struct{}               // closed at the next answer; nil if nobody waits
 }
 
-// An Operation is one of a client's.
+// An Operation is one read or write.
 type Operation[In, Out comparable] struct {
-	Client int // negative for an operation of History.Read or History.Write
+	Client int // negative for History.Read and History.Write
 	In     In
-	Out    Out           // if it was answered
-	Write  bool          // it may have changed something
-	Known  bool          // it was answered; otherwise it may have taken effect, or may yet
-	Call   time.Duration // since the History began
-	Return time.Duration // likewise; of no meaning if it is not Known
+	Out    Out           // valid only if Known
+	Write  bool          // recorded by Write, not Read
+	Known  bool          // it succeeded; otherwise its outcome is indeterminate
+	Call   time.Duration // start time, since New
+	Return time.Duration // end time, since New; valid only if Known
 }
 
 func (o Operation[In, Out]) String() string {
@@ -65,7 +65,7 @@ func (o Operation[In, Out]) String() string {
 	return fmt.Sprintf("client %d: %+v → %+v, from %v to %v", o.Client, o.In, o.Out, o.Call.Round(time.Microsecond), o.Return.Round(time.Microsecond))
 }
 
-// New returns a History for a test. Its clients end with the test at the latest.
+// New returns an empty History. Its clients stop when t ends, if not before.
 func New[In, Out comparable](t testing.TB) *History[In, Out] {
 	h := &History[In, Out]{t: t, scope: scope.Of(t), began: time.Now()}
 	t.Helper()
@@ -82,12 +82,12 @@ func New[In, Out comparable](t testing.TB) *History[In, Out] {
 	return h
 }
 
-// Clients has n clients call do again and again, until the check, [History.Stop], or the end of the
-// test function. The context ends then, too. Clients may also be called in a cleanup. After Stop, it
-// fails the test.
+// Clients starts n clients that call do in a loop until [Linearizable] or [History.Stop] is called,
+// or the test function returns. That also cancels do's context. Clients may be called in a cleanup.
+// Calling it after Stop fails the test.
 //
-// The test does not see the errors of clients, so they excuse nothing: a node that crashes, or a
-// function that panics on a node, fails the test, whatever do makes of the error.
+// The test never sees a client's errors, so a node crash or a panic in a function on a node fails
+// the test, however do handles the error.
 func (h *History[In, Out]) Clients(n int, do func(context.Context, *Client[In, Out])) {
 	h.t.Helper()
 	h.begun.Do(h.offer)
@@ -160,7 +160,7 @@ func (h *History[In, Out]) running() bool {
 	return h.ctx.Err() == nil && (h.late || h.t.Context().Err() == nil)
 }
 
-// Stop ends the clients, and returns when they have ended.
+// Stop stops the clients and waits for them to return.
 func (h *History[In, Out]) Stop() {
 	h.t.Helper()
 	h.mu.Lock()
@@ -170,7 +170,8 @@ func (h *History[In, Out]) Stop() {
 	h.panics.report(h.t)
 }
 
-// Operations returns what there is so far, in the order in which it ended.
+// Operations returns the operations so far in completion order, omitting failed reads and rejected
+// writes.
 func (h *History[In, Out]) Operations() []Operation[In, Out] {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -187,10 +188,10 @@ func (h *History[In, Out]) snapshot() check.History[In, Out] {
 	return h.all
 }
 
-// A Client is one of a History's, for one goroutine.
+// A Client records a History's operations on one goroutine.
 type Client[In, Out comparable] struct {
 	ID int // from 0
-	N  int // how often its function has been called before
+	N  int // the number of earlier calls to its function
 
 	h    *History[In, Out]
 	w    *worker[In, Out]
@@ -205,18 +206,19 @@ const (
 	mostRest  = 100 * time.Millisecond
 )
 
-// Read records an operation that changes nothing. One that fails says nothing, and is left out.
+// Read calls op and records it as a read. A failed read is counted and saved, but not checked.
 func (c *Client[In, Out]) Read(in In, op func() (Out, error)) { c.do(in, op, false) }
 
-// ErrNotDone is for errors of a [Client.Write] that has certainly not taken effect, and will not: wrap it
-// where the store has refused the write, or was never asked. Such a write is left out.
+// ErrNotDone marks a [Client.Write] that has definitely not taken effect and never will. Wrap it if
+// the store rejected the write or never received it. The write is counted and saved, but not
+// checked.
 //
-// Do not wrap it around a timeout or a lost connection. If an anomaly depends on such an error, the test
-// fails with "not checked" instead of blaming the store.
+// Never wrap it around a timeout or a lost connection. If an anomaly depends on such an error, the
+// test fails with "not checked".
 var ErrNotDone = errors.New("not done")
 
-// Write records an operation that may change something. One that fails may have taken effect, or
-// may yet: its answer is unknown, unless the error wraps [ErrNotDone].
+// Write calls op and records it as a write. Unless its error wraps [ErrNotDone], a failed write is
+// indeterminate: it may have taken effect, or may still do so.
 func (c *Client[In, Out]) Write(in In, op func() (Out, error)) { c.do(in, op, true) }
 
 func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {

@@ -10,20 +10,20 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// Linearizable ends the clients, and fails the test unless one copy of the data could have
-// answered as the clients were answered: by doing each operation at one moment between its call
-// and its answer.
+// Linearizable stops the clients, and fails the test unless the history is linearizable: each
+// operation must appear to take effect atomically between its call and its return.
 //
-// step says what an operation makes of a state, and its answer. The state before all operations is
-// the zero S. key takes a history apart into parts that have nothing to do with each other, such
-// as the keys of a store; each part has a state of its own. With a nil key there is one part.
+// step is the sequential model: it returns the next state and the operation's result. The initial
+// state is the zero S. key partitions the history into independent parts, such as the keys of a
+// store, each with its own state. If key is nil, there is one part.
 //
-// The search is exponential in the number of operations that overlap. A check has one minute and
-// about 1 GiB of memory. One that needs more fails the test, and says so: have more keys, fewer
-// clients, or fewer writes whose outcome is unknown. The test also fails if there is nothing to
-// check: every read failed, or no answer depends on a write.
+// The search is exponential in the number of concurrent operations. If it needs more than one
+// minute or about 1 GiB of memory, the test fails with "not checked": use more keys, fewer clients
+// or fewer indeterminate writes. The test also fails if there is nothing to check: every read
+// failed, or no result depends on a write.
 //
-// A violation is shown by a few operations that have no legal order, whatever the others did.
+// A violation is reported as a few operations that have no valid ordering, regardless of the
+// others.
 func Linearizable[S, In, Out comparable](h *History[In, Out], key func(In) string, step func(S, In) (S, Out)) {
 	h.t.Helper()
 	linearizable(h, key, step, limits{time: time.Minute, memory: 1 << 30})

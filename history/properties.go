@@ -9,9 +9,10 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// Kept fails the test unless all writes that were acknowledged are there. It is for writes that no
-// other write takes back, for example each to a key of its own. Call [History.Stop] before you read
-// what is there. Without an acknowledged write there is nothing to check, and the test fails.
+// Kept checks durability: it fails the test unless there reports true for every acknowledged write.
+// No write may undo another, so give each its own key, for example. Call [History.Stop] before
+// reading the data back. If no write was acknowledged, there is nothing to check and the test
+// fails.
 func Kept[In, Out comparable](h *History[In, Out], there func(In) bool) {
 	h.t.Helper()
 	if h.running() {
@@ -33,13 +34,13 @@ func Kept[In, Out comparable](h *History[In, Out], there func(In) bool) {
 	}
 }
 
-// InOrder fails the test if anything went back in time: an operation that began when another had
-// been answered must not have an older version than that one. version returns what an answer was
-// made from, such as a revision. key takes a history apart into parts that may be at different
-// versions, for example by the member that was asked; with a nil key there is one part.
+// InOrder checks monotonicity: it fails the test if an operation sees an older version than one
+// that completed before it began. version returns a result's version, such as a revision. key
+// partitions the history into parts with independent versions, for example by the node queried. If
+// key is nil, there is one part.
 //
-// The test also fails if there is nothing to check: no answer follows another in its part, every
-// read failed, no write had an effect, or every version is the zero value.
+// The test also fails if there is nothing to check: no operation follows another in its part, every
+// read failed, no write had an effect, or all versions are zero.
 func InOrder[In, Out comparable, V cmp.Ordered](h *History[In, Out], key func(In) string, version func(Out) V) {
 	h.t.Helper()
 	began, all := time.Now(), h.snapshot()

@@ -7,14 +7,14 @@ import (
 	"github.com/distkit/dist/internal/check"
 )
 
-// Read records one operation that changes nothing, as [Client.Read] does, and returns the results of
-// op. It may be called from any goroutine, also after [History.Stop]. The caller gets the error, so
-// the rules of [History.Clients] for crashes do not apply.
+// Read records a single read, like [Client.Read], and returns the results of op. It may be called
+// from any goroutine, even after [History.Stop]. The caller sees the error, so the rules for
+// crashes in [History.Clients] do not apply.
 func (h *History[In, Out]) Read(in In, op func() (Out, error)) (Out, error) {
 	return h.single(in, op, false)
 }
 
-// Write is [History.Read] for an operation that may change something: see [Client.Write].
+// Write is like [History.Read], but records a write; see [Client.Write].
 func (h *History[In, Out]) Write(in In, op func() (Out, error)) (Out, error) {
 	return h.single(in, op, true)
 }
