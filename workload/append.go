@@ -11,11 +11,11 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// An AppendClient is the adapter of a database with transactions.
+// An AppendClient is the adapter for a transactional database.
 type AppendClient interface {
-	// Transact does ops in order in one transaction, stores what each read returns in its List, and
-	// commits. Its error should wrap history.ErrNotDone if the transaction was certainly rolled back,
-	// as after a serialization failure.
+	// Transact runs ops in order in one transaction, stores the result of each read in its List,
+	// and commits. The error should wrap history.ErrNotDone if the transaction was definitely
+	// rolled back, as after a serialization failure.
 	Transact(ctx context.Context, ops []Op) error
 }
 
@@ -28,11 +28,11 @@ type Op struct {
 	List  []int // the result of a read, oldest first, for the adapter to set
 }
 
-// An Isolation is a level of isolation between transactions. docs/reference/isolation.md has the anomalies that
-// each forbids.
+// An Isolation is a transaction isolation level. docs/reference/isolation.md lists the anomalies
+// that each forbids.
 type Isolation string
 
-// The isolation levels. RepeatableRead is that of Adya's thesis (1999); what PostgreSQL calls so is
+// The isolation levels. RepeatableRead follows Adya (1999); PostgreSQL's level of that name is
 // SnapshotIsolation.
 const (
 	ReadUncommitted    Isolation = "read-uncommitted"
@@ -43,10 +43,10 @@ const (
 	StrictSerializable Isolation = "strict-serializable"
 )
 
-// Append starts clients whose transactions read and append to a few lists (Kingsbury and Alvaro, Elle,
-// 2020). [Workload.Check] fails on anomalies that the level forbids, and on committed appends that the
-// final read lacks for five times the [Timeout]. Keys are like those of [Register]. A transaction has
-// at most 4 steps, and a list at most 32 elements.
+// Append starts clients whose transactions read and append to a few lists (Kingsbury and Alvaro,
+// Elle, 2020). [Workload.Check] fails on anomalies that level forbids, and on committed appends
+// still missing from the final read after five times [Timeout]. Keys are as for [Register]. A
+// transaction has at most 4 steps, and a list at most 32 elements.
 func Append(t testing.TB, c *dist.Cluster, level Isolation, dial func(*dist.Node) (AppendClient, error), opts ...Option) *Workload {
 	t.Helper()
 	return start(t, c, "append", string(level), dial, opts, func(o *options) generator { return newLists(max(4, o.clients/2)) })

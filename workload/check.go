@@ -36,22 +36,23 @@ const (
 	maxLines = 25
 )
 
-// Check ends the workload, and fails the test unless the system has kept its promises. Call it once,
-// from the test's goroutine, when nothing injects faults any more. It may be called in a cleanup.
+// Check stops the workload, and fails the test unless the system kept its guarantees. Call it once,
+// from the test's goroutine or a cleanup, after all fault schedules have ended. It has six steps:
 //
-//  1. It heals the whole cluster: links, disks, pauses and failpoints. It restarts the nodes that
-//     faults have ended, unless there is [NoRestart]. Late nodes stay down, and so do nodes of the test
-//     binary that have no function of [dist.Node.Serve].
-//  2. Liveness: the running nodes become ready, and clients complete a write and a read.
-//  3. Convergence, if the adapter has State and several nodes run.
-//  4. The final read.
-//  5. The verdict on the history, even if a step before has failed.
+//  1. If faults are still active, clients run for 200 more operations, or for one [Timeout].
+//  2. Healing: all network, disk, clock, pause and failpoint faults in the cluster are undone.
+//     Killed, stopped and crashed nodes are restarted, except with [NoRestart]. Late nodes stay
+//     down, as do nodes of the test binary with no [dist.Node.Serve] function.
+//  3. Liveness: the running nodes must become ready, and clients must complete a write and a read.
+//  4. Convergence, if the adapter has State and several nodes are running.
+//  5. The final read.
+//  6. The verdict on the history, even if an earlier step failed.
 //
-// A node with damaged files may stay down, lag or answer with errors, but the answers that it gives are
-// checked. If half of the nodes or more are damaged, the system need not serve at all.
+// A node with damaged files may stay down, lag or return errors, but its answers are checked. If
+// half or more of the nodes are damaged, the system need not serve at all.
 //
-// An invalid history fails the test with the operations that prove it, and one that cannot be decided
-// with "not checked". A valid one logs what was checked.
+// An invalid history fails the test with a counterexample, and an undecided one with "not checked".
+// For a valid one, Check logs what it checked.
 func (w *Workload) Check() {
 	w.t.Helper()
 	w.mu.Lock()

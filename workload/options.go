@@ -21,9 +21,9 @@ type options struct {
 
 const maxClients = 1000
 
-// Clients sets the number of clients, from 1 to 1000. They are bound to the nodes in turn, and those
-// of every third turn, from the second, only read. The default is three for each node, and at least 8,
-// plus two writers for each node that run only while its others are stuck.
+// Clients sets the number of clients, from 1 to 1000, assigned to nodes round-robin. A node's 2nd,
+// 5th, 8th, … clients only read. The default is three per node and at least 8, plus two standby
+// writers per node that run only while its other writers are blocked.
 func Clients(n int) Option {
 	return func(o *options) {
 		o.clients = n
@@ -39,9 +39,9 @@ func Timeout(d time.Duration) Option {
 	}
 }
 
-// Liveness sets how long [Workload.Check] waits for each step of the recovery: for nodes to be ready,
-// for a write and a read, for replicas to converge, and for the final read to make progress. The
-// default is 30 seconds.
+// Liveness sets the timeout of each recovery step in [Workload.Check]: readiness, a write and a
+// read, convergence, and progress of the final read. It also bounds redelivery in a [Queue] and a
+// trial's first write. The default is 30 seconds.
 func Liveness(limit time.Duration) Option {
 	return func(o *options) {
 		o.liveness = limit
@@ -49,15 +49,15 @@ func Liveness(limit time.Duration) Option {
 	}
 }
 
-// EveryNode requires a write and a read of each running node after healing. By default any node will
-// do, since followers and standbys may refuse to serve.
+// EveryNode requires every running node to serve a write and a read after healing. By default any
+// node will do, since followers and standbys may refuse.
 func EveryNode() Option { return func(o *options) { o.everyNode = true } }
 
-// NoRestart has [Workload.Check] leave down the nodes that are down: the others have to serve.
+// NoRestart keeps [Workload.Check] from restarting nodes that are down, so the others must serve.
 func NoRestart() Option { return func(o *options) { o.noRestart = true } }
 
-// Seed seeds the clients' choices; which operations result also depends on timing. The default, and
-// 0, is the seed of the test: see DIST_SEED.
+// Seed seeds the clients' random choices; the operations also depend on timing. The default, or 0,
+// is the test's seed (DIST_SEED).
 func Seed(seed uint64) Option { return func(o *options) { o.seed = seed } }
 
 func (o *options) require(ok bool, format string, args ...any) {

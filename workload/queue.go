@@ -13,16 +13,16 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// A QueueClient is the adapter of one queue. A Dequeue that returns an error may have taken a message,
-// so it can hide a loss. To leave no such doubt, add this method, which is then used instead of Dequeue:
+// A QueueClient is the adapter for one queue. A failed Dequeue may have consumed a message, so it
+// can hide a loss. To avoid that, add this method, which is then used instead of Dequeue:
 //
 //	// Receive takes a message without acknowledging it. If there is none, it returns "" well before
 //	// the deadline of ctx.
 //	Receive(ctx context.Context) (message string, ack func(context.Context) error, err error)
 //
-// An error of Receive excuses no loss. After an error of ack, the message may be delivered again, and
-// need not be. Under [AtLeastOnce], but not [AtLeastOnceOrdered], clients sometimes drop a message without
-// calling ack and close the adapter; that message must be delivered again.
+// An error from Receive excuses no loss. If ack fails, the message may or may not be redelivered.
+// Under [AtLeastOnce], but not [AtLeastOnceOrdered], clients sometimes drop a message without
+// calling ack and close the adapter; that message must be redelivered.
 type QueueClient interface {
 	// Enqueue publishes a message, and waits for the acknowledgement.
 	Enqueue(ctx context.Context, message string) error
@@ -31,12 +31,12 @@ type QueueClient interface {
 	Dequeue(ctx context.Context) (message string, err error)
 }
 
-// A Guarantee is what a queue promises of acknowledged messages. Under each, no message may appear that
-// was refused or never enqueued.
+// A Guarantee is a queue's delivery guarantee for acknowledged messages. Each forbids delivering a
+// message that was rejected or never enqueued.
 type Guarantee string
 
-// The guarantees. The ordered ones add that no message is first delivered before one that was
-// acknowledged before it was enqueued.
+// The guarantees. The ordered ones add that if a is acknowledged before b is enqueued, b's first
+// delivery must not precede a's.
 const (
 	AtLeastOnce Guarantee = "at-least-once" // none is lost
 	AtMostOnce  Guarantee = "at-most-once"  // none is delivered twice
@@ -47,14 +47,15 @@ const (
 	ExactlyOnceOrdered Guarantee = "exactly-once-ordered"
 )
 
-// Queue starts clients that enqueue and dequeue messages, and keep a backlog of up to 1000 for faults
-// to hit. It returns when that has eight messages for each client, or after one more [Timeout].
-// [Workload.Check] drains the queue, and fails on what the guarantee forbids. It waits five times the
-// [Timeout] for missing messages, so have the system redeliver sooner than that. With Receive, after a dropped
-// message or an error, it waits for up to [Liveness]. It logs how many messages were excused.
+// Queue starts clients that enqueue and dequeue messages, keeping a backlog of up to about 1000 for
+// faults to hit. It returns once the backlog has eight messages per client, or after one more
+// [Timeout]. [Workload.Check] drains the queue, fails on violations of the guarantee, and logs how
+// many messages were excused. It waits five times [Timeout] for missing messages, so the system
+// must redeliver sooner. With Receive, it waits up to [Liveness] after a dropped message or an
+// error.
 //
-// Messages look like "w5f3a09c1-17". Those of earlier workloads are discarded. Workloads that run at the
-// same time need separate queues.
+// Messages look like "w5f3a09c1-17". Those of earlier workloads are discarded. Concurrent workloads
+// need separate queues.
 func Queue(t testing.TB, c *dist.Cluster, guarantee Guarantee, dial func(*dist.Node) (QueueClient, error), opts ...Option) *Workload {
 	t.Helper()
 	g := &queue{items: items{prefix: newPrefix()}, missing: make(map[oplog.Value]bool), seen: make(map[oplog.Value]bool)}

@@ -11,9 +11,9 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// A RegisterClient is the adapter of a key-value store. If it has this method, that is used, too:
+// A RegisterClient is the adapter for a key-value store. It may also implement this method:
 //
-//	// CompareAndSwap sets a key to new if it has the value old, which is never "".
+//	// CompareAndSwap sets key to new if its value is old, which is never "".
 //	CompareAndSwap(ctx context.Context, key, old, new string) (swapped bool, err error)
 type RegisterClient interface {
 	// Get returns the value of a key, or "" if it is absent.
@@ -23,10 +23,11 @@ type RegisterClient interface {
 }
 
 // Register starts clients that read and write keys. [Workload.Check] requires the history to be
-// linearizable. Keys look like "w5f3a09c1-17", with a prefix of this workload's own; values are
+// linearizable. Keys look like "w5f3a09c1-17", with a prefix unique to the workload; values are
 // decimal numbers.
 //
-// Like the other workloads, it returns when a first write has been acknowledged, or after one [Timeout].
+// Like the other workloads, it returns once the first write is acknowledged, or after one
+// [Timeout].
 func Register(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (RegisterClient, error), opts ...Option) *Workload {
 	t.Helper()
 	return start(t, c, "register", "", dial, opts, func(o *options) generator { return &registers{keys: newKeys(max(2, o.clients/3))} })

@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// A SetClient is the adapter of one set, which only grows.
+// A SetClient is the adapter for one grow-only set.
 type SetClient interface {
 	// Add adds an element.
 	Add(ctx context.Context, element string) error
@@ -18,9 +18,9 @@ type SetClient interface {
 	Elements(ctx context.Context) ([]string, error)
 }
 
-// Set starts clients that add elements to a set, and read it now and then. [Workload.Check] fails if
-// an acknowledged element is lost, or one appears that was refused or never added. Each node that
-// answers reads must have all elements in the end; it gets five times the [Timeout] to catch up.
+// Set starts clients that add elements to a set and occasionally read it. [Workload.Check] fails if
+// an acknowledged element is lost, or if one appears twice, was rejected or was never added. Each
+// node that serves reads must catch up within five times [Timeout].
 //
 // Elements look like "w5f3a09c1-17". Those of other workloads, earlier or concurrent, are ignored.
 func Set(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (SetClient, error), opts ...Option) *Workload {

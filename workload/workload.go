@@ -252,13 +252,12 @@ func (w *Workload) cleanup() {
 	}
 }
 
-// Await returns a function that waits until the clients have n more answers, or until its context
-// ends, which is an error: for [github.com/distkit/dist/nemesis.Options], whose faults then last until
-// clients were served in spite of them. The error lists the clients' last errors.
+// Await returns a function that waits for n more successful operations. Use it as During in
+// [github.com/distkit/dist/nemesis.Options] to hold each fault until clients make progress. If its
+// context is done first, it returns an error that lists the clients' last errors.
 //
-// The function has no timeout of its own, and may be called from any goroutine. It fails the test,
-// besides returning an error, if n is not positive, if Check has been called, or if -timeout is about
-// to end the test binary.
+// The function has no timeout of its own, and may be called from any goroutine. It also fails the
+// test if n is not positive, if Check has been called, or if -timeout is about to expire.
 func (w *Workload) Await(n int) func(context.Context) error {
 	return func(ctx context.Context) error {
 		w.t.Helper()
