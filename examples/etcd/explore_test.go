@@ -40,22 +40,28 @@ func TestExplore(t *testing.T) {
 			}
 		}
 		o := &operator{t: t}
-		var actions []explore.Option
+		var options []explore.Option
 		if members > 1 && uses(t, "membership") {
-			actions = append(actions, explore.Action("remove", o.remove))
+			options = append(options, explore.Action("remove", o.remove))
+		}
+		snapshotCount, catchUp := "50", "10"
+		if !uses(t, "snapshots") {
+			snapshotCount, catchUp = "1000000", "1000000" // members keep their whole logs
+		} else if members > 1 && !*lostSnapshots {
+			options = append(options, explore.Only("kill", "kill-at", "pause", "cut", "sever", "delay", "preempt"))
 		}
 		// Releases differ in these names, and ignore an unknown variable but not an unknown flag. 3.6 refuses to have both.
-		program, env := "previous", []string{"ETCD_COMPACTION_BATCH_LIMIT=1", "ETCD_SNAPSHOT_CATCHUP_ENTRIES=10"}
+		program, env := "previous", []string{"ETCD_COMPACTION_BATCH_LIMIT=1", "ETCD_SNAPSHOT_CATCHUP_ENTRIES=" + catchUp}
 		if !*upgrade {
-			program, env = "etcd", append(env, "ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT=1", "ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES=10")
+			program, env = "etcd", append(env, "ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT=1", "ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES="+catchUp)
 		}
 		c := dist.Require(t, dist.Nodes(members), dist.Program(program), dist.Env(env...),
 			dist.Args("--heartbeat-interval=20", "--election-timeout=200",
 				"--strict-reconfig-check=false", // it refuses changes of membership for 5 s after any fault
-				choose(t, "--snapshot-count=50", "--snapshot-count=10000"),
+				"--snapshot-count="+snapshotCount,
 				choose(t, "--backend-batch-interval=1ms", "--backend-batch-interval=10ms", "--backend-batch-interval=10s")))
 		if *upgrade {
-			o.outdated, actions = c.Nodes(), append(actions, explore.Action("upgrade", o.upgrade))
+			o.outdated, options = c.Nodes(), append(options, explore.Action("upgrade", o.upgrade))
 		}
 		writers := 0
 		if busy && choose(t, "overloaded", "paced", "paced") == "overloaded" {
@@ -82,7 +88,7 @@ func TestExplore(t *testing.T) {
 		}
 		stop := operate(t.Context(), o.clients, requests, writers)
 		defer stop()
-		t.Faults(c, append(actions, explore.Role("leader", election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
+		t.Faults(c, append(options, explore.Role("leader", election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
 			// Client.Status would open a connection each time.
 			s, err := pb.NewMaintenanceClient(o.clients[n.Index()].ActiveConnection()).Status(ctx, &pb.StatusRequest{})
 			return election.Status{Term: s.GetRaftTerm(), Leads: s.GetLeader() == s.GetHeader().GetMemberId()}, err
@@ -103,6 +109,10 @@ func TestExplore(t *testing.T) {
 var (
 	omit    = flag.String("omit", "", "choices that TestExplore avoids, to search past a bug that it has found; as in history,single")
 	upgrade = flag.Bool("upgrade", false, "have TestExplore start on the program \"previous\", and upgrade one member after the other")
+
+	// A member that loses power soon after it has received a snapshot may serve stale data from then on, and 3.7.3 has
+	// no fix: see TestEtcdLostSnapshot in examples/bugs. So by default a cluster has snapshots or power failures, but not both.
+	lostSnapshots = flag.Bool("lost-snapshots", false, "have snapshots and power failures in the same trials of TestExplore")
 )
 
 func choose(t *explore.T, values ...string) string {
