@@ -104,8 +104,7 @@
 // its own processes listens on the address. That needs /proc.
 //
 // [Healthy] makes the same check once, on a node that was ready. A line in the
-// log cannot be checked twice. For such programs the ports have to accept
-// connections instead.
+// log cannot be checked twice, so a node that is ready by its log is healthy while it runs.
 //
 // # Stopping
 //

@@ -383,8 +383,7 @@ func (st *start) ours(ctx context.Context, n engine.Node) bool {
 }
 
 // Healthy checks once whether a node that was ready still is. Readiness by log cannot be
-// checked again. For such programs the node's ports have to accept connections. The error is
-// an *engine.Error.
+// checked again: such a node is healthy while it runs. The error is an *engine.Error.
 func Healthy(ctx context.Context, e engine.Engine, s Spec, n engine.Node) error {
 	x, err := s.expand()
 	if err != nil {

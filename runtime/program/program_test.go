@@ -234,7 +234,7 @@ func TestReady(t *testing.T) {
 		{"ports", "both", nil},
 		{"tcp", "listen", func(p *config.Program) { p.Ready.TCP = "client" }},
 		{"http", "http", func(p *config.Program) { p.Ready.HTTP, p.Ready.Path = "client", "/health" }},
-		{"log", "talk", func(p *config.Program) { p.Ready.Log = "^ready to serve$" }},
+		{"log", "talk", func(p *config.Program) { p.Ready.Log = "^ready to serve$" }}, // it opens neither of its ports
 		{"no ports", "silent", func(p *config.Program) { p.Ports = nil }},
 		{"child listens", "parent", func(p *config.Program) { p.Ready.TCP = "client" }},
 	}
@@ -243,7 +243,7 @@ func TestReady(t *testing.T) {
 			e := newEngine(t)
 			s := spec(t, test.role, test.change)
 			n := startNode(t, e, s)
-			if err := Healthy(t.Context(), e, s, n); err != nil && test.name != "log" {
+			if err := Healthy(t.Context(), e, s, n); err != nil {
 				t.Errorf("not healthy: %s", explain(err))
 			}
 			if killed, err := Stop(t.Context(), s, n); killed || err != nil {

@@ -61,7 +61,7 @@ func (s *Spec) check(e engine.Engine, x *config.Expanded, starts bool) *check {
 	c := &check{ready: &s.Program.Ready, addr: s.node().Listen, engine: e, dialer: s.dialer(), alone: s.Host != nil || s.Away != nil || s.Program.Image != ""}
 	c.exec, _ = s.beside(x, x.Ready) // the start has told what is wrong with the user
 	switch r := c.ready; {
-	case r.Log != "": // only the log decides, so later checks must not be stricter than a connection
+	case r.Log != "": // only the log decides, so later checks must not be stricter
 		if starts {
 			c.log = &matcher{pattern: regexp.MustCompile(r.Log)}
 		}
@@ -119,7 +119,7 @@ func (c *check) plan(ports []string) {
 	case c.log != nil:
 		c.what = "a line of its output that matches " + r.Log
 		c.probe = func(context.Context) error { return c.log.look() }
-	case len(ports) > 0:
+	case len(ports) > 0 && r.Log == "": // a port may be for UDP, or open only on a leader
 		for _, port := range ports {
 			c.addrs = append(c.addrs, c.addr[port])
 		}
