@@ -19,6 +19,7 @@ func init() {
 			{Name: "TestEtcd14571", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_5", Nodes: 3, Program: "etcd-3_5_5"}, {Name: "etcd-3_5_8", Nodes: 3, Program: "etcd-3_5_8"}}}, Faults: true},
 			{Name: "TestEtcd18667", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_22", Nodes: 3, Program: "etcd-3_5_22"}, {Name: "etcd-3_7_3", Nodes: 3, Program: "etcd-3_7_3"}}}},
 			{Name: "TestEtcd18055", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_7_3", Nodes: 3, Program: "etcd-3_7_3-failpoints"}, {Name: "control", Nodes: 3, Program: "etcd-3_7_3-failpoints"}}}, Faults: true},
+			{Name: "TestEtcdLostSnapshot", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_7_3", Nodes: 3, Program: "etcd-3_7_3"}, {Name: "control", Nodes: 3, Program: "etcd-3_7_3"}}}, Faults: true, Disks: true},
 			{Name: "TestEtcd19557", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_17", Nodes: 3, Program: "etcd-3_5_17"}, {Name: "etcd-3_5_22", Nodes: 3, Program: "etcd-3_5_22"}}}},
 			{Name: "TestEtcd20418", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_17", Nodes: 3, Program: "etcd-3_5_17"}, {Name: "etcd-3_6_18", Nodes: 3, Program: "etcd-3_6_18"}}}, Faults: true},
 			{Name: "TestEtcd13766", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_2", Nodes: 3, Program: "etcd-3_5_2"}, {Name: "etcd-3_5_5", Nodes: 3, Program: "etcd-3_5_5"}}}},
@@ -42,7 +43,7 @@ func init() {
 			{Name: "TestRaft697", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "raft-1_8_0", Nodes: 3, Ports: []string{"raft"}}, {Name: "control", Nodes: 3, Ports: []string{"raft"}}}}, Faults: true},
 			{Name: "TestRaft696", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "raft-1_8_0", Nodes: 3, Ports: []string{"raft"}}, {Name: "control", Nodes: 3, Ports: []string{"raft"}}}}, Faults: true},
 		},
-		Digest: "c0b72a99f6c72b0c",
+		Digest: "b7c235aaa2bd8717",
 	})
 	runtime.Func("github.com/distkit/dist/examples/bugs.appendUncommitted", appendUncommitted)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs.commitAroundSnapshot", commitAroundSnapshot) // undefined? run: go generate

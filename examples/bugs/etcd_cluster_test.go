@@ -60,6 +60,41 @@ func TestEtcd18055(t *testing.T) {
 	}, dist.Args("--snapshot-catchup-entries=10"))
 }
 
+// A follower renames a snapshot over its database, and does not sync the directory. Closing the old database then
+// saves the snapshot's index in it. If a power failure undoes the rename, the follower takes the old data for current.
+//
+// The control is a kill, which undoes nothing. There is one try, since a leader that has sent a snapshot keeps its log for 30 s.
+//
+//dist:nodes=3 program=etcd-3_7_3
+//dist:nodes=3 program=etcd-3_7_3 group=control
+func TestEtcdLostSnapshot(t *testing.T) {
+	reproduce(t, 1, func(t *testing.T, c *dist.Cluster) symptom {
+		nodes := leaderAndFollowers(t, c)
+		follower := nodes[1]
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		closed := follower.WatchLog("closed old backend file")
+		c.Links(nodes[1:2], nodes).Both().Sever()
+		want := put(t, dial(t, nodes[0]), "missed", 150) // members shorten their logs every 100 entries
+		c.Heal()
+		if _, _, err := closed.Next(ctx); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.HasPrefix(follower.Name(), "control") {
+			follower.PowerOff(ctx)
+		}
+		restart(t, follower)
+		r, err := dial(t, follower).Get(ctx, "any")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r.Header.Revision < want {
+			return symptomf("revision %d was acknowledged, and a linearizable read then returned revision %d", want, r.Header.Revision)
+		}
+		return ""
+	}, dist.Args("--snapshot-catchup-entries=10"), dist.Env("ETCD_LOG_LEVEL=info"))
+}
+
 // A member saved the promotion of a learner only in the old one of its two stores. Release 3.6 reads the
 // other, and refuses to start if it finds two learners there.
 //
