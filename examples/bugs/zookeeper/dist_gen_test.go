@@ -20,8 +20,11 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestPowerFailureAfterFirstStart", Requirement: requirement.Requirement{Nodes: 1, Program: "zookeeper"}, Disks: true},
+			{Name: "TestKillAtNewLog", Requirement: requirement.Requirement{Nodes: 1, Program: "zookeeper"}, Disks: true},
+			{Name: "TestKillBetweenSnapshotAndEpoch", Requirement: requirement.Requirement{Nodes: 3, Program: "zookeeper"}, Disks: true},
+			{Name: "TestKillBetweenEpochAndLog", Requirement: requirement.Requirement{Nodes: 3, Program: "zookeeper"}, Disks: true},
 		},
-		Digest: "f6c61f60ca0277ab",
+		Digest: "642e9dacfeb4bfc6",
 	})
 }
 

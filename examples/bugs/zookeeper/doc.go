@@ -1,4 +1,4 @@
-// Package zookeeper shows that ZooKeeper does not sync its first snapshot.
+// Package zookeeper shows crashes after which ZooKeeper 3.8.0 does not start, or has lost a write.
 package zookeeper
 
 //go:generate go tool distgen
