@@ -48,7 +48,7 @@ func (c *callsPass) checkTrial(call *ast.CallExpr) {
 		case *ast.CallExpr:
 			fn, _ := c.pass.TypesInfo.Uses[calledIdent(n.Fun)].(*types.Func)
 			if exploreName(fn) == "Faults" && len(n.Args) > 0 && outer(n.Args[0]) != nil {
-				c.report(OutsideTrial, n.Args[0], nil, "%s is shared by all trials: declare it inside the trial, by dist.Require with the *explore.T", types.ExprString(n.Args[0]))
+				c.report(OutsideTrial, n.Args[0], nil, "%s is shared by all trials: declare it inside the trial, by calling dist.Require with the *explore.T", types.ExprString(n.Args[0]))
 			}
 		}
 		return true

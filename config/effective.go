@@ -57,7 +57,7 @@ func (c *Config) Size(r requirement.Requirement) (want, least int, source string
 	if want == 0 {
 		want, source = c.DefaultNodes()
 		if r.Min > want { // a default is no reason to have less than the test can bear
-			want, source = r.Min, "the min of the test"
+			want, source = r.Min, "the test's min"
 		}
 	}
 	least = want

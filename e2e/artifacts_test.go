@@ -285,7 +285,7 @@ func TestEventsOfNetworkFaults(t *testing.T) {
 	}
 	want := []string{
 		"cut, cut node-1 → node-2", "cut, cut node-2 → node-1", "heal, heal node-1 → node-2",
-		"loss, lose packets of node-1 → node-2: 100 %", "loss, lose packets of node-1 → node-2: none",
+		"loss, drop packets on node-1 → node-2: 100 %", "loss, drop packets on node-1 → node-2: none",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("faults %q, want %q", got, want)

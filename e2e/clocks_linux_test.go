@@ -23,7 +23,7 @@ func TestClocks(t *testing.T) {
 	t.Run("ordinary user", func(t *testing.T) {
 		t.Parallel()
 		asOrdinaryUser(t, NewRun(t, clocks, "", "-test.v")).Check(t, 0, `PASS: TestStep`, `PASS: TestNotDumpable`,
-			`rate of 2: only Go programs get it, not process \d+ \(sleep\)`, `a clock rate does not apply to .*nanosleep`,
+			`rate set to 2: only Go programs get it, not process \d+ \(sleep\)`, `a clock rate does not apply to .*nanosleep`,
 			`slows down every system call of a node in which \S+ has a seccomp filter of its own`)
 		NewRun(t, clocks, "", "-test.v", "-test.run=^TestSystemCallsWithDisk$").Check(t, 0, `!slows down`)
 		for test, env := range map[string]string{"^TestSystemCallsWithNetwork$": "", "^TestSearch$": "DIST_EXPLORE=300ms"} {
@@ -55,7 +55,7 @@ func TestClocks(t *testing.T) {
 	t.Run("namespaces", func(t *testing.T) {
 		t.Parallel()
 		needNamespaces(t)
-		NewRun(t, clocks, "DIST_NETWORK_FAULTS=namespaces", "-test.v", "-test.run=WithNetwork").Check(t, 0, `network faults by namespaces`, `given a clock step`)
+		NewRun(t, clocks, "DIST_NETWORK_FAULTS=namespaces", "-test.v", "-test.run=WithNetwork").Check(t, 0, `network faults by namespaces`, `clock stepped by`)
 	})
 	t.Run("distkit up", func(t *testing.T) {
 		t.Parallel()

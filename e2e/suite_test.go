@@ -36,7 +36,7 @@ func TestSuite(t *testing.T) {
 		{"nothing started for what needs nothing", "", []string{"-test.run=Plain"}, 0, nil},
 		{"nothing started for what is skipped", "", []string{"-test.run=Plain|Three", "-test.skip=Three"}, 0, nil},
 		{"nothing started for a list", "", []string{"-test.list=."}, 0, []string{"TestThree"}},
-		{"verbose", "DIST_MODE=off", []string{"-test.run=Three", "-test.v"}, 0, []string{`dist: DIST_MODE overrides no key; did you mean DIST_CLUSTER_MODE\?`, `cluster \w+-1: started node-1 \(pid \d+\), node-2`, `\(3 nodes, by the test\)`}},
+		{"verbose", "DIST_MODE=off", []string{"-test.run=Three", "-test.v"}, 0, []string{`dist: DIST_MODE overrides no key; did you mean DIST_CLUSTER_MODE\?`, `cluster \w+-1: started node-1 \(pid \d+\), node-2`, `\(3 nodes, as set by the test\)`}},
 		{"count and shuffle", "", []string{"-test.run=" + good, "-test.skip=Plain", times("-test.count=%d", 3), "-test.shuffle=on", "-test.parallel=4"}, 0, nil},
 		{"one at a time", "", []string{"-test.run=" + good, "-test.skip=Plain", "-test.parallel=1", "-test.cpu=1,2"}, 0, nil},
 		{"distinct ports", "DIST_NETWORK_ADDRESSES=ports", []string{"-test.run=Two|Hostile"}, 0, nil},
@@ -77,7 +77,7 @@ func TestSuite(t *testing.T) {
 		{"mistakes about the network", "", []string{"-test.run=NetworkMistakes"}, 1, []string{
 			`partition node-1,node-2: all nodes are in one group`, `node-1 is in two groups`, `isolate: the node is nil`, `cut node-1 → node-1: a node has no link to itself`,
 			`only the links of c.Client\(\) have replies`, `link of the client: the node is nil`,
-			`lose packets of node-1 → node-2: packet loss is unsupported here: .* "links"`, `lose packets of node-1 → node-2: the fraction must be from 0 to 1, and is 1.5`, `delay node-1 → node-2: .* must not be negative`, `delay node-1 → node-2: .* the longest is 1h0m0s`, `slow down node-1 ↔ node-2: .* must not be negative`, `link: the node is nil`, `!no error`}},
+			`drop packets on node-1 → node-2: packet loss is unsupported here: .* "links"`, `drop packets on node-1 → node-2: the fraction must be from 0 to 1, and is 1.5`, `delay node-1 → node-2: .* must not be negative`, `delay node-1 → node-2: .* the longest is 1h0m0s`, `slow down node-1 ↔ node-2: .* must not be negative`, `link: the node is nil`, `!no error`}},
 		{"past the links", "", []string{"-test.run=NetworkPast"}, 1, []string{`isolate node-1: node-1 has a connection to node-2 that goes past the links: .*ListenAddr`, `!no error`}},
 		{"another cluster's node", "", []string{"-test.run=NetworkForeign"}, 1, []string{`isolate: node-1 is a node of another cluster`}},
 		{"network without ports", "", []string{"-test.run=NetworkNoPorts"}, 1, []string{`isolate node-1: the nodes have no ports: .* ports=`}},

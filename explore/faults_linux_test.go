@@ -244,7 +244,7 @@ func TestFaultsVerdicts(t *testing.T) {
 		{kill, []Option{started, Also("kil")}, unusable, `no kind of fault "kil"`},
 		{kill, []Option{started, Role("node-1", vacant)}, unusable, "choose another name"},
 		{`{"kind":"kill","nodes":["leader"]}`, []Option{started, Role("leader", vacant)}, unknown, "never had a holder: no quorum"},
-		{`{"kind":"kill","nodes":["leader"]}`, []Option{started}, unusable, `step 1 (at 0s: kill leader) cannot be executed`},
+		{`{"kind":"kill","nodes":["leader"]}`, []Option{started}, unusable, `step 1 (at 0s: kill the leader) cannot be executed`},
 		{`{"kind":"cut","nodes":["all"],"peers":["all"]}`, []Option{started}, unusable, "a single node has no links"},
 		{"", []Option{started, Only("cut", "replace", "failpoint")}, unusable, "none of the faults can be injected"},
 	} {

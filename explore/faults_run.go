@@ -134,11 +134,11 @@ func (x *executor) step(i int, s faultplan.Step, own, next *progress) faultplan.
 		ops = x.ops(s, nodes, x.resolve(s.Peers))
 	}
 	if len(nodes) == 0 || ops == nil && s.Kind != faultplan.Action {
-		x.t.Logf("explore: step %d is skipped, since it has no target now: %v", i+1, s)
+		x.t.Logf("explore: step %d skipped, because no node matches its target: %s", i+1, s.Text(i))
 		x.t.miss(i, "skipped: no target")
 		return s
 	}
-	x.t.Logf("explore: step %d: %v", i+1, s)
+	x.t.Logf("explore: step %d: %s", i+1, s.Text(i))
 	x.begun.Add(1)
 	x.active.Add(1)
 	defer x.active.Add(-1)

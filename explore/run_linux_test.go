@@ -187,7 +187,7 @@ func TestRunReportsOrphans(t *testing.T) {
 
 func TestRunShowsItsOneTrial(t *testing.T) {
 	s := newSubject(t)
-	m := s.run("fixed", `1 trial, .*\n +1\. at 0s.*report: go tool distkit report '?([^'\n]+)'?\n.*PASS\n`, "-test.v", "DIST_ARTIFACTS_KEEP=always")
+	m := s.run("fixed", `1 trial, .*\n +1\. .*: kill .*report: go tool distkit report '?([^'\n]+)'?\n.*PASS\n`, "-test.v", "DIST_ARTIFACTS_KEEP=always")
 	if _, err := os.Stat(filepath.Join(m[1], "events.jsonl")); err != nil {
 		t.Errorf("no artifacts: %v", err)
 	}

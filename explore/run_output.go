@@ -152,7 +152,7 @@ func (o outcome) summary() string {
 // stepLines returns a numbered line, after a newline, for each step. missed says why some had no effect.
 func stepLines(steps []faultplan.Step, missed map[int]string) (lines string) {
 	for i, step := range steps {
-		if lines += fmt.Sprintf("\n  %d. %v", i+1, step); missed[i] != "" {
+		if lines += fmt.Sprintf("\n  %d. %s", i+1, step.Text(i)); missed[i] != "" {
 			lines += "   [" + missed[i] + "]"
 		}
 	}

@@ -264,7 +264,7 @@ func (s *schedule) story() string {
 	defer s.mu.Unlock()
 	how := fmt.Sprintf("the seed was %d: repeat the schedule with %s=%d", s.seed, EnvSeed, s.seed)
 	if s.o.Seed != 0 {
-		how = fmt.Sprintf("the seed is %d, by Options.Seed", s.seed)
+		how = fmt.Sprintf("the seed is %d, set by Options.Seed", s.seed)
 	}
 	if len(s.strikes) == 0 {
 		return "nemesis: " + how + "; nothing was done"

@@ -148,7 +148,7 @@ func (s *Scene) shuffle(what string, least int) ([]int, error) {
 		return nil, fmt.Errorf("%s: this fault needs %d nodes, the cluster has %d", what, least, size)
 	}
 	if started := len(s.members()); started < least {
-		return nil, fmt.Errorf("%s: this fault needs %d nodes, and only %s been started: start late nodes first, by Node.Restart", what, least, plural.Either(started, "has", "have"))
+		return nil, fmt.Errorf("%s: this fault needs %d nodes, and only %s been started: start late nodes first, with Node.Restart", what, least, plural.Either(started, "has", "have"))
 	}
 	// Of all nodes: released seeds draw as much.
 	return slices.DeleteFunc(s.Rand.Perm(s.Cluster.Size()), func(i int) bool { return i >= len(s.members()) }), nil

@@ -423,7 +423,7 @@ func TestTriggersThatFailTheTest(t *testing.T) {
 		"FAIL: TestMisusedTriggers/out_of_reach", "no node made more than 2 in a round: lower within",
 		"FAIL: TestMisusedTriggers/reordered_kill", "no effect without a power failure",
 		"FAIL: TestMisusedTriggers/own_exit",
-		"PASS: TestMisusedTriggers/unwatched", `node-1 powered off before "write a at offset 0": undone: create a, by DIST_SEED=`,
+		"PASS: TestMisusedTriggers/unwatched", `node-1 powered off before "write a at offset 0": undone: create a, with DIST_SEED=`,
 	} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("the output lacks %q", want)

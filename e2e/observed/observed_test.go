@@ -160,7 +160,7 @@ func TestAttributes(t *testing.T) {
 		t.Errorf("dist.artifacts: %+v, of go test %d", h, r.Cmd.Process.Pid)
 	}
 	checkAttributes(t, got, map[string]string{
-		"dist.cluster": `^\w+-1$`, "dist.nodes": `^1$`, "dist.outcome": `^start$`, "dist.reason": `^1 node, by the test`, "dist.backend": `^process$`, "dist.artifacts": `[/\\]dist-\d+-\d+-\S+$`})
+		"dist.cluster": `^\w+-1$`, "dist.nodes": `^1$`, "dist.outcome": `^start$`, "dist.reason": `^1 node, as set by the test`, "dist.backend": `^process$`, "dist.artifacts": `[/\\]dist-\d+-\d+-\S+$`})
 
 	for _, test := range []struct {
 		name   string

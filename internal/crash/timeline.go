@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/crash/record"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // A history is the values of something by position. Position p is the moment at which the first p
@@ -273,20 +274,20 @@ func (t *Timeline) apply(pos int, op *record.Op) (step, error) {
 		s.text = "change the attributes of " + n.path()
 	case record.Write:
 		n.file.apply(pos, op)
-		s.text = fmt.Sprintf("write %d bytes to %s at %d", len(op.Data), n.path(), op.Off)
+		s.text = fmt.Sprintf("write %s to %s at %d", plural.Of(len(op.Data), "byte"), n.path(), op.Off)
 		if op.Mapped {
 			s.text += " (mmap)"
 		}
 	case record.Truncate:
 		n.file.apply(pos, op)
-		s.text = fmt.Sprintf("truncate %s to %d bytes", n.path(), op.Size)
+		s.text = fmt.Sprintf("truncate %s to %s", n.path(), plural.Of(int(op.Size), "byte"))
 	case record.Allocate:
 		n.file.apply(pos, op)
 		s.text = "fallocate " + n.path()
 	case record.Sync:
 		n.file.apply(pos, op)
 		if s.text = "sync " + n.path(); op.Len > 0 {
-			s.text = fmt.Sprintf("sync %d bytes of %s at %d", op.Len, n.path(), op.Off)
+			s.text = fmt.Sprintf("sync %s of %s at %d", plural.Of(int(op.Len), "byte"), n.path(), op.Off)
 		}
 	case record.SyncAll:
 		for _, n := range t.inodes {

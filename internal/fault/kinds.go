@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // The names of the kinds.
@@ -140,9 +142,9 @@ var Kinds = []Kind{
 		},
 		off: noTerms,
 		say: func(op Op) words {
-			w := words{do: "set failpoint " + op.Args.Name + " of " + op.Subject(), done: "given failpoint " + op.Args.Name + "=" + op.Args.Terms}
+			w := words{do: "set failpoint " + op.Args.Name + " of " + op.Subject(), done: "failpoint " + op.Args.Name + " set to " + op.Args.Terms}
 			if noTerms(op.Args) {
-				w.done = "rid of failpoint " + op.Args.Name
+				w.done = "failpoint " + op.Args.Name + " cleared"
 			}
 			return w
 		},
@@ -150,7 +152,7 @@ var Kinds = []Kind{
 	{
 		Name: PowerOff, Methods: []string{"Node.PowerOff"}, Nemesis: []string{"PowerOff"},
 		Layer: Process, Needs: NeedDisk, Places: InProcess, Hits: "bytes lost",
-		ends: all, random: func(Args) bool { return true }, say: verb("take the power of", "powered off"),
+		ends: all, random: func(Args) bool { return true }, say: verb("power off", "powered off"),
 	},
 	{
 		Name:  Preempt,
@@ -198,7 +200,7 @@ var Kinds = []Kind{
 			}
 			return checkFiles(a)
 		},
-		say: func(op Op) words { return diskWords(op, "is full") },
+		say: func(op Op) words { return diskWords(op, "fill", "filled") },
 	},
 	{
 		Name: DiskFail, Methods: []string{"Disk.Fail"}, Nemesis: []string{"DiskFail", "DiskFailSyncs"},
@@ -210,7 +212,9 @@ var Kinds = []Kind{
 			}
 			return checkFiles(a)
 		},
-		say: func(op Op) words { return diskWords(op, "fails: "+op.Args.Errno.Error()) },
+		say: func(op Op) words {
+			return diskWords(op, "fail", fmt.Sprintf("set to fail with %q", op.Args.Errno.Error()))
+		},
 	},
 	{
 		Name: DiskSlow, Methods: []string{"Disk.Slow"}, Nemesis: []string{"DiskSlow"},
@@ -221,12 +225,12 @@ var Kinds = []Kind{
 			}
 			return checkFiles(a)
 		},
-		say: func(op Op) words { return diskWords(op, "is slower by "+op.Args.Delay.String()) },
+		say: func(op Op) words { return diskWords(op, "slow down", "slowed by "+op.Args.Delay.String()) },
 	},
 	{
 		Name: DiskReorder, Methods: []string{"Disk.Reorder"}, Nemesis: []string{"Reorder"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "power failures with unsynced changes", Band: BandDisk,
-		check: checkReorder, say: verb("reorder the writes of", "given a disk that reorders writes"),
+		check: checkReorder, say: verb("reorder the writes of", "disk set to reorder writes"),
 	},
 	{
 		Name: KillAt, Methods: []string{"Trigger.Kill"}, Nemesis: []string{"KillAt"},
@@ -236,19 +240,19 @@ var Kinds = []Kind{
 	{
 		Name: PowerOffAt, Methods: []string{"Trigger.PowerOff"}, Nemesis: []string{"PowerOffAt"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "crashes", Band: BandDisk,
-		check: checkTrigger, random: func(Args) bool { return true }, say: triggerWords("take the power of", "powered off"),
+		check: checkTrigger, random: func(Args) bool { return true }, say: triggerWords("power off", "powered off"),
 	},
 	{
 		Name: DiskHeal, Methods: []string{"Disk.Heal"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess,
-		ends: all, say: verb("heal the disk of", "has a disk without faults"),
+		ends: all, say: verb("heal the disk of", "disk healed"),
 	},
 
 	{
 		Name: ClockStep, Methods: []string{"Clock.Step"}, Nemesis: []string{"ClockStep"},
 		Layer: Clock, Needs: NeedClock, Places: InProcess, Hits: "processes on the changed clock", Band: BandClock,
 		say: func(op Op) words {
-			return words{do: "step the clock of " + op.Subject() + " by " + signed(op.Args.Step), done: "given a clock step of " + signed(op.Args.Step)}
+			return words{do: "step the clock of " + op.Subject() + " by " + signed(op.Args.Step), done: "clock stepped by " + signed(op.Args.Step)}
 		},
 	},
 	{
@@ -256,20 +260,22 @@ var Kinds = []Kind{
 		Layer: Clock, Needs: NeedClock, Places: InProcess, Hits: "processes on the changed clock", Band: BandClock,
 		ends: only(ClockRate), check: func(a Args) error { return CheckClockRate(a.Factor) },
 		say: func(op Op) words {
-			return words{do: "set the clock rate of " + op.Subject(), done: fmt.Sprintf("given a clock rate of %v", op.Args.Factor)}
+			return words{do: "set the clock rate of " + op.Subject(), done: fmt.Sprintf("clock rate set to %v", op.Args.Factor)}
 		},
 	},
 	{
 		Name: ClockHeal, Methods: []string{"Clock.Heal"},
 		Layer: Clock, Needs: NeedClock, Places: InProcess,
-		ends: all, say: verb("heal the clock of", "rid of its clock faults"),
+		ends: all, say: verb("heal the clock of", "clock healed"),
 	},
 
 	{
 		Name: Partition, Methods: []string{"Cluster.Partition"}, Nemesis: []string{"Halves", "Isolate"},
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held", Band: BandCut, Effect: Held,
 		cover: betweenSides, ends: only(Partition, Isolate, Cut, Sever),
-		say: func(op Op) words { return words{do: "partition " + op.sides(","), done: "parted: " + op.sides(", ")} },
+		say: func(op Op) words {
+			return words{do: "partition " + op.sides(","), done: "partitioned: " + op.sides(", ")}
+		},
 	},
 	{
 		Name: Isolate, Methods: []string{"Cluster.Isolate"},
@@ -339,7 +345,7 @@ var Kinds = []Kind{
 		random: func(Args) bool { return true },
 		say: func(op Op) words {
 			percent := fmt.Sprintf("%.4g %%", 100*op.Args.Fraction)
-			return words{do: "lose packets of " + op.Subject(), done: "loses " + percent + " of the packets", amount: percent}
+			return words{do: "drop packets on " + op.Subject(), done: "set to drop " + percent + " of packets", amount: percent}
 		},
 	},
 	{
@@ -383,26 +389,52 @@ func checkFiles(a Args) error {
 	return nil
 }
 
-func diskWords(op Op, state string) words {
-	return words{do: "have the disk of " + op.Subject() + " fail", done: "disk " + state + selection(op)}
+func diskWords(op Op, do, done string) words {
+	if selected := op.Args.Selection(); selected != "" {
+		done += " (" + selected + ")"
+	}
+	return words{do: do + " the disk of " + op.Subject(), done: "disk " + done}
 }
 
-// selection is ", for syncs, for wal/*", or "" if the op selects nothing.
-func selection(op Op) (text string) {
-	var selected []string
-	if op.Args.Reads {
-		selected = append(selected, "reads")
+// operations names the kinds of file operation that are selected.
+func (a Args) operations() (names []string) {
+	if a.Reads {
+		names = append(names, "read")
 	}
-	if op.Args.Writes {
-		selected = append(selected, "writes")
+	if a.Writes {
+		names = append(names, "write")
 	}
-	if op.Args.Syncs {
-		selected = append(selected, "syncs")
+	if a.Syncs {
+		names = append(names, "sync")
 	}
-	for _, what := range []string{strings.Join(selected, " and "), op.Args.Files} {
-		if what != "" {
-			text += ", for " + what
-		}
+	return names
+}
+
+// Selection returns "writes and syncs of wal/*" or "files wal/*"; "" if everything is selected.
+func (a Args) Selection() string {
+	switch names := a.operations(); {
+	case names == nil && a.Files == "":
+		return ""
+	case names == nil:
+		return "files " + a.Files
+	case a.Files == "":
+		return strings.Join(names, "s and ") + "s"
+	default:
+		return strings.Join(names, "s and ") + "s of " + a.Files
 	}
-	return text
+}
+
+// Moment says when a trigger fires: "the 3rd sync of wal/*".
+func (a Args) Moment() string {
+	nth := "the " + plural.Ordinal(int(a.At)) + " "
+	switch names := strings.Join(a.operations(), " or "); {
+	case names == "" && a.Files == "":
+		return nth + "file operation"
+	case names == "":
+		return nth + "operation on " + a.Files
+	case a.Files == "":
+		return nth + names
+	default:
+		return nth + names + " of " + a.Files
+	}
 }

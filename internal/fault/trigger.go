@@ -73,7 +73,7 @@ func (in *Injector) judgeTriggers() {
 	for _, r := range in.order {
 		if r.trigger != nil && !r.Op.Overlay {
 			fired = fired || r.fired != ""
-			vain = fmt.Errorf("none of the test's triggers fired, so no crash was tested: correct the selection, or run a workload that reaches it; %s, and was disarmed first; %w", r.Text, r.missed)
+			vain = fmt.Errorf("none of the test's triggers fired, so no crash was tested: correct the selection, or run a workload that reaches it; %s, but was disarmed first; %w", r.Text, r.missed)
 		}
 	}
 	if len(in.unarmed) > 0 {
@@ -149,16 +149,16 @@ func (in *Injector) conclude(r *record) {
 		r.Hits, r.Detail, r.ended, r.fired = 1, f.Detail, f.At, r.Op.Subject()+" "+f.Detail.String()
 		line := r.fired
 		if r.testSeed != 0 {
-			line += fmt.Sprintf(", by DIST_SEED=%d", r.testSeed)
+			line += fmt.Sprintf(", with DIST_SEED=%d", r.testSeed)
 		}
 		in.untold = append(in.untold, fmt.Sprintf("%s (pid %d)", line, f.PID))
 		if f.Err != nil {
 			in.failures = append(in.failures, Ineffective(f.Err))
 		}
 	case r.required:
-		in.failures = append(in.failures, Missed(fmt.Errorf("%s, and that never happened: wait for it with Node.Wait, correct the selection, or, at the end of a sweep, disarm it with Disk.Heal; %w", r.Text, missed)))
+		in.failures = append(in.failures, Missed(fmt.Errorf("%s, but that never happened: wait for it with Node.Wait, correct the selection, or, at the end of a sweep, disarm it with Disk.Heal; %w", r.Text, missed)))
 	default:
-		in.untold = append(in.untold, fmt.Sprintf("%s, and was disarmed first; %v", r.Text, missed))
+		in.untold = append(in.untold, fmt.Sprintf("%s, but was disarmed first; %v", r.Text, missed))
 	}
 }
 
@@ -185,7 +185,7 @@ func (in *Injector) excuse(op Op) string {
 	if in.Harm(op.Nodes[0]) == Damaged {
 		return "its files are damaged"
 	}
-	return "a fault of its disk has ended it"
+	return "a disk fault made it exit"
 }
 
 func checkTrigger(a Args) error {
@@ -197,8 +197,8 @@ func checkTrigger(a Args) error {
 
 func triggerWords(do, done string) func(Op) words {
 	return func(op Op) words {
-		at := fmt.Sprintf(" at file operation %d", op.Args.At)
-		return words{do: do + " " + op.Subject() + at, done: "set to be " + done + at + selection(op)}
+		at := " at " + op.Args.Moment()
+		return words{do: do + " " + op.Subject() + at, done: "set to be " + done + at}
 	}
 }
 

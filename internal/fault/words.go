@@ -10,14 +10,14 @@ import (
 func (in *Injector) describe(a *attempt) {
 	a.words = a.kind.say(a.Op)
 	if id := a.Op.Undoes; id != 0 {
-		a.amount = fmt.Sprintf("undo op %d, which was not applied", id)
+		was := fmt.Sprintf("op %d, which was not applied", id)
 		in.mu.Lock()
 		if r := in.records[id]; r != nil {
-			a.amount = "undo " + r.Text
+			was = strings.TrimPrefix(r.Text, a.Op.Subject()+" ")
 		}
 		in.mu.Unlock()
-		if a.kind.Layer != Process {
-			a.done = "healed (" + a.amount + ")"
+		if a.amount = "undo " + was; a.kind.Layer != Process {
+			a.done = "healed (was: " + was + ")"
 		}
 	} else if a.amount != "" && a.Op.IsRepair() {
 		a.amount = "none"
@@ -39,7 +39,10 @@ func (a *attempt) line() string {
 		line += ": " + a.Detail.String()
 	}
 	if a.testSeed != 0 && !a.Op.IsRepair() {
-		line += fmt.Sprintf(", by DIST_SEED=%d,", a.testSeed)
+		line += fmt.Sprintf(", with DIST_SEED=%d,", a.testSeed)
+	}
+	if a.Op.Kind == KillAt || a.Op.Kind == PowerOffAt { // or the time would read as that of the crash
+		line = strings.TrimSuffix(line, ",") + "; armed"
 	}
 	line += " in " + time.Since(a.Began).Round(10*time.Microsecond).String()
 	if a.pid != 0 {

@@ -203,7 +203,7 @@ func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found fi
 		held, err = found.Owner.Acquire(ctx, ask)
 	default:
 		if held, err = leaseUnlessStuck(ctx, found.Owner, ask); err == errStuck {
-			d.Action, d.Reason = Start, "by the test, because waiting for "+spelling.Command(found.Owner.Record.Kind)+" would deadlock"
+			d.Action, d.Reason = Start, "started by the test, because waiting for "+spelling.Command(found.Owner.Record.Kind)+" would deadlock"
 			return m.leaseFrom(ctx, r, d, finding{}, size)
 		}
 	}

@@ -79,10 +79,10 @@ func Decide(s Situation) Decision {
 	switch {
 	case c.Cluster.Mode == "off":
 		return Decision{Action: Skip, Row: "off", Code: diagnostics.ModeOff,
-			Reason: "distributed tests are disabled: cluster.mode = off, by " + c.Source("cluster.mode")}
+			Reason: "distributed tests are disabled: cluster.mode = off, set by " + c.Source("cluster.mode")}
 	case s.Short && c.Cluster.Short == "skip":
 		return Decision{Action: Skip, Row: "short", Code: diagnostics.ModeShort,
-			Reason: "-short was given, and cluster.short = skip, by " + c.Source("cluster.short")}
+			Reason: "-short was given, and cluster.short = skip, set by " + c.Source("cluster.short")}
 	}
 	for _, name := range r.Programs() {
 		if !c.Knows(name) {
@@ -108,7 +108,7 @@ func Decide(s Situation) Decision {
 	}
 	limit, code := s.limit()
 	if least > limit.Nodes {
-		reason := fmt.Sprintf("%d nodes are needed and %d allowed, by %s", least, limit.Nodes, limit.Source)
+		reason := fmt.Sprintf("%d nodes are needed and %d allowed by %s", least, limit.Nodes, limit.Source)
 		return s.unavailable("too-large", code, limit, reason)
 	}
 	size := min(want, limit.Nodes)
@@ -126,7 +126,7 @@ func Decide(s Situation) Decision {
 			what = fmt.Sprintf("no cluster of %s with %s is up", programs(r), plural.Of(size, "node"))
 		}
 		return s.unavailable("manual", diagnostics.ModeManual, Limit{},
-			"cluster.mode = manual, by "+c.Source("cluster.mode")+", and "+what)
+			"cluster.mode = manual, set by "+c.Source("cluster.mode")+", and "+what)
 	}
 	switch {
 	case !r.RunsPrograms() && reusable(r, c) && s.Clean >= size:
@@ -137,7 +137,7 @@ func Decide(s Situation) Decision {
 			Reason: fmt.Sprintf("%d of %d nodes: %s allows no more, and the test accepts %d", size, want, limit.Source, least)}
 	}
 	return Decision{Action: Start, Row: "start", Nodes: size,
-		Reason: plural.Of(size, "node") + ", by " + source}
+		Reason: plural.Of(size, "node") + ", as set by " + source}
 }
 
 // attached decides about a cluster that runs already, of has nodes.
@@ -148,7 +148,7 @@ func (s Situation) attached(has, want, least int) Decision {
 			fmt.Sprintf("%d nodes are needed, and the attached cluster %s has %d", least, name, has))
 	}
 	d := Decision{Action: Reuse, Row: "attached", Nodes: min(want, has), Cluster: name,
-		Reason: fmt.Sprintf("cluster %s is already running, by %s", name, s.Config.Source("attach."+name))}
+		Reason: fmt.Sprintf("cluster %s is already running, according to %s", name, s.Config.Source("attach."+name))}
 	if has < want {
 		d.Reason += fmt.Sprintf(": %d of %d nodes, and the test accepts %d", has, want, least)
 	}
@@ -203,7 +203,7 @@ func (s Situation) limit() (Limit, diagnostics.Code) {
 		return limit, code
 	}
 	if m := s.Config.Resources.MaxNodesOnMachine; m > 0 {
-		s.Machine = Limit{m, "resources.max_nodes_on_machine, by " + s.Config.Source("resources.max_nodes_on_machine")}
+		s.Machine = Limit{m, "resources.max_nodes_on_machine (" + s.Config.Source("resources.max_nodes_on_machine") + ")"}
 	}
 	if s.Machine.Nodes > 0 && s.Machine.Nodes < limit.Nodes {
 		limit, code = s.Machine, diagnostics.SizeMachine

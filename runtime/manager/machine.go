@@ -99,7 +99,7 @@ var machineAtOnce = sync.OnceValue(func() Limit { return atOnce(RaceEnabled) })
 // number, unless the configuration has one.
 func AtOnce(c *config.Config) Limit {
 	if n := c.Resources.MaxNodesOnMachine; n > 0 {
-		return Limit{n, "resources.max_nodes_on_machine, by " + c.Source("resources.max_nodes_on_machine")}
+		return Limit{n, "resources.max_nodes_on_machine (" + c.Source("resources.max_nodes_on_machine") + ")"}
 	}
 	return machineAtOnce()
 }

@@ -195,7 +195,7 @@ func checkConfig(c *check, cfg *config.Config, err error) *check {
 	}
 	for _, s := range cfg.Settings() {
 		if strings.HasPrefix(s.Source, "DIST_") {
-			c.Details = append(c.Details, fmt.Sprintf("%s = %s, by %s", s.Key, s.Value, s.Source))
+			c.Details = append(c.Details, fmt.Sprintf("%s = %s, set by %s", s.Key, s.Value, s.Source))
 		}
 	}
 	if len(cfg.Warnings) > 0 {
@@ -213,7 +213,7 @@ func checkCI(c *check, cfg *config.Config) *check {
 	c.Details = []string{
 		fmt.Sprintf("at most %d nodes per cluster: %s", most, source),
 		fmt.Sprintf("a cluster has %v to start and %v to stop", cfg.StartTimeout(), cfg.StopTimeout()),
-		fmt.Sprintf("when a cluster is unavailable: %s, by %s", policy, why),
+		fmt.Sprintf("when a cluster is unavailable: %s, set by %s", policy, why),
 	}
 	return c.info("%s", cfg.CI)
 }

@@ -22,7 +22,7 @@ func TestPlan(t *testing.T) {
 	} {
 		pkg.Tests = append(pkg.Tests, generator.Test{Test: test, Package: pkg.Path})
 	}
-	const machine = "resources.max_nodes_on_machine, by DIST_RESOURCES_MAX_NODES_ON_MACHINE"
+	const machine = `resources.max_nodes_on_machine \(DIST_RESOURCES_MAX_NODES_ON_MACHINE\)`
 	for _, test := range []struct {
 		name    string
 		env     string // NAME=value, in words
@@ -41,11 +41,11 @@ func TestPlan(t *testing.T) {
 			json: []string{`^  "ci": "GitHub Actions",$`, `!under_ci`, `!ci_limit`}},
 		{name: "explained", explain: true, text: []string{
 			`^PACKAGE .* RULE +UNDER CI$`,
-			`^m/kv +TestMany .* fail: 13 nodes are needed and 12 allowed, by ` + machine + ` +too-large +-$`,
+			`^m/kv +TestMany .* fail: 13 nodes are needed and 12 allowed by ` + machine + ` +too-large +-$`,
 			`^\* too-large +the test's minimum size`,
 			`^  off +mode is off`}},
 		{name: "short", short: true, env: "DIST_CLUSTER_SHORT=skip",
-			text: []string{`skip: -short was given, and cluster.short = skip, by DIST_CLUSTER_SHORT`}},
+			text: []string{`skip: -short was given, and cluster.short = skip, set by DIST_CLUSTER_SHORT`}},
 		{name: "not short", env: "DIST_CLUSTER_SHORT=skip", text: []string{`!skip: `}},
 		{name: "a variable of no key", env: "DIST_CLUSTR_MODE=off", warning: "DIST_CLUSTR_MODE overrides no key; did you mean DIST_CLUSTER_MODE?"},
 		{name: "a variable of no key in a section", env: "DIST_CLUSTER_MAXNODES=3", err: "DIST_CLUSTER_MAXNODES overrides no key"},

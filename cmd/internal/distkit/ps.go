@@ -121,7 +121,7 @@ func (c *owned) print(w io.Writer, now time.Time) error {
 	if c.Owner.Kept {
 		kept = ", kept"
 	}
-	fmt.Fprintf(w, "%s: %s of %s, up for %v, by %s (pid %d%s)\n", c.ID, plural.Of(len(c.Nodes), "node"), c.Program,
+	fmt.Fprintf(w, "%s: %s of %s, up for %v, owned by %s (pid %d%s)\n", c.ID, plural.Of(len(c.Nodes), "node"), c.Program,
 		age(now.Sub(c.Started)), spelling.Command(c.Owner.Kind), c.Owner.PID, kept)
 	for _, l := range c.Leases {
 		how := ""

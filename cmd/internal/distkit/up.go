@@ -201,7 +201,7 @@ func (u *upping) ask(cfg *config.Config) (lease.Request, error) {
 		a.Groups = append(a.Groups, g)
 	}
 	if most, source := cfg.MaxNodes(); a.Size() > most {
-		return a, fmt.Errorf("%d nodes requested but only %d allowed, by %s", a.Size(), most, source)
+		return a, fmt.Errorf("%d nodes requested but only %d allowed by %s", a.Size(), most, source)
 	}
 	return a, nil
 }

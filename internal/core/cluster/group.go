@@ -140,7 +140,7 @@ func CheckOrder(groups []lease.Group) error {
 		if names := cycle(nil, i); names != nil {
 			return &engine.Error{Failure: diagnostics.Failure{
 				Phase: diagnostics.PhaseConfig, Op: "start the groups in order", Code: diagnostics.ConfigInvalid,
-				Err: fmt.Errorf("by the keys after of their programs, the groups wait for each other: %s", strings.Join(names, " after ")),
+				Err: fmt.Errorf("the groups wait for each other, through `after` in their programs: %s", strings.Join(names, " after ")),
 			}}
 		}
 	}

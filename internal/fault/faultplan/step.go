@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/preempt"
-	"github.com/distkit/dist/internal/text/plural"
 )
 
 // A Step is one fault: when it is injected, what it is, and when it is undone. No step refers to
@@ -159,100 +157,6 @@ func (s Step) Validate() error {
 
 // Name returns the name of the step's action, or else its kind.
 func (s Step) Name() string { return cmp.Or(s.Action, s.Kind) }
-
-// String describes the step in one line: "at 300ms: sever leader ↔ all, for 200ms".
-func (s Step) String() string {
-	var when []string
-	if s.At > 0 || !s.With && !s.Then && !s.Healed {
-		when = append(when, "at "+s.At.String())
-	}
-	if s.Healed {
-		when = append(when, "once healed")
-	} else if s.Then {
-		when = append(when, "then")
-	} else if s.With {
-		when = append(when, "at the same time")
-	}
-	if s.On != (Event{}) {
-		when = append(when, "on "+s.On.String())
-	}
-	if s.After > 0 {
-		when = append(when, "after "+s.After.String())
-	}
-	what := s.Name() + " " + join(s.Nodes)
-	switch {
-	case s.Both:
-		what += " ↔ " + join(s.Peers)
-	case len(s.Peers) > 0:
-		what += " → " + join(s.Peers)
-	}
-	if details := s.details(); details != nil {
-		what += " (" + strings.Join(details, ", ") + ")"
-	}
-	if s.Across {
-		what += ", across the next step"
-	}
-	switch {
-	case s.Rounds > 0 && s.Until != Event{}:
-		what += fmt.Sprintf(", %s until %v", plural.Of(s.Rounds, "time"), s.Until)
-	case s.Rounds > 0:
-		what += fmt.Sprintf(", %s for %v", plural.Of(s.Rounds, "time"), s.For)
-	case s.Across && s.Until == Event{} && s.For > 0:
-		what += fmt.Sprintf(" and %v more", s.For)
-	case s.Until != Event{} && s.For > 0:
-		what += fmt.Sprintf(", until %v and %v more", s.Until, s.For)
-	case s.Until != Event{}:
-		what += ", until " + s.Until.String()
-	case s.For > 0:
-		what += ", for " + s.For.String()
-	}
-	return strings.Join(when, ", ") + ": " + what
-}
-
-// FewSites is how many sites of a step are worth naming.
-const FewSites = 2
-
-func (s Step) details() (parts []string) {
-	a := s.Args
-	add := func(has bool, format string, args ...any) {
-		if has {
-			parts = append(parts, fmt.Sprintf(format, args...))
-		}
-	}
-	add(a.Name != "", "%s=%s", a.Name, a.Terms)
-	add(a.At != 0, "operation %d", a.At)
-	add(a.Reads, "reads")
-	add(a.Writes, "writes")
-	add(a.Syncs, "syncs")
-	add(a.Files != "", "files %s", a.Files)
-	add(a.Errno != 0, "%v", a.Errno)
-	add(a.Bits != 0, "%s", plural.Of(int(a.Bits), "bit"))
-	add(a.Bytes != 0, "%s", plural.Of(int(a.Bytes), "byte"))
-	add(a.Step != 0 || a.Delay != 0, "by %v", cmp.Or(a.Step, a.Delay))
-	add(a.Jitter != 0, "jitter %v", a.Jitter)
-	add(a.Factor != 0, "rate %v", a.Factor)
-	add(a.Rate != 0, "%d bytes a second", a.Rate)
-	add(a.Fraction != 0 && s.Kind != fault.Preempt, "%.4g %%", 100*a.Fraction)
-	add(a.Fraction != 0 && s.Kind == fault.Preempt, "%.4g %% of the sites", 100*a.Fraction)
-	add(a.Rare, "only rare ones")
-	add(len(s.Sites) > FewSites, "%d sites", len(s.Sites))
-	for _, site := range s.Sites {
-		add(len(s.Sites) <= FewSites, "%s", preempt.Brief(site))
-	}
-	add(s.Reorder, "reordered")
-	return parts
-}
-
-func (e Event) String() string {
-	var parts []string
-	if e.New != "" {
-		parts = append(parts, "a new "+e.New)
-	}
-	if e.Answers > 0 {
-		parts = append(parts, plural.Of(e.Answers, "answer"))
-	}
-	return strings.Join(parts, " and ")
-}
 
 // Simpler returns valid steps that each differ from s in one respect, the greatest simplification
 // first. Repeating it comes to an end.

@@ -44,14 +44,6 @@ func (t Target) parse() (reference, error) {
 	return reference{m[1] != "", m[2] != "", m[3], offset}, nil
 }
 
-func join(targets []Target) string {
-	texts := make([]string, len(targets))
-	for i, t := range targets {
-		texts[i] = string(t)
-	}
-	return strings.Join(texts, ", ")
-}
-
 // A Cluster is what steps can refer to.
 type Cluster struct {
 	Nodes []string

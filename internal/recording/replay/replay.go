@@ -66,8 +66,8 @@ func (t *Trial) readPlan(dir fs.FS) error {
 	for _, c := range f.Choices {
 		t.Choices = append(t.Choices, inert.Line(c.Value))
 	}
-	for _, s := range f.Steps {
-		t.Steps = append(t.Steps, inert.Line(s.String()))
+	for i, s := range f.Steps {
+		t.Steps = append(t.Steps, inert.Line(s.Text(i)))
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func (h *Tenant) admitsGroups(o requirement.Requirement) error {
 		}
 	}
 	if o.Nodes != 0 || o.Min != 0 || o.Program != "" || o.Ports != nil {
-		return fmt.Errorf("the test's cluster has groups: name the group of what is asked for, by dist.Group")
+		return fmt.Errorf("the test's cluster has groups: say which one the options are for, with dist.Group")
 	}
 	return nil
 }

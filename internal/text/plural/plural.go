@@ -21,3 +21,12 @@ func Either(n int, one, many string) string {
 	}
 	return strconv.Itoa(n) + " " + many
 }
+
+// Ordinal returns "1st", "2nd" or "11th".
+func Ordinal(n int) string {
+	suffix := "th"
+	if last := n % 10; last >= 1 && last <= 3 && n%100/10 != 1 {
+		suffix = [...]string{"st", "nd", "rd"}[last-1]
+	}
+	return strconv.Itoa(n) + suffix
+}

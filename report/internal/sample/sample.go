@@ -70,7 +70,7 @@ func names(n int) []string {
 
 // up starts a cluster for a test and returns when it is there.
 func up(r *recorder, rng *rand.Rand, test, cluster string, n int, at int64, pid int) int64 {
-	r.write(line{"t": at, "kind": "decision", "test": test, "size": n, "outcome": "start", "reason": fmt.Sprintf("%d nodes, by the test", n)})
+	r.write(line{"t": at, "kind": "decision", "test": test, "size": n, "outcome": "start", "reason": fmt.Sprintf("%d nodes, as set by the test", n)})
 	r.write(line{"t": at + 10*µs, "kind": "print", "test": test, "text": fmt.Sprintf("cluster %s: started %s in 8.4ms", cluster, strings.Join(names(n), ", "))})
 	var last int64
 	for i := range n {

@@ -39,8 +39,8 @@ func TestDiagnoses(t *testing.T) {
 		{"Asserts", []string{`always\("before"\) failed`, `always\("after"\) failed`, `PASS: TestAsserts/innocent`, `!cannot collect`}},
 		{"Refused", []string{
 			`Node.Dir: node-1 is in a container of localhost/dist-tests:one, and so its files are not on this machine`,
-			`take the power of node-1: node-1 is a container, .* give \[program\.plain\] a .package. or .command. instead`,
-			`have the disk of node-1 fail: node-1 is a container`,
+			`power off node-1: node-1 is a container, .* give \[program\.plain\] a .package. or .command. instead`,
+			`fail the disk of node-1: node-1 is a container`,
 			`set failpoint beforeSet of node-1: node-1 is a container, .* give \[program\.plain\] a .package. instead`,
 			`restart node-1 as process: one of process and plain is an image, and the other is not`}},
 	}
