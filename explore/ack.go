@@ -28,11 +28,11 @@ var recorded struct {
 	err  error // the first of Ack
 }
 
-// Ack tells [Crashes] that the store has promised to keep a write: verify gets the key for every
-// crash from now on. Call it in fill, right after the write has returned. A key is any text that
-// lets verify check the write, and may repeat.
+// Ack tells [Crashes] that the store has acknowledged a write as durable: verify receives the key for
+// every later crash point. Call it in fill, right after the write returns. A key is any string that
+// lets verify check the write. Keys may repeat.
 //
-// Ack is ordered with the file operations, and safe for concurrent use. It makes nothing durable.
+// Ack is ordered relative to the file operations, and safe for concurrent use. It does not sync anything.
 // Outside of Crashes it does nothing, so that fill can be called on its own.
 func Ack(ctx context.Context, key string) {
 	r := &recorded
@@ -52,7 +52,7 @@ func startRecording(ctx context.Context, _ struct{}) (n verifier.Node, err error
 	r.Lock()
 	defer r.Unlock()
 	if r.dir != "" {
-		return n, errors.New("another call of Crashes is recording this node: use a node for each")
+		return n, errors.New("another call of Crashes is recording this node: give each call its own node")
 	}
 	if n.WorkDir, err = os.Getwd(); err != nil {
 		return n, err

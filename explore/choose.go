@@ -16,13 +16,14 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// Choose returns one of the values, drawn by the trial's seed. Use it to vary the configuration:
+// Choose returns one of the values, picked at random from the trial's seed. Use it to vary the configuration:
 //
 //	c := dist.Require(t, dist.Args(explore.Choose(t, "-snapshot-every=20", "-snapshot-every=2000")))
 //
 // A plan saves each choice as [fmt.Sprint] prints it, with the source line of its call. Call Choose on
-// the trial's goroutine, and not depending on timing. Values may be added later, and values and calls
-// reordered. A saved plan fails the test if its value is no longer offered, or if a call was added or removed.
+// the trial's goroutine, and do not let timing decide whether it is called. You can later add values, and
+// reorder values and calls. A saved plan fails the test if its value is no longer offered, or if a call
+// was added or removed.
 func Choose[V any](t *T, values ...V) V {
 	t.Helper()
 	if len(values) == 0 {

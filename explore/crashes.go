@@ -28,37 +28,37 @@ import (
 // Crashes checks that a store survives a crash at every point of a workload.
 //
 // It calls fill once on the node, and records its file operations in dist.Self(ctx).Dir(). fill
-// calls [Ack] after each write that the store has promised to keep. From the record, Crashes builds
-// the directories that a crash would leave before each file operation, after each Ack, and at the
-// end:
+// calls [Ack] after each write that the store has acknowledged as durable. From the recording, Crashes
+// builds the directories that a crash would leave before each file operation, after each Ack, and at
+// the end, under these models:
 //
-//   - kill: the process is killed, and all that it wrote survives.
-//   - power: a power failure that loses everything unsynced, by the rules of [dist.Node.PowerOff].
-//   - names: one that keeps all names and no unsynced data.
-//   - torn: one that keeps everything but the last sectors (512 bytes) of the last write.
-//   - reorder: a few between, by seed: a prefix of the changes of names, a prefix of each file's
-//     appends, and any of its overwritten blocks (4 KiB). The seed is fixed unless DIST_SEED is set.
+//   - kill: the process is killed, and everything it wrote survives.
+//   - power: a power failure that loses everything unsynced, as [dist.Node.PowerOff] does.
+//   - names: a power failure that keeps all directory entries, but no unsynced data.
+//   - torn: a power failure that loses only the last sectors (512 bytes) of the last write.
+//   - reorder: a few random states in between: a prefix of the directory changes, a prefix of each
+//     file's appends, and any of its overwritten blocks (4 KiB). The seed is fixed unless DIST_SEED is set.
 //
-// When fill has returned, the node is killed and restarted: nothing that its process held, such as its
-// id, a lock or a port, is left for verify to find.
+// After fill returns, the node is killed and restarted, so verify cannot find the old process's PID,
+// locks or ports still in use.
 //
-// verify runs on each of these, in a new process, at the same path, with the keys that had
-// been acknowledged by then, in order. It opens the store and returns an error if something is
-// wrong. A write that was under way may or may not be there. A panic, an exit, a failure of
-// [dist.T] and a hang count as errors. Twice GOMAXPROCS of them run at once, or one at
-// a time once one has found a port or a lock taken.
+// verify runs on each of these states, in a new process, at the same path. It receives the keys
+// acknowledged before the crash, in order. It opens the store and returns an error if something is
+// wrong. A write that was in progress may or may not be present. A panic, an exit, a failure of
+// [dist.T] and a hang count as errors. Up to 2*GOMAXPROCS calls run at once. If one finds a port or
+// a lock in use, the rest run one at a time.
 //
-// Crashes goes on after a failure. It calls t.Errorf once for each symptom, with the operations
+// Crashes continues after a failure. It calls t.Errorf once for each symptom, with the operations
 // before the crash, what was lost, and the command that verifies that state again. It also fails the
-// test if fill fails, acknowledges nothing or changes no file, and if -timeout is too near to finish.
+// test if fill fails, acknowledges nothing or changes no file, and if -timeout leaves too little time.
 //
-// A write that is torn while a store is created in an empty directory, before the first sync and
-// the first Ack, puts no data at stake: a failure there is only logged. So is a store that passes
-// only because the sync of an unrelated file or directory has persisted its changes of names.
+// Two cases are only logged. One is a failure after a torn write while the store is being created in an
+// empty directory, before the first sync and the first Ack: no data is at risk yet. The other is a store
+// that passes only because the sync of an unrelated file or directory persisted its directory changes.
 //
-// fill and verify are node functions, as for [dist.Call]. What the directory holds before the call is
-// durable; afterwards it is as fill left it. Crashes needs what [dist.Node.PowerOff] needs. The method
-// is that of ALICE (Pillai et al., OSDI 2014).
+// fill and verify are node functions, as for [dist.Call]. Whatever is in the directory before the call
+// counts as durable; afterwards the directory is as fill left it. Crashes has the same requirements as
+// [dist.Node.PowerOff]. The method is that of ALICE (Pillai et al., OSDI 2014).
 func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (struct{}, error), verify func(ctx context.Context, acked []string) (struct{}, error)) {
 	t.Helper()
 	ctx, cancel := beforeTimeout(t)
@@ -71,7 +71,7 @@ func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 	}
 }
 
-var errNoTime = errors.New("-timeout is too near: raise it, or shorten fill")
+var errNoTime = errors.New("-timeout is about to expire: raise it, or shorten fill")
 
 // crashes reports the failures of verify itself, and returns all others.
 func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (struct{}, error), verify func(context.Context, []string) (struct{}, error)) error {
@@ -96,7 +96,7 @@ func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.
 		return fmt.Errorf("record the disk of %s: %w", n.Name(), cmp.Or(errors.Unwrap(err), err))
 	}
 	if s.node, err = dist.Call(ctx, n, startRecording, struct{}{}); err != nil {
-		return fmt.Errorf("start recording on %s, which has to be running: %w", n.Name(), err)
+		return fmt.Errorf("start recording on %s, which must be running: %w", n.Name(), err)
 	}
 	isolate(&s.node)
 	dir := s.node.Identity.Dir
@@ -114,10 +114,10 @@ func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.
 	// The process has crashed, so verify must not find its id, locks, sockets or children alive. A disk
 	// that fusermount3 has mounted lasts only while the node runs.
 	if err := n.Kill(); err != nil {
-		return fmt.Errorf("end the process that ran fill: %w", err)
+		return fmt.Errorf("kill the process that ran fill: %w", err)
 	}
 	if err := n.Restart(ctx); err != nil {
-		return fmt.Errorf("replace the process that ran fill: %w", err)
+		return fmt.Errorf("restart the node after fill: %w", err)
 	}
 
 	if s.scratch, err = os.MkdirTemp(filepath.Dir(dir), "crashes-"); err != nil {
@@ -136,9 +136,9 @@ func crashes(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.
 	defer release()
 	switch s.timeline = timeline; {
 	case !timeline.Active:
-		return fmt.Errorf("fill made no file operation in the directory of %s, so there is nothing to crash: put the store into dist.Self(ctx).Dir()", n.Name())
+		return fmt.Errorf("fill made no file operation in the directory of %s, so there are no crash points: put the store in dist.Self(ctx).Dir()", n.Name())
 	case timeline.Acks == 0:
-		return errors.New("fill acknowledged nothing, so verify has nothing to look for: call explore.Ack(ctx, key) after each durable write")
+		return errors.New("fill acknowledged nothing, so verify has nothing to check: call explore.Ack(ctx, key) after each durable write")
 	}
 	return s.run(ctx)
 }

@@ -303,7 +303,7 @@ func TestUnusable(t *testing.T) {
 func TestReport(t *testing.T) {
 	r := sweep(t, "renames before it syncs")
 	r.want(`^explore: explore_test.verify fails on \d states? at 1 of 11 crash points \(names 1(, reorder 1)?\): /.*/state is damaged or stale: 0 bytes after 1 writes
-for example at point 9, with 1 Ack, by model names: a power failure that keeps all names and no unsynced data
+for example at point 9, after 1 Ack, in model names: a power failure that keeps all directory entries but no unsynced data
      1  create new
      2  write 600 bytes to new at 0
      3  rename new to state
@@ -354,7 +354,7 @@ func TestTimeout(t *testing.T) {
 	n := nodeWith(t, "stays")
 	r := &result{TB: t, deadline: time.Now().Add(2 * time.Second)}
 	explore.Crashes(r, n, fill, verify)
-	r.want(`^explore.Crashes: .*-timeout is too near`)
+	r.want(`^explore.Crashes: .*-timeout is about to expire`)
 }
 
 // child returns the command that runs some of these tests in a directory of their own.

@@ -1,6 +1,6 @@
 // Package explore searches for the faults that break a system.
 //
-// [Run] runs trials with random faults until one fails, shrinks that one to the faults that matter, and
+// [Run] runs trials with random faults until one fails, shrinks that trial to the faults that matter, and
 // saves it as a regression test:
 //
 //	//dist:nodes=3 program=kv
@@ -20,5 +20,5 @@
 //	//dist:nodes=1
 //	func TestCrashes(t *testing.T) { explore.Crashes(t, dist.Require(t).Node(0), fill, verify) }
 //
-// docs/reference/explore.md and docs/reference/crashes.md are the manual.
+// See docs/reference/explore.md and docs/reference/crashes.md for details.
 package explore

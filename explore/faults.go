@@ -30,11 +30,12 @@ type options struct {
 	err     error
 }
 
-// Started has f called after each restart of any node, to start again what ran there. Programs and the
-// functions of [dist.Cluster.Serve] do not need it. f returns when the node serves; it is called for several nodes at once.
+// Started calls f after each restart of a node, to start the node's server again. Programs and functions
+// run by [dist.Cluster.Serve] do not need it. f should return once the node is serving. It may be called
+// for several nodes at once.
 //
-// An error fails the trial. If other faults were active during the call, the node first gets one more
-// restart, after they have healed.
+// An error fails the trial. But if other faults were active during the call, the node is restarted
+// once more after they have healed, and only an error then counts.
 func Started(f func(ctx context.Context, n *dist.Node) error) Option {
 	return func(o *options) {
 		if o.started = f; f == nil {
@@ -43,12 +44,12 @@ func Started(f func(ctx context.Context, n *dist.Node) error) Option {
 	}
 }
 
-// Role lets faults aim at the node that f returns, such as the leader, and at the moment when that
-// changes. The name is one word, and stands for the node in plans.
+// Role lets faults target the node that f returns, such as the leader, and be timed to the moment when
+// the role moves to another node. The name is one word, which plans use to refer to that node.
 //
-// f is called when a step is triggered, and every few milliseconds while one waits for a new holder.
-// It returns nil or an error if there is no holder now; steps then take the last one. Its context ends
-// after a quarter of a second, and a call that goes on is abandoned.
+// f is called when a step starts, and every 10 to 30 ms while a step waits for the role to change.
+// It returns nil or an error if no node has the role; steps then target the last node that had it. Its
+// context expires after 250 ms, and a call that takes longer is abandoned.
 func Role(name string, f func(ctx context.Context) (*dist.Node, error)) Option {
 	return func(o *options) {
 		if o.roles = append(o.roles, &role{name: name, find: f}); f == nil {
@@ -57,12 +58,12 @@ func Role(name string, f func(ctx context.Context) (*dist.Node, error)) Option {
 	}
 }
 
-// Only replaces the default kinds of fault. Kinds have the names of [dist.Fault]: "kill", "pause",
+// Only replaces the default kinds of fault. Kinds are named as in [dist.Fault]: "kill", "pause",
 // "cut" and so on. docs/reference/explore-faults.md lists them.
 func Only(kinds ...string) Option {
 	return func(o *options) {
 		if o.only = append(o.only, kinds...); len(kinds) == 0 {
-			o.err = errors.New("Only names no kind of fault: name some, or do not call Faults")
+			o.err = errors.New("Only was given no kind of fault: pass at least one, or do not call Faults")
 		}
 	}
 }
@@ -80,15 +81,16 @@ var defaultKinds = []string{
 }
 
 // Faults injects a few seconds of faults into the running nodes of c, which may be a group. It returns
-// when they have all been undone, and the nodes that they ended have restarted. A node that does not come
-// back ends the trial as failed, unless its files were damaged. Call it once in a trial, on the trial's
-// goroutine, while clients run. If those are a workload's, it first waits for an acknowledged write, for
-// up to the workload's Liveness.
+// when all faults have healed and the crashed nodes have restarted. A node that does not come back fails
+// the trial, unless its files were damaged. Call Faults once per trial, on the trial's goroutine, while
+// clients are running. If a workload is running, Faults first waits for an acknowledged write, for up to
+// the workload's Liveness timeout.
 //
-// A search draws the faults from the trial's seed; a replay takes them from its plan. By default they are
-// kills, pauses, cut, severed and slow links, and power failures: also at file operations, also of all
-// nodes at once. If the nodes are instrumented, half of the trials preempt goroutines: see docs/reference/races.md.
-// Kinds that the machine or the cluster cannot have are left out, and the search's summary says so.
+// A search generates the faults from the trial's seed; a replay takes them from its plan. The defaults are
+// kills, pauses, power failures, and cut, severed and slow links. Crashes may be timed to a file operation,
+// and may hit all nodes at once. If the nodes are instrumented, half of the trials preempt goroutines: see
+// docs/reference/races.md. Kinds that the machine or the cluster does not support are left out, and the
+// search's summary lists them.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	t.Helper()
 	x, err := newExecutor(t, t.site(), c, opts)
@@ -108,7 +110,7 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	steps := t.spec.plan.Steps
 	if t.spec.replay {
 		if saved := t.spec.plan.Nodes; len(steps) > 0 && saved != nil && !slices.Equal(saved, x.cluster.Nodes) {
-			t.misfit("step 1 and the others were drawn for the nodes %s, and Faults now has %s", nodeset.Format(saved), nodeset.Format(x.cluster.Nodes))
+			t.misfit("step 1 and those after it were generated for the nodes %s, but Faults was given %s", nodeset.Format(saved), nodeset.Format(x.cluster.Nodes))
 		}
 		for i, s := range steps {
 			if err := x.admit(s); errors.Is(err, fault.ErrUnprepared) {
@@ -149,11 +151,11 @@ func (o *options) check() error {
 	known := append(faultplan.Kinds(), fault.DiskReorder)
 	for _, kind := range slices.Concat(o.only, o.also) {
 		if !slices.Contains(known, kind) && o.actions[kind] == nil && o.err == nil {
-			return fmt.Errorf("there is no kind of fault %q to draw: use %s", kind, strings.Join(known, ", "))
+			return fmt.Errorf("unknown kind of fault %q: use one of %s", kind, strings.Join(known, ", "))
 		}
 	}
 	if kinds := o.kinds(); slices.Contains(kinds, fault.DiskReorder) && !slices.Contains(kinds, fault.PowerOff) && !slices.Contains(kinds, fault.PowerOffAt) {
-		return fmt.Errorf("%q only changes power failures: also name %q or %q", fault.DiskReorder, fault.PowerOff, fault.PowerOffAt)
+		return fmt.Errorf("%q only affects power failures: also pass %q or %q", fault.DiskReorder, fault.PowerOff, fault.PowerOffAt)
 	}
 	return o.err
 }
@@ -172,7 +174,7 @@ func newExecutor(t *T, at string, c *dist.Cluster, opts []Option) (*executor, er
 		return nil, errors.New("the cluster is nil: pass the result of dist.Require")
 	}
 	if !t.faultsAt.CompareAndSwap(nil, &at) {
-		return nil, errors.New("it was called twice in one trial, and a plan has one list of steps: call it once, with all nodes")
+		return nil, errors.New("called twice in one trial: call it once, with all nodes")
 	}
 	x := &executor{t: t, nodes: make(map[string]*member), able: make(map[string][]string), operator: operator{turn: make(chan struct{}, 1)}}
 	for _, opt := range opts {
@@ -197,7 +199,7 @@ func newExecutor(t *T, at string, c *dist.Cluster, opts []Option) (*executor, er
 		}
 	}
 	if x.cluster.Nodes == nil {
-		return nil, errors.New("no node is running: start some first")
+		return nil, errors.New("no node is running: start at least one first")
 	}
 	for _, r := range x.roles {
 		if err := x.cluster.CheckRole(r.name); err != nil {
@@ -232,7 +234,7 @@ func (x *executor) space() (faultplan.Space, error) {
 		case kind == fault.Failpoint && s.Failpoints == nil:
 			err = errors.New("no node has failpoints: add failpoints = true to the program's section")
 		case err == nil && faultplan.Harms(kind) && !slices.ContainsFunc(x.able[kind], func(n string) bool { return x.cluster.Minority(n) > 0 }):
-			err = errors.New("only a minority may lose data, and that takes a group of three nodes")
+			err = errors.New("only a minority of nodes may lose data, which needs a group of at least three")
 		}
 		if err == nil {
 			s.Kinds[kind] = x.able[kind]

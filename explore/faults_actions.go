@@ -23,16 +23,17 @@ const (
 	undoTimeout = 30 * time.Second
 )
 
-// Action adds something that an operator does, such as compacting a log, transferring leadership, or
-// upgrading a node. It is a step like any fault: drawn for some node, overlapped with faults and preemptions,
-// saved, shrunk and counted. The name is one word, and not that of a kind of fault. It is drawn whatever [Only] says.
+// Action adds an operator's action to the search, such as compacting a log, transferring leadership, or
+// upgrading a node. It is a step like any fault: it targets a random node, overlaps with faults and
+// preemptions, and is saved, shrunk and counted. The name is one word, and must not be a kind of fault.
+// [Only] does not exclude actions.
 //
-// f gets the node as from [dist.Node.Try], and a context that ends after ten seconds, or later for a slow system.
-// An error means that the outcome is unknown: it fails nothing, and does not count as a hit. Actions run one
-// at a time.
+// f receives the node as [dist.Node.Try] returns it, and a context that expires after ten seconds, or later
+// if the system is slow. An error means that the outcome is unknown: it does not fail the trial, and the
+// step does not count as a hit. Actions run one at a time.
 //
-// Shrinking may delete any step. So f leaves the cluster whole, or says with [Undo] how to make it whole
-// again. Nodes that it has stopped are restarted like those of any other step.
+// Shrinking may delete any step, so f must leave the cluster intact, or register an [Undo] that repairs
+// it. Nodes that f stops are restarted, as after any other step.
 func Action(name string, f func(ctx context.Context, n *dist.Node) error) Option {
 	return func(o *options) {
 		switch err := faultplan.CheckAction(name); {
@@ -41,7 +42,7 @@ func Action(name string, f func(ctx context.Context, n *dist.Node) error) Option
 		case f == nil:
 			o.err = fmt.Errorf("the function of action %q is nil", name)
 		case o.actions[name] != nil:
-			o.err = fmt.Errorf("two actions are called %q: rename one", name)
+			o.err = fmt.Errorf("two actions are named %q: rename one", name)
 		case o.actions == nil:
 			o.actions = map[string]action{name: f}
 		default:
@@ -52,12 +53,13 @@ func Action(name string, f func(ctx context.Context, n *dist.Node) error) Option
 
 type action func(context.Context, *dist.Node) error
 
-// Undo has f called when the step of an [Action] ends. ctx is the context of that action. Call Undo before
-// the operation that f undoes: it may take effect even if it returns an error, so f has to work either way.
+// Undo registers f to be called when the step of an [Action] ends. ctx is the context of that action. Call
+// Undo before the operation that f undoes: an operation may take effect even if it returns an error, so f
+// must work either way.
 //
-// If f returns an error, it is called again once all faults have healed, for up to 30 seconds, and then
-// fails the trial. No other action begins until it has succeeded. Several are called in reverse order.
-// Undo panics if ctx is not that of an action.
+// If f returns an error, it is retried once all faults have healed, for up to 30 seconds; after that the
+// trial fails. No other action starts until f has succeeded. Multiple functions are called in reverse
+// order. Undo panics if ctx does not come from an action.
 func Undo(ctx context.Context, f func(ctx context.Context) error) {
 	c := callOf(ctx, "Undo")
 	c.mu.Lock()
@@ -65,14 +67,15 @@ func Undo(ctx context.Context, f func(ctx context.Context) error) {
 	c.undos = append(c.undos, f)
 }
 
-// ExpectExit announces that an [Action] may make the current process of n exit, as removing a member does.
-// ctx is the context of that action. The exit is then no crash. No step restarts the node until the action
-// has been undone; if the process still runs then, it is killed and restarted. ExpectExit panics if ctx is not that of an action.
+// ExpectExit declares that an [Action] may make the current process of n exit, as removing a member does.
+// ctx is the context of that action. The exit is then not reported as a crash. No step restarts the node
+// until the action has been undone; if the process is still running then, it is killed and restarted.
+// ExpectExit panics if ctx does not come from an action.
 func ExpectExit(ctx context.Context, n *dist.Node) {
 	c := callOf(ctx, "ExpectExit")
 	m := c.x.nodes[n.Name()]
 	if m == nil {
-		panic(fmt.Sprintf("explore.ExpectExit: %s was not among the running nodes that Faults was given", n.Name()))
+		panic(fmt.Sprintf("explore.ExpectExit: %s is not one of the running nodes passed to Faults", n.Name()))
 	}
 	m.lock()
 	defer m.unlock()
@@ -108,7 +111,7 @@ type actionKey struct{}
 func callOf(ctx context.Context, function string) *actionCall {
 	c, ok := ctx.Value(actionKey{}).(*actionCall)
 	if !ok {
-		panic("explore." + function + ": the context is not that of an action: pass the one that explore.Action gives to its function")
+		panic("explore." + function + ": the context does not come from an action: pass the context that the function of explore.Action receives")
 	}
 	return c
 }
@@ -173,7 +176,7 @@ func (x *executor) act(i int, s faultplan.Step, nodes []string, own *progress) {
 func (c *actionCall) call(what string, f func(context.Context) error) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithValue(c.x.ctx, actionKey{}, c), c.x.paced(actionTimeout))
 	defer cancel()
-	err = fmt.Errorf("%s has panicked", what)
+	err = fmt.Errorf("%s panicked", what)
 	defer c.x.guard(what)
 	// Its errors fail nothing, so a panic on a node must not pass for one.
 	return f(unattended.With(ctx, func(err error) { c.x.t.Error(finding.Classify(finding.Violation, err).Text(err.Error())) }))
@@ -190,7 +193,7 @@ func (c *actionCall) undo() error {
 			break
 		}
 		if err := c.call("the undo of action "+c.name, undos[last]); err != nil {
-			c.x.t.Logf("explore: %s is not undone yet: %v", c.name, err)
+			c.x.t.Logf("explore: undoing %s failed: %v", c.name, err)
 			return err
 		}
 		c.mu.Lock()

@@ -122,8 +122,8 @@ func TestActionMistakes(t *testing.T) {
 		`cannot be called "kill"`:          Action("kill", idle),
 		"write one word":                   Action("two words", idle),
 		`passes no explore.Action("other"`: Action("compact", idle),
-		"action other has panicked":        Action("other", func(context.Context, *dist.Node) error { panic("oops") }),
-		"the context is not that of an action": Action("other", func(context.Context, *dist.Node) error {
+		"action other panicked":            Action("other", func(context.Context, *dist.Node) error { panic("oops") }),
+		"the context does not come from an action": Action("other", func(context.Context, *dist.Node) error {
 			Undo(context.Background(), nil)
 			return nil
 		}),

@@ -238,12 +238,12 @@ func TestFaultsVerdicts(t *testing.T) {
 		verdict verdict
 		failure string
 	}{
-		{kill, []Option{Started(func(context.Context, *dist.Node) error { return errors.New("corrupt") })}, failed, "start what ran on node-1: corrupt"},
-		{kill, []Option{Started(func(context.Context, *dist.Node) error { panic("oops") })}, unusable, "Started has panicked: oops"},
+		{kill, []Option{Started(func(context.Context, *dist.Node) error { return errors.New("corrupt") })}, failed, "the Started function failed on node-1: corrupt"},
+		{kill, []Option{Started(func(context.Context, *dist.Node) error { panic("oops") })}, unusable, "Started function panicked: oops"},
 		{kill, nil, unusable, "pass explore.Started"},
-		{kill, []Option{started, Also("kil")}, unusable, `no kind of fault "kil"`},
+		{kill, []Option{started, Also("kil")}, unusable, `unknown kind of fault "kil"`},
 		{kill, []Option{started, Role("node-1", vacant)}, unusable, "choose another name"},
-		{`{"kind":"kill","nodes":["leader"]}`, []Option{started, Role("leader", vacant)}, unknown, "never had a holder: no quorum"},
+		{`{"kind":"kill","nodes":["leader"]}`, []Option{started, Role("leader", vacant)}, unknown, "no node ever had the role leader: no quorum"},
 		{`{"kind":"kill","nodes":["leader"]}`, []Option{started}, unusable, `step 1 (at 0s: kill the leader) cannot be executed`},
 		{`{"kind":"cut","nodes":["all"],"peers":["all"]}`, []Option{started}, unusable, "a single node has no links"},
 		{"", []Option{started, Only("cut", "replace", "failpoint")}, unusable, "none of the faults can be injected"},

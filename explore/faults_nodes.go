@@ -52,7 +52,7 @@ func (x *executor) inject(op fault.Op, reorder bool) (undo func(), struck bool) 
 	select {
 	case m.turn <- struct{}{}:
 	case <-time.After(x.paced(turnTimeout)):
-		x.t.Logf("explore: %s is spared %s, since it is still starting", m.Name(), op.Kind)
+		x.t.Logf("explore: skipping %s on %s, which is still starting", op.Kind, m.Name())
 		return nothing, false
 	}
 	unlock := sync.OnceFunc(m.unlock)
@@ -233,23 +233,23 @@ func (x *executor) startWhatRan(ctx context.Context, m *member, damaged bool) {
 	m.pid = m.PID()
 	ctx, cancel := context.WithTimeout(ctx, startedTimeout)
 	defer cancel()
-	defer x.guard("the function of Started")
+	defer x.guard("the Started function")
 	active, begun := x.active.Load(), x.begun.Load()
 	switch err := x.started(ctx, m.Node); {
 	case err == nil:
 	case damaged:
 		x.t.scope.Tally.Excuse(excuse.DamagedNode, 1)
-		x.t.Logf("explore: what ran on %s has not started, which does not fail the trial since its files are damaged: %v", m.Name(), err)
+		x.t.Logf("explore: the Started function failed on %s; the trial continues, because the node's files are damaged: %v", m.Name(), err)
 	case active > 1 || x.begun.Load() > begun:
 		m.unstarted = true
 		x.t.scope.Tally.Excuse(excuse.StartDuringFaults, 1)
-		x.t.Logf("explore: what ran on %s has not started during other faults, and gets another try after them: %v", m.Name(), err)
+		x.t.Logf("explore: the Started function failed on %s during other faults, and will be retried when they have healed: %v", m.Name(), err)
 	default:
 		f := finding.Finding{Kind: finding.Violation, Signature: "a node does not start again"}
 		if ctx.Err() != nil {
 			f.Kind = finding.Timeout
 		}
-		x.t.Error(f.Text(fmt.Sprintf("explore: start what ran on %s: %v", m.Name(), err)))
+		x.t.Error(f.Text(fmt.Sprintf("explore: the Started function failed on %s: %v", m.Name(), err)))
 		x.stop()
 	}
 }

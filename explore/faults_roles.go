@@ -80,15 +80,15 @@ func (r *role) ask(x *executor) (holder string, err error) {
 	}()
 	select {
 	case <-ctx.Done():
-		return "", fmt.Errorf("its function has not returned within %v", roleTimeout)
+		return "", fmt.Errorf("its function did not return within %v", roleTimeout)
 	case a := <-answered:
 		switch {
 		case a.err != nil:
 			return "", a.err
 		case a.node == nil:
-			return "", errors.New("its function has returned no node")
+			return "", errors.New("its function returned no node")
 		case x.nodes[a.node.Name()] == nil:
-			return "", fmt.Errorf("%s was not among the running nodes that Faults was given", a.node.Name())
+			return "", fmt.Errorf("%s is not one of the running nodes passed to Faults", a.node.Name())
 		}
 		return a.node.Name(), nil
 	}

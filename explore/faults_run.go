@@ -149,7 +149,7 @@ func (x *executor) step(i int, s faultplan.Step, own, next *progress) faultplan.
 	case fault.Preempt:
 		parked := x.preempt(s, ops, own, next)
 		if x.t.addParked(i, parked); parked == nil {
-			x.t.miss(i, "no goroutine arrived")
+			x.t.miss(i, "no goroutine reached the preemption points")
 		}
 		if !x.t.spec.replay {
 			s = withSites(s, parked)
@@ -188,7 +188,7 @@ func (x *executor) strike(i int, s faultplan.Step, ops []fault.Op, own *progress
 	if wg.Wait(); !effective.Load() && faultplan.Armed(s.Kind) {
 		x.t.miss(i, "never fired")
 	} else if !effective.Load() {
-		x.t.miss(i, "skipped: its nodes were not ready for it")
+		x.t.miss(i, "skipped: its nodes were down or restarting")
 	}
 }
 
@@ -317,7 +317,7 @@ func (x *executor) apply(ctx context.Context, op fault.Op) (fault.Op, bool) {
 // guard, if deferred, makes a failure of the panic of a function of the test.
 func (x *executor) guard(what string) {
 	if v := recover(); v != nil {
-		x.t.Error(finding.Finding{Kind: finding.Unusable}.Text(fmt.Sprintf("explore: %s has panicked: %v\n%s", what, v, debug.Stack())))
+		x.t.Error(finding.Finding{Kind: finding.Unusable}.Text(fmt.Sprintf("explore: %s panicked: %v\n%s", what, v, debug.Stack())))
 		x.stop()
 	}
 }
@@ -326,12 +326,12 @@ func (x *executor) guard(what string) {
 func (x *executor) conclude() {
 	x.t.Helper()
 	if (x.able[fault.PowerOff] != nil || x.able[fault.PowerOffAt] != nil) && x.ctx.Err() == nil && len(x.inventory(x.cluster.Nodes).Files) == 0 {
-		x.t.leaveOut("the loss of unsynced data: no node has had a file in its own directory")
+		x.t.leaveOut("loss of unsynced data: no node had a file in its own directory")
 	}
 	for _, r := range x.roles {
 		if h := r.seen; h.last == "" && h.vacancy != nil && !x.t.Failed() {
 			// Its steps were skipped. If that is the rule, the search fails for its unknown verdicts.
-			x.t.Error(finding.Finding{Kind: finding.Unknown}.Text(fmt.Sprintf("explore: not checked: role %s has never had a holder: %v", r.name, h.vacancy)))
+			x.t.Error(finding.Finding{Kind: finding.Unknown}.Text(fmt.Sprintf("explore: not checked: no node ever had the role %s: %v", r.name, h.vacancy)))
 			return
 		}
 	}

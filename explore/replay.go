@@ -74,7 +74,7 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 		return false, fmt.Errorf("%s does not name a kept crash state: %w: copy the command from a failure, or unset it", envCrash, err)
 	}
 	if k.Test != s.t.Name() || k.Call != s.call {
-		s.t.Logf("explore: %s is for call %d of Crashes in %s, so this sweep runs in full", envCrash, k.Call, k.Test)
+		s.t.Logf("explore: %s is for call %d of Crashes in %s, so this call verifies all states", envCrash, k.Call, k.Test)
 		return false, nil
 	}
 	tree, err := crash.Read(stateIn(kept))
@@ -82,7 +82,7 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 		return false, fmt.Errorf("read the state of %s: %w", envCrash, err)
 	}
 	if tree.Mentions(k.Dir) {
-		s.t.Logf("explore: the state contains its former path, %s, and is now at %s: the store may behave differently", k.Dir, s.node.Identity.Dir)
+		s.t.Logf("explore: the state contains its original path, %s, but is now at %s: the store may behave differently", k.Dir, s.node.Identity.Dir)
 	}
 	s.timeout = firstTimeout
 	r, err := s.verifyTree(ctx, tree, k.Acked)

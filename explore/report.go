@@ -99,8 +99,8 @@ func (s *sweep) report() int {
 	}
 	// ext4 cannot leave these states, and beside a failure they would only repeat it.
 	if g := s.unrelated.bySymptom[""]; g != nil && s.groups.states == 0 {
-		capture.Notef(s.t, "explore: the store relies on an unrelated sync: it survives only because the journal of ext4 persists names in order, which POSIX does not promise. "+
-			"Sync the directory after each change that is undone below. This does not fail the test.\n%s\n%s", strings.TrimPrefix(s.headline(g), "explore: "), strings.TrimSpace(s.describe(g.example)))
+		capture.Notef(s.t, "explore: the store relies on an unrelated sync: it survives only because the journal of ext4 persists directory changes in order, which POSIX does not guarantee. "+
+			"Sync the directory after each change listed as undone below. This does not fail the test.\n%s\n%s", strings.TrimPrefix(s.headline(g), "explore: "), strings.TrimSpace(s.describe(g.example)))
 	}
 	all := slices.SortedFunc(maps.Values(s.groups.bySymptom), func(a, b *group) int { return cmp.Compare(a.example.index, b.example.index) })
 	for i, g := range all {
@@ -156,7 +156,7 @@ func (s *sweep) describe(f failure) string {
 	if f.index == 0 {
 		b.WriteString("It fails on the directory as fill left it, with nothing lost. Either verify is wrong, or acknowledged writes never left the process.\n")
 	}
-	fmt.Fprintf(&b, "for example at point %d, with %s, by model %v: %s\n", f.state.Point, plural.Of(f.state.Acks, "Ack"), f.state.Model, f.state.Model.Explain())
+	fmt.Fprintf(&b, "for example at point %d, after %s, in model %v: %s\n", f.state.Point, plural.Of(f.state.Acks, "Ack"), f.state.Model, f.state.Model.Explain())
 	before, next := s.timeline.Around(f.state, maxOperations, s.keys)
 	for _, line := range before {
 		fmt.Fprintf(&b, "  %s\n", line)

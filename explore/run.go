@@ -26,27 +26,28 @@ import (
 // Run searches for a trial in which body fails, shrinks it to the faults that matter, and saves it
 // as a regression test. It is to faults what go test -fuzz is to inputs.
 //
-// body is one trial. It gets a new cluster from [dist.Require], may vary it with [Choose], and
-// usually starts a workload, calls [T.Faults], and checks the result. Several trials run at once, so
-// they must share no state.
+// body is one trial. It gets a new cluster from [dist.Require], may vary its configuration with [Choose],
+// and usually starts a workload, calls [T.Faults], and checks the result. Trials run concurrently, so
+// they must not share state.
 //
-// Run first replays the plans in testdata/dist/TestName, each as a subtest with the name of its file.
-// If they pass, the subtest "search" runs one trial of a fixed seed. With DIST_EXPLORE=5m in the
-// environment it runs trials for that long instead, or until one fails, ^C, or shortly before -timeout.
-// DIST_SEED sets the seed, and DIST_EXPLORE_PARALLEL the number of trials at once.
+// Run first replays the plans in testdata/dist/TestName, each as a subtest named after its file.
+// If they pass, the subtest "search" runs one trial with a fixed seed. With DIST_EXPLORE=5m in the
+// environment it runs trials for that long instead. It stops early at the first failure, at Ctrl-C, or
+// shortly before -timeout. DIST_SEED sets the seed, and DIST_EXPLORE_PARALLEL the number of concurrent trials.
 //
-// A failure is saved at once. A search then shrinks it for at most DIST_EXPLORE_SHRINK (by default 90
-// seconds, or up to 5 minutes for slow trials; with 0 it is neither saved nor shrunk). A plain go test
-// shrinks only if that variable is set.
+// The plan of a failure is saved immediately. A search then shrinks it for at most DIST_EXPLORE_SHRINK
+// (by default 90 seconds, or up to 5 minutes for slow trials; with 0 it is neither saved nor shrunk).
+// A plain go test shrinks only if that variable is set.
 //
-// A plan with "known": "why" is a failure that you accept for now. Its replay is skipped, and other trials
-// go on past failures with its signature.
+// To accept a failure for now, add "known": "why" to its plan. The plan is then skipped, and the search
+// continues past failures with the same signature.
 //
-// A pass has to be earned. Run also fails the test if a saved plan is damaged or no longer fits body, if
-// most verdicts are unknown, if a trial was stuck when -timeout came near, and if no fault of a search has
-// hit anything. It skips the test if every trial is skipped. docs/reference/verdicts.md lists all that it forgives.
+// Run also fails the test if it could not test anything: a saved plan is invalid or no longer fits body,
+// most verdicts are unknown, a trial was stuck when -timeout was about to expire, or no fault of a search
+// had any effect. It skips the test if every trial is skipped. docs/reference/verdicts.md lists the
+// problems that do not fail a test.
 //
-// Call Run once in a test or subtest. docs/reference/explore.md has a complete example.
+// Call Run once per test or subtest. docs/tutorial.md has a complete example.
 func Run(t testing.TB, body func(t *T)) {
 	t.Helper()
 	e, err := newExploration(t, body)
@@ -93,7 +94,7 @@ func Run(t testing.TB, body func(t *T)) {
 	case selected == 0 && strings.Contains(testflag.Value("run"), top):
 		t.Errorf("explore.Run: nothing was tested: -run and -skip select none of the subtests of %s: %s", t.Name(), strings.Join(names, ", "))
 	case selected == skips && !t.Failed():
-		t.Skip("explore: no trial has run to its end")
+		t.Skip("explore: no trial ran to completion")
 	}
 }
 
@@ -123,14 +124,14 @@ type exploration struct {
 
 func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	if _, nested := t.(*T); nested {
-		return nil, errors.New("called in a trial: call it in the test")
+		return nil, errors.New("called inside a trial: call it from the test")
 	}
 	if body == nil {
 		return nil, errors.New("the function is nil")
 	}
 	name := t.Name()
 	if explorations.Next(t) > 1 {
-		return nil, errors.New("called twice in one test, which has one directory of plans: give each call a subtest")
+		return nil, errors.New("called twice in one test, so both calls would share a directory of plans: give each call its own subtest")
 	}
 	replayed.Store(filepath.ToSlash(planDir(name)), true)
 	s, err := readSettings()
@@ -210,7 +211,7 @@ func (e *exploration) skipKnown(ctx context.Context, t testing.TB, path string, 
 		var r tally
 		if e.searcher.replay(ctx, &r, file.Plan, file.Tries); r.end != nil && r.end.verdict == failed {
 			e.known = append(e.known, r.end.signature)
-			t.Logf("explore: to save this replay, add to %s: \"signature\": %q,", path, r.end.signature)
+			t.Logf("explore: to avoid replaying this plan each time, add to %s: \"signature\": %q,", path, r.end.signature)
 			discard(*r.end)
 		}
 	}
@@ -251,14 +252,14 @@ func (e *exploration) search(t testing.TB) {
 	switch cause := context.Cause(ctx); {
 	case r.end != nil:
 	case cause == errInterrupted:
-		summary += ", until ^C"
+		summary += ", stopped by Ctrl-C"
 	case cause == errNoTime, r.hurried:
-		summary += ", until -timeout was near"
+		summary += ", stopped just before -timeout"
 	case e.settings.search == 0:
 		summary += "; " + envExplore + "=1m searches for a minute"
 	}
 	if e.searcher.starved && e.searcher.parallel < e.settings.parallel {
-		summary += fmt.Sprintf("; timeouts reduced it to %s at once", plural.Of(e.searcher.parallel, "trial"))
+		summary += fmt.Sprintf("; reduced to %s at once because of timeouts", plural.Of(e.searcher.parallel, "trial"))
 	}
 	e.searcher.running = nil // from here on a plan is saved
 	verdict, reason := r.judge(series{single: e.settings.search == 0, interrupted: context.Cause(ctx) == errInterrupted})
@@ -319,7 +320,7 @@ func (e *exploration) pursue(ctx context.Context, t testing.TB, f *discovery) {
 	say, began := e.live(t), time.Now()
 	say("%s: %s", f.headline, failure.summary())
 	if f.path != "" {
-		say("saved %s; shrinking %s for at most %v, or until ^C", f.path, plural.Of(len(failure.plan.Steps), "step"), budget)
+		say("saved %s; shrinking %s for at most %v, or until Ctrl-C", f.path, plural.Of(len(failure.plan.Steps), "step"), budget)
 	}
 
 	k, before := newShrinker(e.searcher, failure), e.searcher.started
@@ -341,7 +342,7 @@ func (e *exploration) pursue(ctx context.Context, t testing.TB, f *discovery) {
 		file.Repeats, file.Tries = fmt.Sprintf("%d of %d", failures, runs), triesFor(failures, runs)
 		f.repeats = fmt.Sprintf("repeats %s times; a replay tries up to %s", file.Repeats, plural.Of(file.Tries, "time"))
 	} else {
-		f.repeats = "shrinking ended before it had replayed this plan: see " + envShrink
+		f.repeats = "shrinking ended before it could measure how often this plan fails: raise " + envShrink
 	}
 	e.save(f, file)
 }

@@ -11,7 +11,7 @@ import (
 // another process keeps the seeds of the running trials, and prints them if its input ends before they do.
 const lastWordsScript = `trap '' INT TERM
 while read -r line; do seeds=$line; done
-[ -z "$seeds" ] || echo "explore: the test binary has died during a search; one of these trials was to blame, if any:"
+[ -z "$seeds" ] || echo "explore: the test binary died during a search; these trials were running:"
 for seed in $seeds; do printf '    DIST_SEED=%s %s\n' "$seed" "$1"; done`
 
 // keepLastWords starts that process. command runs the trial whose seed is in the environment. Without a

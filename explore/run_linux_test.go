@@ -165,7 +165,7 @@ func TestPlainRunFailsWithoutShrinking(t *testing.T) {
 
 func TestRunBlamesTheSetup(t *testing.T) {
 	s := newSubject(t)
-	s.run("never serves", `a mistake in the setup.*before any fault.*wrong port.*\nFAIL\n`)
+	s.run("never serves", `check the test's setup.*before any fault.*wrong port.*\nFAIL\n`)
 	if plans := s.plans(); plans != nil {
 		t.Errorf("saved %q", plans)
 	}
@@ -173,7 +173,7 @@ func TestRunBlamesTheSetup(t *testing.T) {
 
 func TestRunKeepsSeedOfFatalTrial(t *testing.T) {
 	s := newSubject(t)
-	seed := s.run("large panics", `panic: in a client library.*has died[^\n]*\n +(DIST_SEED=\d+) go test`, "DIST_EXPLORE=4m", "DIST_EXPLORE_PARALLEL=1")[1]
+	seed := s.run("large panics", `panic: in a client library.*binary died[^\n]*\n +(DIST_SEED=\d+) go test`, "DIST_EXPLORE=4m", "DIST_EXPLORE_PARALLEL=1")[1]
 	s.run("large panics", `panic: in a client library`, seed)
 }
 
@@ -182,7 +182,7 @@ func TestRunReportsOrphans(t *testing.T) {
 	os.MkdirAll(filepath.Join(s.dir, "testdata/dist/TestOld"), 0o777)
 	write(filepath.Join(s.dir, "testdata/dist/TestOld/a.json"), []byte(planOfLarge))
 	write(filepath.Join(s.dir, "a_test.go"), []byte("func TestSubject("))
-	s.run("passes", `nothing replays the plans in testdata/dist/TestOld`)
+	s.run("passes", `no test replays the plans in testdata/dist/TestOld`)
 }
 
 func TestRunShowsItsOneTrial(t *testing.T) {
@@ -201,13 +201,13 @@ func TestRunRefusesFaultsWithoutClients(t *testing.T) {
 func TestRunRefusesPlanForOtherNodes(t *testing.T) {
 	s := newSubject(t)
 	s.save("three.json", strings.Replace(planOfLarge, `"steps": []`, `"nodes": ["node-1", "node-2"], "steps": [{"kind": "kill", "nodes": ["all"]}]`, 1))
-	s.run("fixed", `does not fit the test.*drawn for the nodes.*\nFAIL\n`)
+	s.run("fixed", `does not fit the test.*generated for the nodes.*\nFAIL\n`)
 }
 
 func TestRunRefusesPlanThatHitsNothing(t *testing.T) {
 	s := newSubject(t)
 	s.save("renamed.json", strings.Replace(planOfLarge, `[]`, `[{"kind": "flip-bits", "nodes": ["node-1"], "args": {"bits": 1, "files": "gone"}}]`, 1))
-	s.run("fixed", `TestSubject/renamed.*no step of the plan has hit anything.*never hit: flip-bits.*\nFAIL\n`)
+	s.run("fixed", `TestSubject/renamed.*no step of the plan hit anything.*never hit: flip-bits.*\nFAIL\n`)
 }
 
 const planOfLarge = `{"version": 1, "seed": 1, "tries": 3,
@@ -281,7 +281,7 @@ func (s subject) interrupt(mode, after string, args ...string) string {
 
 func TestRunInterrupted(t *testing.T) {
 	s := newSubject(t)
-	s.match(s.interrupt("hangs", "searching for", "DIST_EXPLORE=1h", "-test.count=2", "-test.v"), `0 trials.*until \^C.*explore: interrupted.*SKIP`)
+	s.match(s.interrupt("hangs", "searching for", "DIST_EXPLORE=1h", "-test.count=2", "-test.v"), `0 trials.*stopped by Ctrl-C.*explore: interrupted.*SKIP`)
 	m := s.match(s.interrupt("hangs in replays", "shrinking", "DIST_EXPLORE=1h"), `--- FAIL.*first.*plan: +(\S+).*\nFAIL\n`)
 	s.match(string(must(os.ReadFile(filepath.Join(s.dir, m[1])))), `"failure": "[^\n]*first"`)
 }
@@ -316,7 +316,7 @@ func TestRunGoesPastKnownFailures(t *testing.T) {
 	marked := strings.Replace(found, "{", `{"known": "issue 7",`, 1)
 	for _, plan := range []string{regexp.MustCompile(`"signature".*`).ReplaceAllString(marked, ""), marked} {
 		write(path, []byte(plan))
-		s.run("large fails", `is a known failure: issue 7.*\(\d+ known\).*excused: \d+ trials? met a known failure.*--- PASS: TestSubject/search`, "-test.v", "DIST_EXPLORE=300ms")
+		s.run("large fails", `is a known failure: issue 7.*\(\d+ known\).*excused: \d+ trials? hit a known failure.*--- PASS: TestSubject/search`, "-test.v", "DIST_EXPLORE=300ms")
 	}
 	s.run("large fails twice", `found a failure.*another bug.*\nFAIL\n`, "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")
 	s.save("second cause.json", found)

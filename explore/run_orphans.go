@@ -25,7 +25,7 @@ func reportOrphans() (fails bool) {
 	whole := testflag.Value("run")+testflag.Value("skip")+testflag.Value("list") == ""
 	for _, o := range orphans(os.DirFS(packageDir), func(dir string) bool { _, ok := replayed.Load(dir); return ok }) {
 		if o.testIsGone {
-			fmt.Fprintf(os.Stderr, "explore: nothing replays the plans in %s, because the package has no %s: move them to the directory of the renamed test, or delete them\n", o.dir, o.test)
+			fmt.Fprintf(os.Stderr, "explore: no test replays the plans in %s, because the package has no %s: move them to the directory of the renamed test, or delete them\n", o.dir, o.test)
 			fails = fails || whole
 		} else if whole {
 			fmt.Fprintf(os.Stderr, "explore: the plans in %s were not replayed: if their subtest was renamed or no longer calls explore.Run, move or delete them\n", o.dir)

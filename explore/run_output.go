@@ -68,7 +68,7 @@ func (f discovery) String() string {
 		fmt.Fprintf(&b, ", shrunk from %d", f.shrunkFrom)
 	}
 	if n == 0 {
-		b.WriteString(": it fails without any fault of T.Faults")
+		b.WriteString(": it fails even if Faults injects nothing")
 	} else {
 		b.WriteString(":")
 	}
@@ -84,10 +84,10 @@ func (f discovery) String() string {
 		b.WriteString("\n" + f.repeats)
 	}
 	if f.other != nil {
-		fmt.Fprintf(&b, "\nshrinking also met another failure: %s", f.other.summary())
+		fmt.Fprintf(&b, "\nshrinking also found a different failure: %s", f.other.summary())
 	}
 	if f.notSaved != nil {
-		fmt.Fprintf(&b, "\ncannot save the plan: %v; its file would be:\n%s", f.notSaved, strings.TrimSpace(string(faultplan.File{Plan: f.plan, Tries: unmeasuredTries}.Format())))
+		fmt.Fprintf(&b, "\ncannot save the plan: %v; the file would contain:\n%s", f.notSaved, strings.TrimSpace(string(faultplan.File{Plan: f.plan, Tries: unmeasuredTries}.Format())))
 	} else if f.path != "" {
 		fmt.Fprintf(&b, "\nplan:   %s", f.path)
 	}

@@ -42,18 +42,18 @@ func readSettings() (settings, error) {
 	c, _ := config.Load(packageDir) // the first trial reports an error
 	if text := os.Getenv(envExplore); text != "" {
 		if s.search, errs[0] = time.ParseDuration(text); errs[0] != nil || s.search < 0 {
-			errs[0] = fmt.Errorf("%s=%s is not a time to search for: write a duration with a unit, such as 30s or 5m", envExplore, text)
+			errs[0] = fmt.Errorf("%s=%s is not a valid duration: write a number with a unit, such as 30s or 5m", envExplore, text)
 		}
 	}
 	if text := os.Getenv(envShrink); text != "" {
 		if s.shrink, errs[1] = time.ParseDuration(text); errs[1] != nil || s.shrink < 0 {
-			errs[1] = fmt.Errorf("%s=%s is not a time to shrink for: write a duration such as 5m, or 0 to neither save nor shrink a failure", envShrink, text)
+			errs[1] = fmt.Errorf("%s=%s is not a valid duration: write one such as 5m, or 0 to neither save nor shrink a failure", envShrink, text)
 		}
 	}
 	if text := os.Getenv(envParallel); text == "" {
 		s.parallel, s.adaptive = defaultParallel(c), true
 	} else if s.parallel, errs[2] = strconv.Atoi(text); errs[2] != nil || s.parallel < 1 || s.parallel > maxParallel {
-		errs[2] = fmt.Errorf("%s=%s is not a number of trials to run at once: write one from 1 to %d", envParallel, text, maxParallel)
+		errs[2] = fmt.Errorf("%s=%s is not a valid number of concurrent trials: write a number from 1 to %d", envParallel, text, maxParallel)
 	}
 	s.seed, errs[3] = network.Seed()
 	s.keep = s.search == 0 && c != nil && c.Artifacts.Keep == "always"

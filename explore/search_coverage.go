@@ -183,7 +183,7 @@ func (c *coverage) details() string {
 func (c *coverage) idleSteps(steps []faultplan.Step) (lines string) {
 	for i, step := range steps {
 		if c.trials() > 0 && c.missed[i] == c.trials() {
-			lines += fmt.Sprintf("\nstep %d had no effect in any try, so the plan may not test what it did: %v", i+1, step)
+			lines += fmt.Sprintf("\nstep %d had no effect in any try, so the plan may no longer test the original failure: %s", i+1, step.Text(i))
 		}
 	}
 	return lines

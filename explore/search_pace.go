@@ -55,7 +55,7 @@ func (tr *tracker) String() string {
 	p := phase(tr.phase.Load())
 	if s := tr.scope.Load(); s != nil {
 		if _, inRuntime := s.Due(); inRuntime && p == preparing {
-			return "building, awaiting room for, or starting a cluster"
+			return "building, queuing for or starting a cluster"
 		} else if inRuntime {
 			return "stopping a cluster"
 		}

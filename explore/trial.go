@@ -73,7 +73,7 @@ const (
 	abortMargin = 2 * time.Second
 )
 
-var errHung = errors.New("the trial's time is over")
+var errHung = errors.New("the trial timed out")
 
 // runTrial runs body once, with a cluster of its own, and returns when its cleanups have run. It logs
 // nothing to parent and never fails it. Several trials may run at once.
@@ -138,7 +138,7 @@ func (t *T) supervise(body func(*T), abort context.CancelCauseFunc, watch *load.
 			if state := watch.Judge(t.spec.limit); state == load.Starved && rounds < eventually.MaxRounds {
 				rounds++
 			} else {
-				t.record("", fmt.Sprintf("the trial has not ended within %v\n%s", time.Duration(rounds)*t.spec.limit, t.stack()),
+				t.record("", fmt.Sprintf("the trial did not finish within %v\n%s", time.Duration(rounds)*t.spec.limit, t.stack()),
 					finding.Finding{Kind: finding.Timeout, Load: state, Signature: "the trial hangs"})
 				abort(errHung)
 			}

@@ -29,9 +29,9 @@ import (
 )
 
 // A T is the [testing.TB] of one trial. Pass it wherever a test would pass its *testing.T. A failure, or
-// a panic of the trial's function, fails the trial; [Run] decides what becomes of the test.
+// a panic of the trial's function, fails the trial; [Run] decides whether the test fails.
 //
-// Trials run concurrently, so Setenv and Chdir are refused.
+// Trials run concurrently, so Setenv and Chdir are not allowed.
 type T struct {
 	parent // only for the unexported method of testing.TB
 
@@ -149,7 +149,7 @@ func (t *T) guard(f func()) {
 			at := panicSite()
 			t.record(at, fmt.Sprintf("panic: %v\n%s", v, debug.Stack()), finding.Finding{Kind: finding.Assertion, Signature: "panic at " + at})
 		case !expected:
-			t.record("", "the trial's goroutine has exited, probably by Fatal or Skip of the enclosing test: use the *explore.T in a trial", finding.Finding{Kind: finding.Unusable})
+			t.record("", "the trial's goroutine exited, probably because it called Fatal or Skip on the enclosing test: inside a trial, use the *explore.T", finding.Finding{Kind: finding.Unusable})
 		}
 	}()
 	f()
@@ -223,7 +223,7 @@ func diskFull() string {
 	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
 		return ""
 	}
-	return "the machine's disk is full, which is no fault of the system: free some space in " + os.TempDir() + ", or set TMPDIR"
+	return "the machine's disk is full, so this failure says nothing about the system under test: free some space in " + os.TempDir() + ", or set TMPDIR"
 }
 
 // meaning returns that of a call of Error. Unless dist has stated another, the test has failed its trial.
@@ -369,7 +369,7 @@ func place(f runtime.Frame) string {
 func (t *T) Name() string { return t.scope.Name }
 
 // Context returns a context that is canceled just before the cleanups run, or when the trial is aborted:
-// at its deadline, at the end of the search, or by ^C.
+// at its deadline, at the end of the search, or by Ctrl-C.
 func (t *T) Context() context.Context { return t.ctx }
 
 // Deadline returns the time at which the trial fails as hung, unless the machine is overloaded: five minutes
@@ -379,7 +379,7 @@ func (t *T) Deadline() (deadline time.Time, ok bool) {
 	return deadline, true
 }
 
-// Cleanup registers a function to be called when the trial ends, the last first.
+// Cleanup registers a function to be called when the trial ends. Cleanups run in reverse order.
 func (t *T) Cleanup(f func()) {
 	at := callers()
 	t.mu.Lock()
@@ -387,7 +387,7 @@ func (t *T) Cleanup(f func()) {
 	t.cleanups = append(t.cleanups, cleanup{f, at})
 }
 
-// Helper marks the calling function as a helper, whose lines are skipped when a message gets its place.
+// Helper marks the calling function as a test helper. It is skipped when file and line are printed.
 func (t *T) Helper() {
 	var pc [1]uintptr
 	runtime.Callers(2, pc[:])
@@ -395,7 +395,8 @@ func (t *T) Helper() {
 	t.helpers.Store(f.Function, true)
 }
 
-// Log adds to the trial's log, which is kept only if the trial fails.
+// Log writes to the trial's log. The log is saved as trial.log if the trial's artifacts are kept, as they
+// are after a failure.
 func (t *T) Log(args ...any) {
 	t.noteDiagnoses(args)
 	t.record(t.site(), fmt.Sprintln(args...), finding.Finding{})
@@ -425,7 +426,7 @@ func (w logWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Attr writes an attribute to the trial's log. Those of thousands of trials would flood go test -json.
+// Attr writes an attribute to the trial's log, not to the test's: thousands of trials would flood go test -json.
 func (t *T) Attr(key, value string) {
 	if !strings.HasPrefix(key, "dist.") { // the log has these already
 		t.record("", "=== ATTR  "+key+" "+value, finding.Finding{})
@@ -442,7 +443,7 @@ func (t *T) Failed() bool {
 	return t.failed
 }
 
-// FailNow marks the trial as failed, and ends it by [runtime.Goexit]. Call it on the trial's goroutine.
+// FailNow marks the trial as failed, and stops it by calling [runtime.Goexit]. Call it on the trial's goroutine.
 func (t *T) FailNow() {
 	if !t.Failed() {
 		t.Fail()
@@ -487,7 +488,7 @@ func (t *T) Skip(args ...any) { t.skip(fmt.Sprintln(args...)) }
 // Skipf is Logf followed by SkipNow.
 func (t *T) Skipf(format string, args ...any) { t.skip(fmt.Sprintf(format, args...)) }
 
-// SkipNow ends the trial by [runtime.Goexit]. Unless it has failed, it counts as skipped.
+// SkipNow stops the trial by calling [runtime.Goexit]. The trial counts as skipped, unless it has already failed.
 func (t *T) SkipNow() { t.skip("skipped") }
 
 func (t *T) skip(reason string) {
@@ -506,12 +507,12 @@ func (t *T) Skipped() bool {
 	return t.evidence.skipped
 }
 
-// Setenv is refused, because trials share one process. Use [dist.Env] for the nodes.
+// Setenv ends the search with an error, because trials share one process. Use [dist.Env] for the nodes.
 func (t *T) Setenv(key, value string) {
 	t.refuse("explore: Setenv(%q): trials run concurrently in one process: set the variable before explore.Run, or give it to the nodes with dist.Env", key)
 }
 
-// Chdir is refused, because trials share one process.
+// Chdir ends the search with an error, because trials share one process.
 func (t *T) Chdir(dir string) {
 	t.refuse("explore: Chdir(%q): trials run concurrently in one process: use absolute paths", dir)
 }
@@ -525,7 +526,7 @@ func (t *T) TempDir() string {
 	return dir
 }
 
-// ArtifactDir returns a directory for the trial's own files, the same at each call. It is kept with the
+// ArtifactDir returns a directory for the trial's own files, the same on every call. It is kept with the
 // artifacts of a failed trial that had a cluster, and removed otherwise.
 func (t *T) ArtifactDir() string {
 	dir := filepath.Join(t.ownDir(), ownArtifacts)

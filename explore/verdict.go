@@ -140,7 +140,7 @@ type series struct {
 func (t *tally) judge(s series) (_ verdict, reason string) {
 	switch {
 	case t.end != nil && t.end.verdict == failed && t.end.unserved && !t.served:
-		return unusable, "no trial has ever been served, so this is a mistake in the setup, and no fault is to blame"
+		return unusable, "no trial got as far as a successful write, so no fault is to blame: check the test's setup"
 	case t.end != nil && t.end.verdict == failed:
 		return failed, ""
 	case t.end != nil:
@@ -150,21 +150,21 @@ func (t *tally) judge(s series) (_ verdict, reason string) {
 	case t.trials() < s.tries:
 		return unknown, fmt.Sprintf("incomplete: -timeout left time for only %d of %s: raise it", t.trials(), plural.Either(s.tries, "try", "tries"))
 	case !s.interrupted && t.stuck != nil && t.stuck.took > t.longest():
-		return unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d may hang: -timeout cut it off after %v, and no trial has passed that took more than %v\n%s",
+		return unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d may be hung: -timeout cut it off after %v, but the slowest trial that passed took %v\n%s",
 			t.stuck.plan.Seed, t.stuck.took.Round(time.Second), t.slowest.Round(time.Millisecond), t.stuck.stack)
 	case t.trials() > 0 && t.verdicts[skipped] == t.trials():
 		return skipped, t.skipped
 	case t.verdicts[passed] == 0 && t.verdicts[known] > t.verdicts[unknown]:
-		return skipped, "explore: no trial has passed: " + excuse.Known.Line(t.verdicts[known])
+		return skipped, "explore: no trial passed: " + excuse.Known.Line(t.verdicts[known])
 	case t.verdicts[passed] == 0:
 		return unknown, "no trial reached a verdict"
 	case t.verdicts[unknown] > t.verdicts[passed]+t.verdicts[known]:
 		return unknown, "most verdicts are unknown"
 	case s.single:
 	case t.missedAll() && s.tries > 0:
-		reason = "no step of the plan has hit anything: correct its files or nodes, or delete it and search again"
+		reason = "no step of the plan hit anything: correct its files or nodes, or delete it and search again"
 	case t.missedAll():
-		reason = "no fault has hit anything: run a workload during Faults, or allow other kinds of faults"
+		reason = "no fault hit anything: run a workload during Faults, or allow other kinds of faults"
 	case len(t.planned) > 0 && t.operations > 0 && t.exposed == 0:
 		reason = "no operation ran during the faults: start the workload before Faults, and call Check after it"
 	}

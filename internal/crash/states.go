@@ -30,12 +30,12 @@ func (m Model) String() string {
 // Explain says what the crash is.
 func (m Model) Explain() string {
 	return [...]string{
-		"the process is killed, and all that it wrote survives",
+		"the process is killed, and everything it wrote survives",
 		"a power failure that loses everything unsynced",
-		"a power failure that keeps all names and no unsynced data",
+		"a power failure that keeps all directory entries but no unsynced data",
 		"a power failure that tears the last write at a sector boundary",
-		"a power failure that keeps some of the unsynced names and data",
-		"a power failure on a file system where a sync does not persist other files' names",
+		"a power failure that keeps some of the unsynced directory changes and data",
+		"a power failure on a file system where a sync does not persist the directory entries of other files",
 	}[m]
 }
 

@@ -35,7 +35,7 @@ var (
 	Accident = &Excuse{
 		Name: "accident", Forgives: "A node that the machine has taken away in a trial, and the timeouts and errors of dist that follow",
 		Evidence: "The diagnosis is a port in use, a busy executable, the OOM killer, or a deleted pod or container.",
-		Noun:     "trial", Outcome: "lost a node to the machine",
+		Noun:     "trial", Outcome: "lost a node to a problem of the machine",
 	}
 	Undecided = &Excuse{
 		Name: "undecided", Forgives: "A check without a result in a trial",
@@ -45,12 +45,12 @@ var (
 	Known = &Excuse{
 		Name: "known", Forgives: "A failure of a trial",
 		Evidence: "A saved plan with `known` has the same signature, and nothing else has failed in the trial.",
-		Noun:     "trial", Outcome: "met a known failure",
+		Noun:     "trial", Outcome: "hit a known failure",
 	}
 	CutOff = &Excuse{
 		Name: "cut off", Forgives: "A trial that Ctrl-C or `-timeout` has ended",
 		Evidence: "Nothing had failed in it. Under `-timeout`, it was starved, or had run for less than 5 s or three times as long as the slowest trial that passed.",
-		Noun:     "trial", Outcome: "cut off before the end",
+		Noun:     "trial", Outcome: "cut off before finishing",
 	}
 )
 
