@@ -128,8 +128,8 @@ func (p *bootstrapPlan) renderFile(g guard, tests []requirement.Test, functions 
 
 	if main && p.testMain {
 		f.Line()
-		f.Comment("// TestMain decides which life this process leads. Nodes are this test binary run")
-		f.Comment("// again: whatever came before the decision would run in every one of them.")
+		f.Comment("// TestMain runs the tests, or runs this process as a node: each node is a copy of")
+		f.Comment("// this test binary. Code before dist.Main would therefore also run on every node.")
 		f.Func().Id("TestMain").Params(jen.Id("m").Op("*").Qual("testing", "M")).Block(
 			jen.Qual("os", "Exit").Call(jen.Qual(distPath, "Main").Call(jen.Id("m"))))
 	}

@@ -24,8 +24,8 @@ func init() {
 	})
 }
 
-// TestMain decides which life this process leads. Nodes are this test binary run
-// again: whatever came before the decision would run in every one of them.
+// TestMain runs the tests, or runs this process as a node: each node is a copy of
+// this test binary. Code before dist.Main would therefore also run on every node.
 func TestMain(m *testing.M) {
 	os.Exit(dist.Main(m))
 }
