@@ -8,8 +8,8 @@
 //
 //	//go:generate go tool distgen
 //
-// "go get -tool github.com/distkit/dist/cmd/distgen" makes go tool distgen known to
-// a module. Run go generate after a change of a directive, or of the functions that
+// The README shows how to add distgen to a module as a
+// tool. Run go generate after a change of a directive, or of the functions that
 // run on nodes; distgen ./... does so for all packages at once. Commit the files:
 // whoever runs the tests then needs nothing but the go command.
 //

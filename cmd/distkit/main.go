@@ -13,7 +13,7 @@
 // for tests to share, and "distkit doctor" looks at the machine. See docs/reference/commands.md for
 // the manual.
 //
-// "go get -tool github.com/distkit/dist/cmd/distkit" makes it known to a module.
+// The README shows how to add distkit to a module as a tool.
 package main
 
 import "github.com/distkit/dist/cmd/internal/distkit"

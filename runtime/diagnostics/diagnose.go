@@ -474,6 +474,7 @@ func known(f *Failure, r *row, log *logTail) map[string]string {
 	when("denied", denied)
 	when("not-denied", !denied)
 	when("helper", f.Err != nil && strings.Contains(f.Err.Error(), "credential helper"))
+	when("unauthorized", f.Err != nil && strings.Contains(strings.ToLower(f.Err.Error()), "unauthorized"))
 	hasGo := f.Err == nil || !strings.Contains(f.Err.Error(), "the go command is not in PATH")
 	when("go", hasGo)
 	pkg, version, versioned := strings.Cut(f.Path, "@")

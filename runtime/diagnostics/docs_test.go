@@ -46,7 +46,7 @@ only the first test prints the full message. The others print the code, the caus
 [When it fails](failures.md) describes the rest of the output, and which files are kept, and where.
 
 This page lists every diagnosis by its code. Words in capitals in a cause or a remedy (PATH, ADDRESS, …) are placeholders: the message has the real values.
-A remedy for one operating system is shown only on that system.
+The cause may also be the underlying error or panic, quoted as it is. A remedy for one operating system is shown only on that system.
 
 In JSON (in reports, and in the output of commands with ` + "`-json`" + `) a diagnosis is an object with these fields. They are stable:
 

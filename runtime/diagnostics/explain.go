@@ -23,9 +23,12 @@ func (r *row) entry(escape func(string) string) string {
 	fmt.Fprintf(&b, "## %s\n\n", r.code)
 	fmt.Fprintf(&b, "**%s.** %s\n\n", upper(r.title), r.explain)
 	fmt.Fprintf(&b, "- Evidence: %s.\n", r.evidence)
-	b.WriteString("- Reported causes:\n")
+	b.WriteString("- Reported causes include:\n")
 	for _, c := range r.causes {
-		fmt.Fprintf(&b, "  - %s\n", escape(placeholders(c)))
+		// A cause that only quotes an error or a log would be shown as a bare ERR or PANIC.
+		if text := placeholders(c); strings.Contains(text, " ") {
+			fmt.Fprintf(&b, "  - %s\n", escape(text))
+		}
 	}
 	b.WriteString("- What to do:\n")
 	for _, rem := range r.remedies {

@@ -14,7 +14,7 @@ import (
 const completionHelp = `usage: go tool distkit completion bash|zsh|fish
 
 Prints a shell completion script for commands, flags, programs and clusters. It needs
-the command to be installed: go install github.com/distkit/dist/cmd/distkit. The
+distkit on your PATH: run go install ./cmd/distkit in a checkout of dist. The
 script gets its completions from the command, so it is never out of date.
 
 Examples:

@@ -37,9 +37,8 @@ const preamble = `<!-- Generated from the help texts of the commands. DO NOT EDI
 
 # Commands
 
-Plain ` + "`go test`" + ` needs none of these commands. ` + "`go get -tool github.com/distkit/dist/cmd/distkit`" + ` makes ` + "`go tool distkit`" + ` available in a module.
-` + "`go install github.com/distkit/dist/cmd/distkit@latest`" + ` puts ` + "`distkit`" + ` on the path. ` + "`cmd/dist`" + ` is the same command under its old name; ` + "`go tool dist`" + `
-is a tool of the Go distribution.
+Plain ` + "`go test`" + ` needs none of these commands. dist is not published yet: the [README](../../README.md#use-it-in-your-module) shows how to add them to your module from a checkout.
+To put ` + "`distkit`" + ` on your PATH, run ` + "`go install ./cmd/distkit`" + ` in the checkout. ` + "`cmd/dist`" + ` builds the same command, but ` + "`go tool dist`" + ` runs Go's own tool of that name.
 
 Flags can appear anywhere on the command line. The exit status is 0 on success, 1 if tests or checks failed, 2 for errors in usage or environment. With ` + "`-json`" + `
 a command prints JSON on standard output. Field names are stable, fields may be added, and empty fields are omitted.
@@ -57,7 +56,7 @@ var formats = map[string]string{
 With ` + "`-json`" + ` the line is an object: ` + "`summary`" + ` with ` + "`packages`, `tests`, `started`, `reused`, `replaced`, `ready_p50_ms`, `ready_p95_ms`" + `; ` + "`skipped`" + ` and
 ` + "`failed`" + `, lists of ` + "`reason`, `code`, `tests`" + `; ` + "`cached`, `unfinished`, `unknown`" + `, lists of packages; the counts ` + "`retried`" + ` (starts), ` + "`reduced`" + ` (clusters smaller than requested),
 ` + "`waited`" + ` (tests, for capacity on this machine) and ` + "`overcommit`" + ` (clusters over that capacity); ` + "`lost_coverage` and `idle_faults`" + `, each a list of ` + "`package`, `test`, `text`" + `; ` + "`failures`" + ` (tests that had a cluster), a list of ` + "`package`, `test`, `at`, `text`" + `; ` + "`findings`" + `, a list of ` + "`at`, `text`" + `; ` + "`artifacts`" + `, a list of
-` + "`package`, `dir`" + `; and ` + "`unbuilt`" + ` if packages do not compile that may need clusters.
+` + "`package`, `dir`" + `; and ` + "`unbuilt`" + ` if packages that may need clusters do not compile.
 
 With an ` + "`-overlay`" + ` of your own, distkit cannot generate a missing bootstrap for the run. It says so; run ` + "`distgen ./...`" + ` first. If distkit is killed, go test and its nodes exit too (on
 Linux); ` + "`distkit clean`" + ` removes the directory that is left.`,

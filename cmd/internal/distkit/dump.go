@@ -28,8 +28,8 @@ anything. Without arguments it dumps all of your nodes and test processes on thi
 machine. A node name, such as node-2, can be given on its own.
 
 Nodes of the test binary are queried through their test process. For a program,
-distkit dump tries net/http/pprof on each of its ports, and reports it if none serves
-that. There is no fallback: SIGQUIT makes a Go program print its stacks, but also
+distkit dump tries net/http/pprof on each of its ports, and reports an error if none
+serves it. There is no fallback: SIGQUIT makes a Go program print its stacks, but also
 kills it. A node that is paused, or stopped in a debugger, cannot respond either.
 
   -profile NAME   take a profile of each process instead: cpu, trace, heap, allocs,
