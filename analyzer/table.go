@@ -100,7 +100,7 @@ var Findings = []Finding{
 		Code:  Unused,
 		Title: "directive of a test that never calls dist.Require",
 		Text:  "The directive declares what the test needs, and `dist.Require` acquires it. Without the call, the test runs without a cluster and passes without testing what it should. Not reported if the test passes its `t` somewhere distvet cannot follow, such as to a function value or a test suite, or runs subtests defined elsewhere, such as in a package-level table.",
-		Bad:   "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := newFakeCluster()",
+		Bad:   "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\t… // starts servers by itself\n}",
 		Good:  "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)",
 	},
 	{
@@ -189,8 +189,8 @@ var Findings = []Finding{
 		Code:  InFuzz,
 		Title: "dist.Require inside f.Fuzz",
 		Text:  "The function given to `f.Fuzz` runs for every input, many times a second. The cluster belongs to the fuzz target around it.",
-		Bad:   "f.Fuzz(func(t *testing.T, in []byte) {\n\tc := dist.Require(t)",
-		Good:  "c := dist.Require(f)\nf.Fuzz(func(t *testing.T, in []byte) {",
+		Bad:   "func FuzzPut(f *testing.F) {\n\tf.Fuzz(func(t *testing.T, in []byte) {\n\t\tc := dist.Require(t)",
+		Good:  "func FuzzPut(f *testing.F) {\n\tc := dist.Require(f)\n\tf.Fuzz(func(t *testing.T, in []byte) {",
 	},
 	{
 		Code:  InSynctest,
@@ -211,7 +211,7 @@ var Findings = []Finding{
 		Code:  OutsideTest,
 		Title: "dist.Require outside a test",
 		Text:  "A lease ends with its test, and there is no test in `TestMain`, `init`, an example, a package variable initializer or a function that runs on a node. To keep nodes running between tests, use `reuse`.",
-		Bad:   "func TestMain(m *testing.M) {\n\tcluster = dist.Require(nil)",
+		Bad:   "func TestMain(m *testing.M) {\n\tc := dist.Require(nil)",
 		Good:  "func TestLeader(t *testing.T) {\n\tc := dist.Require(t, dist.Reuse())",
 	},
 
@@ -220,14 +220,14 @@ var Findings = []Finding{
 		Code:  NotPlain,
 		Title: "function that a node cannot look up",
 		Text:  "A node runs the same binary and looks the function up in it. A function literal or a method value is bound to variables that exist only in the test process. An instance of a generic function for a type parameter, or for a type declared inside a function, has no name that generated code could refer to.",
-		Bad:   "dist.Call(ctx, n, func(ctx context.Context, in int) (int, error) { return in + base, nil }, 1)",
-		Good:  "func add(ctx context.Context, in [2]int) (int, error) { return in[0] + in[1], nil }\n\ndist.Call(ctx, n, add, [2]int{1, base})",
+		Bad:   "base := 10\ndist.Call(ctx, n, func(ctx context.Context, in int) (int, error) { return in + base, nil }, 1)",
+		Good:  "func add(ctx context.Context, in [2]int) (int, error) { return in[0] + in[1], nil }\n\nbase := 10\ndist.Call(ctx, n, add, [2]int{1, base})",
 	},
 	{
 		Code:  Unregistered,
 		Title: "function of a helper package that is not registered",
 		Text:  "distgen registers the functions that test files refer to. A non-test package registers its own node functions in an init function, which covers every test binary it is linked into.",
-		Bad:   "func Start(ctx context.Context, n *dist.Node) (string, error) {\n\treturn dist.Call(ctx, n, start, struct{}{})\n}",
+		Bad:   "func start(context.Context, struct{}) (string, error) { … }\n\nfunc Start(ctx context.Context, n *dist.Node) (string, error) {\n\treturn dist.Call(ctx, n, start, struct{}{})\n}",
 		Good:  "func init() { dist.Register(start) }",
 	},
 	{
@@ -257,7 +257,7 @@ var Findings = []Finding{
 		Code:  OtherProcess,
 		Title: "package variable used as if two processes shared it",
 		Text:  "A node is a separate process with its own package variables. A node does not see what the test sets before a call, and the test does not see what a function sets on a node. Pass values as arguments and results. Reported for variables that only tests set and that functions in test files read on nodes, and for variables that are set only on nodes and read by the test.",
-		Bad:   "var peers []string\n\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)\n\tpeers = c.Addrs(\"raft\")\n\tdist.CallAll(t.Context(), c, start, struct{}{})",
+		Bad:   "var peers []string\n\nfunc start(context.Context, struct{}) (struct{}, error) { … } // reads peers\n\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)\n\tpeers = c.Addrs(\"raft\")\n\tdist.CallAll(t.Context(), c, start, struct{}{})",
 		Good:  "func start(ctx context.Context, peers []string) (struct{}, error) { … }\n\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)\n\tdist.CallAll(t.Context(), c, start, c.Addrs(\"raft\"))",
 		Guess: true,
 	},
@@ -281,8 +281,8 @@ var Findings = []Finding{
 		Code:  Handmade,
 		Title: "testing.T made by hand on a node",
 		Text:  "Only package testing can create a working `t`. One that a function creates itself belongs to no test: failures from `assert` are lost, and after `require` the test knows only that the function exited. `dist.T(ctx)` reports to the test; a helper that takes a `*testing.T` can take a `testing.TB` instead. Not reported if the function uses the assertion's result or calls `t.Failed()`, if the value is passed as a `testing.TB` to another package, which may use it for more than failing, or in functions that the test process may also call.",
-		Bad:   "func check(ctx context.Context, want int) (struct{}, error) {\n\tassert.Equal(&testing.T{}, want, cache.Len())",
-		Good:  "func check(ctx context.Context, want int) (struct{}, error) {\n\tassert.Equal(dist.T(ctx), want, cache.Len())",
+		Bad:   "func assertEmpty(t testing.TB, dir string) { … }\n\nfunc check(ctx context.Context, dir string) error {\n\tassertEmpty(&testing.T{}, dir)",
+		Good:  "func check(ctx context.Context, dir string) error {\n\tassertEmpty(dist.T(ctx), dir)",
 	},
 
 	// The generated files.
@@ -297,8 +297,8 @@ var Findings = []Finding{
 		Code:  LateMain,
 		Title: "TestMain with statements before dist.Main",
 		Text:  "Code before `dist.Main` runs on every node. `dist.Main` accepts any value with a `Run() int` method and calls it only in the test process: put setup and cleanup there. `-fix` does so for a TestMain that passes `m` nowhere else and has no `return`.",
-		Bad:   "func TestMain(m *testing.M) {\n\tsetUp()\n\tos.Exit(dist.Main(m))\n}",
-		Good: "type withSetUp struct{ *testing.M }\n\nfunc (m withSetUp) Run() int {\n\tsetUp()\n\tdefer cleanUp()\n\treturn m.M.Run()\n}\n\n" +
+		Bad:   "func TestMain(m *testing.M) {\n\t… // set up\n\tos.Exit(dist.Main(m))\n}",
+		Good: "type withSetUp struct{ *testing.M }\n\nfunc (m withSetUp) Run() int {\n\t… // set up, and defer the cleanup\n\treturn m.M.Run()\n}\n\n" +
 			"func TestMain(m *testing.M) { os.Exit(dist.Main(withSetUp{m})) }",
 	},
 	{

@@ -13,13 +13,13 @@ func TestFindingsAreDocumented(t *testing.T) {
 const usage = "    go vet -vettool=\"$(go tool -n distvet)\" ./...\n\n" +
 	"This reports findings, and rechecks only what has changed. `-fix` applies the suggested fixes, and `-fix -diff` shows them. " +
 	"With `-json`, the category is the finding's name. `go tool distvet ./...` does the same without `go vet`. " +
-	"distvet also runs [in golangci-lint](ci.md#linters-and-editors).\n\n" +
+	"distvet also runs [in golangci-lint](../adopting.md#linters-and-editors).\n\n" +
 	"## Suppressing findings\n\n" +
 	"When in doubt, distvet stays silent; each entry below says when the finding is and is not reported. " +
 	"distvet does not follow calls through function values, variables or interfaces.\n\n" +
 	"`//dist:ignore CODE reason` silences one finding. Put it at the end of the line, or on a line above, where it applies to its own comment block and to the first line below it. " +
 	"CODE is the name in brackets at the end of the message:\n\n" +
-	"```go\ndist.Call(ctx, n, setDir, dir) //dist:ignore unregistered the plugin registers it\n```\n\n" +
+	"```go\ndist.Call(ctx, n, start, struct{}{}) //dist:ignore unregistered the plugin registers it\n```\n\n" +
 	"Each finding has a flag, `-dist.CODE`, that disables it for a run. The same flag enables findings that are off by default because they can be false positives:\n\n" +
 	"    go vet -vettool=\"$(go tool -n distvet)\" -dist.unused=false -dist.otherprocess ./...\n\n" +
 	"`-dist.bootstrap=false` disables both findings about generated files. `distgen` has no such flags: it always stops if a test's requirements are ambiguous.\n\n" +

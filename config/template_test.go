@@ -234,12 +234,17 @@ func TestSizesNotTried(t *testing.T) {
 	}
 }
 
-// TestProgramsPage reads what docs/reference/programs.md shows.
+// TestProgramsPage reads what docs/programs.md and docs/reference/programs.md show.
 func TestProgramsPage(t *testing.T) {
+	guide, err := os.ReadFile("../docs/programs.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	page, err := os.ReadFile("../docs/reference/programs.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	page = append(guide, page...)
 	var blocks []string
 	for _, part := range strings.Split(string(page), "```toml\n")[1:] {
 		block, _, _ := strings.Cut(part, "```")
@@ -249,15 +254,12 @@ func TestProgramsPage(t *testing.T) {
 		t.Fatalf("%d examples", len(blocks))
 	}
 	for _, block := range blocks {
-		if !strings.HasPrefix(block, "[") {
-			block = "[program.x]\ncommand = ['x']\nports = ['peer']\n" + block
-		}
-		block = strings.NewReplacer("templates/sentinel.conf", os.DevNull, "testdata/certs", ".").Replace(block)
+		block = strings.NewReplacer("templates/extra.conf", os.DevNull, "Dockerfile", os.DevNull, "testdata/certs", ".", "testdata/sql", ".").Replace(block)
 		if got := messages(t, block); len(got) > 0 {
 			t.Errorf("%s\n%s", block, got)
 		}
 	}
-	wrong := messages(t, strings.Replace(blocks[0], `.Listen \"client`, `.Listen \"cleint`, 1))
+	wrong := messages(t, strings.Replace(blocks[len(blocks)-1], `.Listen "client`, `.Listen "cleint`, 1))
 	if len(wrong) != 1 || !strings.Contains(string(page), wrong[0]+"\n") {
 		t.Errorf("the page does not show this: %q", wrong)
 	}

@@ -20,7 +20,7 @@ import (
 
 var dist = policy{
 	releases: []release{
-		{commit: "2703e3768dcc5b9bac63092176c55eb6568e35f4", upgradeGuide: "docs/reference/compatibility.md"},
+		{commit: "2703e3768dcc5b9bac63092176c55eb6568e35f4", upgradeGuide: "docs/reference/upgrading.md"},
 		{commit: "f3e7fd527c46fb21738e23bb6c88cd0163f4b572"},
 		{commit: "34bc0cf8ff10427a8c030e76af2fc437966c80e9"},
 	},

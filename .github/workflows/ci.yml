@@ -46,7 +46,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: go test -count=100 ./examples/note ./examples/quickstart ./examples/guide/visits
+      - run: go test -count=100 ./examples/note ./examples/quickstart ./examples/guide/calls
       - run: go test -count=10 -run='^Test(Nodes|Serve|ProgramAndDamage|Explore)$' ./runtime/engine/process/testdata/macos
       - run: go test ./runtime/manager/allowance
       - uses: actions/upload-artifact@v6

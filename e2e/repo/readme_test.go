@@ -1,6 +1,7 @@
 package repo_test
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -19,28 +20,67 @@ func TestReadme(t *testing.T) {
 	}
 }
 
-// Links between the documents lead to a file, and to a heading that it has.
-func TestDocumentsLinkToFiles(t *testing.T) {
+// The README and the guide stay short enough to read.
+func TestLengthOfTheManual(t *testing.T) {
 	t.Chdir(root)
-	docs, err := filepath.Glob("docs/*/*.md")
+	for pattern, limit := range map[string]int{"README.md": 800, "docs/*.md": 12000} {
+		pages, _ := filepath.Glob(pattern)
+		words := 0
+		for _, page := range pages {
+			words += len(strings.Fields(readFile(t, page)))
+		}
+		if words == 0 || words > limit {
+			t.Errorf("%s has %d words, and the limit is %d: move details to docs/reference", pattern, words, limit)
+		}
+	}
+}
+
+// Links in pages lead to a file, and to a heading that it has. So do the pages that messages and comments name.
+func TestLinks(t *testing.T) {
+	t.Chdir(root)
+	link := regexp.MustCompile(`\]\(([^)#]*)(?:#([^)]*))?\)`)
+	code := regexp.MustCompile("(?s)\n```.*?\n```|`[^`\n]*`") // New[op](t) is none
+	mention := regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+	linked := make(map[string]bool)
+	check := func(from, to, anchor string) {
+		linked[to] = linked[to] || from != to
+		if _, err := os.Stat(to); err != nil {
+			t.Errorf("%s links to %s: %v", from, to, err)
+		} else if anchor != "" && !slices.Contains(anchors(readFile(t, to)), anchor) {
+			t.Errorf("%s links to %s, which has no heading #%s", from, to, anchor)
+		}
+	}
+	err := filepath.WalkDir(".", func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.Name() == ".git" || d.Name() == "testdata":
+			if d.IsDir() {
+				return fs.SkipDir
+			}
+		case filepath.Ext(name) == ".md":
+			for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(readFile(t, name), ""), -1) {
+				if m[1] == "" {
+					check(name, name, m[2])
+				} else if !strings.Contains(m[1], "://") {
+					check(name, filepath.Join(filepath.Dir(name), m[1]), m[2])
+				}
+			}
+		case filepath.Ext(name) == ".go" || filepath.Ext(name) == ".toml":
+			for _, m := range mention.FindAllStringSubmatch(readFile(t, name), -1) {
+				check(name, filepath.FromSlash(m[1]), m[2])
+			}
+		}
+		return nil
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	link := regexp.MustCompile(`\]\(([^)#]*)(?:#([^)]*))?\)`)
-	code := regexp.MustCompile("(?s)\n```.*?\n```|`[^`\n]*`") // New[op](t) is none
-	for _, doc := range append(docs, "docs/tutorial.md", "README.md", "SECURITY.md", "examples/README.md") {
-		for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(readFile(t, doc), ""), -1) {
-			if strings.Contains(m[1], "://") {
-				continue
-			}
-			to := doc
-			if m[1] != "" {
-				to = filepath.Join(filepath.Dir(doc), m[1])
-			}
-			if _, err := os.Stat(to); err != nil {
-				t.Errorf("%s links to %s: %v", doc, m[1], err)
-			} else if m[2] != "" && !slices.Contains(anchors(readFile(t, to)), m[2]) {
-				t.Errorf("%s links to %s, which has no heading #%s", doc, to, m[2])
+	for _, pattern := range []string{"docs/*.*", "docs/reference/*"} {
+		files, _ := filepath.Glob(pattern)
+		for _, file := range files {
+			if !linked[file] {
+				t.Errorf("nothing links to %s", file)
 			}
 		}
 	}

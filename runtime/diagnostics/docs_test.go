@@ -43,7 +43,7 @@ diagnosis, the cause, the evidence, what to do, and what dist did instead.
 
 If several nodes fail for the same cause, there is one message for all of them. If one cause stops many tests of a package,
 only the first test prints the full message. The others print the code, the cause and the name of the first test.
-[When it fails](failures.md) describes the rest of the output, and which files are kept, and where.
+[When a test fails](../when-it-fails.md) describes the rest of the output, and which files are kept, and where.
 
 This page lists every diagnosis by its code. Words in capitals in a cause or a remedy (PATH, ADDRESS, …) are placeholders: the message has the real values.
 The cause may also be the underlying error or panic, quoted as it is. A remedy for one operating system is shown only on that system.

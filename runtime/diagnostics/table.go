@@ -1346,7 +1346,7 @@ var mainRemedies = always(
 	"make this the first statement of TestMain: os.Exit(dist.Main(m))",
 	"move setup and cleanup into a wrapper, which only the test process runs:\n"+
 		"type withSetUp struct{ *testing.M }\n"+
-		"func (m withSetUp) Run() int { setUp(); defer cleanUp(); return m.M.Run() }\n"+
+		"func (m withSetUp) Run() int { /* set up, and defer the cleanup */ return m.M.Run() }\n"+
 		"func TestMain(m *testing.M) { os.Exit(dist.Main(withSetUp{M: m})) }",
 	"go vet -vettool=\"$(go tool -n distvet)\" -fix . makes either change in a simple TestMain",
 )

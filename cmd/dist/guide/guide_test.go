@@ -2,6 +2,8 @@
 package guide
 
 import (
+	"errors"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,9 +20,9 @@ import (
 // copy, in a module without a workspace. The page of "" brings its own files and
 // begins from nothing.
 var pages = map[string]string{
-	"ci.md":            "flake",
-	"first-test.md":    "",
 	"programs.md":      "store",
+	"reference/ci.md":  "flake",
+	"tutorial.md":      "",
 	"when-it-fails.md": "flake",
 }
 
@@ -57,6 +59,7 @@ func TestGuide(t *testing.T) {
 				// Once more shows that a test can be repeated, and tables of
 				// dist test and of the builds of programs what becomes of -race.
 				"-count=20 ", "-count=2 ", " -race ", " ",
+				"DIST_EXPLORE=2m ", "DIST_EXPLORE=2m DIST_EXPLORE_SHRINK=10s ",
 			)}
 			s.env = append(os.Environ(), "PATH="+bin+string(filepath.ListSeparator)+os.Getenv("PATH"), "HOME="+home, "XDG_CACHE_HOME=", "TMPDIR="+home, "CI=", "GITHUB_ACTIONS=")
 			s.env = append(append(s.env, script.Offline...), caches...)
@@ -112,23 +115,13 @@ func TestReadme(t *testing.T) {
 	}
 }
 
-// manual returns the written pages of docs, by their names.
+// manual returns the written pages, by their paths below docs.
 func manual(t *testing.T, root string) map[string]string {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no pages: %v", err)
-	}
-	texts := make(map[string]string)
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !strings.HasPrefix(string(text), "<!-- ") { // generated, and held to the code elsewhere
-			texts[filepath.Base(file)] = string(text)
-		}
-	}
+	texts := readAll(t, os.DirFS(filepath.Join(root, "docs")), ".", ".md")
+	maps.DeleteFunc(texts, func(_, text string) bool {
+		return strings.HasPrefix(text, "<!-- ") // generated, and held to the code elsewhere
+	})
 	return texts
 }
 
@@ -143,7 +136,7 @@ type block struct {
 func (b block) runs() bool { return b.language == "sh" || b.language == "console" }
 
 func blocksOf(page string) (blocks []block) {
-	named := regexp.MustCompile(`^\*\*([\w.]+)\*\*$`)
+	named := regexp.MustCompile(`^\*\*([\w/]+\.\w+)\*\*$`)
 	var b *block
 	file := ""
 	n := 0
@@ -183,7 +176,8 @@ func (s *session) follow(page string, files bool) {
 	for _, b := range blocksOf(page) {
 		switch {
 		case b.file != "" && files:
-			if err := os.WriteFile(filepath.Join(s.dir, b.file), []byte(b.text), 0o666); err != nil {
+			file := filepath.Join(s.dir, b.file)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o777), os.WriteFile(file, []byte(b.text), 0o666)); err != nil {
 				s.t.Fatal(err)
 			}
 		case b.language == "sh":
@@ -254,43 +248,4 @@ func copyExamples(dir, root string) error {
 		return err
 	}
 	return script.WriteModule(dir, "github.com/distkit/dist/examples", root)
-}
-
-// TestGuideShowsTheExamples holds each whole test of the manual to be a piece of the
-// examples, which are tested: a file, or lines of one as they stand. A test from which
-// something is left out has an "…".
-func TestGuideShowsTheExamples(t *testing.T) {
-	root := script.Repository(t)
-	var sources []string
-	for _, name := range []string{"guide", "grpc", "bugs", "containers"} {
-		err := filepath.WalkDir(filepath.Join(root, "examples", name), func(path string, e os.DirEntry, err error) error {
-			if err == nil && !e.IsDir() {
-				var b []byte
-				b, err = os.ReadFile(path)
-				sources = append(sources, string(b))
-			}
-			return err
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	whole := regexp.MustCompile(`(?m)^func Test\w+\(t `)
-	shown := 0
-	for name, text := range manual(t, root) {
-		for _, b := range blocksOf(text) {
-			if b.language != "yaml" && !whole.MatchString(b.text) || strings.Contains(b.text, "…") {
-				continue
-			}
-			shown++
-			if !slices.ContainsFunc(sources, func(source string) bool {
-				return b.text == source || b.file == "" && strings.Contains("\n"+source, "\n"+b.text)
-			}) {
-				t.Errorf("docs/%s: the block at line %d is not in examples/guide, examples/grpc, examples/bugs or examples/containers:\n%s", name, b.line, b.text)
-			}
-		}
-	}
-	if shown < 5 {
-		t.Errorf("only %d tests are shown", shown)
-	}
 }

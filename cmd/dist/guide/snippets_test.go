@@ -25,9 +25,9 @@ import (
 // givenFile declares the packages and names that snippets use without declaring them.
 const givenFile = "cmd/dist/guide/testdata/given.go"
 
-// TestSnippetsCompile checks every Go block of every Markdown file in the repository.
-// A block is either an excerpt of a file under examples, which is compiled there, or it
-// type-checks together with givenFile.
+// TestSnippetsCompile checks every Go block of every Markdown file in the repository. A block may use
+// only what its page or givenFile declares. An excerpt of a file under examples may also use that
+// file's imports. The tutorial's files are compiled by TestGuide.
 func TestSnippetsCompile(t *testing.T) {
 	repo := os.DirFS(script.Repository(t))
 	c := newCompiler(t, repo)
@@ -35,10 +35,11 @@ func TestSnippetsCompile(t *testing.T) {
 	t.Run("manual", func(t *testing.T) {
 		count := 0
 		for name, text := range readAll(t, repo, ".", ".md") {
-			for _, b := range goBlocks(text) {
+			blocks := goBlocks(text)
+			for _, b := range blocks {
 				count++
-				if err := c.check(name, b); err != nil {
-					t.Errorf("%s:%d: the snippet does not compile:\n%v\nFix it, copy it verbatim from a file under examples/, or declare what it takes for granted in %s.", name, b.line, err, givenFile)
+				if err := c.check(name, b, blocks); err != nil {
+					t.Errorf("%s:%d: the snippet does not compile:\n%v\nFix it, or declare on its page what it uses.", name, b.line, err)
 				}
 			}
 		}
@@ -51,6 +52,10 @@ func TestSnippetsCompile(t *testing.T) {
 		{"statements", "c := dist.Require(t)\n…\nc.Heal()", ""},
 		{"declaration and its use", "func start(context.Context, int) (int, error) { … }\ndist.Call(ctx, n, start, 1)", ""},
 		{"start of a function", "func size() int {\n\tt.Run(\"\", func(t *testing.T) {", ""},
+		{"declared in another block", "dist.Do(ctx, n, put, \"x\")", ""},
+		{"does not fit another block", "dist.Do(ctx, n, put, 1)", "cannot use 1"},
+		{"declared nowhere", "dist.Do(ctx, n, get, 1)", "undefined: get"},
+		{"excerpt that calls a helper", "c.Serve(ctx, serve)", "undefined: serve"},
 		{"excerpt", "gomega.RegisterFailHandler(ginkgo.Fail)", ""},
 		{"changed excerpt", "gomega.RegisterFailHandler(ginkgo.Fails)", "page.md:3:1: undefined: gomega"},
 		{"misspelled method", "n.Kill()\nn.Restrat(ctx)", "page.md:4:3: n.Restrat undefined"},
@@ -62,7 +67,8 @@ func TestSnippetsCompile(t *testing.T) {
 		{"syntax", "n.Kill()\nn.Restart(ctx))", "page.md:4:15: expected"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			err := c.check("page.md", goBlocks("- In a list:\n  ```go\n" + test.code + "\n  ```\n")[0])
+			blocks := goBlocks("- In a list:\n  ```go\n" + test.code + "\n  ```\n```go\nfunc put(context.Context, string) error { … }\n```\n")
+			err := c.check("page.md", blocks[0], blocks)
 			if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 				t.Errorf("got error %v, want %q", err, test.want)
 			}
@@ -70,10 +76,10 @@ func TestSnippetsCompile(t *testing.T) {
 	}
 }
 
-// goBlocks returns the Go blocks of a page, including those indented under a list item.
+// goBlocks returns the Go snippets of a page, including those indented under a list item, but no named files.
 func goBlocks(page string) []block {
 	page = regexp.MustCompile("(?m)^[ \t]+```").ReplaceAllString(page, "```")
-	return slices.DeleteFunc(blocksOf(page), func(b block) bool { return b.language != "go" && b.language != "golang" })
+	return slices.DeleteFunc(blocksOf(page), func(b block) bool { return b.language != "go" && b.language != "golang" || b.file != "" })
 }
 
 // readAll returns the files under dir that have the extension ext, by path.
@@ -162,17 +168,11 @@ var (
 	unused        = regexp.MustCompile(`(declared|imported)( as \w+)? and not used`)
 )
 
-// check returns the compile errors of a block, with their positions in the page.
+// check returns the compile errors of a block, with their positions in the page, whose blocks are all.
 // Unused variables and imports are allowed, "…" stands for omitted statements, and the
 // block may stop in the middle of a function.
-func (c *compiler) check(page string, b block) error {
-	excerpt := unindent(b.text)
-	if slices.ContainsFunc(c.examples, func(file string) bool { return strings.Contains(file, excerpt) }) {
-		return nil
-	}
-	code := strings.ReplaceAll(packageClause.ReplaceAllString(b.text, ""), "…", "panic(0)")
-	closers := unclosed(code)
-	snippet, err := c.parse(page, b.line+1, code+closers)
+func (c *compiler) check(page string, b block, all []block) error {
+	snippet, err := c.parse(page, b)
 	if err != nil {
 		return err
 	}
@@ -180,26 +180,56 @@ func (c *compiler) check(page string, b block) error {
 	if err != nil {
 		return err
 	}
-	// The snippet's own declarations take precedence.
-	for _, name := range declared(given) {
-		if slices.ContainsFunc(declared(snippet), func(own *ast.Ident) bool { return own.Name == name.Name }) {
-			name.Name = "_"
+	files := []*ast.File{snippet}
+	for _, other := range all {
+		if file, err := c.parse("elsewhere", other); err == nil && other != b {
+			files = append(files, file)
 		}
+	}
+	files = append(files, given)
+	// The first declaration of a name counts.
+	seen := make(map[string]bool)
+	for _, file := range files {
+		for _, name := range declared(file) {
+			if seen[name.Name] {
+				name.Name = "_"
+			}
+			seen[name.Name] = true
+		}
+	}
+	// This module does not depend on all that the examples import, so those uses are compiled only there.
+	var source string
+	if i := slices.IndexFunc(c.examples, func(file string) bool { return strings.Contains(file, unindent(b.text)) }); i >= 0 {
+		source = c.examples[i]
 	}
 	var errs []error
 	config := types.Config{Importer: c.importer, Error: func(err error) {
-		msg := err.(types.Error).Msg
-		if !unused.MatchString(msg) && (closers == "" || msg != "missing return") {
+		e := err.(types.Error)
+		name, undefined := strings.CutPrefix(e.Msg, "undefined: ")
+		switch {
+		case e.Pos < snippet.FileStart || e.Pos > snippet.FileEnd:
+		case unused.MatchString(e.Msg):
+		case e.Msg == "missing return" && unclosed(b.text) != "":
+		case undefined && imports(source, name):
+		case source != "" && strings.Contains(e.Msg, "has no field or method"): // of an embedded type from such a package
+		default:
 			errs = append(errs, err)
 		}
 	}}
-	config.Check("snippet", c.fset, []*ast.File{given, snippet}, nil)
+	config.Check("snippet", c.fset, files, nil)
 	return errors.Join(errs...)
 }
 
-// parse parses code, which starts at the given line of page, as any number of
-// declarations followed by any number of statements.
-func (c *compiler) parse(page string, line int, code string) (*ast.File, error) {
+// imports reports whether an unindented file imports a package of that name.
+func imports(file, name string) bool {
+	return regexp.MustCompile(`(?m)^(` + name + ` ".*|".*[/"]` + name + `(/v\d+|[.-]go)?)"$`).MatchString(file)
+}
+
+// parse parses a block of page as any number of declarations followed by any number of statements.
+func (c *compiler) parse(page string, b block) (*ast.File, error) {
+	code := strings.ReplaceAll(packageClause.ReplaceAllString(b.text, ""), "…", "panic(0)")
+	code += unclosed(code)
+	line := b.line + 1
 	header := "package snippet;"
 	if !importDecl.MatchString(code) {
 		header += c.imports

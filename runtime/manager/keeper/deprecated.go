@@ -1,5 +1,5 @@
 // Package keeper forwards to package cluster, which has replaced it.
-// docs/reference/compatibility.md lists the fields and methods that differ.
+// docs/reference/upgrading.md lists the fields and methods that differ.
 //
 // Deprecated: Use [github.com/distkit/dist/runtime/cluster].
 package keeper

@@ -1,0 +1,120 @@
+package guide
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/cmd/internal/script"
+)
+
+// TestGuideShowsTheExamples holds each whole test of the manual to be a piece of the
+// examples, which are tested: a file, or lines of one as they stand. A test from which
+// something is left out has an "…".
+func TestGuideShowsTheExamples(t *testing.T) {
+	root := script.Repository(t)
+	var sources []string
+	for _, name := range []string{"guide", "grpc", "bugs", "containers"} {
+		err := filepath.WalkDir(filepath.Join(root, "examples", name), func(path string, e os.DirEntry, err error) error {
+			if err == nil && !e.IsDir() {
+				var b []byte
+				b, err = os.ReadFile(path)
+				sources = append(sources, string(b))
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	whole := regexp.MustCompile(`(?m)^func Test\w+\(t `)
+	shown := 0
+	for name, text := range manual(t, root) {
+		for _, b := range blocksOf(text) {
+			if b.file != "" || b.language != "yaml" && !whole.MatchString(b.text) || strings.Contains(b.text, "…") {
+				continue
+			}
+			shown++
+			if !slices.ContainsFunc(sources, func(source string) bool { return strings.Contains("\n"+source, "\n"+b.text) }) {
+				t.Errorf("docs/%s: the block at line %d is not in examples/guide, examples/grpc, examples/bugs or examples/containers:\n%s", name, b.line, b.text)
+			}
+		}
+	}
+	if shown < 5 {
+		t.Errorf("only %d tests are shown", shown)
+	}
+}
+
+// TestTutorialEndsAsTheExample checks that examples/guide/kv has the last version of each file of the tutorial.
+func TestTutorialEndsAsTheExample(t *testing.T) {
+	root := script.Repository(t)
+	files := make(map[string]string)
+	for _, b := range blocksOf(manual(t, root)["tutorial.md"]) {
+		if b.file != "" {
+			files[b.file] = strings.ReplaceAll(b.text, "example.com/kv", "github.com/distkit/dist/examples/guide/kv")
+		}
+	}
+	for name, want := range files {
+		if got, err := os.ReadFile(filepath.Join(root, "examples/guide/kv", name)); string(got) != want {
+			t.Errorf("examples/guide/kv/%s is not the tutorial's: %v", name, err)
+		}
+	}
+	if len(files) == 0 {
+		t.Error("the tutorial has no files")
+	}
+}
+
+// TestSnippetsFitConfiguration checks that on a page with programs in TOML, the directives
+// name only those, and the Go code only their ports.
+func TestSnippetsFitConfiguration(t *testing.T) {
+	for name, text := range manual(t, script.Repository(t)) {
+		for _, missing := range unconfigured(text) {
+			t.Errorf("docs/%s uses %s, which its configuration lacks", name, missing)
+		}
+	}
+	const page = "```toml\n[program.kv]\nports = [\"client\"]\n```\n```go\n//dist:nodes=1 program=store\nn.Addr(\"http\"), n.Addr(\"client\")\n```\n"
+	if got, want := unconfigured(page), []string{"program=store", `Addr("http")`}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// unconfigured returns the uses of programs and ports that a page's configuration lacks, if it has one.
+func unconfigured(page string) (missing []string) {
+	code := make(map[string]string) // by language
+	for _, b := range blocksOf(page) {
+		code[b.language] += b.text
+	}
+	if !strings.Contains(code["toml"], "[program.") {
+		return nil
+	}
+	for _, m := range regexp.MustCompile(`program=([\w-]+)|Addrs?\("(\w+)"\)`).FindAllStringSubmatch(code["go"], -1) {
+		if !regexp.MustCompile(`\[program\.` + m[1] + `\]|\bports\b.*\b` + cmp.Or(m[2], "$^") + `\b`).MatchString(code["toml"]) {
+			missing = append(missing, m[0])
+		}
+	}
+	return missing
+}
+
+// TestAdapterSignatures checks the interfaces that the guide shows against the source of package workload,
+// where optional methods are in comments.
+func TestAdapterSignatures(t *testing.T) {
+	repo := os.DirFS(script.Repository(t))
+	var source string
+	for _, text := range readAll(t, repo, "workload", ".go") {
+		source += text
+	}
+	page := manual(t, script.Repository(t))["checking.md"]
+	methods := regexp.MustCompile(`(?m)^\t([A-Z]\w+\(.*)$`).FindAllStringSubmatch(page, -1)
+	for _, m := range methods {
+		if !strings.Contains(source, strings.ReplaceAll(m[1], "workload.", "")) {
+			t.Errorf("package workload has no method %s", m[1])
+		}
+	}
+	if len(methods) < 11 {
+		t.Errorf("the guide shows only %d methods", len(methods))
+	}
+}

@@ -1,0 +1,19 @@
+package kv
+
+import (
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/workload"
+)
+
+//dist:nodes=3 program=kv
+func TestProgram(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		w := workload.Register(t, c, dial)
+		t.Faults(c)
+		w.Check()
+	})
+}
