@@ -132,7 +132,7 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	before := t.scope.Tally.Counts().Operations
 	steps = x.run(steps)
 	t.addSteps(x.cluster.Nodes, steps, t.scope.Tally.Counts().Operations-before)
-	x.conclude()
+	x.conclude(began)
 }
 
 // anyFileAsAll returns drawn steps as they can be saved before they have chosen their files.

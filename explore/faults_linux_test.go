@@ -209,11 +209,15 @@ func TestFaultsAreDrawnAndReplayed(t *testing.T) {
 }
 
 //dist:nodes=1
-func TestFaultsNoteEmptyDisks(t *testing.T) {
+func TestFaultsNoteUnusedDisks(t *testing.T) {
 	t.Parallel()
 	for _, writes := range []bool{true, false} {
 		o := replaySteps(t, `{"kind":"power-off","nodes":["all"]}`, func(t *T) {
-			t.Faults(dist.Require(t), Started(func(ctx context.Context, n *dist.Node) error {
+			c := dist.Require(t)
+			if err := c.Node(0).WriteFile(t.Context(), "server.conf", []byte("data = /elsewhere"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			t.Faults(c, Started(func(ctx context.Context, n *dist.Node) error {
 				if writes {
 					return startJournal(ctx, n)
 				}

@@ -322,11 +322,13 @@ func (x *executor) guard(what string) {
 	}
 }
 
-// conclude ends a trial in which nothing more is worth checking.
-func (x *executor) conclude() {
+// conclude notes what the faults since began could not test, and ends a trial in which nothing more is worth checking.
+func (x *executor) conclude(began time.Time) {
 	x.t.Helper()
-	if (x.able[fault.PowerOff] != nil || x.able[fault.PowerOffAt] != nil) && x.ctx.Err() == nil && len(x.inventory(x.cluster.Nodes).Files) == 0 {
-		x.t.leaveOut("loss of unsynced data: no node had a file in its own directory")
+	// Having files is not enough: a server may read its configuration there, and keep its data elsewhere.
+	wrote := func(node string) bool { return x.in.Inventory(x.t.Context(), node).Modified.After(began) }
+	if (x.able[fault.PowerOff] != nil || x.able[fault.PowerOffAt] != nil) && x.ctx.Err() == nil && !slices.ContainsFunc(x.cluster.Nodes, wrote) {
+		x.t.leaveOut("loss of unsynced data: no node wrote to its own directory during the faults")
 	}
 	for _, r := range x.roles {
 		if h := r.seen; h.last == "" && h.vacancy != nil && !x.t.Failed() {

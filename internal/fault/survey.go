@@ -3,6 +3,7 @@ package fault
 import (
 	"context"
 	"errors"
+	"time"
 )
 
 // This file has what package explore asks before it chooses an op.
@@ -36,6 +37,7 @@ func Unavailable(err error) error {
 // An Inventory is what a node has that ops can select. It lacks what cannot be found out now.
 type Inventory struct {
 	Files      map[string]int64 // sizes in bytes, by path; also 0 for some that its disk has had
+	Modified   time.Time        // the last change of its directory, or of anything in it
 	Failpoints []string
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io/fs"
 	"os"
+	"time"
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
@@ -17,19 +18,27 @@ func (l Lease) Inventory(ctx context.Context, node int) fault.Inventory {
 		files[name] = 0
 	}
 	delete(files, "...")
+	var modified time.Time
 	fs.WalkDir(os.DirFS(l.Info.Nodes[node].Dir), ".", func(name string, d fs.DirEntry, err error) error {
-		if delete(files, name); err == nil && d.Type().IsRegular() {
-			if info, err := d.Info(); err == nil {
+		if delete(files, name); err != nil {
+			return nil
+		}
+		if info, err := d.Info(); err == nil {
+			if info.Mode().IsRegular() {
 				files[name] = info.Size()
+			}
+			if info.ModTime().After(modified) {
+				modified = info.ModTime()
 			}
 		}
 		if len(files) > maxFiles {
+			modified = time.Now() // for all we know
 			return fs.SkipAll
 		}
 		return nil
 	})
 	points, _ := l.Do(ctx, lease.Op{Kind: lease.FailpointNames, Node: node})
-	return fault.Inventory{Files: files, Failpoints: points.Names}
+	return fault.Inventory{Files: files, Modified: modified, Failpoints: points.Names}
 }
 
 // maxFiles keeps an inventory quick where a store has a file for each key.
