@@ -25,6 +25,7 @@ type coverage struct {
 	leftOut    map[string]bool
 	limits     []string // sorted
 	sometimes  map[string]bool
+	reached    map[string]bool // by node
 
 	missed  map[int]int // by index: in how many trials that step had no effect
 	excuses map[*excuse.Excuse]int
@@ -37,6 +38,7 @@ type coverage struct {
 func (c *coverage) init() {
 	if c.hits == nil {
 		c.hits, c.uncounted, c.planned, c.leftOut, c.sometimes = map[string]int64{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
+		c.reached = map[string]bool{}
 		c.missed, c.excuses, c.excused = map[int]int{}, map[*excuse.Excuse]int{}, map[*excuse.Excuse]outcome{}
 	}
 }
@@ -61,6 +63,9 @@ func (c *coverage) add(o outcome) {
 	c.limits = slices.Compact(slices.Sorted(slices.Values(append(c.limits, o.limits...))))
 	for name, held := range o.sometimes {
 		c.sometimes[name] = c.sometimes[name] || held
+	}
+	for node, answered := range o.reached {
+		c.reached[node] = c.reached[node] || answered
 	}
 	for step := range o.missed {
 		c.missed[step]++
@@ -153,16 +158,12 @@ func (c *coverage) details() string {
 	}
 	line("hits", ", ", hit...)
 	line("never hit", ", ", never...)
+	line("never answered a client", ", ", unset(c.reached)...)
 	line("left out of some or all trials", "; ", slices.Sorted(maps.Keys(c.leftOut))...)
 	for _, limit := range c.limits {
 		line("note", "", limit)
 	}
-	var unmet []string
-	for _, name := range slices.Sorted(maps.Keys(c.sometimes)) {
-		if !c.sometimes[name] {
-			unmet = append(unmet, name)
-		}
-	}
+	unmet := unset(c.sometimes)
 	if len(c.sometimes) > 0 {
 		fmt.Fprintf(&b, "\nSometimes assertions: %d of %d held", len(c.sometimes)-len(unmet), len(c.sometimes))
 	}
@@ -172,11 +173,20 @@ func (c *coverage) details() string {
 	for _, e := range excuse.Table {
 		if n := c.excuses[e]; n > 0 {
 			line("excused", "", e.Line(n))
-			line("  the first", "", firstLine(c.excused[e].failure))
+			first := firstLine(c.excused[e].failure)
+			if c.verdicts[unknown] > c.verdicts[passed] { // then it is all that explains the search's failure
+				first = strings.ReplaceAll(inert.Text(c.excused[e].failure), "\n", "\n    ")
+			}
+			line("  the first", "", first)
 			line("  its artifacts", "", c.excused[e].artifacts)
 		}
 	}
 	return b.String()
+}
+
+// unset returns the keys whose value is false, in order.
+func unset(flags map[string]bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(flags)), func(key string) bool { return flags[key] })
 }
 
 // idleSteps returns a line, after a newline, for each step of a plan that no replay has executed.

@@ -263,14 +263,17 @@ func TestCoverageDetails(t *testing.T) {
 	c.add(outcome{
 		plan: faultplan.Plan{Steps: []faultplan.Step{{Kind: "kill-at"}}}, operations: 5, leftOut: []string{"power-off (no FUSE)"},
 		hits: map[string]int64{"kill": 2, "cut": 0, "sever": 0, "loss": -1}, sometimes: map[string]bool{"a": true, "b": false, "c": false},
+		reached: map[string]bool{"node-1": true, "node-2": false},
 	})
 	c.add(outcome{
 		judgment: judgment{verdict: unknown, excuse: excuse.Undecided, failure: "out of time\nat key 3"}, operations: 2, leftOut: []string{"power-off (no FUSE)"},
 		hits: map[string]int64{"kill": 1, "cut": 4}, sometimes: map[string]bool{"a": false, "b": true},
+		reached: map[string]bool{"node-1": false, "node-2": false},
 	})
 	want := `2 trials (1 unknown), 7 operations
 hits: cut 4, kill 3, loss (not counted)
 never hit: kill-at, sever
+never answered a client: node-2
 left out of some or all trials: power-off (no FUSE)
 Sometimes assertions: 2 of 3 held
   never held: c
@@ -278,6 +281,10 @@ excused: 1 trial could not be checked
   the first: out of time`
 	if got := c.counts() + c.details(); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+	c.add(outcome{judgment: judgment{verdict: unknown, excuse: excuse.Undecided}})
+	if got := c.details(); !strings.HasSuffix(got, "the first: out of time\n    at key 3") {
+		t.Errorf("most verdicts are unknown, and the summary lacks the whole reason:%s", got)
 	}
 }
 

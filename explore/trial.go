@@ -61,6 +61,7 @@ type outcome struct {
 	leftOut    []string                 // faults that this machine cannot inject, each with the reason
 	limits     []string                 // how its faults differ from real ones
 	sometimes  map[string]bool          // whether each Sometimes or Reachable of the programs has held
+	reached    map[string]bool          // whether each node of a workload has answered a client
 	parked     map[int][]preempt.Parked // by index of the step: the last goroutine at each site
 }
 
@@ -183,7 +184,7 @@ func (t *T) conclude() outcome {
 
 	counts := t.scope.Tally.Counts()
 	o.operations, o.hits, o.sometimes, o.excuses = counts.Operations, counts.Hits, counts.Sometimes, counts.Excuses
-	o.served, o.limits = counts.Answers > 0, counts.Limits
+	o.served, o.limits, o.reached = counts.Answers > 0, counts.Limits, counts.Reached
 	o.misfit = o.verdict == unusable && (o.misfit || o.failure == e.misfit)
 	keep := t.spec.keep || o.verdict == failed || o.verdict == unusable && !o.misfit || o.excuse == excuse.Starved
 	o.artifacts = t.closeArtifacts(keep && !t.spec.discard, o)

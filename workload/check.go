@@ -276,8 +276,9 @@ func (w *Workload) readFinally(ctx context.Context, serving []string) error {
 func (w *Workload) noteUnreached() {
 	w.t.Helper()
 	for _, n := range w.nodes {
-		answered := func(op oplog.Op) bool { return op.Node == n.Name() && op.Outcome == oplog.OK }
-		if failure := w.served[n.Name()].failure; failure != "" && !slices.ContainsFunc(w.log.Ops, answered) {
+		answered := slices.ContainsFunc(w.log.Ops, func(op oplog.Op) bool { return op.Node == n.Name() && op.Outcome == oplog.OK })
+		w.scope.Tally.Reach(n.Name(), answered)
+		if failure := w.served[n.Name()].failure; failure != "" && !answered {
 			capture.Notef(w.t, "dist: workload: %s never responded (see workload.EveryNode): %s", n.Name(), failure)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/workload"
 )
@@ -241,6 +243,9 @@ func TestEveryNode(t *testing.T) {
 	workload.Register(j, c, standby, workload.Clients(1), workload.Timeout(200*time.Millisecond)).Check()
 	if j.want(); !strings.Contains(j.logs.String(), "node-1 never responded") {
 		t.Error("the log does not name the standby")
+	}
+	if got := scope.Of(t).Tally.Counts().Reached; !maps.Equal(got, map[string]bool{"node-1": false, "node-2": true}) {
+		t.Errorf("a search would be told that these nodes have answered: %v", got)
 	}
 
 	j = &judge{TB: t}

@@ -26,6 +26,7 @@ type Counts struct {
 	Hits       map[string]int64       // by kind of fault that was injected; negative if they cannot be counted
 	Excuses    map[*excuse.Excuse]int // how often each was used
 	Sometimes  map[string]bool        // whether each such assertion of the programs has held
+	Reached    map[string]bool        // whether each node of a workload has answered a client
 	Limits     []string               // how its faults differ from real ones
 }
 
@@ -34,7 +35,7 @@ func (t *Tally) Counts() Counts {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.counts
-	c.Hits, c.Excuses, c.Sometimes = maps.Clone(c.Hits), maps.Clone(c.Excuses), maps.Clone(c.Sometimes)
+	c.Hits, c.Excuses, c.Sometimes, c.Reached = maps.Clone(c.Hits), maps.Clone(c.Excuses), maps.Clone(c.Sometimes), maps.Clone(c.Reached)
 	return c
 }
 
@@ -142,4 +143,14 @@ func (t *Tally) Sometimes(assertion string, held bool) {
 		t.counts.Sometimes = make(map[string]bool)
 	}
 	t.counts.Sometimes[assertion] = t.counts.Sometimes[assertion] || held
+}
+
+// Reach notes whether a node has answered the clients of a workload.
+func (t *Tally) Reach(node string, answered bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts.Reached == nil {
+		t.counts.Reached = make(map[string]bool)
+	}
+	t.counts.Reached[node] = t.counts.Reached[node] || answered
 }
