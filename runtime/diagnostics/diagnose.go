@@ -570,6 +570,7 @@ func known(f *Failure, r *row, log *logTail) map[string]string {
 	set("flag", log.flag)
 	set("initfunc", log.initFunc)
 	set("lastlog", cmp.Or(log.cause.Message, log.last))
+	when("root", slices.Contains(strings.Fields(strings.NewReplacer(`"`, " ", ".", " ").Replace(m["lastlog"])), "root"))
 	set("crash", log.crash())
 	when("explained", log.cause.Message != "")
 	m["fate"] = "was killed externally"

@@ -345,6 +345,8 @@ func TestFirstRemedy(t *testing.T) {
 		{Failure{Code: ProgramNotReady, Source: SourceTimeout}, "if the program is just slow, allow more time: timeout=60s in the test's directive"},
 		{Failure{Code: ProgramNotReady}, "if the program is just slow, allow more time: ready = "},
 		{Failure{Code: ProgramNotReady, Limit: 2 * time.Minute}, `if the program is just slow, allow more time: ready = { …, timeout = "240s"`},
+		{program(exits("can't run as root without the -u switch")), "if it refuses to run as root, set `user`"},
+		{program(exits("cannot open /root/kv.conf")), "fix the problem reported in the program's log"},
 		{Failure{Code: UseConflict, Source: SourceDirective}, "put what the call asks for in the directive"},
 		{Failure{Code: UseConflict}, "give all Require calls of the test the same options"},
 	} {

@@ -306,6 +306,7 @@ var table = sync.OnceValue(func() []*row {
 			explain:  "The process started but exited before it became ready. For a node of the test binary, that means during package initialization, flag parsing or TestMain. A program usually logs why it exited.",
 			evidence: "exit status or signal, how long it ran, the last lines of its log",
 			remedies: always(
+				"if it refuses to run as root, set `user` in its section of distributed.toml{if-program}{if-root}",
 				"fix the problem reported in the program's log, or start the program by hand with the command in the evidence{if-program}",
 				"fix the problem reported in the node's log, or change the init function so that it does not exit on a node{if-spoke}{if-binary}",
 				"look for os.Exit, log.Fatal and system calls in init functions and package variable initializers, in the tests and in the packages they import{if-not-program}",
