@@ -101,16 +101,14 @@ func TestReadme(t *testing.T) {
 	s.console(block{text: "$ " + demo + "\n" + blocks[1].text, line: blocks[1].line})
 
 	s.dir = t.TempDir()
-	if err := os.WriteFile(filepath.Join(s.dir, "note_test.go"), []byte(blocks[2].text), 0o666); err != nil {
-		t.Fatal(err)
-	}
-	commands := "go mod init example.com/note\n"
+	s.write("note/note_test.go", blocks[2].text)
+	commands := "go mod init example.com/try\n"
 	for _, b := range blocks[3:] {
 		if b.language == "sh" {
 			commands += b.text
 		}
 	}
-	if out, err := s.run(commands); err != nil || !regexp.MustCompile(`(?m)^ok\s+example.com/note`).MatchString(out) {
+	if out, err := s.run(commands); err != nil || !regexp.MustCompile(`(?m)^ok\s+example.com/try/note`).MatchString(out) {
 		t.Errorf("%v\n%s\n%s", err, commands, out)
 	}
 }
@@ -176,10 +174,7 @@ func (s *session) follow(page string, files bool) {
 	for _, b := range blocksOf(page) {
 		switch {
 		case b.file != "" && files:
-			file := filepath.Join(s.dir, b.file)
-			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o777), os.WriteFile(file, []byte(b.text), 0o666)); err != nil {
-				s.t.Fatal(err)
-			}
+			s.write(b.file, b.text)
 		case b.language == "sh":
 			if out, err := s.run(b.text); err != nil {
 				s.t.Fatalf("line %d: %v\n%s\n%s", b.line, err, b.text, out)
@@ -193,6 +188,14 @@ func (s *session) follow(page string, files bool) {
 		case b.language == "console":
 			s.console(b)
 		}
+	}
+}
+
+func (s *session) write(name, text string) {
+	s.t.Helper()
+	file := filepath.Join(s.dir, name)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o777), os.WriteFile(file, []byte(text), 0o666)); err != nil {
+		s.t.Fatal(err)
 	}
 }
 
