@@ -32,7 +32,7 @@ var recipe []byte
 // Make makes localhost/dist-tests:one, :two, :broken and :database, once. The daemon is the one that
 // DOCKER_HOST names, or nil if that names none and there is none.
 var Make = sync.OnceValues(func() (daemon *client.Client, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // it may compile the standard library, on a busy machine
 	defer cancel()
 	if daemon, err = client.New(client.FromEnv); err == nil {
 		_, err = daemon.Ping(ctx, client.PingOptions{})

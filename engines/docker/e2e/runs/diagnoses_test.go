@@ -40,7 +40,7 @@ func TestDiagnoses(t *testing.T) {
 		{"Refused", []string{
 			`Node.Dir: node-1 is in a container of localhost/dist-tests:one, and so its files are not on this machine`,
 			`power off node-1: node-1 is a container, .* give \[program\.plain\] a .package. or .command. instead`,
-			`fail the disk of node-1: node-1 is a container`,
+			`fill the disk of node-1: node-1 is a container`,
 			`set failpoint beforeSet of node-1: node-1 is a container, .* give \[program\.plain\] a .package. instead`,
 			`restart node-1 as process: one of process and plain is an image, and the other is not`}},
 	}
@@ -130,6 +130,6 @@ func TestNoDaemon(t *testing.T) {
 			}
 		}
 		r.Cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: other, Gid: other}}
-		r.Check(t, 1, refused, `cause: +DOCKER_HOST=unix://`+socket+`: permission denied`, `remedy: +let this user talk to the daemon: sudo usermod`)
+		r.Check(t, 1, refused, `cause: +DOCKER_HOST=unix://`+socket+`: permission denied`, `remedy: +give this user access to the daemon: sudo usermod`)
 	})
 }
