@@ -1,7 +1,7 @@
 package guide
 
 import (
-	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -91,9 +91,14 @@ func unconfigured(page string) (missing []string) {
 	if !strings.Contains(code["toml"], "[program.") {
 		return nil
 	}
-	for _, m := range regexp.MustCompile(`program=([\w-]+)|Addrs?\("(\w+)"\)`).FindAllStringSubmatch(code["go"], -1) {
-		if !regexp.MustCompile(`\[program\.` + m[1] + `\]|\bports\b.*\b` + cmp.Or(m[2], "$^") + `\b`).MatchString(code["toml"]) {
-			missing = append(missing, m[0])
+	for _, rule := range []struct{ use, declaration string }{
+		{`program=([\w-]+)`, `\[program\.%s\]`},
+		{`Addrs?\("(\w+)"\)`, `\bports\b.*\b%s\b`},
+	} {
+		for _, m := range regexp.MustCompile(rule.use).FindAllStringSubmatch(code["go"], -1) {
+			if !regexp.MustCompile(fmt.Sprintf(rule.declaration, m[1])).MatchString(code["toml"]) {
+				missing = append(missing, m[0])
+			}
 		}
 	}
 	return missing
