@@ -16,7 +16,7 @@ func (d *drawer) races() {
 	shape, episodes := (*drawer).interleave, 1
 	if d.cutOff() != "" || d.crash() != "" || d.Actions != nil {
 		switch n := d.IntN(10); {
-		case n < 5:
+		case n < 6:
 			shape, episodes = (*drawer).straggle, 6
 		case n < 7:
 			shape, episodes = (*drawer).ambush, 3
