@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -24,8 +25,8 @@ type coverage struct {
 	planned    map[string]bool  // kinds of steps
 	leftOut    map[string]bool
 	limits     []string // sorted
-	sometimes  map[string]bool
-	reached    map[string]bool // by node
+	sometimes  scope.Flags
+	reached    scope.Flags // by node
 
 	missed  map[int]int // by index: in how many trials that step had no effect
 	excuses map[*excuse.Excuse]int
@@ -37,8 +38,7 @@ type coverage struct {
 
 func (c *coverage) init() {
 	if c.hits == nil {
-		c.hits, c.uncounted, c.planned, c.leftOut, c.sometimes = map[string]int64{}, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
-		c.reached = map[string]bool{}
+		c.hits, c.uncounted, c.planned, c.leftOut = map[string]int64{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
 		c.missed, c.excuses, c.excused = map[int]int{}, map[*excuse.Excuse]int{}, map[*excuse.Excuse]outcome{}
 	}
 }
@@ -61,12 +61,8 @@ func (c *coverage) add(o outcome) {
 		c.leftOut[what] = true
 	}
 	c.limits = slices.Compact(slices.Sorted(slices.Values(append(c.limits, o.limits...))))
-	for name, held := range o.sometimes {
-		c.sometimes[name] = c.sometimes[name] || held
-	}
-	for node, answered := range o.reached {
-		c.reached[node] = c.reached[node] || answered
-	}
+	c.sometimes.Merge(o.sometimes)
+	c.reached.Merge(o.reached)
 	for step := range o.missed {
 		c.missed[step]++
 		c.excuses[excuse.Missed]++
@@ -158,12 +154,12 @@ func (c *coverage) details() string {
 	}
 	line("hits", ", ", hit...)
 	line("never hit", ", ", never...)
-	line("never answered a client", ", ", unset(c.reached)...)
+	line("never answered a client", ", ", c.reached.Never()...)
 	line("left out of some or all trials", "; ", slices.Sorted(maps.Keys(c.leftOut))...)
 	for _, limit := range c.limits {
 		line("note", "", limit)
 	}
-	unmet := unset(c.sometimes)
+	unmet := c.sometimes.Never()
 	if len(c.sometimes) > 0 {
 		fmt.Fprintf(&b, "\nSometimes assertions: %d of %d held", len(c.sometimes)-len(unmet), len(c.sometimes))
 	}
@@ -182,11 +178,6 @@ func (c *coverage) details() string {
 		}
 	}
 	return b.String()
-}
-
-// unset returns the keys whose value is false, in order.
-func unset(flags map[string]bool) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(flags)), func(key string) bool { return flags[key] })
 }
 
 // idleSteps returns a line, after a newline, for each step of a plan that no replay has executed.

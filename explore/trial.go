@@ -60,8 +60,8 @@ type outcome struct {
 	hits       map[string]int64         // by kind, of all faults that were injected; 0: never hit; negative: cannot be counted
 	leftOut    []string                 // faults that this machine cannot inject, each with the reason
 	limits     []string                 // how its faults differ from real ones
-	sometimes  map[string]bool          // whether each Sometimes or Reachable of the programs has held
-	reached    map[string]bool          // whether each node of a workload has answered a client
+	sometimes  scope.Flags              // whether each Sometimes or Reachable of the programs has held
+	reached    scope.Flags              // whether each node of a workload has answered a client
 	parked     map[int][]preempt.Parked // by index of the step: the last goroutine at each site
 }
 

@@ -25,8 +25,8 @@ type Counts struct {
 	Answers    int                    // operations that succeeded
 	Hits       map[string]int64       // by kind of fault that was injected; negative if they cannot be counted
 	Excuses    map[*excuse.Excuse]int // how often each was used
-	Sometimes  map[string]bool        // whether each such assertion of the programs has held
-	Reached    map[string]bool        // whether each node of a workload has answered a client
+	Sometimes  Flags                  // whether each such assertion of the programs has held
+	Reached    Flags                  // whether each node of a workload has answered a client
 	Limits     []string               // how its faults differ from real ones
 }
 
@@ -139,18 +139,12 @@ func (t *Tally) Excuse(e *excuse.Excuse, n int) {
 func (t *Tally) Sometimes(assertion string, held bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.counts.Sometimes == nil {
-		t.counts.Sometimes = make(map[string]bool)
-	}
-	t.counts.Sometimes[assertion] = t.counts.Sometimes[assertion] || held
+	t.counts.Sometimes.Add(assertion, held)
 }
 
 // Reach notes whether a node has answered the clients of a workload.
 func (t *Tally) Reach(node string, answered bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.counts.Reached == nil {
-		t.counts.Reached = make(map[string]bool)
-	}
-	t.counts.Reached[node] = t.counts.Reached[node] || answered
+	t.counts.Reached.Add(node, answered)
 }
