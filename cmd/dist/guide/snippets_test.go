@@ -182,7 +182,10 @@ func (c *compiler) check(page string, b block, all []block) error {
 	}
 	files := []*ast.File{snippet}
 	for _, other := range all {
-		if file, err := c.parse("elsewhere", other); err == nil && other != b {
+		if other == b {
+			continue
+		}
+		if file, err := c.parse("elsewhere", other); err == nil {
 			files = append(files, file)
 		}
 	}
@@ -198,8 +201,8 @@ func (c *compiler) check(page string, b block, all []block) error {
 		}
 	}
 	// This module does not depend on all that the examples import, so those uses are compiled only there.
-	var source string
-	if i := slices.IndexFunc(c.examples, func(file string) bool { return strings.Contains(file, unindent(b.text)) }); i >= 0 {
+	source, excerpt := "", unindent(b.text)
+	if i := slices.IndexFunc(c.examples, func(file string) bool { return strings.Contains(file, excerpt) }); i >= 0 {
 		source = c.examples[i]
 	}
 	var errs []error
