@@ -36,7 +36,7 @@ import (
 // shortly before -timeout. DIST_SEED sets the seed, and DIST_EXPLORE_PARALLEL the number of concurrent trials.
 //
 // The plan of a failure is saved immediately. A search then shrinks it for at most DIST_EXPLORE_SHRINK
-// (by default 90 seconds, or up to 5 minutes for slow trials; with 0 it is neither saved nor shrunk).
+// (by default 90 seconds, or up to 5 minutes for slow trials and races; with 0 it is neither saved nor shrunk).
 // A plain go test shrinks only if that variable is set.
 //
 // To accept a failure for now, add "known": "why" to its plan. The plan is then skipped, and the search
@@ -310,7 +310,7 @@ func (e *exploration) save(f *discovery, file faultplan.File) {
 // pursue shrinks a failure whose plan has been saved, if the settings leave time for that.
 func (e *exploration) pursue(ctx context.Context, t testing.TB, f *discovery) {
 	t.Helper()
-	failure, budget := f.failure, e.settings.shrinkBudget(e.searcher.latest)
+	failure, budget := f.failure, e.settings.shrinkBudget(f.plan, e.searcher.latest)
 	if failure.plan = f.plan; budget == 0 {
 		f.unshrunk = len(f.plan.Steps) > 1 && f.path != ""
 		return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/network"
@@ -79,15 +80,19 @@ func defaultParallel(c *config.Config) int {
 	return max(n, 1)
 }
 
-// shrinkBudget returns the time for shrinking a failure whose trial took so long.
-func (s settings) shrinkBudget(trial time.Duration) time.Duration {
+// shrinkBudget returns the time for shrinking a plan whose trial took so long.
+func (s settings) shrinkBudget(p faultplan.Plan, trial time.Duration) time.Duration {
+	const least, most = 90 * time.Second, 5 * time.Minute
 	if s.shrink >= 0 {
 		return s.shrink
 	}
 	if s.search == 0 { // go test may show nothing until the test has ended
 		return 0
 	}
-	return min(max(20*trial, 90*time.Second), 5*time.Minute).Round(time.Second)
+	if len(sitesOf(p.Steps)) > faultplan.FewSites { // a race fails rarely until most of its sites are gone
+		return most
+	}
+	return min(max(20*trial, least), most).Round(time.Second)
 }
 
 // packageDir is where go test has started the binary. A test may change the directory later.

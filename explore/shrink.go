@@ -197,7 +197,7 @@ func (k *shrinker) try(ctx context.Context, r round) {
 // deleteSteps finds candidates with fewer steps. It goes on until latest if they still have many.
 func (k *shrinker) deleteSteps(ctx context.Context, from *candidate, until, latest time.Time) {
 	steps := from.plan.Steps
-	k.reduce(ctx, from, len(steps), fewSteps, until, latest, func(keep func(int) bool) []faultplan.Step { return keepSteps(steps, keep) })
+	k.reduce(ctx, from, stepGrain, len(steps), until, latest, func(keep func(int) bool) []faultplan.Step { return keepSteps(steps, keep) })
 }
 
 // deleteEpisodes is deleteSteps for runs of steps that overlap. A race needs all of one, and rarely another.
@@ -209,7 +209,7 @@ func (k *shrinker) deleteEpisodes(ctx context.Context, until, latest time.Time) 
 			episodes[i]++
 		}
 	}
-	k.reduce(ctx, k.original, episodes[len(steps)-1]+1, 1, until, latest, func(keep func(int) bool) []faultplan.Step {
+	k.reduce(ctx, k.original, episodeGrain, episodes[len(steps)-1]+1, until, latest, func(keep func(int) bool) []faultplan.Step {
 		return keepSteps(steps, func(i int) bool { return keep(episodes[i]) })
 	})
 }
@@ -226,7 +226,7 @@ func (k *shrinker) deleteSites(ctx context.Context, until, latest time.Time) {
 			return
 		}
 		last = len(sites)
-		k.reduce(ctx, c, len(sites), faultplan.FewSites, until, latest, func(keep func(int) bool) []faultplan.Step {
+		k.reduce(ctx, c, siteGrain, len(sites), until, latest, func(keep func(int) bool) []faultplan.Step {
 			return keepSites(c.plan.Steps, func(site string) bool { return keep(slices.Index(sites, site)) })
 		})
 	}
@@ -236,13 +236,13 @@ func (k *shrinker) deleteSites(ctx context.Context, until, latest time.Time) {
 const maxParts = 64
 
 // reduce tries a candidate without some of its parts, which are numbered. It goes on until latest if more
-// than few are left.
-func (k *shrinker) reduce(ctx context.Context, from *candidate, parts, few int, until, latest time.Time, with func(keep func(part int) bool) []faultplan.Step) {
+// than a few are left.
+func (k *shrinker) reduce(ctx context.Context, from *candidate, g grain, parts int, until, latest time.Time, with func(keep func(part int) bool) []faultplan.Step) {
 	groups := min(parts, maxParts)
-	d := newReducer(k.rand, groups, few, from.failures, from.runs)
+	d := newReducer(k.rand, g, groups, from.failures, from.runs)
 	proposed := make(map[*candidate][]subset) // several if the plan has equal steps
 	k.try(ctx, round{until: latest, next: func() *candidate {
-		if d.current.size() <= few && time.Now().After(until) {
+		if d.current.size() <= g.few && time.Now().After(until) {
 			return nil
 		}
 		kept, ok := d.propose()

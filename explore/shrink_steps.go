@@ -6,9 +6,11 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
 )
 
-// A subset is some of a plan's steps, one bit each.
+// A subset is some of a plan's parts, one bit each.
 type subset uint64
 
 func (s subset) size() int                { return bits.OnesCount64(uint64(s)) }
@@ -22,16 +24,37 @@ func (s subset) members() (all []int) {
 	return all
 }
 
-// A reducer looks for the steps that a flaky failure needs.
+// A grain is a kind of part that can be deleted from a plan.
+type grain struct {
+	few     int     // of so many parts, less certainty is enough
+	another float64 // the probability that a failure needs one more part, given that it needs some
+	crowds  bool    // parts take each other's turns, so the fewer there are, the likelier the failure is
+}
+
+var (
+	stepGrain    = grain{few: fewSteps, another: 0.6}
+	episodeGrain = grain{few: 1, another: 0.3}
+	siteGrain    = grain{few: faultplan.FewSites, another: 0.3, crowds: true}
+)
+
+// gain is the value of trying only kept of so many parts, if they include all that are needed.
+func (g grain) gain(kept, of int) float64 {
+	if g.crowds {
+		return float64(of-kept) / math.Sqrt(float64(max(kept, 1)))
+	}
+	return float64(of - kept)
+}
+
+// A reducer looks for the parts of a plan that a flaky failure needs.
 //
-// Delta debugging takes a pass as proof that a deleted step was needed, so it would have to repeat
+// Delta debugging takes a pass as proof that a deleted part was needed, so it would have to repeat
 // each candidate many times. Here a pass is only evidence. The model is that the failure needs some
-// unknown subset of the steps, and then occurs at an unknown rate. The reducer keeps a posterior over
+// unknown subset of the parts, and then occurs at an unknown rate. The reducer keeps a posterior over
 // that subset, and proposes the deletion with the greatest expected gain. This extends probabilistic
 // delta debugging (Wang et al., FSE 2021) to flaky tests and concurrent trials.
 type reducer struct {
+	grain
 	rand    *rand.Rand
-	few     int     // of so many steps, less certainty is enough
 	current subset  // the smallest that has failed
 	guesses []guess // at the subset that is needed, all within current
 	runs    []run
@@ -48,24 +71,24 @@ type run struct {
 	ended, failed bool
 }
 
-// newReducer returns a reducer for a plan of up to 64 steps that has failed in some of its runs.
-func newReducer(r *rand.Rand, steps, few, failures, runs int) *reducer {
-	d := &reducer{rand: r, few: few}
-	d.narrow(1<<steps - 1)
+// newReducer returns a reducer for a plan of up to 64 parts that has failed in some of its runs.
+func newReducer(r *rand.Rand, g grain, parts, failures, runs int) *reducer {
+	d := &reducer{grain: g, rand: r}
+	d.narrow(1<<parts - 1)
 	for i := range runs {
 		d.runs = append(d.runs, run{d.current, true, i < failures})
 	}
 	return d
 }
 
-// narrow makes s the current subset, and samples the prior: most failures need few steps.
+// narrow makes s the current subset, and samples the prior: most failures need few parts.
 func (d *reducer) narrow(s subset) {
 	const samples = 1000
 	d.current, d.guesses = s, []guess{{s, 1}}
 	index, members := map[subset]int{s: 0}, s.members()
 	for range samples {
 		var needed subset
-		for i, more := 0, 0.95; i < len(members) && d.rand.Float64() < more; i, more = i+1, 0.6 {
+		for i, more := 0, 0.95; i < len(members) && d.rand.Float64() < more; i, more = i+1, d.another {
 			j := i + d.rand.IntN(len(members)-i)
 			members[i], members[j] = members[j], members[i]
 			needed |= 1 << members[i]
@@ -80,7 +103,7 @@ func (d *reducer) narrow(s subset) {
 
 // posterior returns the probability of each guess.
 func (d *reducer) posterior() []float64 {
-	const otherCause = 0.05 // the likelihood of a failure without the needed steps
+	const otherCause = 0.05 // the likelihood of a failure without the needed parts
 	lgamma := func(x float64) float64 { y, _ := math.Lgamma(x); return y }
 	p := make([]float64, len(d.guesses))
 	for i, g := range d.guesses {
@@ -113,7 +136,7 @@ func (d *reducer) posterior() []float64 {
 	return p
 }
 
-// propose returns the steps to try next, or false if all the current ones are probably needed.
+// propose returns the parts to try next, or false if all the current ones are probably needed.
 func (d *reducer) propose() (kept subset, ok bool) {
 	p, enough := d.posterior(), 0.9
 	if d.current.size() > d.few {
@@ -124,22 +147,22 @@ func (d *reducer) propose() (kept subset, ok bool) {
 	}
 	var need [64]float64
 	for i, g := range d.guesses {
-		for _, step := range g.needed.members() {
-			need[step] += p[i]
+		for _, part := range g.needed.members() {
+			need[part] += p[i]
 		}
 	}
 	order := d.current.members()
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(need[a], need[b]) })
 	rest, best := d.current, -1.0
-	for deleted, step := range order {
-		rest &^= 1 << step
-		gain := 0.0
+	for _, part := range order {
+		rest &^= 1 << part
+		suffices := 0.0
 		for i, g := range d.guesses {
 			if rest.contains(g.needed) {
-				gain += p[i] * float64(deleted+1)
+				suffices += p[i]
 			}
 		}
-		if gain > best {
+		if gain := suffices * d.gain(rest.size(), len(order)); gain > best {
 			kept, best = rest, gain
 		}
 	}

@@ -218,36 +218,68 @@ func TestTriesFor(t *testing.T) {
 	}
 }
 
-// A straggler matters only together with the fault that it is parked across.
 func TestShrinkNarrowsTheSites(t *testing.T) {
-	for _, sites := range []int{6, 40} {
-		narrowed := 0
-		for seed := range uint64(*shrinkSeeds) {
-			failure := simulatedFailure
-			failure.plan = numberedPlan(6)
-			failure.plan.Seed = seed + 1
-			for i := 0; i < 6; i += 2 {
-				failure.plan.Steps[i].Healed = i > 0
-				for site := range sites {
-					failure.plan.Steps[i].Sites = append(failure.plan.Steps[i].Sites, fmt.Sprint(i, "/", site))
+	for _, test := range []struct {
+		name            string
+		episodes, sites int // each episode is a preemption at so many sites, and a fault
+		rate            func(sites float64) float64
+	}{
+		{"stragglers", 3, 6, func(float64) float64 { return 0.6 }},
+		{"many stragglers", 3, 40, func(float64) float64 { return 0.6 }},
+		{"sites that take turns", 1, 50, func(sites float64) float64 { return 0.8 * (1 - math.Exp(-4/sites)) }},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			narrowed := 0
+			for seed := range *shrinkSeeds {
+				failure := simulatedFailure
+				failure.plan = numberedPlan(2 * test.episodes)
+				failure.plan.Seed = uint64(seed + 1)
+				for i := range test.episodes {
+					step := &failure.plan.Steps[2*i]
+					step.Healed = i > 0
+					for site := range test.sites {
+						step.Sites = append(step.Sites, fmt.Sprint(i, "/", site))
+					}
 				}
+				episode := seed % test.episodes
+				culprit := fmt.Sprint(episode, "/", seed%test.sites)
+				m := simulation{judge: atRate(func(p faultplan.Plan) float64 {
+					if sites := sitesOf(p.Steps); hasSteps(p, 2*episode+1) && slices.Contains(sites, culprit) {
+						return test.rate(float64(len(sites)))
+					}
+					return 0
+				})}
+				synctest.Test(t, func(t *testing.T) {
+					c := newShrinker(m.searcher(uint64(seed), 6), failure).shrink(t.Context(), simulatedBudget)
+					if left := sitesOf(c.plan.Steps); len(left) <= faultplan.FewSites && slices.Contains(left, culprit) {
+						narrowed++
+					}
+				})
 			}
-			culprit := fmt.Sprint("2/", int(seed)%sites)
-			m := simulation{judge: atRate(func(p faultplan.Plan) float64 {
-				if hasSteps(p, 3) && slices.Contains(sitesOf(p.Steps), culprit) {
-					return 0.6
-				}
-				return 0
-			})}
-			synctest.Test(t, func(t *testing.T) {
-				c := newShrinker(m.searcher(seed, 6), failure).shrink(t.Context(), simulatedBudget)
-				if left := sitesOf(c.plan.Steps); len(left) <= faultplan.FewSites && slices.Contains(left, culprit) {
-					narrowed++
-				}
-			})
-		}
-		if 10*narrowed < 9**shrinkSeeds {
-			t.Errorf("of %d sites in each step, %d of %d runs have kept the one that matters and at most one more", sites, narrowed, *shrinkSeeds)
+			if t.Logf("%d of %d runs have kept the site that matters and at most one more", narrowed, *shrinkSeeds); 10*narrowed < 9**shrinkSeeds {
+				t.Error("want 9 of 10")
+			}
+		})
+	}
+}
+
+func TestShrinkBudget(t *testing.T) {
+	race := faultplan.Plan{Steps: []faultplan.Step{{Sites: []string{"a", "b", "c"}}}}
+	search := settings{search: time.Minute, shrink: -1}
+	for _, test := range []struct {
+		name        string
+		settings    settings
+		plan        faultplan.Plan
+		trial, want time.Duration
+	}{
+		{"quick trial", search, numberedPlan(3), time.Second, 90 * time.Second},
+		{"slow trial", search, numberedPlan(3), 10 * time.Second, 200 * time.Second},
+		{"race", search, race, time.Second, 5 * time.Minute},
+		{"set by the user", settings{search: time.Minute, shrink: time.Second}, race, time.Minute, time.Second},
+		{"plain go test", settings{shrink: -1}, race, time.Second, 0},
+	} {
+		if got := test.settings.shrinkBudget(test.plan, test.trial); got != test.want {
+			t.Errorf("%s: %v, want %v", test.name, got, test.want)
 		}
 	}
 }
