@@ -42,7 +42,9 @@ func (m *simulation) searcher(seed uint64, parallel int) *searcher {
 		m.mu.Lock()
 		o := m.judge(sp, r, m.running)
 		m.mu.Unlock()
-		o.plan = sp.plan
+		if o.plan.Steps == nil { // or judge has drawn some
+			o.plan = sp.plan
+		}
 		select {
 		case <-time.After(simulatedTrial - time.Second + time.Duration(r.Int64N(int64(2*time.Second)))):
 		case <-ctx.Done():

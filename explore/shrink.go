@@ -63,16 +63,37 @@ type shrinker struct {
 	failure    outcome
 	rand       *rand.Rand
 	original   *candidate
+	start      *candidate // whose parts are being deleted: the original, or see narrowRace
 	candidates []*candidate
 	byKey      map[string]*candidate
 	other      *outcome // the first failure with another signature
+
+	budget    time.Duration
+	searched  int       // the trials before the first candidate
+	passes    int       // of candidates, since one has failed
+	lastStart time.Time // after which start stays
 }
 
 func newShrinker(s *searcher, failure outcome) *shrinker {
-	k := &shrinker{searcher: s, failure: failure, rand: rand.New(rand.NewPCG(failure.plan.Seed, 1)), byKey: make(map[string]*candidate)}
-	k.original = k.candidate(failure.plan)
-	k.original.failures, k.original.runs = 1, 1
+	k := &shrinker{searcher: s, failure: failure, rand: rand.New(rand.NewPCG(failure.plan.Seed, 1)), byKey: make(map[string]*candidate), searched: s.started}
+	k.startFrom(failure.plan)
+	k.original = k.start
 	return k
+}
+
+// startFrom makes the plan of a trial that has failed the start.
+func (k *shrinker) startFrom(p faultplan.Plan) {
+	k.start = k.candidate(p)
+	k.start.failures, k.start.runs = 1, 1
+}
+
+// recognize reports whether a trial has failed as the original did, and remembers the first that failed otherwise.
+func (k *shrinker) recognize(o outcome) (same bool) {
+	same = o.verdict == failed && o.signature == k.failure.signature
+	if !same && o.verdict == failed && !o.timedOut && k.other == nil {
+		k.other = &o
+	}
+	return same
 }
 
 // planKey is equal for equal plans.
@@ -123,7 +144,8 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 	if k.failure.timedOut {
 		share = budget * 2 / 3 // the rest is for failsAlone
 	}
-	percent := func(n time.Duration) time.Time { return began.Add(share / 100 * n) }
+	k.budget = share
+	percent := schedule(began.Add(share))
 
 	k.try(ctx, round{until: percent(15), next: func() *candidate {
 		if c := k.original; c.runs+c.running <= max(minRuns, k.parallel) {
@@ -132,14 +154,11 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 		return nil
 	}})
 	if len(sitesOf(k.original.plan.Steps)) > 1 {
-		// Each deletion makes the next easier: trials get shorter, and fewer goroutines are in the way.
-		k.deleteEpisodes(ctx, percent(35), percent(55))
-		k.deleteSites(ctx, percent(70), percent(85))
-		k.deleteSteps(ctx, k.shortest(), percent(78), percent(85))
+		k.narrowRace(ctx, percent(85))
 	} else {
 		k.deleteSteps(ctx, k.original, percent(65), percent(85))
+		k.compete(ctx, percent(85))
 	}
-	k.compete(ctx, time.Now().Add(min(share/6, time.Until(percent(85)))))
 	k.measureLeader(ctx, percent(100))
 	c := k.leader()
 	if k.failure.timedOut && c != k.original && !k.failsAlone(ctx, c, began.Add(budget)) {
@@ -151,6 +170,12 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 		}
 	}
 	return c
+}
+
+// schedule returns a function that tells when so many percent of the time from now until end have passed.
+func schedule(end time.Time) func(percent time.Duration) time.Time {
+	now := time.Now()
+	return func(percent time.Duration) time.Time { return now.Add(end.Sub(now) * percent / 100) }
 }
 
 // A round is one phase of shrinking.
@@ -165,7 +190,7 @@ type round struct {
 // try runs a round. Only a failure with the original's signature counts as one.
 func (k *shrinker) try(ctx context.Context, r round) {
 	k.each(ctx, r.alone, func() (spec, bool) {
-		if !time.Now().Before(r.until) {
+		if !time.Now().Before(r.until) || k.stalled() {
 			return spec{}, false
 		}
 		c := r.next()
@@ -175,12 +200,11 @@ func (k *shrinker) try(ctx context.Context, r round) {
 		c.running++
 		return spec{plan: c.plan, replay: true, discard: !r.record || c.recorded != nil}, true
 	}, func(sp spec, o outcome) bool {
-		c, same := k.candidate(sp.plan), o.verdict == failed && o.signature == k.failure.signature
+		c, same := k.candidate(sp.plan), k.recognize(o)
 		c.running--
-		if c.runs++; same {
-			c.failures++
-		} else if o.verdict == failed && !o.timedOut && k.other == nil {
-			k.other = &o
+		c.runs++
+		if k.passes++; same {
+			c.failures, k.passes = c.failures+1, 0
 		}
 		if same && !sp.discard && c.recorded == nil {
 			c.recorded = &o
@@ -198,38 +222,6 @@ func (k *shrinker) try(ctx context.Context, r round) {
 func (k *shrinker) deleteSteps(ctx context.Context, from *candidate, until, latest time.Time) {
 	steps := from.plan.Steps
 	k.reduce(ctx, from, stepGrain, len(steps), until, latest, func(keep func(int) bool) []faultplan.Step { return keepSteps(steps, keep) })
-}
-
-// deleteEpisodes is deleteSteps for runs of steps that overlap. A race needs all of one, and rarely another.
-func (k *shrinker) deleteEpisodes(ctx context.Context, until, latest time.Time) {
-	steps := k.original.plan.Steps
-	episodes := make([]int, len(steps)) // of each step
-	for i := 1; i < len(steps); i++ {
-		if episodes[i] = episodes[i-1]; steps[i].Healed {
-			episodes[i]++
-		}
-	}
-	k.reduce(ctx, k.original, episodeGrain, episodes[len(steps)-1]+1, until, latest, func(keep func(int) bool) []faultplan.Step {
-		return keepSteps(steps, func(i int) bool { return keep(episodes[i]) })
-	})
-}
-
-// shortest returns the simplest candidate that has failed, even if by luck: it has the parts that matter.
-func (k *shrinker) shortest() *candidate { return k.best(func(*candidate) float64 { return 1 }) }
-
-// deleteSites is deleteSteps for the sites of the best candidate so far.
-func (k *shrinker) deleteSites(ctx context.Context, until, latest time.Time) {
-	for last := math.MaxInt; ; {
-		c := k.shortest()
-		sites := sitesOf(c.plan.Steps)
-		if len(sites) <= 1 || last <= maxParts || len(sites) >= last {
-			return
-		}
-		last = len(sites)
-		k.reduce(ctx, c, siteGrain, len(sites), until, latest, func(keep func(int) bool) []faultplan.Step {
-			return keepSites(c.plan.Steps, func(site string) bool { return keep(slices.Index(sites, site)) })
-		})
-	}
 }
 
 // maxParts is how many parts of a plan a reducer tells apart. Beyond that, neighbors go together.
@@ -260,23 +252,6 @@ func (k *shrinker) reduce(ctx context.Context, from *candidate, g grain, parts i
 	}})
 }
 
-// sitesOf returns the sites that some steps name, each once.
-func sitesOf(steps []faultplan.Step) (sites []string) {
-	for _, step := range steps {
-		sites = append(sites, step.Sites...)
-	}
-	return slices.Compact(slices.Sorted(slices.Values(sites)))
-}
-
-// keepSites returns steps with some of their sites. A step that has lost all of them is deleted.
-func keepSites(steps []faultplan.Step, keep func(site string) bool) []faultplan.Step {
-	steps = slices.Clone(steps)
-	for i := range steps {
-		steps[i].Sites = slices.DeleteFunc(slices.Clone(steps[i].Sites), func(site string) bool { return !keep(site) })
-	}
-	return keepSteps(steps, func(i int) bool { return steps[i].Sites == nil || len(steps[i].Sites) > 0 })
-}
-
 // keepSteps returns some of the steps. One that waited for a deleted step takes its place: otherwise it
 // would come to wait for a step that it had nothing to do with.
 func keepSteps(steps []faultplan.Step, keep func(i int) bool) (kept []faultplan.Step) {
@@ -297,8 +272,8 @@ func keepSteps(steps []faultplan.Step, keep func(i int) bool) (kept []faultplan.
 
 // compete runs the candidates that may be the best, by Thompson sampling: a short plan may have failed
 // by rare luck. It also tries simpler steps in them.
-func (k *shrinker) compete(ctx context.Context, until time.Time) {
-	k.try(ctx, round{until: until, next: func() *candidate {
+func (k *shrinker) compete(ctx context.Context, latest time.Time) {
+	k.try(ctx, round{until: time.Now().Add(min(k.budget/6, time.Until(latest))), next: func() *candidate {
 		const draws = 8 // one would end the round while a better candidate is still likely
 		for range draws {
 			c := k.best(func(c *candidate) float64 { return k.beta(c.failures, c.runs-c.failures+1) })

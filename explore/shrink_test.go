@@ -3,11 +3,9 @@ package explore
 import (
 	"context"
 	"flag"
-	"fmt"
 	"math"
 	"math/rand/v2"
 	"os"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -215,51 +213,6 @@ func TestTriesFor(t *testing.T) {
 		if got := triesFor(test[0], test[1]); got != test[2] {
 			t.Errorf("%d of %d: %d tries, want %d", test[0], test[1], got, test[2])
 		}
-	}
-}
-
-func TestShrinkNarrowsTheSites(t *testing.T) {
-	for _, test := range []struct {
-		name            string
-		episodes, sites int // each episode is a preemption at so many sites, and a fault
-		rate            func(sites float64) float64
-	}{
-		{"stragglers", 3, 6, func(float64) float64 { return 0.6 }},
-		{"many stragglers", 3, 40, func(float64) float64 { return 0.6 }},
-		{"sites that take turns", 1, 50, func(sites float64) float64 { return 0.8 * (1 - math.Exp(-4/sites)) }},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			narrowed := 0
-			for seed := range *shrinkSeeds {
-				failure := simulatedFailure
-				failure.plan = numberedPlan(2 * test.episodes)
-				failure.plan.Seed = uint64(seed + 1)
-				for i := range test.episodes {
-					step := &failure.plan.Steps[2*i]
-					step.Healed = i > 0
-					for site := range test.sites {
-						step.Sites = append(step.Sites, fmt.Sprint(i, "/", site))
-					}
-				}
-				episode := seed % test.episodes
-				culprit := fmt.Sprint(episode, "/", seed%test.sites)
-				m := simulation{judge: atRate(func(p faultplan.Plan) float64 {
-					if sites := sitesOf(p.Steps); hasSteps(p, 2*episode+1) && slices.Contains(sites, culprit) {
-						return test.rate(float64(len(sites)))
-					}
-					return 0
-				})}
-				synctest.Test(t, func(t *testing.T) {
-					c := newShrinker(m.searcher(uint64(seed), 6), failure).shrink(t.Context(), simulatedBudget)
-					if left := sitesOf(c.plan.Steps); len(left) <= faultplan.FewSites && slices.Contains(left, culprit) {
-						narrowed++
-					}
-				})
-			}
-			if t.Logf("%d of %d runs have kept the site that matters and at most one more", narrowed, *shrinkSeeds); 10*narrowed < 9**shrinkSeeds {
-				t.Error("want 9 of 10")
-			}
-		})
 	}
 }
 

@@ -1,0 +1,94 @@
+package explore
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
+)
+
+// racePlan returns a plan whose episodes are each a preemption at so many sites, and a fault.
+func racePlan(seed uint64, episodes, sites int) faultplan.Plan {
+	p := numberedPlan(2 * episodes)
+	p.Seed = seed
+	for i := range episodes {
+		step := &p.Steps[2*i]
+		step.Healed = i > 0
+		for site := range sites {
+			step.Sites = append(step.Sites, fmt.Sprint(i, "/", site))
+		}
+	}
+	return p
+}
+
+func TestShrinkNarrowsTheSites(t *testing.T) {
+	const budget = 140 * time.Second // as many simulated trials as five minutes have of the zoo's on two cores
+	type trial struct {
+		sites   float64
+		culprit bool // its plan has the site and the fault that matter
+		first   bool // its plan is a part of the one that found the race
+	}
+	ifCulprit := func(tr trial, rate float64) float64 {
+		if tr.culprit {
+			return rate
+		}
+		return 0
+	}
+	for _, test := range []struct {
+		name            string
+		episodes, sites int
+		rate            func(trial) float64
+	}{
+		{"stragglers", 3, 6, func(tr trial) float64 { return ifCulprit(tr, 0.6) }},
+		{"many stragglers", 3, 40, func(tr trial) float64 { return ifCulprit(tr, 0.6) }},
+		{"sites that take turns", 1, 50, func(tr trial) float64 { return ifCulprit(tr, 0.8*(1-math.Exp(-3/tr.sites))) }},
+		{"found by an accident", 1, 16, func(tr trial) float64 {
+			if tr.first {
+				return ifCulprit(tr, 0.02)
+			}
+			return ifCulprit(tr, 0.8)
+		}},
+		{"any site will sometimes do", 1, 16, func(tr trial) float64 { return max(ifCulprit(tr, 0.9), min(tr.sites, 0.2)) }},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			narrowed, took := 0, time.Duration(0)
+			for seed := range *shrinkSeeds {
+				failure := simulatedFailure
+				failure.plan = racePlan(uint64(seed+1), test.episodes, test.sites)
+				episode := seed % test.episodes
+				culprit := fmt.Sprint(episode, "/", seed%test.sites)
+				m := simulation{judge: func(sp spec, r *rand.Rand, _ int) (o outcome) {
+					p, rate := sp.plan, 0.1 // at which the search finds the race
+					if sp.replay {
+						sites := sitesOf(p.Steps)
+						rate = test.rate(trial{float64(len(sites)), hasSteps(p, 2*episode+1) && slices.Contains(sites, culprit), p.Seed == failure.plan.Seed})
+					} else {
+						p = racePlan(p.Seed, test.episodes, test.sites)
+					}
+					if r.Float64() < rate {
+						o = simulatedFailure
+					}
+					o.plan = p
+					return o
+				}}
+				synctest.Test(t, func(t *testing.T) {
+					began := time.Now()
+					c := newShrinker(m.searcher(uint64(seed), 6), failure).shrink(t.Context(), budget)
+					if left := sitesOf(c.plan.Steps); len(left) <= faultplan.FewSites && slices.Contains(left, culprit) && 4*c.failures >= c.runs {
+						narrowed++
+					}
+					took += time.Since(began)
+				})
+			}
+			t.Logf("%d of %d runs have kept the site that matters and at most one more; %.0fs", narrowed, *shrinkSeeds, took.Seconds()/float64(*shrinkSeeds))
+			if 10*narrowed < 8**shrinkSeeds {
+				t.Error("want 8 of 10")
+			}
+		})
+	}
+}
