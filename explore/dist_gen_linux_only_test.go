@@ -18,6 +18,7 @@ func init() {
 		OwnMain: true,
 		Tests: []requirement.Test{
 			{Name: "TestActionsAreStepsWithAnUndo", Requirement: requirement.Requirement{Nodes: 2}, Faults: true, Disks: true},
+			{Name: "TestHungActionIsNamed", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestOnlyAnnouncedExitsAreNoCrashes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestAnnouncedExitOverlapsTheUndo", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestActionMistakes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},

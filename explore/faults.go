@@ -249,7 +249,8 @@ func (x *executor) space() (faultplan.Space, error) {
 		lines = append(lines, strings.Join(leftOut[reason], ", ")+": "+reason)
 		x.t.leaveOut(lines[len(lines)-1])
 	}
-	if s.Actions == nil && !slices.ContainsFunc(faultplan.Kinds(), func(kind string) bool { return s.Kinds[kind] != nil }) {
+	// Actions are enough only if the test has asked for nothing else.
+	if (s.Actions == nil || lines != nil) && !slices.ContainsFunc(faultplan.Kinds(), func(kind string) bool { return s.Kinds[kind] != nil }) {
 		return s, fmt.Errorf("none of the faults can be injected, so the trials would test nothing:\n%s", strings.Join(lines, "\n"))
 	}
 	return s, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/unattended"
 )
@@ -30,7 +31,8 @@ const (
 //
 // f receives the node as [dist.Node.Try] returns it, and a context that expires after ten seconds, or later
 // if the system is slow. An error means that the outcome is unknown: it does not fail the trial, and the
-// step does not count as a hit. Actions run one at a time.
+// step does not count as a hit. The search's summary counts such errors, and shows the last one.
+// Actions run one at a time.
 //
 // Shrinking may delete any step, so f must leave the cluster intact, or register an [Undo] that repairs
 // it. Nodes that f stops are restarted, as after any other step.
@@ -152,6 +154,7 @@ func (x *executor) act(i int, s faultplan.Step, nodes []string, own *progress) {
 		began := time.Now()
 		if err := c.call("action "+c.name, func(ctx context.Context) error { return x.actions[c.name](ctx, m.Try()) }); err != nil {
 			why = "its outcome is unknown"
+			x.t.addActionError(c.name, err)
 			x.t.Logf("explore: %s on %s has an unknown outcome: %v", c.name, m.Name(), err)
 		} else {
 			hits++
@@ -172,12 +175,17 @@ func (x *executor) act(i int, s faultplan.Step, nodes []string, own *progress) {
 	}
 }
 
+// An acting is an action or an undo that is running.
+type acting struct{ what, goroutine string }
+
 // call runs a function of the test.
 func (c *actionCall) call(what string, f func(context.Context) error) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithValue(c.x.ctx, actionKey{}, c), c.x.paced(actionTimeout))
 	defer cancel()
 	err = fmt.Errorf("%s panicked", what)
 	defer c.x.guard(what)
+	c.x.t.acting.Store(&acting{what, stack.ID()})
+	defer c.x.t.acting.Store(nil)
 	// Its errors fail nothing, so a panic on a node must not pass for one.
 	return f(unattended.With(ctx, func(err error) { c.x.t.Error(finding.Classify(finding.Violation, err).Text(err.Error())) }))
 }

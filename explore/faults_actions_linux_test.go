@@ -68,6 +68,31 @@ func TestActionsAreStepsWithAnUndo(t *testing.T) {
 	if o.hits["compact"] != 2 || o.hits["fail"] != 0 || o.hits["drain"] != 1 || o.missed[1] == "" || o.missed[4] == "" {
 		t.Errorf("hits: %v; missed: %v", o.hits, o.missed)
 	}
+	var all coverage
+	all.add(o)
+	if got, want := all.details(), "excused: 1 action ended with an error\n  the last of fail: no leader\n"; !strings.Contains(got, want) {
+		t.Errorf("the summary lacks %q:%s", want, got)
+	}
+}
+
+//dist:nodes=1
+func TestHungActionIsNamed(t *testing.T) {
+	t.Parallel()
+	var trace string
+	replaySteps(t, `{"kind":"action","action":"compact","nodes":["node-1"]}`, func(t *T) {
+		t.Faults(dist.Require(t), Started(idle), Action("compact", func(context.Context, *dist.Node) error {
+			var watcher sync.WaitGroup
+			watcher.Go(func() { trace = t.stack() })
+			watcher.Wait()
+			return nil
+		}))
+		if after := t.stack(); strings.Contains(after, "has not returned") {
+			trace = ""
+		}
+	})
+	if !strings.HasPrefix(trace, "action compact has not returned") || !strings.Contains(trace, "TestHungActionIsNamed.func1.1(") {
+		t.Errorf("only a trial that waits for an action should be explained by that action's stack:\n%s", trace)
+	}
 }
 
 func resign(context.Context) error {

@@ -251,6 +251,7 @@ func TestFaultsVerdicts(t *testing.T) {
 		{`{"kind":"kill","nodes":["leader"]}`, []Option{started}, unusable, `step 1 (at 0s: kill the leader) cannot be executed`},
 		{`{"kind":"cut","nodes":["all"],"peers":["all"]}`, []Option{started}, unusable, "a single node has no links"},
 		{"", []Option{started, Only("cut", "replace", "failpoint")}, unusable, "none of the faults can be injected"},
+		{"", []Option{started, Only("preempt"), Action("compact", idle)}, unusable, "preempt: the node is not instrumented"},
 	} {
 		body := func(t *T) { t.Faults(dist.Require(t), tc.opts...) }
 		if tc.steps == "" {

@@ -28,6 +28,8 @@ type coverage struct {
 	sometimes  scope.Flags
 	reached    scope.Flags // by node
 
+	actionErrors map[string]string // by action: the last
+
 	missed  map[int]int // by index: in how many trials that step had no effect
 	excuses map[*excuse.Excuse]int
 	excused map[*excuse.Excuse]outcome // the first trial with each excuse for its verdict
@@ -39,6 +41,7 @@ type coverage struct {
 func (c *coverage) init() {
 	if c.hits == nil {
 		c.hits, c.uncounted, c.planned, c.leftOut = map[string]int64{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
+		c.actionErrors = map[string]string{}
 		c.missed, c.excuses, c.excused = map[int]int{}, map[*excuse.Excuse]int{}, map[*excuse.Excuse]outcome{}
 	}
 }
@@ -63,6 +66,7 @@ func (c *coverage) add(o outcome) {
 	c.limits = slices.Compact(slices.Sorted(slices.Values(append(c.limits, o.limits...))))
 	c.sometimes.Merge(o.sometimes)
 	c.reached.Merge(o.reached)
+	maps.Copy(c.actionErrors, o.actionErrors)
 	for step := range o.missed {
 		c.missed[step]++
 		c.excuses[excuse.Missed]++
@@ -149,7 +153,7 @@ func (c *coverage) details() string {
 		}
 	}
 	hit, never := c.byHits()
-	if len(c.hits) == 0 {
+	if len(c.hits) == 0 && c.trials() > 0 {
 		hit = []string{"none, because no fault was injected"}
 	}
 	line("hits", ", ", hit...)
@@ -175,6 +179,11 @@ func (c *coverage) details() string {
 			}
 			line("  the first", "", first)
 			line("  its artifacts", "", c.excused[e].artifacts)
+		}
+		if e == excuse.ActionError {
+			for _, name := range slices.Sorted(maps.Keys(c.actionErrors)) {
+				line("  the last of "+name, "", firstLine(c.actionErrors[name]))
+			}
 		}
 	}
 	return b.String()

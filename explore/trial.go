@@ -49,7 +49,7 @@ type outcome struct {
 
 	// These are of a trial that was cut off.
 	starved bool
-	stack   string // of its goroutine
+	stack   string // see T.stack
 
 	missed     map[int]string           // by index, why steps had no effect
 	excuses    map[*excuse.Excuse]int   // for parts of it
@@ -63,6 +63,8 @@ type outcome struct {
 	sometimes  scope.Flags              // whether each Sometimes or Reachable of the programs has held
 	reached    scope.Flags              // whether each node of a workload has answered a client
 	parked     map[int][]preempt.Parked // by index of the step: the last goroutine at each site
+
+	actionErrors map[string]string // by action: the last
 }
 
 const (
@@ -210,6 +212,19 @@ func (t *T) miss(step int, why string) {
 			t.out.missed = make(map[int]string)
 		}
 		t.out.missed[step] = why
+	}
+}
+
+// addActionError records an error of an action.
+func (t *T) addActionError(name string, err error) {
+	t.scope.Tally.Excuse(excuse.ActionError, 1)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.over {
+		if t.out.actionErrors == nil {
+			t.out.actionErrors = make(map[string]string)
+		}
+		t.out.actionErrors[name] = err.Error()
 	}
 }
 

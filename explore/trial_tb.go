@@ -44,6 +44,7 @@ type T struct {
 
 	helpers  sync.Map               // the names of functions that have called Helper
 	faultsAt atomic.Pointer[string] // the "file:line" of the call of Faults
+	acting   atomic.Pointer[acting] // nil between actions
 
 	mu         sync.Mutex
 	out        outcome
@@ -156,8 +157,12 @@ func (t *T) guard(f func()) {
 	returned = true
 }
 
-// stack returns that of the trial's goroutine.
+// stack shows what a trial that may be hung is doing: the trace of its goroutine, or of the action that
+// this is waiting for.
 func (t *T) stack() string {
+	if a := t.acting.Load(); a != nil {
+		return a.what + " has not returned: it has to when its context ends\n" + stack.Of(a.goroutine)
+	}
 	t.mu.Lock()
 	id := t.goroutine
 	t.mu.Unlock()

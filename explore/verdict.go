@@ -150,8 +150,12 @@ func (t *tally) judge(s series) (_ verdict, reason string) {
 	case t.trials() < s.tries:
 		return unknown, fmt.Sprintf("incomplete: -timeout left time for only %d of %s: raise it", t.trials(), plural.Either(s.tries, "try", "tries"))
 	case !s.interrupted && t.stuck != nil && t.stuck.took > t.longest():
-		return unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d may be hung: -timeout cut it off after %v, but the slowest trial that passed took %v\n%s",
-			t.stuck.plan.Seed, t.stuck.took.Round(time.Second), t.slowest.Round(time.Millisecond), t.stuck.stack)
+		others := "and no trial has passed"
+		if t.verdicts[passed] > 0 {
+			others = fmt.Sprint("but the slowest trial that passed took ", t.slowest.Round(time.Millisecond))
+		}
+		return unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d may be hung: -timeout cut it off after %v, %s\n%s",
+			t.stuck.plan.Seed, t.stuck.took.Round(time.Second), others, t.stuck.stack)
 	case t.trials() > 0 && t.verdicts[skipped] == t.trials():
 		return skipped, t.skipped
 	case t.verdicts[passed] == 0 && t.verdicts[known] > t.verdicts[unknown]:

@@ -105,7 +105,7 @@ func TestVerdictOfSearch(t *testing.T) {
 		{"cut off late", []outcome{pass, cutOff(13*time.Second, false)}, series{}, unknown, "may be hung"},
 		{"cut off late, and starved", []outcome{pass, cutOff(time.Minute, true)}, series{}, passed, "1 trial cut off"},
 		{"cut off late by ^C", []outcome{pass, cutOff(time.Minute, false)}, series{interrupted: true}, passed, "1 trial cut off"},
-		{"skipped or stuck", []outcome{{judgment: judgment{verdict: skipped}}, cutOff(time.Minute, false)}, series{}, unknown, "may be hung"},
+		{"skipped or stuck", []outcome{{judgment: judgment{verdict: skipped}}, cutOff(time.Minute, false)}, series{}, unknown, "may be hung: -timeout cut it off after 1m0s, and no trial has passed"},
 		{"some steps missed", []outcome{idle, hit}, series{}, passed, "1 step skipped"},
 		{"all steps missed", []outcome{idle}, series{}, unknown, "no fault hit anything"},
 		{"all steps of one trial missed", []outcome{idle}, series{single: true}, passed, "1 step skipped"},

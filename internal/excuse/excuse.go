@@ -76,6 +76,11 @@ var (
 		Evidence: "Another step was active during the call. The node is restarted after all steps, and must start then.",
 		Noun:     "failed start", Outcome: "retried after the faults",
 	}
+	ActionError = &Excuse{
+		Name: "action error", Forgives: "An error of an action, including its timeout",
+		Evidence: "None: any fault can make an action fail. The call counts as no hit, and the summary has the last error of each action.",
+		Noun:     "action", Outcome: "ended with an error",
+	}
 	UnansweredDequeue = &Excuse{
 		Name: "unanswered dequeue", Forgives: "An acknowledged message that is never delivered",
 		Evidence: "A call of `Dequeue` without an answer may have taken it. Each such call explains one message, and under an ordered guarantee only the head of the queue.",
@@ -91,5 +96,5 @@ var (
 // Table has all excuses, in the order of the summary.
 var Table = []*Excuse{
 	Starved, Unrepeated, Accident, Undecided, Known, CutOff,
-	DiskExit, DamagedMajority, DamagedNode, StartDuringFaults, UnansweredDequeue, Missed,
+	DiskExit, DamagedMajority, DamagedNode, StartDuringFaults, ActionError, UnansweredDequeue, Missed,
 }

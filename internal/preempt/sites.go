@@ -129,7 +129,7 @@ func Select(all []Site, names []string) (selected []Site, err error) {
 			}
 		}
 		if len(selected) == before {
-			return nil, fmt.Errorf("the program has no sites in %s: it has been renamed or removed, no longer synchronizes, or is not instrumented", Function(name))
+			return nil, fmt.Errorf("the program has no sites in %s: it has been renamed or removed, no longer synchronizes, or is not instrumented; if its code has moved, put the name of that function in \"sites\"", Function(name))
 		}
 	}
 	return selected, nil

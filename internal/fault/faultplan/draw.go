@@ -252,7 +252,12 @@ func (d *drawer) former() []Target {
 	return []Target{"former " + d.center}
 }
 
-func (d *drawer) other() []Target { return []Target{d.center + oneOf[Target](d, "+1", "+2")} }
+func (d *drawer) other() []Target {
+	if len(d.Nodes) == 1 {
+		return d.holder()
+	}
+	return []Target{d.center + oneOf[Target](d, "+1", "+2")}
+}
 
 func (d *drawer) others() []Target {
 	if len(d.Nodes) == 1 {

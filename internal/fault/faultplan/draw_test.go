@@ -25,6 +25,7 @@ func TestDrawnStepsAreValid(t *testing.T) {
 		spaceOf("node-1 node-2 node-3", "", all...),
 		spaceOf("db-1 db-2 db-3 db-4 db-5 api-1", "leader coordinator", all...),
 		spaceOf("node-1", "", fault.Kill, fault.Pause, fault.PowerOff),
+		spaceOf("node-1", "", fault.Kill, fault.Preempt),
 	}
 	for _, kind := range Kinds() {
 		spaces = append(spaces, spaceOf("node-1 node-2 node-3", "leader", kind))
@@ -46,6 +47,9 @@ func TestDrawnStepsAreValid(t *testing.T) {
 				text, _ := json.Marshal(s)
 				if err := json.Unmarshal(text, &decoded); err != nil || !reflect.DeepEqual(s, decoded) {
 					t.Fatalf("%s is decoded as %v (%v)", text, decoded, err)
+				}
+				if len(space.Nodes) == 1 && strings.Contains(s.String(), "node after") {
+					t.Fatalf("seed %d: %v, in a cluster of one", seed, s)
 				}
 				for ; ; s = s.Simpler()[0] { // which must come to an end
 					for _, s := range append(s.Simpler(), s) {
