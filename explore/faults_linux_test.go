@@ -412,3 +412,38 @@ func TestFaultsUnprepared(t *testing.T) {
 		}
 	}
 }
+
+//dist:nodes=2
+func TestNoStepFollowsACrash(t *testing.T) {
+	t.Parallel()
+	pause := faultplan.Plan{Seed: 1, Steps: []faultplan.Step{{Kind: fault.Pause, Nodes: []faultplan.Target{"node-1"}}}}
+	for _, tc := range []struct {
+		name  string
+		spec  spec
+		ops   string // on node-1
+		steps int    // of the outcome's plan
+	}{
+		{"drawn", spec{plan: faultplan.Plan{Seed: 1}}, "", 0},
+		{"replayed", spec{plan: pause, replay: true}, "", 1},
+		{"the crash may be known", spec{plan: pause, replay: true, known: []string{"another failure"}}, "pause resume", 1},
+	} {
+		tc.spec.name, tc.spec.discard = "trial", true
+		var ops string
+		o := runTrial(t.Context(), t, tc.spec, func(t *T) {
+			c := dist.Require(t)
+			crash := sync.OnceFunc(func() {
+				c.Node(1).Try().Do(t.Context(), resign)
+				private.Get(c).AwaitExit(t.Context(), "node-2")
+			})
+			// Faults looks for the holder of a role before the first step.
+			t.Faults(c, Started(idle), Only("pause"), Role("first", func(context.Context) (*dist.Node, error) {
+				crash()
+				return c.Node(0), nil
+			}))
+			ops = opsOn(c.Node(0))
+		})
+		if o.verdict != failed || !strings.Contains(o.failure, "node-2") || ops != tc.ops || len(o.plan.Steps) != tc.steps {
+			t.Errorf("%s: %v, with %d steps, and %q on node-1:\n%s", tc.name, o.verdict, len(o.plan.Steps), ops, o.log)
+		}
+	}
+}

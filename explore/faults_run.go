@@ -45,9 +45,11 @@ const methodOfExecutor = "github.com/distkit/dist/explore.(*executor)."
 type progress struct {
 	triggered, injected, undoing, healed context.Context
 	trigger, inject, undo, heal          context.CancelFunc
+	reached                              bool // to be read when all steps have ended
 }
 
-// run executes steps, and returns them with the file patterns and the sites that they were given.
+// run executes steps. It returns them up to the last one that it has reached, with the file patterns and
+// the sites that they were given.
 func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
 	defer x.t.scope.Pace.Limit()()
 	steps = slices.Clone(steps)
@@ -80,18 +82,20 @@ func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
 				<-all[i-1].injected.Done()
 			}
 			if s.Healed {
-				for _, earlier := range all[:i] {
-					<-earlier.healed.Done()
+				for earlier := range i {
+					<-all[earlier].healed.Done()
 				}
 			}
-			x.expect(s.On, fastPoll)()
-			x.sleep(time.Duration(s.After))
+			if p.reached = !x.decided(); p.reached { // the operations that it waits for may be what causes a crash
+				x.expect(s.On, fastPoll)()
+				x.sleep(time.Duration(s.After))
+			}
 			p.trigger()
 			x.t.scope.Pace.Refill() // the fault is to meet operations
 			if s.Args.Files == faultplan.AnyFile {
 				s.Args.Files = x.pattern(i, *s)
 			}
-			if x.ctx.Err() == nil {
+			if p.reached && !x.decided() {
 				*s = x.step(i, *s, p, next)
 			} else {
 				x.t.miss(i, "not reached")
@@ -101,7 +105,16 @@ func (x *executor) run(steps []faultplan.Step) []faultplan.Step {
 	wg.Wait()
 	x.revive()
 	x.finishActions()
+	for len(steps) > 0 && !all[len(steps)-1].reached {
+		steps = steps[:len(steps)-1]
+	}
 	return steps
+}
+
+// decided reports whether more steps cannot change the trial's verdict. After a crash they would mostly wait
+// for operations that never come, and lengthen the plan. But that crash may be a known one.
+func (x *executor) decided() bool {
+	return x.ctx.Err() != nil || len(x.t.spec.known) == 0 && slices.ContainsFunc(x.cluster.Nodes, x.in.HasCrashed)
 }
 
 // pattern draws the files of a step from those that the nodes have had so far.
