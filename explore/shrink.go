@@ -66,7 +66,7 @@ type shrinker struct {
 	start      *candidate // whose parts are being deleted: the original, or see narrowRace
 	candidates []*candidate
 	byKey      map[string]*candidate
-	other      *outcome // the first failure with another signature
+	other      *outcome // the first failure that does not resemble it
 
 	budget    time.Duration
 	searched  int       // the trials before the first candidate
@@ -89,7 +89,7 @@ func (k *shrinker) startFrom(p faultplan.Plan) {
 
 // recognize reports whether a trial has failed as the original did, and remembers the first that failed otherwise.
 func (k *shrinker) recognize(o outcome) (same bool) {
-	same = o.verdict == failed && o.signature == k.failure.signature
+	same = o.verdict == failed && o.resembles(k.failure.judgment)
 	if !same && o.verdict == failed && !o.timedOut && k.other == nil {
 		k.other = &o
 	}
@@ -187,7 +187,7 @@ type round struct {
 	alone  bool
 }
 
-// try runs a round. Only a failure with the original's signature counts as one.
+// try runs a round. Only a failure that resembles the original counts as one.
 func (k *shrinker) try(ctx context.Context, r round) {
 	k.each(ctx, r.alone, func() (spec, bool) {
 		if !time.Now().Before(r.until) || k.stalled() {

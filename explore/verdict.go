@@ -52,10 +52,17 @@ type judgment struct {
 	verdict   verdict
 	excuse    *excuse.Excuse // of an unknown or known verdict
 	signature string         // equal for the same failure: checker and anomaly, diagnosis, or place
+	symptoms  []string       // the signatures of the violations that the same message reports
 	failure   string         // "file:line: message" that decided the verdict; the reason, if it was skipped
 	message   int            // the number of that message; 0 if there is none
 	timedOut  bool           // it failed by a timeout under an unknown load, so only a rerun can tell
 	unserved  bool           // it failed before the system had served at all
+}
+
+// resembles reports whether two failures are probably the same bug. One bug may show as several anomalies, of
+// which a run has only some: replicas that have diverged do not always serve a stale read.
+func (j judgment) resembles(other judgment) bool {
+	return j.signature == other.signature || slices.ContainsFunc(j.symptoms, func(s string) bool { return slices.Contains(other.symptoms, s) })
 }
 
 // judge returns the verdict on a trial. Beside a known failure, any other one counts.
@@ -88,6 +95,11 @@ func (e evidence) decide() judgment {
 		f := e.failures[i]
 		j := judgment{verdict: v, excuse: because, signature: f.Signature, failure: f.text, message: f.message}
 		j.timedOut, j.unserved = v == failed && f.Load == load.Unmeasured, f.Unserved
+		for _, also := range f.Also {
+			if also.Kind == finding.Violation && !slices.Contains(e.known, also.Signature) {
+				j.symptoms = append(j.symptoms, also.Signature)
+			}
+		}
 		if e.diskFull != "" {
 			j = judgment{verdict: unusable, failure: e.diskFull + "\nthe trial failed after that: " + f.text, message: f.message}
 		}

@@ -167,3 +167,33 @@ func TestKnownFailureHidesNoOther(t *testing.T) {
 		}
 	}
 }
+
+func TestResembles(t *testing.T) {
+	// check is the judgment on a trial whose one message reports some findings.
+	check := func(all ...finding.Finding) judgment {
+		worst := all[0]
+		worst.Also = all
+		return evidence{failures: []trialFailure{{Finding: worst}}, known: []string{"accepted"}}.judge()
+	}
+	violation := func(signature string) finding.Finding {
+		return finding.Finding{Kind: finding.Violation, Signature: signature}
+	}
+	stale, lost, diverged, accepted := violation("stale read"), violation("lost write"), violation("diverged"), violation("accepted")
+	late := finding.Finding{Kind: finding.Timeout, Load: load.Calm, Signature: "liveness"}
+	for _, test := range []struct {
+		name string
+		a, b judgment
+		want bool
+	}{
+		{"the same timeout", check(late), check(late), true},
+		{"one of two anomalies", check(stale, diverged), check(diverged), true},
+		{"the second anomaly of each", check(stale, diverged), check(lost, diverged), true},
+		{"other anomalies", check(stale), check(lost, diverged), false},
+		{"only a timeout in common", check(stale, late), check(lost, late), false},
+		{"only a known anomaly in common", check(stale, accepted), check(lost, accepted), false},
+	} {
+		if test.a.resembles(test.b) != test.want || test.b.resembles(test.a) != test.want {
+			t.Errorf("%s: %+v resembles %+v: want %t", test.name, test.a, test.b, test.want)
+		}
+	}
+}
