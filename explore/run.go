@@ -147,7 +147,7 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 		sp.instrumented = s.instrumented
 		return runTrial(ctx, t, sp, body)
 	}
-	e.searcher = &searcher{run: run, parallel: s.parallel, overloaded: load.Overloaded}
+	e.searcher = &searcher{run: run, parallel: s.parallel, preempts: s.instrumented, overloaded: load.Overloaded}
 	if s.adaptive {
 		e.searcher.parallel, e.searcher.most = 1, s.parallel
 	}

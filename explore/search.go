@@ -19,6 +19,7 @@ type searcher struct {
 	run        func(context.Context, spec) outcome
 	parallel   int                  // how many trials run at once
 	most       int                  // up to which parallel adapts; 0: it only falls, when trials are starved
+	preempts   bool                 // new trials may preempt goroutines
 	overloaded func() bool          // reports whether the trials are starving each other now; may be nil
 	progress   func(stalled string) // called every progressEvery; if no trial has ended meanwhile, with what they do; may be nil
 	running    func(seeds []uint64) // is told of each change of the trials that run; may be nil

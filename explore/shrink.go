@@ -63,7 +63,7 @@ type shrinker struct {
 	failure    outcome
 	rand       *rand.Rand
 	original   *candidate
-	start      *candidate // whose parts are being deleted: the original, or see narrowRace
+	start      *candidate // whose parts are being deleted: the original, or see attemptRace
 	candidates []*candidate
 	byKey      map[string]*candidate
 	other      *outcome // the first failure that does not resemble it
@@ -153,11 +153,10 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 		}
 		return nil
 	}})
-	if len(sitesOf(k.original.plan.Steps)) > 1 {
-		k.narrowRace(ctx, percent(85))
+	if k.preempts {
+		k.attemptRace(ctx, percent(85))
 	} else {
-		k.deleteSteps(ctx, k.original, percent(65), percent(85))
-		k.compete(ctx, percent(85))
+		k.attempt(ctx, percent(85))
 	}
 	k.measureLeader(ctx, percent(100))
 	c := k.leader()
@@ -170,6 +169,20 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 		}
 	}
 	return c
+}
+
+// attempt deletes parts of the start, and has the results compete.
+func (k *shrinker) attempt(ctx context.Context, until time.Time) {
+	percent := schedule(until)
+	if len(sitesOf(k.start.plan.Steps)) > 1 {
+		// Each deletion makes the next easier: trials get shorter, and fewer goroutines are in the way.
+		k.deleteEpisodes(ctx, percent(30), percent(60))
+		k.deleteSites(ctx, percent(80), until)
+		k.deleteSteps(ctx, k.shortest(), percent(90), until)
+	} else {
+		k.deleteSteps(ctx, k.start, percent(75), until)
+	}
+	k.compete(ctx, until)
 }
 
 // schedule returns a function that tells when so many percent of the time from now until end have passed.

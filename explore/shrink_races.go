@@ -9,26 +9,23 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 )
 
-// narrowRace shrinks a plan with preemptions to the sites that matter.
+// attemptRace makes attempts at a failure that may be a race, until one names its line or time is short.
 //
 // The trial that has found a race may be a poor start. It may have needed an accident, such as an election
-// that no step has caused. Or the race also strikes by itself, and an innocent site gets the blame. If the
-// result is weak and there is time, narrowRace therefore starts again from another trial with that failure.
-func (k *shrinker) narrowRace(ctx context.Context, until time.Time) {
+// that no step has caused. Or the race also strikes by itself, so that the plan has no site, or an innocent
+// one gets the blame. After a weak result, another trial with that failure therefore becomes the start.
+func (k *shrinker) attemptRace(ctx context.Context, until time.Time) {
 	k.lastStart = schedule(until)(70)
 	defer func() { k.lastStart = time.Time{} }()
 	for {
-		// Each deletion makes the next easier: trials get shorter, and fewer goroutines are in the way.
-		percent := schedule(until)
-		k.deleteEpisodes(ctx, percent(30), percent(60))
-		k.deleteSites(ctx, percent(80), until)
-		k.deleteSteps(ctx, k.shortest(), percent(90), until)
-		k.compete(ctx, until)
+		k.attempt(ctx, until)
 		k.measureLeader(ctx, until)
 		if k.leader().namesRace() || time.Now().After(k.lastStart) || ctx.Err() != nil {
 			return
 		}
-		k.findAgain(ctx)
+		if unfinished := k.stalled(); !k.findAgain(ctx) && !unfinished {
+			return
+		}
 	}
 }
 
@@ -48,17 +45,17 @@ func (k *shrinker) stalled() bool {
 }
 
 // findAgain runs new trials, and makes the first with preemptions and the same failure the start.
-func (k *shrinker) findAgain(ctx context.Context) {
+func (k *shrinker) findAgain(ctx context.Context) (found bool) {
 	k.passes = 0
 	k.each(ctx, false, func() (spec, bool) {
 		return spec{plan: faultplan.Plan{Seed: newSeed(k.rand.Uint64())}, discard: true}, time.Now().Before(k.lastStart)
 	}, func(_ spec, o outcome) bool {
-		found := k.recognize(o) && len(sitesOf(o.plan.Steps)) > 0
-		if found {
+		if found = k.recognize(o) && len(sitesOf(o.plan.Steps)) > 0; found {
 			k.startFrom(o.plan)
 		}
 		return !found
 	})
+	return found
 }
 
 // deleteEpisodes is deleteSteps for runs of steps that overlap. A race needs all of one, and rarely another.

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -41,7 +42,7 @@ func TestShrinkNarrowsTheSites(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name            string
-		episodes, sites int
+		episodes, sites int // of the first plan; without sites, later ones have six
 		rate            func(trial) float64
 	}{
 		{"stragglers", 3, 6, func(tr trial) float64 { return ifCulprit(tr, 0.6) }},
@@ -53,6 +54,7 @@ func TestShrinkNarrowsTheSites(t *testing.T) {
 			}
 			return ifCulprit(tr, 0.8)
 		}},
+		{"found without preemption", 1, 0, func(tr trial) float64 { return max(ifCulprit(tr, 0.9), 0.1) }},
 		{"any site will sometimes do", 1, 16, func(tr trial) float64 { return max(ifCulprit(tr, 0.9), min(tr.sites, 0.2)) }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -61,14 +63,15 @@ func TestShrinkNarrowsTheSites(t *testing.T) {
 				failure := simulatedFailure
 				failure.plan = racePlan(uint64(seed+1), test.episodes, test.sites)
 				episode := seed % test.episodes
-				culprit := fmt.Sprint(episode, "/", seed%test.sites)
+				sites := cmp.Or(test.sites, 6)
+				culprit := fmt.Sprint(episode, "/", seed%sites)
 				m := simulation{judge: func(sp spec, r *rand.Rand, _ int) (o outcome) {
 					p, rate := sp.plan, 0.1 // at which the search finds the race
 					if sp.replay {
-						sites := sitesOf(p.Steps)
-						rate = test.rate(trial{float64(len(sites)), hasSteps(p, 2*episode+1) && slices.Contains(sites, culprit), p.Seed == failure.plan.Seed})
+						kept := sitesOf(p.Steps)
+						rate = test.rate(trial{float64(len(kept)), hasSteps(p, 2*episode+1) && slices.Contains(kept, culprit), p.Seed == failure.plan.Seed})
 					} else {
-						p = racePlan(p.Seed, test.episodes, test.sites)
+						p = racePlan(p.Seed, test.episodes, sites)
 					}
 					if r.Float64() < rate {
 						o = simulatedFailure
@@ -78,7 +81,9 @@ func TestShrinkNarrowsTheSites(t *testing.T) {
 				}}
 				synctest.Test(t, func(t *testing.T) {
 					began := time.Now()
-					c := newShrinker(m.searcher(uint64(seed), 6), failure).shrink(t.Context(), budget)
+					s := m.searcher(uint64(seed), 6)
+					s.preempts = true
+					c := newShrinker(s, failure).shrink(t.Context(), budget)
 					if left := sitesOf(c.plan.Steps); len(left) <= faultplan.FewSites && slices.Contains(left, culprit) && 4*c.failures >= c.runs {
 						narrowed++
 					}
