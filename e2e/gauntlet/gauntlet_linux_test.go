@@ -134,6 +134,7 @@ func TestExcuses(t *testing.T) {
 		damage      = `{"kind": "flip-bits", "nodes": ["node-1"], "args": {"bits": 64, "files": "log"}, "on": {"answers": 10}}`
 		overlap     = `{"kind": "disk-slow", "nodes": ["node-1"], "args": {"delay": 1000000}, "for": "1s"}, {"then": true, "kind": "kill", "nodes": ["node-1"]}`
 		noTarget    = `{"kind": "kill", "nodes": ["not node-1"]}`
+		action      = `{"kind": "action", "action": "compact", "nodes": ["node-1"]}`
 	)
 	damaged, intact := cell{Plan: damage, Liveness: election, Load: load.Calm}, cell{Bug: "deadlock", Liveness: election, Load: load.Calm}
 	lostAnswer := cell{Condition: "lost answer", Workload: "queue", Load: load.Calm}
@@ -151,6 +152,7 @@ func TestExcuses(t *testing.T) {
 		excuse.DamagedMajority:   {damaged, intact},
 		excuse.DamagedNode:       {damaged, cell{Condition: "never starts"}},
 		excuse.StartDuringFaults: {cell{Condition: "fails to start once", Plan: overlap}, cell{Condition: "fails to start once"}},
+		excuse.ActionError:       {cell{Condition: "failing action", Plan: action + "," + kill}, cell{Condition: "failing action", Plan: action}},
 		excuse.UnansweredDequeue: {lostAnswer, cell{Condition: "lost answer", Workload: "queue", Bug: "lose", Rare: true, Load: lostAnswer.Load}},
 		excuse.Missed:            {cell{Plan: noTarget + "," + kill}, cell{Plan: noTarget}},
 	}

@@ -72,12 +72,16 @@ func TestSubject(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		cluster, w := c.begin(t)
 		var starts atomic.Int32
-		t.Faults(cluster, explore.Only("kill"), explore.Started(func(ctx context.Context, n *dist.Node) error {
+		options := []explore.Option{explore.Only("kill"), explore.Started(func(ctx context.Context, n *dist.Node) error {
 			if c.Condition == "never starts" || c.Condition == "fails to start once" && starts.Add(1) == 1 {
 				return errors.New("no quorum")
 			}
 			return c.started(ctx, n)
-		}))
+		})}
+		if c.Condition == "failing action" {
+			options = append(options, explore.Action("compact", func(context.Context, *dist.Node) error { return errors.New("busy") }))
+		}
+		t.Faults(cluster, options...)
 		w.Check()
 		c.mishap(t)
 	})

@@ -78,7 +78,7 @@ var (
 	}
 	ActionError = &Excuse{
 		Name: "action error", Forgives: "An error of an action, including its timeout",
-		Evidence: "None: any fault can make an action fail. The call counts as no hit, and the summary has the last error of each action.",
+		Evidence: "The call counts as no hit, so another call or a fault has to hit something. The summary has the last error of each action.",
 		Noun:     "action", Outcome: "ended with an error",
 	}
 	UnansweredDequeue = &Excuse{
