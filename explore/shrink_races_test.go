@@ -28,7 +28,12 @@ func racePlan(seed uint64, episodes, sites int) faultplan.Plan {
 }
 
 func TestShrinkNarrowsTheSites(t *testing.T) {
-	const budget = 140 * time.Second // as many simulated trials as five minutes have of the zoo's on two cores
+	type goal struct {
+		budget time.Duration
+		of10   int // runs that must end at the site
+	}
+	// The longer budget has as many simulated trials as five minutes have of the zoo's on two cores.
+	easy, hard := goal{simulatedBudget, 9}, goal{140 * time.Second, 8}
 	type trial struct {
 		sites   float64
 		culprit bool // its plan has the site and the fault that matter
@@ -42,20 +47,21 @@ func TestShrinkNarrowsTheSites(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name            string
+		goal            goal
 		episodes, sites int // of the first plan; without sites, later ones have six
 		rate            func(trial) float64
 	}{
-		{"stragglers", 3, 6, func(tr trial) float64 { return ifCulprit(tr, 0.6) }},
-		{"many stragglers", 3, 40, func(tr trial) float64 { return ifCulprit(tr, 0.6) }},
-		{"sites that take turns", 1, 50, func(tr trial) float64 { return ifCulprit(tr, 0.8*(1-math.Exp(-3/tr.sites))) }},
-		{"found by an accident", 1, 16, func(tr trial) float64 {
+		{"stragglers", easy, 3, 6, func(tr trial) float64 { return ifCulprit(tr, 0.6) }},
+		{"many stragglers", easy, 3, 40, func(tr trial) float64 { return ifCulprit(tr, 0.6) }},
+		{"sites that take turns", hard, 1, 50, func(tr trial) float64 { return ifCulprit(tr, 0.8*(1-math.Exp(-3/tr.sites))) }},
+		{"found by an accident", hard, 1, 16, func(tr trial) float64 {
 			if tr.first {
 				return ifCulprit(tr, 0.02)
 			}
 			return ifCulprit(tr, 0.8)
 		}},
-		{"found without preemption", 1, 0, func(tr trial) float64 { return max(ifCulprit(tr, 0.9), 0.1) }},
-		{"any site will sometimes do", 1, 16, func(tr trial) float64 { return max(ifCulprit(tr, 0.9), min(tr.sites, 0.2)) }},
+		{"found without preemption", hard, 1, 0, func(tr trial) float64 { return max(ifCulprit(tr, 0.9), 0.1) }},
+		{"any site will sometimes do", hard, 1, 16, func(tr trial) float64 { return max(ifCulprit(tr, 0.9), min(tr.sites, 0.2)) }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			narrowed, took := 0, time.Duration(0)
@@ -83,7 +89,7 @@ func TestShrinkNarrowsTheSites(t *testing.T) {
 					began := time.Now()
 					s := m.searcher(uint64(seed), 6)
 					s.preempts = true
-					c := newShrinker(s, failure).shrink(t.Context(), budget)
+					c := newShrinker(s, failure).shrink(t.Context(), test.goal.budget)
 					if left := sitesOf(c.plan.Steps); len(left) <= faultplan.FewSites && slices.Contains(left, culprit) && 4*c.failures >= c.runs {
 						narrowed++
 					}
@@ -91,8 +97,8 @@ func TestShrinkNarrowsTheSites(t *testing.T) {
 				})
 			}
 			t.Logf("%d of %d runs have kept the site that matters and at most one more; %.0fs", narrowed, *shrinkSeeds, took.Seconds()/float64(*shrinkSeeds))
-			if 10*narrowed < 8**shrinkSeeds {
-				t.Error("want 8 of 10")
+			if 10*narrowed < test.goal.of10**shrinkSeeds {
+				t.Errorf("want %d of 10", test.goal.of10)
 			}
 		})
 	}
