@@ -74,12 +74,6 @@ func Also(kinds ...string) Option {
 	return func(o *options) { o.also = append(o.also, kinds...) }
 }
 
-// defaultKinds are what any replicated store should survive.
-var defaultKinds = []string{
-	fault.Kill, fault.Pause, fault.Cut, fault.Sever, fault.Delay,
-	fault.PowerOff, fault.KillAt, fault.PowerOffAt, fault.DiskReorder, fault.Preempt,
-}
-
 // Faults injects a few seconds of faults into the running nodes of c, which may be a group. It returns
 // when all faults have healed and the crashed nodes have restarted. A node that does not come back fails
 // the trial, unless its files were damaged. Call Faults once per trial, on the trial's goroutine, while
@@ -163,10 +157,12 @@ func (o *options) check() error {
 // kinds returns those of the faults to draw. Actions are always drawn.
 func (o *options) kinds() []string {
 	kinds := slices.Concat(o.only, o.also)
-	if o.only == nil {
-		kinds = append(kinds, defaultKinds...)
+	for _, k := range fault.Kinds {
+		if o.only == nil && k.Drawn == fault.ByDefault {
+			kinds = append(kinds, k.Name)
+		}
 	}
-	return slices.DeleteFunc(kinds, func(name string) bool { return o.actions[name] != nil })
+	return slices.DeleteFunc(kinds, func(name string) bool { return name == fault.Action || o.actions[name] != nil })
 }
 
 func newExecutor(t *T, at string, c *dist.Cluster, opts []Option) (*executor, error) {
@@ -283,7 +279,7 @@ func (x *executor) admit(s faultplan.Step) error {
 	if err := cmp.Or(s.Validate(), x.cluster.Fits(s)); err != nil {
 		return err
 	}
-	if s.Kind == faultplan.Action {
+	if s.Kind == fault.Action {
 		if x.actions[s.Action] == nil {
 			return fmt.Errorf("the test passes no explore.Action(%q, …) to Faults", s.Action)
 		}

@@ -267,7 +267,7 @@ func TestFaultsOfEveryKind(t *testing.T) {
 	t.Parallel()
 	s := spec{name: "trial", replay: true, discard: true, plan: faultplan.Plan{Seed: 1}}
 	for _, kind := range faultplan.Kinds() {
-		if kind == fault.Failpoint || kind == fault.Loss { // one needs a program; the other has TestFaultsLoseDatagrams
+		if kind == fault.Failpoint || kind == fault.Preempt || kind == fault.Loss || kind == fault.Action { // two need a special build; the others have tests of their own
 			continue
 		}
 		step := faultplan.Step{Healed: true, Kind: kind, Nodes: []faultplan.Target{"node-2"}, Args: faultplan.Example(kind, nil)}

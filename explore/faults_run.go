@@ -142,11 +142,11 @@ func (x *executor) pattern(i int, s faultplan.Step) string {
 func (x *executor) step(i int, s faultplan.Step, own, next *progress) faultplan.Step {
 	nodes := x.resolve(s.Nodes)
 	var ops []fault.Op
-	if s.Kind != faultplan.Action {
+	if s.Kind != fault.Action {
 		nodes = slices.DeleteFunc(nodes, func(node string) bool { return !slices.Contains(x.able[s.Kind], node) })
 		ops = x.ops(s, nodes, x.resolve(s.Peers))
 	}
-	if len(nodes) == 0 || ops == nil && s.Kind != faultplan.Action {
+	if len(nodes) == 0 || ops == nil && s.Kind != fault.Action {
 		x.t.Logf("explore: step %d skipped, because no node matches its target: %s", i+1, s.Text(i))
 		x.t.miss(i, "skipped: no target")
 		return s
@@ -157,7 +157,7 @@ func (x *executor) step(i int, s faultplan.Step, own, next *progress) faultplan.
 	defer x.active.Add(-1)
 
 	switch s.Kind {
-	case faultplan.Action:
+	case fault.Action:
 		x.act(i, s, nodes, own)
 	case fault.Preempt:
 		parked := x.preempt(s, ops, own, next)
@@ -187,7 +187,7 @@ func (x *executor) strike(i int, s faultplan.Step, ops []fault.Op, own *progress
 			defer x.t.scope.Pace.Refill()
 			defer undo()
 			// Of armed faults, the first that fires lets the next step go.
-			if left.Add(-1) == 0 || struck && faultplan.Armed(s.Kind) {
+			if left.Add(-1) == 0 || struck && fault.LifeOf(s.Kind).Armed {
 				own.inject()
 			}
 			if struck {
@@ -198,7 +198,7 @@ func (x *executor) strike(i int, s faultplan.Step, ops []fault.Op, own *progress
 			}
 		})
 	}
-	if wg.Wait(); !effective.Load() && faultplan.Armed(s.Kind) {
+	if wg.Wait(); !effective.Load() && fault.LifeOf(s.Kind).Armed {
 		x.t.miss(i, "never fired")
 	} else if !effective.Load() {
 		x.t.miss(i, "skipped: its nodes were down or restarting")

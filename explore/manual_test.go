@@ -5,12 +5,10 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/faultplan"
 )
 
 var updateManual = flag.Bool("update", false, "rewrite the table in docs/faults.md")
@@ -34,7 +32,7 @@ func TestManual(t *testing.T) {
 		if effect == "" {
 			t.Errorf("describe the effect of %s in %s", k.Name, file)
 		}
-		want += fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s | %s |\n", k.Name, effect, codeSpans(k.Methods), codeSpans(k.Nemesis), useInSearch(k.Name), needs(k), cmp.Or(k.Hits, "(a repair)"))
+		want += fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s | %s |\n", k.Name, effect, codeSpans(k.Methods), codeSpans(k.Nemesis), useInSearch[k.Drawn], needs(k), cmp.Or(k.Hits, "(a repair)"))
 	}
 	if *updateManual {
 		if err := os.WriteFile(file, []byte(before+begin+want+end+after), 0o666); err != nil {
@@ -52,15 +50,7 @@ func codeSpans(names []string) string {
 	return "`" + strings.Join(names, "`, `") + "`"
 }
 
-func useInSearch(kind string) string {
-	switch {
-	case slices.Contains(defaultKinds, kind):
-		return "default"
-	case slices.Contains(faultplan.Kinds(), kind):
-		return "on request"
-	}
-	return ""
-}
+var useInSearch = map[fault.Drawn]string{fault.ByDefault: "default", fault.OnRequest: "on request"}
 
 func needs(k fault.Kind) string {
 	var place string

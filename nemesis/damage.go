@@ -30,7 +30,7 @@ import (
 // fails.
 func FlipBits(pattern string, n int, v Victims) Fault {
 	what := fmt.Sprintf("flip %s in %q of", plural.Of(n, "bit"), pattern)
-	return damage(what, v, fault.Op{Kind: fault.FlipBits, Args: fault.Args{Files: pattern, Bits: int64(n)}})
+	return onNodes(what, v, fault.Op{Kind: fault.FlipBits, Args: fault.Args{Files: pattern, Bits: int64(n)}})
 }
 
 // Truncate is like [FlipBits], but removes the last n bytes of a file. See [dist.Disk.Truncate].
@@ -38,43 +38,13 @@ func FlipBits(pattern string, n int, v Victims) Fault {
 // Correct Raft can lose acknowledged writes when one member silently loses the tail of its log.
 func Truncate(pattern string, n int64, v Victims) Fault {
 	what := fmt.Sprintf("remove %s from %q of", plural.Of(int(n), "byte"), pattern)
-	return damage(what, v, fault.Op{Kind: fault.Truncate, Args: fault.Args{Files: pattern, Bytes: n}})
+	return onNodes(what, v, fault.Op{Kind: fault.Truncate, Args: fault.Args{Files: pattern, Bytes: n}})
 }
 
 // Replace restarts the targets with empty disks, and calls Options.Started. They must start, and
 // count toward the minority as with [FlipBits]. See [dist.Node.Replace].
 func Replace(v Victims) Fault {
-	return permanent(on("replace", v, func(ctx context.Context, s *Scene, n *dist.Node) error {
-		s.T.Helper()
-		if err := n.Replace(ctx); err != nil || s.schedule == nil {
-			return err
-		}
-		return s.schedule.started(ctx, n)
-	}, nil, fault.Op{Kind: fault.Replace}))
-}
-
-func damage(what string, v Victims, op fault.Op) Fault {
-	return permanent(on(what, v, func(ctx context.Context, s *Scene, n *dist.Node) error {
-		s.T.Helper()
-		if err := n.Kill(); err != nil {
-			return err
-		}
-		op := op
-		op.Nodes = []string{n.Name()}
-		_, err := private.Get(n.Try()).Seeded(s.seeds).Apply(ctx, op)
-		if s.schedule != nil {
-			err = s.schedule.noteDamage(what, err)
-		}
-		return errors.Join(err, s.Restart(ctx, n))
-	}, nil, op))
-}
-
-// permanent marks a fault as one that cannot be undone, for the choice of targets in its round.
-func permanent(f Fault) Fault {
-	return builtin(func(s *Scene) (Strike, error) {
-		s.permanent = true
-		return f.Plan(s)
-	})
+	return onNodes("replace", v, fault.Op{Kind: fault.Replace})
 }
 
 // noteDamage takes the result of a fault's op, and returns it unless it only says that no file matched.
@@ -125,7 +95,7 @@ func (s *schedule) wasted() error {
 			continue
 		}
 		err := fmt.Errorf("nemesis: no %s fault was injected into a live node: all targets were damaged and down, and Any and Minority leave a majority intact: use more nodes, or choose the targets with Who", kind)
-		if s.live[fault.FlipBits] || s.live[fault.Truncate] {
+		if slices.ContainsFunc(fault.Kinds, func(k fault.Kind) bool { return k.Life.Harm == fault.Damaged && s.live[k.Name] }) {
 			capture.Notef(s.t, "%v", err)
 		} else {
 			errs = append(errs, err)

@@ -19,11 +19,7 @@ import (
 // PowerOff kills the targets and discards their unsynced writes. It is undone by a restart,
 // followed by Options.Started. See [dist.Node.PowerOff].
 func PowerOff(v Victims) Fault {
-	return on("power off", v, func(ctx context.Context, s *Scene, n *dist.Node) error {
-		s.T.Helper()
-		_, err := private.Get(n).Seeded(s.seeds).Apply(ctx, fault.Op{Kind: fault.PowerOff, Nodes: []string{n.Name()}})
-		return err
-	}, restart, fault.Op{Kind: fault.PowerOff})
+	return onNodes("power off", v, fault.Op{Kind: fault.PowerOff})
 }
 
 // KillAt kills each target just before its k-th next write or sync, for a random k from 1 to
@@ -31,14 +27,14 @@ func PowerOff(v Victims) Fault {
 // restart, followed by Options.Started. See [dist.Disk.At].
 //
 // The test fails if it never fires and no target performs even within/10 operations in a round.
-func KillAt(within int, v Victims) Fault { return at("kill", fault.KillAt, fault.Kill, within, v) }
+func KillAt(within int, v Victims) Fault { return at("kill", fault.KillAt, within, v) }
 
 // PowerOffAt is [KillAt] with a power failure.
 func PowerOffAt(within int, v Victims) Fault {
-	return at("power off", fault.PowerOffAt, fault.PowerOff, within, v)
+	return at("power off", fault.PowerOffAt, within, v)
 }
 
-func at(what, kind, instead string, within int, v Victims) Fault {
+func at(what, kind string, within int, v Victims) Fault {
 	return builtin(func(s *Scene) (Strike, error) {
 		if within < 1 {
 			return Strike{}, fmt.Errorf("%s within %d file operations: pass at least 1", what, within)
@@ -48,9 +44,9 @@ func at(what, kind, instead string, within int, v Victims) Fault {
 		return on(fmt.Sprintf("at file operation %d %s", args.At, what), v,
 			func(ctx context.Context, s *Scene, n *dist.Node) error {
 				s.T.Helper()
-				a, err := private.Get(n).Seeded(s.seeds).Apply(ctx, fault.Op{Kind: kind, Nodes: []string{n.Name()}, Args: args, Overlay: true})
+				op, err := s.apply(ctx, n, fault.Op{Kind: kind, Args: args, Overlay: true})
 				if err == nil {
-					armed.Store(n, a.Op)
+					armed.Store(n, op)
 				}
 				return err
 			},
@@ -72,7 +68,7 @@ func at(what, kind, instead string, within int, v Victims) Fault {
 					return nil
 				default:
 					in.Logf(n.Name(), "%s did not reach file operation %d in this round: %s it now instead", n.Name(), args.At, what)
-					if _, err := in.Apply(ctx, fault.Op{Kind: instead, Nodes: op.Nodes}); err != nil {
+					if _, err := in.Apply(ctx, fault.Op{Kind: fault.LifeOf(kind).Unarmed, Nodes: op.Nodes}); err != nil {
 						return err
 					}
 				}
@@ -124,7 +120,7 @@ func Reorder(f Fault) Fault {
 		if err != nil {
 			return strike, err
 		}
-		losesPower := func(op fault.Op) bool { return op.Kind == fault.PowerOff || op.Kind == fault.PowerOffAt }
+		losesPower := func(op fault.Op) bool { return fault.LifeOf(op.Kind).LosesPower }
 		if s.dryRun && !s.blind && !slices.ContainsFunc(slices.Concat(s.needs[earlier:]...), losesPower) {
 			return Strike{}, errors.New("reorder writes: that has no effect without a power failure: pass PowerOff or PowerOffAt to Reorder")
 		}
@@ -144,54 +140,22 @@ func Reorder(f Fault) Fault {
 // DiskFull fills the targets' disks. When it is undone, those that have exited are restarted,
 // followed by Options.Started. So are those that exit while Options.After runs.
 func DiskFull(v Victims) Fault {
-	return onDisk("fill the disk of", v, fault.DiskFull, fault.Args{})
+	return onNodes("fill the disk of", v, fault.Op{Kind: fault.DiskFull})
 }
 
 // DiskFail makes the targets' writes and syncs fail with errno, such as syscall.EIO. Few programs
 // recover from that, so undoing it also restarts them, followed by Options.Started.
 func DiskFail(errno syscall.Errno, v Victims) Fault {
-	return onDisk(fmt.Sprintf("fail with %q the disk of", errno.Error()), v, fault.DiskFail, fault.Args{Errno: errno})
+	return onNodes(fmt.Sprintf("fail with %q the disk of", errno.Error()), v, fault.Op{Kind: fault.DiskFail, Args: fault.Args{Errno: errno}})
 }
 
 // DiskFailSyncs is [DiskFail] for syncs alone. Writes succeed, so a program that ignores the error
 // of fsync acknowledges data that a later [PowerOff] loses.
 func DiskFailSyncs(errno syscall.Errno, v Victims) Fault {
-	return onDisk(fmt.Sprintf("fail with %q the syncs of", errno.Error()), v, fault.DiskFail, fault.Args{Errno: errno, Syncs: true})
+	return onNodes(fmt.Sprintf("fail with %q the syncs of", errno.Error()), v, fault.Op{Kind: fault.DiskFail, Args: fault.Args{Errno: errno, Syncs: true}})
 }
 
 // DiskSlow delays every read, write and sync of the targets.
 func DiskSlow(delay time.Duration, v Victims) Fault {
-	return onDisk(fmt.Sprintf("slow down by %v the disk of", delay), v, fault.DiskSlow, fault.Args{Delay: delay})
-}
-
-// onDisk returns a fault of some nodes' disks.
-func onDisk(what string, v Victims, kind string, args fault.Args) Fault {
-	return builtin(func(s *Scene) (Strike, error) {
-		var strikes sync.Map // by node
-		var mu sync.Mutex
-		return on(what, v,
-			func(ctx context.Context, s *Scene, n *dist.Node) error {
-				s.T.Helper()
-				strike := s.overlay(what, n, fault.Op{Kind: kind, Nodes: []string{n.Name()}, Args: args})
-				strikes.Store(n, strike)
-				return strike.Do(ctx)
-			},
-			func(ctx context.Context, s *Scene, n *dist.Node) error {
-				s.T.Helper()
-				strike, done := strikes.Load(n)
-				if !done {
-					return nil
-				}
-				if err := strike.(Strike).Undo(ctx); err != nil || kind == fault.DiskSlow {
-					return err
-				}
-				if kind == fault.DiskFail || !n.Running() {
-					return s.Restart(ctx, n)
-				}
-				mu.Lock()
-				defer mu.Unlock()
-				s.mayExit = append(s.mayExit, n)
-				return nil
-			}, fault.Op{Kind: kind, Args: args}).Plan(s)
-	})
+	return onNodes(fmt.Sprintf("slow down by %v the disk of", delay), v, fault.Op{Kind: fault.DiskSlow, Args: fault.Args{Delay: delay}})
 }

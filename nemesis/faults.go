@@ -106,21 +106,18 @@ func (s *Scene) among(free []*dist.Node, n int) ([]*dist.Node, error) {
 
 // Kill kills nodes. A restart undoes it, followed by Options.Started.
 func Kill(v Victims) Fault {
-	return on("kill", v, func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Kill() }, restart, fault.Op{Kind: fault.Kill})
+	return onNodes("kill", v, fault.Op{Kind: fault.Kill})
 }
 
 // Stop stops nodes gracefully. A restart undoes it, followed by
 // Options.Started.
 func Stop(v Victims) Fault {
-	return on("stop", v, func(ctx context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Stop(ctx) }, restart, fault.Op{Kind: fault.Stop})
+	return onNodes("stop", v, fault.Op{Kind: fault.Stop})
 }
 
 // Pause pauses nodes, and resumes them to undo it.
 func Pause(v Victims) Fault {
-	return on("pause", v,
-		func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Pause() },
-		func(_ context.Context, s *Scene, n *dist.Node) error { s.T.Helper(); return n.Resume() },
-		fault.Op{Kind: fault.Pause})
+	return onNodes("pause", v, fault.Op{Kind: fault.Pause})
 }
 
 // Restart restarts nodes, several of them at the same time. Nothing has to be
@@ -164,15 +161,7 @@ func RestartAs(program, back string, v Victims) Fault {
 // A failpoint that a schedule sets in several rounds, and that no node ever reaches, fails the test.
 func Failpoint(name, terms string, v Victims) Fault {
 	op := fault.Op{Kind: fault.Failpoint, Args: fault.Args{Name: name, Terms: terms}}
-	return on("set failpoint "+name+"="+terms+" of", v,
-		func(ctx context.Context, s *Scene, n *dist.Node) error {
-			s.T.Helper()
-			a, err := private.Get(n).Apply(ctx, fault.Op{Kind: op.Kind, Nodes: []string{n.Name()}, Args: op.Args})
-			if err == nil && s.armed != nil && op.Lasts() {
-				s.armed("failpoint "+name, a.Op)
-			}
-			return err
-		}, restart, op)
+	return onNodes("set failpoint "+name+"="+terms+" of", v, op)
 }
 
 func restart(ctx context.Context, s *Scene, n *dist.Node) error {

@@ -56,11 +56,8 @@ func (in *Injector) HasFaults(layer Layer, node int) bool { return in.active().O
 
 // noteHarm follows an op that has taken effect. in.mu is held.
 func (in *Injector) noteHarm(op Op) {
-	switch op.Kind {
-	case FlipBits, Truncate:
-		in.harms[op.Nodes[0]] = Damaged
-	case Replace:
-		in.harms[op.Nodes[0]] = Replaced
+	if harm := LifeOf(op.Kind).Harm; harm != Unharmed {
+		in.harms[op.Nodes[0]] = harm
 	}
 }
 

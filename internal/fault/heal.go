@@ -48,8 +48,8 @@ func (in *Injector) Heal(ctx context.Context) error {
 			repair.Kind = DiskHeal
 		case e.Kind.Layer == Clock, e.Op.Kind == Preempt:
 			repair = e.Op.Undo()
-		case e.Op.Kind == Pause:
-			repair.Kind = Resume
+		case e.Kind.Life.Repair != "":
+			repair.Kind = e.Kind.Life.Repair
 		default:
 			continue
 		}

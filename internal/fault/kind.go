@@ -16,6 +16,8 @@ type Kind struct {
 	Hits    string // what its hits count; "" for a repair
 	Band    Band   // how the report draws it while it lasts; "" if it is over at once
 	Effect  Effect // on traffic, for a network fault
+	Drawn   Drawn
+	Life    Life
 
 	cover  func(*Op, *topology) (reach, error) // finds its targets; nil: its one node
 	ends   func(op, active Op) bool            // within its scope; nil: it ends nothing
@@ -31,6 +33,16 @@ type words struct {
 	done   string // for the log, after the subject: "delayed by 5ms to 7ms"
 	amount string // for the events of the network, after do: "5ms to 7ms"
 }
+
+// Drawn says when a search draws a kind.
+type Drawn int
+
+// The values of Drawn.
+const (
+	Never     Drawn = iota
+	OnRequest       // an option of the test asks for it
+	ByDefault       // any replicated store should survive it
+)
 
 // A Layer is what an op acts on. Each has an [Executor].
 type Layer int

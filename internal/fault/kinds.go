@@ -52,6 +52,8 @@ const (
 	Loss      = "loss"
 	Reset     = "reset"
 	Heal      = "heal"
+
+	Action = "action"
 )
 
 // Args are the arguments of all kinds. Each kind reads its own.
@@ -98,21 +100,25 @@ var Kinds = []Kind{
 	{
 		Name: Kill, Methods: []string{"Node.Kill"}, Nemesis: []string{"Kill", "Crash"},
 		Layer: Process, Places: Anywhere, Hits: "processes signalled",
+		Drawn: ByDefault, Life: Life{Fate: Down},
 		ends: all, say: verb("kill", "killed"),
 	},
 	{
 		Name: Stop, Methods: []string{"Node.Stop"}, Nemesis: []string{"Stop"},
 		Layer: Process, Places: Anywhere, Hits: "nodes stopped",
+		Drawn: OnRequest, Life: Life{Fate: Down},
 		ends: all, say: verb("stop", "stopped"),
 	},
 	{
 		Name: Restart, Methods: []string{"Node.Restart"}, Nemesis: []string{"Restart"},
 		Layer: Process, Places: Anywhere, Hits: "nodes started",
+		Life: Life{Fate: Restarted},
 		ends: all, say: verb("restart", "restarted"),
 	},
 	{
 		Name: RestartAs, Methods: []string{"Node.RestartAs"}, Nemesis: []string{"RestartAs"},
 		Layer: Process, Places: Anywhere, Hits: "nodes started",
+		Life: Life{Fate: Restarted},
 		ends: all,
 		say: func(op Op) words {
 			return words{do: "restart " + op.Subject() + " as " + op.Args.Program, done: "restarted as " + op.Args.Program}
@@ -121,6 +127,7 @@ var Kinds = []Kind{
 	{
 		Name: Pause, Methods: []string{"Node.Pause"}, Nemesis: []string{"Pause"},
 		Layer: Process, Needs: NeedRunning, Places: Anywhere, Hits: "processes signalled", Band: BandPause,
+		Drawn: ByDefault, Life: Life{Repair: Resume},
 		ends: only(Pause), say: verb("pause", "paused"),
 	},
 	{
@@ -131,6 +138,7 @@ var Kinds = []Kind{
 	{
 		Name: Failpoint, Methods: []string{"Node.Failpoint"}, Nemesis: []string{"Failpoint"},
 		Layer: Process, Needs: NeedFailpoints | NeedRunning, Places: InProcess | InPod, Hits: "evaluations", Band: BandSlow,
+		Drawn: OnRequest, Life: Life{Armed: true, Fate: Tainted},
 		ends: func(op, active Op) bool {
 			return active.Kind == Failpoint && SameFailpoint(op.Args.Name, active.Args.Name)
 		},
@@ -152,11 +160,13 @@ var Kinds = []Kind{
 	{
 		Name: PowerOff, Methods: []string{"Node.PowerOff"}, Nemesis: []string{"PowerOff"},
 		Layer: Process, Needs: NeedDisk, Places: InProcess, Hits: "bytes lost",
+		Drawn: ByDefault, Life: Life{Fate: Down, LosesPower: true},
 		ends: all, random: func(Args) bool { return true }, say: verb("power off", "powered off"),
 	},
 	{
 		Name:  Preempt,
 		Layer: Process, Needs: NeedSites, Places: InProcess, Hits: "goroutines parked", Band: BandSlow,
+		Drawn: ByDefault, Life: Life{Repair: Release},
 		check: func(a Args) error {
 			switch {
 			case a.Window <= 0 || a.Window > MaxWindow:
@@ -178,22 +188,26 @@ var Kinds = []Kind{
 	{
 		Name: FlipBits, Methods: []string{"Disk.FlipBits"}, Nemesis: []string{"FlipBits"},
 		Layer: Process, Needs: NeedDown, Places: InProcess, Hits: "bits flipped",
+		Drawn: OnRequest, Life: Life{Fate: Down, Harm: Damaged, Reversible: true},
 		check: checkFlipBits, random: func(Args) bool { return true }, say: flipWords,
 	},
 	{
 		Name: Truncate, Methods: []string{"Disk.Truncate"}, Nemesis: []string{"Truncate"},
 		Layer: Process, Needs: NeedDown, Places: InProcess, Hits: "bytes removed",
+		Drawn: OnRequest, Life: Life{Fate: Down, Harm: Damaged},
 		check: checkTruncate, random: func(Args) bool { return true }, say: truncateWords,
 	},
 	{
 		Name: Replace, Methods: []string{"Node.Replace"}, Nemesis: []string{"Replace"},
 		Layer: Process, Places: Anywhere, Hits: "nodes started",
+		Drawn: OnRequest, Life: Life{Fate: Restarted, Harm: Replaced},
 		ends: all, say: verb("replace", "replaced"),
 	},
 
 	{
 		Name: DiskFull, Methods: []string{"Disk.Full"}, Nemesis: []string{"DiskFull"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations failed", Band: BandDisk,
+		Drawn: OnRequest, Life: Life{Fate: MayExit},
 		check: func(a Args) error {
 			if a.Reads && !a.Writes {
 				return errors.New("reads need no space: to make them fail, use Reads().Fail")
@@ -205,6 +219,7 @@ var Kinds = []Kind{
 	{
 		Name: DiskFail, Methods: []string{"Disk.Fail"}, Nemesis: []string{"DiskFail", "DiskFailSyncs"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations failed", Band: BandDisk,
+		Drawn: OnRequest, Life: Life{Fate: Tainted},
 		check: func(a Args) error {
 			const kernelOnly = 512 // FUSE refuses a reply with such a number, and the node would hang
 			if a.Errno == 0 || a.Errno >= kernelOnly {
@@ -219,6 +234,7 @@ var Kinds = []Kind{
 	{
 		Name: DiskSlow, Methods: []string{"Disk.Slow"}, Nemesis: []string{"DiskSlow"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations delayed", Band: BandDisk,
+		Drawn: OnRequest,
 		check: func(a Args) error {
 			if a.Delay < 0 {
 				return fmt.Errorf("slower by %v: a delay must not be negative", a.Delay)
@@ -230,16 +246,19 @@ var Kinds = []Kind{
 	{
 		Name: DiskReorder, Methods: []string{"Disk.Reorder"}, Nemesis: []string{"Reorder"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "power failures with unsynced changes", Band: BandDisk,
+		Drawn: ByDefault,
 		check: checkReorder, say: verb("reorder the writes of", "disk set to reorder writes"),
 	},
 	{
 		Name: KillAt, Methods: []string{"Trigger.Kill"}, Nemesis: []string{"KillAt"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "crashes", Band: BandDisk,
+		Drawn: ByDefault, Life: Life{Armed: true, Unarmed: Kill, Fate: Down},
 		check: checkTrigger, say: triggerWords("kill", "killed"),
 	},
 	{
 		Name: PowerOffAt, Methods: []string{"Trigger.PowerOff"}, Nemesis: []string{"PowerOffAt"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "crashes", Band: BandDisk,
+		Drawn: ByDefault, Life: Life{Armed: true, Unarmed: PowerOff, Fate: Down, LosesPower: true},
 		check: checkTrigger, random: func(Args) bool { return true }, say: triggerWords("power off", "powered off"),
 	},
 	{
@@ -251,6 +270,7 @@ var Kinds = []Kind{
 	{
 		Name: ClockStep, Methods: []string{"Clock.Step"}, Nemesis: []string{"ClockStep"},
 		Layer: Clock, Needs: NeedClock, Places: InProcess, Hits: "processes on the changed clock", Band: BandClock,
+		Drawn: OnRequest,
 		say: func(op Op) words {
 			return words{do: "step the clock of " + op.Subject() + " by " + signed(op.Args.Step), done: "clock stepped by " + signed(op.Args.Step)}
 		},
@@ -258,7 +278,8 @@ var Kinds = []Kind{
 	{
 		Name: ClockRate, Methods: []string{"Clock.Rate"}, Nemesis: []string{"ClockRate"},
 		Layer: Clock, Needs: NeedClock, Places: InProcess, Hits: "processes on the changed clock", Band: BandClock,
-		ends: only(ClockRate), check: func(a Args) error { return CheckClockRate(a.Factor) },
+		Drawn: OnRequest,
+		ends:  only(ClockRate), check: func(a Args) error { return CheckClockRate(a.Factor) },
 		say: func(op Op) words {
 			return words{do: "set the clock rate of " + op.Subject(), done: fmt.Sprintf("clock rate set to %v", op.Args.Factor)}
 		},
@@ -272,6 +293,7 @@ var Kinds = []Kind{
 	{
 		Name: Partition, Methods: []string{"Cluster.Partition"}, Nemesis: []string{"Halves", "Isolate"},
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held", Band: BandCut, Effect: Held,
+		Drawn: OnRequest,
 		cover: betweenSides, ends: only(Partition, Isolate, Cut, Sever),
 		say: func(op Op) words {
 			return words{do: "partition " + op.sides(","), done: "partitioned: " + op.sides(", ")}
@@ -280,21 +302,25 @@ var Kinds = []Kind{
 	{
 		Name: Isolate, Methods: []string{"Cluster.Isolate"},
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held", Band: BandCut, Effect: Held,
+		Drawn: OnRequest,
 		cover: aroundNode, say: verb("isolate", "isolated"),
 	},
 	{
 		Name: Cut, Methods: []string{"Link.Cut"}, Nemesis: []string{"Bridge", "Ring", "CutInbound", "CutOutbound", "CutClient"},
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held", Band: BandCut, Effect: Held,
+		Drawn: ByDefault,
 		cover: links, say: verb("cut", "cut"),
 	},
 	{
 		Name: Sever, Methods: []string{"Link.Sever"}, Nemesis: []string{"Sever", "SeverHalves", "LostReplies"},
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held or reset", Band: BandCut, Effect: Held | Broken,
+		Drawn: ByDefault,
 		cover: links, say: verb("sever", "severed"),
 	},
 	{
 		Name: Delay, Methods: []string{"Link.Delay"}, Nemesis: []string{"Slow", "SlowClient"},
 		Layer: Network, Needs: NeedNetwork | NeedShaping, Places: Anywhere, Hits: "connections and datagrams delayed", Band: BandSlow, Effect: Slowed,
+		Drawn: ByDefault,
 		cover: links, ends: only(Delay),
 		check: func(a Args) error {
 			switch {
@@ -318,6 +344,7 @@ var Kinds = []Kind{
 	{
 		Name: Bandwidth, Methods: []string{"Link.Bandwidth"},
 		Layer: Network, Needs: NeedNetwork | NeedShaping, Places: Anywhere, Hits: "connections and datagrams delayed", Band: BandSlow, Effect: Slowed,
+		Drawn: OnRequest,
 		cover: links, ends: only(Bandwidth),
 		check: func(a Args) error {
 			if a.Rate < 0 {
@@ -334,6 +361,7 @@ var Kinds = []Kind{
 	{
 		Name: Loss, Methods: []string{"Link.Loss"}, Nemesis: []string{"Lossy"},
 		Layer: Network, Needs: NeedNetwork | NeedShaping, Places: Anywhere, Hits: "datagrams dropped", Band: BandSlow, Effect: Dropped,
+		Drawn: OnRequest,
 		cover: links, ends: only(Loss),
 		check: func(a Args) error {
 			if !(a.Fraction >= 0 && a.Fraction <= 1) {
@@ -351,6 +379,7 @@ var Kinds = []Kind{
 	{
 		Name: Reset, Methods: []string{"Link.Reset"},
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections reset",
+		Drawn: OnRequest,
 		cover: links, say: verb("reset", "reset"),
 	},
 	{
@@ -363,6 +392,16 @@ var Kinds = []Kind{
 			}
 			return words{do: "heal " + op.Subject(), done: "healed"}
 		},
+	},
+
+	{
+		Name:  Action,
+		Layer: Process, Needs: NeedRunning, Places: Anywhere, Hits: "calls that succeeded",
+		Drawn: OnRequest,
+		check: func(Args) error {
+			return errors.New("an action is a function of the test, which only a search can call: pass explore.Action to Faults")
+		},
+		say: verb("run an action on", "acted on"),
 	},
 }
 

@@ -38,7 +38,7 @@ type Op struct {
 func (op Op) Undo() Op {
 	switch Lookup(op.Kind).Layer {
 	case Process:
-		return Op{Kind: Release, Nodes: op.Nodes, Undoes: op.ID}
+		return Op{Kind: LifeOf(op.Kind).Repair, Nodes: op.Nodes, Undoes: op.ID}
 	case Disk:
 		return Op{Kind: DiskHeal, Nodes: op.Nodes, Undoes: op.ID}
 	case Clock:

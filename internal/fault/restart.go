@@ -41,13 +41,9 @@ func (in *Injector) HasCrashed(name string) bool {
 
 // mayEnd reports whether an op may have made a process exit, sooner or later.
 func (a Applied) mayEnd() bool {
-	switch a.Op.Kind {
-	case Kill, Stop, FlipBits, Truncate, DiskFull, DiskFail, KillAt, PowerOffAt:
-		return a.Hits != 0
-	case PowerOff, Failpoint: // their hits do not tell
-		return true
-	}
-	return false
+	life := LifeOf(a.Op.Kind)
+	hitsTell := a.Op.Kind != PowerOff && a.Op.Kind != Failpoint
+	return life.Holds() && (a.Hits != 0 || !hitsTell)
 }
 
 // AwaitExit returns true when a node's current process has exited, or false when ctx ends. Unlike

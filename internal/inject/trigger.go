@@ -50,5 +50,5 @@ func (t trigger) Missed() (int64, error) {
 // exit at that time has a diagnosis.
 func crashedAtStart(c fault.Change, err error) bool {
 	lost, ok := errors.AsType[*supervisor.LostError](err)
-	return ok && lost.Diagnosis == nil && (c.Op.Kind == fault.Restart || c.Op.Kind == fault.RestartAs || c.Op.Kind == fault.Replace)
+	return ok && lost.Diagnosis == nil && c.Kind.Life.Fate == fault.Restarted
 }

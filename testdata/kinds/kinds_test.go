@@ -147,6 +147,9 @@ func TestKinds(t *testing.T) {
 	c := dist.Require(t)
 	_ = (*dist.Node).Disk // which the table hides from distgen
 	for _, k := range fault.Kinds {
+		if k.Name == fault.Action { // it does whatever its function does
+			continue
+		}
 		t.Run(k.Name, func(t *testing.T) {
 			if observations[k.Name] == nil {
 				t.Fatal("this kind has no observation: add one")

@@ -39,7 +39,7 @@ func Draw(seed uint64, space Space) []Step {
 	d := &drawer{Space: space, Rand: rand.New(rand.NewPCG(seed, 1))}
 	for _, kind := range Kinds() {
 		switch {
-		case space.Kinds[kind] == nil, kind == fault.Preempt:
+		case space.Kinds[kind] == nil, kind == fault.Preempt, kind == fault.Action:
 		case Harms(kind):
 			d.harmful = append(d.harmful, kind)
 		default:
@@ -118,7 +118,7 @@ func (d *drawer) episode(shape func(*drawer)) {
 		return
 	}
 	// An action may hit any node, so none meets the loss of data.
-	if d.Actions != nil && d.expendable == nil && d.steps[d.first].Kind != Action && !d.steps[d.first].Across && d.chance(0.6) {
+	if d.Actions != nil && d.expendable == nil && d.steps[d.first].Kind != fault.Action && !d.steps[d.first].Across && d.chance(0.6) {
 		d.meddle()
 	}
 	s := &d.steps[d.first]
@@ -138,7 +138,7 @@ func (d *drawer) episode(shape func(*drawer)) {
 // estimate is about how long the step lasts.
 func (s Step) estimate() time.Duration {
 	took := time.Duration(s.After + s.For)
-	for _, waits := range []bool{s.On.New != "", s.Until.New != "", s.Until.Answers > 0, Armed(s.Kind)} {
+	for _, waits := range []bool{s.On.New != "", s.Until.New != "", s.Until.Answers > 0, fault.LifeOf(s.Kind).Armed} {
 		if waits {
 			took += 300 * time.Millisecond
 		}
@@ -157,7 +157,7 @@ func (d *drawer) add(s Step) {
 		s.Nodes, s.Peers = []Target{Target(oneOf(d, d.expendable...))}, nil
 	}
 	able := d.Kinds[s.Kind]
-	if s.Kind == Action {
+	if s.Kind == fault.Action {
 		able = d.Nodes
 	}
 	s.Nodes = slices.Clone(s.Nodes)
@@ -175,7 +175,7 @@ func (d *drawer) add(s Step) {
 	if !OnLinks(s.Kind) {
 		s.Peers, s.Both = nil, false
 	}
-	s.Reorder = losesPower(s.Kind) && d.Kinds[fault.DiskReorder] != nil && d.chance(0.5)
+	s.Reorder = fault.LifeOf(s.Kind).LosesPower && d.Kinds[fault.DiskReorder] != nil && d.chance(0.5)
 	if s.Args == (fault.Args{}) {
 		s.Args = d.args(s.Kind)
 	}

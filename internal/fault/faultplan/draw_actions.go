@@ -9,9 +9,6 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// Action is the Kind of a step that calls a function of the test.
-const Action = "action"
-
 // actionName is compiled on first use: most programs that link this package have no action.
 var actionName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\pN_.-]+$`) })
 
@@ -20,7 +17,7 @@ func CheckAction(name string) error {
 	if !actionName().MatchString(name) {
 		return fmt.Errorf(`%q is not a name for an action: write one word, such as "transfer"`, name)
 	}
-	if fault.Lookup(name) != nil || name == Action {
+	if fault.Lookup(name) != nil {
 		return fmt.Errorf("an action cannot be called %q, which is a kind of step: choose another name", name)
 	}
 	return nil
@@ -29,7 +26,7 @@ func CheckAction(name string) error {
 // action returns a step with one of the test's actions.
 func (d *drawer) action() Step {
 	return Step{
-		Kind: Action, Action: oneOf(d, d.Actions...), Nodes: oneOf(d, d.holder(), d.holder(), d.other(), d.anyNode()),
+		Kind: fault.Action, Action: oneOf(d, d.Actions...), Nodes: oneOf(d, d.holder(), d.holder(), d.other(), d.anyNode()),
 		Rounds: oneOf(d, 0, 0, 2, 4), For: d.ms(10, 200),
 	}
 }

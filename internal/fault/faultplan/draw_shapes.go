@@ -50,7 +50,7 @@ var (
 )
 
 func takesAway(kind string) bool {
-	return slices.Contains(crashes, kind) || slices.Contains(cutOffs, kind) || Armed(kind)
+	return slices.Contains(crashes, kind) || slices.Contains(cutOffs, kind) || fault.LifeOf(kind).Armed
 }
 
 func (d *drawer) crash() string { return d.kind(crashes...) }

@@ -13,13 +13,16 @@ import (
 func spaceOf(nodes, roles string, kinds ...string) Space {
 	s := Space{Cluster: Cluster{Nodes: strings.Fields(nodes), Roles: strings.Fields(roles)}, Kinds: make(map[string][]string), Failpoints: []string{"save"}, Clients: roles != ""}
 	for _, kind := range kinds {
-		s.Kinds[kind] = s.Nodes
+		if kind != fault.Action { // a space names its actions
+			s.Kinds[kind] = s.Nodes
+		}
 	}
 	return s
 }
 
 func TestDrawnStepsAreValid(t *testing.T) {
-	all := append(Kinds(), fault.DiskReorder)
+	faults := slices.DeleteFunc(Kinds(), func(kind string) bool { return kind == fault.Action })
+	all := append(faults, fault.DiskReorder)
 	spaces := []Space{
 		spaceOf("node-1 node-2 node-3", "leader", all...),
 		spaceOf("node-1 node-2 node-3", "", all...),
@@ -27,7 +30,7 @@ func TestDrawnStepsAreValid(t *testing.T) {
 		spaceOf("node-1", "", fault.Kill, fault.Pause, fault.PowerOff),
 		spaceOf("node-1", "", fault.Kill, fault.Preempt),
 	}
-	for _, kind := range Kinds() {
+	for _, kind := range faults {
 		spaces = append(spaces, spaceOf("node-1 node-2 node-3", "leader", kind))
 	}
 	for _, space := range []Space{spaces[0], spaces[3], spaceOf("node-1 node-2", "leader", fault.Preempt), spaceOf("node-1", "")} {
@@ -63,8 +66,8 @@ func TestDrawnStepsAreValid(t *testing.T) {
 				}
 			}
 		}
-		if drawn[Action] != (space.Actions != nil) {
-			t.Errorf("of the actions %v, one was drawn: %v", space.Actions, drawn[Action])
+		if drawn[fault.Action] != (space.Actions != nil) {
+			t.Errorf("of the actions %v, one was drawn: %v", space.Actions, drawn[fault.Action])
 		}
 		for _, kind := range all {
 			if drawn[kind] != (space.Kinds[kind] != nil) {

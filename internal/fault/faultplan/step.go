@@ -22,10 +22,10 @@ type Step struct {
 	On     Event    `json:"on,omitzero"`
 	After  Duration `json:"after,omitempty"` // a further wait
 
-	// Kind is [Action], or a name in [fault.Kinds]. Those that crash a node at a file operation or a failpoint are
+	// Kind is a name in [fault.Kinds]. Those that crash a node at a file operation or a failpoint are
 	// armed at the trigger, and take effect when the node gets there.
 	Kind    string     `json:"kind"`
-	Action  string     `json:"action,omitempty"` // the name of that
+	Action  string     `json:"action,omitempty"` // its name, if the kind is fault.Action
 	Nodes   []Target   `json:"nodes"`
 	Peers   []Target   `json:"peers,omitempty"` // the other end of links
 	Both    bool       `json:"both,omitempty"`  // the links from Peers to Nodes, too
@@ -78,11 +78,10 @@ func (d *Duration) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Kinds returns the names of the faults that a step can be, in the order of [fault.Kinds].
+// Kinds returns the kinds that a step can have, in the order of [fault.Kinds].
 func Kinds() (names []string) {
 	for _, k := range fault.Kinds {
-		// A step restarts the nodes that it has ended. Reordering is a part of a power failure.
-		if k.Hits != "" && k.Name != fault.Restart && k.Name != fault.RestartAs && k.Name != fault.DiskReorder {
+		if k.Drawn != fault.Never && k.Name != fault.DiskReorder { // which is a part of a power failure
 			names = append(names, k.Name)
 		}
 	}
@@ -91,25 +90,16 @@ func Kinds() (names []string) {
 
 // OnLinks reports whether steps of a kind have Peers.
 func OnLinks(kind string) bool {
-	return kind != Action && fault.Lookup(kind).Layer == fault.Network && kind != fault.Isolate && kind != fault.Partition
-}
-
-// Armed reports whether steps of a kind wait for the node to reach a file operation or a failpoint.
-func Armed(kind string) bool {
-	return kind == fault.KillAt || kind == fault.PowerOffAt || kind == fault.Failpoint
+	return fault.Lookup(kind).Layer == fault.Network && kind != fault.Isolate && kind != fault.Partition
 }
 
 // Harms reports whether a kind destroys data for good.
-func Harms(kind string) bool {
-	return kind == fault.FlipBits || kind == fault.Truncate || kind == fault.Replace
-}
-
-func losesPower(kind string) bool { return kind == fault.PowerOff || kind == fault.PowerOffAt }
+func Harms(kind string) bool { return fault.LifeOf(kind).Harm != fault.Unharmed }
 
 // Validate returns what is wrong with the step on any cluster.
 func (s Step) Validate() error {
-	if !slices.Contains(Kinds(), s.Kind) && s.Kind != Action {
-		return fmt.Errorf("a step cannot be of kind %q: use one of %s", s.Kind, strings.Join(append(Kinds(), Action), ", "))
+	if !slices.Contains(Kinds(), s.Kind) {
+		return fmt.Errorf("a step cannot be of kind %q: use one of %s", s.Kind, strings.Join(Kinds(), ", "))
 	}
 	switch {
 	case len(s.Nodes) == 0:
@@ -118,15 +108,15 @@ func (s Step) Validate() error {
 		return fmt.Errorf(`%s needs the other end of its links: add "peers", such as ["all"]`, s.Kind)
 	case !OnLinks(s.Kind) && (len(s.Peers) > 0 || s.Both):
 		return fmt.Errorf(`%s is not a fault of single links: remove "peers" and "both"`, s.Kind)
-	case s.Reorder && !losesPower(s.Kind):
+	case s.Reorder && !fault.LifeOf(s.Kind).LosesPower:
 		return fmt.Errorf(`%s is not a power failure: remove "reorder"`, s.Kind)
 	case min(s.At, s.After, s.For) < 0 || max(s.At, s.After, s.For) > MaxTime:
 		return fmt.Errorf(`"at", "after" and "for" must be from 0s to %v`, MaxTime)
 	case min(s.On.Answers, s.Until.Answers) < 0:
 		return errors.New(`"answers" must not be negative`)
-	case (s.Kind == Action) != (s.Action != ""):
+	case (s.Kind == fault.Action) != (s.Action != ""):
 		return errors.New(`a step has the name of an "action" if and only if its "kind" is "action"`)
-	case s.Kind != fault.Preempt && (s.Sites != nil || s.Rounds != 0 && s.Kind != Action || s.Across):
+	case s.Kind != fault.Preempt && (s.Sites != nil || s.Rounds != 0 && s.Kind != fault.Action || s.Across):
 		return fmt.Errorf(`%s is not a preemption: remove "sites", "rounds" and "across"`, s.Kind)
 	case s.Sites != nil && len(s.Sites) == 0:
 		return errors.New(`"sites" is empty: name some, or remove it to allow any`)
@@ -142,7 +132,7 @@ func (s Step) Validate() error {
 			return err
 		}
 	}
-	if s.Kind == Action {
+	if s.Kind == fault.Action {
 		return CheckAction(s.Action)
 	}
 	op := fault.Op{Kind: s.Kind, Args: s.Args}
@@ -169,11 +159,11 @@ func (s Step) Simpler() (steps []Step) {
 	}
 	const short = Duration(200 * time.Millisecond)
 	half := func(d Duration) Duration { return Duration(time.Duration(d / 2).Round(time.Millisecond)) }
-	try(s.Kind == fault.KillAt, func(s *Step) { s.Kind, s.Args = fault.Kill, fault.Args{} })
-	try(s.Kind == fault.PowerOffAt, func(s *Step) { s.Kind, s.Args = fault.PowerOff, fault.Args{} })
+	unarmed := fault.LifeOf(s.Kind).Unarmed
+	try(unarmed != "", func(s *Step) { s.Kind, s.Args = unarmed, fault.Args{} })
 	try(s.Kind == fault.PowerOff && !s.Reorder, func(s *Step) { s.Kind = fault.Kill })
 	try(s.Reorder, func(s *Step) { s.Reorder = false })
-	try(s.Kind == Action && s.Rounds > 1, func(s *Step) { s.Rounds = 0 })
+	try(s.Kind == fault.Action && s.Rounds > 1, func(s *Step) { s.Rounds = 0 })
 	try(s.On != Event{}, func(s *Step) { s.On = Event{} })
 	for i := range s.Nodes {
 		try(len(s.Nodes) > 1, func(s *Step) { s.Nodes = slices.Delete(slices.Clone(s.Nodes), i, i+1) })

@@ -79,7 +79,7 @@ func (s Step) what() string {
 		peers = "all other nodes"
 	}
 	switch {
-	case s.Kind == Action:
+	case s.Kind == fault.Action:
 		return "run " + s.Action + " on " + nodes
 	case s.Kind == fault.Partition:
 		return "partition " + nodes + " from the rest"

@@ -1,0 +1,41 @@
+package fault
+
+// A Life is the life cycle of a kind of fault: when it takes effect, what becomes of its node, and what
+// undoing it takes. Schedules and searches both follow it. A fault with the zero Life takes effect at
+// once, leaves its node running, and is undone by the repair of its layer.
+type Life struct {
+	// Armed says that the fault takes effect only when the node reaches a file operation or a failpoint.
+	Armed bool
+	// Unarmed is the kind that has the same effect at once; "" if there is none.
+	Unarmed string
+	Fate    Fate
+	// Repair is the kind of op that undoes a fault of a process; "" if that takes a restart.
+	Repair string
+
+	Harm       Harm
+	Reversible bool // the same op with the same seed undoes the harm
+	LosesPower bool // unsynced writes are lost, as DiskReorder allows
+}
+
+// A Fate is what a fault does to the process of its node.
+type Fate int
+
+// The fates.
+const (
+	Survives  Fate = iota
+	MayExit        // it may give up, even long after the fault has been undone
+	Tainted        // like MayExit, and it cannot be trusted to recover: undoing the fault restarts it
+	Down           // it is ended, and undoing the fault restarts it
+	Restarted      // the fault itself starts a new process, and there is nothing to undo
+)
+
+// Holds reports whether the node must not be restarted while the fault is in effect.
+func (l Life) Holds() bool { return l.Fate == MayExit || l.Fate == Tainted || l.Fate == Down }
+
+// LifeOf returns the life cycle of a kind; the zero Life if there is no such kind.
+func LifeOf(kind string) Life {
+	if k := Lookup(kind); k != nil {
+		return k.Life
+	}
+	return Life{}
+}
