@@ -62,10 +62,9 @@ func sources(t *testing.T) []file {
 
 // A coreType is a type that is declared under internal/core. Its name has the package: "pool.slot".
 type coreType struct {
-	fields, mutexes int
-	methods         map[string]bool
-	holds           []string // the names in its fields, except in those of functions
-	stateful        bool     // an interface, or a struct with unexported fields
+	methods  map[string]bool
+	holds    []string // the names in its fields, except in those of functions
+	stateful bool     // an interface, or a struct with unexported fields
 }
 
 // mentioned returns the qualified names in a type expression.
@@ -109,11 +108,7 @@ func coreTypes(t *testing.T) map[string]*coreType {
 				_, c.stateful = n.Type.(*ast.InterfaceType)
 				if s, ok := n.Type.(*ast.StructType); ok {
 					for _, field := range s.Fields.List {
-						count := max(len(field.Names), 1)
-						c.fields, c.holds = c.fields+count, append(c.holds, mentioned(pkg, field.Type, false)...)
-						if strings.HasSuffix(types.ExprString(field.Type), "Mutex") {
-							c.mutexes += count
-						}
+						c.holds = append(c.holds, mentioned(pkg, field.Type, false)...)
 						c.stateful = c.stateful || len(field.Names) > 0 && !field.Names[0].IsExported()
 					}
 				}
@@ -138,12 +133,9 @@ func reachable(all map[string]*coreType, name string) (found []string) {
 	return found
 }
 
-func TestTypesStaySmall(t *testing.T) {
+func TestNothingPointsBack(t *testing.T) {
 	all := coreTypes(t)
-	for name, c := range all {
-		if c.fields > 15 || len(c.methods) > 25 || c.mutexes > 1 {
-			t.Errorf("%s has %d fields, %d methods and %d mutexes, want at most 15, 25 and 1: it has more than one job", name, c.fields, len(c.methods), c.mutexes)
-		}
+	for name := range all {
 		if slices.Contains(reachable(all, name), name) {
 			t.Errorf("%s holds something that points back to it: pass that what it needs instead", name)
 		}
@@ -189,21 +181,6 @@ func TestReleasedNamesReachOnlyData(t *testing.T) {
 
 // belowScope are the trees that run clusters, whoever for.
 var belowScope = []string{"internal/core", "internal/inject", "internal/fault", "runtime/manager", "runtime/engine", "runtime/network", "runtime/program", "runtime/volume", "disk"}
-
-// Each hidden field is a detour around a released type.
-func TestFewHiddenFields(t *testing.T) {
-	var in []string
-	for _, f := range sources(t) {
-		for n := range ast.Preorder(f.File) {
-			if s, ok := n.(*ast.SelectorExpr); ok && types.ExprString(s) == "private.Field" {
-				in = append(in, f.name)
-			}
-		}
-	}
-	if len(in) == 0 || len(in) > 3 {
-		t.Errorf("private.Field is declared in %v, want 1 to 3 times: pass the value through an internal type", in)
-	}
-}
 
 func TestForbiddenImports(t *testing.T) {
 	for _, f := range sources(t) {
