@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/gotest/untracked"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/text/excerpt"
 )
 
 // Choose returns one of the values, picked at random from the trial's seed. Use it to vary the configuration:
@@ -106,7 +107,7 @@ func (o offer) among(saved []savedChoice) int {
 
 var sources sync.Map // of []string, by file
 
-// sourceOf returns the lines of a file of the tests, each with single spaces and at most maxLine characters.
+// sourceOf returns the lines of a file of the tests, each with single spaces and at most excerpt.MaxWidth characters.
 func sourceOf(file string) []string {
 	if lines, ok := sources.Load(file); ok {
 		return lines.([]string)
@@ -117,7 +118,7 @@ func sourceOf(file string) []string {
 	}
 	var lines []string
 	for line := range strings.Lines(string(text)) {
-		lines = append(lines, fmt.Sprintf("%.*s", maxLine, strings.Join(strings.Fields(line), " ")))
+		lines = append(lines, fmt.Sprintf("%.*s", excerpt.MaxWidth, strings.Join(strings.Fields(line), " ")))
 	}
 	sources.Store(file, lines)
 	return lines

@@ -23,6 +23,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/antithesis"
+	crashsweep "github.com/distkit/dist/internal/crash/sweep"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/volume"
@@ -266,7 +267,7 @@ func TestSymptoms(t *testing.T) {
 
 //dist:nodes=1
 func TestHangs(t *testing.T) {
-	explore.Hurry(t, 500*time.Millisecond, time.Hour)
+	crashsweep.Hurry(t, 500*time.Millisecond, time.Hour)
 	sweep(t, "hangs").want(`on 2 states [^\n]*: hang: `)
 }
 
@@ -372,7 +373,7 @@ func TestVictim(t *testing.T) {
 	if os.Getenv(envChild) == "" {
 		t.Skip("run by TestKilled")
 	}
-	explore.Hurry(t, time.Hour, 10*time.Millisecond)
+	crashsweep.Hurry(t, time.Hour, 10*time.Millisecond)
 	sweep(t, "stays")
 }
 

@@ -16,9 +16,11 @@ import (
 
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -194,7 +196,7 @@ func (e *exploration) replaySaved(t testing.TB, path string) {
 			failure:  *r.end, plan: file.Plan, repeats: savedRepeats(file), path: path, command: e.command(path),
 		}
 		unshrunk := file.Repeats == "" && path == planPath(e.dir, file.Plan)
-		if unshrunk && finding.Gist(file.Failure) == finding.Gist(firstLine(r.end.failure)) { // or it would be lost to another bug
+		if unshrunk && finding.Gist(file.Failure) == finding.Gist(excerpt.FirstLine(r.end.failure)) { // or it would be lost to another bug
 			e.pursue(ctx, t, &f)
 		}
 		f.report(t)
@@ -300,7 +302,7 @@ func conclude(t testing.TB, r *tally, v verdict, reason string, say func(string,
 
 // save saves the plan of a discovery, in place of the one that it had.
 func (e *exploration) save(f *discovery, file faultplan.File) {
-	file.Failure, file.Signature = firstLine(f.failure.failure), f.failure.signature
+	file.Failure, file.Signature = excerpt.FirstLine(f.failure.failure), f.failure.signature
 	path, err := savePlan(e.dir, file, f.path)
 	if f.notSaved = err; err == nil {
 		f.path, f.command = path, e.command(path)
@@ -384,7 +386,7 @@ func (e *exploration) live(t testing.TB) func(format string, args ...any) {
 // command returns the command that runs only the subtest of a plan.
 func (e *exploration) command(path string) string {
 	if _, ok := e.test.(*testing.T); !ok {
-		return goTest(e.test)
+		return rerun.Command(e.test.Name())
 	}
-	return goTestNamed(e.test.Name() + "/" + planName(path))
+	return rerun.Command(e.test.Name() + "/" + planName(path))
 }

@@ -11,7 +11,9 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/recording/replay"
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -48,7 +50,7 @@ func (f discovery) report(t testing.TB) {
 
 func (f discovery) String() string {
 	var b strings.Builder
-	shown := excerpt(f.failure.failure, "  ")
+	shown := excerpt.Lines(f.failure.failure, "  ")
 	fmt.Fprintf(&b, "explore: %s:\n%s\n%s", f.headline, shown, f.failure.otherDiagnoses(shown))
 	if f.failure.timedOut {
 		b.WriteString("It also timed out with no other trial running.\n")
@@ -58,7 +60,7 @@ func (f discovery) String() string {
 		for _, c := range f.plan.Choices {
 			values = append(values, c.Value)
 		}
-		fmt.Fprintf(&b, "chosen: %s\n", firstLine(strings.Join(values, ", ")))
+		fmt.Fprintf(&b, "chosen: %s\n", excerpt.FirstLine(strings.Join(values, ", ")))
 	}
 	n, missed, race := len(f.plan.Steps), f.failure.missed, f.failure.race()
 	if !reflect.DeepEqual(f.failure.plan.Steps, f.plan.Steps) { // no run of the shrunk plan was recorded
@@ -123,13 +125,13 @@ const maxDiagnoses = 3
 func (o outcome) otherDiagnoses(shown string) (lines string) {
 	n := 0
 	for _, d := range o.diagnoses {
-		cause := firstLine(d.Cause)
+		cause := excerpt.FirstLine(d.Cause)
 		// A long line is cut off, and earlier behind a label.
-		if strings.Contains(shown, fmt.Sprintf("%.*s", maxLine/2, cause)) {
+		if strings.Contains(shown, fmt.Sprintf("%.*s", excerpt.MaxWidth/2, cause)) {
 			continue
 		}
 		if n++; n <= maxDiagnoses {
-			lines += fmt.Sprintf("also:   %s   [%s]\n  cause: %s\n", firstLine(d.Problem), d.Code, cause)
+			lines += fmt.Sprintf("also:   %s   [%s]\n  cause: %s\n", excerpt.FirstLine(d.Problem), d.Code, cause)
 		}
 	}
 	if n > maxDiagnoses {
@@ -143,10 +145,10 @@ func (o outcome) otherDiagnoses(shown string) (lines string) {
 func (o outcome) summary() string {
 	for _, d := range o.diagnoses {
 		if strings.Contains(o.failure, d.Error()) {
-			return firstLine(o.failure) + ": " + diagnostics.Printable(firstLine(d.Cause))
+			return excerpt.FirstLine(o.failure) + ": " + diagnostics.Printable(excerpt.FirstLine(d.Cause))
 		}
 	}
-	return firstLine(o.failure)
+	return excerpt.FirstLine(o.failure)
 }
 
 // stepLines returns a numbered line, after a newline, for each step. missed says why some had no effect.
@@ -165,7 +167,7 @@ func reportLine(label, artifacts string) string {
 		return ""
 	}
 	if strings.ContainsAny(artifacts, " \t'\"\\$&;()<>|*?`") {
-		artifacts = shellQuote(artifacts)
+		artifacts = rerun.Quote(artifacts)
 	}
 	return "\n" + label + ": go tool distkit report " + artifacts
 }

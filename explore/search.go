@@ -272,3 +272,6 @@ func (t *tally) count(o outcome) bool {
 	}
 	return t.end == nil
 }
+
+// progressEvery is how often a search says how far it is.
+const progressEvery = 5 * time.Second

@@ -10,6 +10,7 @@ import (
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -173,7 +174,7 @@ func (c *coverage) details() string {
 	for _, e := range excuse.Table {
 		if n := c.excuses[e]; n > 0 {
 			line("excused", "", e.Line(n))
-			first := firstLine(c.excused[e].failure)
+			first := excerpt.FirstLine(c.excused[e].failure)
 			if c.verdicts[unknown] > c.verdicts[passed] { // then it is all that explains the search's failure
 				first = strings.ReplaceAll(inert.Text(c.excused[e].failure), "\n", "\n    ")
 			}
@@ -182,7 +183,7 @@ func (c *coverage) details() string {
 		}
 		if e == excuse.ActionError {
 			for _, name := range slices.Sorted(maps.Keys(c.actionErrors)) {
-				line("  the last of "+name, "", firstLine(c.actionErrors[name]))
+				line("  the last of "+name, "", excerpt.FirstLine(c.actionErrors[name]))
 			}
 		}
 	}
@@ -197,9 +198,4 @@ func (c *coverage) idleSteps(steps []faultplan.Step) (lines string) {
 		}
 	}
 	return lines
-}
-
-func firstLine(text string) string {
-	line, _, _ := strings.Cut(text, "\n")
-	return inert.Text(excerpt(line, ""))
 }

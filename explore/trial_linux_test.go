@@ -21,6 +21,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/events"
@@ -437,7 +438,7 @@ func TestOutputShowsCauses(t *testing.T) {
 		also int
 	}{
 		"crash":             {func(t *T) { t.Error(crashed) }, "| java.io.IOException: no snapshot", 0},
-		"after a long text": {func(t *T) { t.Errorf("%s%v", strings.Repeat("\n", maxLines), crashed) }, "no snapshot (com.example.Server.load at Server.java:5)", 1},
+		"after a long text": {func(t *T) { t.Errorf("%s%v", strings.Repeat("\n", excerpt.MaxLines), crashed) }, "no snapshot (com.example.Server.load at Server.java:5)", 1},
 		"killed": {func(t *T) {
 			t.Error("the write is lost")
 			t.Logf("%v", killed("node-1"))

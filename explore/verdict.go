@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -158,7 +159,7 @@ func (t *tally) judge(s series) (_ verdict, reason string) {
 	case t.end != nil:
 		return unusable, "a trial could not run"
 	case t.unresolved != nil:
-		return unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d timed out, and its rerun was cut off: raise -timeout\n%s", t.unresolved.plan.Seed, firstLine(t.unresolved.failure))
+		return unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d timed out, and its rerun was cut off: raise -timeout\n%s", t.unresolved.plan.Seed, excerpt.FirstLine(t.unresolved.failure))
 	case t.trials() < s.tries:
 		return unknown, fmt.Sprintf("incomplete: -timeout left time for only %d of %s: raise it", t.trials(), plural.Either(s.tries, "try", "tries"))
 	case !s.interrupted && t.stuck != nil && t.stuck.took > t.longest():

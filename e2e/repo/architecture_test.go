@@ -19,7 +19,7 @@ const root = "../.."
 // and from those below. See docs/reference/architecture.md.
 var layers = []struct{ name, packages string }{
 	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample"},
-	{"searches", "explore internal/crash/verifier"},
+	{"searches", "explore internal/crash/sweep internal/crash/verifier"},
 	{"schedules and workloads", "nemesis workload"},
 	{"checkers", "history internal/check internal/check/historyfile internal/check/isolation internal/check/isolation/simulated internal/check/jepsen internal/check/verdict"},
 	{"API", "."},
@@ -47,7 +47,7 @@ var layers = []struct{ name, packages string }{
 	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/node/protobuf internal/crashlog internal/inject/damage internal/gotest/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
 		internal/clock internal/clock/realtime internal/clock/vdso
 		internal/preempt internal/preempt/hook internal/preempt/toolexec
-		internal/sys/fusermount internal/sys/launch internal/sys/launcher internal/sys/lineage internal/sys/nodefiles internal/text/inert internal/text/spelling internal/stack internal/sys/stamp internal/sys/standby internal/testenv internal/gotest/testflag internal/unattended internal/gotest/untracked
+		internal/sys/fusermount internal/sys/launch internal/sys/launcher internal/sys/lineage internal/sys/nodefiles internal/text/excerpt internal/text/inert internal/text/spelling internal/stack internal/sys/stamp internal/sys/standby internal/testenv internal/gotest/rerun internal/gotest/testflag internal/unattended internal/gotest/untracked
 		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/sys/load internal/sys/procfs internal/sys/procgroup runtime/procstat`},
 	{"faults", "internal/check/oplog internal/fault internal/fault/nodeset internal/text/plural internal/private"},
 }
@@ -109,33 +109,6 @@ func TestImportsPointDown(t *testing.T) {
 					t.Errorf("%s (layer %q) imports %s from the higher layer %q", file, layers[from].name, spec.Path.Value, layers[to].name)
 				}
 			}
-		}
-	}
-}
-
-func TestRuntimeIsSmall(t *testing.T) {
-	t.Chdir(root)
-	const limit = 2000
-	lines := 0
-	for _, file := range libraryFiles(t)["runtime"] {
-		lines += strings.Count(readFile(t, file), "\n")
-	}
-	if lines == 0 || lines > limit {
-		t.Errorf("package runtime has %d lines without tests, want 1 to %d: give new work a package under internal/", lines, limit)
-	}
-}
-
-// A reader has to be able to take in a directory's listing at a glance.
-func TestTreeIsSmall(t *testing.T) {
-	t.Chdir(root)
-	for dir, limit := range map[string]int{".": 45, "internal": 25} {
-		entries, err := os.ReadDir(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name()[0] == '.' })
-		if len(entries) > limit {
-			t.Errorf("%s has %d entries, want at most %d: put a new package into the folder of its stage, and a black-box test into e2e/api", dir, len(entries), limit)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package explore
+package sweep
 
 import (
 	"cmp"
@@ -64,6 +64,14 @@ var (
 
 // progressEvery is how often a sweep says how far it is.
 var progressEvery = 5 * time.Second
+
+// Hurry shortens the times that a sweep waits, until t ends. It is for dist's own tests, which must not
+// be parallel.
+func Hurry(t testing.TB, hang, progress time.Duration) {
+	a, b, c, d := minTimeout, hungTimeout, progressEvery, slowdown
+	t.Cleanup(func() { minTimeout, hungTimeout, progressEvery, slowdown = a, b, c, d })
+	minTimeout, hungTimeout, progressEvery, slowdown = hang, hang, progress, 1
+}
 
 // run verifies all states, and reports.
 func (s *sweep) run(ctx context.Context) error {

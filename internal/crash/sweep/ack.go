@@ -1,4 +1,4 @@
-package explore
+package sweep
 
 import (
 	"cmp"
@@ -28,13 +28,8 @@ var recorded struct {
 	err  error // the first of Ack
 }
 
-// Ack tells [Crashes] that the store has acknowledged a write as durable: verify receives the key for
-// every later crash point. Call it in fill, right after the write returns. A key is any string that
-// lets verify check the write. Keys may repeat.
-//
-// Ack is ordered relative to the file operations, and safe for concurrent use. It does not sync anything.
-// Outside of Crashes it does nothing, so that fill can be called on its own.
-func Ack(ctx context.Context, key string) {
+// Ack records an acknowledgement, if this process is being recorded.
+func Ack(key string) {
 	r := &recorded
 	r.Lock()
 	defer r.Unlock()

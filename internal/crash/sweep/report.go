@@ -1,4 +1,4 @@
-package explore
+package sweep
 
 import (
 	"cmp"
@@ -14,7 +14,9 @@ import (
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -86,8 +88,6 @@ func (s *sweep) normalize(symptom string) string {
 const (
 	maxGroups     = 10
 	maxOperations = 8
-	maxLines      = 16
-	maxLine       = 300 // characters
 )
 
 // report fails the test for each symptom, and returns the number of failed states.
@@ -109,7 +109,7 @@ func (s *sweep) report() int {
 			for _, g := range all[i:] {
 				rest = append(rest, s.headline(g))
 			}
-			s.fail(g.example.Result, excerpt(strings.Join(rest, "\n"), ""))
+			s.fail(g.example.Result, excerpt.Lines(strings.Join(rest, "\n"), ""))
 			break
 		}
 		s.fail(g.example.Result, s.headline(g)+"\n"+s.explain(g.example))
@@ -147,7 +147,7 @@ func (s *sweep) headline(g *group) string {
 	}
 	symptom, _, _ := strings.Cut(g.example.Symptom, "\n")
 	return fmt.Sprintf("explore: %s fails %son %s at %d of %d crash points (%s): %s", s.name(), where,
-		plural.Of(g.states, "state"), len(points), s.timeline.Points(), strings.Join(models, ", "), excerpt(symptom, ""))
+		plural.Of(g.states, "state"), len(points), s.timeline.Points(), strings.Join(models, ", "), excerpt.Lines(symptom, ""))
 }
 
 // describe says where a crash was, and what it has lost.
@@ -183,9 +183,9 @@ func (s *sweep) explain(f failure) string {
 		fmt.Fprintf(&b, "if the store relies on sync(2) or syncfs(2), it may be correct: dist cannot see those calls here: %v\n", err)
 	}
 	if kept, err := s.keep(f, b.String()); err != nil {
-		fmt.Fprintf(&b, "the directory was not kept: %v\nrun the sweep again: DIST_SEED=%d %s", err, s.seed, goTest(s.t))
+		fmt.Fprintf(&b, "the directory was not kept: %v\nrun the sweep again: DIST_SEED=%d %s", err, s.seed, rerun.Command(s.t.Name()))
 	} else {
-		fmt.Fprintf(&b, "kept: %s\nverify it again: %s=%s %s", stateIn(kept), envCrash, shellQuote(kept), goTest(s.t))
+		fmt.Fprintf(&b, "kept: %s\nverify it again: %s=%s %s", stateIn(kept), envCrash, rerun.Quote(kept), rerun.Command(s.t.Name()))
 	}
 	return b.String()
 }
@@ -193,22 +193,5 @@ func (s *sweep) explain(f failure) string {
 // details is what a result has beyond the first line of its symptom.
 func details(r verifier.Result) string {
 	_, more, _ := strings.Cut(r.Symptom, "\n")
-	return excerpt(strings.TrimSpace(more+"\n"+r.Detail), "  | ")
-}
-
-// excerpt cuts a text to what fits into a report, and indents it.
-func excerpt(text, indent string) string {
-	var lines []string
-	for line := range strings.Lines(text) {
-		if len(lines) == maxLines {
-			lines = append(lines, indent+"…")
-			break
-		}
-		line = strings.TrimSuffix(line, "\n")
-		if cut := fmt.Sprintf("%.*s", maxLine, line); cut != line {
-			line = cut + "…"
-		}
-		lines = append(lines, indent+line)
-	}
-	return strings.Join(lines, "\n")
+	return excerpt.Lines(strings.TrimSpace(more+"\n"+r.Detail), "  | ")
 }

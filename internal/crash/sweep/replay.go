@@ -1,4 +1,4 @@
-package explore
+package sweep
 
 import (
 	"cmp"
@@ -7,10 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
-	"runtime/debug"
 	"strings"
-	"testing"
 
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/recording"
@@ -102,25 +99,3 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 
 // sweeps numbers the calls of Crashes in a test.
 var sweeps scope.Counter
-
-// goTest returns the command that runs only this test.
-func goTest(t testing.TB) string { return goTestNamed(t.Name()) }
-
-func goTestNamed(test string) string {
-	parts := strings.Split(test, "/")
-	for i, part := range parts {
-		parts[i] = "^" + regexp.QuoteMeta(part) + "$"
-	}
-	command, pkg := "go test -v", "."
-	if info, ok := debug.ReadBuildInfo(); ok {
-		pkg = cmp.Or(strings.TrimSuffix(info.Path, ".test"), pkg)
-		for _, setting := range info.Settings {
-			if setting.Key == "-tags" || setting.Key == "-race" {
-				command += " " + setting.Key + "=" + setting.Value
-			}
-		}
-	}
-	return command + " -run " + shellQuote(strings.Join(parts, "/")) + " " + pkg
-}
-
-func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
