@@ -3,6 +3,7 @@
 package finding
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 	"sync"
 	"unicode"
 
+	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -138,12 +140,14 @@ func Said(text string) Finding {
 func diagnosed(d *diagnostics.Diagnosis) (_ Kind, signature string) {
 	code := string(d.Code)
 	switch {
+	case d.Code == diagnostics.NodeAssertion:
+		return Violation, "assertion: " + d.Signature
+	case blame.Of(d) == blame.Exit: // even if the code points to the machine
+		return Violation, "a node exited: " + cmp.Or(d.Signature, code)
 	case slices.Contains(accidents, d.Code):
 		return Accident, code
 	case strings.HasPrefix(code, "DIST-LIMIT-"), d.Code == diagnostics.DirFull:
 		return Unusable, code
-	case d.Code == diagnostics.NodeAssertion:
-		return Violation, "assertion: " + d.Signature
 	case d.Signature != "": // the code says when the exit was noticed, which varies
 		return Violation, "a node exited: " + d.Signature
 	case slices.Contains(timeouts, d.Code):

@@ -70,6 +70,7 @@ func Diagnose(f Failure) *Diagnosis {
 		Skip:       r.skip,
 		Phase:      f.Phase,
 		Err:        f.Err,
+		blame:      assignBlame(&f, r.code, log),
 	}
 	if f.Exit != nil {
 		d.Signature = log.signature(f.Exit)
@@ -83,7 +84,7 @@ func Diagnose(f Failure) *Diagnosis {
 			d.Remedies = append(d.Remedies, text)
 		}
 	}
-	if f.Exit != nil && log.condition == addressInUse { // whatever row tells of the exit
+	if f.Exit != nil && log.condition == addressInUse && !log.unixSocket() { // whatever row tells of the exit
 		d.Remedies = append(d.Remedies, `if the node binds its Addr: in a test with network faults dist holds that, so bind ListenAddr, or {{.Listen "PORT"}} in a program's args`)
 	}
 	d.Evidence = evidence(&f, d, log)
@@ -104,7 +105,7 @@ func (f *Failure) goos() string {
 func classify(f *Failure, log *logTail) Code {
 	if f.Exit != nil {
 		switch {
-		case log.podEnd != "":
+		case log.podEnd != "" && f.Exit.killed():
 			return NodePodGone
 		case f.Exit.Cause == CauseOOM:
 			return NodeOutOfMemory
@@ -360,8 +361,11 @@ func place(f *Failure, log *logTail) string {
 }
 
 // address is the host:port concerned: the caller's, or the one that the error
-// or the node's log speaks of.
+// or the node's log speaks of. A node that has exited knows best which one it could not bind.
 func address(f *Failure, log *logTail) string {
+	if f.Exit != nil && log != nil && log.address != "" {
+		return log.address
+	}
 	if f.Address != "" {
 		return f.Address
 	}
@@ -533,6 +537,11 @@ func known(f *Failure, r *row, log *logTail) map[string]string {
 		when("everywhere", everywhere(a, f.Given))
 	}
 
+	if suspected, confirmed := machineCause(f, r.code, log); suspected && !confirmed && f.Exit != nil && r.code == classifySystem(f, log.condition) {
+		set("unconfirmed", log.answered)
+	}
+	when("over-limit", overOwnLimit(f, log))
+	when("unix-socket", log.unixSocket())
 	set("hostname", log.hostname)
 	set("resolve", log.resolve)
 	when("localhost", log.hostname == "localhost")
@@ -657,7 +666,7 @@ func known(f *Failure, r *row, log *logTail) map[string]string {
 		set("files-node", log.answered)
 	}
 	if l := limit(f, "RLIMIT_NOFILE"); l != nil {
-		when("files-low", l.Max < 256)
+		when("files-low", l.scarce())
 	}
 	if len(f.Facts.Limits) > 0 {
 		when("address-space", !slices.ContainsFunc(f.Facts.Limits, func(l Limit) bool { return l.Name != "RLIMIT_AS" && l.full() }))

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"time"
+
+	"github.com/distkit/dist/internal/blame"
 )
 
 // A Code names one diagnosis for good: it is what people search for. The codes
@@ -30,6 +32,8 @@ type Diagnosis struct {
 	// Signature is equal for exits of nodes that have the same cause at the same place, or else the same
 	// status. For a broken assertion it is the message, and "" for any other diagnosis. Its text may change between releases.
 	Signature string `json:"signature,omitempty"`
+
+	blame blame.Blame
 }
 
 // Unwrap returns what the system, or the layer below, said.
@@ -43,6 +47,8 @@ type diagnosisJSON struct {
 	RetryAfterNS int64  `json:"retry_after_ns,omitempty"` // for programs
 	Error        string `json:"error,omitempty"`          // the text of Err
 	More         string `json:"more,omitempty"`           // where the code is explained
+
+	Blame blame.Blame `json:"blame,omitempty"`
 }
 
 type plainDiagnosis Diagnosis // without the methods
@@ -53,8 +59,9 @@ type plainDiagnosis Diagnosis // without the methods
 //	retry_after_ns  the same in nanoseconds
 //	error           the text of Err
 //	more            where the code is explained: file#anchor
+//	blame           for dist's own use: whether it counts against the system under test
 func (d Diagnosis) MarshalJSON() ([]byte, error) {
-	j := diagnosisJSON{plainDiagnosis: plainDiagnosis(d), RetryAfterNS: int64(d.RetryAfter), More: d.Code.doc()}
+	j := diagnosisJSON{plainDiagnosis: plainDiagnosis(d), RetryAfterNS: int64(d.RetryAfter), More: d.Code.doc(), Blame: d.blame}
 	if d.RetryAfter > 0 {
 		j.RetryAfter = d.RetryAfter.String()
 	}
@@ -73,6 +80,7 @@ func (d *Diagnosis) UnmarshalJSON(data []byte) error {
 	}
 	*d = Diagnosis(j.plainDiagnosis)
 	d.RetryAfter = time.Duration(j.RetryAfterNS)
+	d.blame = j.Blame
 	if j.Error != "" {
 		d.Err = errorText(j.Error)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"reflect"
 	"runtime"
 	"strings"
@@ -147,7 +148,11 @@ func probes(f *Failure) []probe {
 	}
 	switch code {
 	case DirMissing, DirPermission, DirFull, DirReadOnly:
-		if name := place(f, log); name != "" {
+		name := place(f, log)
+		if name == "" && f.Exit != nil {
+			name = os.TempDir() // where the nodes' directories are
+		}
+		if name != "" {
 			add("the directory "+name, func(context.Context) (func(*Facts), error) {
 				d, err := inspectDirectory(name)
 				return func(facts *Facts) { facts.Dir = d }, err
@@ -162,7 +167,7 @@ func probes(f *Failure) []probe {
 		})
 	}
 
-	if a := address(f, log); a != "" && (c == addressInUse || code == AddrInUse) {
+	if a := address(f, log); a != "" && (f.Image == "" || f.Exit == nil) && (c == addressInUse || code == AddrInUse) {
 		network := "tcp"
 		if strings.Contains(log.answered, " udp") || f.Err != nil && strings.Contains(f.Err.Error(), " udp") {
 			network = "udp"

@@ -245,6 +245,11 @@ func (e *Exit) faulted() bool {
 	return e != nil && slices.Contains([]string{"SIGABRT", "SIGSEGV", "SIGBUS", "illegal instruction", "floating point exception", "trace/breakpoint trap"}, signalName(e.Signal))
 }
 
+// unixSocket reports whether the address in use is that of a Unix socket.
+func (l *logTail) unixSocket() bool {
+	return l.condition == addressInUse && l.address == "" && (strings.Contains(strings.ToLower(l.answered), "unix") || strings.Contains(l.answered, ".sock"))
+}
+
 // crash returns the cause with its site, if it is a panic, an exception or the like.
 func (l *logTail) crash() string {
 	if len(l.cause.Frames) == 0 || l.cause.Site == "" {

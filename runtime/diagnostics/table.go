@@ -194,6 +194,9 @@ func find(code Code) *row {
 	return table()[i]
 }
 
+// unconfirmed is the cause of an exit for which only the node's own log blames the machine.
+const unconfirmed = "it reported a shortage that dist could not find on the machine; it logged: {unconfirmed}"
+
 // table is made when something goes wrong, which it does not in most processes.
 var table = sync.OnceValue(func() []*row {
 	return []*row{
@@ -449,7 +452,7 @@ var table = sync.OnceValue(func() []*row {
 			code:     NodeOutOfMemory,
 			title:    "a node was killed by the OOM killer",
 			problem:  "{node} was killed ({exit})",
-			causes:   []string{"its container exceeded its memory limit, or the machine ran out of memory, and the kernel's OOM killer killed it{if-oom}", "memory ran out, and the kernel's OOM killer killed the node ({oomkills-new} killed since the node started)"},
+			causes:   []string{"its container exceeded its memory limit, and the kernel's OOM killer killed it{if-over-limit}", "its container exceeded its memory limit, or the machine ran out of memory, and the kernel's OOM killer killed it{if-oom}", "memory ran out, and the kernel's OOM killer killed the node ({oomkills-new} killed since the node started)"},
 			explain:  "The machine or the test's cgroup (container, CI job) ran out of memory, or the node's container exceeded its program's `memory`. The kernel's OOM killer killed the node. Fewer nodes, or nodes that need less memory, may fit.",
 			evidence: "SIGKILL, and that the kernel has killed processes for lack of memory since the node started; for a container, what the daemon says",
 			remedies: []remedy{
@@ -550,12 +553,15 @@ var table = sync.OnceValue(func() []*row {
 				"pid {pid} ({command}) holds {holding}; it was started by a run of distributed tests that is still in progress{if-running}",
 				"pid {pid} ({command}) holds {holding}",
 				"a process of another user (uid {holder-uid}) holds {holding}",
+				"the file of a Unix socket already exists, as it does after its server was killed; it logged: {unconfirmed}{if-unix-socket}",
+				"it could not bind an address, but no other process is known to hold it; it logged: {unconfirmed}",
 				"another process holds {address}; dist could not find out which",
 				"another process holds the address",
 			},
-			explain:  "Another socket is bound to the address that a node wants to listen on. A listener on the wildcard address (0.0.0.0 or ::) takes its port on every loopback address too. Nodes never collide if they listen on the addresses that dist assigns. So either the other socket belongs to a program outside the cluster, or the port is hard-coded, or a node's program uses only the port and listens on all addresses. The last case fails because the nodes of a cluster use the same port on different addresses.",
+			explain:  "Another socket is bound to the address that a node wants to listen on. A listener on the wildcard address (0.0.0.0 or ::) takes its port on every loopback address too. Nodes never collide if they listen on the addresses that dist assigns. So either the other socket belongs to a program outside the cluster, or the port is hard-coded, or a node's program uses only the port and listens on all addresses. The last case fails because the nodes of a cluster use the same port on different addresses. If no other process holds the address, the node is in its own way: it binds a port twice, lacks SO_REUSEADDR, or has left a Unix socket behind.",
 			evidence: "who holds the address: PID, command, start time, and the run of distributed tests that started it (Linux, from /proc)",
 			remedies: []remedy{
+				{"", "make the server remove a stale socket file before it listens{if-unix-socket}"},
 				{"", "make the program listen on its own address only: in its `args`, {{.Listen \"PORT\"}} is host and port, and {{host (.Listen \"PORT\")}} is the host{if-everywhere}"},
 				{"", "if the program accepts a port but no host, give each node another port: addresses = \"ports\" in [network] of distributed.toml, or DIST_NETWORK_ADDRESSES=ports{if-everywhere}"},
 				{"linux", "kill the processes left behind by killed runs: go tool distkit clean (it kills no others; the next test run does the same){if-leftover}"},
@@ -564,9 +570,9 @@ var table = sync.OnceValue(func() []*row {
 				{"unix", "if that process is not needed: kill {pid}{if-other}"},
 				{"linux", "find the holder (as root, other users' too): ss -ltunp 'sport = :{port}'{if-not-everywhere}"},
 				{"darwin", "find the holder: lsof -nP -i :{port}{if-not-everywhere}"},
-				{"", "let dist choose the port: name one in the directive (ports=NAME), and listen on Local.ListenAddr(NAME) instead of a hard-coded port{if-not-program}"},
-				{"", "let dist choose the port: write {{.Listen \"PORT\"}} instead of a hard-coded port in the program's `args`, and PORT in its `ports`{if-program}{if-not-everywhere}"},
-				{"", "make dist use other ports: range in [network] of distributed.toml{if-not-everywhere}"},
+				{"", "let dist choose the port: name one in the directive (ports=NAME), and listen on Local.ListenAddr(NAME) instead of a hard-coded port{if-not-program}{if-not-unix-socket}"},
+				{"", "let dist choose the port: write {{.Listen \"PORT\"}} instead of a hard-coded port in the program's `args`, and PORT in its `ports`{if-program}{if-not-everywhere}{if-not-unix-socket}"},
+				{"", "make dist use other ports: range in [network] of distributed.toml{if-not-everywhere}{if-not-unix-socket}"},
 			},
 			retry: 100 * time.Millisecond,
 		}, {
@@ -650,7 +656,7 @@ var table = sync.OnceValue(func() []*row {
 			code:     LimitFilesSystem,
 			title:    "the whole system has too many open files",
 			problem:  "too many open files in the system",
-			causes:   []string{"the system has {sysfiles-used} of {sysfiles-max} files open", "the system has reached its limit of open files"},
+			causes:   []string{unconfirmed, "the system has {sysfiles-used} of {sysfiles-max} files open", "the system has reached its limit of open files"},
 			explain:  "The whole system, not only this process, has reached its limit of open files. This is rare, and other programs are usually the reason.",
 			evidence: "the system's number of open files and its limit (Linux: /proc/sys/fs/file-nr)",
 			remedies: []remedy{
@@ -664,7 +670,7 @@ var table = sync.OnceValue(func() []*row {
 			code:     LimitProcesses,
 			title:    "this user has reached the process limit",
 			problem:  "no more processes can be started",
-			causes:   []string{"this user is running {procs-used} of the {procs-max} processes and threads allowed", "this user, or the system, has reached its process limit", "{err}"},
+			causes:   []string{unconfirmed, "this user is running {procs-used} of the {procs-max} processes and threads allowed", "this user, or the system, has reached its process limit", "{err}"},
 			explain:  "The system refused to start a process, because the user or the whole system has reached its limit. The user's limit is RLIMIT_NPROC, which counts threads, too. A Go process has a handful of threads, and more on machines with many cores.",
 			evidence: "RLIMIT_NPROC, the user's threads, the system's limits",
 			remedies: []remedy{
@@ -694,6 +700,7 @@ var table = sync.OnceValue(func() []*row {
 			title:   "there is not enough memory",
 			problem: "not enough memory",
 			causes: []string{
+				"no shortage of memory was found: the process has reached its address space limit (ulimit -v), or has asked for too much; it logged: {unconfirmed}",
 				"the control group has used {cgroup-memory-used} of {cgroup-memory-max}{if-cgroup-memory-full}",
 				"the machine has used {memory-used} of {memory-max}{if-memory-full}",
 				"neither the machine nor a control group is short of memory: the process has reached its address space limit (ulimit -v){if-address-space}",
@@ -740,6 +747,7 @@ var table = sync.OnceValue(func() []*row {
 			title:   "a file system is full",
 			problem: "no space left for {path}",
 			causes: []string{
+				unconfirmed,
 				"the file system of {dir} has no inode left, because it has too many small files{if-noinodes}",
 				"the file system of {dir} has {free} of {size} left",
 				"the file system has no space left, or this user's quota is used up",

@@ -180,7 +180,7 @@ func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
 		used(s.Executable.Path)
 	}
 	st := &start{Spec: s, check: s.check(e, x, true), entrypoint: entrypoint, args: args, begin: time.Now(), oom: host.OOMKills()}
-	st.stranger = st.check.answered(ctx)
+	st.stranger = st.check.answered(ctx, st.check.addrs)
 	env := s.env(x)
 	if s.Gofail != "" {
 		env = append(env, "GOFAIL_HTTP="+s.Gofail)
@@ -206,7 +206,18 @@ func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
 	if err := st.await(ctx, node); err != nil {
 		node.Kill()
 		left := e.Sweep([]engine.Node{node})
-		if ee, ok := errors.AsType[*engine.Error](err); ok && ee.Exit != nil && ee.Exit.Code == 0 {
+		ee, ok := errors.AsType[*engine.Error](err)
+		if !ok || ee.Exit == nil {
+			return nil, err
+		}
+		if diagnostics.Diagnose(ee.Failure).Code == diagnostics.AddrInUse {
+			// The program and its children are gone, so whatever answers on its ports is something else.
+			ee.Address = cmp.Or(st.stranger, st.check.answered(ctx, slices.Sorted(maps.Values(s.node().Listen))))
+		}
+		if s.Away == nil {
+			diagnostics.Gather(ctx, &ee.Failure) // now, while the other nodes still hold their ports, memory and files
+		}
+		if ee.Exit.Code == 0 {
 			if len(left) > 0 {
 				ee.Details = append(ee.Details, "the program put itself into the background, as "+strings.Join(left, ", ")+", which has been ended")
 			}

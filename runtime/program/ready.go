@@ -223,13 +223,13 @@ func (c *check) connect(ctx context.Context, addr string) error {
 
 // answered returns one of the addresses at which a process listens already, or "". If the
 // node has a network of its own, or a container, nobody can listen there before the node does.
-func (c *check) answered(ctx context.Context) string {
+func (c *check) answered(ctx context.Context, addrs []string) string {
 	if c.alone {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	for _, addr := range c.addrs {
+	for _, addr := range addrs {
 		if err := c.connect(ctx, addr); err == nil || errors.Is(err, errNoAnswer) {
 			return addr
 		}

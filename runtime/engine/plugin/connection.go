@@ -7,6 +7,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/wire"
@@ -104,6 +105,7 @@ func (c *connection) lose() {
 func (n *node) end(exit diagnostics.Exit) {
 	if engine.Alive(n) {
 		n.exit = exit
+		n.logOverLimit()
 		close(n.done)
 	}
 }
@@ -112,9 +114,29 @@ func (n *node) lose(why error) {
 	if !engine.Alive(n) {
 		return
 	}
+	n.appendLog("dist: " + why.Error())
+	n.end(diagnostics.Exit{Code: -1, Signal: "killed"})
+}
+
+// started records what Run knows of the process, which may have exited already. The connection's mu is held.
+func (n *node) started(c Command, pid int, logFrom int64) {
+	n.pid, n.log, n.logFrom = pid, c.Log, logFrom
+	n.limited = c.Memory > 0 && !c.Beside
+	n.logOverLimit()
+}
+
+// logOverLimit says so in the log if the container has run out of its own memory. An engine reports the
+// same exit when the machine has run out.
+func (n *node) logOverLimit() {
+	if n.limited && n.exit.Cause == diagnostics.CauseOOM {
+		n.appendLog("\n" + blame.OverLimit) // the kill may have cut a line short
+	}
+}
+
+// appendLog adds a line to the node's log, if it has one.
+func (n *node) appendLog(line string) {
 	if f, err := os.OpenFile(n.log, os.O_APPEND|os.O_WRONLY, 0); err == nil {
-		fmt.Fprintf(f, "dist: %v\n", why)
+		fmt.Fprintln(f, line)
 		f.Close()
 	}
-	n.end(diagnostics.Exit{Code: -1, Signal: "killed"})
 }

@@ -248,7 +248,7 @@ func (e *Engine) Run(ctx context.Context, c engine.Command) (engine.Node, error)
 	n := conn.process(s.Process)
 	conn.mu.Lock()
 	defer conn.mu.Unlock()
-	n.pid, n.log, n.logFrom = s.PID, c.Log, from
+	n.started(r, s.PID, from)
 	return n, nil
 }
 
@@ -313,6 +313,7 @@ type node struct {
 	pid     int
 	log     string
 	logFrom int64
+	limited bool // it is the main process of a container with a memory limit
 	done    chan struct{}
 	exit    diagnostics.Exit // set before done is closed
 }

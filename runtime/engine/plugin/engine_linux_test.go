@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/wire"
 )
 
@@ -59,5 +61,27 @@ func TestLostAndEnded(t *testing.T) {
 	}
 	if n.Exit().Signal != "killed" {
 		t.Errorf("it has ended with %v", n.Exit())
+	}
+}
+
+func TestOwnMemoryLimit(t *testing.T) {
+	exit := diagnostics.Exit{Code: -1, Signal: "killed", Cause: diagnostics.CauseOOM}
+	for memory, want := range map[int64]blame.Blame{0: blame.None, 16 << 20: blame.Exit} {
+		for _, beforeRunReturns := range []bool{false, true} {
+			c := Command{Log: filepath.Join(t.TempDir(), "log"), Memory: memory}
+			if err := os.WriteFile(c.Log, []byte("half a li"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			n := &node{done: make(chan struct{})}
+			if beforeRunReturns {
+				n.end(exit)
+			}
+			n.started(c, 0, 0)
+			n.end(exit)
+			d := diagnostics.Diagnose(diagnostics.Failure{Exit: &exit, Log: engine.LogTail(n)})
+			if got := blame.Of(d); got != want {
+				t.Errorf("memory %d, early exit %t: the blame is %q, want %q", memory, beforeRunReturns, got, want)
+			}
+		}
 	}
 }

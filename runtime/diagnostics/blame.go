@@ -1,0 +1,93 @@
+package diagnostics
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/distkit/dist/internal/blame"
+)
+
+func init() {
+	blame.Of = func(d error) blame.Blame { return d.(*Diagnosis).blame }
+}
+
+// assignBlame decides whether a failure with this code counts against the system under test.
+func assignBlame(f *Failure, code Code, log *logTail) blame.Blame {
+	suspected, confirmed := machineCause(f, code, log)
+	if confirmed || !suspected && f.Exit == nil {
+		return blame.None
+	}
+	return blame.Exit
+}
+
+// machineCause reports whether code points to the machine, and whether evidence other than the node's
+// own output confirms that. A server that leaks a resource logs the same error as one that is denied it.
+func machineCause(f *Failure, code Code, log *logTail) (suspected, confirmed bool) {
+	firsthand := f.Exit == nil // dist itself has got the error
+	switch code {
+	case NodeContainerGone, ExecBusy:
+		return true, true
+	case NodeOutOfMemory, NodePodGone:
+		return true, !overOwnLimit(f, log)
+	case AddrInUse:
+		return true, firsthand && f.Phase != PhaseHandshake || heldByStranger(f, log)
+	case LimitFiles, LimitFilesSystem, LimitProcesses, LimitPIDs, LimitMemory:
+		return true, firsthand || slices.ContainsFunc(f.Facts.Limits, Limit.scarce)
+	case DirFull:
+		d := f.Facts.Dir
+		return true, firsthand || d != nil && (d.NoInodes || d.Size > 0 && d.Free < scarceBytes)
+	}
+	return false, false
+}
+
+// overOwnLimit reports whether a container or a pod was killed at its own memory limit. Every pod has one.
+func overOwnLimit(f *Failure, log *logTail) bool {
+	const reason = "OOMKilled" // in the pod's status
+	return slices.Contains(log.lines, blame.OverLimit) || strings.Contains(log.podEnd, reason) ||
+		f.Err != nil && strings.Contains(f.Err.Error(), reason)
+}
+
+// heldByStranger reports whether something other than the system under test holds the address that a
+// starting node needs.
+func heldByStranger(f *Failure, log *logTail) bool {
+	if f.Image != "" || everywhere(address(f, log), f.Given) { // a container has its own network
+		return false
+	}
+	answered := f.Address != "" // dist has reached a listener on a port of the node, which was not running
+	if len(f.Facts.Holders) == 0 {
+		return answered
+	}
+	return slices.ContainsFunc(f.Facts.Holders, func(h Holder) bool {
+		switch {
+		case h.State == "ESTABLISHED": // the kernel has picked the port for an outgoing connection
+			return true
+		case h.State != "LISTEN" && h.State != "CLOSE": // the node's old connections: it lacks SO_REUSEADDR
+			return answered
+		case h.Self: // or else it is one of dist's proxies
+			return answered || h.State == "CLOSE"
+		}
+		// Runs never share addresses, so a node of a live run has taken one that it was not given.
+		return h.Run == "" || h.Ended || h.Lost
+	})
+}
+
+// Less than this may be too little for a correct server to start.
+const (
+	scarceBytes = 128 << 20
+	scarceCount = 64  // threads, or open files of the whole system
+	scarceFiles = 256 // the limit of open files of one process
+)
+
+// scarce reports whether the limit explains the exit of a node. It is more lenient than full, because
+// the node has released its share by the time of the measurement.
+func (l Limit) scarce() bool {
+	switch {
+	case l.Name == "RLIMIT_NOFILE": // each process has its own, so the usage of this one is irrelevant
+		return l.Max < scarceFiles
+	case l.Name == "RLIMIT_AS": // likewise, and runtimes reserve far more than they use
+		return true
+	case l.Unit == "B":
+		return l.full() || l.Used+scarceBytes > l.Max
+	}
+	return l.full() || l.Used+scarceCount > l.Max
+}
