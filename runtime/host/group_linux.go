@@ -1,11 +1,10 @@
 package host
 
 import (
-	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"time"
+
+	"github.com/distkit/dist/internal/sys/procfs"
 )
 
 // A Group is a control group that this process is in, and that has a limit.
@@ -82,38 +81,12 @@ type group struct {
 // mounted is where control groups are, looked up once: that does not change.
 var mounted = sync.OnceValues(func() ([]Mount, error) { return mounts("cgroup") })
 
-// groups returns this process's control group for a controller, then those above it. With
-// both versions mounted, as systemd's hybrid mode has it, a controller is in one of them
-// only: the first one's if version 1 has it.
+// groups returns this process's control group for a controller, then those above it.
 func groups(controller string) (all []group) {
 	own, _ := Read("/proc/self/cgroup")
 	mounts, _ := mounted()
-	for line := range strings.Lines(own) { // "4:cpu,memory:/a" in version 1, then "0::/a" in version 2
-		parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(parts) != 3 {
-			continue
-		}
-		v1 := parts[1] != ""
-		if v1 && !slices.Contains(strings.Split(parts[1], ","), controller) {
-			continue
-		}
-		at := slices.IndexFunc(mounts, func(m Mount) bool {
-			return !v1 && m.FS == "cgroup2" || v1 && m.FS == "cgroup" && slices.Contains(strings.Split(m.Super, ","), controller)
-		})
-		if at < 0 {
-			continue
-		}
-		// What is mounted may be a part of the tree: a container's.
-		name, inside := strings.CutPrefix(parts[2], strings.TrimSuffix(mounts[at].Root, "/"))
-		if !inside {
-			name = "/"
-		}
-		for name = filepath.Clean("/" + name); ; name = filepath.Dir(name) {
-			all = append(all, group{name, strings.TrimSuffix(mounts[at].Point+name, "/"), v1})
-			if name == "/" {
-				break
-			}
-		}
+	for _, g := range procfs.Cgroups(controller, own, mounts) {
+		all = append(all, group{g.Name, g.Dir, g.V1})
 	}
 	return all
 }

@@ -134,9 +134,16 @@ func (h history) judge(limit, used time.Duration) State {
 // A reading is what the kernel has counted so far.
 type reading struct {
 	threads   map[int]thread
-	parents   map[int]int   // by process; 0 for those that the walk began with
-	throttled time.Duration // of the control groups
-	ioStalled time.Duration // in which any task of the machine waited for a disk; negative if unknown
+	parents   map[int]int           // by process; 0 for those that the walk began with
+	quotas    map[string]throttling // by control group
+	ioStalled time.Duration         // in which any task of the machine waited for a disk; negative if unknown
+}
+
+// A throttling has two upper bounds of how long its CPU quota has stopped a control group. The kernel
+// does not count that time itself.
+type throttling struct {
+	sum     time.Duration // of the times for which each processor was stopped
+	periods time.Duration // the total length of the periods in which the quota ran out
 }
 
 type thread struct {
@@ -159,14 +166,28 @@ func (now reading) lostSince(before reading, elapsed time.Duration) time.Duratio
 			lost = now.ioStalled - before.ioStalled
 		}
 	}
-	lost = max(lost, now.throttled-before.throttled)
+	var queued time.Duration // summed over the processes
 	for _, u := range used {
 		// Threads wait side by side, so a process has lost no more than the share that it was slowed by.
 		if u.waited > 0 {
-			lost = max(lost, min(u.waited, time.Duration(float64(elapsed)*float64(u.waited)/float64(u.ran+u.waited))))
+			slowed := min(u.waited, time.Duration(float64(elapsed)*float64(u.waited)/float64(u.ran+u.waited)))
+			lost = max(lost, slowed)
+			queued += slowed
 		}
 	}
+	// A quota stops a request in whichever process has it, so those waits add up. But a neighbor may have
+	// used up the quota, which costs nothing while these processes sleep.
+	lost = max(lost, min(now.throttledSince(before), queued))
 	return min(lost, elapsed)
+}
+
+// throttledSince returns the longest that CPU quotas may have stopped this process between two readings.
+func (now reading) throttledSince(before reading) (total time.Duration) {
+	for group, t := range now.quotas {
+		old := before.quotas[group]
+		total += min(t.sum-old.sum, t.periods-old.periods)
+	}
+	return total
 }
 
 // cpu returns the CPU time of each process, with that of its descendants.

@@ -23,7 +23,8 @@ func TestJudge(t *testing.T) {
 		{"a helper waits", 10, []thread{{pid: node}, {pid: helper, ran: 200 * ms, waited: 800 * ms}}, 0, 0, Starved},
 		{"a node has had the limit's worth", 40, []thread{{pid: node, ran: 300 * ms, waited: 700 * ms}}, 0, 0, Calm},
 		{"only a helper has", 40, []thread{{pid: node}, {pid: helper, ran: 300 * ms, waited: 700 * ms}}, 0, 0, Starved},
-		{"throttled", 10, []thread{{pid: node, ran: 100 * ms}}, 900 * ms, 0, Starved},
+		{"throttled in turn", 10, []thread{{pid: node, ran: 50 * ms, waited: 300 * ms}, {pid: helper, ran: 50 * ms, waited: 300 * ms}}, 900 * ms, 0, Starved},
+		{"asleep beside a throttled neighbor", 10, []thread{{pid: node, ran: ms, waited: 20 * ms}}, 900 * ms, 0, Calm},
 		{"a slow disk", 10, []thread{{pid: node, blocked: true}}, 0, 900 * ms, Starved},
 		{"blocked, and no disk is slow", 10, []thread{{pid: node, blocked: true}}, 0, 0, Calm},
 		{"too few samples", 3, []thread{{pid: node, waited: time.Second}}, 0, 0, Unmeasured},
@@ -32,7 +33,7 @@ func TestJudge(t *testing.T) {
 		h, before := history{{at: began}}, reading{}
 		for second := 1; second <= test.seconds; second++ {
 			n := time.Duration(second)
-			now := reading{threads: make(map[int]thread), throttled: n * test.throttled, ioStalled: n * test.ioStalled}
+			now := reading{threads: make(map[int]thread), quotas: map[string]throttling{"/": {n * test.throttled, n * time.Second}}, ioStalled: n * test.ioStalled}
 			for tid, each := range test.threads {
 				now.threads[tid] = thread{each.pid, n * each.ran, n * each.waited, each.blocked}
 			}

@@ -1,9 +1,11 @@
 package load
 
 import (
+	"cmp"
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/distkit/dist/internal/sys/procfs"
@@ -13,7 +15,7 @@ import (
 // read looks at this process, some others, and all that are below them. ok is false if the kernel
 // keeps no scheduler statistics.
 func read(others []int) (r reading, ok bool) {
-	r = reading{threads: make(map[int]thread), parents: make(map[int]int), throttled: host.Throttled(), ioStalled: ioStalled()}
+	r = reading{threads: make(map[int]thread), parents: make(map[int]int), quotas: quotas(), ioStalled: ioStalled()}
 	for _, pid := range append([]int{os.Getpid()}, others...) {
 		r.add(pid, 0)
 	}
@@ -41,6 +43,38 @@ func (r *reading) add(pid, parent int) {
 			r.add(int(number(child)), pid)
 		}
 	}
+}
+
+// mounts is read once, because control groups stay where they are mounted.
+var mounts = sync.OnceValues(host.Mounts)
+
+// quotas reads the control group of this process, and those above it.
+func quotas() map[string]throttling {
+	own, _ := host.Read("/proc/self/cgroup")
+	mounted, _ := mounts()
+	all := make(map[string]throttling)
+	for _, g := range procfs.Cgroups("cpu", own, mounted) {
+		all[g.Dir] = readThrottling(g)
+	}
+	return all
+}
+
+// readThrottling reads the counters of one group. They are zero if it has no quota.
+func readThrottling(g procfs.Cgroup) throttling {
+	const defaultPeriod = 100 * time.Millisecond
+	key, unit, file := "throttled_usec", time.Microsecond, "/cpu.max" // "QUOTA PERIOD"
+	if g.V1 {
+		key, unit, file = "throttled_time", time.Nanosecond, "/cpu.cfs_period_us"
+	}
+	periods, _ := host.Field(g.Dir+"/cpu.stat", "nr_throttled")
+	if periods == 0 {
+		return throttling{}
+	}
+	sum, _ := host.Field(g.Dir+"/cpu.stat", key)
+	text, _ := host.Read(g.Dir + file)
+	text = strings.TrimSpace(text)
+	period := time.Duration(number(text[strings.LastIndexByte(text, ' ')+1:])) * time.Microsecond
+	return throttling{sum: time.Duration(sum) * unit, periods: time.Duration(periods) * cmp.Or(period, defaultPeriod)}
 }
 
 func ioStalled() time.Duration {
