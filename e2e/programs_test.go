@@ -256,10 +256,8 @@ func TestEditProgram(t *testing.T) {
 		r.Check(t, status, want...)
 	}
 
-	// A test that is skipped passes, for the cache.
 	write("server/main.go", "package main\n\nbroken\n")
-	test(0, `^ok`, `!cached`)
-	test(0, `\(cached\)`)
+	test(1, `DIST-PROGRAM-BUILD`, `not skipped`)
 	write("server/main.go", source)
 	test(0, `^ok`, `!cached`)
 	test(0, `\(cached\)`)

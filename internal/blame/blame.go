@@ -13,7 +13,22 @@ const (
 	None Blame = ""
 	// Exit means that a node has exited or failed to start, and no evidence points to the machine.
 	Exit Blame = "exit"
+	// Crash is an Exit by a panic, a fatal error of Go's runtime, a data race, an abort or a bad memory access.
+	Crash Blame = "crash"
+	// Build means that the sources of a program do not compile.
+	Build Blame = "build"
 )
+
+// Broken reports whether the system would do no better on another machine, so that no fallback may hide
+// the failure. A mere Exit is also how a correct server says that the machine lacks something.
+func (b Blame) Broken() bool { return b == Crash || b == Build }
+
+// A BuildError is an error of the go command whose diagnosis gets the blame Build.
+type BuildError struct{ Err error }
+
+func (e BuildError) Error() string { return e.Err.Error() }
+
+func (e BuildError) Unwrap() error { return e.Err }
 
 // Of returns the blame of a *diagnostics.Diagnosis. That package sets it.
 var Of func(diagnosis error) Blame

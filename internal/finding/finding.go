@@ -142,7 +142,7 @@ func diagnosed(d *diagnostics.Diagnosis) (_ Kind, signature string) {
 	switch {
 	case d.Code == diagnostics.NodeAssertion:
 		return Violation, "assertion: " + d.Signature
-	case blame.Of(d) == blame.Exit: // even if the code points to the machine
+	case blame.Of(d) == blame.Exit, blame.Of(d) == blame.Crash: // even if the code points to the machine
 		return Violation, "a node exited: " + cmp.Or(d.Signature, code)
 	case slices.Contains(accidents, d.Code):
 		return Accident, code

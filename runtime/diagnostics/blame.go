@@ -1,6 +1,7 @@
 package diagnostics
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -14,10 +15,35 @@ func init() {
 // assignBlame decides whether a failure with this code counts against the system under test.
 func assignBlame(f *Failure, code Code, log *logTail) blame.Blame {
 	suspected, confirmed := machineCause(f, code, log)
-	if confirmed || !suspected && f.Exit == nil {
+	switch {
+	case confirmed:
 		return blame.None
+	case errors.As(f.Err, new(blame.BuildError)):
+		return blame.Build
+	case f.Exit != nil && crashed(f.Exit, log):
+		return blame.Crash
+	case f.Exit != nil, suspected:
+		return blame.Exit
 	}
-	return blame.Exit
+	return blame.None
+}
+
+// crashed tells a crash from an orderly exit with an error. An illegal instruction and an uncaught
+// exception do not count: they often mean that the machine lacks a CPU feature or a library.
+func crashed(exit *Exit, log *logTail) bool {
+	const goPanic, goRace, rustPanic, shellAbort, shellSegfault = 2, 66, 101, 128 + 6, 128 + 11
+	message := log.cause.Message
+	switch {
+	case exit.Signal == "illegal instruction":
+		return false
+	case exit.faulted(), exit.Code == shellAbort, exit.Code == shellSegfault:
+		return true
+	case exit.Code == goRace && log.race != "", exit.Code == rustPanic && strings.HasPrefix(message, "panicked: "):
+		return true
+	case isPanic(message), strings.HasPrefix(message, "SIGBUS: "), strings.HasPrefix(message, "SIGFPE: "):
+		return exit.Code == goPanic || len(log.cause.Frames) > 0 // any program may print "fatal error: "
+	}
+	return false
 }
 
 // machineCause reports whether code points to the machine, and whether evidence other than the node's

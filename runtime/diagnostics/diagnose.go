@@ -16,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/distkit/dist/internal/blame"
 )
 
 // Diagnose says what f means. It reads nothing but f: call Gather before, if
@@ -74,6 +76,10 @@ func Diagnose(f Failure) *Diagnosis {
 	}
 	if f.Exit != nil {
 		d.Signature = log.signature(f.Exit)
+	}
+	// A lucky retry would hide a crash. But a port or a limit may have been freed before it was measured.
+	if suspected, _ := machineCause(&f, r.code, log); d.blame == blame.Crash && !suspected {
+		d.Retry, d.RetryAfter = false, 0
 	}
 	typed := commandWords(known)
 	for _, rem := range r.remedies {

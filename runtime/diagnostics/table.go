@@ -159,7 +159,8 @@ type row struct {
 
 // Skippable reports whether a test that is optional, or whose configuration says unavailable =
 // "skip", is skipped for this diagnosis. It is not for a likely mistake of the test's author, such
-// as a misspelt image: the test would never run, and nobody would notice.
+// as a misspelt image: the test would never run, and nobody would notice. Whatever the code, a test
+// is not skipped for a node that crashes or a program that does not compile.
 func (c Code) Skippable() bool {
 	r := find(c)
 	return r == nil || !r.mistake
@@ -418,7 +419,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a node was killed by a signal",
 			problem:  "{node} {fate} ({exit})",
 			causes:   []string{"it received {signal}, which dist did not send; the kernel's OOM killer has killed processes ({oomkills} so far), possibly including this one", "it crashed with {signal}: {crash}", "it crashed with {signal}; its last message: {lastlog}{if-explained}", "it received {signal}, which dist did not send", "{exit}"},
-			explain:  "The test did not ask for this signal. It may come from a kill command, the kernel's OOM killer, or a container shutting down. SIGSEGV and SIGBUS indicate a crash outside Go's control (cgo). A program raises SIGABRT itself, for example after a failed assertion.",
+			explain:  "The test did not ask for this signal. It may come from a kill command, the kernel's OOM killer, or a container shutting down. SIGSEGV and SIGBUS indicate a crash outside Go's control (cgo). A program raises SIGABRT itself, for example after a failed assertion. A start that has crashed is not retried.",
 			evidence: "the signal, the number of OOM kills, memory limits and usage",
 			remedies: []remedy{
 				{"linux", "look for the reason in the kernel's log: dmesg | tail, journalctl -k -n 20"},

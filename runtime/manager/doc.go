@@ -46,6 +46,8 @@
 //     in [ci] says so, unless the cause is a likely mistake: see [diagnostics.Code.Skippable].
 //   - Otherwise the test fails.
 //
+// A node that crashes, or a program that does not compile, always fails the test.
+//
 // # The end of a lease
 //
 // Nodes of the test binary end with their test: the context of the lease is cancelled,

@@ -107,14 +107,13 @@ func (r *Request) failed(ctx context.Context, d Decision, err error, tried []Try
 		why.Reason = "other tests were holding the cluster or the machine"
 	}
 	switch skip, because := skips(r.Requirement, r.Config); {
+	case skip && isBroken(err):
+		instead = append(instead, "not skipped, because the code under test is broken")
 	case skip && code.Skippable() && !r.containerFailed(code):
 		why.Action = Skip
 		instead = append(instead, "skipped, because "+because)
-		// To Go's test cache a skipped test has passed, and it cannot see what was missing. It does
-		// see the sources of a program that cannot be built.
-		if code != diagnostics.ProgramBuild {
-			program.Touch([]string{program.Uncached})
-		}
+		// To Go's test cache a skipped test has passed, and it cannot see what was missing.
+		program.Touch([]string{program.Uncached})
 	case skip:
 		instead = append(instead, "not skipped, because a mistake in the configuration would go unnoticed")
 	}

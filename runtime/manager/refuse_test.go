@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -35,6 +36,41 @@ func TestOptionalDoesNotHideMistakes(t *testing.T) {
 				if u := r.failed(t.Context(), Decision{}, err, nil, time.Now()); u.Skip() != skip || u.Diagnosis.Code != code {
 					t.Errorf("%s as %T: skipped is %v\n%v", code, err, u.Skip(), u)
 				}
+			}
+		}
+	}
+}
+
+func TestOptionalDoesNotHideCrashes(t *testing.T) {
+	exited := func(code int, signal, log string) diagnostics.Failure {
+		return diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: code, Signal: signal}, Log: strings.Split(log, "\n")}
+	}
+	const stack = "\n\ngoroutine 1 [running]:\nmain.init.0()\n\t/src/main.go:5 +0x1"
+	stranger := exited(2, "", "panic: listen tcp :80: bind: address already in use"+stack)
+	stranger.Facts.Holders = []diagnostics.Holder{{PID: 7, State: "LISTEN"}}
+	r := Request{Requirement: requirement.Requirement{Optional: true}, Config: config.Default()}
+	for _, test := range []struct {
+		name string
+		diagnostics.Failure
+		skip bool
+	}{
+		{"panic in init", exited(2, "", "panic: boom"+stack), false},
+		{"panic below a script", exited(1, "", "panic: boom"+stack), false},
+		{"fatal error", exited(2, "", "fatal error: concurrent map writes"), false},
+		{"panic that blames the machine", exited(2, "", "panic: listen unix a.sock: bind: address already in use"+stack), false},
+		{"panic of Rust", exited(101, "", "thread 'main' panicked at src/main.rs:2:5:\nboom"), false},
+		{"segfault", exited(-1, "segmentation fault", ""), false},
+		{"segfault below a shell", exited(139, "", ""), false},
+		{"compile error", diagnostics.Failure{Code: diagnostics.ProgramBuild, Err: blame.BuildError{Err: errors.New("undefined: x")}}, false},
+		{"no go command", diagnostics.Failure{Code: diagnostics.ProgramBuild, Err: exec.ErrNotFound}, true},
+		{"orderly exit", exited(1, "", "fatal error: no GPU"), true},
+		{"killed", exited(-1, "killed", ""), true},
+		{"old processor", exited(-1, "illegal instruction", ""), true},
+		{"panic for a stranger", stranger, true},
+	} {
+		for _, err := range []error{&engine.Error{Failure: test.Failure}, diagnostics.Diagnose(test.Failure)} {
+			if u := r.failed(t.Context(), Decision{}, err, nil, time.Now()); u.Skip() != test.skip {
+				t.Errorf("%s as %T: skipped is %v\n%v", test.name, err, u.Skip(), u)
 			}
 		}
 	}

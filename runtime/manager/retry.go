@@ -9,6 +9,7 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
+	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -42,6 +43,9 @@ func build(ctx context.Context, r Request, d Decision, try attempt) (l *Lease, t
 		}
 		why := whatIs(err)
 		if ctx.Err() != nil || len(tried) >= r.Config.Fallback.Retries || !why.Retry {
+			if isBroken(err) {
+				return nil, tried, err
+			}
 			// The nodes that did start may be enough, if the test says so.
 			least := r.Requirement.Min
 			if r.Requirement.Groups != nil {
@@ -72,6 +76,12 @@ func whatIs(err error) *diagnostics.Diagnosis {
 		return d
 	}
 	return diagnostics.Diagnose(failure.Of(err, diagnostics.Failure{}))
+}
+
+// isBroken reports whether a start has failed because the system under test crashes or does not compile.
+// It measures the machine, which may be the cause of a crash.
+func isBroken(err error) bool {
+	return blame.Of(whatIs(err)).Broken() && blame.Of(failure.Diagnose(failure.Of(err, diagnostics.Failure{}))).Broken()
 }
 
 func joinPauses(tried []Try) string {

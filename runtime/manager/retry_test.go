@@ -21,6 +21,7 @@ func TestBuild(t *testing.T) {
 	failure := func(f diagnostics.Failure) error { return &engine.Error{Failure: f} }
 	passes := failure(diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: 7}})
 	stays := failure(diagnostics.Failure{Phase: diagnostics.PhasePrepare, Path: "/d", Err: syscall.ENOSPC})
+	crash := failure(diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: -1, Signal: "segmentation fault"}})
 	type outcome struct {
 		err    error
 		failed int
@@ -37,6 +38,7 @@ func TestBuild(t *testing.T) {
 		{name: "at once", sizes: []int{4}},
 		{name: "a cause that can pass", tries: []outcome{{passes, 1}, {passes, 4}}, sizes: []int{4, 4, 4}, tried: 2},
 		{name: "a cause that cannot", tries: []outcome{{stays, 4}}, sizes: []int{4}, code: diagnostics.DirFull},
+		{name: "a crash has no fallback", min: 2, tries: []outcome{{crash, 1}}, sizes: []int{4}, code: diagnostics.NodeSignal},
 		{name: "too often", tries: slices.Repeat([]outcome{{passes, 1}}, 9), sizes: []int{4, 4, 4}, code: diagnostics.NodeExitEarly, tried: 2},
 		{name: "never", set: func(c *config.Config) { c.Fallback.Retries = 0 }, tries: []outcome{{passes, 1}}, sizes: []int{4}, code: diagnostics.NodeExitEarly},
 		{name: "first one cause, then another", tries: []outcome{{passes, 1}, {stays, 1}}, sizes: []int{4, 4}, code: diagnostics.DirFull, tried: 1},

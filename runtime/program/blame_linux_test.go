@@ -44,3 +44,28 @@ func TestStrangerIsLookedFor(t *testing.T) {
 	_, err = Start(t.Context(), e, s)
 	wantBlame(t, err, blame.None)
 }
+
+func TestBlameOfBuild(t *testing.T) {
+	b := &build{p: &config.Program{Name: "kv"}, o: &Options{}}
+	for output, want := range map[string]blame.Blame{
+		"main.go:3:15: undefined: missing":                                       blame.Build,
+		`main.go:3:2: "permission denied" (untyped string constant) is not used`: blame.Build,
+		"main.go:3:8: no required module provides package example.com/nowhere":   blame.Build,
+		"main.go:3:8: module lookup disabled by GOPROXY=off":                     blame.None,
+		"main.go:3:10: fatal error: rocksdb/c.h: No such file or directory":      blame.None,
+		"package example.com/kv: build constraints exclude all Go files in /kv":  blame.None,
+		"example.com/kv: /go/pkg/tool/compile: signal: killed":                   blame.None,
+		"": blame.None,
+	} {
+		wantBlame(t, b.compileError(lines([]byte(output)), errors.New("exit status 1")), want)
+	}
+
+	ownCache(t)
+	p := &config.Program{Name: "kv", Package: "."}
+	dir := module(t, map[string]string{"go.mod": "module example.com/kv\n", "main.go": "package main\n\nfunc main() { missing() }\n"})
+	_, err := Build(t.Context(), p, Options{Dir: dir})
+	wantError(t, err, diagnostics.ProgramBuild, "undefined: missing")
+	wantBlame(t, err, blame.Build)
+	_, err = Build(t.Context(), p, Options{Dir: dir, Env: []string{"PATH="}})
+	wantBlame(t, err, blame.None)
+}

@@ -11,14 +11,17 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/forkexec"
@@ -331,7 +334,7 @@ func (b *build) compile(ctx context.Context, env *goEnv, output string) (*source
 	}
 	switch {
 	case err != nil:
-		return l.sources, b.buildError(b.explainFolder(lines(out)), err)
+		return l.sources, b.compileError(b.explainFolder(lines(out)), err)
 	case l.err != nil:
 		return nil, b.fail("list the source files of program "+b.p.Name, l.err)
 	case rewrites && l.broken != nil:
@@ -439,6 +442,33 @@ func (b *build) buildError(said []string, err error) error {
 		Name: b.p.Name, Path: b.p.Package, Dir: b.o.Dir, Err: err, Details: said,
 	}}
 }
+
+// compileError is buildError for the build of the program itself. It blames the sources unless the output
+// names something that this machine lacks, so an unfamiliar error never skips a test.
+func (b *build) compileError(said []string, err error) error {
+	err = b.buildError(said, err)
+	e, ok := errors.AsType[*engine.Error](err)
+	if ok && e.Code == diagnostics.ProgramBuild && len(said) > 0 && !slices.ContainsFunc(said, machineLacks().MatchString) {
+		e.Err = blame.BuildError{Err: e.Err}
+	}
+	return err
+}
+
+// machineLacks matches the errors of a build that may succeed on another machine.
+var machineLacks = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(strings.Join([]string{
+		// The sources, or a way to download modules.
+		`go\.mod file not found|module lookup disabled|: (Get "|reading )(https?|file)://|: git (ls-remote|fetch) `,
+		// The version of Go, or the platform.
+		`requires go >= |toolchain not available|build constraints exclude all Go files|requires cgo`,
+		// Tools, headers and libraries for cgo.
+		`executable file not found|C compiler .* not found|fatal error: .*(No such file or directory|file not found)`,
+		`^# \[?pkg-config|cannot find -l|ld: library .*not found`,
+		// Resources and permissions.
+		`: (signal: killed|out of memory|cannot allocate memory|resource temporarily unavailable|too many open files|permission denied|read-only file system)$`,
+		`^runtime(/cgo)?: (failed to create new OS thread|pthread_create failed)|build cache is required`,
+	}, "|"))
+})
 
 // noSpace finds the file for which the go command, or one of its tools, had no space. It
 // returns "" if the output names no file.
