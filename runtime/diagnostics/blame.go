@@ -76,7 +76,7 @@ func overOwnLimit(f *Failure, log *logTail) bool {
 // heldByStranger reports whether something other than the system under test holds the address that a
 // starting node needs.
 func heldByStranger(f *Failure, log *logTail) bool {
-	if f.Image != "" || everywhere(address(f, log), f.Given) { // a container has its own network
+	if everywhere(address(f, log), f.Given) {
 		return false
 	}
 	answered := f.Address != "" // dist has reached a listener on a port of the node, which was not running

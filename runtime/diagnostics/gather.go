@@ -167,7 +167,7 @@ func probes(f *Failure) []probe {
 		})
 	}
 
-	if a := address(f, log); a != "" && (f.Image == "" || f.Exit == nil) && (c == addressInUse || code == AddrInUse) {
+	if a := address(f, log); a != "" && (c == addressInUse || code == AddrInUse) {
 		network := "tcp"
 		if strings.Contains(log.answered, " udp") || f.Err != nil && strings.Contains(f.Err.Error(), " udp") {
 			network = "udp"

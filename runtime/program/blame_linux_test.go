@@ -43,6 +43,18 @@ func TestStrangerIsLookedFor(t *testing.T) {
 	s.node().Listen["peer"] = stranger.Addr().String()
 	_, err = Start(t.Context(), e, s)
 	wantBlame(t, err, blame.None)
+
+	// A node with a network of its own cannot collide with that stranger.
+	f := diagnostics.Failure{
+		Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: 1},
+		Log: []string{"listen tcp " + stranger.Addr().String() + ": bind: address already in use"},
+	}
+	isolated := &start{Spec: s, check: &check{alone: true}}
+	isolated.investigate(t.Context(), &f)
+	diagnostics.Gather(t.Context(), &f)
+	if len(f.Facts.Holders) > 0 {
+		t.Errorf("an isolated node's address is held: %v", f.Facts.Holders)
+	}
 }
 
 func TestBlameOfBuild(t *testing.T) {

@@ -210,13 +210,7 @@ func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
 		if !ok || ee.Exit == nil {
 			return nil, err
 		}
-		if diagnostics.Diagnose(ee.Failure).Code == diagnostics.AddrInUse {
-			// The program and its children are gone, so whatever answers on its ports is something else.
-			ee.Address = cmp.Or(st.stranger, st.check.answered(ctx, slices.Sorted(maps.Values(s.node().Listen))))
-		}
-		if s.Away == nil {
-			diagnostics.Gather(ctx, &ee.Failure) // now, while the other nodes still hold their ports, memory and files
-		}
+		st.investigate(ctx, &ee.Failure)
 		if ee.Exit.Code == 0 {
 			if len(left) > 0 {
 				ee.Details = append(ee.Details, "the program put itself into the background, as "+strings.Join(left, ", ")+", which has been ended")
@@ -323,6 +317,20 @@ func (st *start) await(ctx context.Context, n engine.Node) error {
 		f.Details = append(f.Details, "it listens on no port")
 	}
 	return &engine.Error{Failure: f}
+}
+
+// investigate looks for the cause of an early exit outside the program, while the other nodes still hold
+// their ports, memory and files. The program and its children must be gone.
+func (st *start) investigate(ctx context.Context, f *diagnostics.Failure) {
+	switch inUse := diagnostics.Diagnose(*f).Code == diagnostics.AddrInUse; {
+	case st.Away != nil:
+		f.Facts.Missing = []string{"the state of the node's machine"}
+	case inUse && st.check.alone: // in the test's network, that address is another socket
+		f.Facts.Missing = []string{"who held the address in the node's own network"}
+	case inUse:
+		f.Address = cmp.Or(st.stranger, st.check.answered(ctx, slices.Sorted(maps.Values(st.node().Listen))))
+	}
+	diagnostics.Gather(ctx, f) // unless it has facts by now
 }
 
 // given returns the addresses at which the nodes of the cluster listen, or at which dist
