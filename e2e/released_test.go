@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/events"
 
 	// The test cache does not see what the go command builds for tests.
@@ -56,6 +57,37 @@ func TestReleasedTests(t *testing.T) {
 		register := Tests("testdata/released/34bc0cf8/register")
 		NewRun(t, register, "", replay).Check(t, 1, `the saved plan fails`, `the value is lost`)
 		NewRun(t, register, "FIXED=1", replay, "-test.v").Check(t, 0, `replayed testdata`, `hits: kill`)
+	})
+}
+
+// The plans of d7a71d89 mean what they meant.
+func TestReleasedPlans(t *testing.T) {
+	t.Parallel()
+	search := Tests("testdata/released/d7a71d89/search")
+	const env = "DIST_EXPLORE_SHRINK=0 DIST_EXPLORE_PARALLEL=3 " // save nothing, and run all tries at once
+	replay := func(t *testing.T, env, plan, hits string, failure ...string) {
+		t.Helper()
+		NewRun(t, search, env, "-test.run="+plan).Check(t, 1, append(failure, `the saved plan fails`)...)
+		NewRun(t, search, env+" FIXED=1", "-test.run="+plan, "-test.v").Check(t, 0, `--- PASS: `+plan, hits)
+	}
+	t.Run("action", func(t *testing.T) {
+		t.Parallel()
+		replay(t, env, "TestAction/4b916d1f", `hits: tidy 6\n`, `node-1 has lost its value: <nil>`)
+	})
+	t.Run("group", func(t *testing.T) {
+		t.Parallel()
+		replay(t, env, "TestGroup/5c9546b4", `hits: kill 3, restart 3\n`, `back-2 has lost its value: <nil>`, `!-1 has lost`)
+	})
+	t.Run("preemption", func(t *testing.T) {
+		testenv.NeedExtended(t) // it builds the test binary again
+		t.Parallel()
+		replay(t, env+`DIST_CLUSTER_INSTRUMENT=["."]`, "TestPreemption/166f59b5", `hits: preempt`, `a number was handed out twice`, `preempt node-1 \(search\.increment: `)
+	})
+	t.Run("known", func(t *testing.T) {
+		t.Parallel()
+		NewRun(t, search, env, "-test.run=TestKnown", "-test.v").Check(t, 0,
+			`--- SKIP: TestKnown/0d5b3f2b`, `a restart trips over the lock file`, `1 trial hit a known failure`)
+		NewRun(t, search, env+"OTHER=1", "-test.run=TestKnown").Check(t, 1, `the index is corrupt`)
 	})
 }
 
@@ -163,26 +195,42 @@ func TestReleasedFiles(t *testing.T) {
 	}
 	same(strings.Replace(text, `"version": 1`, `"version": 2`, 1), json.RawMessage(plan.Format()))
 
-	const history = "34bc0cf8/history.jsonl.gz"
-	unzipped, err := gzip.NewReader(strings.NewReader(readReleased(t, history)))
-	if err != nil {
-		t.Fatal(err)
+	plans, err := fs.Glob(os.DirFS(released("")), "d7a71d89/search/testdata/dist/*/*.json")
+	if err != nil || len(plans) != 4 {
+		t.Fatalf("plans %q, %v", plans, err)
 	}
-	var saved, written strings.Builder
-	log, anomalies, err := oplog.ReadFrom(io.TeeReader(unzipped, &saved))
-	if err == nil {
-		err = oplog.WriteTo(&written, log, anomalies)
+	for _, name := range plans {
+		text := readReleased(t, name)
+		plan, err := faultplan.Parse(name, []byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		same(text, json.RawMessage(plan.Format()))
 	}
-	if err != nil {
-		t.Fatal(err)
+
+	for history, verdict := range map[string][]string{
+		"34bc0cf8/history.jsonl.gz": {`\Ainvalid \(append, strict-serializable\): G-single-realtime \(4 found\)`, `479 transactions \(325 committed\) on 19 keys`, `node-3 killed`},
+		"d7a71d89/history.jsonl.gz": {`\Ainvalid \(queue, at-least-once\): lost message \(16 found\)`, `dropped without an ack`, `1330 operations, 406 acknowledged messages`},
+	} {
+		unzipped, err := gzip.NewReader(strings.NewReader(readReleased(t, history)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var saved, written strings.Builder
+		log, anomalies, err := oplog.ReadFrom(io.TeeReader(unzipped, &saved))
+		if err == nil {
+			err = oplog.WriteTo(&written, log, anomalies)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		was, is := slices.Collect(strings.Lines(saved.String())), slices.Collect(strings.Lines(written.String()))
+		if len(is) != len(was) {
+			t.Fatalf("a history of %d lines is read as %d", len(was), len(is))
+		}
+		for i := range was {
+			same(was[i], json.RawMessage(is[i]))
+		}
+		NewRun(t, Distkit, "", "check", released(history)).Check(t, 1, verdict...)
 	}
-	was, is := slices.Collect(strings.Lines(saved.String())), slices.Collect(strings.Lines(written.String()))
-	if len(is) != len(was) {
-		t.Fatalf("a history of %d lines is read as %d", len(was), len(is))
-	}
-	for i := range was {
-		same(was[i], json.RawMessage(is[i]))
-	}
-	NewRun(t, Distkit, "", "check", released(history)).Check(t, 1,
-		`\Ainvalid \(append, strict-serializable\): G-single-realtime \(4 found\)`, `479 transactions \(325 committed\) on 19 keys`, `node-3 killed`)
 }
