@@ -2,17 +2,15 @@ package explore
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"reflect"
 	"regexp"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/gotest/untracked"
+	"github.com/distkit/dist/internal/harness"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/text/excerpt"
 )
@@ -26,83 +24,19 @@ import (
 // reorder values and calls. A saved plan fails the test if its value is no longer offered, or if a call
 // was added or removed.
 func Choose[V any](t *T, values ...V) V {
-	t.Helper()
 	if len(values) == 0 {
-		t.refuse("explore.Choose: nothing to choose from: pass at least one value")
+		t.trial.Refuse("explore.Choose: nothing to choose from: pass at least one value")
 	}
-	var o offer
+	var o harness.Offer
 	for _, v := range values {
-		o.texts, o.names = append(o.texts, choiceText(v)), append(o.names, choiceName(v))
+		o.Texts, o.Names = append(o.Texts, choiceText(v)), append(o.Names, choiceName(v))
 	}
 	_, file, line, _ := runtime.Caller(1)
-	if o.source = sourceOf(file); line >= 1 && line <= len(o.source) {
-		o.code = o.source[line-1]
+	o.Source = sourceOf(file)
+	if line >= 1 && line <= len(o.Source) {
+		o.Code = o.Source[line-1]
 	}
-	return values[t.choose(o)]
-}
-
-// An offer is one call of Choose.
-type offer struct {
-	texts  []string // of the values; plans of version 1 have only these
-	names  []string // the same, but with the names of functions
-	code   string   // the line of the call; "" if the source is not there
-	source []string // the lines of its file
-}
-
-// choose returns the index of the next choice.
-func (t *T) choose(o offer) int {
-	t.mu.Lock()
-	call := t.chosen
-	t.chosen++
-	at := o.among(t.unchosen)
-	var saved faultplan.Choice
-	if at >= 0 {
-		saved = t.unchosen[at].Choice
-		call, t.unchosen = t.unchosen[at].call, slices.Delete(t.unchosen, at, at+1)
-	}
-	// The saved trial may have failed before it got here. It then goes on as it would have.
-	plan := t.spec.plan
-	reached := len(plan.Steps) > 0 && t.faultsAt.Load() == nil
-	if at < 0 && (!t.spec.replay || plan.Partial && !reached && len(t.unchosen) == 0) {
-		defer t.mu.Unlock()
-		// Each call has its own stream, so that what Faults draws does not depend on the choices.
-		i := rand.New(rand.NewPCG(plan.Seed, uint64(call)+1)).IntN(len(o.names))
-		t.out.plan.Choices = append(slices.Clip(t.out.plan.Choices), faultplan.Choice{Index: i, Value: o.names[i], Code: o.code})
-		return i
-	}
-	t.mu.Unlock()
-
-	if at < 0 {
-		t.misfit("choice %d is missing: the test calls Choose with %q", call+1, o.names)
-	}
-	if i := saved.Index; i < len(o.names) && (o.names[i] == saved.Value || o.texts[i] == saved.Value) {
-		return i // several values may have this text
-	}
-	i := slices.Index(o.names, saved.Value)
-	if i < 0 {
-		t.misfit("choice %d is %q, but Choose offers only %q", call+1, saved.Value, o.names)
-	}
-	return i
-}
-
-// A savedChoice is a choice of the plan that is replayed.
-type savedChoice struct {
-	faultplan.Choice
-	call int // its index in the plan
-}
-
-// among returns the index of the choice that was saved for this call, or -1. A call whose line has been
-// edited takes the first choice that does not belong to another line.
-func (o offer) among(saved []savedChoice) int {
-	if i := slices.IndexFunc(saved, func(c savedChoice) bool { return c.Code == o.code }); i >= 0 {
-		return i
-	}
-	if i := slices.IndexFunc(saved, func(c savedChoice) bool { return c.Code == "" || !slices.Contains(o.source, c.Code) }); i >= 0 {
-		return i
-	}
-	// Another test of the file may still have the old line.
-	before := func(code string) string { s, _, _ := strings.Cut(code, "Choose"); return s }
-	return slices.IndexFunc(saved, func(c savedChoice) bool { return before(c.Code) == before(o.code) && slices.Contains(o.names, c.Value) })
+	return values[t.trial.Choose(o)]
 }
 
 var sources sync.Map // of []string, by file

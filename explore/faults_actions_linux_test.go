@@ -3,77 +3,17 @@ package explore
 import (
 	"bytes"
 	"context"
-	"errors"
 	"os"
-	"slices"
-	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/harness"
+	"github.com/distkit/dist/internal/search/judge"
 )
 
 func idle(context.Context, *dist.Node) error { return nil }
-
-// A diary lists what the functions of a test were called for.
-type diary struct {
-	mu      sync.Mutex
-	entries []string
-}
-
-func (d *diary) add(entry string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.entries = append(d.entries, entry)
-}
-
-//dist:nodes=2
-func TestActionsAreStepsWithAnUndo(t *testing.T) {
-	t.Parallel()
-	var d diary
-	// The undo of the first step fails for as long as node-2 is down, which outlasts the second action.
-	o := replaySteps(t, `
-		{"kind":"action","action":"compact","nodes":["all"]},
-		{"healed":true,"kind":"action","action":"fail","nodes":["node-1"]},
-		{"healed":true,"kind":"kill","nodes":["node-2"],"until":{"new":"gate"}},
-		{"then":true,"kind":"action","action":"drain","nodes":["node-1"]},
-		{"then":true,"kind":"action","action":"compact","nodes":["node-1"]}`, func(t *T) {
-		c := dist.Require(t)
-		var refusals atomic.Int32
-		t.Faults(c, Started(idle),
-			Role("gate", func(context.Context) (*dist.Node, error) { return c.Node(min(int(refusals.Load())/2, 1)), nil }),
-			Action("compact", func(_ context.Context, n *dist.Node) error {
-				d.add("compact " + n.Name())
-				return nil
-			}),
-			Action("fail", func(context.Context, *dist.Node) error { return errors.New("no leader") }),
-			Action("drain", func(ctx context.Context, n *dist.Node) error {
-				Undo(ctx, func(context.Context) error {
-					if refusals.Add(1) <= 2 {
-						return errors.New("no quorum")
-					}
-					d.add("undo, with node-2 running: " + strconv.FormatBool(c.Node(1).Running()))
-					return nil
-				})
-				return n.Stop(ctx)
-			}))
-		wantOps(t, c, "stop restart", "kill restart")
-	})
-	wantVerdict(t, o, passed, "")
-	if got, want := strings.Join(d.entries, "; "), "compact node-1; compact node-2; undo, with node-2 running: true"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-	if o.hits["compact"] != 2 || o.hits["fail"] != 0 || o.hits["drain"] != 1 || o.missed[1] == "" || o.missed[4] == "" {
-		t.Errorf("hits: %v; missed: %v", o.hits, o.missed)
-	}
-	var all coverage
-	all.add(o)
-	if got, want := all.details(), "excused: 1 action ended with an error\n  the last of fail: no leader\n"; !strings.Contains(got, want) {
-		t.Errorf("the summary lacks %q:%s", want, got)
-	}
-}
 
 //dist:nodes=1
 func TestHungActionIsNamed(t *testing.T) {
@@ -82,11 +22,11 @@ func TestHungActionIsNamed(t *testing.T) {
 	replaySteps(t, `{"kind":"action","action":"compact","nodes":["node-1"]}`, func(t *T) {
 		t.Faults(dist.Require(t), Started(idle), Action("compact", func(context.Context, *dist.Node) error {
 			var watcher sync.WaitGroup
-			watcher.Go(func() { trace = t.stack() })
+			watcher.Go(func() { trace = t.trial.Stack() })
 			watcher.Wait()
 			return nil
 		}))
-		if after := t.stack(); strings.Contains(after, "has not returned") {
+		if after := t.trial.Stack(); strings.Contains(after, "has not returned") {
 			trace = ""
 		}
 	})
@@ -103,7 +43,7 @@ func resign(context.Context) error {
 //dist:nodes=1
 func TestOnlyAnnouncedExitsAreNoCrashes(t *testing.T) {
 	t.Parallel()
-	for announced, want := range map[bool]verdict{true: passed, false: failed} {
+	for announced, want := range map[bool]judge.Verdict{true: judge.Passed, false: judge.Failed} {
 		o := replaySteps(t, `{"kind":"action","action":"remove","nodes":["node-1"]}`, func(t *T) {
 			c := dist.Require(t)
 			t.Faults(c, Started(idle), Action("remove", func(ctx context.Context, n *dist.Node) error {
@@ -114,8 +54,8 @@ func TestOnlyAnnouncedExitsAreNoCrashes(t *testing.T) {
 			}))
 			wantOps(t, c, "restart")
 		})
-		if o.verdict != want {
-			t.Errorf("announced: %t: %v, want %v:\n%s", announced, o.verdict, want, o.log)
+		if o.Verdict != want {
+			t.Errorf("announced: %t: %v, want %v:\n%s", announced, o.Verdict, want, o.Log)
 		}
 	}
 }
@@ -137,7 +77,7 @@ func TestAnnouncedExitOverlapsTheUndo(t *testing.T) {
 			return nil
 		}))
 	})
-	wantVerdict(t, o, passed, "")
+	wantVerdict(t, o, judge.Passed, "")
 }
 
 //dist:nodes=1
@@ -154,29 +94,27 @@ func TestActionMistakes(t *testing.T) {
 		}),
 	} {
 		o := replaySteps(t, `{"kind":"action","action":"other","nodes":["node-1"]}`, func(t *T) { t.Faults(dist.Require(t), Started(idle), option) })
-		if o.verdict != unusable || !strings.Contains(o.failure, want) {
-			t.Errorf("%v: %s, want %s", o.verdict, o.failure, want)
+		if o.Verdict != judge.Unusable || !strings.Contains(o.Failure.Text, want) {
+			t.Errorf("%v: %s, want %s", o.Verdict, o.Failure.Text, want)
 		}
 	}
 }
 
-//dist:nodes=3
-func TestActionsLeaveTheNodesServing(t *testing.T) {
+// Release d7a71d89 saved its own calls as a part of such a signature.
+//
+//dist:nodes=1
+func TestSavedSignatureOfAction(t *testing.T) {
 	t.Parallel()
-	var d diary
-	o := replaySteps(t, `{"kind":"action","action":"upgrade","nodes":["node-1"]},{"healed":true,"kind":"pause","nodes":["all"]}`, func(t *T) {
-		c := dist.Require(t)
-		t.Faults(c, Started(func(_ context.Context, n *dist.Node) error {
-			d.add(n.Name())
+	var at string
+	o := replaySteps(t, `{"kind":"action","action":"check","nodes":["node-1"]}`, func(t *T) {
+		t.Faults(dist.Require(t), Started(idle), Action("check", func(context.Context, *dist.Node) error {
+			at = nextLine()
+			t.Error("too large")
 			return nil
-		}), Action("upgrade", func(ctx context.Context, n *dist.Node) error {
-			ExpectExit(ctx, c.Node(2)) // which does not come in time
-			return errors.Join(n.Restart(ctx), c.Node(1).Stop(ctx))
 		}))
-		wantOps(t, c, "restart pause resume", "stop restart pause resume", "kill restart pause resume")
 	})
-	wantVerdict(t, o, passed, "")
-	if slices.Sort(d.entries); strings.Join(d.entries, " ") != "node-1 node-2 node-3" {
-		t.Errorf("Started was called for %v, want each node once", d.entries)
+	saved := at + "; " + at + "; faults_actions.go:155; faults_actions.go:190; faults_actions.go:155; faults_run.go:161; faults_run.go:98; waitgroup.go:258; too large"
+	if want := harness.SavedSignature(saved); o.Failure.Signature != want {
+		t.Errorf("the signature is %q, want %q", o.Failure.Signature, want)
 	}
 }

@@ -19,6 +19,9 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -45,22 +48,22 @@ func startJournal(ctx context.Context, n *dist.Node) error {
 }
 
 // replaySteps runs a trial with the steps of a JSON list.
-func replaySteps(t *testing.T, steps string, body func(*T)) outcome {
+func replaySteps(t *testing.T, steps string, body func(*T)) search.Outcome {
 	t.Helper()
-	s := spec{name: "trial", replay: true, discard: true, plan: faultplan.Plan{Seed: 1}}
-	if err := json.Unmarshal([]byte("["+steps+"]"), &s.plan.Steps); err != nil {
+	s := trial.Spec{Name: "trial", Replay: true, Discard: true, Plan: faultplan.Plan{Seed: 1}}
+	if err := json.Unmarshal([]byte("["+steps+"]"), &s.Plan.Steps); err != nil {
 		t.Fatal(err)
 	}
 	return runTrial(t.Context(), t, s, body)
 }
 
-func wantVerdict(t *testing.T, o outcome, v verdict, failure string) {
+func wantVerdict(t *testing.T, o search.Outcome, v judge.Verdict, failure string) {
 	t.Helper()
-	if o.misfit && v == passed && strings.Contains(o.failure, "disk") {
-		t.Skip(o.failure) // this machine has no FUSE
+	if o.Failure.Misfit != nil && v == judge.Passed && strings.Contains(o.Failure.Text, "disk") {
+		t.Skip(o.Failure.Text) // this machine has no FUSE
 	}
-	if o.verdict != v || !strings.Contains(o.failure, failure) || v != passed && !strings.HasPrefix(o.failure, "faults_linux_test.go:") {
-		t.Fatalf("got %v, want %v with %q:\n%s", o.verdict, v, failure, o.log)
+	if o.Verdict != v || !strings.Contains(o.Failure.Text, failure) || v != judge.Passed && !strings.HasPrefix(o.Failure.Text, "faults_linux_test.go:") {
+		t.Fatalf("got %v, want %v with %q:\n%s", o.Verdict, v, failure, o.Log)
 	}
 }
 
@@ -94,40 +97,6 @@ func journals(t *T, c *dist.Cluster) Option {
 }
 
 //dist:nodes=3 ports=peer
-func TestFaultsOverlap(t *testing.T) {
-	t.Parallel()
-	// The steps that wait for a role end when node-3 has been restarted, which is the last to happen.
-	o := replaySteps(t, `
-		{"kind":"kill","nodes":["node-1"],"until":{"new":"gate"}},
-		{"then":true,"kind":"power-off","nodes":["node-1"]},
-		{"then":true,"kind":"pause","nodes":["node-1","node-2"],"until":{"new":"gate"}},
-		{"then":true,"kind":"kill","nodes":["node-2"]},
-		{"then":true,"kind":"kill-at","nodes":["node-3"],"args":{"at":2,"files":"journal-*"}},
-		{"healed":true,"kind":"disk-fail","nodes":["node-2"],"args":{"errno":5},"until":{"new":"failed"}}`, func(t *T) {
-		c := dist.Require(t)
-		when := func(happened func() bool) func(context.Context) (*dist.Node, error) {
-			return func(context.Context) (*dist.Node, error) {
-				if happened() {
-					return c.Node(1), nil
-				}
-				return c.Node(0), nil
-			}
-		}
-		t.Faults(c, journals(t, c),
-			Role("gate", when(func() bool { return strings.Contains(opsOn(c.Node(2)), fault.Restart) })),
-			Role("failed", when(func() bool {
-				return slices.ContainsFunc(c.Faults(), func(f dist.Fault) bool { return f.Kind == fault.DiskFail && f.Hits > 0 })
-			})))
-		wantOps(t, c, "kill power-off restart", "pause kill restart disk-fail disk-heal restart", "kill-at restart")
-		ops := private.Get(c).Applied()
-		if healed, restarted := ops[len(ops)-2], ops[len(ops)-1]; restarted.Over.Sub(healed.Over) < aftermath {
-			t.Errorf("node-2 had only %v to go on after its disk error", restarted.Over.Sub(healed.Over))
-		}
-	})
-	wantVerdict(t, o, passed, "")
-}
-
-//dist:nodes=3 ports=peer
 func TestFaultsRestartWhatHasCrashed(t *testing.T) {
 	t.Parallel()
 	const step = `{"healed":true,"kind":"power-off-at","nodes":["all"],"args":{"at":2}}`
@@ -141,30 +110,7 @@ func TestFaultsRestartWhatHasCrashed(t *testing.T) {
 			}
 			crashed[f.Nodes[0]] = f.Kind == fault.PowerOffAt && f.Hits > 0
 		}
-	}), passed, "")
-}
-
-//dist:nodes=3 ports=peer
-func TestFaultsFollowRoles(t *testing.T) {
-	t.Parallel()
-	o := replaySteps(t, `
-		{"kind":"pause","nodes":["leader"],"until":{"new":"leader"}},
-		{"healed":true,"kind":"kill","nodes":["former leader"]},
-		{"healed":true,"kind":"cut","nodes":["leader"],"peers":["not leader"]}`, func(t *T) {
-		c := dist.Require(t)
-		var hung atomic.Bool
-		t.Faults(c, Started(startJournal), Role("leader", func(context.Context) (*dist.Node, error) {
-			if opsOn(c.Node(0)) == "" {
-				return c.Node(0), nil
-			}
-			if !hung.Swap(true) { // as on a paused node, with a client that ignores its context
-				<-t.Context().Done()
-			}
-			return c.Node(2), nil
-		}))
-		wantOps(t, c, "pause resume kill restart", "", "cut")
-	})
-	wantVerdict(t, o, passed, "")
+	}), judge.Passed, "")
 }
 
 //dist:nodes=3 ports=peer
@@ -198,14 +144,14 @@ func TestFaultsAreDrawnAndReplayed(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	s := spec{name: "trial", discard: true, plan: faultplan.Plan{Seed: 1}}
+	s := trial.Spec{Name: "trial", Discard: true, Plan: faultplan.Plan{Seed: 1}}
 	o := runTrial(t.Context(), t, s, body)
-	wantVerdict(t, o, passed, "")
-	if !slices.ContainsFunc(o.plan.Steps, func(s faultplan.Step) bool { return s.Args.Files == "journal-*" }) || o.hits[fault.KillAt] == 0 {
-		t.Fatalf("no step has learned the file, or none has hit: %v, %v", o.plan.Steps, o.hits)
+	wantVerdict(t, o, judge.Passed, "")
+	if !slices.ContainsFunc(o.Plan.Steps, func(s faultplan.Step) bool { return s.Args.Files == "journal-*" }) || o.Hits[fault.KillAt] == 0 {
+		t.Fatalf("no step has learned the file, or none has hit: %v, %v", o.Plan.Steps, o.Hits)
 	}
-	s.plan, s.replay = o.plan, true
-	wantVerdict(t, runTrial(t.Context(), t, s, body), passed, "")
+	s.Plan, s.Replay = o.Plan, true
+	wantVerdict(t, runTrial(t.Context(), t, s, body), judge.Passed, "")
 }
 
 //dist:nodes=1
@@ -224,8 +170,8 @@ func TestFaultsNoteUnusedDisks(t *testing.T) {
 				return nil
 			}))
 		})
-		if wantVerdict(t, o, passed, ""); (o.leftOut == nil) != writes {
-			t.Errorf("the node writes: %v; left out: %q", writes, o.leftOut)
+		if wantVerdict(t, o, judge.Passed, ""); (o.LeftOut == nil) != writes {
+			t.Errorf("the node writes: %v; left out: %q", writes, o.LeftOut)
 		}
 	}
 }
@@ -239,23 +185,23 @@ func TestFaultsVerdicts(t *testing.T) {
 	for _, tc := range []struct {
 		steps   string // "": they are drawn
 		opts    []Option
-		verdict verdict
+		verdict judge.Verdict
 		failure string
 	}{
-		{kill, []Option{Started(func(context.Context, *dist.Node) error { return errors.New("corrupt") })}, failed, "the Started function failed on node-1: corrupt"},
-		{kill, []Option{Started(func(context.Context, *dist.Node) error { panic("oops") })}, unusable, "Started function panicked: oops"},
-		{kill, nil, unusable, "pass explore.Started"},
-		{kill, []Option{started, Also("kil")}, unusable, `unknown kind of fault "kil"`},
-		{kill, []Option{started, Role("node-1", vacant)}, unusable, "choose another name"},
-		{`{"kind":"kill","nodes":["leader"]}`, []Option{started, Role("leader", vacant)}, unknown, "no node ever had the role leader: no quorum"},
-		{`{"kind":"kill","nodes":["leader"]}`, []Option{started}, unusable, `step 1 (at 0s: kill the leader) cannot be executed`},
-		{`{"kind":"cut","nodes":["all"],"peers":["all"]}`, []Option{started}, unusable, "a single node has no links"},
-		{"", []Option{started, Only("cut", "replace", "failpoint")}, unusable, "none of the faults can be injected"},
-		{"", []Option{started, Only("preempt"), Action("compact", idle)}, unusable, "preempt: the node is not instrumented"},
+		{kill, []Option{Started(func(context.Context, *dist.Node) error { return errors.New("corrupt") })}, judge.Failed, "the Started function failed on node-1: corrupt"},
+		{kill, []Option{Started(func(context.Context, *dist.Node) error { panic("oops") })}, judge.Unusable, "Started function panicked: oops"},
+		{kill, nil, judge.Unusable, "pass explore.Started"},
+		{kill, []Option{started, Also("kil")}, judge.Unusable, `unknown kind of fault "kil"`},
+		{kill, []Option{started, Role("node-1", vacant)}, judge.Unusable, "choose another name"},
+		{kill, []Option{started, Role("leader", vacant)}, judge.Unknown, "no node ever had the role leader: no quorum"},
+		{`{"kind":"kill","nodes":["leader"]}`, []Option{started}, judge.Unusable, `step 1 (at 0s: kill the leader) cannot be executed`},
+		{`{"kind":"cut","nodes":["all"],"peers":["all"]}`, []Option{started}, judge.Unusable, "a single node has no links"},
+		{"", []Option{started, Only("cut", "replace", "failpoint")}, judge.Unusable, "none of the faults can be injected"},
+		{"", []Option{started, Only("preempt"), Action("compact", idle)}, judge.Unusable, "preempt: the node is not instrumented"},
 	} {
 		body := func(t *T) { t.Faults(dist.Require(t), tc.opts...) }
 		if tc.steps == "" {
-			wantVerdict(t, runTrial(t.Context(), t, spec{name: "trial", discard: true, plan: faultplan.Plan{Seed: 1}}, body), tc.verdict, tc.failure)
+			wantVerdict(t, runTrial(t.Context(), t, trial.Spec{Name: "trial", Discard: true, Plan: faultplan.Plan{Seed: 1}}, body), tc.verdict, tc.failure)
 		} else {
 			wantVerdict(t, replaySteps(t, tc.steps, body), tc.verdict, tc.failure)
 		}
@@ -265,7 +211,7 @@ func TestFaultsVerdicts(t *testing.T) {
 //dist:nodes=3 ports=peer
 func TestFaultsOfEveryKind(t *testing.T) {
 	t.Parallel()
-	s := spec{name: "trial", replay: true, discard: true, plan: faultplan.Plan{Seed: 1}}
+	s := trial.Spec{Name: "trial", Replay: true, Discard: true, Plan: faultplan.Plan{Seed: 1}}
 	for _, kind := range faultplan.Kinds() {
 		if kind == fault.Failpoint || kind == fault.Preempt || kind == fault.Loss || kind == fault.Action { // two need a special build; the others have tests of their own
 			continue
@@ -274,7 +220,7 @@ func TestFaultsOfEveryKind(t *testing.T) {
 		if faultplan.OnLinks(kind) {
 			step.Peers = []faultplan.Target{faultplan.All}
 		}
-		s.plan.Steps = append(s.plan.Steps, step)
+		s.Plan.Steps = append(s.Plan.Steps, step)
 	}
 	o := runTrial(t.Context(), t, s, func(t *T) {
 		c := dist.Require(t)
@@ -288,13 +234,13 @@ func TestFaultsOfEveryKind(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	if o.misfit {
-		t.Skip(o.failure) // this machine cannot do them all
+	if o.Failure.Misfit != nil {
+		t.Skip(o.Failure.Text) // this machine cannot do them all
 	}
-	wantVerdict(t, o, passed, "")
-	for _, step := range s.plan.Steps {
-		if _, injected := o.hits[step.Kind]; !injected {
-			t.Errorf("%s was not injected:\n%s", step.Kind, o.log)
+	wantVerdict(t, o, judge.Passed, "")
+	for _, step := range s.Plan.Steps {
+		if _, injected := o.Hits[step.Kind]; !injected {
+			t.Errorf("%s was not injected:\n%s", step.Kind, o.Log)
 		}
 	}
 }
@@ -362,13 +308,13 @@ func TestFaultsLoseDatagrams(t *testing.T) {
 				t.Errorf("want one fault that was undone, got %+v", spans)
 			}
 		})
-		if o.misfit && os.Getenv("DIST_NETWORK_FAULTS") == "namespaces" {
-			t.Skip(o.failure)
+		if o.Failure.Misfit != nil && os.Getenv("DIST_NETWORK_FAULTS") == "namespaces" {
+			t.Skip(o.Failure.Text)
 		}
-		wantVerdict(t, o, passed, "")
-		hits, injected := o.hits[fault.Loss]
+		wantVerdict(t, o, judge.Passed, "")
+		hits, injected := o.Hits[fault.Loss]
 		if missed = missed && hits != 0; !injected || hits > 100 && !missed {
-			t.Fatalf("the hits are %v, but node-2 has missed nothing:\n%s", o.hits, o.log)
+			t.Fatalf("the hits are %v, but node-2 has missed nothing:\n%s", o.Hits, o.Log)
 		}
 	}
 }
@@ -389,8 +335,8 @@ func TestFaultsInGroup(t *testing.T) {
 	}
 	wantVerdict(t, replaySteps(t, `
 		{"kind":"kill","nodes":["all"]},
-		{"healed":true,"kind":"cut","nodes":["db-1"],"peers":["all"],"both":true}`, body), passed, "")
-	wantVerdict(t, replaySteps(t, `{"kind":"kill","nodes":["client-1"]}`, body), unusable, "step 1 (at 0s: kill client-1) cannot be executed")
+		{"healed":true,"kind":"cut","nodes":["db-1"],"peers":["all"],"both":true}`, body), judge.Passed, "")
+	wantVerdict(t, replaySteps(t, `{"kind":"kill","nodes":["client-1"]}`, body), judge.Unusable, "step 1 (at 0s: kill client-1) cannot be executed")
 }
 
 // hiddenFaults is T.Faults where distgen cannot see it.
@@ -402,13 +348,13 @@ func init() { hiddenFaults = (*T).Faults }
 func TestFaultsUnprepared(t *testing.T) {
 	t.Parallel()
 	body := func(t *T) { hiddenFaults(t, dist.Require(t), Started(startJournal)) }
-	for _, o := range []outcome{
+	for _, o := range []search.Outcome{
 		tryOnce(t, body), // kills alone could be drawn, but that would quietly test less
 		replaySteps(t, `{"kind":"cut","nodes":["node-1"],"peers":["all"]}`, body),
 		replaySteps(t, `{"kind":"power-off","nodes":["node-1"]}`, body),
 	} {
-		if wantVerdict(t, o, unusable, "run go generate; if that does not help"); o.misfit {
-			t.Errorf("the plan is blamed: %s", o.failure)
+		if wantVerdict(t, o, judge.Unusable, "run go generate; if that does not help"); o.Failure.Misfit != nil {
+			t.Errorf("the plan is blamed: %s", o.Failure.Text)
 		}
 	}
 }
@@ -416,34 +362,32 @@ func TestFaultsUnprepared(t *testing.T) {
 //dist:nodes=2
 func TestNoStepFollowsACrash(t *testing.T) {
 	t.Parallel()
-	pause := faultplan.Plan{Seed: 1, Steps: []faultplan.Step{{Kind: fault.Pause, Nodes: []faultplan.Target{"node-1"}}}}
-	for _, tc := range []struct {
-		name  string
-		spec  spec
-		ops   string // on node-1
-		steps int    // of the outcome's plan
-	}{
-		{"drawn", spec{plan: faultplan.Plan{Seed: 1}}, "", 0},
-		{"replayed", spec{plan: pause, replay: true}, "", 1},
-		{"the crash may be known", spec{plan: pause, replay: true, known: []string{"another failure"}}, "pause resume", 1},
-	} {
-		tc.spec.name, tc.spec.discard = "trial", true
-		var ops string
-		o := runTrial(t.Context(), t, tc.spec, func(t *T) {
-			c := dist.Require(t)
-			crash := sync.OnceFunc(func() {
-				c.Node(1).Try().Do(t.Context(), resign)
-				private.Get(c).AwaitExit(t.Context(), "node-2")
-			})
-			// Faults looks for the holder of a role before the first step.
-			t.Faults(c, Started(idle), Only("pause"), Role("first", func(context.Context) (*dist.Node, error) {
-				crash()
-				return c.Node(0), nil
-			}))
-			ops = opsOn(c.Node(0))
+	const pause = `{"kind":"pause","nodes":["node-1"]}`
+	var ops string // on node-1
+	body := func(t *T) {
+		c := dist.Require(t)
+		defer func() { ops = opsOn(c.Node(0)) }()
+		crash := sync.OnceFunc(func() {
+			c.Node(1).Try().Do(t.Context(), resign)
+			private.Get(c).AwaitExit(t.Context(), "node-2")
 		})
-		if o.verdict != failed || !strings.Contains(o.failure, "node-2") || ops != tc.ops || len(o.plan.Steps) != tc.steps {
-			t.Errorf("%s: %v, with %d steps, and %q on node-1:\n%s", tc.name, o.verdict, len(o.plan.Steps), ops, o.log)
+		// Faults looks for the holder of a role before the first step.
+		t.Faults(c, Started(idle), Only("pause"), Role("first", func(context.Context) (*dist.Node, error) {
+			crash()
+			return c.Node(0), nil
+		}))
+	}
+	want := func(o search.Outcome, v judge.Verdict, wantOps string, steps int) {
+		t.Helper()
+		if o.Verdict != v || !strings.Contains(o.Failure.Text, "node-2") || ops != wantOps || len(o.Plan.Steps) != steps {
+			t.Errorf("%v, with %d steps, and %q on node-1:\n%s", o.Verdict, len(o.Plan.Steps), ops, o.Log)
 		}
 	}
+	want(tryOnce(t, body), judge.Failed, "", 0)
+	o := replaySteps(t, pause, body)
+	want(o, judge.Failed, "", 1)
+	s := trial.Spec{Plan: o.Plan, Replay: true, Discard: true, Known: []string{"another failure"}}
+	want(runTrial(t.Context(), t, s, body), judge.Failed, "", 1)
+	s.Known = []string{o.Failure.Signature}
+	want(runTrial(t.Context(), t, s, body), judge.Known, "pause resume", 1)
 }

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +18,10 @@ import (
 	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/shrink"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
@@ -45,9 +48,9 @@ import (
 // continues past failures with the same signature.
 //
 // Run also fails the test if it could not test anything: a saved plan is invalid or no longer fits body,
-// most verdicts are unknown, a trial was stuck when -timeout was about to expire, or no fault of a search
-// had any effect. It skips the test if every trial is skipped. docs/reference/verdicts.md lists the
-// problems that do not fail a test.
+// most verdicts are unknown, a trial was stuck when -timeout was about to expire, no fault of a search
+// had any effect, or one of its actions never succeeded. It skips the test if every trial is skipped.
+// docs/reference/verdicts.md lists the problems that do not fail a test.
 //
 // Call Run once per test or subtest. docs/tutorial.md has a complete example.
 func Run(t testing.TB, body func(t *T)) {
@@ -65,7 +68,7 @@ func Run(t testing.TB, body func(t *T)) {
 	}
 	for _, path := range files {
 		if file, err := readPlan(path); err == nil && file.Known != "" && file.Signature != "" {
-			e.known = append(e.known, file.Signature)
+			e.searcher.Known = append(e.searcher.Known, file.Signature)
 		}
 	}
 	var names []string
@@ -110,18 +113,15 @@ func subtest(t testing.TB, name string, f func(testing.TB)) bool {
 	return !t.Failed()
 }
 
-var (
-	explorations scope.Counter // the calls of Run in a test
-	interrupted  atomic.Bool   // by ^C, which is also meant for the searches that would follow
-)
+// explorations numbers the calls of Run in a test.
+var explorations scope.Counter
 
 // An exploration is one call of Run.
 type exploration struct {
 	settings settings
 	test     testing.TB
 	dir      string // of its plans, relative to packageDir
-	searcher *searcher
-	known    []string // the signatures of the failures that its trials go past; changed only while none runs
+	searcher *search.Searcher
 }
 
 func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
@@ -143,15 +143,15 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	if s.search > 0 {
 		bypassTestCache()
 	}
-	e, files := &exploration{settings: s, test: t, dir: planDir(name)}, new(fileDraw)
-	run := func(ctx context.Context, sp spec) outcome {
-		sp.files, sp.keep, sp.known = files, s.keep && !sp.replay, e.known
-		sp.instrumented = s.instrumented
-		return runTrial(ctx, t, sp, body)
+	test := newTest(t, body)
+	test.Instrumented = s.instrumented
+	run := func(ctx context.Context, spec trial.Spec, enter func(trial.Phase)) trial.Result {
+		spec.Keep = s.keep && !spec.Replay
+		return test.Run(ctx, spec, enter)
 	}
-	e.searcher = &searcher{run: run, parallel: s.parallel, preempts: s.instrumented, overloaded: load.Overloaded}
+	e := &exploration{settings: s, test: t, dir: planDir(name), searcher: &search.Searcher{Runner: run, Parallel: s.parallel, Overloaded: load.Overloaded}}
 	if s.adaptive {
-		e.searcher.parallel, e.searcher.most = 1, s.parallel
+		e.searcher.Parallel, e.searcher.Most = 1, s.parallel
 	}
 	return e, nil
 }
@@ -170,39 +170,46 @@ func (e *exploration) replaySaved(t testing.TB, path string) {
 		e.skipKnown(ctx, t, path, file)
 	}
 	// One anomaly can have two causes. This plan's has not been accepted, whatever others say.
-	defer func(all []string) { e.known = all }(e.known)
-	e.known = slices.DeleteFunc(slices.Clone(e.known), func(s string) bool { return s == file.Signature || file.Signature == "" })
-	var r tally
-	e.searcher.replay(ctx, &r, file.Plan, file.Tries)
-	verdict, reason := r.judge(series{tries: file.Tries, single: len(file.Steps) == 0})
+	defer func(all []string) { e.searcher.Known = all }(e.searcher.Known)
+	e.searcher.Known = slices.DeleteFunc(slices.Clone(e.searcher.Known), func(s string) bool { return s == file.Signature || file.Signature == "" })
+	r := e.replay(ctx, file)
+	verdict, reason := r.Verdict()
+	misfit := verdict == judge.Unusable && r.End.Failure.Misfit != nil
 	switch {
-	case r.end != nil && r.end.unavailable && e.settings.skipBy != "":
-		reason := fmt.Sprintf("%s is skipped because of %s: %s", path, e.settings.skipBy, r.end.failure)
+	case misfit && r.End.Failure.Misfit.Unavailable && e.settings.skipBy != "":
+		reason := fmt.Sprintf("%s is skipped because of %s: %s", path, e.settings.skipBy, r.End.Failure.Text)
 		scope.Skipped(t.Name(), "this machine cannot inject the faults of a saved plan")
 		if !testing.Verbose() {
 			e.live(t)("%s", inert.Text(reason))
 		}
 		t.Skip("explore: " + inert.Text(reason))
-	case r.end != nil && r.end.unavailable:
-		t.Errorf("explore: %s: %s\nTo skip such plans, set unavailable = \"skip\" in [fallback] or [ci] of distributed.toml.", path, inert.Text(r.end.failure))
-	case r.end != nil && r.end.misfit:
-		t.Errorf("explore: %s", misfitText(path, file, r.end.failure))
-	case verdict == failed:
-		if r.first != nil {
-			discard(*r.first)
+	case misfit && r.End.Failure.Misfit.Unavailable:
+		t.Errorf("explore: %s: %s\nTo skip such plans, set unavailable = \"skip\" in [fallback] or [ci] of distributed.toml.", path, inert.Text(r.End.Failure.Text))
+	case misfit:
+		t.Errorf("explore: %s", misfitText(path, file, r.End.Failure))
+	case verdict == judge.Failed:
+		if r.First != nil {
+			r.First.Discard()
 		}
 		f := discovery{
-			headline: fmt.Sprintf("the saved plan fails, after %s", plural.Either(r.trials(), "try", "tries")),
-			failure:  *r.end, plan: file.Plan, repeats: savedRepeats(file), path: path, command: e.command(path),
+			headline: fmt.Sprintf("the saved plan fails, after %s", plural.Either(r.Trials(), "try", "tries")),
+			failure:  *r.End, plan: file.Plan, repeats: savedRepeats(file), path: path, command: e.command(path),
 		}
 		unshrunk := file.Repeats == "" && path == planPath(e.dir, file.Plan)
-		if unshrunk && finding.Gist(file.Failure) == finding.Gist(excerpt.FirstLine(r.end.failure)) { // or it would be lost to another bug
+		if unshrunk && finding.Gist(file.Failure) == finding.Gist(excerpt.FirstLine(r.End.Failure.Text)) { // or it would be lost to another bug
 			e.pursue(ctx, t, &f)
 		}
 		f.report(t)
 	default:
-		conclude(t, &r, verdict, reason, logf(t), "replayed "+path+": "+r.counts()+r.idleSteps(file.Steps))
+		conclude(t, r, verdict, reason, logf(t), "replayed "+path+": "+r.Counts()+r.IdleSteps(file.Steps))
 	}
+}
+
+// replay runs a saved plan until it fails, or has had its tries.
+func (e *exploration) replay(ctx context.Context, file faultplan.File) *search.Tally {
+	r := search.NewTally(search.Goal{Tries: file.Tries, MayMiss: len(file.Steps) == 0})
+	e.searcher.Run(ctx, search.Replay{Plan: file.Plan}, r)
+	return r
 }
 
 // skipKnown skips the subtest of a plan that is marked as known. If the plan does not say how it fails,
@@ -210,11 +217,10 @@ func (e *exploration) replaySaved(t testing.TB, path string) {
 func (e *exploration) skipKnown(ctx context.Context, t testing.TB, path string, file faultplan.File) {
 	t.Helper()
 	if file.Signature == "" {
-		var r tally
-		if e.searcher.replay(ctx, &r, file.Plan, file.Tries); r.end != nil && r.end.verdict == failed {
-			e.known = append(e.known, r.end.signature)
-			t.Logf("explore: to avoid replaying this plan each time, add to %s: \"signature\": %q,", path, r.end.signature)
-			discard(*r.end)
+		if r := e.replay(ctx, file); r.End != nil && r.End.Verdict == judge.Failed {
+			e.searcher.Known = append(e.searcher.Known, r.End.Failure.Signature)
+			t.Logf("explore: to avoid replaying this plan each time, add to %s: \"signature\": %q,", path, r.End.Failure.Signature)
+			r.End.Discard()
 		}
 	}
 	scope.Skipped(t.Name(), "the failure of a saved plan is known")
@@ -227,7 +233,7 @@ func (e *exploration) search(t testing.TB) {
 	ctx, cancel := beforeTimeout(e.test)
 	defer cancel()
 	var (
-		r     tally
+		r     = search.NewTally(search.Goal{For: e.settings.search, MayMiss: e.settings.search == 0})
 		began = time.Now()
 		seed  = cmp.Or(e.settings.seed, 1)
 		say   = logf(t)
@@ -236,47 +242,47 @@ func (e *exploration) search(t testing.TB) {
 		var stop func()
 		ctx, stop = untilInterrupt(ctx)
 		defer stop()
-		seed, say = cmp.Or(e.settings.seed, newSeed(rand.Uint64())), e.live(t)
+		seed, say = cmp.Or(e.settings.seed, search.NewSeed(rand.Uint64())), e.live(t)
 		say("searching for %v with DIST_SEED=%d, up to %s at once", e.settings.search, seed, plural.Of(e.settings.parallel, "trial"))
 		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < e.settings.search {
 			say("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second))
 		}
-		e.searcher.running, stop = keepLastWords(e.command("search"))
+		e.searcher.Running, stop = keepLastWords(e.command("search"))
 		defer stop()
-		e.searcher.progress = func(stalled string) {
+		e.searcher.Progress = func(stalled []trial.Phase) {
 			elapsed := time.Since(began)
-			say("elapsed: %v, %s, %.3g trials/sec%s", elapsed.Round(time.Second), r.counts(), float64(r.trials())/elapsed.Seconds(), stalled)
+			say("elapsed: %v, %s, %.3g trials/sec%s", elapsed.Round(time.Second), r.Counts(), float64(r.Trials())/elapsed.Seconds(), activities(stalled))
 		}
 	}
-	e.searcher.find(ctx, &r, seed, began.Add(e.settings.search))
+	e.searcher.Run(ctx, search.NewRandom(seed), r)
 
-	summary := fmt.Sprintf("%s in %v with DIST_SEED=%d", r.counts(), time.Since(began).Round(100*time.Millisecond), seed)
+	summary := fmt.Sprintf("%s in %v with DIST_SEED=%d", r.Counts(), time.Since(began).Round(100*time.Millisecond), seed)
 	switch cause := context.Cause(ctx); {
-	case r.end != nil:
-	case cause == errInterrupted:
+	case r.End != nil:
+	case cause == search.ErrInterrupted:
 		summary += ", stopped by Ctrl-C"
-	case cause == errNoTime, r.hurried:
+	case cause == errNoTime, r.Hurried:
 		summary += ", stopped just before -timeout"
 	case e.settings.search == 0:
 		summary += "; " + envExplore + "=1m searches for a minute"
 	}
-	if e.searcher.starved && e.searcher.parallel < e.settings.parallel {
-		summary += fmt.Sprintf("; reduced to %s at once because of timeouts", plural.Of(e.searcher.parallel, "trial"))
+	if e.searcher.Starved() && e.searcher.Parallel < e.settings.parallel {
+		summary += fmt.Sprintf("; reduced to %s at once because of timeouts", plural.Of(e.searcher.Parallel, "trial"))
 	}
-	e.searcher.running = nil // from here on a plan is saved
-	verdict, reason := r.judge(series{single: e.settings.search == 0, interrupted: context.Cause(ctx) == errInterrupted})
-	if verdict != failed {
+	e.searcher.Running = nil // from here on a plan is saved
+	verdict, reason := r.Verdict()
+	if verdict != judge.Failed {
 		if e.settings.search == 0 {
-			summary += stepLines(r.earliest.plan.Steps, r.earliest.missed) + reportLine("report", r.earliest.artifacts)
+			summary += stepLines(r.Earliest.Plan.Steps, r.Earliest.Steps) + reportLine("report", r.Earliest.Artifacts)
 		}
-		conclude(t, &r, verdict, reason, say, summary)
+		conclude(t, r, verdict, reason, say, summary)
 		return
 	}
-	say("%s%s", summary, r.details())
+	say("%s%s", summary, r.Details())
 	f := discovery{
-		headline: fmt.Sprintf("found a failure in %s and %v", plural.Of(r.trials(), "trial"), time.Since(began).Round(100*time.Millisecond)),
-		failure:  *r.end, plan: r.end.plan, first: cmp.Or(r.first, r.end).artifacts,
-		command: fmt.Sprintf("DIST_SEED=%d %s", r.end.plan.Seed, e.command("search")), // which runs that trial first
+		headline: fmt.Sprintf("found a failure in %s and %v", plural.Of(r.Trials(), "trial"), time.Since(began).Round(100*time.Millisecond)),
+		failure:  *r.End, plan: r.End.Plan, first: cmp.Or(r.First, r.End).Artifacts,
+		command: fmt.Sprintf("DIST_SEED=%d %s", r.End.Plan.Seed, e.command("search")), // which runs that trial first
 	}
 	if e.settings.shrink != 0 {
 		e.save(&f, faultplan.File{Plan: f.plan, Tries: unmeasuredTries})
@@ -286,25 +292,26 @@ func (e *exploration) search(t testing.TB) {
 }
 
 // conclude ends a subtest in which the system has not failed.
-func conclude(t testing.TB, r *tally, v verdict, reason string, say func(string, ...any), summary string) {
+func conclude(t testing.TB, r *search.Tally, v judge.Verdict, reason string, say func(string, ...any), summary string) {
 	t.Helper()
 	switch v {
-	case unusable:
-		t.Errorf("explore: %s:\n%s%s", reason, inert.Text(r.end.failure), reportLine("report", r.end.artifacts))
-	case skipped:
+	case judge.Unusable:
+		t.Errorf("explore: %s:\n%s%s", reason, inert.Text(r.End.Failure.Text), reportLine("report", r.End.Artifacts))
+	case judge.Skipped:
 		t.Skip(reason)
-	case passed:
-		say("%s%s", summary, r.details())
+	case judge.Passed:
+		say("%s%s", summary, r.Details())
 	default:
-		t.Errorf("explore: %s\n%s%s", strings.TrimSpace(reason), summary, r.details())
+		t.Errorf("explore: %s\n%s%s", strings.TrimSpace(reason), summary, r.Details())
 	}
 }
 
 // save saves the plan of a discovery, in place of the one that it had.
 func (e *exploration) save(f *discovery, file faultplan.File) {
-	file.Failure, file.Signature = excerpt.FirstLine(f.failure.failure), f.failure.signature
+	file.Failure, file.Signature = excerpt.FirstLine(f.failure.Failure.Text), f.failure.Failure.Signature
 	path, err := savePlan(e.dir, file, f.path)
-	if f.notSaved = err; err == nil {
+	f.notSaved = err
+	if err == nil {
 		f.path, f.command = path, e.command(path)
 	}
 }
@@ -312,36 +319,36 @@ func (e *exploration) save(f *discovery, file faultplan.File) {
 // pursue shrinks a failure whose plan has been saved, if the settings leave time for that.
 func (e *exploration) pursue(ctx context.Context, t testing.TB, f *discovery) {
 	t.Helper()
-	failure, budget := f.failure, e.settings.shrinkBudget(f.plan, e.searcher.latest)
-	if failure.plan = f.plan; budget == 0 {
+	failure := f.failure
+	failure.Plan = f.plan
+	budget := e.settings.shrinkBudget(failure.Result)
+	if budget == 0 {
 		f.unshrunk = len(f.plan.Steps) > 1 && f.path != ""
 		return
 	}
 	ctx, stop := untilInterrupt(ctx)
 	defer stop()
 	say, began := e.live(t), time.Now()
-	say("%s: %s", f.headline, failure.summary())
+	say("%s: %s", f.headline, oneLine(failure.Failure))
 	if f.path != "" {
-		say("saved %s; shrinking %s for at most %v, or until Ctrl-C", f.path, plural.Of(len(failure.plan.Steps), "step"), budget)
+		say("saved %s; shrinking %s for at most %v, or until Ctrl-C", f.path, plural.Of(len(failure.Plan.Steps), "step"), budget)
 	}
 
-	k, before := newShrinker(e.searcher, failure), e.searcher.started
-	e.searcher.progress = func(string) {
-		c := k.leader()
+	before := e.searcher.Started()
+	best := shrink.Run(ctx, e.searcher, failure, budget, func(best shrink.Result) {
 		say("shrinking: elapsed: %v, %s, best: %s, failed %d of %s", time.Since(began).Round(time.Second),
-			plural.Of(e.searcher.started-before, "trial"), plural.Of(len(c.plan.Steps), "step"), c.failures, plural.Of(c.runs, "time"))
-	}
-	c := k.shrink(ctx, budget)
-	f.plan, f.shrunkFrom, f.other = c.plan, len(failure.plan.Steps), k.other
-	if c.recorded != nil {
-		f.failure = *c.recorded
-		if failure.artifacts != f.first {
-			discard(failure)
+			plural.Of(e.searcher.Started()-before, "trial"), plural.Of(len(best.Plan.Steps), "step"), best.Failures+1, plural.Of(best.Runs+1, "time"))
+	})
+	f.plan, f.shrunkFrom, f.other = best.Plan, len(failure.Plan.Steps), best.Other
+	if best.Recorded != nil {
+		f.failure = *best.Recorded
+		if failure.Artifacts != f.first {
+			failure.Discard()
 		}
 	}
-	file := faultplan.File{Plan: c.plan, Tries: unmeasuredTries}
-	if failures, runs := c.repeats(); runs > 0 {
-		file.Repeats, file.Tries = fmt.Sprintf("%d of %d", failures, runs), triesFor(failures, runs)
+	file := faultplan.File{Plan: best.Plan, Tries: unmeasuredTries}
+	if best.Runs > 0 {
+		file.Repeats, file.Tries = fmt.Sprintf("%d of %d", best.Failures, best.Runs), best.Tries
 		f.repeats = fmt.Sprintf("repeats %s times; a replay tries up to %s", file.Repeats, plural.Of(file.Tries, "time"))
 	} else {
 		f.repeats = "shrinking ended before it could measure how often this plan fails: raise " + envShrink
@@ -351,17 +358,6 @@ func (e *exploration) pursue(ctx context.Context, t testing.TB, f *discovery) {
 
 // unmeasuredTries is for a plan of which nothing is known but that it has failed once.
 const unmeasuredTries = 20
-
-// untilInterrupt returns a context that ends at ^C.
-func untilInterrupt(ctx context.Context) (_ context.Context, stop func()) {
-	ctx, release := interruptible(ctx)
-	return ctx, func() {
-		if context.Cause(ctx) == errInterrupted {
-			interrupted.Store(true)
-		}
-		release()
-	}
-}
 
 // logf returns a function that adds to the test's log.
 func logf(t testing.TB) func(format string, args ...any) {

@@ -194,8 +194,9 @@ func TestRunShowsItsOneTrial(t *testing.T) {
 }
 
 func TestRunRefusesFaultsWithoutClients(t *testing.T) {
-	const shortPlan = "DIST_SEED=15" // each step waits in vain for answers
-	newSubject(t).run("checks too early", `no operation ran during the faults.*\nFAIL\n`, "DIST_EXPLORE=1ms", "DIST_EXPLORE_PARALLEL=1", shortPlan)
+	s := newSubject(t)
+	s.save("kill.json", strings.Replace(planOfLarge, `[]`, `[{"kind": "kill", "nodes": ["node-1"]}]`, 1))
+	s.run("checks too early", `no operation ran during the faults.*\nFAIL\n`)
 }
 
 func TestRunRefusesPlanForOtherNodes(t *testing.T) {

@@ -13,6 +13,8 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/recording/replay"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
@@ -22,16 +24,16 @@ import (
 // A discovery is what the output says of a failure. It fits one screen.
 type discovery struct {
 	headline   string
-	failure    outcome
+	failure    search.Outcome
 	plan       faultplan.Plan
 	shrunkFrom int    // steps
 	repeats    string // "" if not known
 	path       string // of the saved plan
 	notSaved   error
 	command    string
-	first      string   // the artifacts of the first failure
-	unshrunk   bool     // although that might help
-	other      *outcome // a different failure, seen while shrinking
+	first      string          // the artifacts of the first failure
+	unshrunk   bool            // although that might help
+	other      *search.Outcome // a different failure, seen while shrinking
 }
 
 // maxSteps is how many steps of a saved plan are shown.
@@ -40,7 +42,7 @@ const maxSteps = 12
 // report fails the test, and tells the failure's artifacts how to replay it.
 func (f discovery) report(t testing.TB) {
 	t.Helper()
-	for _, dir := range []string{f.failure.artifacts, f.first} {
+	for _, dir := range []string{f.failure.Artifacts, f.first} {
 		if dir != "" {
 			os.WriteFile(filepath.Join(dir, replay.CommandFile), []byte(strings.TrimSpace(f.command+"\n"+f.path)+"\n"), 0o600)
 		}
@@ -50,9 +52,9 @@ func (f discovery) report(t testing.TB) {
 
 func (f discovery) String() string {
 	var b strings.Builder
-	shown := excerpt.Lines(f.failure.failure, "  ")
-	fmt.Fprintf(&b, "explore: %s:\n%s\n%s", f.headline, shown, f.failure.otherDiagnoses(shown))
-	if f.failure.timedOut {
+	shown := excerpt.Lines(f.failure.Failure.Text, "  ")
+	fmt.Fprintf(&b, "explore: %s:\n%s\n%s", f.headline, shown, otherDiagnoses(f.failure.Diagnoses, shown))
+	if f.failure.TimedOut {
 		b.WriteString("It also timed out with no other trial running.\n")
 	}
 	if len(f.plan.Choices) > 0 {
@@ -62,11 +64,12 @@ func (f discovery) String() string {
 		}
 		fmt.Fprintf(&b, "chosen: %s\n", excerpt.FirstLine(strings.Join(values, ", ")))
 	}
-	n, missed, race := len(f.plan.Steps), f.failure.missed, f.failure.race()
-	if !reflect.DeepEqual(f.failure.plan.Steps, f.plan.Steps) { // no run of the shrunk plan was recorded
-		missed, race = nil, ""
+	n, results, race := len(f.plan.Steps), f.failure.Steps, f.failure.Race()
+	if !reflect.DeepEqual(f.failure.Plan.Steps, f.plan.Steps) { // no run of the shrunk plan was recorded
+		results, race = nil, ""
 	}
-	if b.WriteString(plural.Of(n, "step")); f.shrunkFrom > n {
+	b.WriteString(plural.Of(n, "step"))
+	if f.shrunkFrom > n {
 		fmt.Fprintf(&b, ", shrunk from %d", f.shrunkFrom)
 	}
 	if n == 0 {
@@ -75,9 +78,9 @@ func (f discovery) String() string {
 		b.WriteString(":")
 	}
 	if n > maxSteps && f.path != "" {
-		fmt.Fprintf(&b, "%s\n  … and %d more", stepLines(f.plan.Steps[:maxSteps], missed), n-maxSteps)
+		fmt.Fprintf(&b, "%s\n  … and %d more", stepLines(f.plan.Steps[:maxSteps], results), n-maxSteps)
 	} else {
-		b.WriteString(stepLines(f.plan.Steps, missed))
+		b.WriteString(stepLines(f.plan.Steps, results))
 	}
 	if race != "" {
 		b.WriteString("\n" + race)
@@ -86,7 +89,7 @@ func (f discovery) String() string {
 		b.WriteString("\n" + f.repeats)
 	}
 	if f.other != nil {
-		fmt.Fprintf(&b, "\nshrinking also found a different failure: %s", f.other.summary())
+		fmt.Fprintf(&b, "\nshrinking also found a different failure: %s", oneLine(f.other.Failure))
 	}
 	if f.notSaved != nil {
 		fmt.Fprintf(&b, "\ncannot save the plan: %v; the file would contain:\n%s", f.notSaved, strings.TrimSpace(string(faultplan.File{Plan: f.plan, Tries: unmeasuredTries}.Format())))
@@ -97,40 +100,27 @@ func (f discovery) String() string {
 	if f.unshrunk {
 		fmt.Fprintf(&b, "\nshrink: %s=5m %s", envShrink, f.command)
 	}
-	b.WriteString(reportLine("report", f.failure.artifacts))
-	if f.first != f.failure.artifacts {
+	b.WriteString(reportLine("report", f.failure.Artifacts))
+	if f.first != f.failure.Artifacts {
 		b.WriteString(reportLine("first failure", f.first))
 	}
 	return b.String()
-}
-
-// race shows where the trial's goroutines were parked, if that narrows its cause down; otherwise it is "".
-func (o outcome) race() string {
-	var parts []string
-	for _, step := range slices.Sorted(maps.Keys(o.parked)) {
-		for _, g := range o.parked[step] {
-			parts = append(parts, fmt.Sprintf("step %d parked a goroutine at %v", step+1, g))
-		}
-	}
-	if len(parts) > faultplan.FewSites {
-		return ""
-	}
-	return strings.Join(parts, "\n")
 }
 
 // maxDiagnoses is how many diagnoses are shown besides the failure.
 const maxDiagnoses = 3
 
 // otherDiagnoses returns two lines for each diagnosis of the trial whose cause is not in shown.
-func (o outcome) otherDiagnoses(shown string) (lines string) {
+func otherDiagnoses(all []trial.Diagnosis, shown string) (lines string) {
 	n := 0
-	for _, d := range o.diagnoses {
+	for _, d := range all {
 		cause := excerpt.FirstLine(d.Cause)
 		// A long line is cut off, and earlier behind a label.
 		if strings.Contains(shown, fmt.Sprintf("%.*s", excerpt.MaxWidth/2, cause)) {
 			continue
 		}
-		if n++; n <= maxDiagnoses {
+		n++
+		if n <= maxDiagnoses {
 			lines += fmt.Sprintf("also:   %s   [%s]\n  cause: %s\n", excerpt.FirstLine(d.Problem), d.Code, cause)
 		}
 	}
@@ -140,25 +130,40 @@ func (o outcome) otherDiagnoses(shown string) (lines string) {
 	return diagnostics.Printable(lines)
 }
 
-// summary returns the failure in one line. For a diagnosis it adds the cause, because the first lines
+// oneLine returns a failure in one line. For a diagnosis it adds the cause, because the first lines
 // of two different crashes are alike.
-func (o outcome) summary() string {
-	for _, d := range o.diagnoses {
-		if strings.Contains(o.failure, d.Error()) {
-			return excerpt.FirstLine(o.failure) + ": " + diagnostics.Printable(excerpt.FirstLine(d.Cause))
-		}
+func oneLine(f trial.Failure) string {
+	if f.Cause == "" {
+		return excerpt.FirstLine(f.Text)
 	}
-	return excerpt.FirstLine(o.failure)
+	return excerpt.FirstLine(f.Text) + ": " + diagnostics.Printable(excerpt.FirstLine(f.Cause))
 }
 
-// stepLines returns a numbered line, after a newline, for each step. missed says why some had no effect.
-func stepLines(steps []faultplan.Step, missed map[int]string) (lines string) {
+// stepLines returns a numbered line, after a newline, for each step. results may be nil.
+func stepLines(steps []faultplan.Step, results []trial.Step) (lines string) {
 	for i, step := range steps {
-		if lines += fmt.Sprintf("\n  %d. %s", i+1, step.Text(i)); missed[i] != "" {
-			lines += "   [" + missed[i] + "]"
+		lines += fmt.Sprintf("\n  %d. %s", i+1, step.Text(i))
+		if i < len(results) && results[i].Note() != "" {
+			lines += "   [" + results[i].Note() + "]"
 		}
 	}
 	return lines
+}
+
+// activities says what some trials are doing: "; running: 3 injecting faults; 1 stopping a cluster".
+func activities(phases []trial.Phase) string {
+	counts := make(map[trial.Phase]int)
+	for _, p := range phases {
+		counts[p]++
+	}
+	var parts []string
+	for _, p := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprint(counts[p], " ", p))
+	}
+	if parts == nil {
+		return ""
+	}
+	return "; running: " + strings.Join(parts, "; ")
 }
 
 // reportLine returns a newline and the command that draws a trial's artifacts, or "" if it has none.

@@ -7,12 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"unicode"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/harness"
+	"github.com/distkit/dist/internal/search/trial"
 )
 
 // Paths in this file are relative to packageDir, as the output shows them.
@@ -66,12 +66,14 @@ func planName(path string) string {
 }
 
 func readPlan(path string) (faultplan.File, error) {
-	return faultplan.Read(os.DirFS(packageDir), filepath.ToSlash(path))
+	file, err := faultplan.Read(os.DirFS(packageDir), filepath.ToSlash(path))
+	file.Signature = harness.SavedSignature(file.Signature)
+	return file, err
 }
 
 // planPath returns the file that a plan is saved in.
 func planPath(dir string, p faultplan.Plan) string {
-	sum := sha256.Sum256([]byte(planKey(p)))
+	sum := sha256.Sum256([]byte(p.Key()))
 	return filepath.Join(dir, fmt.Sprintf("%x.json", sum[:4]))
 }
 
@@ -87,18 +89,14 @@ func savePlan(dir string, file faultplan.File, replaces string) (path string, er
 	return path, nil
 }
 
-// misfitText explains why a saved plan does not fit the test. reason is the trial's message, which
-// begins with the choice or step that it is about, after the place in the test.
-func misfitText(path string, file faultplan.File, reason string) string {
-	line := 1
-	if m := regexp.MustCompile(`\b(choice|step) (\d+)`).FindStringSubmatch(reason); m != nil {
-		lines := file.StepLines
-		if m[1] == "choice" {
-			lines = file.ChoiceLines
-		}
-		if n, _ := strconv.Atoi(m[2]); n > 0 && len(lines) > 0 {
-			line = lines[min(n, len(lines))-1]
-		}
+// misfitText explains why a saved plan does not fit the test.
+func misfitText(path string, file faultplan.File, f trial.Failure) string {
+	line, lines, n := 1, file.StepLines, f.Misfit.Step
+	if f.Misfit.Choice > 0 {
+		lines, n = file.ChoiceLines, f.Misfit.Choice
 	}
-	return fmt.Sprintf("%s:%d: the plan does not fit the test: %s\nEdit the plan, or delete it and search again with %s=5m.", path, line, reason, envExplore)
+	if len(lines) > 0 {
+		line = lines[min(n, len(lines))-1]
+	}
+	return fmt.Sprintf("%s:%d: the plan does not fit the test: %s\nEdit the plan, or delete it and search again with %s=5m.", path, line, f.Text, envExplore)
 }

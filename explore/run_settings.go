@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/gotest/testflag"
+	"github.com/distkit/dist/internal/search/shrink"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/network"
 )
@@ -27,7 +28,7 @@ type settings struct {
 	search       time.Duration // 0: one trial
 	seed         uint64        // 0: not set
 	parallel     int
-	instrumented bool          // see spec
+	instrumented bool          // see harness.Test
 	adaptive     bool          // parallel is only the limit
 	skipBy       string        // the setting that skips plans which the machine cannot execute; "" if they fail
 	keep         bool          // the artifacts of the one trial, even if it passes
@@ -80,19 +81,15 @@ func defaultParallel(c *config.Config) int {
 	return max(n, 1)
 }
 
-// shrinkBudget returns the time for shrinking a plan whose trial took so long.
-func (s settings) shrinkBudget(p faultplan.Plan, trial time.Duration) time.Duration {
-	const least, most = 90 * time.Second, 5 * time.Minute
+// shrinkBudget returns the time for shrinking a failure.
+func (s settings) shrinkBudget(failure trial.Result) time.Duration {
 	if s.shrink >= 0 {
 		return s.shrink
 	}
 	if s.search == 0 { // go test may show nothing until the test has ended
 		return 0
 	}
-	if len(sitesOf(p.Steps)) > faultplan.FewSites { // a race fails rarely until most of its sites are gone
-		return most
-	}
-	return min(max(20*trial, least), most).Round(time.Second)
+	return shrink.Budget(failure)
 }
 
 // packageDir is where go test has started the binary. A test may change the directory later.

@@ -21,6 +21,9 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/workload"
@@ -82,7 +85,7 @@ func leaks(before map[[32]uintptr]int, limit int) (text string) {
 		for frames, more := runtime.CallersFrames(stack[:]), true; more; {
 			var f runtime.Frame
 			f, more = frames.Next()
-			site += fmt.Sprintf("\t%s %s\n", f.Function, place(f))
+			site += fmt.Sprintf("\t%s %s:%d\n", f.Function, filepath.Base(f.File), f.Line)
 		}
 		if !noLeak.MatchString(site) {
 			text += site
@@ -130,14 +133,14 @@ ready = { log = "ready" }`), 0o600)); err != nil {
 		t.Faults(c, Started(func(context.Context, *dist.Node) error { return nil }))
 		// Clients come last: they allocate all the time, which the profile makes slow.
 		workload.Register(t, c, new(memoryRegister).dial, workload.Clients(1)).Check()
-		if t.spec.discard {
+		if scope.Of(t).Discard {
 			t.Error("as in a shrink")
 		}
 	}
-	try := func(i int, steps []faultplan.Step) outcome {
-		o := runTrial(t.Context(), t, spec{name: fmt.Sprint("trial-", i), replay: true, plan: faultplan.Plan{Seed: uint64(i + 1), Steps: steps}, discard: i%4 == 3}, body)
-		if o.verdict != passed && !o.misfit && !strings.HasSuffix(o.failure, "as in a shrink") {
-			t.Errorf("trial %d: %v:\n%s", i, o.verdict, o.log)
+	try := func(i int, steps []faultplan.Step) search.Outcome {
+		o := runTrial(t.Context(), t, trial.Spec{Name: fmt.Sprint("trial-", i), Replay: true, Plan: faultplan.Plan{Seed: uint64(i + 1), Steps: steps}, Discard: i%4 == 3}, body)
+		if o.Verdict != judge.Passed && o.Failure.Misfit == nil && !strings.HasSuffix(o.Failure.Text, "as in a shrink") {
+			t.Errorf("trial %d: %v:\n%s", i, o.Verdict, o.Log)
 		}
 		return o
 	}
@@ -151,8 +154,8 @@ ready = { log = "ready" }`), 0o600)); err != nil {
 		{Kind: fault.Kill, Nodes: []faultplan.Target{"binary-2"}},
 	} {
 		s.Healed = true
-		if o := try(i, []faultplan.Step{s}); o.misfit {
-			t.Logf("left out: %s", o.failure)
+		if o := try(i, []faultplan.Step{s}); o.Failure.Misfit != nil {
+			t.Logf("left out: %s", o.Failure.Text)
 		} else {
 			steps = append(steps, s)
 		}

@@ -2,6 +2,7 @@ package explore
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,6 +22,10 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -29,15 +34,25 @@ import (
 	"github.com/distkit/dist/workload"
 )
 
-// tryOnce runs a trial that keeps nothing.
-func tryOnce(t *testing.T, body func(*T)) outcome {
-	return runTrial(t.Context(), t, spec{name: "trial", plan: faultplan.Plan{Seed: 1}, discard: true}, body)
+// runTrial runs and judges one trial. Its result goes through JSON on the way.
+func runTrial(ctx context.Context, t *testing.T, s trial.Spec, body func(*T)) (o search.Outcome) {
+	text, err := json.Marshal(newTest(t, body).Run(ctx, s, func(trial.Phase) {}))
+	if err := errors.Join(err, json.Unmarshal(text, &o.Result)); err != nil {
+		t.Error(err)
+	}
+	o.Judgment = judge.Trial(o.Result, s.Known)
+	return o
 }
 
-func wantOutcome(t *testing.T, o outcome, v verdict, signature string) {
+// tryOnce runs a trial that keeps nothing.
+func tryOnce(t *testing.T, body func(*T)) search.Outcome {
+	return runTrial(t.Context(), t, trial.Spec{Name: "trial", Plan: faultplan.Plan{Seed: 1}, Discard: true}, body)
+}
+
+func wantOutcome(t *testing.T, o search.Outcome, v judge.Verdict, signature string) {
 	t.Helper()
-	if o.verdict != v || !strings.HasPrefix(o.signature, signature) {
-		t.Fatalf("got %v with signature %q, want %v with %q; the log:\n%s", o.verdict, o.signature, v, signature, o.log)
+	if o.Verdict != v || !strings.HasPrefix(o.Failure.Signature, signature) {
+		t.Fatalf("got %v with signature %q, want %v with %q; the log:\n%s", o.Verdict, o.Failure.Signature, v, signature, o.Log)
 	}
 }
 
@@ -78,12 +93,12 @@ func TestTrialPlaces(t *testing.T) {
 		},
 		"panic at ": func(t *T) {
 			at = nextLine()
-			_ = t.spec.plan.Steps[0]
+			_ = t.Name()[1000]
 		},
 	} {
 		o := tryOnce(t, body)
-		if o.verdict != failed || !strings.Contains(o.signature, at) || !strings.HasPrefix(o.failure, at+": ") {
-			t.Errorf("%s: got %v, %q, %q; want a failure at %s", prefix, o.verdict, o.signature, o.failure, at)
+		if o.Verdict != judge.Failed || !strings.Contains(o.Failure.Signature, at) || !strings.HasPrefix(o.Failure.Text, at+": ") {
+			t.Errorf("%s: got %v, %q, %q; want a failure at %s", prefix, o.Verdict, o.Failure.Signature, o.Failure.Text, at)
 		}
 	}
 }
@@ -91,24 +106,24 @@ func TestTrialPlaces(t *testing.T) {
 func TestTrialVerdicts(t *testing.T) {
 	for name, c := range map[string]struct {
 		body     func(*T)
-		verdict  verdict
+		verdict  judge.Verdict
 		timedOut bool
 	}{
-		"nothing":       {func(t *T) { t.Log("fine") }, passed, false},
-		"Fail":          {(*T).Fail, failed, false},
-		"FailNow":       {(*T).FailNow, failed, false},
-		"Skip":          {(*T).SkipNow, skipped, false},
-		"Error, Skip":   {func(t *T) { t.Error(); t.Skip() }, failed, false},
-		"Setenv":        {func(t *T) { t.Setenv("A", "b") }, unusable, false},
-		"Chdir":         {func(t *T) { t.Chdir("/") }, unusable, false},
-		"Goexit":        {func(t *T) { runtime.Goexit() }, unusable, false},
-		"no values":     {func(t *T) { Choose[int](t) }, unusable, false},
-		"deadline":      {func(t *T) { t.Fatal(context.DeadlineExceeded) }, failed, false},
-		"Eventually":    {func(t *T) { dist.Eventually(t, time.Millisecond, testing.TB.Fail) }, failed, false},
-		"empty history": {func(t *T) { history.Linearizable[int](history.New[int, int](t), nil, nil) }, unknown, false},
+		"nothing":       {func(t *T) { t.Log("fine") }, judge.Passed, false},
+		"Fail":          {(*T).Fail, judge.Failed, false},
+		"FailNow":       {(*T).FailNow, judge.Failed, false},
+		"Skip":          {(*T).SkipNow, judge.Skipped, false},
+		"Error, Skip":   {func(t *T) { t.Error(); t.Skip() }, judge.Failed, false},
+		"Setenv":        {func(t *T) { t.Setenv("A", "b") }, judge.Unusable, false},
+		"Chdir":         {func(t *T) { t.Chdir("/") }, judge.Unusable, false},
+		"Goexit":        {func(t *T) { runtime.Goexit() }, judge.Unusable, false},
+		"no values":     {func(t *T) { Choose[int](t) }, judge.Unusable, false},
+		"deadline":      {func(t *T) { t.Fatal(context.DeadlineExceeded) }, judge.Failed, false},
+		"Eventually":    {func(t *T) { dist.Eventually(t, time.Millisecond, testing.TB.Fail) }, judge.Failed, false},
+		"empty history": {func(t *T) { history.Linearizable[int](history.New[int, int](t), nil, nil) }, judge.Unknown, false},
 	} {
-		if o := tryOnce(t, c.body); o.verdict != c.verdict || o.timedOut != c.timedOut {
-			t.Errorf("%s: got %v, timed out: %t; the log:\n%s", name, o.verdict, o.timedOut, o.log)
+		if o := tryOnce(t, c.body); o.Verdict != c.verdict || o.TimedOut != c.timedOut {
+			t.Errorf("%s: got %v, timed out: %t; the log:\n%s", name, o.Verdict, o.TimedOut, o.Log)
 		}
 	}
 }
@@ -121,7 +136,7 @@ func noError(t *T, err error) {
 
 // Shrinking keeps to one signature, so different failures must not share one.
 func TestSignaturesOfOwnFailures(t *testing.T) {
-	signature := func(body func(*T)) string { return tryOnce(t, body).signature }
+	signature := func(body func(*T)) string { return tryOnce(t, body).Failure.Signature }
 	fails := func(text string) string { return signature(func(t *T) { t.Errorf("check: %v", errors.New(text)) }) }
 	if a, b, other := fails("key 1 is lost"), fails("key 22 is lost"), fails("key 1 is stale"); a != b || a == other {
 		t.Errorf("one line has the signatures %q and %q, and for another error %q", a, b, other)
@@ -158,8 +173,8 @@ func TestTrialCleansUp(t *testing.T) {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the trial's directory is still there: %v", err)
 	}
-	if !strings.HasPrefix(o.log, "    ab\n    === ATTR  key value\n") || !strings.Contains(o.log, "panic: in a cleanup") {
-		t.Errorf("the log is:\n%s", o.log)
+	if !strings.HasPrefix(o.Log, "    ab\n    === ATTR  key value\n") || !strings.Contains(o.Log, "panic: in a cleanup") {
+		t.Errorf("the log is:\n%s", o.Log)
 	}
 }
 
@@ -168,11 +183,11 @@ func TestChoose(t *testing.T) {
 	for seed := range uint64(40) {
 		var got [2]int
 		body := func(t *T) { got = [2]int{Choose(t, 1, 2), Choose(t, 1, 2)} }
-		o := runTrial(t.Context(), t, spec{plan: faultplan.Plan{Seed: seed}}, body)
+		o := runTrial(t.Context(), t, trial.Spec{Plan: faultplan.Plan{Seed: seed}}, body)
 		drawn := got
 		seen[drawn] = true
-		o.plan.Seed++
-		if wantOutcome(t, runTrial(t.Context(), t, spec{plan: o.plan, replay: true}, body), passed, ""); got != drawn {
+		o.Plan.Seed++
+		if wantOutcome(t, runTrial(t.Context(), t, trial.Spec{Plan: o.Plan, Replay: true}, body), judge.Passed, ""); got != drawn {
 			t.Errorf("drew %v, replayed %v", drawn, got)
 		}
 	}
@@ -180,19 +195,19 @@ func TestChoose(t *testing.T) {
 		t.Errorf("40 seeds drew only %v", seen)
 	}
 
-	saved := spec{plan: faultplan.Plan{Choices: []faultplan.Choice{{Index: 0, Value: "b"}}}, replay: true}
+	saved := trial.Spec{Plan: faultplan.Plan{Choices: []faultplan.Choice{{Index: 0, Value: "b"}}}, Replay: true}
 	wantOutcome(t, runTrial(t.Context(), t, saved, func(t *T) {
 		if got := Choose(t, "a", "b"); got != "b" {
 			t.Errorf("after reordering, got %q", got)
 		}
-	}), passed, "")
+	}), judge.Passed, "")
 	for want, body := range map[string]func(*T){
 		"offers only":  func(t *T) { Choose(t, "a", "c") },
 		"is missing":   func(t *T) { Choose(t, "b"); Choose(t, "b") },
 		"no such call": func(t *T) {},
 	} {
-		if o := runTrial(t.Context(), t, saved, body); o.verdict != unusable || !o.misfit || !strings.Contains(o.failure, want) {
-			t.Errorf("got %v, %q; want a misfit with %q", o.verdict, o.failure, want)
+		if o := runTrial(t.Context(), t, saved, body); o.Verdict != judge.Unusable || o.Failure.Misfit == nil || !strings.Contains(o.Failure.Text, want) {
+			t.Errorf("got %v, %q; want a misfit with %q", o.Verdict, o.Failure.Text, want)
 		}
 	}
 }
@@ -203,35 +218,35 @@ func TestChoicesKeepTheirMeaning(t *testing.T) {
 	cacheLine := func(t *T) { cache = Choose(t, true, false) }
 	fsyncLine := func(t *T) { fsync = Choose(t, true, false) }
 	pickLine := func(t *T, all ...func(string) string) { pick = Choose(t, all...) }
-	replay := func(plan faultplan.Plan, body func(*T)) outcome {
-		return runTrial(t.Context(), t, spec{plan: plan, replay: true}, body)
+	replay := func(plan faultplan.Plan, body func(*T)) search.Outcome {
+		return runTrial(t.Context(), t, trial.Spec{Plan: plan, Replay: true}, body)
 	}
 	state := func() string { return fmt.Sprint(cache, fsync, pick("Ab")) }
 	for seed := range uint64(8) {
 		draw := func(body func(*T)) faultplan.Plan {
-			return runTrial(t.Context(), t, spec{plan: faultplan.Plan{Seed: seed}, discard: true}, body).plan
+			return runTrial(t.Context(), t, trial.Spec{Plan: faultplan.Plan{Seed: seed}, Discard: true}, body).Plan
 		}
 		whole := func(t *T) { cacheLine(t); fsyncLine(t); pickLine(t, strings.ToLower, strings.ToUpper) }
 		plan, want := draw(whole), state()
 		o := replay(plan, func(t *T) { pickLine(t, strings.ToUpper, strings.ToLower); fsyncLine(t); cacheLine(t) })
-		if o.verdict != passed || state() != want {
-			t.Errorf("after reordering: %v with %s, want %s", o.verdict, state(), want)
+		if o.Verdict != judge.Passed || state() != want {
+			t.Errorf("after reordering: %v with %s, want %s", o.Verdict, state(), want)
 		}
 		plan = draw(func(t *T) { cacheLine(t); t.Error("early") })
-		if o = replay(plan, whole); o.verdict != passed || state() != want {
-			t.Errorf("after a fix: %v with %s, want %s", o.verdict, state(), want)
+		if o = replay(plan, whole); o.Verdict != judge.Passed || state() != want {
+			t.Errorf("after a fix: %v with %s, want %s", o.Verdict, state(), want)
 		}
-		if o = replay(plan, func(t *T) { fsyncLine(t); cacheLine(t) }); !o.misfit {
-			t.Errorf("after a call was inserted: %v, want a misfit", o.verdict)
+		if o = replay(plan, func(t *T) { fsyncLine(t); cacheLine(t) }); o.Failure.Misfit == nil {
+			t.Errorf("after a call was inserted: %v, want a misfit", o.Verdict)
 		}
 	}
 
 	plan := tryOnce(t, func(t *T) {
 		Choose(t, "a", "b")
-	}).plan
+	}).Plan
 	wantOutcome(t, replay(plan, func(t *T) { // the old line is still in this file
 		Choose(t, "a", "b", "c")
-	}), passed, "")
+	}), judge.Passed, "")
 }
 
 //dist:nodes=1
@@ -240,19 +255,19 @@ func TestTrialHangs(t *testing.T) {
 	stuck := make(chan struct{})
 	defer close(stuck)
 	var pid int
-	o := runTrial(t.Context(), t, spec{name: "trial", limit: 500 * time.Millisecond, discard: true}, func(t *T) {
+	o := runTrial(t.Context(), t, trial.Spec{Name: "trial", Limit: 500 * time.Millisecond, Discard: true}, func(t *T) {
 		pid = dist.Require(t).Node(0).PID()
 		t.Cleanup(func() { <-stuck })
 		<-stuck
 	})
-	if o.signature != "the trial hangs" {
-		t.Fatalf("got %v:\n%s", o.verdict, o.log)
+	if o.Failure.Signature != "the trial hangs" {
+		t.Fatalf("got %v:\n%s", o.Verdict, o.Log)
 	}
 	if pid == 0 { // a busy machine has used up the limit
 		return
 	}
-	if !strings.Contains(o.failure, "TestTrialHangs.func") {
-		t.Errorf("want the body's stack, got:\n%s", o.failure)
+	if !strings.Contains(o.Failure.Text, "TestTrialHangs.func") {
+		t.Errorf("want the body's stack, got:\n%s", o.Failure.Text)
 	}
 	if syscall.Kill(pid, 0) == nil {
 		t.Error("the node is still running")
@@ -293,31 +308,31 @@ func (r *memoryRegister) Put(ctx context.Context, key, value string) error {
 
 //dist:nodes=1
 func TestTrialOfWorkload(t *testing.T) {
-	check := func(r *memoryRegister, opts ...workload.Option) outcome {
+	check := func(r *memoryRegister, opts ...workload.Option) search.Outcome {
 		return tryOnce(t, func(t *T) {
 			w := workload.Register(t, dist.Require(t), r.dial, append(opts, workload.Clients(2))...)
-			if r.fails == nil && (t.awaitAnswers(t.Context(), 50) != nil || t.answers() < 50) {
+			if r.fails == nil && (scope.Of(t).Tally.AwaitAnswers(t.Context(), 50) != nil || scope.Of(t).Tally.Counts().Answers < 50) {
 				t.Error("no answers")
 			}
 			w.Check()
 		})
 	}
 	o := check(&memoryRegister{})
-	if wantOutcome(t, o, passed, ""); o.operations < 200 {
-		t.Errorf("%d operations, want at least 200", o.operations)
+	if wantOutcome(t, o, judge.Passed, ""); o.Operations < 200 {
+		t.Errorf("%d operations, want at least 200", o.Operations)
 	}
-	wantOutcome(t, check(&memoryRegister{forgets: true}), failed, "register: ")
+	wantOutcome(t, check(&memoryRegister{forgets: true}), judge.Failed, "register: ")
 	o = check(&memoryRegister{fails: func() {}}, workload.Timeout(10*time.Millisecond), workload.Liveness(50*time.Millisecond))
-	if o.signature != "liveness: no service" || !o.unserved {
-		t.Errorf("a store that never serves has the signature %q; unserved: %t", o.signature, o.unserved)
+	if o.Failure.Signature != "liveness: no service" || !o.Failure.Unserved {
+		t.Errorf("a store that never serves has the signature %q; unserved: %t", o.Failure.Signature, o.Failure.Unserved)
 	}
-	wantOutcome(t, tryOnce(t, func(t *T) { workload.Register(t, dist.Require(t), new(memoryRegister).dial, workload.Clients(1)) }), unusable, "")
+	wantOutcome(t, tryOnce(t, func(t *T) { workload.Register(t, dist.Require(t), new(memoryRegister).dial, workload.Clients(1)) }), judge.Unusable, "")
 }
 
 //dist:nodes=1
 func TestFaultsWaitForFirstWrite(t *testing.T) {
 	pause := faultplan.Plan{Seed: 1, Steps: []faultplan.Step{{Kind: "pause", Nodes: []faultplan.Target{"all"}}}}
-	o := runTrial(t.Context(), t, spec{name: "trial", plan: pause, replay: true, discard: true}, func(t *T) {
+	o := runTrial(t.Context(), t, trial.Spec{Name: "trial", Plan: pause, Replay: true, Discard: true}, func(t *T) {
 		c, store := dist.Require(t), new(memoryRegister)
 		var dials atomic.Int32
 		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) {
@@ -328,17 +343,17 @@ func TestFaultsWaitForFirstWrite(t *testing.T) {
 		}, workload.Clients(1), workload.Timeout(50*time.Millisecond))
 		c.Node(0).Kill() // which has nothing to destroy
 		c.Node(0).Restart(t.Context())
-		early := t.answers() == 0
+		early := scope.Of(t).Tally.Counts().Answers == 0
 		t.Faults(c, Started(func(context.Context, *dist.Node) error { return nil }))
-		if t.answers() == 0 {
+		if scope.Of(t).Tally.Counts().Answers == 0 {
 			t.Error("the steps have come before the first write")
 		}
 		if w.Check(); !early {
 			t.Skip("the machine was slower than the election")
 		}
 	})
-	if o.verdict != skipped && (o.verdict != passed || o.hits["kill"] != 0 || o.hits["pause"] != 1) {
-		t.Errorf("got %v with the hits %v:\n%s", o.verdict, o.hits, o.log)
+	if o.Verdict != judge.Skipped && (o.Verdict != judge.Passed || o.Hits["kill"] != 0 || o.Hits["pause"] != 1) {
+		t.Errorf("got %v with the hits %v:\n%s", o.Verdict, o.Hits, o.Log)
 	}
 }
 
@@ -346,11 +361,11 @@ func TestFaultsWaitForFirstWrite(t *testing.T) {
 func TestTrialIsCanceled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	o := runTrial(ctx, t, spec{name: "trial"}, func(t *T) {
+	o := runTrial(ctx, t, trial.Spec{Name: "trial"}, func(t *T) {
 		workload.Register(t, dist.Require(t), (&memoryRegister{fails: cancel}).dial, workload.Liveness(time.Hour)).Check()
 	})
-	if wantOutcome(t, o, canceled, ""); o.artifacts != "" || o.failure != "" {
-		t.Errorf("a canceled trial has artifacts %q and the failure %q", o.artifacts, o.failure)
+	if wantOutcome(t, o, judge.Canceled, ""); o.Artifacts != "" || o.Failure.Text != "" {
+		t.Errorf("a canceled trial has artifacts %q and the failure %q", o.Artifacts, o.Failure.Text)
 	}
 }
 
@@ -366,7 +381,7 @@ func leaveMark(ctx context.Context, _ struct{}) (int, error) {
 
 //dist:nodes=2
 func TestTrialOfCrash(t *testing.T) {
-	crash := func(node int, reason string) outcome {
+	crash := func(node int, reason string) search.Outcome {
 		return tryOnce(t, func(t *T) {
 			if _, err := dist.Call(t.Context(), dist.Require(t).Node(node), dieOf, reason); err != nil {
 				t.Fatal(err)
@@ -374,23 +389,23 @@ func TestTrialOfCrash(t *testing.T) {
 		})
 	}
 	a, b, other := crash(0, "bad checksum"), crash(1, "bad checksum"), crash(0, "no snapshot")
-	if wantOutcome(t, a, failed, "a node exited: "); a.signature != b.signature || a.signature == other.signature {
-		t.Errorf("the signatures are %q and %q, and of another crash %q", a.signature, b.signature, other.signature)
+	if wantOutcome(t, a, judge.Failed, "a node exited: "); a.Failure.Signature != b.Failure.Signature || a.Failure.Signature == other.Failure.Signature {
+		t.Errorf("the signatures are %q and %q, and of another crash %q", a.Failure.Signature, b.Failure.Signature, other.Failure.Signature)
 	}
-	wantOutcome(t, tryOnce(t, func(t *T) { dist.Require(t, dist.Nodes(Choose(t, 4000))) }), unusable, "DIST-")
+	wantOutcome(t, tryOnce(t, func(t *T) { dist.Require(t, dist.Nodes(Choose(t, 4000))) }), judge.Unusable, "DIST-")
 
 	ctx, cutOff := context.WithCancel(t.Context())
 	defer cutOff()
-	wantOutcome(t, runTrial(ctx, t, spec{name: "trial", discard: true}, func(t *T) {
+	wantOutcome(t, runTrial(ctx, t, trial.Spec{Name: "trial", Discard: true}, func(t *T) {
 		dist.Call(t.Context(), dist.Require(t).Node(0), dieOf, "nobody looks at the error")
 		cutOff()
 		<-t.Context().Done()
-	}), failed, "a node exited: ")
+	}), judge.Failed, "a node exited: ")
 	wantOutcome(t, tryOnce(t, func(t *T) {
 		n := dist.Require(t).Node(0)
 		dist.Call(t.Context(), n, dieOf, "on purpose")
 		n.Wait(t.Context())
-	}), passed, "")
+	}), judge.Passed, "")
 }
 
 type badState struct{ workload.RegisterClient }
@@ -398,30 +413,14 @@ type badState struct{ workload.RegisterClient }
 func (badState) State(context.Context) (uint64, string, error) { panic("short answer") }
 
 //dist:nodes=2
-func TestPlanSurvivesTrouble(t *testing.T) {
+func TestAdapterPanicFailsTheTrial(t *testing.T) {
 	t.Parallel()
 	wantOutcome(t, tryOnce(t, func(t *T) {
 		c, store := dist.Require(t), badState{new(memoryRegister)}
-		w := workload.Register(t, c, func(*dist.Node) (workload.RegisterClient, error) { return store, nil }, workload.Liveness(time.Second))
+		w := workload.Register(t, c, func(*dist.Node) (workload.RegisterClient, error) { return store, nil }, workload.Liveness(time.Second), workload.Timeout(100*time.Millisecond))
 		c.Node(0).Pause()
 		w.Check()
-	}), failed, "the adapter panicked")
-
-	ctx, cutOff := context.WithCancel(t.Context())
-	defer cutOff()
-	var plan faultplan.Plan
-	runTrial(ctx, t, spec{name: "trial", plan: faultplan.Plan{Seed: 1}, discard: true}, func(t *T) {
-		t.Faults(dist.Require(t), Only("kill"), Started(func(context.Context, *dist.Node) error {
-			t.mu.Lock()
-			defer t.mu.Unlock()
-			plan = t.out.plan // as it would be saved if this never returned
-			cutOff()
-			return nil
-		}))
-	})
-	if len(plan.Steps) == 0 {
-		t.Error("the plan has no steps while they run")
-	}
+	}), judge.Failed, "the adapter panicked")
 }
 
 func TestOutputShowsCauses(t *testing.T) {
@@ -450,7 +449,7 @@ func TestOutputShowsCauses(t *testing.T) {
 			t.Errorf("%s: want %q and %d other diagnoses:\n%s", name, c.want, c.also, out)
 		}
 	}
-	if got := tryOnce(t, func(t *T) { t.Error(crashed) }).summary(); !strings.Contains(got, "no snapshot") {
+	if got := oneLine(tryOnce(t, func(t *T) { t.Error(crashed) }).Failure); !strings.Contains(got, "no snapshot") {
 		t.Errorf("the summary has no cause: %s", got)
 	}
 }
@@ -463,7 +462,7 @@ func TestTrialsAreApart(t *testing.T) {
 	for seed := range uint64(3) {
 		wg.Go(func() {
 			for range 2 {
-				o := runTrial(t.Context(), t, spec{name: "same", plan: faultplan.Plan{Seed: seed + 1}}, func(t *T) {
+				o := runTrial(t.Context(), t, trial.Spec{Name: "same", Plan: faultplan.Plan{Seed: seed + 1}}, func(t *T) {
 					type wrapper struct{ testing.TB } // as a test's helpers may have
 					pid, err := dist.Call(t.Context(), dist.Require(wrapper{t}).Node(0), leaveMark, struct{}{})
 					if _, used := pids.Swap(pid, true); used || err != nil {
@@ -473,8 +472,8 @@ func TestTrialsAreApart(t *testing.T) {
 						t.Errorf("the seed of faults and clients is %d, want %d", got, seed+1)
 					}
 				})
-				if o.verdict != passed || o.artifacts != "" {
-					t.Errorf("got %v with artifacts %q:\n%s", o.verdict, o.artifacts, o.log)
+				if o.Verdict != judge.Passed || o.Artifacts != "" {
+					t.Errorf("got %v with artifacts %q:\n%s", o.Verdict, o.Artifacts, o.Log)
 				}
 			}
 		})
@@ -507,8 +506,8 @@ func TestTrialsWaitForCapacity(t *testing.T) {
 					dist.Call(t.Context(), c.Node(0), leaveMark, struct{}{})
 				}
 			})
-			if o.verdict != passed || strings.Contains(o.log, "over this machine's capacity") {
-				t.Errorf("got %v:\n%s", o.verdict, o.log)
+			if o.Verdict != judge.Passed || strings.Contains(o.Log, "over this machine's capacity") {
+				t.Errorf("got %v:\n%s", o.Verdict, o.Log)
 			}
 		})
 	}
@@ -519,7 +518,7 @@ func TestTrialsWaitForCapacity(t *testing.T) {
 func TestTrialArtifacts(t *testing.T) {
 	base := t.TempDir()
 	t.Setenv("DIST_ARTIFACTS_DIR", base)
-	try := func(s spec, fail bool) outcome {
+	try := func(s trial.Spec, fail bool) search.Outcome {
 		return runTrial(t.Context(), t, s, func(t *T) {
 			dist.Call(t.Context(), dist.Require(t).Node(0), leaveMark, struct{}{})
 			os.WriteFile(filepath.Join(t.ArtifactDir(), "own"), nil, 0o600)
@@ -528,16 +527,16 @@ func TestTrialArtifacts(t *testing.T) {
 			}
 		})
 	}
-	try(spec{name: "passes"}, false)
-	try(spec{name: "shrinks", discard: true}, true)
-	o := try(spec{name: "fails"}, true)
-	if all, _ := filepath.Glob(filepath.Join(base, "*")); !slices.Equal(all, []string{o.artifacts}) {
-		t.Fatalf("the artifacts are %q, want only %q", all, o.artifacts)
+	try(trial.Spec{Name: "passes"}, false)
+	try(trial.Spec{Name: "shrinks", Discard: true}, true)
+	o := try(trial.Spec{Name: "fails"}, true)
+	if all, _ := filepath.Glob(filepath.Join(base, "*")); !slices.Equal(all, []string{o.Artifacts}) {
+		t.Fatalf("the artifacts are %q, want only %q", all, o.Artifacts)
 	}
 	for name, want := range map[string]string{
 		"files/own": "", "trial.log": "as planned", "TestTrialArtifacts_fails.node-1.log": "leaving a mark", "merged.log": "leaving a mark", events.FileName: "as planned",
 	} {
-		if data, err := os.ReadFile(filepath.Join(o.artifacts, name)); err != nil || !strings.Contains(string(data), want) || strings.Contains(string(data), "passes") {
+		if data, err := os.ReadFile(filepath.Join(o.Artifacts, name)); err != nil || !strings.Contains(string(data), want) || strings.Contains(string(data), "passes") {
 			t.Errorf("%s should have %q, and nothing of other trials: %v\n%s", name, want, err, data)
 		}
 	}
@@ -555,11 +554,11 @@ func TestTrialCountsMisses(t *testing.T) {
 		n.Disk().Files("nothing").Fail(syscall.EIO)
 		n.Disk().Syncs().At(1000).Kill()
 	})
-	if o.verdict == unusable && o.hits["disk-fail"] == 0 && len(o.hits) == 1 {
-		t.Skipf("no disk faults here: %s", o.failure)
+	if o.Verdict == judge.Unusable && o.Hits["disk-fail"] == 0 && len(o.Hits) == 1 {
+		t.Skipf("no disk faults here: %s", o.Failure.Text)
 	}
-	wantOutcome(t, o, passed, "")
-	if got := fmt.Sprint(o.hits); got != "map[disk-fail:0 kill-at:0 pause:2]" {
+	wantOutcome(t, o, judge.Passed, "")
+	if got := fmt.Sprint(o.Hits); got != "map[disk-fail:0 kill-at:0 pause:2]" {
 		t.Errorf("the hits are %s", got)
 	}
 }

@@ -64,6 +64,7 @@ func (h *History[In, Out]) idle() bool {
 }
 
 func (h *History[In, Out]) await(ctx context.Context, n int) error {
+	defer h.scope.Waiting()()
 	h.mu.Lock()
 	goal := h.answered + n
 	if h.t.Context().Err() != nil && ctx.Err() == nil {

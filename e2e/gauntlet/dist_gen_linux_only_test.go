@@ -5,6 +5,7 @@
 package gauntlet
 
 import (
+	"github.com/distkit/dist"
 	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
@@ -19,5 +20,6 @@ func init() {
 		},
 	})
 	runtime.Func("github.com/distkit/dist/e2e/gauntlet.execute", execute) // undefined? run: go generate
+	dist.RegisterFuncArg(mortal)                                          // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/gauntlet.start", start)     // undefined? run: go generate
 }

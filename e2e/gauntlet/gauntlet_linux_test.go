@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/distkit/dist/internal/excuse"
@@ -21,7 +22,7 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
-func init() { testenv.SetParallel(4) } // cells mostly wait
+func init() { testenv.SetParallel(8) } // cells mostly wait
 
 var whole = flag.Bool("whole", false, "run every cell, with real searches and real overload")
 
@@ -41,22 +42,32 @@ func (c *cell) run(t *testing.T) (out string, passed bool) {
 	self, _ := os.Executable()
 	argv := []string{self, "-test.v", "-test.run=^TestSubject$", "-test.timeout=10m"}
 	env := []string{"DIST_CONFIG=/dev/null", "DIST_ARTIFACTS_KEEP=never", "DIST_SEED=", "DIST_EXPLORE=3s", "DIST_EXPLORE_SHRINK=0", "DIST_EXPLORE_PARALLEL=2", "GORACE=atexit_sleep_ms=0"}
+	files, tries := make(fstest.MapFS), 3
+	add := func(name, format string, args ...any) {
+		files[name] = &fstest.MapFile{Data: fmt.Appendf(nil, format, args...)}
+	}
+	if c.Moment != "" {
+		c.Plan, tries = mortalPlan, 1
+		add("distributed.toml", programs, self)
+		add("go.mod", "module example.com/mortal")
+		add("broken/main.go", "package main; func main() { missing() }")
+		env = append(env, "DIST_CONFIG="+filepath.Join(c.Dir, "distributed.toml"), "GOWORK=off")
+	}
 	if c.Plan != "" {
-		dir := filepath.Join(c.Dir, "testdata/dist/TestSubject")
-		plan := `{"version": 2, "signature": "its own", "seed": 1, "tries": 3, "steps": [` + c.Plan + `]}`
-		if err := cmp.Or(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "plan.json"), []byte(plan), 0o600)); err != nil {
-			t.Fatal(err)
-		}
-		if known := `{"version": 2, "known": "why", "signature": "accepted", "seed": 1, "steps": []}`; c.Condition == "known failure" {
-			if err := os.WriteFile(filepath.Join(dir, "known.json"), []byte(known), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
+		add("testdata/dist/TestSubject/plan.json", `{"version": 2, "signature": "its own", "seed": 1, "tries": %d, "steps": [%s]}`, tries, c.Plan)
 		argv = append(argv, "-test.skip=/search")
+	}
+	if c.Condition == "known failure" {
+		add("testdata/dist/TestSubject/known.json", `{"version": 2, "known": "why", "signature": "accepted", "seed": 1, "steps": []}`)
+	}
+	if err := os.CopyFS(c.Dir, files); err != nil {
+		t.Fatal(err)
 	}
 	switch c.Condition {
 	case "near -timeout":
 		argv, env = append(argv, "-test.timeout=20s"), append(env, "DIST_EXPLORE=1h")
+	case "failing action":
+		env = append(env, "DIST_EXPLORE=1ms")
 	case "starved":
 		argv = append([]string{"sh", "-c", starve, "sh"}, argv...)
 	case "full disk":
@@ -141,6 +152,7 @@ func TestExcuses(t *testing.T) {
 	if *whole { // the drain then waits four times as long, and must come to the same verdicts
 		lostAnswer.Load = load.Starved
 	}
+	ends := func(moment, way string) cell { return cell{Moment: moment, Way: way, Program: asProgram} }
 	cells := map[*excuse.Excuse]struct{ needs, mustFail cell }{
 		excuse.Starved:           {cell{Condition: "timeout", Rare: true, Load: load.Starved}, cell{Condition: "timeout", Rare: true, Load: load.Calm}},
 		excuse.Unrepeated:        {cell{Condition: "timeout", Rare: true, Load: load.Unmeasured}, cell{Condition: "timeout", Load: load.Unmeasured}},
@@ -149,6 +161,11 @@ func TestExcuses(t *testing.T) {
 		excuse.Known:             {cell{Condition: "known failure", Rare: true}, cell{Condition: "known failure", Bug: "lose", Rare: true}},
 		excuse.CutOff:            {cell{Condition: "near -timeout", Rare: true, Load: load.Starved}, cell{Condition: "near -timeout", Bug: "deadlock", Rare: true, Liveness: time.Hour, Load: load.Calm}},
 		excuse.DiskExit:          {cell{Plan: failingDisk}, cell{Bug: "crash"}},
+		excuse.ExpectedExit:      {ends("ExpectExit", "status 0"), ends("ExpectExit", "panic")},
+		excuse.Finished:          {cell{Moment: "job", Way: "0", Program: "job"}, cell{Moment: "job", Way: "1", Program: "job"}},
+		excuse.UncleanStop:       {ends("stop", "fatal"), ends("stop", "panic")},
+		excuse.RetriedStart:      {ends("start", "fatal"), ends("start", "panic")},
+		excuse.StartInAction:     {ends("upgrade", "fatal"), ends("upgrade", "panic")},
 		excuse.DamagedMajority:   {damaged, intact},
 		excuse.DamagedNode:       {damaged, cell{Condition: "never starts"}},
 		excuse.StartDuringFaults: {cell{Condition: "fails to start once", Plan: overlap}, cell{Condition: "fails to start once"}},

@@ -28,6 +28,10 @@ type cell struct {
 	Workload  string
 	Search    bool // otherwise the test kills the node by hand
 
+	// With a Moment, the system is the server of mortalTrial instead.
+	Moment, Way string
+	Program     string // "": a served function
+
 	Plan     string        // steps to replay three times, instead of a search
 	Load     load.State    // to assume; 0: it is measured
 	Liveness time.Duration // 0: the default
@@ -56,6 +60,10 @@ func TestSubject(t *testing.T) {
 		t.Skip("other tests run this one")
 	}
 	load.Assumed = c.Load
+	if c.Moment != "" {
+		explore.Run(t, c.mortalTrial)
+		return
+	}
 	if !c.Search {
 		cluster, w := c.begin(t)
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // a full disk may have ended the store

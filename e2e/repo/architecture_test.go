@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path"
 	"slices"
 	"strings"
@@ -19,7 +20,7 @@ const root = "../.."
 // and from those below. See docs/reference/architecture.md.
 var layers = []struct{ name, packages string }{
 	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample"},
-	{"searches", "explore internal/crash/sweep internal/crash/verifier"},
+	{"searches", "explore internal/harness internal/crash/sweep internal/crash/verifier"},
 	{"schedules and workloads", "nemesis workload"},
 	{"checkers", "history internal/check internal/check/historyfile internal/check/isolation internal/check/isolation/simulated internal/check/jepsen internal/check/verdict"},
 	{"API", "."},
@@ -42,6 +43,8 @@ var layers = []struct{ name, packages string }{
 	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
 		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
+	{"strategies", "internal/search internal/search/shrink internal/search/simulated"},
+	{"trials as data", "internal/fault/execute internal/search/judge internal/search/trial"},
 	{"services", `config internal/fault/faultplan internal/core/teardown internal/excuse internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/node/protobuf internal/crashlog internal/inject/damage internal/gotest/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
@@ -109,6 +112,22 @@ func TestImportsPointDown(t *testing.T) {
 					t.Errorf("%s (layer %q) imports %s from the higher layer %q", file, layers[from].name, spec.Path.Value, layers[to].name)
 				}
 			}
+		}
+	}
+}
+
+// They work on data, and so can run in fake time, or outside a test binary.
+func TestSearchKnowsNoTest(t *testing.T) {
+	list := exec.Command("go", "list", "-deps", "./internal/search/...", "./internal/fault/execute")
+	list.Dir = root
+	out, err := list.Output()
+	deps := strings.Fields(string(out))
+	if err != nil || !slices.Contains(deps, module+"internal/search") {
+		t.Fatalf("go list: %v\n%s", err, out)
+	}
+	for _, forbidden := range []string{"testing", path.Clean(module)} {
+		if slices.Contains(deps, forbidden) {
+			t.Errorf("the search or the executor depends on %s: pass what it needs as data", forbidden)
 		}
 	}
 }

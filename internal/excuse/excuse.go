@@ -1,7 +1,7 @@
 // Package excuse is the table of all that dist forgives. What has no row here is not forgiven.
 //
-// Whoever forgives something counts it in the test's scope, and the summary of a search has a line for
-// each row that was used. docs/reference/verdicts.md is generated from the table.
+// Whoever forgives something counts it, and the summary of a search has a line for each row that was
+// used. docs/reference/verdicts.md is generated from the table.
 package excuse
 
 import (
@@ -20,6 +20,17 @@ type Excuse struct {
 // Line returns the summary's sentence for n uses.
 func (e *Excuse) Line(n int) string { return plural.Of(n, e.Noun) + " " + e.Outcome }
 
+// A Use says that an excuse has forgiven something. It is plain data.
+type Use struct {
+	Name    string // of the excuse
+	Count   int
+	Subject string // such as the name of an action; the summary has the last example of each; may be empty
+	Example string // may be empty
+}
+
+// Once returns one use of the excuse.
+func (e *Excuse) Once(subject, example string) Use { return Use{e.Name, 1, subject, example} }
+
 // Excuses that leave a whole trial without a verdict.
 var (
 	Starved = &Excuse{
@@ -34,7 +45,7 @@ var (
 	}
 	Accident = &Excuse{
 		Name: "accident", Forgives: "A node that the machine has taken away in a trial, and the timeouts and errors of dist that follow",
-		Evidence: "The diagnosis is a port in use, a busy executable, the OOM killer, or a deleted pod or container.",
+		Evidence: "Something other than the node's log shows a stranger on its port, a busy executable, an OOM kill that its own limit did not cause, or a deleted pod or container.",
 		Noun:     "trial", Outcome: "lost a node to a problem of the machine",
 	}
 	Undecided = &Excuse{
@@ -61,6 +72,31 @@ var (
 		Evidence: "A fault has failed a file operation of that process, or it started on damaged files.",
 		Noun:     "exit", Outcome: "tolerated after a disk fault",
 	}
+	ExpectedExit = &Excuse{
+		Name: "expected exit", Forgives: "The exit of a node, or a start that fails outside `Faults`",
+		Evidence: "The test has called `Node.Wait` or `ExpectExit` for that process, or has started it through `Try`. During `Faults`, it has not panicked.",
+		Noun:     "exit", Outcome: "expected by the test",
+	}
+	Finished = &Excuse{
+		Name: "finished", Forgives: "The exit of a program with status 0",
+		Evidence: "The program has no ports.",
+		Noun:     "program", Outcome: "without ports ran to completion",
+	}
+	UncleanStop = &Excuse{
+		Name: "unclean stop", Forgives: "A node that exits with an error, or has to be killed",
+		Evidence: "It or its whole cluster was being stopped, and it has not panicked.",
+		Noun:     "node", Outcome: "did not stop cleanly",
+	}
+	RetriedStart = &Excuse{
+		Name: "retried start", Forgives: "A node that fails while `Require` starts its cluster",
+		Evidence: "It has not panicked, and the trial got another cluster, or was skipped as configured.",
+		Noun:     "node", Outcome: "failed in a cluster that was given up",
+	}
+	StartInAction = &Excuse{
+		Name: "start in action", Forgives: "A start that fails in an action or its undo",
+		Evidence: "The program exists and builds, and has not panicked. The function got the error. The node is restarted after the step, and must start then.",
+		Noun:     "start", Outcome: "failed in an action",
+	}
 	DamagedMajority = &Excuse{
 		Name: "damaged majority", Forgives: "A system that does not serve after healing",
 		Evidence: "The files of at least half of the nodes are damaged.",
@@ -77,8 +113,8 @@ var (
 		Noun:     "failed start", Outcome: "retried after the faults",
 	}
 	ActionError = &Excuse{
-		Name: "action error", Forgives: "An error of an action, including its timeout",
-		Evidence: "The call counts as no hit, so another call or a fault has to hit something. The summary has the last error of each action.",
+		Name: "action error", Forgives: "An error of an action or its undo, including a timeout",
+		Evidence: "The call does not count as a hit, and under `DIST_EXPLORE` each action has to succeed at least once. An undo has to succeed after the faults.",
 		Noun:     "action", Outcome: "ended with an error",
 	}
 	UnansweredDequeue = &Excuse{
@@ -96,5 +132,6 @@ var (
 // Table has all excuses, in the order of the summary.
 var Table = []*Excuse{
 	Starved, Unrepeated, Accident, Undecided, Known, CutOff,
-	DiskExit, DamagedMajority, DamagedNode, StartDuringFaults, ActionError, UnansweredDequeue, Missed,
+	DiskExit, ExpectedExit, Finished, UncleanStop, RetriedStart, StartInAction,
+	DamagedMajority, DamagedNode, StartDuringFaults, ActionError, UnansweredDequeue, Missed,
 }

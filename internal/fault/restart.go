@@ -34,11 +34,6 @@ func (in *Injector) NeedsRestart(name string) bool {
 	return true
 }
 
-// HasCrashed reports whether a node is down after a crash that is going to fail the test.
-func (in *Injector) HasCrashed(name string) bool {
-	return in.cluster.Exit(in.topology().index[name]) == ExitByCrash
-}
-
 // mayEnd reports whether an op may have made a process exit, sooner or later.
 func (a Applied) mayEnd() bool {
 	life := LifeOf(a.Op.Kind)

@@ -22,6 +22,10 @@ type processes struct{ Lease }
 
 func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result, err error) {
 	node, args := c.Node(), c.Op.Args
+	if p.Witness != nil && c.Kind.Life.Fate == fault.Restarted {
+		done := p.Witness.Restarting(ctx, c.Op.Nodes[0], c.Damaged)
+		defer func() { done(err) }()
+	}
 	before, _ := p.Look(node) // without an owner the op fails, too, and says why
 	switch c.Op.Kind {
 	case fault.Kill:

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -26,7 +27,8 @@ type Scope struct {
 
 	trial  *Trial // nil for an ordinary test
 	clock  clock
-	values map[any]any // by *Key; guarded by the registry
+	waits  atomic.Int32 // see Waiting
+	values map[any]any  // by *Key; guarded by the registry
 }
 
 // Terms are the rules that a scope runs under. Those of an ordinary test are the zero value.

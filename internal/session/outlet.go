@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/recording/summary"
 	"github.com/distkit/dist/internal/scope"
@@ -25,6 +24,9 @@ type outlet struct {
 	terms     lease.Terms
 }
 
+// Witness is set in the scope of each trial, and judges the exits of its nodes.
+var Witness scope.Key[lease.Witness]
+
 var (
 	ownOutlet  scope.Key[*outlet]
 	firstChild scope.Key[*scope.Scope] // in a top-level test: the first isolated scope below it
@@ -41,7 +43,7 @@ func (s *Session) outletOf(sc *scope.Scope) *outlet {
 		leases: &s.stalls.trials, ask: s.stalls.askAsTrial,
 		terms: lease.Terms{Disposable: true, Preemptible: true, MayMiss: sc.MayMiss, Sinks: new(lease.Sinks), Sometimes: sc.Tally.Sometimes},
 	}
-	o.terms.Tolerated = func() { sc.Tally.Excuse(excuse.DiskExit, 1) }
+	o.terms.Witness = Witness.Get(sc)
 	if firstChild.Default(sc.Top(), sc) == sc { // it stands for all the trials of its test
 		o.report = s.shared.report
 	}

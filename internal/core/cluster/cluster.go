@@ -167,7 +167,7 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 	if r := c.spec.Request; r.Binary != nil {
 		c.hub = calls.NewHub(calls.Config{
 			Who: r.Who, Groups: r.Groups, Nodes: supervisors, Recorder: c.spec.Recorder, Say: r.Binary.Say, Guard: c.spec.Host.Guard,
-			Debugged: len(r.Binary.Debug.Nodes) > 0, Strict: r.Disposable,
+			Debugged: len(r.Binary.Debug.Nodes) > 0, Strict: r.Witness != nil,
 		})
 	}
 	return reserved, err
@@ -201,6 +201,9 @@ func (c *Cluster) Stop(ctx context.Context) {
 	for _, n := range c.nodes {
 		c.assertions(ctx, n, c.unreported(n), cmp.Or(c.spec.Recorder.Test(), "cluster "+c.spec.ID), &r)
 	}
+	if w := c.spec.Request.Witness; w != nil {
+		r.Problems = append(r.Problems, w.Review()...)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.crashes = append(r.Problems, c.crashes...)
@@ -219,11 +222,11 @@ func (c *Cluster) Remove() {
 }
 
 // command runs a command of the cluster's own on a node. No lease answers for a process that
-// crashes as the command stops it, so the cluster keeps that.
+// crashes as the command stops it, so the cluster keeps that, unless a witness does.
 func (c *Cluster) command(n *node, f func(*supervisor.Control) error) error {
 	return n.supervisor.Do(func(control *supervisor.Control) error {
 		p := control.Current()
-		if !p.Running() {
+		if !p.Running() || n.Request.Witness != nil {
 			return f(control)
 		}
 		err := f(control)

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"maps"
+	"sync/atomic"
 
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
@@ -21,6 +22,7 @@ type node struct {
 	runner     runner.Runner
 	supervisor *supervisor.Supervisor
 	broken     broken
+	reviewed   atomic.Int64 // how many bytes of its log some lease has answered for
 }
 
 // supervise gives the node its supervisor.
@@ -28,6 +30,9 @@ func (n *node) supervise(r *lease.Recorder, log string) {
 	c := supervisor.Config{
 		Name: n.Name, Cluster: r.Cluster, Dir: n.Dir, Log: log, Runner: n.runner, Late: n.Group.Late, Remote: n.Site.Pod != nil,
 		Listener: nodeRecorder{r, &n.Node},
+	}
+	if n.Request.Witness != nil {
+		c.Listener = witnessed{c.Listener, r.Cluster, n}
 	}
 	if n.Disk != nil {
 		c.Disk = n.Disk
@@ -115,9 +120,6 @@ func brief(err error) string {
 
 func (r nodeRecorder) Exited(exit *supervisor.Exit) {
 	e := events.Event{Kind: events.Exit, Node: exit.Node, PID: exit.PID, Text: exit.Status.String(), Reason: exit.Reason, Outcome: events.Killed}
-	if tolerated := r.node.Request.Tolerated; tolerated != nil && exit.Verdict == supervisor.Tolerated {
-		tolerated()
-	}
 	if exit.Status == (diagnostics.Exit{}) {
 		e.Outcome = events.OK
 	} else if exit.Verdict.IsCrash() {

@@ -90,10 +90,11 @@ func command(f func(context.Context, *operation, *supervisor.Control) error) fun
 }
 
 // noticing is for an operation that needs a running process, and so tells the test if that has exited.
+// A witness does not take that for an expectation.
 func noticing(f func(context.Context, *operation) error) func(context.Context, *operation) error {
 	return func(ctx context.Context, o *operation) error {
 		err := f(ctx, o)
-		if errors.As(err, new(*supervisor.LostError)) && !o.Unattended {
+		if errors.As(err, new(*supervisor.LostError)) && !o.Unattended && o.tenancy.witness == nil {
 			o.tenancy.notice(o.node.supervisor.Current())
 		}
 		return err
@@ -210,6 +211,9 @@ func wait(ctx context.Context, o *operation) error {
 	p := o.node.supervisor.Current()
 	if p == nil {
 		return supervisor.ErrNotStarted
+	}
+	if !o.Unattended {
+		defer o.tenancy.expect(o.node.Name, p)()
 	}
 	tell := o.tenancy.notice
 	if p.Running() { // an exit that is known already counts even if ctx has ended

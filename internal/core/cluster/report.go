@@ -68,15 +68,16 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 		r.Problems = append(r.Problems, ends[i].Problems...)
 		t.review(n, t.marks[i], &r)
 	}
+	if t.witness != nil {
+		r.Problems = append(r.Problems, t.witness.Review()...)
+	}
 	return r
 }
 
 // review adds to a report the exits and races of a node since a mark. t.mu is held.
 func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
-	var race []string
-	if n.Request.Flags.Has("-race") { // it is charged to this lease even if the process serves another
-		race = engine.RaceReport(n.supervisor.LogFile(), since.log)
-	}
+	n.reviewed.Store(engine.LogSize(n.supervisor.LogFile()))
+	race := n.raceReport(since.log) // it is charged to this lease even if the process serves another
 	processes := since.cursor.Processes()
 	for i, p := range processes {
 		t.processes = append(t.processes, process{n.Name, p})
@@ -87,7 +88,7 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 		if note := e.Note(); note != "" {
 			r.Notes = append(r.Notes, note)
 		}
-		if t.noticed[p] || race != nil && e.Status.Code == nodeproto.ExitRace {
+		if t.witness != nil || t.noticed[p] || race != nil && e.Status.Code == nodeproto.ExitRace {
 			continue
 		}
 		var afterwards []string
@@ -113,6 +114,14 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 			r.Notes = append(r.Notes, n.Name+": "+err.Error())
 		}
 	}
+}
+
+// raceReport returns the race detector's first report after an offset in the node's log, or nil.
+func (n *node) raceReport(from int64) []string {
+	if !n.Request.Flags.Has("-race") {
+		return nil
+	}
+	return engine.RaceReport(n.supervisor.LogFile(), from)
 }
 
 // problemOf returns what a holder has to be told of an exit that it has not noticed, if anything.

@@ -34,7 +34,8 @@ func (c *Cluster) Reset(ctx context.Context) error {
 			restarting = append(restarting, g.nodes...)
 		}
 	}
-	err := c.commandAll(restarting, func(_ *node, control *supervisor.Control) error {
+	err := c.commandAll(restarting, func(n *node, control *supervisor.Control) error {
+		n.reviewed.Store(0) // it starts over with an empty log
 		return control.Discard(ctx, "stopped: its cluster is being reset")
 	})
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A Tenancy is the cluster's side of a lease. It executes the lease's operations, and knows which
@@ -17,7 +16,8 @@ type Tenancy struct {
 	cluster *Cluster
 	holder  supervisor.Holder
 	shared  bool
-	marks   []mark // by node
+	witness lease.Witness // may be nil
+	marks   []mark        // by node
 	ctx     context.Context
 	cancel  context.CancelFunc // ends ctx, with the lease
 	active  sync.WaitGroup     // operations
@@ -32,7 +32,7 @@ type Tenancy struct {
 // A mark is where a node was when the lease began.
 type mark struct {
 	cursor supervisor.Cursor
-	log    int64 // bytes
+	log    int64 // bytes that earlier leases have answered for, so a race during the start counts
 	broken int   // assertions
 }
 
@@ -40,25 +40,24 @@ type mark struct {
 // lease's Backend, which passes operations on to the Tenancy, and to complete its Info.
 func (c *Cluster) Lease(r *lease.Request) (*lease.Lease, *Tenancy) {
 	t := &Tenancy{
-		cluster: c, holder: supervisor.Holder{Who: r.Who, Test: r.Test}, shared: r.Shared,
+		cluster: c, holder: supervisor.Holder{Who: r.Who, Test: r.Test}, shared: r.Shared, witness: r.Witness,
 		noticed: make(map[*supervisor.Process]bool), overtaken: make(map[*supervisor.Process]string),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	recorder := c.spec.Recorder
 	recorder.SetTest(r.Test)
 	for _, n := range c.nodes {
-		m := mark{cursor: n.supervisor.Cursor(), broken: c.unreported(n)}
-		if n.Group.Program != nil { // the log of the test binary has only this test's output
-			m.log = engine.LogSize(n.supervisor.LogFile())
-		}
-		t.marks = append(t.marks, m)
+		t.marks = append(t.marks, mark{cursor: n.supervisor.Cursor(), log: n.reviewed.Load(), broken: c.unreported(n)})
 		n.supervisor.ForgetDiskFaults()
 		recorder.Logs.Follow(n.supervisor.LogFile(), r.Test, n.Name)
 	}
-	l := &lease.Lease{Info: c.Describe(), Who: r.Who}
+	l := &lease.Lease{Info: c.Describe(), Who: r.Who, Witness: r.Witness}
+	if r.Witness != nil {
+		r.Witness.Leased(recorder.Cluster)
+	}
 	l.Network, l.NoNetwork = c.placement.Faults()
 	if l.Calls = lease.NoCalls(l.Info.Nodes); c.hub != nil {
-		c.hub.Open(t.notice)
+		c.hub.Open(t.accept)
 		l.Calls = c.hub
 	}
 	return l, t
@@ -135,6 +134,24 @@ func (t *Tenancy) notice(p *supervisor.Process) {
 	defer t.mu.Unlock()
 	if e := p.Exit(); e != nil && e.Request == supervisor.NoRequest && !t.shared && t.overtaken[p] == "" {
 		t.noticed[p] = true
+	}
+}
+
+// expect tells the witness that the test accepts the exit of p, if that comes before done.
+func (t *Tenancy) expect(node string, p *supervisor.Process) (done func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.witness == nil || t.overtaken[p] != "" {
+		return func() {}
+	}
+	return t.witness.Expect(node)
+}
+
+// accept is notice for an error that the test has to judge, even under a witness: that of Serve.
+func (t *Tenancy) accept(p *supervisor.Process) {
+	t.notice(p)
+	if e := p.Exit(); e != nil {
+		t.expect(e.Node, p)()
 	}
 }
 

@@ -51,8 +51,8 @@ type Terms struct {
 	MayMiss bool
 	// Preemptible asks for nodes that are instrumented, as far as their configuration says how.
 	Preemptible bool
-	// Tolerated, if not nil, is called for each exit that a disk fault excuses.
-	Tolerated func()
+	// Witness, if not nil, judges the exits of a disposable cluster.
+	Witness Witness
 
 	Sinks     *Sinks                       // nil: those of the owner
 	Sometimes func(name string, held bool) // is told of the nodes' Sometimes assertions; may be nil

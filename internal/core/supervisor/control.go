@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 
+	"cmp"
+
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/engine"
@@ -56,7 +58,7 @@ func (c *Control) Closed() bool { return c.closed }
 
 // Start starts a process, and returns when that is ready. The node must be down. If a disk trigger
 // cuts the start short, the error is a *LostError, and the process becomes the current one. Any
-// other process that does not become ready is reported by the error alone.
+// other process that does not become ready is reported by the error, and to Listener.Started.
 func (c *Control) Start(ctx context.Context) error {
 	n := c.node
 	op := "start " + n.Name
@@ -92,10 +94,14 @@ func (c *Control) Start(ctx context.Context) error {
 		c.Adopt(started.Node)
 		return n.lost(c.Current(), op, nil)
 	}
-	n.Listener.Started(started, err)
-	if e, ok := errors.AsType[*engine.Error](err); ok && e.Node == "" {
-		e.Node = n.Name
+	if e, ok := errors.AsType[*engine.Error](err); ok {
+		e.Node = cmp.Or(e.Node, n.Name)
+		if e.Exit != nil && started.Node != nil && !engine.Alive(started.Node) {
+			started.Exit = n.judge(&Process{Node: started.Node, damaged: c.damaged})
+			started.Exit.Log = e.Log // the runner may have removed the file
+		}
 	}
+	n.Listener.Started(started, err)
 	return err
 }
 

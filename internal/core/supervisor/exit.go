@@ -48,6 +48,8 @@ func (e *Exit) Note() string {
 type Holder struct {
 	Who  string // "TestFailover of example.com/kv"
 	Test string // "TestFailover"
+
+	NeedsServer bool // a program that exits with status 0 is not done with its work
 }
 
 // Failure returns what a holder that has not seen the exit has to be told, and whether that fails
@@ -65,7 +67,7 @@ func (e *Exit) Failure(h Holder) (f *diagnostics.Failure, fails bool) {
 		if e.Status.Cause != "" { // the remedies name the program's section
 			f.Name = e.Program
 		}
-		if e.Program != "" && e.Status == (diagnostics.Exit{}) { // a program may be done with its work
+		if e.Program != "" && e.Status == (diagnostics.Exit{}) && !h.NeedsServer { // a program may be done with its work
 			f.Op = "end " + e.Node + " after " + h.Who
 			return f, false
 		}

@@ -40,6 +40,7 @@ type Started struct {
 	Began  time.Time     // zero if the start failed before it had begun
 	Took   time.Duration // until the process was ready, or had failed
 	Reused bool          // the process has served an earlier lease
+	Exit   *Exit         // of a process that has exited before it was ready; the supervisor sets it
 }
 
 // Traits describe what a node runs.

@@ -295,3 +295,6 @@ func elements[E any](p *parser, noun string, validate func(E) error) (all []E, l
 	p.dec.Token()
 	return all, lines, nil
 }
+
+// Key is equal for equal plans.
+func (p Plan) Key() string { return string(File{Plan: p}.Format()) }

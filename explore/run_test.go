@@ -1,0 +1,59 @@
+package explore
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+func TestOrphans(t *testing.T) {
+	pkg := fstest.MapFS{"a_test.go": {Data: []byte("func TestKept(t *testing.T) {}\nfunc TestOldAndNew(t *testing.T) {}")}}
+	for _, name := range []string{"TestKept/a.json", "TestKept/renamed/a.json", "TestOld/a.json", "TestOld/b.json", "TestEmpty/README.md", "bundle/app.json"} {
+		pkg["testdata/dist/"+name] = new(fstest.MapFile)
+	}
+	got := fmt.Sprint(orphans(pkg, func(dir string) bool { return dir == "testdata/dist/TestKept" }))
+	if want := "[{testdata/dist/TestKept/renamed TestKept false} {testdata/dist/TestOld TestOld true}]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestPlanDirOfLongNames(t *testing.T) {
+	long := "TestX/" + strings.Repeat("{ä:1}", 60)
+	a, b := planDir(long+"a"), planDir(long+"b")
+	if a == b || len(a) > maxName {
+		t.Errorf("the directories are %s and %s", a, b)
+	}
+}
+
+func TestShrinkBudget(t *testing.T) {
+	race := faultplan.Plan{Steps: []faultplan.Step{{Sites: []string{"a", "b", "c"}}}}
+	search := settings{search: time.Minute, shrink: -1}
+	for _, test := range []struct {
+		name        string
+		settings    settings
+		plan        faultplan.Plan
+		trial, want time.Duration
+	}{
+		{"quick trial", search, faultplan.Plan{}, time.Second, 90 * time.Second},
+		{"slow trial", search, faultplan.Plan{}, 10 * time.Second, 200 * time.Second},
+		{"race", search, race, time.Second, 5 * time.Minute},
+		{"set by the user", settings{search: time.Minute, shrink: time.Second}, race, time.Minute, time.Second},
+		{"plain go test", settings{shrink: -1}, race, time.Second, 0},
+	} {
+		if got := test.settings.shrinkBudget(trial.Result{Plan: test.plan, Took: test.trial}); got != test.want {
+			t.Errorf("%s: %v, want %v", test.name, got, test.want)
+		}
+	}
+}
+
+func TestActivities(t *testing.T) {
+	got := activities([]trial.Phase{trial.Injecting, trial.AwaitingService, trial.Injecting})
+	if want := "; running: 1 waiting for the first acknowledged write; 2 injecting faults"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

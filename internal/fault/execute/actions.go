@@ -1,0 +1,238 @@
+package execute
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/unattended"
+)
+
+const (
+	// actionTimeout limits a call of an action or of its undo. Other faults may keep it from ever ending.
+	actionTimeout = 10 * time.Second
+	// undoTimeout is how long an undo is tried again, once all faults have healed.
+	undoTimeout = 30 * time.Second
+	// recoveryAnswers is how many answers show that a healed cluster serves again.
+	recoveryAnswers = 8
+)
+
+// An operator runs one action at a time.
+type operator struct {
+	turn                // held during the step of an action
+	pending *actionCall // whose undo has failed
+}
+
+// An actionCall is one call of an action, until it has been undone.
+type actionCall struct {
+	x    *Executor
+	name string
+
+	mu       sync.Mutex
+	undos    []func(context.Context) error
+	expected []expectedExit
+}
+
+// An expectedExit is that of one process.
+type expectedExit struct {
+	member *member
+	pid    int
+	done   func()
+}
+
+type actionKey struct{}
+
+var errNoAction = errors.New("the context does not come from an action: pass the context that the function of explore.Action receives")
+
+// Undo is explore.Undo, with an error in place of its panic.
+func Undo(ctx context.Context, f func(context.Context) error) error {
+	c, ok := ctx.Value(actionKey{}).(*actionCall)
+	if !ok {
+		return errNoAction
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.undos = append(c.undos, f)
+	return nil
+}
+
+// ExpectExit is explore.ExpectExit, with an error in place of its panic.
+func ExpectExit(ctx context.Context, node string) error {
+	c, ok := ctx.Value(actionKey{}).(*actionCall)
+	if !ok {
+		return errNoAction
+	}
+	m := c.x.members[node]
+	if m == nil {
+		return notATarget(node)
+	}
+	m.lock()
+	defer m.unlock()
+	m.holds++
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.expected = append(c.expected, expectedExit{m, c.x.Nodes.PID(node), c.x.Nodes.Expect(node)})
+	return nil
+}
+
+// prove tries an action on one node after the other, until it has succeeded. Each try becomes a step of the
+// plan, so that a failure that it causes can be replayed.
+func (x *Executor) prove(action string, clients bool) {
+	for _, node := range x.Targets {
+		if x.Report().Hits[action] > 0 || x.decided() {
+			return
+		}
+		s := faultplan.Step{Healed: true, Kind: fault.Action, Action: action, Nodes: []faultplan.Target{faultplan.Target(node)}}
+		if clients {
+			s.On.Answers = recoveryAnswers
+		}
+		x.run([]faultplan.Step{s})
+	}
+}
+
+// act executes a step that is an action.
+func (x *Executor) act(s *step, nodes []string) {
+	if !x.operator.lockWithin(x.paced(faultplan.Patience)) {
+		x.journal.miss(s.index, "skipped: another action was running")
+		return
+	}
+	defer x.operator.unlock()
+	defer x.Clients.Refill()
+	s.inject() // the next step is to overlap it
+	until := x.expect(s.Until, slowPoll)
+	var hits int64
+	var failure error
+	skipped := "its nodes were down"
+	for round := 0; round < max(s.Rounds, 1)*len(nodes) && x.ctx.Err() == nil; round++ {
+		if x.retryUndo() != nil {
+			skipped = x.operator.pending.name + " had not been undone"
+			break
+		}
+		node := nodes[round%len(nodes)]
+		if !x.Nodes.Running(node) {
+			continue
+		}
+		c := &actionCall{x: x, name: s.Action}
+		if err := c.do(node); err != nil {
+			failure = fmt.Errorf("%s: %w", node, err)
+		} else {
+			hits++
+		}
+		if round == 0 {
+			until()
+		}
+		x.sleep(time.Duration(s.For))
+		s.undo()
+		if err := c.undo(); err != nil {
+			x.journal.excuse(excuse.ActionError, "the undo of "+c.name, err)
+			x.operator.pending = c
+		}
+		x.settle()
+	}
+	x.journal.hit(s.Action, hits)
+	switch {
+	case hits > 0:
+	case failure != nil:
+		x.journal.update(func(r *Report) { r.Results[s.index].Failed = trial.Text(failure.Error()) })
+	default:
+		x.journal.miss(s.index, "skipped: "+skipped)
+	}
+}
+
+// do calls the action for a node.
+func (c *actionCall) do(node string) error {
+	x, began := c.x, time.Now()
+	err := c.call("action "+c.name, func(ctx context.Context) error { return x.Actions[c.name](ctx, node) })
+	if err != nil {
+		x.journal.excuse(excuse.ActionError, c.name, err)
+		x.Test.Logf("explore: %s on %s has an unknown outcome: %v", c.name, node, err)
+	} else {
+		x.Test.Logf("explore: %s on %s done in %v", c.name, node, time.Since(began).Round(time.Millisecond))
+	}
+	return err
+}
+
+// call runs the action, or one of its undos.
+func (c *actionCall) call(what string, f func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.WithValue(c.x.ctx, actionKey{}, c), c.x.paced(actionTimeout))
+	defer cancel()
+	return c.x.call(what, func() error { return f(unattended.With(ctx, c.x.nodePanicked)) })
+}
+
+// undo calls the undos that have not succeeded yet. After the last, it lets the held nodes restart.
+func (c *actionCall) undo() error {
+	for {
+		c.mu.Lock()
+		last := len(c.undos) - 1
+		undos := c.undos
+		c.mu.Unlock()
+		if last < 0 {
+			break
+		}
+		if err := c.call("the undo of action "+c.name, undos[last]); err != nil {
+			c.x.Test.Logf("explore: undoing %s failed: %v", c.name, err)
+			return err
+		}
+		c.mu.Lock()
+		c.undos = slices.Delete(c.undos, last, last+1)
+		c.mu.Unlock()
+	}
+	for _, e := range c.expected {
+		c.x.stopExpecting(e)
+	}
+	return nil
+}
+
+func (x *Executor) stopExpecting(e expectedExit) {
+	defer e.done()
+	m := e.member
+	m.lock()
+	defer m.unlock()
+	if x.Nodes.Running(m.name) && x.Nodes.PID(m.name) == e.pid { // its exit may yet come
+		x.apply(x.lasting, fault.Op{Kind: fault.Kill, Nodes: []string{m.name}})
+	}
+	m.holds--
+	m.stale = m.stale || !x.Nodes.Running(m.name)
+}
+
+// retryUndo undoes the last action, if that has failed before.
+func (x *Executor) retryUndo() error {
+	if x.operator.pending == nil {
+		return nil
+	}
+	if err := x.operator.pending.undo(); err != nil {
+		return err
+	}
+	x.operator.pending = nil
+	x.settle()
+	return nil
+}
+
+// finishActions insists on that undo, once all faults have healed.
+func (x *Executor) finishActions() {
+	c := x.operator.pending
+	if c == nil {
+		return
+	}
+	var err error
+	timeout := x.Test.Patiently(undoTimeout, func(ctx context.Context) bool {
+		x.poll(undoTimeout, 10*slowPoll, func() bool {
+			err = x.retryUndo()
+			return err == nil || ctx.Err() != nil
+		})
+		return err == nil || x.ctx.Err() != nil
+	})
+	if timeout != nil {
+		f := finding.Classify(finding.Timeout, timeout)
+		f.Signature = "action " + c.name + " cannot be undone"
+		x.fail(f, "action %s was not undone within %v after all faults had healed: %v", c.name, timeout, err)
+	}
+}

@@ -1,0 +1,80 @@
+// Package execute carries out the steps of a plan, each on a goroutine of its own. Every wait of a step has
+// a limit, so all faults end whatever the system does.
+//
+// It follows the life cycle of each kind in [fault.Kinds]. It knows the cluster, the clients and the test
+// only through a [Config], so it can run in fake time.
+package execute
+
+import (
+	"context"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/finding"
+)
+
+// A Config is what an [Executor] works with.
+type Config struct {
+	Functions
+	Targets    []string // the nodes that steps may act on, all of which are running
+	Seed       uint64
+	FileMisses map[string]int // see trial.Spec
+
+	Strict  *fault.Injector // its errors fail the trial
+	Lenient *fault.Injector // of the same cluster; its errors are only logged
+	Nodes   Nodes
+	Clients Clients
+	Test    Test
+}
+
+// Functions are those that the test has passed to Faults.
+type Functions struct {
+	Started NodeFunc // may be nil
+	Actions map[string]NodeFunc
+	Roles   []Role
+}
+
+// A NodeFunc does something to the named node.
+type NodeFunc func(ctx context.Context, node string) error
+
+// A Role is one that steps can target.
+type Role struct {
+	Name string
+	Find func(context.Context) (holder string, err error)
+}
+
+// Nodes are the processes of a cluster, by the names of their nodes.
+type Nodes interface {
+	Running(node string) bool
+	PID(node string) int
+	// Expect says that the exit of the current process is expected, if it comes before done.
+	Expect(node string) (done func())
+	// Crashed reports whether the node is down after an exit that decides the trial, unless the test
+	// goes on to expect it.
+	Crashed(node string) bool
+	// Confirm says that it is too late to expect that exit.
+	Confirm(node string)
+}
+
+// Clients are those of a trial's workloads and histories.
+type Clients interface {
+	// Counts returns how many operations have ended so far, and how many of them count as answers.
+	Counts() (operations, answers int)
+	// AwaitAnswers returns nil once there are n answers in all, or else ctx's error.
+	AwaitAnswers(ctx context.Context, n int) error
+
+	// These set their pace: see scope.Pace.
+	Limit() (end func())
+	Hurry() (end func())
+	Halt() (end func())
+	Refill()
+}
+
+// A Test is told what happens, from any goroutine.
+type Test interface {
+	Logf(format string, args ...any)
+	Fail(f finding.Finding, text string)
+	// Patiently calls wait with a context that expires after the limit, and again if the machine was
+	// overloaded. Unless wait returns true, the error is marked as a timeout, and completes "not within".
+	Patiently(limit time.Duration, wait func(context.Context) bool) error
+}

@@ -1,0 +1,138 @@
+package execute
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
+)
+
+// An Executor carries out the steps of one trial. Report and Calls are safe for concurrent use.
+type Executor struct {
+	Config
+	cluster faultplan.Cluster
+	members map[string]*member
+	roles   map[string]*role
+	able    map[string][]string // by kind: the nodes that steps may apply it to
+
+	lasting context.Context // ends with the trial
+	ctx     context.Context // ends the waits of all steps, once the trial has failed
+	stop    context.CancelFunc
+
+	operator operator
+	journal  journal
+	calls    sync.Map // see Calls
+
+	slowest atomic.Int64 // see Observe; in nanoseconds
+	active  atomic.Int64 // steps that have been triggered, and whose nodes are not back yet
+	begun   atomic.Int64 // steps that have been triggered
+}
+
+// New returns an Executor that works until ctx ends. The error says what is wrong with the name of a role.
+func New(ctx context.Context, c Config) (*Executor, error) {
+	x := &Executor{
+		Config: c, cluster: faultplan.Cluster{Nodes: c.Targets}, lasting: ctx, operator: operator{turn: newTurn()},
+		members: make(map[string]*member), roles: make(map[string]*role), able: make(map[string][]string),
+	}
+	for _, node := range c.Targets {
+		x.members[node] = &member{name: node, pid: c.Nodes.PID(node), turn: newTurn()}
+	}
+	for _, r := range c.Roles {
+		if err := x.cluster.CheckRole(r.Name); err != nil {
+			return nil, err
+		}
+		x.cluster.Roles = append(x.cluster.Roles, r.Name)
+		x.roles[r.Name] = &role{Role: r, turn: newTurn()}
+	}
+	x.ctx, x.stop = context.WithCancel(ctx)
+	return x, nil
+}
+
+// Explore executes steps that were drawn from a space of [Executor.Survey]. Then it tries each action that
+// has not succeeded, and is not proven, on the healed cluster.
+func (x *Executor) Explore(space faultplan.Space, steps []faultplan.Step, proven []string) {
+	x.able = space.Kinds
+	defer x.begin()()
+	x.run(steps)
+	// An action may hit any node, so none meets the loss of data.
+	if slices.ContainsFunc(steps, func(s faultplan.Step) bool { return faultplan.Harms(s.Kind) }) {
+		return
+	}
+	for _, action := range space.Actions {
+		if !slices.Contains(proven, action) {
+			x.prove(action, space.Clients)
+		}
+	}
+}
+
+// Replay executes steps that have each passed [Executor.Admit].
+func (x *Executor) Replay(steps []faultplan.Step) {
+	defer x.begin()()
+	x.run(steps)
+}
+
+// begin prepares for the first step. end follows the last.
+func (x *Executor) begin() (end func()) {
+	began, unlimit := time.Now(), x.Clients.Limit()
+	var watcher sync.WaitGroup
+	watcher.Go(x.watchCrashes)
+	for _, name := range x.cluster.Roles { // a step may first ask when there is no holder
+		x.holders(name)
+	}
+	return func() {
+		unlimit()
+		x.noteUntested(began)
+		x.stop()
+		watcher.Wait()
+	}
+}
+
+// noteUntested records what the faults since began could not test.
+func (x *Executor) noteUntested(began time.Time) {
+	if x.ctx.Err() != nil {
+		return
+	}
+	losesPower := func(k fault.Kind) bool { return k.Life.LosesPower && x.able[k.Name] != nil }
+	// Having files is not enough: a server may read its configuration there, and keep its data elsewhere.
+	wrote := func(node string) bool { return x.Lenient.Inventory(x.lasting, node).Modified.After(began) }
+	if slices.ContainsFunc(fault.Kinds, losesPower) && !slices.ContainsFunc(x.Targets, wrote) {
+		x.journal.leaveOut("loss of unsynced data: no node wrote to its own directory during the faults")
+	}
+}
+
+// decided reports whether more steps cannot change the trial's verdict. After a crash they would mostly wait
+// for operations that never come, and lengthen the plan.
+func (x *Executor) decided() bool {
+	return x.ctx.Err() != nil || slices.ContainsFunc(x.Targets, x.Nodes.Crashed)
+}
+
+// crashPoll is the time between two looks for crashes. A goroutine of the test that has made a node exit
+// has at least that long to expect it.
+const crashPoll = 500 * time.Millisecond
+
+// watchCrashes confirms the crashes that a restart after the steps would confirm anyway, so that nobody
+// waits for those steps. An action may expect an exit until it has been undone.
+func (x *Executor) watchCrashes() {
+	seen := make(map[string]bool)
+	for ; x.ctx.Err() == nil; x.sleep(crashPoll) {
+		for _, node := range x.Targets {
+			crashed := !x.operator.taken() && x.Nodes.Crashed(node) && x.Lenient.NeedsRestart(node)
+			if crashed && seen[node] {
+				x.Nodes.Confirm(node)
+			}
+			seen[node] = crashed
+		}
+	}
+}
+
+// fail fails the trial, and ends the steps.
+func (x *Executor) fail(f finding.Finding, format string, args ...any) {
+	x.Test.Fail(f, "explore: "+fmt.Sprintf(format, args...))
+	x.stop()
+}

@@ -1,0 +1,101 @@
+package execute
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+// A Report is what an Executor has done so far.
+type Report struct {
+	Steps   []faultplan.Step // as they are to be replayed: with the file patterns and the sites that they got
+	Results []trial.Step     // of each
+	Reached int              // the steps after so many did not even wait for their triggers
+	Hits    map[string]int64 // by action that had a step: the calls that succeeded
+	Excuses []excuse.Use
+	LeftOut []string // what the faults could not test, each with the reason
+}
+
+// Report can also be called while steps are running, in case they never end.
+func (x *Executor) Report() Report {
+	x.journal.mu.Lock()
+	defer x.journal.mu.Unlock()
+	r := x.journal.report
+	r.Steps, r.Results, r.Hits = slices.Clone(r.Steps), slices.Clone(r.Results), maps.Clone(r.Hits)
+	r.Excuses, r.LeftOut = slices.Clone(r.Excuses), slices.Clone(r.LeftOut)
+	for i := range r.Steps {
+		if args := &r.Steps[i].Args; args.Files == faultplan.AnyFile { // it has not chosen its files
+			args.Files = ""
+		}
+	}
+	return r
+}
+
+// A journal is the Report that concurrent steps write to.
+type journal struct {
+	mu     sync.Mutex
+	report Report
+}
+
+func (j *journal) update(change func(*Report)) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	change(&j.report)
+}
+
+// add appends steps, and returns the index of the first.
+func (j *journal) add(steps []faultplan.Step) (first int) {
+	j.update(func(r *Report) {
+		first = len(r.Steps)
+		r.Steps = append(r.Steps, steps...)
+		r.Results = append(r.Results, make([]trial.Step, len(steps))...)
+	})
+	return first
+}
+
+func (j *journal) miss(step int, why string) {
+	j.update(func(r *Report) { r.Results[step].Missed = why })
+}
+
+func (j *journal) hit(action string, hits int64) {
+	j.update(func(r *Report) {
+		if r.Hits == nil {
+			r.Hits = make(map[string]int64)
+		}
+		r.Hits[action] += hits
+	})
+}
+
+func (j *journal) excuse(e *excuse.Excuse, subject string, err error) {
+	use := e.Once(subject, trial.Text(err.Error()))
+	j.update(func(r *Report) { r.Excuses = append(r.Excuses, use) })
+}
+
+func (j *journal) leaveOut(what string) {
+	j.update(func(r *Report) { r.LeftOut = append(r.LeftOut, what) })
+}
+
+// park records the goroutines that a step has parked. A step without sites gets theirs, so that a replay parks
+// goroutines there again.
+func (j *journal) park(step int, all []preempt.Parked) {
+	var last []preempt.Parked
+	var sites []string
+	for _, g := range all {
+		last = slices.DeleteFunc(last, func(earlier preempt.Parked) bool { return earlier.Name == g.Name })
+		last = append(last, g)
+		if !slices.Contains(sites, g.Where()) {
+			sites = append(sites, g.Where())
+		}
+	}
+	j.update(func(r *Report) {
+		r.Results[step].Parked = last
+		if s := &r.Steps[step]; s.Sites == nil {
+			s.Sites, s.Args.Fraction, s.Args.Rare = sites, 0, false
+		}
+	})
+}

@@ -1,0 +1,127 @@
+package execute
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/finding"
+)
+
+const (
+	// startedTimeout limits a call of the function of Started.
+	startedTimeout = 30 * time.Second
+	// damagedTimeout limits the start of a node with damaged files, which may never become ready.
+	damagedTimeout = 5 * time.Second
+)
+
+// A member is a node that steps act on. Steps overlap, so a node restarts only when the last one that
+// keeps it down has been undone.
+type member struct {
+	name string
+	turn // guards the node's process, and the fields below
+
+	pid       int  // of the last process that the test or the function of Started has set up
+	holds     int  // steps that keep it from restarting
+	stale     bool // it has to restart even if it runs
+	unstarted bool // the function of Started has failed, which other faults may explain
+}
+
+// release ends one hold on a node. With stale, that restarts even if it runs.
+func (x *Executor) release(m *member, stale bool) {
+	m.lock()
+	defer m.unlock()
+	m.holds--
+	m.stale = m.stale || stale
+	x.restart(m)
+}
+
+// restart brings a node back if no step keeps it down. m is locked.
+func (x *Executor) restart(m *member) {
+	if m.holds == 0 && (m.stale || x.Lenient.NeedsRestart(m.name)) && x.ctx.Err() == nil {
+		x.start(m, fault.Op{Kind: fault.Restart, Nodes: []string{m.name}})
+	}
+}
+
+// start restarts or replaces a node, and then what ran on it. m is locked.
+func (x *Executor) start(m *member, op fault.Op) {
+	ctx := x.lasting
+	damaged := op.Kind == fault.Restart && x.Lenient.Harm(m.name) == fault.Damaged
+	if damaged {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, x.paced(damagedTimeout))
+		defer cancel()
+	}
+	m.stale, m.unstarted = false, false
+	began, alone := time.Now(), x.active.Load() <= 1
+	_, ok := x.apply(ctx, op)
+	if ok && alone { // otherwise it may have waited for another fault to end
+		x.Observe(time.Since(began))
+	}
+	if ok && x.Started != nil {
+		x.startWhatRan(ctx, m, damaged)
+	}
+}
+
+// startWhatRan calls the function of Started for a node's new process. m is locked.
+func (x *Executor) startWhatRan(ctx context.Context, m *member, damaged bool) {
+	m.pid = x.Nodes.PID(m.name)
+	ctx, cancel := context.WithTimeout(ctx, startedTimeout)
+	defer cancel()
+	active, begun := x.active.Load(), x.begun.Load()
+	switch err := x.call("the Started function", func() error { return x.Started(ctx, m.name) }); {
+	case err == nil, err == errPanicked:
+	case damaged:
+		x.journal.excuse(excuse.DamagedNode, "", fmt.Errorf("%s: %w", m.name, err))
+		x.Test.Logf("explore: the Started function failed on %s; the trial continues, because the node's files are damaged: %v", m.name, err)
+	case active > 1 || x.begun.Load() > begun:
+		m.unstarted = true
+		x.journal.excuse(excuse.StartDuringFaults, "", fmt.Errorf("%s: %w", m.name, err))
+		x.Test.Logf("explore: the Started function failed on %s during other faults, and will be retried when they have healed: %v", m.name, err)
+	default:
+		f := finding.Finding{Kind: finding.Violation, Signature: "a node does not start again"}
+		if ctx.Err() != nil {
+			f.Kind = finding.Timeout
+		}
+		x.fail(f, "the Started function failed on %s: %v", m.name, err)
+	}
+}
+
+// revive restarts the nodes that are still down when all steps have been undone, all at once: none may
+// become ready without the others. A damaged node has had its try.
+func (x *Executor) revive() {
+	var wg sync.WaitGroup
+	for _, m := range x.members {
+		if x.Lenient.Harm(m.name) != fault.Damaged {
+			wg.Go(func() {
+				m.lock()
+				defer m.unlock()
+				m.stale = m.unstarted
+				x.restart(m)
+			})
+		}
+	}
+	wg.Wait()
+}
+
+// settle restarts the nodes that an action has left down, and starts again what ran on those that it has
+// restarted itself.
+func (x *Executor) settle() {
+	var wg sync.WaitGroup
+	for _, m := range x.members {
+		wg.Go(func() {
+			m.lock()
+			defer m.unlock()
+			if x.Lenient.Harm(m.name) != fault.Damaged {
+				x.restart(m)
+			}
+			if x.Started != nil && x.Nodes.Running(m.name) && x.Nodes.PID(m.name) != m.pid && x.ctx.Err() == nil {
+				x.startWhatRan(x.lasting, m, false)
+			}
+		})
+	}
+	wg.Wait()
+}

@@ -1,0 +1,191 @@
+package execute
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/faultplan"
+)
+
+// A step is one of the plan that is being executed.
+type step struct {
+	faultplan.Step
+	index  int   // in the plan
+	across *step // that it lasts across; may be nil
+
+	// These tell other steps how far it is.
+	triggered, injected, undoing, healed context.Context
+	trigger, inject, undo, heal          context.CancelFunc
+}
+
+// run adds steps to the plan, and executes them. When it returns, the cluster has been healed.
+func (x *Executor) run(planned []faultplan.Step) {
+	first, began := x.journal.add(planned), time.Now()
+	steps := make([]step, len(planned))
+	for i := range steps {
+		s := &steps[i]
+		s.Step, s.index = planned[i], first+i
+		s.healed, s.heal = context.WithCancel(x.ctx)
+		s.undoing, s.undo = context.WithCancel(s.healed)
+		s.injected, s.inject = context.WithCancel(s.undoing)
+		s.triggered, s.trigger = context.WithCancel(s.injected)
+		if s.Across && i+1 < len(steps) && !planned[i+1].Healed { // which would wait for this one
+			s.across = &steps[i+1]
+		}
+	}
+	var wg sync.WaitGroup
+	for i := range steps {
+		wg.Go(func() {
+			s := &steps[i]
+			defer s.heal()
+			x.sleep(time.Duration(s.At) - time.Since(began))
+			if x.awaitTrigger(s, steps[:i]) {
+				x.execute(s)
+			} else {
+				x.journal.miss(s.index, "not reached")
+			}
+		})
+	}
+	wg.Wait()
+	x.revive()
+	x.finishActions()
+}
+
+// awaitTrigger reports whether the trial is still undecided when a step's time has come.
+func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
+	if s.With && len(earlier) > 0 {
+		<-earlier[len(earlier)-1].triggered.Done()
+	}
+	if s.Then && len(earlier) > 0 {
+		<-earlier[len(earlier)-1].injected.Done()
+	}
+	if s.Healed {
+		for i := range earlier {
+			<-earlier[i].healed.Done()
+		}
+	}
+	if x.decided() {
+		return false
+	}
+	// Already now: the operations that it waits for may be what causes a crash.
+	x.journal.update(func(r *Report) { r.Reached = max(r.Reached, s.index+1) })
+	x.expect(s.On, fastPoll)()
+	x.sleep(time.Duration(s.After))
+	s.trigger()
+	return !x.decided()
+}
+
+// execute injects the fault of a step that has been triggered, and undoes it.
+func (x *Executor) execute(s *step) {
+	x.Clients.Refill() // the fault is to meet operations
+	if s.Args.Files == faultplan.AnyFile {
+		s.Args.Files = x.pattern(s)
+		x.journal.update(func(r *Report) { r.Steps[s.index].Args.Files = s.Args.Files })
+	}
+	nodes := slices.DeleteFunc(x.resolve(s.Nodes), func(node string) bool { return !slices.Contains(x.able[s.Kind], node) })
+	ops := x.ops(s.Step, nodes, x.resolve(s.Peers))
+	if ops == nil {
+		x.Test.Logf("explore: step %d skipped, because no node matches its target: %s", s.index+1, s.Text(s.index))
+		x.journal.miss(s.index, "skipped: no target")
+		return
+	}
+	x.Test.Logf("explore: step %d: %s", s.index+1, s.Text(s.index))
+	x.begun.Add(1)
+	x.active.Add(1)
+	defer x.active.Add(-1)
+
+	switch s.Kind {
+	case fault.Action:
+		x.act(s, nodes)
+	case fault.Preempt:
+		x.preempt(s, ops)
+	default:
+		x.injectAll(s, ops)
+	}
+}
+
+// pattern draws the files of a step from those that the nodes have had so far. Each pattern is as likely as
+// any other, however rarely it is written, unless steps have only waited for it in vain.
+func (x *Executor) pattern(s *step) (chosen string) {
+	r, sizes := rand.New(rand.NewPCG(x.Seed, uint64(2+s.index))), x.inventory().Files
+	sum := 0.0
+	for _, p := range slices.Sorted(maps.Keys(sizes)) {
+		weight := 1 / float64(1+x.FileMisses[p])
+		if faultplan.Harms(s.Kind) { // any byte is as likely to rot as any other
+			weight = float64(sizes[p])
+		}
+		sum += weight
+		if r.Float64()*sum < weight {
+			chosen = p
+		}
+	}
+	return chosen
+}
+
+// injectAll applies the ops of a step, and undoes them. Its targets are independent of each other: one may
+// be restarting, and wait for another to be back.
+func (x *Executor) injectAll(s *step, ops []fault.Op) {
+	armed := fault.LifeOf(s.Kind).Armed
+	var injected atomic.Int64
+	var effective atomic.Bool
+	var wg sync.WaitGroup
+	for _, op := range ops {
+		wg.Go(func() {
+			until := x.expect(s.Until, slowPoll)
+			undo, ok := x.inject(s, op)
+			defer x.Clients.Refill()
+			defer undo()
+			last := injected.Add(1) == int64(len(ops))
+			if last || ok && armed { // of armed faults, the first that fires lets the next step go
+				s.inject()
+			}
+			if ok {
+				effective.Store(true)
+				until()
+				x.sleep(time.Duration(s.For))
+				s.undo() // not later: a restart may need a goroutine that is parked across it
+			}
+		})
+	}
+	wg.Wait()
+	switch {
+	case effective.Load():
+	case armed:
+		x.journal.miss(s.index, "never fired")
+	default:
+		x.journal.miss(s.index, "skipped: its nodes were down or restarting")
+	}
+}
+
+// ops returns what a step amounts to on some nodes; nil if it is nothing.
+func (x *Executor) ops(s faultplan.Step, nodes, peers []string) (ops []fault.Op) {
+	op := fault.Op{Kind: s.Kind, Args: s.Args, Sites: s.Sites, Overlay: fault.Lookup(s.Kind).Layer != fault.Process}
+	switch {
+	case len(nodes) == 0:
+	case faultplan.OnLinks(s.Kind):
+		op.Nodes, op.Peers, op.Both = nodes, peers, s.Both
+		if len(peers) > 1 || len(peers) == 1 && !slices.Equal(nodes, peers) {
+			ops = append(ops, op)
+		}
+	case s.Kind == fault.Partition:
+		op.Nodes, op.Sides = x.Targets, [][]string{nodes}
+		if len(nodes) < len(op.Nodes) {
+			ops = append(ops, op)
+		}
+	default:
+		if s.Kind == fault.Isolate {
+			op.Peers = x.Targets
+		}
+		for _, node := range nodes {
+			op.Nodes = []string{node}
+			ops = append(ops, op)
+		}
+	}
+	return ops
+}

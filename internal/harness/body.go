@@ -1,0 +1,173 @@
+package harness
+
+import (
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/stack"
+)
+
+// goroutines are those that run a trial's body and its cleanups: more than one if some were abandoned.
+type goroutines struct {
+	returned atomic.Bool // the body has
+	exiting  atomic.Bool // FailNow or Skip has been called
+
+	mu       sync.Mutex
+	latest   string // its ID
+	users    int    // of the trial's name and directory
+	cleanups []cleanup
+	closed   bool // the trial has its result
+}
+
+type cleanup struct {
+	f  func()
+	at []uintptr
+}
+
+func (g *goroutines) join() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.users++
+}
+
+// takeOver makes the calling goroutine the one that runs the cleanups, and returns its ID.
+func (g *goroutines) takeOver() string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.latest = stack.ID()
+	return g.latest
+}
+
+func (g *goroutines) current() string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.latest
+}
+
+// nextCleanup takes the last cleanup. A goroutine that was abandoned leaves them to its successor until the
+// trial is over.
+func (g *goroutines) nextCleanup(goroutine string) (c cleanup, ok bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	last := len(g.cleanups) - 1
+	if last < 0 || goroutine != g.latest && !g.closed {
+		return c, false
+	}
+	c, g.cleanups = g.cleanups[last], g.cleanups[:last]
+	return c, true
+}
+
+// close says that the trial is over, and reports whether its body has returned.
+func (g *goroutines) close() (returned bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.closed = true
+	return g.returned.Load()
+}
+
+// leave undoes a join. It frees the trial's name and directory when nothing of the trial runs any more. Until
+// then, an abandoned body must not be mistaken for an ordinary test or for another trial.
+func (t *Trial) leave() {
+	g := &t.goroutines
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.users--
+	if g.users == 0 {
+		t.files.remove()
+		t.scope.End()
+	}
+}
+
+// start runs body, unless it is nil, and then the cleanups, on a new goroutine.
+func (t *Trial) start(body func(*Trial)) (done <-chan struct{}) {
+	ended := make(chan struct{})
+	t.goroutines.join()
+	go func() {
+		defer close(ended)
+		defer t.leave()
+		defer t.cleanUp(t.goroutines.takeOver())
+		defer t.cancel()
+		if body != nil {
+			t.guard(func() {
+				body(t)
+				t.goroutines.returned.Store(true)
+			})
+		}
+	}()
+	return ended
+}
+
+// Cleanup registers a function to be called when the trial ends.
+func (t *Trial) Cleanup(f func()) {
+	g, at := &t.goroutines, programCounters()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.cleanups = append(g.cleanups, cleanup{f, at})
+}
+
+// cleanUp runs the cleanups, the last first.
+func (t *Trial) cleanUp(goroutine string) {
+	if t.aborted.Err() != nil {
+		t.transcript.noteAbort()
+	}
+	c, ok := t.goroutines.nextCleanup(goroutine)
+	if !ok {
+		return
+	}
+	t.callers.behalf.Store(&c.at)
+	defer t.cleanUp(goroutine) // also after FailNow
+	t.guard(c.f)
+}
+
+// guard calls f, and makes a failure of a panic.
+func (t *Trial) guard(f func()) {
+	returned := false
+	defer func() {
+		if v := recover(); v != nil {
+			at := panicSite()
+			t.fail(at, fmt.Sprintf("panic: %v\n%s", v, debug.Stack()), finding.Finding{Kind: finding.Assertion, Signature: "panic at " + at}, nil)
+		} else if !returned && !t.goroutines.exiting.Load() {
+			t.fail("", "the trial's goroutine exited, probably because it called Fatal or Skip on the enclosing test: inside a trial, use the *explore.T", mistake, nil)
+		}
+	}()
+	f()
+	returned = true
+}
+
+// FailNow fails the trial unless it has failed, and ends the calling goroutine.
+func (t *Trial) FailNow() {
+	if !t.Failed() {
+		t.Error("failed")
+	}
+	t.exit()
+}
+
+// Skip logs why the trial is skipped, and ends the calling goroutine.
+func (t *Trial) Skip(reason string) {
+	at := t.Caller()
+	t.Log(at, reason)
+	t.transcript.skip(withPlace(at, reason))
+	t.exit()
+}
+
+// Refuse ends the trial as unusable, for a mistake of the test. It does not return.
+func (t *Trial) Refuse(format string, args ...any) {
+	t.fail(t.Caller(), fmt.Sprintf(format, args...), mistake, nil)
+	t.exit()
+}
+
+// misfit is Refuse for a part of the replayed plan.
+func (t *Trial) misfit(part trial.Misfit, format string, args ...any) {
+	t.fail(t.Caller(), fmt.Sprintf(format, args...), mistake, &part)
+	t.exit()
+}
+
+func (t *Trial) exit() {
+	t.goroutines.exiting.Store(true)
+	runtime.Goexit()
+}

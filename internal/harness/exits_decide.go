@@ -1,0 +1,74 @@
+package harness
+
+import (
+	"time"
+
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+// This file finds the moment at which a crash has decided its trial. That is not always the moment of the
+// crash: a test may make a node exit, and call Node.Wait only afterwards.
+
+// How long one of dist's waits may get no answer behind a crash, before it is too late to expect that crash.
+const (
+	maxStall  = 5 * time.Second // covers a failover
+	maxOutage = time.Second     // if no node is running
+)
+
+// decisive returns an exit that fails the trial, whatever the test does next.
+func (x *exits) decisive() (_ trial.Exit, ok bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, e := range x.all {
+		atBest := e.Exit
+		atBest.Expected = e.Expected || !e.final
+		if judge.Decisive(atBest, x.known) {
+			return e.Exit, true
+		}
+	}
+	return trial.Exit{}, false
+}
+
+// Crashed implements execute.Nodes.
+func (x *exits) Crashed(node string) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.crashed(x.process(node))
+}
+
+func (x *exits) crashed(p *process) bool {
+	return p.exit != nil && judge.Decisive(p.exit.Exit, x.known)
+}
+
+// Confirm implements execute.Nodes.
+func (x *exits) Confirm(node string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if e := x.process(node).exit; e != nil {
+		e.final = true
+	}
+}
+
+// watch confirms the crashes behind which the trial has stalled. It is to be called often, with whether dist
+// is waiting for the system, and how many answers the clients have had.
+func (x *exits) watch(waiting bool, answers int) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	var crashes []*exit
+	limit := maxOutage
+	for _, p := range x.latest {
+		if p.exit == nil {
+			limit = maxStall
+		} else if x.crashed(p) {
+			crashes = append(crashes, p.exit)
+		}
+	}
+	if !waiting || answers != x.answers || crashes == nil {
+		x.answers, x.moved = answers, time.Now()
+	} else if time.Since(x.moved) >= limit {
+		for _, e := range crashes {
+			e.final = true
+		}
+	}
+}

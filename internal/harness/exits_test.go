@@ -1,0 +1,84 @@
+package harness
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// crashed returns the exits of a trial with the nodes a and b, some of which have crashed.
+func crashed(nodes ...string) *exits {
+	x := newExits(nil)
+	x.Spawned("a")
+	x.Spawned("b")
+	x.Leased("cluster")
+	for _, node := range nodes {
+		x.Exited(crash("cluster", node))
+	}
+	return x
+}
+
+func crash(cluster, node string) lease.Ending {
+	d := diagnostics.Diagnose(diagnostics.Failure{Phase: diagnostics.PhaseStop, Exit: &diagnostics.Exit{Code: 1}})
+	return lease.Ending{Cluster: cluster, Node: node, Exit: &supervisor.Exit{Verdict: supervisor.Crashed}, Diagnosis: d}
+}
+
+func TestWhenACrashDecides(t *testing.T) {
+	const never = time.Minute
+	for _, test := range []struct {
+		name     string
+		crashed  []string
+		then     func(*exits)
+		waiting  bool
+		answered int // each tick
+		want     time.Duration
+	}{
+		{name: "no crash", waiting: true, want: never},
+		{name: "the test is busy, and may yet call Wait", crashed: []string{"a"}, want: never},
+		{name: "clients are served", crashed: []string{"a"}, waiting: true, answered: 1, want: never},
+		{name: "a wait stalls", crashed: []string{"a"}, waiting: true, want: maxStall},
+		{name: "no node is left", crashed: []string{"a", "b"}, waiting: true, want: maxOutage},
+		{name: "expected", crashed: []string{"a"}, then: func(x *exits) { x.Expect("a")() }, waiting: true, want: never},
+		{name: "restarted", crashed: []string{"a"}, then: func(x *exits) { x.Spawned("a") }},
+		{name: "expected too late", crashed: []string{"a"}, then: func(x *exits) {
+			x.Confirm("a")
+			x.Expect("a")()
+		}},
+		{name: "only an earlier process was expected", waiting: true, want: maxStall, then: func(x *exits) {
+			x.Expect("a")
+			x.Spawned("a")
+			x.Exited(crash("cluster", "a"))
+		}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			x, began := crashed(test.crashed...), time.Now()
+			if test.then != nil {
+				test.then(x)
+			}
+			for answers := 0; time.Since(began) < never; answers += test.answered {
+				x.watch(test.waiting, answers)
+				if _, ok := x.decisive(); ok {
+					break
+				}
+				time.Sleep(tickEvery)
+			}
+			if got := time.Since(began); got != test.want {
+				t.Errorf("%s: decided after %v, want %v", test.name, got, test.want)
+			}
+		})
+	}
+}
+
+func TestCrashWhileOthersStart(t *testing.T) {
+	x := newExits(nil)
+	x.Exited(crash("given up", "a"))
+	x.Exited(crash("cluster", "b"))
+	x.Leased("cluster")
+	if got := x.Review(); len(got) != 1 || got[0].Node != "b" || !got[0].Fails || len(x.list()) != 2 {
+		t.Errorf("the problems are %+v, want only the crash in the trial's own cluster; the exits: %+v", got, x.list())
+	}
+}

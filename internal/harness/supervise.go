@@ -1,0 +1,132 @@
+package harness
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/sys/load"
+)
+
+// tickEvery is the time between two looks at a running trial.
+const tickEvery = 100 * time.Millisecond
+
+// supervise runs the body and the cleanups. It aborts them when ctx ends, at the trial's deadline, or when an
+// exit has decided the trial. Whatever is still stuck abortGrace later is left behind, and a new goroutine
+// runs the remaining cleanups. The result has only what a trial that was cut off was doing.
+func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Result) {
+	hang := hangWatch{load: t.scope.Measure(t.spec.Limit), rounds: 1}
+	defer hang.load.Stop()
+	tick := time.NewTicker(tickEvery)
+	defer tick.Stop()
+	done, cutOff, alive := t.start(body), ctx.Done(), time.Now()
+	for {
+		select {
+		case <-done:
+			return r
+		case <-cutOff:
+			if age := time.Since(t.began); age > trial.MinStuck {
+				r.Starved, r.Stack = t.scope.Load(age/2) == load.Starved, t.Stack()
+			}
+			t.abort(context.Cause(ctx))
+			cutOff, alive = nil, time.Now()
+		case <-tick.C:
+		}
+		_, inRuntime := t.scope.Due()
+		t.phases.update(inRuntime)
+		switch {
+		case inRuntime: // which has its own limits
+			alive = time.Now()
+		case t.aborted.Err() == nil:
+			t.exits.watch(t.scope.IsWaiting(), t.scope.Tally.Counts().Answers)
+			t.abortIfDecided()
+			t.abortIfHung(&hang)
+			alive = time.Now()
+		case time.Since(alive) > abortGrace:
+			done, alive = t.start(nil), time.Now()
+		}
+	}
+}
+
+// abortIfDecided ends the waits of a body whose trial an exit has decided. The cluster reports that exit
+// when it is released.
+func (t *Trial) abortIfDecided() {
+	if e, ok := t.exits.decisive(); ok && t.ctx.Err() == nil {
+		t.transcript.doom(diskFull())
+		t.Log("", fmt.Sprintf("explore: ending the trial early, because of %s: %s", e.Node, e.Summary))
+		t.abort(errDecided)
+	}
+}
+
+// A hangWatch gives a trial its limit again if the machine was overloaded.
+type hangWatch struct {
+	load   *load.Watch
+	rounds int
+}
+
+func (t *Trial) abortIfHung(w *hangWatch) {
+	limit := t.spec.Limit
+	if time.Since(t.Deadline()) <= time.Duration(w.rounds-1)*limit {
+		return
+	}
+	state := w.load.Judge(limit)
+	if state == load.Starved && w.rounds < eventually.MaxRounds {
+		w.rounds++
+		return
+	}
+	t.fail("", fmt.Sprintf("the trial did not finish within %v\n%s", time.Duration(w.rounds)*limit, t.Stack()),
+		finding.Finding{Kind: finding.Timeout, Load: state, Signature: "the trial hangs"}, nil)
+	t.abort(errHung)
+}
+
+// Stack shows what a trial that may be hung is doing: the trace of its goroutine, or of the functions of the
+// test that Faults is waiting for.
+func (t *Trial) Stack() string {
+	var traces []string
+	for _, c := range t.faults.calls() {
+		traces = append(traces, c.What+" has not returned: it has to when its context ends\n"+stack.Of(c.Goroutine))
+	}
+	if traces == nil {
+		return stack.Of(t.goroutines.current())
+	}
+	return strings.Join(traces, "\n")
+}
+
+// phases tells a search what a trial is doing.
+type phases struct {
+	tell func(trial.Phase)
+
+	mu        sync.Mutex
+	body      trial.Phase
+	inRuntime bool
+}
+
+// enter says that the body has begun a phase.
+func (p *phases) enter(phase trial.Phase) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.body, p.inRuntime = phase, false
+	p.tell(phase)
+}
+
+// update says whether the runtime is starting or stopping the cluster.
+func (p *phases) update(inRuntime bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case inRuntime == p.inRuntime:
+	case !inRuntime:
+		p.tell(p.body)
+	case p.body == trial.Preparing:
+		p.tell(trial.Starting)
+	default:
+		p.tell(trial.Stopping)
+	}
+	p.inRuntime = inRuntime
+}

@@ -1,0 +1,130 @@
+// Package harness runs one trial in the test's process: it turns a trial.Spec into a trial.Result. It is what
+// is behind explore.T, and collects the trial's messages, choices, steps and exits.
+package harness
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session"
+)
+
+// A Test is what the trials of one call of explore.Run have in common.
+type Test struct {
+	Name         string
+	Deadline     time.Time // of -timeout; zero if there is none
+	Instrumented bool      // the configuration asks for preemptions of some nodes
+	Body         func(*Trial)
+}
+
+// A Trial is one run of a Test's body. It is safe for concurrent use.
+type Trial struct {
+	spec         trial.Spec
+	instrumented bool
+	began        time.Time
+	scope        *scope.Scope
+
+	aborted context.Context // ends when the trial has to stop, cleanups included
+	abort   context.CancelCauseFunc
+	ctx     context.Context // ends with the body
+	cancel  context.CancelFunc
+
+	phases     phases
+	goroutines goroutines
+	callers    callers
+	transcript transcript
+	choices    choices
+	faults     faults
+	exits      *exits
+	files      files
+}
+
+const (
+	// defaultLimit is longer than all the default limits of Workload.Check together.
+	defaultLimit = 5 * time.Minute
+	// abortGrace is how long a body or cleanup may go on after its trial was aborted.
+	abortGrace = time.Second
+	// abortMargin is what a trial leaves of -timeout for its cleanups and the report.
+	abortMargin = 2 * time.Second
+)
+
+// The reasons for which a trial aborts itself.
+var (
+	errHung    = errors.New("the trial timed out")
+	errDecided = errors.New("a node has failed the trial")
+)
+
+// Run is a [trial.Runner]. It runs the body once, with a cluster of its own, and returns when its cleanups
+// have run. A body that does not return after an abort is abandoned.
+func (test Test) Run(ctx context.Context, s trial.Spec, enter func(trial.Phase)) trial.Result {
+	s.Limit = cmp.Or(s.Limit, defaultLimit)
+	if !test.Deadline.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, test.Deadline.Add(-abortMargin))
+		defer cancel()
+	}
+	if ctx.Err() != nil {
+		return trial.Result{Plan: s.Plan, Aborted: true}
+	}
+	t := &Trial{spec: s, instrumented: test.Instrumented, began: time.Now(), exits: newExits(s.Known)}
+	t.phases.tell = enter
+	t.choices.load(s)
+	// The body's context has no deadline: a wait that is cut short by one would look like a failure.
+	t.aborted, t.abort = context.WithCancelCause(context.Background())
+	defer t.abort(nil)
+	t.ctx, t.cancel = context.WithCancel(t.aborted)
+	t.scope = scope.Begin(scope.Trial{Name: test.Name + "/" + s.Name, Seed: s.Plan.Seed, Limit: s.Limit, Discard: s.Discard, Aborted: t.aborted, Log: t.messages})
+	session.Witness.Set(t.scope, t.exits)
+	t.goroutines.join()
+	defer t.leave()
+
+	due := t.Deadline()
+	r := t.supervise(ctx, test.Body)
+	r.Setup = t.Deadline().Sub(due)
+	r.Took = time.Since(t.began) - r.Setup
+	t.conclude(&r)
+	return r
+}
+
+// conclude completes the result of a trial whose cleanups have run.
+func (t *Trial) conclude(r *trial.Result) {
+	returned := t.goroutines.close()
+	t.transcript.close()
+	t.transcript.report(r)
+	r.Exits = t.exits.list()
+
+	counts := t.scope.Tally.Counts()
+	r.Operations, r.Served, r.Hits, r.Limits = counts.Operations, counts.Answers > 0, counts.Hits, counts.Limits
+	r.Sometimes, r.Reached = counts.Sometimes, counts.Reached
+	for _, e := range excuse.Table {
+		if n := counts.Excuses[e]; n > 0 {
+			r.Excuses = append(r.Excuses, excuse.Use{Name: e.Name, Count: n})
+		}
+	}
+
+	r.Plan = t.spec.Plan
+	if !t.spec.Replay {
+		r.Plan.Partial = !returned || t.Failed()
+	}
+	t.faults.report(r, t.spec.Replay)
+	t.choices.report(r)
+	r.Artifacts = t.closeArtifacts(*r)
+	t.files.remove()
+}
+
+// Name returns the name of the test, a slash, and the name of the trial.
+func (t *Trial) Name() string { return t.scope.Name }
+
+// Context returns a context that ends with the body, or when the trial is aborted.
+func (t *Trial) Context() context.Context { return t.ctx }
+
+// Deadline returns the time at which the trial fails as hung.
+func (t *Trial) Deadline() time.Time {
+	deadline, _ := t.scope.Due()
+	return deadline
+}

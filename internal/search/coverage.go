@@ -1,0 +1,98 @@
+package search
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+// coverage sums up what trials have tested.
+type coverage struct {
+	operations int
+	exposed    int               // operations during Faults
+	hits       map[string]int64  // by kind or action, of those that were planned or injected
+	uncounted  flags             // kinds that were injected where hits cannot be counted
+	planned    flags             // kinds and actions of steps
+	failed     map[string]string // by action: the error of the last step in which it did not succeed
+	idle       map[int]int       // by index: in how many trials that step did not hit
+	leftOut    flags
+	limits     flags
+	sometimes  flags
+	reached    flags // by node
+}
+
+func newCoverage() coverage {
+	return coverage{
+		hits: map[string]int64{}, failed: map[string]string{}, idle: map[int]int{},
+		uncounted: flags{}, planned: flags{}, leftOut: flags{}, limits: flags{}, sometimes: flags{}, reached: flags{},
+	}
+}
+
+func (c *coverage) cover(r trial.Result) {
+	c.operations += r.Operations
+	c.exposed += r.Exposed
+	for _, step := range r.Plan.Steps {
+		c.hits[step.Name()] += 0 // also if its trigger never fired
+		c.planned.set(step.Name())
+	}
+	for i, step := range r.Steps {
+		if step.Note() != "" {
+			c.idle[i]++
+		}
+		if step.Failed != "" {
+			c.failed[r.Plan.Steps[i].Action] = step.Failed
+		}
+	}
+	for kind, n := range r.Hits {
+		c.hits[kind] += max(n, 0)
+		if n < 0 {
+			c.uncounted.set(kind)
+		}
+	}
+	c.leftOut.set(r.LeftOut...)
+	c.limits.set(r.Limits...)
+	c.sometimes.merge(r.Sometimes)
+	c.reached.merge(r.Reached)
+}
+
+// missedAll reports whether there were faults, and none has hit. If there were steps, only they count:
+// the test's own faults may be a mere setting, such as a faster clock.
+func (c *coverage) missedAll() bool {
+	for kind, n := range c.hits {
+		if (n > 0 || c.uncounted[kind]) && (c.planned[kind] || len(c.planned) == 0) {
+			return false
+		}
+	}
+	return len(c.hits) > 0
+}
+
+// brokenAction returns an action that has been called and has never succeeded; "" if there is none.
+func (c *coverage) brokenAction() string {
+	for _, action := range slices.Sorted(maps.Keys(c.failed)) {
+		if c.hits[action] == 0 {
+			return action
+		}
+	}
+	return ""
+}
+
+// flags say of each name whether something has held at least once.
+type flags map[string]bool
+
+func (f flags) set(names ...string) {
+	for _, name := range names {
+		f[name] = true
+	}
+}
+
+func (f flags) merge(other flags) {
+	for name, held := range other {
+		f[name] = f[name] || held
+	}
+}
+
+// names returns, in order, those for which it has held, or those for which it never has.
+func (f flags) names(held bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), func(name string) bool { return f[name] != held })
+}

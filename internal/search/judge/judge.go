@@ -1,0 +1,142 @@
+// Package judge derives the verdict on a trial from its result. Its functions are pure, and all that they
+// forgive is a row of package excuse.
+package judge
+
+import (
+	"slices"
+
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sys/load"
+)
+
+// A Verdict is how a trial, or a series of them, has ended.
+type Verdict int
+
+// The verdicts.
+const (
+	Passed   Verdict = iota
+	Failed           // the system has misbehaved
+	Unknown          // there is an excuse for what went wrong
+	Known            // it has failed in a way that the user has accepted for now
+	Skipped          // by the body, or because the configuration says so
+	Unusable         // a mistake of the test, a cluster that cannot start, or a plan that does not fit
+	Canceled         // the context ended, or -timeout came near, before there was a verdict
+)
+
+func (v Verdict) String() string {
+	return [...]string{"passed", "failed", "unknown", "known", "skipped", "unusable", "cut off"}[v]
+}
+
+// A Judgment is the verdict on a trial, and its reason.
+type Judgment struct {
+	Verdict  Verdict
+	Excuse   *excuse.Excuse // of an Unknown or Known verdict
+	Failure  trial.Failure  // that decided the verdict
+	TimedOut bool           // it failed by a timeout under an unknown load, so only a rerun can tell
+	Forgiven []excuse.Use   // parts of the trial
+
+	symptoms []string // the signatures of the violations that Failure reports, unless they are known
+}
+
+// Resembles reports whether two failures are probably the same bug. One bug may show as several anomalies, of
+// which a run has only some: replicas that have diverged do not always serve a stale read.
+func (j Judgment) Resembles(other Judgment) bool {
+	return j.Failure.Signature == other.Failure.Signature ||
+		slices.ContainsFunc(j.symptoms, func(s string) bool { return slices.Contains(other.symptoms, s) })
+}
+
+// Trial returns the judgment on a result. known has the signatures of the failures that the user has
+// accepted; beside one of them, any other failure counts.
+func Trial(r trial.Result, known []string) Judgment {
+	forgiven := slices.Clip(r.Excuses)
+	for _, e := range r.Exits {
+		if because, fails := Exit(e); because != nil {
+			forgiven = append(forgiven, because.Once("", e.Node+": "+e.Summary))
+		} else if fails && !e.Reported {
+			r.Failures = append(slices.Clip(r.Failures), failureOf(e))
+		}
+	}
+	for _, step := range r.Steps {
+		if step.Missed != "" {
+			forgiven = append(forgiven, excuse.Missed.Once("", ""))
+		}
+	}
+
+	j := decide(r)
+	if j.Verdict == Failed && slices.Contains(known, j.Failure.Signature) {
+		r.Failures = without(r.Failures, known)
+		if other := decide(r); other.Verdict == Failed || other.Verdict == Unusable {
+			j = other
+		} else {
+			j.Verdict, j.Excuse, j.TimedOut = Known, excuse.Known, false
+		}
+	}
+	j.Forgiven = forgiven
+	for _, also := range j.Failure.Also {
+		if also.Kind == finding.Violation && !slices.Contains(known, also.Signature) {
+			j.symptoms = append(j.symptoms, also.Signature)
+		}
+	}
+	return j
+}
+
+// without returns a failure for each thing that some failures report, unless it has one of the signatures.
+func without(failures []trial.Failure, signatures []string) (rest []trial.Failure) {
+	for _, f := range failures {
+		for _, m := range append([]trial.Meaning{f.Meaning}, f.Also...) {
+			if !slices.Contains(signatures, m.Signature) {
+				f.Meaning = m
+				rest = append(rest, f)
+			}
+		}
+	}
+	return rest
+}
+
+// decide picks the failure that matters, as if none were known.
+func decide(r trial.Result) Judgment {
+	first := func(such func(trial.Failure) bool) int { return slices.IndexFunc(r.Failures, such) }
+	kind := func(k finding.Kind) int { return first(func(f trial.Failure) bool { return f.Kind == k }) }
+	by := func(i int, v Verdict, because *excuse.Excuse) Judgment {
+		f := r.Failures[i]
+		if r.DiskFull != "" {
+			return Judgment{Verdict: Unusable, Failure: trial.Failure{Text: r.DiskFull + "\nthe trial failed after that: " + f.Text, Message: f.Message}}
+		}
+		return Judgment{Verdict: v, Excuse: because, Failure: f, TimedOut: v == Failed && f.Load == load.Unmeasured}
+	}
+
+	// The first failure usually causes the others. But crashes and accidents are found last, after the
+	// timeouts and errors that they have caused.
+	if i := kind(finding.Violation); i >= 0 {
+		return by(i, Failed, nil)
+	}
+	accident, timeout := kind(finding.Accident), kind(finding.Timeout)
+	for i, f := range r.Failures {
+		switch {
+		case i == accident:
+			return by(i, Unknown, excuse.Accident)
+		case f.Kind == finding.Assertion, f.Kind == finding.Timeout && f.Load == load.Calm && accident < 0:
+			return by(i, Failed, nil)
+		case f.Kind == finding.Unusable && accident < 0 && (timeout < 0 || i < timeout):
+			return by(i, Unusable, nil)
+		}
+	}
+	if i := first(func(f trial.Failure) bool { return f.Load == load.Unmeasured }); i >= 0 {
+		return by(i, Failed, nil)
+	}
+	switch undecided := kind(finding.Unknown); {
+	case timeout >= 0:
+		return by(timeout, Unknown, excuse.Starved)
+	case r.Aborted:
+		return Judgment{Verdict: Canceled}
+	case undecided >= 0:
+		return by(undecided, Unknown, excuse.Undecided)
+	case r.Skipped != "":
+		return Judgment{Verdict: Skipped}
+	case r.Unused != nil:
+		return Judgment{Verdict: Unusable, Failure: *r.Unused}
+	}
+	return Judgment{Verdict: Passed}
+}

@@ -1,0 +1,60 @@
+package search
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+// Random is the Strategy whose trials draw their own plans, each from a new seed.
+type Random struct {
+	seed  uint64 // of the next trial
+	seeds *rand.Rand
+
+	// Stores have many files that they write only once, at their start. Steps wait for those in vain.
+	fileMisses map[string]int
+	proven     []string
+}
+
+// maxPatterns bounds the memory of a search whose file patterns never recur.
+const maxPatterns = 1000
+
+// NewRandom returns a Random whose first trial has the given seed. The others draw theirs from it.
+func NewRandom(seed uint64) *Random {
+	return &Random{seed: seed, seeds: rand.New(rand.NewPCG(seed, 0)), fileMisses: make(map[string]int)}
+}
+
+// NewSeed makes a valid seed of random bits, short enough for tools that read JSON numbers as floats.
+func NewSeed(bits uint64) uint64 { return bits>>16 + 1 }
+
+// Next implements [Strategy].
+func (r *Random) Next() (trial.Spec, bool) {
+	s := trial.Spec{Plan: faultplan.Plan{Seed: r.seed}, FileMisses: maps.Clone(r.fileMisses), Proven: slices.Clone(r.proven)}
+	r.seed = NewSeed(r.seeds.Uint64())
+	return s, true
+}
+
+// Observe implements [Strategy].
+func (r *Random) Observe(_ trial.Spec, o Outcome) {
+	for _, action := range o.Space.Actions {
+		if o.Hits[action] > 0 && !slices.Contains(r.proven, action) {
+			r.proven = append(r.proven, action)
+		}
+	}
+	if len(r.fileMisses) >= maxPatterns {
+		clear(r.fileMisses)
+	}
+	for i, step := range o.Steps {
+		pattern := o.Plan.Steps[i].Args.Files
+		switch misses, tried := r.fileMisses[pattern]; {
+		case !step.Armed:
+		case step.Missed == "":
+			r.fileMisses[pattern] = 0
+		case misses > 0 || !tried:
+			r.fileMisses[pattern]++
+		}
+	}
+}

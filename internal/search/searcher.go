@@ -1,0 +1,146 @@
+package search
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+// A Searcher runs the trials of one test. Its methods are for one goroutine, and its fields may be changed
+// between calls.
+type Searcher struct {
+	Runner   trial.Runner
+	Known    []string // see trial.Spec
+	Parallel int      // how many trials run at once
+	Most     int      // up to which Parallel adapts; 0: it only falls, when trials are starved
+
+	// These may be nil.
+	Overloaded func() bool                 // reports whether the trials are starving each other now
+	Progress   func(stalled []trial.Phase) // is called every five seconds; if no trial has ended meanwhile, with what each does
+	Running    func(seeds []uint64)        // is told of each change of the trials that run
+
+	started int           // trials
+	served  bool          // some trial has had a write acknowledged, or has passed
+	starved bool          // some trial has timed out on an overloaded machine
+	ended   bool          // some trial has, since Progress was last due
+	shown   time.Time     // when that was
+	usual   time.Duration // a moving average of what trials take
+}
+
+// progressEvery is how often a search says how far it is.
+const progressEvery = 5 * time.Second
+
+// Started returns the number of trials so far.
+func (s *Searcher) Started() int { return s.started }
+
+// Starved reports whether timeouts have made the Searcher run fewer trials at once.
+func (s *Searcher) Starved() bool { return s.starved }
+
+// A flight is a trial that is running.
+type flight struct {
+	spec     trial.Spec
+	result   trial.Result // once it has ended
+	phase    atomic.Int32 // a trial.Phase
+	began    time.Time
+	parallel int  // of the Searcher at that time
+	adapted  bool // the Searcher has been to it
+	spared   bool // no other trial starts until it has ended
+}
+
+// Each runs the trials that next returns, as many at once as the Searcher allows, or each alone, and passes
+// their outcomes to done. next is asked again after each outcome. Each returns when no trial is running and
+// next has no more, when ctx ends, or when done returns false, which cancels the other trials. The result
+// has the trials that were cut off while their outcome was still wanted.
+func (s *Searcher) Each(ctx context.Context, alone bool, next func() (trial.Spec, bool), done func(trial.Spec, Outcome) bool) (cutOff []Outcome) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var flights []*flight
+	ended, serving := make(chan *flight), make(chan struct{}, 1)
+	if s.shown.IsZero() {
+		s.shown = time.Now()
+	}
+	for wanted := true; ; {
+		for len(flights) < s.Parallel && (!alone || len(flights) == 0) && ctx.Err() == nil && !s.spares(flights) {
+			spec, ok := next()
+			if !ok {
+				break
+			}
+			s.started++
+			spec.Name, spec.Known = fmt.Sprint("trial-", s.started), s.Known
+			f := &flight{spec: spec, began: time.Now(), parallel: s.Parallel}
+			flights = append(flights, f)
+			s.announce(flights)
+			go f.run(ctx, s.Runner, serving, ended)
+		}
+		if len(flights) == 0 {
+			return cutOff
+		}
+		select {
+		case <-time.After(time.Until(s.shown.Add(progressEvery))):
+			s.showProgress(flights)
+		case <-serving:
+			for _, f := range flights {
+				if trial.Phase(f.phase.Load()) >= trial.Injecting {
+					s.adapt(f)
+				}
+			}
+		case f := <-ended:
+			flights = slices.DeleteFunc(flights, func(other *flight) bool { return other == f })
+			s.announce(flights)
+			o := Outcome{f.result, judge.Trial(f.result, f.spec.Known)}
+			s.learn(f, o)
+			switch {
+			case !wanted:
+				o.Discard()
+			case o.Verdict == judge.Canceled: // if not by ctx then by -timeout, and so would the next be
+				cutOff = append(cutOff, o)
+				cancel()
+			case !done(f.spec, o):
+				wanted = false
+				cancel()
+			}
+		}
+	}
+}
+
+// run runs the trial. It signals serving, without waiting, when the trial's system serves.
+func (f *flight) run(ctx context.Context, runner trial.Runner, serving chan<- struct{}, ended chan<- *flight) {
+	f.result = runner(ctx, f.spec, func(p trial.Phase) {
+		f.phase.Store(int32(p))
+		if p == trial.Injecting {
+			select {
+			case serving <- struct{}{}:
+			default:
+			}
+		}
+	})
+	ended <- f
+}
+
+func (s *Searcher) announce(flights []*flight) {
+	if s.Running != nil {
+		var seeds []uint64
+		for _, f := range flights {
+			seeds = append(seeds, f.spec.Plan.Seed)
+		}
+		s.Running(seeds)
+	}
+}
+
+func (s *Searcher) showProgress(flights []*flight) {
+	var stalled []trial.Phase
+	if !s.ended {
+		for _, f := range flights {
+			stalled = append(stalled, trial.Phase(f.phase.Load()))
+		}
+	}
+	if s.Progress != nil {
+		s.Progress(stalled)
+	}
+	s.shown, s.ended = time.Now(), false
+}

@@ -1,0 +1,136 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+// A Goal says how long a series of trials goes on unless one fails, and what it has to show for a pass.
+type Goal struct {
+	// Tries is the number of trials of a saved plan; 0 for a search.
+	Tries int
+	// For is how long a search starts new trials, not counting the setup of the first, which builds
+	// the programs. There is always one.
+	For time.Duration
+	// MayMiss says that the trials need not hit anything. The one trial of a plain go test may miss by chance.
+	MayMiss bool
+}
+
+// ErrInterrupted is the cause of a context that Ctrl-C has ended.
+var ErrInterrupted = errors.New("interrupted")
+
+const (
+	// giveUpAfter is the number of trials after which a search ends if none had a verdict.
+	giveUpAfter = 100
+	// aloneTries is how often a search reruns timeouts. It stands still meanwhile.
+	aloneTries = 2
+)
+
+// A series is one call of Run.
+type series struct {
+	searcher *Searcher
+	strategy Strategy
+	tally    *Tally
+	began    time.Time
+	started  int
+}
+
+// Run runs the trials of a strategy, and adds them to an empty tally, until one fails or is unusable, the
+// tally's goal is reached, or ctx ends.
+func (s *Searcher) Run(ctx context.Context, strategy Strategy, t *Tally) {
+	r := series{searcher: s, strategy: strategy, tally: t, began: time.Now()}
+	for t.End == nil && t.unresolved == nil {
+		suspects := r.untilSuspect(ctx)
+		if len(suspects) == 0 {
+			break
+		}
+		r.repeatAlone(ctx, suspects)
+		if half := max(s.Parallel/2, 1); t.End == nil && len(suspects) > half { // the machine is overloaded
+			s.starved, s.Parallel = true, half
+		}
+	}
+	t.served, t.interrupted = s.served, context.Cause(ctx) == ErrInterrupted
+}
+
+// wantsMore reports whether the goal asks for another trial.
+func (r *series) wantsMore(ctx context.Context) bool {
+	t := r.tally
+	switch {
+	case r.started == 0:
+		return true
+	case t.goal.Tries > 0:
+		return r.started < t.goal.Tries
+	case time.Since(r.began) >= t.goal.For+t.Earliest.Setup:
+		return false
+	case t.Trials() >= giveUpAfter && t.verdicts[judge.Passed]+t.verdicts[judge.Known] == 0:
+		return false
+	}
+	// A trial that is cut off has no verdict, and one that has lost data is the likeliest to be.
+	deadline, ok := ctx.Deadline()
+	t.Hurried = ok && time.Until(deadline) < t.longest()+time.Second
+	return !t.Hurried
+}
+
+// untilSuspect runs trials until one ends the series, or times out under an unknown load. After such a
+// timeout it lets the running trials finish, and returns all that have timed out.
+func (r *series) untilSuspect(ctx context.Context) (suspects []Outcome) {
+	cutOff := r.searcher.Each(ctx, false, func() (trial.Spec, bool) {
+		if len(suspects) > 0 || !r.wantsMore(ctx) {
+			return trial.Spec{}, false
+		}
+		spec, ok := r.strategy.Next()
+		if ok {
+			r.started++
+		}
+		return spec, ok
+	}, func(spec trial.Spec, o Outcome) bool {
+		r.strategy.Observe(spec, o)
+		if o.TimedOut {
+			suspects = append(suspects, o)
+			return true
+		}
+		return r.tally.count(o)
+	})
+	for _, o := range cutOff {
+		r.tally.addCutOff(o)
+	}
+	return suspects
+}
+
+// repeatAlone replays the plans of trials that timed out, in turn and one at a time, until one fails.
+// Each has at least one try.
+func (r *series) repeatAlone(ctx context.Context, suspects []Outcome) {
+	t := r.tally
+	tries := max(cmp.Or(t.goal.Tries, aloneTries), len(suspects))
+	ended, repeated := 0, -1
+	r.searcher.Each(ctx, true, func() (trial.Spec, bool) {
+		if t.End != nil || ended == tries {
+			return trial.Spec{}, false
+		}
+		r.started++
+		return Replay{suspects[ended%len(suspects)].Plan}.Next()
+	}, func(_ trial.Spec, o Outcome) bool {
+		if o.TimedOut {
+			repeated = ended % len(suspects)
+		}
+		ended++
+		return t.count(o)
+	})
+	for i, o := range suspects {
+		switch {
+		case i == repeated:
+			t.First = &o
+		case i < ended || t.End != nil:
+			o.Verdict, o.Excuse = judge.Unknown, excuse.Unrepeated
+		case t.unresolved == nil:
+			t.unresolved = &o
+		}
+		t.add(o)
+	}
+}

@@ -1,0 +1,49 @@
+package shrink
+
+import (
+	"math"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search"
+)
+
+// A candidate is a plan that was tried while shrinking.
+type candidate struct {
+	plan           faultplan.Plan
+	failures, runs int
+	running        int
+	simplified     int              // how many times Step.Simpler went into it
+	variants       []faultplan.Plan // with one step simpler, yet to be tried
+	recorded       *search.Outcome  // a failure that was run with artifacts
+}
+
+// repeats returns how often the candidate has failed again, in how many runs. The first failure is
+// why it is considered at all, and would flatter it.
+func (c *candidate) repeats() (failures, runs int) { return c.failures - 1, c.runs - 1 }
+
+// rate is a cautious estimate of how often the candidate fails.
+func (c *candidate) rate() float64 { return (float64(c.failures) - 0.75) / float64(c.runs+2) }
+
+// worth is how good a regression test the candidate is if it fails at the given rate. A step must
+// raise the rate to earn its place, and beyond a rate of one half a few tries make up for the rest.
+func (c *candidate) worth(rate float64) float64 {
+	w := min(rate, 0.5) * math.Pow(0.6, float64(len(c.plan.Steps))) * math.Pow(1.02, float64(c.simplified))
+	if len(c.plan.Steps) > fewSteps {
+		w /= 5
+	}
+	if sites := len(sitesOf(c.plan.Steps)); manySites(c.plan) {
+		w *= 0.3 / math.Sqrt(float64(sites))
+	} else if sites > 1 {
+		w *= 0.6
+	}
+	return w
+}
+
+// triesFor returns how many tries miss a failure in at most 1 of 100 replays, given how often it has
+// repeated. It averages over the rates that could have given those counts (a beta distribution).
+func triesFor(failures, runs int) (tries int) {
+	for miss := 1.0; miss > 0.01 && tries < maxTries; tries++ {
+		miss *= float64(runs-failures+1+tries) / float64(runs+2+tries)
+	}
+	return tries
+}

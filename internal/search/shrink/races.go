@@ -1,0 +1,149 @@
+package shrink
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+// attemptRace makes attempts at a failure that may be a race, until one names its line or time is short.
+//
+// The trial that has found a race may be a poor start. It may have needed an accident, such as an election
+// that no step has caused. Or the race also strikes by itself, so that the plan has no site, or an innocent
+// one gets the blame. After a weak result, another trial with that failure therefore becomes the start.
+//
+// searched is the number of trials that it took to find the race.
+func (k *shrinker) attemptRace(ctx context.Context, until time.Time, searched int) {
+	lastStart := schedule(until)(70)
+	for {
+		a := raceAttempt{shrinker: k, patience: max(minPatience, searched), lastStart: lastStart}
+		try := func(r round) { k.try(ctx, a.untilStalled(r)) }
+		k.attempt(try, until)
+		k.measureLeader(try, until)
+		if k.leader().namesRace() || time.Now().After(lastStart) || ctx.Err() != nil {
+			return
+		}
+		unfinished := a.stalled()
+		if !k.findAgain(ctx, lastStart) && !unfinished {
+			return
+		}
+	}
+}
+
+// manySites reports whether a plan has too many sites to name a race.
+func manySites(p faultplan.Plan) bool { return len(sitesOf(p.Steps)) > faultplan.FewSites }
+
+// namesRace reports whether the candidate has few sites, and fails at least every other time.
+func (c *candidate) namesRace() bool { return !manySites(c.plan) && 2*c.failures >= c.runs }
+
+// minPatience is how many candidates in a row may pass in any case.
+const minPatience = 25
+
+// A raceAttempt is an attempt that is given up if it gets nowhere.
+type raceAttempt struct {
+	shrinker  *shrinker
+	passes    int       // of candidates, since one has failed
+	patience  int       // for so many
+	lastStart time.Time // after which it is too late for another attempt
+}
+
+// stalled reports whether a new start is more promising than more candidates from this one.
+func (a *raceAttempt) stalled() bool {
+	return a.passes >= a.patience && time.Now().Before(a.lastStart) && manySites(a.shrinker.shortest().plan)
+}
+
+// untilStalled returns a round that has no candidates while the attempt is stalled.
+func (a *raceAttempt) untilStalled(r round) round {
+	limited := r
+	limited.next = func() *candidate {
+		if a.stalled() {
+			return nil
+		}
+		return r.next()
+	}
+	limited.done = func(c *candidate, failed bool) {
+		a.passes++
+		if failed {
+			a.passes = 0
+		}
+		r.ended(c, failed)
+	}
+	return limited
+}
+
+// findAgain runs new trials, and makes the first with preemptions and the same failure the start.
+func (k *shrinker) findAgain(ctx context.Context, until time.Time) (found bool) {
+	k.searcher.Each(ctx, false, func() (trial.Spec, bool) {
+		plan := faultplan.Plan{Seed: search.NewSeed(k.rand.Uint64())}
+		return trial.Spec{Plan: plan, Discard: true, Proven: k.failure.Space.Actions}, time.Now().Before(until)
+	}, func(_ trial.Spec, o search.Outcome) bool {
+		found = k.recognize(o) && len(sitesOf(o.Plan.Steps)) > 0
+		if found {
+			k.startFrom(o.Plan)
+		}
+		return !found
+	})
+	return found
+}
+
+// deleteEpisodes is deleteSteps for runs of steps that overlap. A race needs all of one, and rarely another.
+func (k *shrinker) deleteEpisodes(try trier, until, latest time.Time) {
+	steps := k.start.plan.Steps
+	episodes := make([]int, len(steps)) // of each step
+	for i := 1; i < len(steps); i++ {
+		episodes[i] = episodes[i-1]
+		if steps[i].Healed {
+			episodes[i]++
+		}
+	}
+	k.reduce(try, k.start, episodeGrain, episodes[len(steps)-1]+1, until, latest, func(keep func(int) bool) []faultplan.Step {
+		return keepSteps(steps, func(i int) bool { return keep(episodes[i]) })
+	})
+}
+
+// shortest returns the simplest part of the start that has failed, even if by luck: it has what matters.
+func (k *shrinker) shortest() *candidate {
+	return k.best(func(c *candidate) float64 {
+		if c.plan.Seed != k.start.plan.Seed {
+			return 0
+		}
+		return 1
+	})
+}
+
+// deleteSites is deleteSteps for the sites of the best candidate so far.
+func (k *shrinker) deleteSites(try trier, until, latest time.Time) {
+	for last := math.MaxInt; ; {
+		c := k.shortest()
+		sites := sitesOf(c.plan.Steps)
+		if len(sites) <= 1 || last <= maxParts || len(sites) >= last {
+			return
+		}
+		last = len(sites)
+		k.reduce(try, c, siteGrain, len(sites), until, latest, func(keep func(int) bool) []faultplan.Step {
+			return keepSites(c.plan.Steps, func(site string) bool { return keep(slices.Index(sites, site)) })
+		})
+	}
+}
+
+// sitesOf returns the sites that some steps name, each once.
+func sitesOf(steps []faultplan.Step) (sites []string) {
+	for _, step := range steps {
+		sites = append(sites, step.Sites...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(sites)))
+}
+
+// keepSites returns steps with some of their sites. A step that has lost all of them is deleted.
+func keepSites(steps []faultplan.Step, keep func(site string) bool) []faultplan.Step {
+	steps = slices.Clone(steps)
+	for i := range steps {
+		steps[i].Sites = slices.DeleteFunc(slices.Clone(steps[i].Sites), func(site string) bool { return !keep(site) })
+	}
+	return keepSteps(steps, func(i int) bool { return steps[i].Sites == nil || len(steps[i].Sites) > 0 })
+}

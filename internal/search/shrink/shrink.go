@@ -1,0 +1,343 @@
+// Package shrink reduces the plan of a failed trial to the steps that matter, even if the failure does not
+// always repeat.
+package shrink
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+const (
+	fewSteps = 4  // a plan with more is hard to understand
+	minRuns  = 5  // that tell how often a plan repeats its failure
+	maxTries = 50 // of a saved plan's replay
+)
+
+// A Result is the best plan that shrinking has found.
+type Result struct {
+	Plan           faultplan.Plan
+	Failures, Runs int             // how often it has failed again; Runs is 0 if there was no time to measure that
+	Tries          int             // that a replay needs, if Runs is not 0
+	Recorded       *search.Outcome // a failure of the plan, with artifacts; may be nil
+	Other          *search.Outcome // the first failure of any candidate that is a different one; may be nil
+}
+
+// Budget returns how long a failure is worth shrinking.
+func Budget(failure trial.Result) time.Duration {
+	const least, most = 90 * time.Second, 5 * time.Minute
+	if manySites(failure.Plan) { // a race fails rarely until most of its sites are gone
+		return most
+	}
+	return min(max(20*(failure.Took+failure.Setup), least), most).Round(time.Second)
+}
+
+// Run shrinks a failure for at most the budget, or until ctx ends. Meanwhile progress takes the place of the
+// Searcher's own.
+func Run(ctx context.Context, s *search.Searcher, failure search.Outcome, budget time.Duration, progress func(best Result)) Result {
+	k, own := newShrinker(s, failure), s.Progress
+	defer func() { s.Progress = own }()
+	s.Progress = func([]trial.Phase) { progress(k.result(k.leader())) }
+	return k.result(k.shrink(ctx, budget))
+}
+
+func (k *shrinker) result(c *candidate) Result {
+	failures, runs := c.repeats()
+	return Result{Plan: c.plan, Failures: failures, Runs: runs, Tries: triesFor(failures, runs), Recorded: c.recorded, Other: k.other}
+}
+
+// A shrinker looks for the best plan that fails as a given trial did.
+type shrinker struct {
+	searcher   *search.Searcher
+	failure    search.Outcome
+	rand       *rand.Rand
+	original   *candidate
+	start      *candidate // whose parts are being deleted: the original, or see attemptRace
+	candidates []*candidate
+	byKey      map[string]*candidate
+	other      *search.Outcome // the first failure that does not resemble it
+
+	budget time.Duration
+}
+
+func newShrinker(s *search.Searcher, failure search.Outcome) *shrinker {
+	k := &shrinker{searcher: s, failure: failure, rand: rand.New(rand.NewPCG(failure.Plan.Seed, 1)), byKey: make(map[string]*candidate)}
+	k.startFrom(failure.Plan)
+	k.original = k.start
+	return k
+}
+
+// startFrom makes the plan of a trial that has failed the start.
+func (k *shrinker) startFrom(p faultplan.Plan) {
+	k.start = k.candidate(p)
+	k.start.failures, k.start.runs = 1, 1
+}
+
+// recognize reports whether a trial has failed as the original did, and remembers the first that failed otherwise.
+func (k *shrinker) recognize(o search.Outcome) (same bool) {
+	same = o.Verdict == judge.Failed && o.Resembles(k.failure.Judgment)
+	if !same && o.Verdict == judge.Failed && !o.TimedOut && k.other == nil {
+		k.other = &o
+	}
+	return same
+}
+
+func (k *shrinker) candidate(p faultplan.Plan) *candidate {
+	key := p.Key()
+	c := k.byKey[key]
+	if c == nil {
+		c = &candidate{plan: p}
+		for i, step := range p.Steps {
+			for _, simpler := range step.Simpler() {
+				v := p
+				v.Steps = slices.Clone(p.Steps)
+				v.Steps[i] = simpler
+				c.variants = append(c.variants, v)
+			}
+		}
+		k.byKey[key], k.candidates = c, append(k.candidates, c)
+	}
+	return c
+}
+
+// best returns the candidate that is worth most at the given rates, of those that have failed.
+func (k *shrinker) best(rate func(*candidate) float64) (best *candidate) {
+	most := -1.0
+	for _, c := range k.candidates {
+		if c.failures == 0 {
+			continue
+		}
+		if w := c.worth(rate(c)); w > most {
+			best, most = c, w
+		}
+	}
+	return best
+}
+
+func (k *shrinker) leader() *candidate { return k.best((*candidate).rate) }
+
+// shrink returns the best candidate that it finds within the budget, or before ctx ends.
+func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate {
+	if deadline, ok := ctx.Deadline(); ok {
+		budget = min(budget, time.Until(deadline))
+	}
+	ctx, cancel := context.WithTimeout(ctx, budget)
+	defer cancel()
+	began, share, searched := time.Now(), budget, k.searcher.Started()
+	if k.failure.TimedOut {
+		share = budget * 2 / 3 // the rest is for failsAlone
+	}
+	k.budget = share
+	percent := schedule(began.Add(share))
+	try := func(r round) { k.try(ctx, r) }
+
+	try(round{until: percent(15), next: func() *candidate {
+		if c := k.original; c.runs+c.running <= max(minRuns, k.searcher.Parallel) {
+			return c
+		}
+		return nil
+	}})
+	if k.failure.Space.Kinds[fault.Preempt] != nil {
+		k.attemptRace(ctx, percent(85), searched)
+	} else {
+		k.attempt(try, percent(85))
+	}
+	k.measureLeader(try, percent(100))
+	c := k.leader()
+	if k.failure.TimedOut && c != k.original && !k.failsAlone(try, c, began.Add(budget)) {
+		c = k.original
+	}
+	for _, loser := range k.candidates {
+		if loser != c && loser.recorded != nil {
+			loser.recorded.Discard()
+		}
+	}
+	return c
+}
+
+// attempt deletes parts of the start, and has the results compete.
+func (k *shrinker) attempt(try trier, until time.Time) {
+	percent := schedule(until)
+	if len(sitesOf(k.start.plan.Steps)) > 1 {
+		// Each deletion makes the next easier: trials get shorter, and fewer goroutines are in the way.
+		k.deleteEpisodes(try, percent(30), percent(60))
+		k.deleteSites(try, percent(80), until)
+		k.deleteSteps(try, k.shortest(), percent(90), until)
+	} else {
+		k.deleteSteps(try, k.start, percent(75), until)
+	}
+	k.compete(try, until)
+}
+
+// schedule returns a function that tells when so many percent of the time from now until end have passed.
+func schedule(end time.Time) func(percent time.Duration) time.Time {
+	now := time.Now()
+	return func(percent time.Duration) time.Time { return now.Add(end.Sub(now) * percent / 100) }
+}
+
+// A round is one phase of shrinking.
+type round struct {
+	until  time.Time         // no trial starts later
+	next   func() *candidate // to run; nil if there is none for now
+	done   func(c *candidate, failed bool)
+	record bool // keep the artifacts of one failure of each candidate
+	alone  bool
+}
+
+func (r round) ended(c *candidate, failed bool) {
+	if r.done != nil {
+		r.done(c, failed)
+	}
+}
+
+// A trier runs the rounds of an attempt. It may end them early.
+type trier func(round)
+
+// try runs a round. Only a failure that resembles the original counts as one.
+func (k *shrinker) try(ctx context.Context, r round) {
+	k.searcher.Each(ctx, r.alone, func() (trial.Spec, bool) {
+		if !time.Now().Before(r.until) {
+			return trial.Spec{}, false
+		}
+		c := r.next()
+		if c == nil {
+			return trial.Spec{}, false
+		}
+		c.running++
+		return trial.Spec{Plan: c.plan, Replay: true, Discard: !r.record || c.recorded != nil}, true
+	}, func(sp trial.Spec, o search.Outcome) bool {
+		c, same := k.candidate(sp.Plan), k.recognize(o)
+		c.running--
+		c.runs++
+		if same {
+			c.failures++
+		}
+		if same && !sp.Discard && c.recorded == nil {
+			c.recorded = &o
+		} else {
+			o.Discard()
+		}
+		r.ended(c, same)
+		return true
+	})
+}
+
+// deleteSteps finds candidates with fewer steps. It goes on until latest if they still have many.
+func (k *shrinker) deleteSteps(try trier, from *candidate, until, latest time.Time) {
+	steps := from.plan.Steps
+	k.reduce(try, from, stepGrain, len(steps), until, latest, func(keep func(int) bool) []faultplan.Step { return keepSteps(steps, keep) })
+}
+
+// maxParts is how many parts of a plan a reducer tells apart. Beyond that, neighbors go together.
+const maxParts = 64
+
+// reduce tries a candidate without some of its parts, which are numbered. It goes on until latest if more
+// than a few are left.
+func (k *shrinker) reduce(try trier, from *candidate, g grain, parts int, until, latest time.Time, with func(keep func(part int) bool) []faultplan.Step) {
+	groups := min(parts, maxParts)
+	d := newReducer(k.rand, g, groups, from.failures, from.runs)
+	proposed := make(map[*candidate][]subset) // several if the plan has equal steps
+	try(round{until: latest, next: func() *candidate {
+		if d.current.size() <= g.few && time.Now().After(until) {
+			return nil
+		}
+		kept, ok := d.propose()
+		if !ok {
+			return nil
+		}
+		p := from.plan
+		p.Steps = with(func(i int) bool { return kept.has(i * groups / parts) })
+		c := k.candidate(p)
+		proposed[c] = append(proposed[c], kept)
+		return c
+	}, done: func(c *candidate, failed bool) {
+		d.record(proposed[c][0], failed)
+		proposed[c] = proposed[c][1:]
+	}})
+}
+
+// keepSteps returns some of the steps. One that waited for a deleted step takes its place: otherwise it
+// would come to wait for a step that it had nothing to do with.
+func keepSteps(steps []faultplan.Step, keep func(i int) bool) (kept []faultplan.Step) {
+	var before faultplan.Step
+	for i, step := range steps {
+		if (step.Then || step.With) && i > 0 && !keep(i-1) {
+			if step.On == (faultplan.Event{}) {
+				step.On, step.After = before.On, before.After+step.After
+			}
+			step.At, step.With, step.Then, step.Healed = max(step.At, before.At), before.With, before.Then, step.Healed || before.Healed
+		}
+		before = step
+		if keep(i) {
+			kept = append(kept, step)
+		}
+	}
+	return kept
+}
+
+// compete runs the candidates that may be the best, by Thompson sampling: a short plan may have failed
+// by rare luck. It also tries simpler steps in them.
+func (k *shrinker) compete(try trier, latest time.Time) {
+	try(round{until: time.Now().Add(min(k.budget/6, time.Until(latest))), next: func() *candidate {
+		const draws = 8 // one would end the round while a better candidate is still likely
+		for range draws {
+			c := k.best(func(c *candidate) float64 { return k.beta(c.failures, c.runs-c.failures+1) })
+			settled := c.runs+c.running > minRuns
+			if len(c.variants) > 0 && (settled || k.rand.IntN(2) == 0) {
+				v := k.candidate(c.variants[0])
+				v.simplified, c.variants = c.simplified+1, c.variants[1:]
+				return v
+			}
+			if !settled || c.failures < minRuns {
+				return c
+			}
+		}
+		return nil
+	}})
+}
+
+// beta draws from the beta distribution with the parameters a and b.
+func (k *shrinker) beta(a, b int) float64 {
+	gamma := func(n int) (sum float64) {
+		for range n {
+			sum += k.rand.ExpFloat64()
+		}
+		return sum
+	}
+	x := gamma(a)
+	return x / (x + gamma(b))
+}
+
+// measureLeader runs the leading candidate, which may change meanwhile, until its rate is roughly known
+// and one of its failures has artifacts.
+func (k *shrinker) measureLeader(try trier, until time.Time) {
+	try(round{until: until, record: true, next: func() *candidate {
+		c := k.leader()
+		expected := float64(c.running) * float64(c.failures) / float64(c.runs)
+		known := c.runs+c.running > minRuns && float64(c.failures)+expected >= minRuns
+		if known && (c.recorded != nil || expected >= 1) || c.runs+c.running > maxTries && c.failures < minRuns {
+			return nil
+		}
+		return c
+	}})
+}
+
+// failsAlone reports whether a candidate times out without the load of other trials.
+func (k *shrinker) failsAlone(try trier, c *candidate, until time.Time) (fails bool) {
+	left := min(triesFor(c.repeats()), minRuns)
+	try(round{until: until, alone: true, next: func() *candidate {
+		if fails || left == 0 {
+			return nil
+		}
+		left--
+		return c
+	}, done: func(_ *candidate, failed bool) { fails = failed }})
+	return fails
+}

@@ -1,0 +1,98 @@
+package search
+
+import (
+	"time"
+
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/search/judge"
+)
+
+// A Tally is what came of a series of trials. Its size does not depend on their number.
+type Tally struct {
+	Earliest Outcome  // that has ended
+	End      *Outcome // the failed or unusable trial that ended the series, or nil
+	First    *Outcome // if End is a timeout that repeated alone: the trial that it repeated
+	Hurried  bool     // the series has started no more trials, because its deadline was near
+
+	goal        Goal
+	verdicts    [judge.Canceled]int
+	unresolved  *Outcome      // a timeout whose rerun was cut off, or nil
+	stuck       *Outcome      // the longest of the trials that were cut off, and not starved
+	slowest     time.Duration // of the trials that passed
+	skipped     string        // why the first skipped trial was
+	served      bool          // see Searcher
+	interrupted bool
+
+	coverage
+	excuses map[string]*excused // by name, for each row of the table
+}
+
+// excused is what one excuse has forgiven.
+type excused struct {
+	count    int
+	first    Outcome           // of an excuse for a whole trial
+	examples map[string]string // by subject: the last
+}
+
+// NewTally returns an empty Tally.
+func NewTally(goal Goal) *Tally {
+	t := &Tally{goal: goal, coverage: newCoverage(), excuses: make(map[string]*excused)}
+	for _, e := range excuse.Table {
+		t.excuses[e.Name] = &excused{examples: make(map[string]string)}
+	}
+	return t
+}
+
+// Trials returns the number of those that have run to their end.
+func (t *Tally) Trials() (n int) {
+	for _, count := range t.verdicts {
+		n += count
+	}
+	return n
+}
+
+// count adds an outcome, and reports whether the series goes on.
+func (t *Tally) count(o Outcome) bool {
+	t.add(o)
+	if o.Verdict == judge.Failed || o.Verdict == judge.Unusable {
+		t.End = &o
+	}
+	return t.End == nil
+}
+
+func (t *Tally) add(o Outcome) {
+	if t.Trials() == 0 {
+		t.Earliest = o
+	}
+	t.verdicts[o.Verdict]++
+	t.cover(o.Result)
+	for _, use := range o.Forgiven {
+		e := t.excuses[use.Name]
+		e.count += use.Count
+		if use.Example != "" {
+			e.examples[use.Subject] = use.Example
+		}
+	}
+	switch {
+	case o.Verdict == judge.Passed:
+		t.slowest = max(t.slowest, o.Took)
+	case o.Verdict == judge.Skipped && t.skipped == "":
+		t.skipped = o.Skipped
+	case o.Excuse != nil:
+		e := t.excuses[o.Excuse.Name]
+		if e.count == 0 {
+			e.first = o
+		} else {
+			o.Discard() // only the first keeps its artifacts
+		}
+		e.count++
+	}
+}
+
+// addCutOff counts a trial that has not run to its end.
+func (t *Tally) addCutOff(o Outcome) {
+	t.excuses[excuse.CutOff.Name].count++
+	if !o.Starved && (t.stuck == nil || o.Took > t.stuck.Took) {
+		t.stuck = &o
+	}
+}

@@ -1,0 +1,107 @@
+package search
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/simulated"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sys/load"
+)
+
+func judged(r trial.Result) Outcome { return Outcome{r, judge.Trial(r, nil)} }
+
+func TestVerdictOfSeries(t *testing.T) {
+	type results = []trial.Result
+	pass := trial.Result{Took: 4 * time.Second}
+	unserved := simulated.Failure(finding.Finding{Kind: finding.Timeout, Load: load.Calm, Unserved: true}, "no write")
+	idle := trial.Result{Plan: faultplan.Plan{Steps: []faultplan.Step{{Kind: "kill-at"}}}, Steps: []trial.Step{{Missed: "never fired"}}}
+	hit := trial.Result{Plan: idle.Plan, Hits: map[string]int64{"kill-at": 1}}
+	refused := trial.Result{Plan: faultplan.Plan{Steps: []faultplan.Step{{Kind: "action", Action: "compact"}}}, Steps: []trial.Step{{Failed: "busy"}}}
+	acted := trial.Result{Plan: refused.Plan, Hits: map[string]int64{"compact": 1}}
+	cutOff := func(took time.Duration, starved bool) trial.Result {
+		return trial.Result{Aborted: true, Took: took, Starved: starved}
+	}
+	for _, test := range []struct {
+		name   string
+		trials results
+		goal   Goal
+		want   judge.Verdict
+		says   string
+	}{
+		{"some starved", results{pass, starved}, Goal{}, judge.Passed, "1 trial timed out on an overloaded machine"},
+		{"most starved", results{pass, starved, starved}, Goal{}, judge.Unknown, "most verdicts are unknown"},
+		{"never served", results{unserved}, Goal{}, judge.Unusable, "check the test's setup"},
+		{"served before", results{pass, unserved}, Goal{}, judge.Failed, ""},
+		{"cut off in time", results{pass, cutOff(11*time.Second, false)}, Goal{}, judge.Passed, "1 trial cut off"},
+		{"cut off late", results{pass, cutOff(13*time.Second, false)}, Goal{}, judge.Unknown, "may be hung"},
+		{"cut off late, and starved", results{pass, cutOff(time.Minute, true)}, Goal{}, judge.Passed, "1 trial cut off"},
+		{"cut off late by ^C", results{pass, cutOff(time.Minute, false)}, Goal{}, judge.Passed, "1 trial cut off"},
+		{"skipped or stuck", results{{Skipped: "not today"}, cutOff(time.Minute, false)}, Goal{}, judge.Unknown, "may be hung: -timeout cut it off after 1m0s, and no trial has passed"},
+		{"some steps missed", results{idle, hit}, Goal{}, judge.Passed, "1 step skipped"},
+		{"all steps missed", results{idle}, Goal{}, judge.Unknown, "no fault hit anything"},
+		{"all steps of one trial missed", results{idle}, Goal{MayMiss: true}, judge.Passed, "1 step skipped"},
+		{"no operation during the faults", results{{Plan: hit.Plan, Hits: hit.Hits, Operations: 9}}, Goal{}, judge.Unknown, "no operation ran"},
+		{"too few tries", results{hit}, Goal{Tries: 2}, judge.Unknown, "only 1 of 2 tries"},
+		{"an action never works", results{hit, refused}, Goal{}, judge.Unknown, "action compact never succeeded"},
+		{"an action works once", results{refused, acted, refused}, Goal{}, judge.Passed, "compact 1"},
+		{"an action fails in a replay", results{hit, refused}, Goal{Tries: 2}, judge.Passed, "never hit: compact"},
+		{"an action fails in one trial", results{refused}, Goal{MayMiss: true}, judge.Passed, "never hit: compact"},
+	} {
+		r := NewTally(test.goal)
+		r.interrupted = strings.HasSuffix(test.name, "^C")
+		for _, result := range test.trials {
+			o := judged(result)
+			if o.Verdict == judge.Canceled {
+				r.addCutOff(o)
+			} else {
+				r.count(o)
+			}
+			r.served = r.served || o.Verdict == judge.Passed
+		}
+		if got, reason := r.Verdict(); got != test.want || !strings.Contains(reason+r.Details(), test.says) {
+			t.Errorf("%s: got %v, want %v and %q: %s%s", test.name, got, test.want, test.says, reason, r.Details())
+		}
+	}
+}
+
+func TestCoverageDetails(t *testing.T) {
+	c := NewTally(Goal{})
+	c.add(judged(trial.Result{
+		Plan: faultplan.Plan{Steps: []faultplan.Step{{Kind: "kill-at"}}}, Operations: 5, LeftOut: []string{"power-off (no FUSE)"},
+		Hits: map[string]int64{"kill": 2, "cut": 0, "sever": 0, "loss": -1}, Sometimes: map[string]bool{"a": true, "b": false, "c": false},
+		Reached: map[string]bool{"node-1": true, "node-2": false},
+	}))
+	c.add(judged(trial.Result{
+		Excuses:  []excuse.Use{excuse.ActionError.Once("drain", "busy"), excuse.ActionError.Once("drain", "no leader")},
+		Exits:    []trial.Exit{{Node: "node-1", Cause: trial.UncleanStop, Summary: "exit status 1"}, {Cause: trial.Requested}},
+		Failures: undecided.Failures, Operations: 2, LeftOut: []string{"power-off (no FUSE)"},
+		Hits: map[string]int64{"kill": 1, "cut": 4}, Sometimes: map[string]bool{"a": false, "b": true},
+		Reached: map[string]bool{"node-1": false, "node-2": false},
+	}))
+	want := `2 trials (1 unknown), 7 operations
+hits: cut 4, kill 3, loss (not counted)
+never hit: kill-at, sever
+never answered a client: node-2
+left out of some or all trials: power-off (no FUSE)
+Sometimes assertions: 2 of 3 held
+  never held: c
+excused: 1 trial could not be checked
+  the first: out of time
+excused: 1 node did not stop cleanly
+  the last: node-1: exit status 1
+excused: 2 actions ended with an error
+  the last of drain: no leader`
+	if got := c.Counts() + c.Details(); got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+	c.add(judged(undecided))
+	if got := c.Details(); !strings.Contains(got, "the first: out of time\n    at key 3") {
+		t.Errorf("most verdicts are unknown, and the summary lacks the whole reason:%s", got)
+	}
+}

@@ -1,0 +1,127 @@
+package trial
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/sys/load"
+)
+
+// A Result is all that a trial has observed. It has no verdict: package judge derives that.
+type Result struct {
+	// What the trial could have done.
+	Space   faultplan.Space // zero if it has not called Faults
+	Offers  [][]string      // the values of each call of Choose
+	LeftOut []string        // faults that it could not inject, each with the reason
+
+	// What it did.
+	Plan       faultplan.Plan   // as drawn, or as replayed
+	Steps      []Step           // by index in the plan; none if Faults has not begun them
+	Hits       map[string]int64 // by kind or action, the test's own faults included; negative: cannot be counted
+	Limits     []string         // how its faults differ from real ones
+	Operations int              // of the clients of workloads and histories
+	Exposed    int              // those of them that ran during Faults
+	Served     bool             // clients have had a write acknowledged
+	Sometimes  map[string]bool  // whether each Sometimes or Reachable of the programs has held
+	Reached    map[string]bool  // whether each node of a workload has answered a client
+	Took       time.Duration    // without Setup
+	Setup      time.Duration    // spent on building, waiting for capacity, starting and stopping the cluster
+
+	// What went wrong.
+	Exits     []Exit       // in order
+	Failures  []Failure    // in order, without those that an abort may have caused
+	Excuses   []excuse.Use // that workloads and steps have claimed
+	Diagnoses []Diagnosis  // the distinct ones that it logged, whether or not they failed it
+	Unused    *Failure     // a part of the replayed plan that the test has not used
+	DiskFull  string       // why the temporary directory could not be written to at the first failure
+
+	// How it ended.
+	Skipped string // "file:line: reason"
+	Aborted bool
+	Starved bool   // it was cut off on an overloaded machine
+	Stack   string // what it was doing, if it was cut off after MinStuck
+
+	Log       string // indented as package testing does
+	Artifacts string // the directory, which is this trial's alone; "" if nothing was kept
+}
+
+// MinStuck is how long any trial may have run when it is cut off, without being suspected of hanging.
+const MinStuck = 5 * time.Second
+
+// A Step is what came of one step of the plan.
+type Step struct {
+	Missed string           // why it had no effect; "" if it had one, or has Failed
+	Failed string           // the last error of an action none of whose calls has succeeded
+	Armed  bool             // it has waited for a file operation
+	Parked []preempt.Parked // the last goroutine at each site
+}
+
+// Note says why the step does not count as a hit; "" if it does.
+func (s Step) Note() string {
+	if s.Failed != "" {
+		return "its outcome is unknown"
+	}
+	return s.Missed
+}
+
+// A Failure is one call of Error or Fail, or what an exit means unless it is forgiven.
+type Failure struct {
+	Meaning
+	Also    []Meaning // what else the same message reports
+	Text    string    // "file:line: message"
+	Cause   string    // of the diagnosis that it is about, if any
+	Message int       // its number among the trial's messages, from 1; 0 if it was not logged
+	Misfit  *Misfit   // not nil if it says that the replayed plan does not fit
+}
+
+// A Meaning is the part of a [finding.Finding] that a verdict rests on.
+type Meaning struct {
+	Kind      finding.Kind
+	Signature string
+	Load      load.State
+	Unserved  bool
+}
+
+// NewFailure returns the failure with a meaning and a text.
+func NewFailure(f finding.Finding, text string) Failure {
+	meaning := func(f finding.Finding) Meaning { return Meaning{f.Kind, Text(f.Signature), f.Load, f.Unserved} }
+	failure := Failure{Meaning: meaning(f), Text: Text(text)}
+	for _, also := range f.Also {
+		failure.Also = append(failure.Also, meaning(also))
+	}
+	if f.Diagnosis != nil {
+		failure.Cause = Text(f.Diagnosis.Cause)
+	}
+	return failure
+}
+
+// Text returns s as JSON can carry it. Tests and nodes may print any bytes.
+func Text(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
+
+// A Misfit is the part of a plan that cannot be replayed.
+type Misfit struct {
+	Choice, Step int  // one of them is set, from 1
+	Unavailable  bool // it is the machine that lacks something, and not the test
+}
+
+// A Diagnosis is the gist of one of package diagnostics.
+type Diagnosis struct{ Code, Problem, Cause string }
+
+// Race shows where goroutines were parked, if that narrows a failure's cause down; otherwise it is "".
+func (r Result) Race() string {
+	var parts []string
+	for i, step := range r.Steps {
+		for _, g := range step.Parked {
+			parts = append(parts, fmt.Sprintf("step %d parked a goroutine at %v", i+1, g))
+		}
+	}
+	if len(parts) > faultplan.FewSites {
+		return ""
+	}
+	return strings.Join(parts, "\n")
+}

@@ -1,0 +1,55 @@
+// Package trial describes one run of the function given to explore.Run as data: a [Spec] goes in, and a
+// [Result] comes out. Both survive a round trip through JSON. That encoding is not a stored format.
+package trial
+
+import (
+	"context"
+	"time"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
+)
+
+// A Runner runs one trial, and calls enter whenever that begins a phase. When ctx ends, the trial is
+// aborted. Several calls may run at once.
+type Runner func(ctx context.Context, s Spec, enter func(Phase)) Result
+
+// A Spec says which trial to run.
+type Spec struct {
+	Name   string         // below the test's name: "trial-3"
+	Plan   faultplan.Plan // without Replay only the seed is set, and the trial draws the rest
+	Replay bool
+	Limit  time.Duration // after which the trial counts as hung; 0: five minutes
+	Known  []string      // the signatures of the failures that the user has accepted
+
+	Keep    bool // its artifacts, even if it passes
+	Discard bool // its artifacts, even if it fails
+
+	// What earlier trials have shown. A replay ignores it.
+	FileMisses map[string]int // by file pattern: how often steps have waited for it in vain; 0 once one has hit it
+	Proven     []string       // the actions that have succeeded; any other is tried on the healed cluster
+}
+
+// A Phase is what a trial is doing.
+type Phase int
+
+// The phases, in their usual order.
+const (
+	Preparing Phase = iota
+	Starting
+	AwaitingService
+	Injecting
+	Checking
+	Stopping
+)
+
+// String completes "the trial is".
+func (p Phase) String() string {
+	return [...]string{
+		Preparing:       "in the test's code before Faults",
+		Starting:        "building, queuing for or starting a cluster",
+		AwaitingService: "waiting for the first acknowledged write",
+		Injecting:       "injecting faults",
+		Checking:        "checking after Faults",
+		Stopping:        "stopping a cluster",
+	}[p]
+}

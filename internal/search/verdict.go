@@ -1,0 +1,63 @@
+package search
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/plural"
+)
+
+// Verdict returns that on the whole series: Passed, or Failed, Skipped or Unusable if a trial was, and
+// Unknown if nothing has failed, but a pass has not been earned. The last three have a reason.
+func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
+	switch {
+	case t.End != nil && t.End.Verdict == judge.Failed && t.End.Failure.Unserved && !t.served:
+		return judge.Unusable, "no trial got as far as a successful write, so no fault is to blame: check the test's setup"
+	case t.End != nil && t.End.Verdict == judge.Failed:
+		return judge.Failed, ""
+	case t.End != nil:
+		return judge.Unusable, "a trial could not run"
+	case t.unresolved != nil:
+		return judge.Unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d timed out, and its rerun was cut off: raise -timeout\n%s", t.unresolved.Plan.Seed, excerpt.FirstLine(t.unresolved.Failure.Text))
+	case t.Trials() < t.goal.Tries:
+		return judge.Unknown, fmt.Sprintf("incomplete: -timeout left time for only %d of %s: raise it", t.Trials(), plural.Either(t.goal.Tries, "try", "tries"))
+	case !t.interrupted && t.stuck != nil && t.stuck.Took > t.longest():
+		others := "and no trial has passed"
+		if t.verdicts[judge.Passed] > 0 {
+			others = fmt.Sprint("but the slowest trial that passed took ", t.slowest.Round(time.Millisecond))
+		}
+		return judge.Unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d may be hung: -timeout cut it off after %v, %s\n%s",
+			t.stuck.Plan.Seed, t.stuck.Took.Round(time.Second), others, t.stuck.Stack)
+	case t.Trials() > 0 && t.verdicts[judge.Skipped] == t.Trials():
+		return judge.Skipped, t.skipped
+	case t.verdicts[judge.Passed] == 0 && t.verdicts[judge.Known] > t.verdicts[judge.Unknown]:
+		return judge.Skipped, "explore: no trial passed: " + excuse.Known.Line(t.verdicts[judge.Known])
+	case t.verdicts[judge.Passed] == 0:
+		return judge.Unknown, "no trial reached a verdict"
+	case t.verdicts[judge.Unknown] > t.verdicts[judge.Passed]+t.verdicts[judge.Known]:
+		return judge.Unknown, "most verdicts are unknown"
+	case t.goal.MayMiss:
+	case t.goal.Tries == 0 && t.brokenAction() != "":
+		action := t.brokenAction()
+		return judge.Unknown, fmt.Sprintf("action %s never succeeded, not even on the healed cluster: correct it, or remove it; its last error:\n%s",
+			action, inert.Text(excerpt.Lines(t.failed[action], "  ")))
+	case t.missedAll() && t.goal.Tries > 0:
+		reason = "no step of the plan hit anything: correct its files or nodes, or delete it and search again"
+	case t.missedAll():
+		reason = "no fault hit anything: run a workload during Faults, or allow other kinds of faults"
+	case len(t.planned) > 0 && t.operations > 0 && t.exposed == 0:
+		reason = "no operation ran during the faults: start the workload before Faults, and call Check after it"
+	}
+	if reason != "" {
+		return judge.Unknown, "nothing was tested, because " + reason
+	}
+	return judge.Passed, ""
+}
+
+// longest returns how long a trial may take before it seems to hang.
+func (t *Tally) longest() time.Duration { return max(3*t.slowest, trial.MinStuck) }
