@@ -123,7 +123,7 @@ func TestRaces(t *testing.T) {
 		t.Skip("needs -race")
 	}
 	t.Parallel()
-	tests := []string{"TestRaceRunning", "TestRaceKilled", "TestRaceRestarted", "TestRaceReused", "TestProgramRace", "TestProgramRaceKilled"}
+	tests := []string{"TestRaceRunning", "TestRaceKilled", "TestRaceRestarted", "TestRaceReused", "TestProgramRace", "TestProgramRaceKilled", "TestProgramRaceAtStart"}
 	// Package testing hears of a race in the test process whatever GORACE says.
 	env := "GORACE=exitcode=0:log_path=" + filepath.Join(t.TempDir(), "race")
 	out := e2e.NewRun(t, e2e.Observed, env, "-test.v", "-test.run=^("+strings.Join(tests, "|")+")$").Check(t, 1)

@@ -5,11 +5,12 @@
 package observed
 
 import (
+	"os"
+	"testing"
+
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
-	"os"
-	"testing"
 )
 
 func init() {
@@ -32,12 +33,13 @@ func init() {
 			{Name: "TestProgramDeaf", Requirement: requirement.Requirement{Nodes: 1, Program: "deaf"}},
 			{Name: "TestProgramRace", Requirement: requirement.Requirement{Nodes: 1, Program: "server"}},
 			{Name: "TestProgramRaceKilled", Requirement: requirement.Requirement{Nodes: 1, Program: "server"}},
+			{Name: "TestProgramRaceAtStart", Requirement: requirement.Requirement{Nodes: 1, Program: "server"}},
 			{Name: "TestProfiled", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestInspected", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestDebugged", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestInspectedProgram", Requirement: requirement.Requirement{Nodes: 1, Program: "server"}},
 		},
-		Digest: "39e2aadb29fe34d3",
+		Digest: "8a932f7feb6c978e",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/observed.crashed", crashed)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/observed.killed", killed)             // undefined? run: go generate

@@ -159,6 +159,12 @@ func TestProgramRaceKilled(t *testing.T) {
 	n.Kill()
 }
 
+//dist:nodes=1 program=server
+func TestProgramRaceAtStart(t *testing.T) {
+	t.Run("first", func(t *testing.T) { dist.Require(t, dist.Env("RACE_AT_START=1")) })
+	t.Run("guilty", func(t *testing.T) { dist.Require(t, dist.Env("RACE_AT_START=1")) }) // after a reset
+}
+
 // TestProfiled has much for a profiler to see.
 //
 //dist:nodes=2

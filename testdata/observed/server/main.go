@@ -15,6 +15,9 @@ import (
 )
 
 func main() {
+	if os.Getenv("RACE_AT_START") != "" {
+		observed.Race()
+	}
 	ln, err := net.Listen("tcp", os.Args[1])
 	if err != nil {
 		log.Fatal(err)

@@ -1,0 +1,87 @@
+package gauntlet
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/excuse"
+)
+
+// What the output of a cell says, besides the excuses.
+const (
+	fails    = "the saved plan fails"
+	unusable = "a trial could not run"
+	clean    = "" // it passes without an excuse
+)
+
+// TestExits crosses the ways in which a server can end with the moments at which it does.
+func TestExits(t *testing.T) {
+	t.Parallel()
+	ways := [...]string{"panic", "fatal", "status 0", "signal", "failed start"}
+	type row = [len(ways)]string
+	expected, inAction, unclean := excuse.ExpectedExit.Line(1), excuse.StartInAction.Line(1), excuse.UncleanStop.Line(1)
+	moments := map[string]row{
+		"start":          {unusable, unusable, unusable, unusable, unusable},
+		"action":         {fails, fails, fails, fails, inAction},
+		"undo":           {fails, fails, fails, fails, inAction},
+		"upgrade":        {fails, inAction, inAction, inAction, inAction},
+		"ExpectExit":     {fails, expected, expected, expected, inAction},
+		"Wait in action": {fails, expected, expected, expected, inAction},
+		"restart":        {fails, fails, fails, fails, fails},
+		"stop":           {fails, unclean, fails, fails, fails},
+		"check":          {fails, fails, fails, fails, fails},
+		"Wait":           {expected, expected, expected, expected, expected},
+	}
+	cells := make(map[cell]string)
+	for moment, row := range moments {
+		for i, way := range ways {
+			cells[cell{Moment: moment, Way: way}] = row[i]
+			cells[cell{Moment: moment, Way: way, Program: asProgram}] = row[i]
+		}
+	}
+	for _, way := range ways[1:] { // Require retries a program that has not panicked
+		cells[cell{Moment: "start", Way: way, Program: asProgram}] = excuse.RetriedStart.Line(1)
+	}
+	maps.Copy(cells, map[cell]string{
+		{Moment: "stop", Way: "status 0", Program: asProgram}: clean, // as it was asked to
+		{Moment: "action", Way: "return"}:                     clean, // the process lives on
+
+		{Moment: "teardown", Way: "panic"}:                         fails,
+		{Moment: "teardown", Way: "panic", Program: asProgram}:     fails,
+		{Moment: "Await", Way: "fatal", Program: asProgram}:        fails,
+		{Moment: "Pause", Way: "fatal", Program: asProgram}:        fails,
+		{Moment: "RestartAs", Way: "misspelt", Program: asProgram}: unusable,
+		{Moment: "RestartAs", Way: "absent", Program: asProgram}:   unusable,
+		{Moment: "RestartAs", Way: "broken", Program: asProgram}:   unusable,
+	})
+	for c, want := range cells {
+		t.Run(fmt.Sprintf("%s,%s,%s", cmp.Or(c.Program, "Serve"), c.Moment, c.Way), func(t *testing.T) {
+			t.Parallel()
+			began := time.Now()
+			out, passed := c.run(t)
+			switch {
+			case !exists(filepath.Join(c.Dir, "struck")):
+				t.Errorf("the server has not ended:\n%s", out)
+			case passed == (want == fails || want == unusable), !strings.Contains(out, want), want == clean && strings.Contains(out, "excused"):
+				t.Errorf("passed: %t; want %q:\n%s", passed, want, out)
+			case want == fails && !strings.Contains(out, "[DIST-NODE-"):
+				t.Errorf("the failure is not that of the node:\n%s", out)
+			case time.Since(began) > 3*time.Minute:
+				t.Errorf("the trial has waited for its deadline:\n%s", out)
+			}
+		})
+	}
+}
+
+func TestActionHasToWorkInASearch(t *testing.T) {
+	t.Parallel()
+	c := cell{Condition: "failing action", Search: true}
+	if out, passed := c.run(t); passed || !strings.Contains(out, "action compact never succeeded") {
+		t.Errorf("passed: %t\n%s", passed, out)
+	}
+}
