@@ -31,7 +31,7 @@ var layers = []struct{ name, packages string }{
 	{"facade", "runtime/cluster runtime/manager/keeper"},
 	{"manager", "runtime/manager"},
 	{"executors of faults", "internal/inject internal/logwatch"},
-	{"owners", "internal/core/attached internal/core/legacy internal/core/remote"},
+	{"owners", "internal/core/attached internal/core/coretest internal/core/legacy internal/core/remote"},
 	{"pool", "internal/core/pool"},
 	{"cluster", "internal/core/cluster"},
 	{"runners", "internal/core/runner"},

@@ -3,218 +3,64 @@
 package cluster_test
 
 import (
-	"bufio"
 	"context"
-	"fmt"
-	"io"
-	"net"
-	"net/textproto"
 	"os"
-	"os/exec"
-	"os/signal"
-	"path/filepath"
-	"runtime"
-	"strconv"
-	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/core/coretest"
 	distruntime "github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/process"
 )
 
-// The test binary plays all parts: the tests, owners, clients, and what nodes
-// run.
-const envRole = "DIST_TEST_ROLE"
-
-var roles = map[string]func(){
-	"program": func() { runProgram(os.Args[1], os.Args[2]) },
-	"quitter": func() { os.Exit(3) },
-	"sleeper": func() { time.Sleep(time.Hour) },
-}
-
 func TestMain(m *testing.M) {
-	if role, ok := os.LookupEnv(envRole); ok {
-		roles[role]()
-		os.Exit(1)
-	}
-	if process.Inherited() != nil { // a node of the test binary
+	if os.Getenv(coretest.EnvRole) == "" && process.Inherited() != nil { // a node of the test binary
 		os.Exit(distruntime.Main(m))
 	}
-	os.Setenv("GORACE", "atexit_sleep_ms=0") // or each end of a child takes a second under -race
-	// Parallel tests share this registry. Only TestMute may have an open owner in it.
-	dir, err := os.MkdirTemp("", "cluster-")
-	if err != nil {
-		panic(err)
-	}
-	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "TMPDIR"} {
-		os.Setenv(name, dir)
-	}
-	// Several tests only wait for a timeout of 5 s, which must not keep the others from running.
-	testenv.SetParallel(8)
-	status := m.Run()
-	os.RemoveAll(dir)
-	os.Exit(status)
+	coretest.Main(m)
 }
 
-// testProgram is this binary as a small server, see runProgram.
-func testProgram() *config.Program {
-	self, err := os.Executable()
-	if err != nil {
-		panic(err)
-	}
-	env := map[string]string{envRole: "program"}
-	if dir := os.Getenv("GOCOVERDIR"); dir != "" { // a Client drops it, and then the program logs a warning
-		env["GOCOVERDIR"] = dir
-	}
-	return &config.Program{
-		Name: "kv", Command: []string{self}, Env: env, Ports: []string{"main"},
-		Args:  []string{`{{.Listen "main"}}`, `{{.Dir}}`},
-		Ready: config.Ready{TCP: "main"}, Stop: config.Stop{Signal: "SIGTERM"}, Reset: config.Reset{Mode: "restart"},
+func testAsk(t *testing.T, nodes int) cluster.Ask {
+	return cluster.Ask{
+		Who: t.Name(), Groups: []cluster.Group{coretest.Group(nodes)}, Dir: "/", Env: os.Environ(), Network: config.Default().Network,
 	}
 }
 
-// plain listens without SO_REUSEADDR, as the plain servers of Python and Perl do.
-var plain = net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) (err error) {
-	if runtime.GOOS == "linux" {
-		c.Control(func(fd uintptr) { err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 0) })
-	}
-	return err
-}}
-
-// runProgram is what nodes run. It keeps one value in a file, and does what it
-// is told to, one command a connection.
-func runProgram(addr, dir string) {
-	// One node is broken, and the others wait for it.
-	if b, err := os.ReadFile(os.Getenv("DIST_TEST_BROKEN")); err == nil {
-		if string(b) == filepath.Base(dir) {
-			fmt.Println("broken on purpose")
-			os.Exit(3)
+// newKeeper returns a Keeper that is closed at the end of the test, and its engine.
+func newKeeper(t *testing.T) (*cluster.Keeper, engine.Engine) {
+	e := process.New()
+	k := cluster.New(e)
+	t.Cleanup(func() {
+		k.Close(context.Background())
+		if err := e.Close(); err != nil {
+			t.Error(err)
 		}
-		time.Sleep(time.Hour)
-	}
-	terms := make(chan os.Signal, 1)
-	signal.Notify(terms, syscall.SIGTERM)
-	onStop := make(chan func(), 1)
-	go func() {
-		<-terms
-		if len(onStop) > 0 {
-			(<-onStop)()
-		}
-		for until := os.Getenv("DIST_TEST_LINGER"); until != ""; time.Sleep(2 * time.Millisecond) {
-			if _, err := os.Stat(until); err == nil {
-				break
-			}
-		}
-		os.Exit(0)
-	}()
-	if d, err := time.ParseDuration(os.Getenv("DIST_TEST_SLOW")); err == nil {
-		time.Sleep(d)
-	}
-	data := filepath.Join(dir, "data")
-	if b, err := os.ReadFile(data); err == nil && string(b) == "slow to load" {
-		time.Sleep(settleTime + settleTime/10)
-	}
-	if b, err := os.ReadFile(data); err == nil && string(b) == "of another version" {
-		time.Sleep(time.Hour)
-	}
-	if addr := os.Getenv("GOFAIL_HTTP"); addr != "" {
-		go serveFailpoints(addr)
-	}
-	fmt.Println("listening on", addr) // before it is ready, and may be killed
-	l, err := plain.Listen(context.Background(), "tcp", addr)
-	if err != nil {
-		fmt.Println(err)
-		os.Exit(1)
-	}
-	for {
-		c, err := l.Accept()
-		if err != nil { // deaf
-			time.Sleep(time.Hour)
-		}
-		go func() {
-			defer c.Close()
-			line, err := bufio.NewReader(c).ReadString('\n')
-			if err != nil {
-				return
-			}
-			what, arg, _ := strings.Cut(strings.TrimSpace(line), " ")
-			switch what {
-			case "get":
-				b, _ := os.ReadFile(data)
-				c.Write(b)
-			case "put":
-				if err := os.WriteFile(data, []byte(arg), 0o600); err != nil {
-					fmt.Fprint(c, err)
-				}
-			case "version":
-				fmt.Fprint(c, os.Getenv("DIST_TEST_VERSION"))
-			case "pid":
-				fmt.Fprint(c, os.Getpid())
-			case "exit":
-				code, _ := strconv.Atoi(arg)
-				os.Exit(code)
-			case "now":
-				fmt.Fprint(c, time.Now().Format(time.RFC3339))
-			case "panic-at-stop":
-				onStop <- func() { panic("at stop") }
-			case "hang-at-stop":
-				onStop <- func() { l.Close(); time.Sleep(time.Hour) }
-			case "deaf":
-				l.Close()
-			case "stray": // leaves the process group
-				cmd := exec.Command(os.Args[0])
-				cmd.Env = append(os.Environ(), envRole+"=sleeper")
-				cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-				cmd.Start()
-				fmt.Fprint(c, cmd.Process.Pid)
-			}
-		}()
-	}
+	})
+	return k, e
 }
 
-// serveFailpoints answers as gofail would for a program with one failpoint, which has had 7 hits.
-func serveFailpoints(addr string) {
-	l, err := net.Listen("tcp", addr)
+func mustLease(t *testing.T, o cluster.Owner, a cluster.Ask) cluster.Lease {
+	t.Helper()
+	l, err := o.Lease(t.Context(), a)
 	if err != nil {
-		panic(err)
+		t.Fatal(err)
 	}
-	for {
-		c, err := l.Accept()
-		if err != nil {
-			panic(err)
-		}
-		r := textproto.NewReader(bufio.NewReader(c))
-		request, _ := r.ReadLine()
-		header, _ := r.ReadMIMEHeader()
-		length, _ := strconv.Atoi(header.Get("Content-Length"))
-		if terms, _ := r.R.Peek(length); strings.Contains(string(terms), "panic") {
-			panic("failpoint panic: {beforeSave}")
-		}
-		answer := "7"
-		if strings.HasPrefix(request, "GET / ") {
-			answer = "beforeSave=\n"
-		}
-		fmt.Fprint(c, "HTTP/1.0 200 OK\r\n\r\n", answer)
-		c.Close()
-	}
+	t.Cleanup(func() { l.Release(context.Background(), true, nil) })
+	return l
 }
 
-// talk tells a node what to do and returns what it says.
-func talk(n cluster.NodeInfo, command string) (string, error) {
-	c, err := net.DialTimeout("tcp", n.Addr["main"], 30*time.Second)
+func mustHold(t *testing.T, k *cluster.Keeper, a cluster.Ask) *cluster.Hold {
+	t.Helper()
+	return mustLease(t, k, a).(*cluster.Hold)
+}
+
+func act(t *testing.T, l cluster.Lease, node int, a cluster.Action) cluster.State {
+	t.Helper()
+	s, err := l.Act(t.Context(), node, a)
 	if err != nil {
-		return "", err
+		t.Errorf("%s: %v", a, err)
 	}
-	defer c.Close()
-	c.SetDeadline(time.Now().Add(30 * time.Second))
-	if _, err := fmt.Fprintln(c, command); err != nil {
-		return "", err
-	}
-	b, err := io.ReadAll(c)
-	return string(b), err
+	return s
 }

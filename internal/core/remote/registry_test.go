@@ -1,6 +1,6 @@
 //go:build unix
 
-package cluster_test
+package remote_test
 
 import (
 	"context"
@@ -14,7 +14,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/lockfile"
 	"github.com/distkit/dist/runtime/usersocket"
@@ -46,8 +50,8 @@ func registryDir(t *testing.T) string {
 	return dir
 }
 
-func validRecord(dir string) cluster.Record {
-	return cluster.Record{
+func validRecord(dir string) remote.Record {
+	return remote.Record{
 		Version: registryFormat, Module: "v1.2.3", Kind: "dist up", Open: true, PID: os.Getpid(), Started: time.Now().UTC(),
 		Socket: filepath.Join(dir, "x.sock"), Secret: usersocket.Random(),
 	}
@@ -65,15 +69,15 @@ func TestRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	want.File = f.Path()
-	records, notes, err := cluster.Records()
+	records, notes, err := remote.Records()
 	if err != nil || len(notes) > 0 || len(records) != 1 || records[0] != want {
 		t.Errorf("Records() = %+v, %q, %v, want %+v", records, notes, err, want)
 	}
-	if r, err := cluster.ReadRecord(f.Path()); err != nil || r != want {
+	if r, err := remote.ReadRecord(f.Path()); err != nil || r != want {
 		t.Errorf("ReadRecord() = %+v, %v, want %+v", r, err, want)
 	}
 	f.Remove()
-	if _, err := cluster.ReadRecord(f.Path()); !os.IsNotExist(err) {
+	if _, err := remote.ReadRecord(f.Path()); !os.IsNotExist(err) {
 		t.Errorf("ReadRecord() of what has been removed: %v", err)
 	}
 }
@@ -145,15 +149,15 @@ func TestHostile(t *testing.T) {
 			if err := tt.make(dir, file); err != nil {
 				t.Fatal(err)
 			}
-			look := func() ([]cluster.Record, []string) {
+			look := func() ([]remote.Record, []string) {
 				type result struct {
-					records []cluster.Record
+					records []remote.Record
 					notes   []string
 					err     error
 				}
 				done := make(chan result, 1)
 				go func() {
-					r, n, err := cluster.Records()
+					r, n, err := remote.Records()
 					done <- result{r, n, err}
 				}()
 				select {
@@ -206,7 +210,7 @@ func TestDeadOwner(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "x"+registrySuffix), b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if records, notes, err := cluster.Records(); len(records)+len(notes) > 0 || err != nil {
+	if records, notes, err := remote.Records(); len(records)+len(notes) > 0 || err != nil {
 		t.Errorf("%v, %q, %v", records, notes, err)
 	}
 	for file, want := range map[string]bool{
@@ -224,7 +228,7 @@ func TestDeadOwner(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "x"+registrySuffix), b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cluster.Records()
+	remote.Records()
 	if _, err := os.Lstat(innocent); err == nil {
 		t.Errorf("%s is still there", innocent)
 	}
@@ -250,10 +254,10 @@ func TestRegistryPlace(t *testing.T) {
 	if dir, err := lockfile.Dir(registry); err == nil {
 		t.Errorf("Dir() = %q, though others may look into it", dir)
 	}
-	if _, _, err := cluster.Records(); err == nil {
+	if _, _, err := remote.Records(); err == nil {
 		t.Error("Records() has no word about that")
 	}
-	found, err := new(cluster.Finder).Find(t.Context(), cluster.Ask{Groups: []cluster.Group{testGroup(1)}})
+	found, err := new(remote.Finder).Find(t.Context(), &lease.Request{Groups: []lease.Group{coretest.Group(1)}}, "", placement.Builder{})
 	if err != nil || found.Owner != nil || len(found.Notes) != 1 {
 		t.Errorf("Find() = %+v, %v", found, err)
 	}
@@ -263,7 +267,7 @@ func TestDead(t *testing.T) {
 	home(t)
 	e := process.New()
 	defer e.Close()
-	s, err := cluster.Listen(cluster.New(e), cluster.Options{Kind: "test"})
+	s, err := remote.Listen(pool.New(e), remote.Options{Kind: "test"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -273,7 +277,7 @@ func TestDead(t *testing.T) {
 		defer close(served)
 		s.Serve(ctx)
 	}()
-	if dead, err := cluster.Dead(); err != nil || len(dead) > 0 {
+	if dead, err := remote.Dead(); err != nil || len(dead) > 0 {
 		t.Errorf("dead while it lives: %v, %v", dead, err)
 	}
 	if usersocket.RemoveDead(s.File()) {
@@ -289,7 +293,7 @@ func TestDead(t *testing.T) {
 	if err := os.WriteFile(s.File(), content, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	dead, err := cluster.Dead()
+	dead, err := remote.Dead()
 	if err != nil || len(dead) != 1 || dead[0] != s.File() {
 		t.Fatalf("dead: %v, %v", dead, err)
 	}

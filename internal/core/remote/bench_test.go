@@ -1,6 +1,6 @@
 //go:build unix
 
-package cluster_test
+package remote_test
 
 import (
 	"fmt"
@@ -9,7 +9,11 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/program"
 )
@@ -22,8 +26,8 @@ func BenchmarkLease(b *testing.B) {
 		b.Run(fmt.Sprintf("nodes=%d", nodes), func(b *testing.B) {
 			e := process.New()
 			defer e.Close()
-			k := cluster.New(e)
-			s, err := cluster.Listen(k, cluster.Options{Kind: "dist up", Open: true})
+			p := pool.New(e)
+			s, err := remote.Listen(p, remote.Options{Kind: "dist up", Open: true})
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -31,13 +35,13 @@ func BenchmarkLease(b *testing.B) {
 			wg.Go(func() { s.Serve(b.Context()) })
 			defer wg.Wait()
 			defer s.Close()
-			a := cluster.Ask{
-				Who: "bench", Groups: []cluster.Group{testGroup(nodes)}, Dir: "/", Env: os.Environ(), Shared: true, Network: config.Default().Network,
+			a := lease.Request{
+				Who: "bench", Groups: []lease.Group{coretest.Group(nodes)}, Dir: "/", Env: os.Environ(), Shared: true, Network: config.Default().Network,
 			}
-			if _, err := k.Up(b.Context(), a); err != nil {
+			if _, err := p.Up(b.Context(), a); err != nil {
 				b.Fatal(err)
 			}
-			f := &cluster.Finder{}
+			f := &remote.Finder{}
 			defer f.Close()
 			b.Run("build", func(b *testing.B) {
 				for b.Loop() {
@@ -48,18 +52,18 @@ func BenchmarkLease(b *testing.B) {
 			})
 			b.Run("find", func(b *testing.B) {
 				for b.Loop() {
-					if found, err := f.Find(b.Context(), a); err != nil || found.Owner == nil {
+					if found, err := f.Find(b.Context(), &a, "", placement.Builder{}); err != nil || found.Owner == nil {
 						b.Fatal(found, err)
 					}
 				}
 			})
 			b.Run("lease", func(b *testing.B) {
-				found, err := f.Find(b.Context(), a)
+				found, err := f.Find(b.Context(), &a, "", placement.Builder{})
 				if err != nil || found.Owner == nil {
 					b.Fatal(found, err)
 				}
 				for b.Loop() {
-					l, err := found.Owner.Lease(b.Context(), found.Ask)
+					l, err := found.Owner.Acquire(b.Context(), pinned(a, found))
 					if err != nil {
 						b.Fatal(err)
 					}

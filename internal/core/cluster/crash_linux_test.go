@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/runtime/host"
 )
 
 func init() {
-	roles["panics at stop"] = func() {
+	coretest.Roles["panics at stop"] = func() {
 		stop := make(chan os.Signal, 1)
 		signal.Notify(stop, syscall.SIGTERM)
 		fmt.Println("ready")
@@ -23,22 +25,22 @@ func init() {
 	}
 }
 
-func fails(r cluster.Report) bool {
-	return slices.ContainsFunc(r.Problems, func(p cluster.Problem) bool { return p.Fails })
+func fails(r lease.Report) bool {
+	return slices.ContainsFunc(r.Problems, func(p lease.Problem) bool { return p.Fails })
 }
 
-// scriptAsk asks for a shell script, in which $0 is a Go program that panics on SIGTERM.
-func scriptAsk(t *testing.T, script, stop string) cluster.Ask {
-	a := testAsk(t, 1)
+// scriptRequest asks for a shell script, in which $0 is a Go program that panics on SIGTERM.
+func scriptRequest(t *testing.T, script, stop string) lease.Request {
+	a := coretest.Request(t, 1)
 	p := a.Groups[0].Program
 	p.Command, p.Args = []string{"sh", "-c", "ulimit -c 0; " + script + "; echo ready; sleep 1000 & wait", p.Command[0]}, nil
-	p.Env[envRole], p.Ready, p.Stop.Signal = "panics at stop", config.Ready{Log: "ready"}, stop
+	p.Env[coretest.EnvRole], p.Ready, p.Stop.Signal = "panics at stop", config.Ready{Log: "ready"}, stop
 	p.Ports, a.Groups[0].Ports = nil, nil
 	return a
 }
 
 func TestCrashAtStop(t *testing.T) {
-	bothWays(t, func(t *testing.T, o cluster.Owner, _ *cluster.Keeper) {
+	coretest.BothWays(t, func(t *testing.T, o lease.Owner, _ *pool.Pool) {
 		for _, test := range []struct {
 			script, stop string
 			crash        bool
@@ -55,9 +57,9 @@ func TestCrashAtStop(t *testing.T) {
 			{`trap 'echo fatal error: canceled; exit 1' TERM`, "SIGTERM", false},
 			{`printf 'panic: recovered\ngoroutine 1 [running]:\n'; trap 'exit 1' TERM`, "SIGTERM", false},
 		} {
-			l := mustLease(t, o, scriptAsk(t, test.script, test.stop))
-			act(t, l, 0, cluster.Restart)
-			act(t, l, 0, cluster.Kill)
+			l := coretest.Acquire(t, o, scriptRequest(t, test.script, test.stop))
+			coretest.Act(t, l, 0, lease.Restart)
+			coretest.Act(t, l, 0, lease.Kill)
 			if r, err := l.Release(t.Context(), false, nil); err != nil || fails(r) != test.crash {
 				t.Errorf("%s on %s: %v, %v; want a failure: %v", test.script, test.stop, r.Problems, err, test.crash)
 			}
@@ -67,17 +69,17 @@ func TestCrashAtStop(t *testing.T) {
 
 // The fault comes as soon as the process exits, often before the engine has noticed.
 func TestExitJustBeforeFault(t *testing.T) {
-	bothWays(t, func(t *testing.T, o cluster.Owner, _ *cluster.Keeper) {
-		for _, a := range slices.Repeat([]cluster.Action{cluster.Kill, cluster.Stop}, 5) {
-			l := mustLease(t, o, scriptAsk(t, `trap 'exit 3' USR1`, "SIGTERM"))
-			pid := l.Info().Nodes[0].PID
+	coretest.BothWays(t, func(t *testing.T, o lease.Owner, _ *pool.Pool) {
+		for _, a := range slices.Repeat([]lease.Kind{lease.Kill, lease.Stop}, 5) {
+			l := coretest.Acquire(t, o, scriptRequest(t, `trap 'exit 3' USR1`, "SIGTERM"))
+			pid := l.Info.Nodes[0].PID
 			if err := syscall.Kill(pid, syscall.SIGUSR1); err != nil {
 				t.Fatal(err)
 			}
 			for s, ok := host.Stat(pid); ok && !s.Exiting; s, ok = host.Stat(pid) {
 			}
-			act(t, l, 0, a)
-			if !fails(mustRelease(t, l)) {
+			coretest.Act(t, l, 0, a)
+			if !fails(coretest.Release(t, l)) {
 				t.Errorf("%s has excused an earlier exit", a)
 			}
 		}
@@ -86,11 +88,11 @@ func TestExitJustBeforeFault(t *testing.T) {
 
 // The lease ends before the process has had a processor to die on.
 func TestKilledAsLeaseEnds(t *testing.T) {
-	bothWays(t, func(t *testing.T, o cluster.Owner, _ *cluster.Keeper) {
+	coretest.BothWays(t, func(t *testing.T, o lease.Owner, _ *pool.Pool) {
 		for range 10 {
-			l := mustLease(t, o, scriptAsk(t, ":", "SIGTERM"))
-			kill9(t, l.Info().Nodes[0].PID)
-			if !fails(mustRelease(t, l)) {
+			l := coretest.Acquire(t, o, scriptRequest(t, ":", "SIGTERM"))
+			kill9(t, l.Info.Nodes[0].PID)
+			if !fails(coretest.Release(t, l)) {
 				t.Error("the end of the lease has hidden a kill")
 			}
 		}

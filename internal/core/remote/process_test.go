@@ -1,6 +1,6 @@
 //go:build linux
 
-package cluster_test
+package remote_test
 
 import (
 	"bufio"
@@ -21,7 +21,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/lockfile"
@@ -30,7 +34,7 @@ import (
 )
 
 func init() {
-	roles["owner"], roles["client"], roles["stranger"] = runOwner, runClient, runStranger
+	coretest.Roles["owner"], coretest.Roles["client"], coretest.Roles["stranger"] = runOwner, runClient, runStranger
 }
 
 func die(v ...any) {
@@ -41,8 +45,8 @@ func die(v ...any) {
 // An ownerTask is what an owner process reads, as JSON, before it does
 // anything. The end of its standard input ends it.
 type ownerTask struct {
-	Options cluster.Options
-	Up      []cluster.Ask
+	Options remote.Options
+	Up      []lease.Request
 }
 
 // runOwner is an owner as dist up is one. It says where it is in the registry
@@ -54,8 +58,8 @@ func runOwner() {
 		die(err)
 	}
 	e := process.New()
-	k := cluster.New(e)
-	s, err := cluster.Listen(k, task.Options)
+	p := pool.New(e)
+	s, err := remote.Listen(p, task.Options)
 	if err != nil {
 		die(err)
 	}
@@ -66,15 +70,13 @@ func runOwner() {
 	}()
 	go func() {
 		for _, a := range task.Up {
-			if _, err := k.Up(ctx, a); err != nil && ctx.Err() == nil {
+			if _, err := p.Up(ctx, a); err != nil && ctx.Err() == nil {
 				die(err)
 			}
 		}
 		fmt.Println(s.File())
 	}()
-	if _, err := s.Serve(ctx); err != nil {
-		die(err)
-	}
+	s.Serve(ctx)
 	if err := e.Close(); err != nil {
 		die(err)
 	}
@@ -84,7 +86,7 @@ func runOwner() {
 // A clientTask is what a client process reads.
 type clientTask struct {
 	Run    string // see Finder
-	Ask    cluster.Ask
+	Ask    lease.Request
 	Leases int
 	Hold   bool // the first lease, for good
 	Seed   uint64
@@ -98,49 +100,49 @@ func runClient() {
 		die(err)
 	}
 	r := rand.New(rand.NewPCG(task.Seed, 0))
-	f := &cluster.Finder{Run: task.Run}
+	f := &remote.Finder{}
 	ctx := context.Background()
 	for i := range task.Leases {
 		a := task.Ask
 		a.Who = fmt.Sprintf("lease %d of %d", i, os.Getpid())
 		a.Shared = a.Shared || r.IntN(2) == 0
-		found, err := f.Find(ctx, a)
+		found, err := f.Find(ctx, &a, task.Run, placement.Builder{})
 		if err != nil {
-			die("find:", diagnosed(err))
+			die("find:", coretest.Diagnosed(err))
 		}
 		if found.Owner == nil {
 			fmt.Println("gone")
 			break
 		}
-		l, err := found.Owner.Lease(ctx, found.Ask)
-		if code(err) == diagnostics.ClusterGone {
+		l, err := found.Owner.Acquire(ctx, pinned(a, found))
+		if coretest.Code(err) == diagnostics.ClusterGone {
 			fmt.Println("gone")
 			break
 		}
 		if err != nil {
-			die("lease:", diagnosed(err))
+			die("lease:", coretest.Diagnosed(err))
 		}
-		fmt.Println("leased", l.Info().ID)
+		fmt.Println("leased", l.Info.ID)
 		if task.Hold {
-			<-found.Owner.(*cluster.Client).Done()
-			_, err := l.State(ctx, 0)
-			fmt.Println("lost", code(err))
+			<-found.Owner.Done()
+			_, err := l.Look(0)
+			fmt.Println("lost", coretest.Code(err))
 			break
 		}
-		if err := use(ctx, r, l, a.Shared); code(err) == diagnostics.ClusterGone {
+		if err := use(ctx, r, l, a.Shared); coretest.Code(err) == diagnostics.ClusterGone {
 			fmt.Println("gone")
 			break
 		} else if err != nil {
 			select {
-			case <-found.Owner.(*cluster.Client).Done(): // killed with its nodes, which is how it was noticed
+			case <-found.Owner.Done(): // killed with its nodes, which is how it was noticed
 				fmt.Println("gone")
 				os.Exit(0)
-			case <-time.After(patience):
+			case <-time.After(coretest.Patience):
 			}
-			die("use:", diagnosed(err))
+			die("use:", coretest.Diagnosed(err))
 		}
-		if _, err := l.Release(ctx, true, nil); err != nil && code(err) != diagnostics.ClusterGone {
-			die("release:", diagnosed(err))
+		if _, err := l.Release(ctx, true, nil); err != nil && coretest.Code(err) != diagnostics.ClusterGone {
+			die("release:", coretest.Diagnosed(err))
 		}
 	}
 	fmt.Println("done")
@@ -148,7 +150,7 @@ func runClient() {
 }
 
 // use finds out whether a lease is what it is to be.
-func use(ctx context.Context, r *rand.Rand, l cluster.Lease, shared bool) error {
+func use(ctx context.Context, r *rand.Rand, l *lease.Lease, shared bool) error {
 	errs, err := l.Health(ctx, nil)
 	if err != nil {
 		return err
@@ -158,8 +160,8 @@ func use(ctx context.Context, r *rand.Rand, l cluster.Lease, shared bool) error 
 			return err
 		}
 	}
-	n := l.Info().Nodes[r.IntN(len(l.Info().Nodes))]
-	got, err := talk(n, "get")
+	n := l.Info.Nodes[r.IntN(len(l.Info.Nodes))]
+	got, err := coretest.Talk(n, "get")
 	if err != nil || shared {
 		return err
 	}
@@ -167,18 +169,18 @@ func use(ctx context.Context, r *rand.Rand, l cluster.Lease, shared bool) error 
 		return fmt.Errorf("the data are not fresh: %q", got)
 	}
 	self := strconv.Itoa(os.Getpid())
-	if _, err := talk(n, "put "+self); err != nil {
+	if _, err := coretest.Talk(n, "put "+self); err != nil {
 		return err
 	}
 	if r.IntN(2) == 0 {
-		for i := range l.Info().Nodes {
-			if _, err := l.Act(ctx, i, []cluster.Action{cluster.Kill, cluster.Pause, cluster.Restart, cluster.Stop}[r.IntN(4)]); err != nil {
+		for i := range l.Info.Nodes {
+			if _, err := l.Act(ctx, i, []lease.Kind{lease.Kill, lease.Pause, lease.Restart, lease.Stop}[r.IntN(4)]); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	got, err = talk(n, "get")
+	got, err = coretest.Talk(n, "get")
 	if err == nil && got != self {
 		err = fmt.Errorf("somebody else has the cluster: %q", got)
 	}
@@ -199,7 +201,7 @@ func runStranger() {
 		fmt.Println("cannot connect:", err)
 		os.Exit(0)
 	}
-	c.SetDeadline(time.Now().Add(patience))
+	c.SetDeadline(time.Now().Add(coretest.Patience))
 	var w greeting
 	err = wire.Greet(c, greeting{Secret: secret})
 	if err == nil { // its own user is answered whatever the version
@@ -226,7 +228,7 @@ func startChild(t *testing.T, role string, task any) *child {
 		t.Fatal(err)
 	}
 	c := &child{cmd: exec.Command(self), lines: make(chan string, 1000), ended: make(chan struct{})}
-	c.cmd.Env = append(os.Environ(), envRole+"="+role)
+	c.cmd.Env = append(os.Environ(), coretest.EnvRole+"="+role)
 	c.cmd.Stderr = &c.stderr
 	c.in, err = c.cmd.StdinPipe()
 	if err != nil {
@@ -263,7 +265,7 @@ func (c *child) line(t *testing.T) string {
 	select {
 	case line := <-c.lines:
 		return line
-	case <-time.After(patience):
+	case <-time.After(coretest.Patience):
 		t.Fatalf("%v says nothing; stderr: %s", c.cmd.Process, &c.stderr)
 	}
 	return ""
@@ -282,7 +284,7 @@ func (c *child) finish(t *testing.T) {
 		if c.err != nil {
 			t.Errorf("%v: %s", c.err, &c.stderr)
 		}
-	case <-time.After(patience):
+	case <-time.After(coretest.Patience):
 		t.Errorf("pid %d does not end", c.cmd.Process.Pid)
 		c.cmd.Process.Signal(syscall.SIGQUIT)
 		<-c.ended
@@ -293,9 +295,9 @@ func (c *child) finish(t *testing.T) {
 // mark is a variable that all nodes of a test have in their environment.
 const envMark = "DIST_TEST_MARK"
 
-func markedAsk(t *testing.T, nodes int) (a cluster.Ask, mark string) {
+func markedRequest(t *testing.T, nodes int) (a lease.Request, mark string) {
 	mark = usersocket.Random()
-	a = testAsk(t, nodes)
+	a = coretest.Request(t, nodes)
 	a.Env = append(os.Environ(), envMark+"="+mark)
 	return a, mark
 }
@@ -338,10 +340,10 @@ func isEmpty(dir string) func() string {
 // told, and the next run finds nothing in its way.
 func TestOwnerKilled(t *testing.T) {
 	dir := home(t)
-	a, mark := markedAsk(t, 3)
-	owner := startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{a}})
+	a, mark := markedRequest(t, 3)
+	owner := startChild(t, "owner", ownerTask{remote.Options{Kind: "dist up", Open: true}, []lease.Request{a}})
 	file := owner.line(t)
-	record, err := cluster.ReadRecord(file)
+	record, err := remote.ReadRecord(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -349,15 +351,15 @@ func TestOwnerKilled(t *testing.T) {
 	if got := held.line(t); !strings.HasPrefix(got, "leased kv-") {
 		t.Fatalf("client: %q, %s", got, &held.stderr)
 	}
-	c := dial(t, file)
+	c := coretest.Dial(t, file)
 	waits := make(chan error, 1)
 	go func() {
 		a := a
 		a.Shared = false
-		_, err := c.Lease(t.Context(), a)
+		_, err := c.Acquire(t.Context(), a)
 		waits <- err
 	}()
-	eventually(t, func() string {
+	coretest.Eventually(t, func() string {
 		infos, err := c.Clusters(t.Context())
 		if err == nil && len(infos) == 1 && len(infos[0].Leases)+len(infos[0].Waiting) == 2 {
 			return ""
@@ -368,14 +370,14 @@ func TestOwnerKilled(t *testing.T) {
 		t.Errorf("%d nodes run", n)
 	}
 	owner.kill()
-	if err := <-waits; err != nil && code(err) != diagnostics.ClusterGone {
+	if err := <-waits; err != nil && coretest.Code(err) != diagnostics.ClusterGone {
 		t.Errorf("who waits: %v", err)
 	}
 	if got := held.line(t); got != "lost "+string(diagnostics.ClusterGone) {
 		t.Errorf("who has it: %q", got)
 	}
 	held.finish(t)
-	if records, notes, err := cluster.Records(); len(records)+len(notes) > 0 || err != nil {
+	if records, notes, err := remote.Records(); len(records)+len(notes) > 0 || err != nil {
 		t.Errorf("Records() = %+v, %q, %v", records, notes, err)
 	}
 	if left := isEmpty(dir)(); left != "" {
@@ -384,24 +386,24 @@ func TestOwnerKilled(t *testing.T) {
 	if _, err := os.Stat(record.Socket); err == nil {
 		t.Error("its socket is still there")
 	}
-	next := startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{a}})
+	next := startChild(t, "owner", ownerTask{remote.Options{Kind: "dist up", Open: true}, []lease.Request{a}})
 	next.line(t)
 	client := startChild(t, "client", clientTask{Ask: a, Leases: 2})
 	client.finish(t)
 	next.in.Close()
 	next.finish(t)
-	eventually(t, noneLeft(mark))
-	eventually(t, isEmpty(dir))
-	eventually(t, isEmpty(os.TempDir()))
+	coretest.Eventually(t, noneLeft(mark))
+	coretest.Eventually(t, isEmpty(dir))
+	coretest.Eventually(t, isEmpty(os.TempDir()))
 }
 
 // TestClientKilled: what a client had, or waited for, ends with it. The cluster
 // does not.
 func TestClientKilled(t *testing.T) {
 	home(t)
-	a, mark := markedAsk(t, 2)
-	owner := startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{a}})
-	c := dial(t, owner.line(t))
+	a, mark := markedRequest(t, 2)
+	owner := startChild(t, "owner", ownerTask{remote.Options{Kind: "dist up", Open: true}, []lease.Request{a}})
+	c := coretest.Dial(t, owner.line(t))
 	leased := func(n int) func() string {
 		return func() string {
 			infos, err := c.Clusters(t.Context())
@@ -412,25 +414,25 @@ func TestClientKilled(t *testing.T) {
 		}
 	}
 	// A client that has an exclusive lease, and one behind it.
-	l := mustLease(t, c, a)
+	l := coretest.Acquire(t, c, a)
 	first := startChild(t, "client", clientTask{Ask: a, Leases: 1, Hold: true, Seed: 1})
-	eventually(t, leased(2))
+	coretest.Eventually(t, leased(2))
 	second := startChild(t, "client", clientTask{Ask: a, Leases: 1, Hold: true, Seed: 1})
-	eventually(t, leased(3))
+	coretest.Eventually(t, leased(3))
 	second.kill()
-	eventually(t, leased(2))
-	act(t, l, 0, cluster.Kill)
-	mustRelease(t, l)
+	coretest.Eventually(t, leased(2))
+	coretest.Act(t, l, 0, lease.Kill)
+	coretest.Release(t, l)
 	if got := first.line(t); !strings.HasPrefix(got, "leased") {
 		t.Fatalf("client: %q, %s", got, &first.stderr)
 	}
 	first.kill()
-	eventually(t, leased(0))
-	l = mustLease(t, c, a)
-	if !l.Info().Reused {
+	coretest.Eventually(t, leased(0))
+	l = coretest.Acquire(t, c, a)
+	if !l.Info.Reused {
 		t.Error("the cluster has ended with a client")
 	}
-	mustRelease(t, l)
+	coretest.Release(t, l)
 	if n := len(marked(mark)); n != 2 {
 		t.Errorf("%d nodes run", n)
 	}
@@ -440,29 +442,29 @@ func TestClientKilled(t *testing.T) {
 // other.
 func TestTwoOwners(t *testing.T) {
 	home(t)
-	a, _ := markedAsk(t, 1)
+	a, _ := markedRequest(t, 1)
 	b := a
-	b.Groups = []cluster.Group{testGroup(2)}
-	one := startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{a}})
-	two := startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{b}})
+	b.Groups = []lease.Group{coretest.Group(2)}
+	one := startChild(t, "owner", ownerTask{remote.Options{Kind: "dist up", Open: true}, []lease.Request{a}})
+	two := startChild(t, "owner", ownerTask{remote.Options{Kind: "dist up", Open: true}, []lease.Request{b}})
 	fileOne, fileTwo := one.line(t), two.line(t)
-	if records, _, err := cluster.Records(); len(records) != 2 || err != nil {
+	if records, _, err := remote.Records(); len(records) != 2 || err != nil {
 		t.Fatalf("Records() = %+v, %v", records, err)
 	}
-	f := &cluster.Finder{}
+	f := &remote.Finder{}
 	defer f.Close()
-	for ask, file := range map[*cluster.Ask]string{&a: fileOne, &b: fileTwo} {
-		found, err := f.Find(t.Context(), *ask)
-		if err != nil || found.Owner == nil || found.Owner.(*cluster.Client).Record().File != file || len(found.Passed) != 1 {
+	for ask, file := range map[*lease.Request]string{&a: fileOne, &b: fileTwo} {
+		found, err := f.Find(t.Context(), ask, "", placement.Builder{})
+		if err != nil || found.Owner == nil || found.Owner.Record.File != file || len(found.Passed) != 1 {
 			t.Errorf("Find(%d nodes) = %+v, %v", ask.Size(), found, err)
 		}
 	}
 	one.kill()
-	found, err := f.Find(t.Context(), b)
+	found, err := f.Find(t.Context(), &b, "", placement.Builder{})
 	if err != nil || found.Owner == nil || len(found.Passed) > 0 {
 		t.Errorf("Find() = %+v, %v", found, err)
 	}
-	mustLease(t, found.Owner, found.Ask)
+	coretest.Acquire(t, found.Owner, pinned(b, found))
 }
 
 // TestOtherUser: another user can neither read the registry nor lease, even
@@ -478,7 +480,7 @@ func TestOtherUser(t *testing.T) {
 	}
 	defer os.RemoveAll(open)
 	binary := filepath.Join(open, "keeper.test")
-	self, err := os.ReadFile(testProgram().Command[0])
+	self, err := os.ReadFile(coretest.Program().Command[0])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -495,7 +497,7 @@ func TestOtherUser(t *testing.T) {
 		}
 	}
 	t.Setenv("XDG_CACHE_HOME", cache)
-	s, _ := serve(t, cluster.Options{Kind: "dist up", Open: true})
+	s, _ := coretest.Serve(t, remote.Options{Kind: "dist up", Open: true})
 	record := recordOf(t, s)
 	if !strings.HasPrefix(record.Socket, cache) {
 		t.Fatalf("the socket is %s", record.Socket)
@@ -506,7 +508,7 @@ func TestOtherUser(t *testing.T) {
 	}
 	stranger := func() string {
 		cmd := exec.Command(binary, dir, s.File(), record.Socket, record.Secret)
-		cmd.Env = append(os.Environ(), envRole+"=stranger")
+		cmd.Env = append(os.Environ(), coretest.EnvRole+"=stranger")
 		cmd.Dir = "/"
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
 		out, err := cmd.CombinedOutput()
@@ -534,7 +536,7 @@ func TestOtherUser(t *testing.T) {
 	if err := os.Chmod(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := dial(t, s.File()).Clusters(t.Context()); err != nil {
+	if _, err := coretest.Dial(t, s.File()).Clusters(t.Context()); err != nil {
 		t.Error(err)
 	}
 }

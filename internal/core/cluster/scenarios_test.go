@@ -16,43 +16,44 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/distkit/dist/internal/clock"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // scenarios are played on a lease of one node, which is then released. want has a line for each
 // step, and for each part of the report.
 var scenarios = []struct {
 	name string
-	ask  func(*cluster.Ask)
+	ask  func(*lease.Request)
 	play func(*scene)
 	want string
 }{
-	{name: "kill", play: func(s *scene) { s.act(cluster.Kill, cluster.Kill, cluster.Pause); s.wait(); s.health() }, want: `
+	{name: "kill", play: func(s *scene) { s.act(lease.Kill, lease.Kill, lease.Pause); s.wait(); s.health() }, want: `
 		kill: down, killed by the test
 		kill: down, killed by the test
 		pause: lost (signal: killed)
 		wait: signal: killed
 		health: lost (signal: killed)
 		ended: node-1, signal: killed`},
-	{name: "stop", play: func(s *scene) { s.act(cluster.Stop, cluster.Stop); s.wait() }, want: `
+	{name: "stop", play: func(s *scene) { s.act(lease.Stop, lease.Stop); s.wait() }, want: `
 		stop: down, stopped by the test
 		stop: down, stopped by the test
 		wait: exit status 0
 		ended: node-1, exit status 0`},
-	{name: "restart", play: func(s *scene) { s.talk("put kept"); s.act(cluster.Restart); s.talk("get"); s.health() }, want: `
+	{name: "restart", play: func(s *scene) { s.talk("put kept"); s.act(lease.Restart); s.talk("get"); s.health() }, want: `
 		restart: up, new process
 		get: "kept"
 		health: ok
 		ended: node-1, exit status 0`},
-	{name: "pause and resume", play: func(s *scene) { s.act(cluster.Pause); s.health(); s.act(cluster.Resume); s.health() }, want: `
+	{name: "pause and resume", play: func(s *scene) { s.act(lease.Pause); s.health(); s.act(lease.Resume); s.health() }, want: `
 		pause: up, paused
 		health: error: node-1 is paused
 		resume: up
 		health: ok`},
-	{name: "replace", play: func(s *scene) { s.talk("put lost"); s.act(cluster.Replace); s.talk("get") }, want: `
+	{name: "replace", play: func(s *scene) { s.talk("put lost"); s.act(lease.Replace); s.talk("get") }, want: `
 		replace: up, new process
 		get: ""
 		ended: node-1, signal: killed`},
@@ -64,7 +65,7 @@ var scenarios = []struct {
 		state: down, exit status 4
 		health: DIST-NODE-EXIT, lost (exit status 4)
 		ended: node-1, exit status 4`},
-	{name: "exit seen by an action", play: func(s *scene) { s.exit(4); s.act(cluster.Pause, cluster.Restart) }, want: `
+	{name: "exit seen by an action", play: func(s *scene) { s.exit(4); s.act(lease.Pause, lease.Restart) }, want: `
 		state: down, exit status 4
 		pause: DIST-NODE-EXIT, lost (exit status 4)
 		restart: up, new process
@@ -73,13 +74,13 @@ var scenarios = []struct {
 		state: down, exit status 4
 		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
 		ended: node-1, exit status 4`},
-	{name: "exit before a restart", play: func(s *scene) { s.exit(4); s.act(cluster.Restart); s.health() }, want: `
+	{name: "exit before a restart", play: func(s *scene) { s.exit(4); s.act(lease.Restart); s.health() }, want: `
 		state: down, exit status 4
 		restart: up, new process
 		health: ok
 		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
 		ended: node-1, exit status 4`},
-	{name: "exit seen after a restart", play: func(s *scene) { s.act(cluster.Restart); s.exit(4); s.wait() }, want: `
+	{name: "exit seen after a restart", play: func(s *scene) { s.act(lease.Restart); s.exit(4); s.wait() }, want: `
 		restart: up, new process
 		state: down, exit status 4, new process
 		wait: exit status 4
@@ -89,23 +90,23 @@ var scenarios = []struct {
 		state: down, exit status 0
 		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: false
 		ended: node-1, exit status 0`},
-	{name: "crash at stop", play: func(s *scene) { s.talk("panic-at-stop"); s.act(cluster.Stop) }, want: `
+	{name: "crash at stop", play: func(s *scene) { s.talk("panic-at-stop"); s.act(lease.Stop) }, want: `
 		stop: down, stopped by the test
 		problem: node-1, DIST-NODE-PANIC, fails: true
 		ended: node-1, exit status 2`},
-	{name: "slow stop", ask: func(a *cluster.Ask) { a.Groups[0].Grace = 100 * time.Millisecond }, play: func(s *scene) {
+	{name: "slow stop", ask: func(a *lease.Request) { a.Groups[0].Grace = 100 * time.Millisecond }, play: func(s *scene) {
 		s.talk("hang-at-stop")
-		s.act(cluster.Stop)
+		s.act(lease.Stop)
 	}, want: `
 		stop: down, stopped by the test
 		problem: node-1, DIST-PROGRAM-STOP, fails: false
 		ended: node-1, signal: killed`},
-	{name: "stray process", play: func(s *scene) { mustTalk(s.t, s.node(), "stray"); s.act(cluster.Stop) }, want: `
+	{name: "stray process", play: func(s *scene) { coretest.MustTalk(s.t, s.node(), "stray"); s.act(lease.Stop) }, want: `
 		stop: down, stopped by the test
 		left: process
 		ended: node-1, exit status 0`},
 	{name: "damage", play: func(s *scene) {
-		s.act(cluster.Quiesce, cluster.Kill, cluster.Quiesce, cluster.MarkDamaged, cluster.Restart)
+		s.act(lease.Quiesce, lease.Kill, lease.Quiesce, lease.MarkDamaged, lease.Restart)
 		s.exit(3)
 	}, want: `
 		damage: error: damage node-1: the node is running, and only a node that is down can be damaged: call Kill, Stop or PowerOff first
@@ -118,7 +119,7 @@ var scenarios = []struct {
 		ended: node-1, signal: killed
 		ended: node-1, exit status 3`},
 	{name: "damage ends with replace", play: func(s *scene) {
-		s.act(cluster.Kill, cluster.Quiesce, cluster.MarkDamaged, cluster.Replace)
+		s.act(lease.Kill, lease.Quiesce, lease.MarkDamaged, lease.Replace)
 		s.exit(3)
 	}, want: `
 		kill: down, killed by the test
@@ -133,18 +134,18 @@ var scenarios = []struct {
 		restart as: up, new process, as next
 		version: "2"
 		ended: node-1, exit status 0`},
-	{name: "restart as a program that exits", play: func(s *scene) { s.restartAs(envRole, "quitter"); s.act(cluster.Restart) }, want: `
+	{name: "restart as a program that exits", play: func(s *scene) { s.restartAs(coretest.EnvRole, "quitter"); s.act(lease.Restart) }, want: `
 		restart as: DIST-NODE-EXIT-EARLY, lost (exit status 3)
 		restart: up, new process
 		ended: node-1, exit status 0`},
-	{name: "exit before a failed restart as", play: func(s *scene) { s.exit(4); s.restartAs(envRole, "quitter"); s.wait() }, want: `
+	{name: "exit before a failed restart as", play: func(s *scene) { s.exit(4); s.restartAs(coretest.EnvRole, "quitter"); s.wait() }, want: `
 		state: down, exit status 4
 		restart as: DIST-NODE-EXIT-EARLY, lost (exit status 3)
 		wait: exit status 4
 		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
 		ended: node-1, exit status 4`},
-	{name: "failpoint panics before it answers", ask: func(a *cluster.Ask) { a.Groups[0].Program.Failpoints = true }, play: func(s *scene) {
-		s.l.Failpoint(s.ctx, 0, "beforeSave", "panic")
+	{name: "failpoint panics before it answers", ask: func(a *lease.Request) { a.Groups[0].Program.Failpoints = true }, play: func(s *scene) {
+		s.do(lease.Op{Kind: lease.SetFailpoint, Name: "beforeSave", Terms: "panic"})
 		s.wait()
 		s.state()
 	}, want: `
@@ -164,7 +165,7 @@ var scenarios = []struct {
 		get: "written"
 		read: "written"
 		write: error: the name is not in the node's directory`},
-	{name: "failpoints", ask: func(a *cluster.Ask) { a.Groups[0].Program.Failpoints = true }, play: func(s *scene) {
+	{name: "failpoints", ask: func(a *lease.Request) { a.Groups[0].Program.Failpoints = true }, play: func(s *scene) {
 		s.failpoint("beforeSaev")
 		s.failpoint("beforeSave")
 		s.state()
@@ -200,18 +201,18 @@ var scenarios = []struct {
 		go func() {
 			defer cancel()
 			for err := error(nil); err == nil; { // until it has got the signal
-				_, err = talk(s.node(), "pid")
+				_, err = coretest.Talk(s.node(), "pid")
 			}
 		}()
-		_, err := s.l.Act(ctx, 0, cluster.Stop)
+		_, err := s.l.Act(ctx, 0, lease.Stop)
 		s.record("canceled stop", "", err)
 		s.wait()
 	}, want: `
 		canceled stop: is Canceled
 		wait: signal: killed
 		ended: node-1, signal: killed`},
-	{name: "shared", ask: func(a *cluster.Ask) { a.Shared = true }, play: func(s *scene) {
-		s.act(cluster.Kill, cluster.Stop, cluster.Restart, cluster.Pause, cluster.Resume, cluster.Replace, cluster.Quiesce, cluster.MarkDamaged)
+	{name: "shared", ask: func(a *lease.Request) { a.Shared = true }, play: func(s *scene) {
+		s.act(lease.Kill, lease.Stop, lease.Restart, lease.Pause, lease.Resume, lease.Replace, lease.Quiesce, lease.MarkDamaged)
 		s.restartAs("DIST_TEST_VERSION", "2")
 		s.failpoint("beforeSave")
 		s.health()
@@ -230,7 +231,7 @@ var scenarios = []struct {
 	{name: "after release", play: func(s *scene) {
 		s.release()
 		s.state()
-		s.act(cluster.Kill)
+		s.act(lease.Kill)
 		s.wait()
 		s.health()
 		s.restartAs("DIST_TEST_VERSION", "2")
@@ -256,20 +257,20 @@ func TestScenarios(t *testing.T) {
 	for _, tt := range scenarios {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			play := func(o cluster.Owner) []step {
-				a := testAsk(t, 1)
+			play := func(o lease.Owner) []step {
+				a := coretest.Request(t, 1)
 				a.Who = "TestX"
 				if tt.ask != nil {
 					tt.ask(&a)
 				}
-				s := &scene{t: t, ctx: t.Context(), l: mustLease(t, o, a).(fullLease)}
+				s := &scene{t: t, ctx: t.Context(), l: coretest.Acquire(t, o, a)}
 				tt.play(s)
 				s.release()
 				return s.steps
 			}
-			k, _ := newKeeper(t)
-			server, _ := serve(t, cluster.Options{Kind: "dist test"})
-			local, remote := play(k), play(dial(t, server.File()))
+			p := coretest.NewPool(t)
+			server, _ := coretest.Serve(t, remote.Options{Kind: "dist test"})
+			local, remote := play(p), play(coretest.Dial(t, server.File()))
 
 			var got []string
 			for _, s := range local {
@@ -297,21 +298,11 @@ func exceptCancel(steps []step) (rest []step) {
 	return rest
 }
 
-// A fullLease has the methods that local and remote leases have besides those of Lease.
-type fullLease interface {
-	cluster.Lease
-	Exec(ctx context.Context, node int, argv []string) (program.Output, error)
-	ReadFile(ctx context.Context, node int, name string) ([]byte, error)
-	WriteFile(ctx context.Context, node int, name string, data []byte, perm fs.FileMode) error
-	FailpointHits(ctx context.Context, node int, name string) int64
-	Clock(ctx context.Context, r clock.Request) (clock.Status, error)
-}
-
 // A scene does things to the node of a lease, and records the outcomes.
 type scene struct {
 	t     *testing.T
 	ctx   context.Context
-	l     fullLease
+	l     *lease.Lease
 	index int // of the node: 0, except in bad requests
 	steps []step
 }
@@ -335,17 +326,17 @@ func (s *scene) record(what, result string, err error) {
 	}
 	var kinds []string
 	detail := err.Error()
-	if d := diagnosis(err); d != nil {
+	if d := coretest.Diagnosis(err); d != nil {
 		kinds, detail = append(kinds, string(d.Code)), describeDiagnosis(d)
 	}
-	if e, ok := errors.AsType[*cluster.LostError](err); ok {
+	if e, ok := errors.AsType[*supervisor.LostError](err); ok {
 		kinds = append(kinds, fmt.Sprintf("lost (%v)", &e.Exit))
 		detail += fmt.Sprintf("\n%s, %s, %q, %q, %t", e.Node, e.Op, e.Reason, e.Log, e.At.IsZero())
 	}
 	for _, is := range []struct {
 		name string
 		err  error
-	}{{"ErrOver", cluster.ErrOver}, {"ErrNotExist", fs.ErrNotExist}, {"DeadlineExceeded", context.DeadlineExceeded}, {"Canceled", context.Canceled}} {
+	}{{"ErrOver", lease.ErrOver}, {"ErrNotExist", fs.ErrNotExist}, {"DeadlineExceeded", context.DeadlineExceeded}, {"Canceled", context.Canceled}} {
 		if errors.Is(err, is.err) {
 			kinds = append(kinds, "is "+is.name)
 		}
@@ -365,7 +356,7 @@ func describeDiagnosis(d *diagnostics.Diagnosis) string {
 	return fmt.Sprintf("%s\n%s\n%s\n%s\n%q\nlog: %t", d.Title, d.Phase, d.Problem, d.Cause, d.Remedies, quotes)
 }
 
-func (s *scene) describeState(st cluster.State) string {
+func (s *scene) describeState(st lease.State) string {
 	text := "down, " + st.Reason
 	if st.Up {
 		text = "up"
@@ -382,20 +373,25 @@ func (s *scene) describeState(st cluster.State) string {
 	return strings.Join(append([]string{text}, st.Failpoints...), ", ")
 }
 
-func (s *scene) node() cluster.NodeInfo { return s.l.Info().Nodes[0] }
+func (s *scene) node() lease.NodeInfo { return s.l.Info.Nodes[0] }
+
+func (s *scene) do(op lease.Op) (lease.Reply, error) {
+	op.Node = s.index
+	return s.l.Do(s.ctx, op)
+}
 
 func (s *scene) talk(command string) {
-	if answer := mustTalk(s.t, s.node(), command); answer != "" || command == "get" {
+	if answer := coretest.MustTalk(s.t, s.node(), command); answer != "" || command == "get" {
 		s.add(command, strconv.Quote(answer), "")
 	}
 }
 
-// exit makes the process exit, and waits for that by State, which does not count as seeing it.
+// exit makes the process exit, and waits for that by Look, which does not count as seeing it.
 func (s *scene) exit(status int) {
-	talk(s.node(), fmt.Sprint("exit ", status))
-	eventually(s.t, func() string {
-		if st, err := s.l.State(s.ctx, s.index); err != nil || st.Up {
-			return fmt.Sprintf("State() = %+v, %v", st, err)
+	coretest.Talk(s.node(), fmt.Sprint("exit ", status))
+	coretest.Eventually(s.t, func() string {
+		if st, err := s.l.Look(s.index); err != nil || st.Up {
+			return fmt.Sprintf("Look() = %+v, %v", st, err)
 		}
 		return ""
 	})
@@ -403,11 +399,11 @@ func (s *scene) exit(status int) {
 }
 
 func (s *scene) state() {
-	st, err := s.l.State(s.ctx, s.index)
+	st, err := s.l.Look(s.index)
 	s.record("state", s.describeState(st), err)
 }
 
-func (s *scene) act(actions ...cluster.Action) {
+func (s *scene) act(actions ...lease.Kind) {
 	for _, a := range actions {
 		st, err := s.l.Act(s.ctx, s.index, a)
 		s.record(string(a), s.describeState(st), err)
@@ -416,16 +412,16 @@ func (s *scene) act(actions ...cluster.Action) {
 
 // restartAs restarts the node as a program that differs in one environment variable.
 func (s *scene) restartAs(name, value string) {
-	p := testProgram()
+	p := coretest.Program()
 	p.Name, p.Env[name] = "next", value
-	st, inputs, err := s.l.RestartAs(s.ctx, s.index, cluster.As{Program: p, Dir: "/", Ready: patience, Grace: patience})
-	s.record("restart as", s.describeState(st), err)
-	s.steps[len(s.steps)-1].Detail += fmt.Sprint(inputs)
+	r, err := s.do(lease.Op{Kind: lease.RestartAs, As: lease.As{Program: p, Dir: "/", Ready: coretest.Patience, Grace: coretest.Patience}})
+	s.record("restart as", s.describeState(r.State), err)
+	s.steps[len(s.steps)-1].Detail += fmt.Sprint(r.Inputs)
 }
 
 func (s *scene) wait() {
-	exit, err := s.l.Wait(s.ctx, s.index)
-	s.record("wait", exit.String(), err)
+	r, err := s.do(lease.Op{Kind: lease.Wait})
+	s.record("wait", r.Exit.Status.String(), err)
 }
 
 func (s *scene) health() {
@@ -437,27 +433,29 @@ func (s *scene) health() {
 }
 
 func (s *scene) failpoint(name string) {
-	err := s.l.Failpoint(s.ctx, s.index, name, "sleep(1)")
-	s.record("failpoint", fmt.Sprint(s.l.FailpointHits(s.ctx, s.index, name), " hits"), err)
+	_, err := s.do(lease.Op{Kind: lease.SetFailpoint, Name: name, Terms: "sleep(1)"})
+	hits := s.l.Hits(s.ctx, lease.Op{Kind: lease.FailpointHits, Node: s.index, Name: name})
+	s.record("failpoint", fmt.Sprint(hits, " hits"), err)
 }
 
 func (s *scene) exec(argv ...string) {
-	out, err := s.l.Exec(s.ctx, s.index, argv)
-	s.record("exec", fmt.Sprintf("%q, %q, %v", out.Stdout, out.Stderr, &out.Exit), err)
+	r, err := s.do(lease.Op{Kind: lease.Exec, Argv: argv})
+	s.record("exec", fmt.Sprintf("%q, %q, %v", r.Output.Stdout, r.Output.Stderr, &r.Output.Exit), err)
 }
 
 func (s *scene) read(name string) {
-	data, err := s.l.ReadFile(s.ctx, s.index, name)
-	s.record("read", strconv.Quote(string(data)), err)
+	r, err := s.do(lease.Op{Kind: lease.ReadFile, Name: name})
+	s.record("read", strconv.Quote(string(r.Data)), err)
 }
 
 func (s *scene) write(name string) {
-	s.record("write", "ok", s.l.WriteFile(s.ctx, s.index, name, []byte("written"), 0o600))
+	_, err := s.do(lease.Op{Kind: lease.WriteFile, Name: name, Data: []byte("written"), Perm: 0o600})
+	s.record("write", "ok", err)
 }
 
 func (s *scene) release() {
-	var seen cluster.Report
-	r, err := s.l.Release(s.t.Context(), true, func(r cluster.Report) { seen = r })
+	var seen lease.Report
+	r, err := s.l.Release(s.t.Context(), true, func(r lease.Report) { seen = r })
 	if err != nil || len(seen.Problems) != len(r.Problems) || !slices.Equal(seen.Notes, r.Notes) || r.Kept+r.Replaced > 0 {
 		s.t.Errorf("Release() = %+v, %v; look saw %+v", r, err, seen)
 	}

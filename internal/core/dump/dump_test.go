@@ -1,4 +1,4 @@
-package cluster_test
+package dump_test
 
 import (
 	"regexp"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/dump"
 )
 
 // What the Go runtime prints, cut to a few goroutines.
@@ -92,13 +92,13 @@ created by github.com/distkit/dist/runtime/wire.(*Conn).request in goroutine 1
 
 func TestDumpLines(t *testing.T) {
 	elapsed := regexp.MustCompile(`for 2h0m[\d.]+s$`)
-	pending := []cluster.Pending{{Op: "call startReplica on node-1", Since: time.Now().Add(-2 * time.Hour)}}
+	pending := []dump.Pending{{Op: "call startReplica on node-1", Since: time.Now().Add(-2 * time.Hour)}}
 	for _, test := range []struct {
 		name string
-		d    cluster.Dump
+		d    dump.Dump
 		want []string
 	}{
-		{"answers", cluster.Dump{Node: "node-1", PID: 7, Pending: pending, Stacks: someStacks}, []string{
+		{"answers", dump.Dump{Node: "node-1", PID: 7, Pending: pending, Stacks: someStacks}, []string{
 			"node-1 (pid 7) answers:",
 			"    call startReplica on node-1 has not returned for 2h",
 			"    raft.startReplica is at /src/wait/leader.go:33 [chan receive, 2 minutes], in wait.(*Leader).Until",
@@ -106,14 +106,14 @@ func TestDumpLines(t *testing.T) {
 			"    a cleanup is at /src/raft/raft_test.go:70 [semacquire]",
 			"    bank.(*Bank).Receive waits for a lock at /src/bank/bank_test.go:32 [sync.Mutex.Lock, 2 minutes]",
 		}},
-		{"after a signal", cluster.Dump{Node: "node-1", Stacks: "SIGQUIT: quit\nPC=0x1 m=0\n\n" + someStacks[strings.Index(someStacks, "goroutine 25"):]}, []string{
+		{"after a signal", dump.Dump{Node: "node-1", Stacks: "SIGQUIT: quit\nPC=0x1 m=0\n\n" + someStacks[strings.Index(someStacks, "goroutine 25"):]}, []string{
 			"node-1 answers:",
 			"    raft.step is at /src/raft/b_test.go:7 [sleep]",
 			"    a cleanup is at /src/raft/raft_test.go:70 [semacquire]",
 			"    bank.(*Bank).Receive waits for a lock at /src/bank/bank_test.go:32 [sync.Mutex.Lock, 2 minutes]",
 		}},
-		{"idle", cluster.Dump{Node: "node-1", PID: 7, Stacks: "goroutine 1 [running]:\nmain.main()\n\t/x.go:1 +0x1\n"}, []string{"node-1 (pid 7) answers; no call is running on it"}},
-		{"silent", cluster.Dump{Node: "node-1", PID: 7, Silent: "was paused by the test and is not responding", Pending: pending, Log: []string{"last"}}, []string{
+		{"idle", dump.Dump{Node: "node-1", PID: 7, Stacks: "goroutine 1 [running]:\nmain.main()\n\t/x.go:1 +0x1\n"}, []string{"node-1 (pid 7) answers; no call is running on it"}},
+		{"silent", dump.Dump{Node: "node-1", PID: 7, Silent: "was paused by the test and is not responding", Pending: pending, Log: []string{"last"}}, []string{
 			"node-1 (pid 7) was paused by the test and is not responding:",
 			"    call startReplica on node-1 has not returned for 2h",
 			"    | last",
@@ -161,17 +161,17 @@ created by github.com/distkit/dist/runtime/engine/process.New in goroutine 1
 	/dist/runtime/engine/process/node.go:9 +0x1
 `
 	want := []string{"dist.Events in kv.TestEvents", "dist.(*Node).Wait at /src/kv/wait.go:5"}
-	if diff := cmp.Diff(want, cluster.Waits(stacks)); diff != "" {
+	if diff := cmp.Diff(want, dump.Waits(stacks)); diff != "" {
 		t.Error(diff)
 	}
-	if !cluster.IsCalled(stacks, "kv.TestEvents") || cluster.IsCalled(stacks, "kv.Test") {
+	if !dump.IsCalled(stacks, "kv.TestEvents") || dump.IsCalled(stacks, "kv.Test") {
 		t.Error("IsCalled does not match whole function names")
 	}
 }
 
 // Go 1.27 prints a goroutine's pprof labels after its state.
 func TestStateWithLabels(t *testing.T) {
-	d := cluster.Dump{Stacks: strings.Replace(someStacks, "[sleep]:", `[sleep] {shard: "[a]"}:`, 1)}
+	d := dump.Dump{Stacks: strings.Replace(someStacks, "[sleep]:", `[sleep] {shard: "[a]"}:`, 1)}
 	if got := d.Stuck(); len(got) != 4 || got[1].State != "sleep" {
 		t.Errorf("got %+v, want the second of four in state sleep", got)
 	}

@@ -1,6 +1,6 @@
 //go:build unix
 
-package cluster_test
+package remote_test
 
 import (
 	"encoding/binary"
@@ -15,88 +15,22 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/lockfile"
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// serve has a Keeper served, with the test's end for its end.
-func serve(t *testing.T, o cluster.Options) (*cluster.Server, *cluster.Keeper) {
+func recordOf(t *testing.T, s *remote.Server) remote.Record {
 	t.Helper()
-	e := process.New()
-	k := cluster.New(e)
-	s, err := cluster.Listen(k, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	done := make(chan struct{})
-	go func() {
-		s.Serve(t.Context())
-		close(done)
-	}()
-	t.Cleanup(func() { // after the end of the test's context
-		select {
-		case <-done:
-		case <-time.After(60 * time.Second):
-			t.Error("the server does not end")
-		}
-		if err := e.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	return s, k
-}
-
-func dial(t *testing.T, file string) *cluster.Client {
-	t.Helper()
-	r, err := cluster.ReadRecord(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := cluster.Dial(t.Context(), r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	return c
-}
-
-func recordOf(t *testing.T, s *cluster.Server) cluster.Record {
-	t.Helper()
-	r, err := cluster.ReadRecord(s.File())
+	r, err := remote.ReadRecord(s.File())
 	if err != nil {
 		t.Fatal(err)
 	}
 	return r
-}
-
-// diagnosis returns the diagnosis that err is or would become, or nil.
-func diagnosis(err error) *diagnostics.Diagnosis {
-	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok {
-		return d
-	}
-	if e, ok := errors.AsType[*engine.Error](err); ok {
-		return diagnostics.Diagnose(e.Failure)
-	}
-	return nil
-}
-
-func code(err error) diagnostics.Code {
-	if d := diagnosis(err); d != nil {
-		return d.Code
-	}
-	return ""
-}
-
-// diagnosed returns the text that a user would see for err.
-func diagnosed(err error) string {
-	if d := diagnosis(err); d != nil {
-		return d.Error()
-	}
-	return err.Error()
 }
 
 // A greeting is the first message of either side. All versions of the protocol must be able to read it.
@@ -112,13 +46,13 @@ const helloTime = 5 * time.Second
 
 func TestConnect(t *testing.T) {
 	home(t)
-	s, _ := serve(t, cluster.Options{Kind: "dist up", Open: true})
-	c := dial(t, s.File())
+	s, _ := coretest.Serve(t, remote.Options{Kind: "dist up", Open: true})
+	c := coretest.Dial(t, s.File())
 	infos, err := c.Clusters(t.Context())
 	if err != nil || len(infos) != 0 {
 		t.Errorf("Clusters() = %v, %v", infos, err)
 	}
-	records, notes, err := cluster.Records()
+	records, notes, err := remote.Records()
 	if err != nil || len(notes) > 0 || len(records) != 1 || records[0].File != s.File() || records[0].Kind != "dist up" || !records[0].Open || records[0].PID != os.Getpid() {
 		t.Errorf("Records() = %+v, %q, %v", records, notes, err)
 	}
@@ -128,10 +62,10 @@ func TestConnect(t *testing.T) {
 			t.Errorf("%s: %v, %v", file, info.Mode(), err)
 		}
 	}
-	if _, err := c.Lease(t.Context(), cluster.Ask{}); err == nil {
+	if _, err := c.Acquire(t.Context(), lease.Request{}); err == nil {
 		t.Error("there is a lease of nothing")
 	}
-	if _, err := c.Lease(t.Context(), cluster.Ask{Groups: []cluster.Group{testGroup(1)}, Cluster: "kv-7"}); code(err) != diagnostics.ClusterGone {
+	if _, err := c.Acquire(t.Context(), lease.Request{Groups: []lease.Group{coretest.Group(1)}, Cluster: "kv-7"}); coretest.Code(err) != diagnostics.ClusterGone {
 		t.Errorf("a cluster that there is not: %v", err)
 	}
 }
@@ -154,8 +88,8 @@ func TestVersions(t *testing.T) {
 		wire.Greeted(c, &h)
 		wire.Greet(c, map[string]any{"protocol": 99, "module": "v9.0.0", "refused": "protocol", "unheard": "of"})
 	}()
-	_, mismatch := cluster.Dial(t.Context(), cluster.Record{Kind: "dist up", PID: 7, Socket: l.Addr().String(), Secret: "s"})
-	s, _ := serve(t, cluster.Options{})
+	_, mismatch := remote.Dial(t.Context(), remote.Record{Kind: "dist up", PID: 7, Socket: l.Addr().String(), Secret: "s"})
+	s, _ := coretest.Serve(t, remote.Options{})
 	c, err := net.Dial("unix", recordOf(t, s).Socket)
 	if err != nil {
 		t.Fatal(err)
@@ -169,7 +103,7 @@ func TestVersions(t *testing.T) {
 		t.Errorf("a client of another version gets %+v, %v", w, err)
 	}
 	want := fmt.Sprintf("version 99 of the protocol (dist v9.0.0), this process version %d (dist ", w.Protocol)
-	if code(mismatch) != diagnostics.ClusterVersion || !strings.Contains(mismatch.Error(), want) {
+	if coretest.Code(mismatch) != diagnostics.ClusterVersion || !strings.Contains(mismatch.Error(), want) {
 		t.Errorf("a server of another version: %v", mismatch)
 	}
 }
@@ -177,8 +111,7 @@ func TestVersions(t *testing.T) {
 // TestStrangers has clients that do not know the secret, talk nonsense or say
 // nothing. They learn nothing, and are in nobody's way.
 func TestStrangers(t *testing.T) {
-	t.Parallel()
-	s, _ := serve(t, cluster.Options{})
+	s, _ := coretest.Serve(t, remote.Options{})
 	connect := func() net.Conn {
 		c, err := net.Dial("unix", recordOf(t, s).Socket)
 		if err != nil {
@@ -207,9 +140,10 @@ func TestStrangers(t *testing.T) {
 			t.Errorf("%s: it is told %q, %v", name, b, err)
 		}
 	}
-	if _, err := dial(t, s.File()).Clusters(t.Context()); err != nil {
+	if _, err := coretest.Dial(t, s.File()).Clusters(t.Context()); err != nil {
 		t.Error(err)
 	}
+	t.Parallel()               // only now, so that their timeout passes during the serial tests
 	for _, c := range silent { // sent away in the end
 		c.SetReadDeadline(time.Now().Add(60 * time.Second))
 		if b, err := io.ReadAll(c); len(b) > 0 || err != nil {
@@ -240,7 +174,7 @@ func TestMute(t *testing.T) {
 	// A busy machine may hold up any one of them.
 	for try := 1; ; try++ {
 		begin := time.Now()
-		found, err := new(cluster.Finder).Find(t.Context(), cluster.Ask{Groups: []cluster.Group{testGroup(1)}})
+		found, err := new(remote.Finder).Find(t.Context(), &lease.Request{Groups: []lease.Group{coretest.Group(1)}}, "", placement.Builder{})
 		if err != nil || found.Owner != nil || len(found.Passed) != 1 || !strings.Contains(found.Passed[0], "it does not answer") {
 			t.Fatalf("Find() = %+v, %v", found, err)
 		}
@@ -254,30 +188,6 @@ func TestMute(t *testing.T) {
 	}
 }
 
-// TestIdle: an owner that nobody needs ends by itself, and leaves nothing.
-func TestIdle(t *testing.T) {
-	dir := home(t)
-	k, _ := newKeeper(t)
-	s, err := cluster.Listen(k, cluster.Options{Kind: "dist up", Open: true, Idle: 20 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	l := mustLease(t, k, testAsk(t, 1)) // keeps it up until the client has connected
-	served := reasonOf(t, s)
-	c := dial(t, s.File())
-	mustRelease(t, l)
-	if reason := <-served; reason != "no cluster has been leased for 20ms" {
-		t.Errorf("Serve() = %q", reason)
-	}
-	<-c.Done()
-	if left, _ := os.ReadDir(dir); len(left) > 0 {
-		t.Errorf("left: %v", left)
-	}
-	if _, err := cluster.Dial(t.Context(), c.Record()); code(err) != diagnostics.ClusterGone {
-		t.Errorf("Dial() of an owner that has ended: %v", err)
-	}
-}
-
 // TestLongPath: the name of a socket is short, that of a home may not be.
 func TestLongPath(t *testing.T) {
 	home(t)
@@ -286,8 +196,8 @@ func TestLongPath(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("XDG_CACHE_HOME", long)
-	s, _ := serve(t, cluster.Options{})
-	if _, err := dial(t, s.File()).Clusters(t.Context()); err != nil {
+	s, _ := coretest.Serve(t, remote.Options{})
+	if _, err := coretest.Dial(t, s.File()).Clusters(t.Context()); err != nil {
 		t.Error(err)
 	}
 	own := filepath.Dir(recordOf(t, s).Socket)

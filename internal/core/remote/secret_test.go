@@ -1,6 +1,6 @@
 //go:build unix
 
-package cluster_test
+package remote_test
 
 import (
 	"fmt"
@@ -11,7 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/remote"
 )
 
 // TestSecretStaysInside: whoever can see processes or logs does not learn by
@@ -21,17 +22,17 @@ func TestSecretStaysInside(t *testing.T) {
 		t.Skip("only Linux shows processes as files")
 	}
 	t.Parallel()
-	s, _ := serve(t, cluster.Options{Kind: "dist up"})
-	o := dial(t, s.File())
-	l := mustLease(t, o, testAsk(t, 2))
+	s, _ := coretest.Serve(t, remote.Options{Kind: "dist up"})
+	o := coretest.Dial(t, s.File())
+	l := coretest.Acquire(t, o, coretest.Request(t, 2))
 	holds := func(what, text string) {
-		if strings.Contains(text, o.Record().Secret) {
+		if strings.Contains(text, o.Record.Secret) {
 			t.Errorf("%s has the secret", what)
 		}
 	}
 	pids := []int{os.Getpid()}
-	for i, n := range l.Info().Nodes {
-		state, err := l.State(t.Context(), i)
+	for i, n := range l.Info.Nodes {
+		state, err := l.Look(i)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package cluster_test
+package remote_test
 
 import (
 	"flag"
@@ -12,7 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/remote"
 )
 
 var (
@@ -29,25 +31,25 @@ func TestTorture(t *testing.T) {
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	t.Logf("go test -run TestTorture ./runtime/cluster -args -torture.seed=%d -torture.rounds=%d", seed, *rounds)
+	t.Logf("go test -run TestTorture ./internal/core/remote -args -torture.seed=%d -torture.rounds=%d", seed, *rounds)
 	r := rand.New(rand.NewPCG(seed, 0))
 	var (
 		owner *child
-		c     *cluster.Client
-		a     cluster.Ask
+		c     *remote.Client
+		a     lease.Request
 		mark  string
 	)
 	var kills [2]int // of clients, of owners
 	for round := range *rounds {
 		if owner == nil {
-			a, mark = markedAsk(t, 2)
-			owner = startChild(t, "owner", ownerTask{cluster.Options{Kind: "dist up", Open: true}, []cluster.Ask{a}})
+			a, mark = markedRequest(t, 2)
+			owner = startChild(t, "owner", ownerTask{remote.Options{Kind: "dist up", Open: true}, []lease.Request{a}})
 			file := owner.line(t)
 			if file == "" {
 				<-owner.ended
 				t.Fatalf("round %d: no owner: %s", round, &owner.stderr)
 			}
-			c = dial(t, file)
+			c = coretest.Dial(t, file)
 		}
 		var clients []*child
 		for range 3 {
@@ -76,7 +78,7 @@ func TestTorture(t *testing.T) {
 			}
 		}
 		if victim < len(clients) {
-			eventually(t, func() string {
+			coretest.Eventually(t, func() string {
 				infos, err := c.Clusters(t.Context())
 				if err != nil || len(infos) != 1 || len(infos[0].Nodes) != 2 || len(infos[0].Leases)+len(infos[0].Waiting) > 0 {
 					return fmt.Sprintf("clusters: %+v, %v", infos, err)
@@ -86,13 +88,13 @@ func TestTorture(t *testing.T) {
 		} else {
 			owner = nil
 			<-c.Done()
-			if records, notes, err := cluster.Records(); len(records)+len(notes) > 0 || err != nil {
+			if records, notes, err := remote.Records(); len(records)+len(notes) > 0 || err != nil {
 				t.Errorf("Records() = %+v, %q, %v", records, notes, err)
 			}
 			if left := isEmpty(dir)(); left != "" {
 				t.Error(left)
 			}
-			eventually(t, noneLeft(mark))
+			coretest.Eventually(t, noneLeft(mark))
 		}
 		if t.Failed() {
 			t.Fatalf("that was round %d: victim %d after %v", round, victim, moment)
@@ -101,10 +103,10 @@ func TestTorture(t *testing.T) {
 	if owner != nil {
 		owner.in.Close()
 		owner.finish(t)
-		eventually(t, noneLeft(mark))
+		coretest.Eventually(t, noneLeft(mark))
 	}
-	eventually(t, isEmpty(dir))
-	eventually(t, func() string {
+	coretest.Eventually(t, isEmpty(dir))
+	coretest.Eventually(t, func() string {
 		files, err := os.ReadDir(os.TempDir())
 		for _, f := range files {
 			if strings.HasPrefix(f.Name(), "dist-") {

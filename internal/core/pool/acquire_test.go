@@ -1,0 +1,324 @@
+//go:build unix
+
+package pool_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/engine/process"
+)
+
+// TestExclusive: leases are given in order, one at a time, and each begins with
+// fresh data and healthy nodes.
+func TestExclusive(t *testing.T) {
+	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
+		first := coretest.Acquire(t, o, coretest.Request(t, 2))
+		if i := first.Info; i.Reused || len(i.Nodes) != 2 || i.Program != "kv" || i.Build == "" || !i.Nodes[1].Up {
+			t.Errorf("the first lease's cluster: %+v", i)
+		}
+		var (
+			mu    sync.Mutex
+			order []int
+			wg    sync.WaitGroup
+			holds int
+		)
+		for i := range 4 {
+			wg.Go(func() {
+				a := coretest.Request(t, 2)
+				a.Who = fmt.Sprint("Test", i)
+				l, err := o.Acquire(t.Context(), a)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				mu.Lock()
+				order = append(order, i)
+				holds++
+				if holds > 1 {
+					t.Error("two have it at the same time")
+				}
+				mu.Unlock()
+				for _, n := range l.Info.Nodes {
+					if got := coretest.MustTalk(t, n, "get"); got != "" {
+						t.Errorf("%s has the data %q", n.Name, got)
+					}
+					coretest.MustTalk(t, n, fmt.Sprint("put ", i))
+				}
+				if !l.Info.Reused || l.Info.ID != first.Info.ID || l.Info.Nodes[0].Addr["main"] != first.Info.Nodes[0].Addr["main"] {
+					t.Errorf("not the same cluster: %+v", l.Info)
+				}
+				if i == 1 { // a broken one is mended for the next
+					coretest.Act(t, l, 0, lease.Kill)
+					coretest.Act(t, l, 1, lease.Pause)
+				}
+				mu.Lock()
+				holds--
+				mu.Unlock()
+				coretest.Release(t, l)
+			})
+			coretest.Eventually(t, coretest.WaitingFor(p, i+1))
+		}
+		coretest.MustTalk(t, first.Info.Nodes[0], "put first")
+		coretest.Release(t, first)
+		wg.Wait()
+		if !slices.IsSorted(order) || len(order) != 4 {
+			t.Errorf("order %v", order)
+		}
+		if infos := coretest.Clusters(p); len(infos) != 1 || len(infos[0].Leases) > 0 {
+			t.Errorf("clusters: %+v", infos)
+		}
+	})
+}
+
+// TestShared: those that say so have the cluster together, with the data that
+// are there, and no longer than nobody before them wants it alone.
+func TestShared(t *testing.T) {
+	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
+		shared := coretest.Request(t, 2)
+		shared.Shared = true
+		a := coretest.Acquire(t, o, shared)
+		coretest.MustTalk(t, a.Info.Nodes[0], "put kept")
+		b := coretest.Acquire(t, o, shared)
+		if a.Info.ID != b.Info.ID || !b.Info.Reused {
+			t.Errorf("not the same cluster: %+v", b.Info)
+		}
+		if got := coretest.MustTalk(t, b.Info.Nodes[0], "get"); got != "kept" {
+			t.Errorf("data %q, want those of the other lease", got)
+		}
+		for _, action := range []lease.Kind{lease.Kill, lease.Stop, lease.Restart, lease.Pause, lease.Resume} {
+			if _, err := b.Act(t.Context(), 0, action); err == nil || !strings.Contains(err.Error(), "must not be marked shared") {
+				t.Errorf("%s of a shared node: %v", action, err)
+			}
+		}
+		got := make(chan string, 3)
+		var wg sync.WaitGroup
+		for i, who := range []string{"alone", "shared"} {
+			wg.Go(func() {
+				ask := coretest.Request(t, 2)
+				ask.Who, ask.Shared = who, who == "shared"
+				l, err := o.Acquire(t.Context(), ask)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				got <- who + " " + coretest.MustTalk(t, l.Info.Nodes[0], "get")
+				coretest.MustTalk(t, l.Info.Nodes[0], "put "+who)
+				coretest.Release(t, l)
+			})
+			coretest.Eventually(t, coretest.WaitingFor(p, i+1))
+		}
+		coretest.Release(t, a)
+		if len(got) > 0 {
+			t.Error("somebody has it alone while another has it")
+		}
+		coretest.Release(t, b)
+		wg.Wait()
+		if x, y := <-got, <-got; x != "alone " || y != "shared alone" {
+			t.Errorf("got %q and %q", x, y)
+		}
+	})
+}
+
+// TestUp: a cluster that is only started has fresh data for the first that
+// leases it, and is not started again for that.
+func TestUp(t *testing.T) {
+	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
+		i, err := p.Up(t.Context(), coretest.Request(t, 2))
+		if err != nil || len(i.Leases) > 0 {
+			t.Fatalf("Up() = %+v, %v", i, err)
+		}
+		a := coretest.Request(t, 2)
+		a.Cluster = i.ID
+		l := coretest.Acquire(t, o, a)
+		if l.Info.Nodes[0].PID != i.Nodes[0].PID || !l.Info.Reused {
+			t.Errorf("it was started again: %+v", l.Info)
+		}
+		coretest.Release(t, l)
+		if l = coretest.Acquire(t, o, a); l.Info.Nodes[0].PID == i.Nodes[0].PID {
+			t.Error("the second lease has used nodes")
+		}
+		coretest.MustTalk(t, l.Info.Nodes[0], "put kept")
+		coretest.Release(t, l)
+		if again, err := p.Up(t.Context(), coretest.Request(t, 2)); err != nil || again.ID != i.ID {
+			t.Errorf("Up() of what is up = %+v, %v", again, err)
+		}
+		if got := coretest.MustTalk(t, l.Info.Nodes[0], "get"); got != "kept" {
+			t.Errorf("Up() of what is up has left the data %q", got)
+		}
+		a.Groups[0].Nodes = 3
+		if _, err := o.Acquire(t.Context(), a); coretest.Code(err) != diagnostics.ClusterUnfit || !strings.Contains(err.Error(), "too small: 2 nodes, 3 asked for") {
+			t.Errorf("a cluster that is too small: %v", err)
+		}
+	})
+}
+
+// TestAbandoned: whoever does not wait any more is told who was in the way, and
+// is in nobody's way.
+func TestAbandoned(t *testing.T) {
+	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
+		l := coretest.Acquire(t, o, coretest.Request(t, 1))
+		announced := make(chan string, 1)
+		impatient := coretest.Request(t, 1)
+		impatient.Who = "the impatient one"
+		ctx, cancel := context.WithCancel(t.Context())
+		impatient.Announce = func(reason string) {
+			announced <- reason
+			cancel()
+		}
+		_, err := o.Acquire(ctx, impatient)
+		if coretest.Code(err) != diagnostics.ClusterBusy {
+			t.Errorf("Acquire() = %v", err)
+		}
+		select {
+		case reason := <-announced:
+			if !strings.Contains(reason, "is leased: "+t.Name()+" has held it for") {
+				t.Errorf("announced: %s", reason)
+			}
+		case <-time.After(coretest.Patience):
+			t.Error("nothing was announced")
+		}
+		ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		_, err = o.Acquire(ctx, impatient)
+		if d := (*diagnostics.Diagnosis)(nil); coretest.Code(err) != diagnostics.ClusterBusy || errors.As(err, &d) && !strings.Contains(d.Error(), t.Name()+" has held it for") {
+			t.Errorf("Acquire() = %v", err)
+		}
+		coretest.Eventually(t, coretest.WaitingFor(p, 0))
+		coretest.Release(t, l)
+		coretest.Release(t, coretest.Acquire(t, o, coretest.Request(t, 1)))
+	})
+}
+
+// TestAbandon checks that a waiting lease gets a new cluster when the holder's is abandoned.
+func TestAbandon(t *testing.T) {
+	t.Parallel()
+	p := coretest.NewPool(t)
+	l := coretest.Acquire(t, p, coretest.Request(t, 1))
+	coretest.Act(t, l, 0, lease.Kill) // nobody is going to stop it
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() {
+		if next, err := p.Acquire(t.Context(), coretest.Request(t, 1)); err != nil || next.Info.ID == l.Info.ID {
+			t.Errorf("Acquire() = %v, or has the abandoned cluster", err)
+		}
+	})
+	coretest.Eventually(t, coretest.WaitingFor(p, 1))
+	l.Abandon()
+}
+
+// TestStartFails: without one node there is no cluster, and whoever was next
+// tries anew.
+func TestStartFails(t *testing.T) {
+	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
+		broken := filepath.Join(t.TempDir(), "broken")
+		a := coretest.Request(t, 3)
+		a.Groups[0].Program.Env["DIST_TEST_BROKEN"] = broken
+		if err := os.WriteFile(broken, []byte("node-2"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		begin := time.Now()
+		_, err := o.Acquire(t.Context(), a)
+		if err == nil || !strings.Contains(coretest.Diagnosed(err), "broken on purpose") {
+			t.Errorf("Acquire() = %v", err)
+		}
+		if d := time.Since(begin); d > coretest.Patience/2 {
+			t.Errorf("it took %v", d)
+		}
+		if infos := coretest.AllClusters(p); len(infos) > 0 {
+			t.Errorf("clusters: %+v", infos)
+		}
+		os.Remove(broken)
+		l := coretest.Acquire(t, o, a)
+		if l.Info.Reused {
+			t.Error("what had not started is reused")
+		}
+	})
+}
+
+// TestAbandonedStart: a start that its lease gives up leaves nothing, and the
+// next lease has a cluster.
+func TestAbandonedStart(t *testing.T) {
+	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
+		a := coretest.Request(t, 2)
+		a.Groups[0].Program.Env["DIST_TEST_SLOW"] = "1h"
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error, 1)
+		go func() {
+			_, err := o.Acquire(ctx, a)
+			done <- err
+		}()
+		coretest.Eventually(t, func() string {
+			infos := coretest.Clusters(p)
+			if len(infos) == 1 && infos[0].Nodes[0].Log != "" {
+				return ""
+			}
+			return "the start has not begun"
+		})
+		cancel()
+		if err := <-done; err == nil {
+			t.Error("there is a lease")
+		}
+		coretest.Eventually(t, func() string {
+			if n := len(coretest.AllClusters(p)); n > 0 {
+				return fmt.Sprintf("%d clusters are left", n)
+			}
+			return ""
+		})
+		a.Groups[0].Start = 100 * time.Millisecond
+		if _, err := o.Acquire(t.Context(), a); err == nil {
+			t.Error("there is a lease")
+		}
+		delete(a.Groups[0].Program.Env, "DIST_TEST_SLOW")
+		a.Groups[0].Start = coretest.Patience
+		coretest.Acquire(t, o, a)
+	})
+}
+
+// TestStuck: nodes that do not become ready on the data that a lease has left them
+// make room for a new cluster, also where they take all the time that a start has.
+func TestStuck(t *testing.T) {
+	t.Parallel()
+	e := process.New()
+	t.Cleanup(func() { e.Close() })
+	// What does not become ready takes all the time that there is, which is to be
+	// enough for the others: more of it, where the machine is busy.
+	for limit := 500 * time.Millisecond; ; limit *= 5 {
+		p := pool.New(e)
+		a := coretest.Request(t, 2)
+		a.Groups[0].Program.Reset.Mode = "none"
+		a.Groups[0].Start, a.Groups[0].Ready = limit, limit
+		l, err := p.Acquire(t.Context(), a)
+		if err == nil {
+			coretest.MustTalk(t, l.Info.Nodes[0], "put of another version")
+			coretest.Act(t, l, 0, lease.Stop)
+			coretest.Release(t, l)
+			l, err = p.Acquire(t.Context(), a)
+		}
+		if err == nil {
+			if got := coretest.MustTalk(t, l.Info.Nodes[0], "get"); got != "" || l.Info.Reused {
+				t.Errorf("a new cluster has the data %q: %+v", got, l.Info)
+			}
+			coretest.Release(t, l)
+		}
+		p.Close(context.Background())
+		if err == nil {
+			return
+		}
+		if limit > coretest.Patience {
+			t.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,124 @@
+//go:build unix
+
+package remote_test
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// pinned returns the request to send to the owner that was found for r.
+func pinned(r lease.Request, found remote.Found) lease.Request {
+	r.Cluster = found.Cluster
+	return r
+}
+
+// TestFind looks for owners as a test binary does.
+func TestFind(t *testing.T) {
+	home(t)
+	up, upPool := coretest.Serve(t, remote.Options{Kind: "dist up", Open: true})
+	run, _ := coretest.Serve(t, remote.Options{Kind: "dist test"})
+	f := &remote.Finder{}
+	defer f.Close()
+	var runFile string
+	find := func(a lease.Request) remote.Found {
+		t.Helper()
+		found, err := f.Find(t.Context(), &a, runFile, placement.Builder{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return found
+	}
+	if found := find(coretest.Request(t, 2)); found.Owner != nil || len(found.Passed) > 0 {
+		t.Errorf("with nothing up: %+v", found)
+	}
+	i, err := upPool.Up(t.Context(), coretest.Request(t, 2))
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := find(coretest.Request(t, 2))
+	if found.Owner == nil || found.Owner.Record.Kind != "dist up" || found.Cluster != i.ID {
+		t.Fatalf("with what fits: %+v", found)
+	}
+	l := coretest.Acquire(t, found.Owner, pinned(coretest.Request(t, 2), found))
+	if l.Info.ID != i.ID {
+		t.Errorf("leased: %+v", l.Info)
+	}
+	small := find(coretest.Request(t, 3))
+	if small.Owner != nil || !slices.Equal(small.Passed, []string{"cluster " + i.ID + " is up and is not used: too small: 2 nodes, 3 asked for"}) {
+		t.Errorf("with what is too small: %+v", small)
+	}
+	runFile = run.File()
+	if found := find(coretest.Request(t, 3)); found.Owner == nil || found.Owner.Record.Kind != "dist test" || found.Cluster != "" || len(found.Passed) != 1 {
+		t.Errorf("with an owner of the run: %+v", found)
+	} else if l := coretest.Acquire(t, found.Owner, pinned(coretest.Request(t, 3), found)); len(l.Info.Nodes) != 3 {
+		t.Errorf("leased: %+v", l.Info)
+	}
+	a := coretest.Request(t, 3)
+	a.Cluster = i.ID
+	if _, err := f.Find(t.Context(), &a, runFile, placement.Builder{}); coretest.Code(err) != diagnostics.ClusterUnfit || !strings.Contains(err.Error(), "too small") {
+		t.Errorf("one in particular that is too small: %v", err)
+	}
+	a.Cluster = "kv-77"
+	if _, err := f.Find(t.Context(), &a, runFile, placement.Builder{}); coretest.Code(err) != diagnostics.ClusterGone {
+		t.Errorf("one in particular that is not there: %v", err)
+	}
+	late, cancel := context.WithCancel(t.Context())
+	cancel()
+	if found, err := f.Find(late, new(coretest.Request(t, 2)), runFile, placement.Builder{}); err != nil || coretest.Code(found.Err) != diagnostics.ClusterGone || len(found.Passed) != 1 {
+		t.Errorf("an owner that does not answer in time: %+v, %v", found, err)
+	}
+	up.Close()
+	run.Close()
+	if found := find(coretest.Request(t, 2)); found.Owner != nil || len(found.Passed) != 1 || !strings.Contains(found.Passed[0], "the owner of this run's clusters cannot be asked") {
+		t.Errorf("when all have ended: %+v", found)
+	}
+	if _, err := l.Look(0); coretest.Code(err) != diagnostics.ClusterGone {
+		t.Errorf("Look() of a cluster whose owner has ended: %v", err)
+	}
+	if _, err := l.Release(t.Context(), true, nil); coretest.Code(err) != diagnostics.ClusterGone {
+		t.Errorf("Release() of a cluster whose owner has ended: %v", err)
+	}
+}
+
+// TestBuild: another build of the same program is not leased.
+func TestBuild(t *testing.T) {
+	home(t)
+	_, p := coretest.Serve(t, remote.Options{Kind: "dist up", Open: true})
+	self, err := os.ReadFile(coretest.Program().Command[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := coretest.Request(t, 1)
+	program := filepath.Join(t.TempDir(), "program")
+	a.Groups[0].Program.Command = []string{program}
+	if err := os.WriteFile(program, self, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	i, err := p.Up(t.Context(), a)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := &remote.Finder{}
+	defer f.Close()
+	if found, err := f.Find(t.Context(), &a, "", placement.Builder{}); err != nil || found.Cluster != i.ID {
+		t.Errorf("Find() = %+v, %v", found, err)
+	}
+	os.Remove(program)
+	if err := os.WriteFile(program, append(self, 'x'), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if found, err := f.Find(t.Context(), &a, "", placement.Builder{}); err != nil || found.Owner != nil || len(found.Passed) != 1 || !strings.HasSuffix(found.Passed[0], "another build of the program") {
+		t.Errorf("Find() = %+v, %v", found, err)
+	}
+}
