@@ -91,11 +91,14 @@ func (b *Binary) Path() (string, error) {
 		if manager.RaceEnabled {
 			args = append(args, "-race")
 		}
+		save := testenv.ReuseBinaries(fmt.Sprint(b.Dir(), b.program, manager.RaceEnabled), dir)
 		build := exec.Command("go", append(args, "./"+b.dir)...)
 		build.Dir, build.Env = root(), append(os.Environ(), testenv.LazyGC)
 		if out, err := build.CombinedOutput(); err != nil {
 			b.err = fmt.Errorf("build %s: %w\n%s", b.dir, err, out)
+			return
 		}
+		save()
 	})
 	return b.file, b.err
 }

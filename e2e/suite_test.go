@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -380,7 +381,9 @@ func TestKillTestBinary(t *testing.T) {
 
 // The same if it is only the go command that is killed.
 func TestKillGoCommand(t *testing.T) {
-	r := Prepare(t, "", exec.Command("go", "test", "-run=Hang", "."))
+	bin := t.TempDir()
+	t.Cleanup(testenv.ReuseBinaries("go test "+Suite.Dir(), bin))
+	r := Prepare(t, "", exec.Command("go", "test", "-ldflags=-s -w", "-o="+bin+"/", "-run=Hang", "."))
 	r.Start(t)
 	pids, fds := r.watched(t)
 	r.Cmd.Process.Kill()

@@ -14,6 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/distkit/dist/cmd/internal/script"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // A fixture is the module that scripts share. It is generated and linked once, when the first
@@ -53,6 +54,7 @@ func (f *fixture) build() error {
 	if err := errors.Join(txtar.Write(archive, module), script.WriteModule(module, "example.com/m", f.repo)); err != nil {
 		return err
 	}
+	save := testenv.ReuseBinaries(f.repo+" "+module, filepath.Join(f.dir, "bin"))
 	for _, args := range [][]string{
 		{f.distgen, "./nodes", "./a", "./b"},
 		{"go", "test", "-c", "-o=../bin/", "./nodes", "./a", "./b"},
@@ -63,6 +65,7 @@ func (f *fixture) build() error {
 			return fmt.Errorf("build the fixture: %s: %w\n%s", cmd, err, out)
 		}
 	}
+	save()
 	// Neither go test nor dist caches a result that depends on a file that was just written.
 	past := time.Now().Add(-time.Hour)
 	return filepath.WalkDir(module, func(path string, _ fs.DirEntry, err error) error {

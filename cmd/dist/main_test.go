@@ -29,6 +29,7 @@ func TestMain(m *testing.M) {
 //
 //	await FILE...   wait until the files exist
 //	fixture         set $M to the module of testdata/fixture.txtar, and $BIN to its test binaries
+//	reuse DIR       restore the binaries that an earlier run linked with -o=DIR/; see [testenv.ReuseBinaries]
 //
 // The test binary does not double as dist: go vet caches its facts about the standard library
 // for each tool's executable, and this one changes with every edit of a test.
@@ -53,7 +54,7 @@ func TestScript(t *testing.T) {
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Condition:           script.Condition,
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"await": await, "fixture": shared.use},
+		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"await": await, "fixture": shared.use, "reuse": reuse},
 		Setup: func(e *testscript.Env) error {
 			// The home directory is outside the module, as it is for users: go test does not
 			// cache a test that writes inside its module.
@@ -75,6 +76,15 @@ func TestScript(t *testing.T) {
 			return script.WriteModule(e.WorkDir, "example.com/m", repo)
 		},
 	})
+}
+
+func reuse(ts *testscript.TestScript, _ bool, args []string) {
+	if len(args) != 1 {
+		ts.Fatalf("usage: reuse DIR")
+	}
+	dir := ts.MkAbs(args[0])
+	save := testenv.ReuseBinaries(ts.Getenv("REPO")+" "+dir, dir)
+	ts.Defer(save)
 }
 
 func await(ts *testscript.TestScript, _ bool, files []string) {

@@ -143,7 +143,9 @@ func TestRaces(t *testing.T) {
 // The facts of a test's cluster are attributes of the test.
 func TestAttributes(t *testing.T) {
 	t.Parallel()
-	r := observe(t, "DIST_ARTIFACTS_KEEP=always", "-json", "-run=^TestRetired$")
+	bin := t.TempDir()
+	t.Cleanup(testenv.ReuseBinaries(fmt.Sprint("go test ", e2e.Observed.Dir(), manager.RaceEnabled), bin))
+	r := observe(t, "DIST_ARTIFACTS_KEEP=always", "-ldflags=-s -w", "-o="+bin+"/", "-json", "-run=^TestRetired$")
 	r.Cmd.Stderr = nil
 	r.Check(t, 0)
 	got := make(map[string]string)
@@ -276,9 +278,11 @@ func debuggee(t *testing.T) string {
 	if manager.RaceEnabled {
 		args = append(args, "-race")
 	}
+	save := testenv.ReuseBinaries(fmt.Sprint("debuggee ", e2e.Observed.Dir(), manager.RaceEnabled), filepath.Dir(bin))
 	if out, err := exec.Command("go", append(args, "../../testdata/observed")...).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	save()
 	return bin
 }
 

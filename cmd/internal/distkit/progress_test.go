@@ -22,6 +22,7 @@ import (
 
 	"github.com/distkit/dist/cmd/internal/script"
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime"
 )
 
@@ -96,7 +97,8 @@ func TestTerminal(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds and runs test binaries")
 	}
-	dir := t.TempDir()
+	dir, bin := testenv.StableDir(t, "terminal"), t.TempDir()
+	t.Cleanup(testenv.ReuseBinaries(script.Repository(t)+" "+dir, bin))
 	if err := script.WriteModule(dir, "example.com/m", script.Repository(t)); err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +106,7 @@ func TestTerminal(t *testing.T) {
 		t.Fatal(err)
 	}
 	start := func() (seen func() string, press func(string), pid int, wait func() error) {
-		cmd := exec.CommandContext(t.Context(), "dist", "test", "-vet=off", "-v", "-count=1", ".")
+		cmd := exec.CommandContext(t.Context(), "dist", "test", "-o="+bin+"/", "-vet=off", "-v", "-count=1", ".")
 		cmd.Dir = dir
 		cmd.Env = append(append(os.Environ(), script.Offline...), "CI=", "TERM=xterm")
 		f, err := pty.StartWithSize(cmd, &pty.Winsize{Rows: 20, Cols: 90})

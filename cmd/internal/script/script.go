@@ -71,12 +71,14 @@ func Tidy(t testing.TB, repository string) string {
 func Build(t testing.TB, packages ...string) string {
 	t.Helper()
 	dir := t.TempDir()
+	save := testenv.ReuseBinaries(fmt.Sprint(Repository(t), packages), dir)
 	args := append([]string{"build", "-buildvcs=false", "-ldflags=-s", "-o", dir}, packages...)
 	build := exec.CommandContext(t.Context(), "go", args...)
 	build.Env = append(os.Environ(), testenv.LazyGC)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", packages, err, out)
 	}
+	save()
 	return dir
 }
 

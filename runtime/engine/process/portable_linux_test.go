@@ -31,10 +31,12 @@ func buildPortable(t *testing.T) string {
 	os.ReadDir("../../../internal/sys/procgroup")
 
 	binary := filepath.Join(t.TempDir(), "portable")
+	save := testenv.ReuseBinaries("portable "+here, filepath.Dir(binary))
 	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-overlay", macOSOverlay(t, here), "-o", binary, "./testdata/portable")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	save()
 	return binary
 }
 
