@@ -17,7 +17,10 @@ import (
 	"golang.org/x/tools/go/packages"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/testenv"
 )
+
+func init() { testenv.UseLazyGC() }
 
 var record = flag.Bool("record", false, "write what the tests found to be what they want")
 
@@ -169,18 +172,6 @@ func TestFindings(t *testing.T) {
 	}
 }
 
-// A finding is silenced on its line, or above it, and what silences nothing is one.
-func TestIgnores(t *testing.T) {
-	withoutBootstraps(t)
-	for _, r := range analysistest.Run(t, testdata, withFacts, "ignores") {
-		for _, test := range r.Result.(*Result).Tests {
-			if test.Name == "TestProse" {
-				t.Error("what was called prose counts as a directive")
-			}
-		}
-	}
-}
-
 // runWithFixes is analysistest.RunWithSuggestedFixes, which with -record first
 // writes the golden files.
 func runWithFixes(t *testing.T, packages ...string) []*analysistest.Result {
@@ -217,8 +208,15 @@ func runWithFixes(t *testing.T, packages ...string) []*analysistest.Result {
 	return analysistest.RunWithSuggestedFixes(t, testdata, withFacts, packages...)
 }
 
+// Each load type-checks dist and the standard library, so these cases share one.
 func TestPlan(t *testing.T) {
-	found := results(t, "plan", "helpers", "external", "clustertest", "crashes", "trials")
+	found := results(t, "plan", "helpers", "external", "clustertest", "crashes", "trials", "ignores")
+	// A finding is silenced on its line, or above it, and what silences nothing is one.
+	for _, test := range found["ignores"].Tests {
+		if test.Name == "TestProse" {
+			t.Error("what was called prose counts as a directive")
+		}
+	}
 	for _, test := range []struct{ pkg, golden string }{
 		{"plan", "plan/plan.golden"},
 		{"helpers", "helpers/plan.golden"},

@@ -19,6 +19,8 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
+func init() { testenv.UseLazyGC() }
+
 var record = flag.Bool("record", false, "write what was generated into testdata/golden instead of comparing")
 
 // TestGolden generates for the cases in testdata/golden. A case is a txtar

@@ -9,7 +9,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
 )
+
+func init() { testenv.UseLazyGC() }
 
 // heavy are packages that a test author's import must not bring: each is large,
 // slow to initialise, or does what a test library has no business to.

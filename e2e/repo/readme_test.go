@@ -67,8 +67,13 @@ func TestLinks(t *testing.T) {
 				}
 			}
 		case filepath.Ext(name) == ".go" || filepath.Ext(name) == ".toml":
-			for _, m := range mention.FindAllStringSubmatch(readFile(t, name), -1) {
-				check(name, filepath.FromSlash(m[1]), m[2])
+			for line := range strings.Lines(readFile(t, name)) {
+				if !strings.Contains(line, "docs/") { // far faster than the expression
+					continue
+				}
+				for _, m := range mention.FindAllStringSubmatch(line, -1) {
+					check(name, filepath.FromSlash(m[1]), m[2])
+				}
 			}
 		}
 		return nil

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // A Dependency is a module that dist's go.mod requires.
@@ -19,7 +20,15 @@ type Dependency struct{ Path, Version, Sum, GoModSum string }
 //
 // In the workspace these are newer than go.mod says. A module that a test makes requires them, or
 // the go command would download the older ones, and compile dist a second time.
-func Dependencies(repository string) (all []Dependency, err error) {
+func Dependencies(repository string) ([]Dependency, error) {
+	list, _ := listed.LoadOrStore(repository, sync.OnceValues(func() ([]Dependency, error) { return listDependencies(repository) }))
+	return list.(func() ([]Dependency, error))()
+}
+
+// listed memoizes Dependencies by repository, since every script asks for them.
+var listed sync.Map
+
+func listDependencies(repository string) (all []Dependency, err error) {
 	var own struct{ Require []Dependency }
 	out, err := goOutput(repository, "mod", "edit", "-json")
 	if err == nil {

@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"testing"
 )
@@ -33,6 +34,13 @@ func NeedExtended(t testing.TB) {
 // LazyGC is a variable for the go command and its tools. They do not live long enough to need
 // much garbage collection, and this saves about a tenth of their CPU time.
 const LazyGC = "GOGC=400"
+
+// UseLazyGC applies [LazyGC] to this process and its children. It is for packages whose tests mostly
+// parse and type-check, and do not measure memory.
+func UseLazyGC() {
+	debug.SetGCPercent(400)
+	os.Setenv("GOGC", "400")
+}
 
 // AllowInterrupt lets SIGINT reach the processes that are started from now on.
 //

@@ -56,6 +56,7 @@ func ownCache(t testing.TB) string {
 	}
 	t.Setenv("GOCACHE", strings.TrimSpace(string(out)))
 	t.Setenv("GOWORK", "")
+	t.Setenv("GOGC", "400")            // see testenv.LazyGC
 	t.Setenv("GOFLAGS", "-ldflags=-w") // linked sooner
 	cache := t.TempDir()
 	t.Setenv("XDG_CACHE_HOME", cache)

@@ -20,7 +20,10 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/cmd/internal/script"
+	"github.com/distkit/dist/internal/testenv"
 )
+
+func init() { testenv.UseLazyGC() }
 
 // givenFile declares the packages and names that snippets use without declaring them.
 const givenFile = "cmd/dist/guide/testdata/given.go"
