@@ -213,6 +213,7 @@ func init() {
 // The same random calls have the same results on a disk and in a plain directory, and a power
 // failure takes the disk back to what the directory had when everything was synced.
 func TestDifferential(t *testing.T) {
+	t.Parallel()
 	for seed := *firstSeed; seed < *firstSeed+*seeds && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			b := newBench(t)

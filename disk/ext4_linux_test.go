@@ -164,6 +164,7 @@ func changes(dir string) string {
 }
 
 func TestWhatSyncsCommit(t *testing.T) {
+	t.Parallel()
 	needSyncfs(t)
 	b := newBench(t)
 	for _, c := range syncCases {

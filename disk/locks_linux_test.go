@@ -129,6 +129,7 @@ func (all peers) childOf(p *peer) *peer {
 
 // Two processes of a node and one outside get the same answers as three in a plain directory.
 func TestLocksAsInAPlainDirectory(t *testing.T) {
+	t.Parallel()
 	b, all, dir := newBench(t), newPeers(t), t.TempDir()
 	main, _ := all.on(b)
 	ours, plain := []*peer{main, all.childOf(main), all.in(b.dir)}, []*peer{all.in(dir), all.in(dir), all.in(dir)}

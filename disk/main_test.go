@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -27,6 +28,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
+	testenv.SetParallel(4) // a process and its disk take turns, and wait for syncs
 	os.Exit(m.Run())
 }
 

@@ -300,6 +300,7 @@ func sketch(b []byte) string {
 
 // TestModel makes random calls, takes the power, and compares what is there with what was synced.
 func TestModel(t *testing.T) {
+	t.Parallel()
 	b := newBench(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)

@@ -106,6 +106,7 @@ func explains(past []moment, cut int, got map[string]*thing) error {
 // TestReorderModel makes random calls, takes the power of a disk that reorders, and looks for a
 // point at which the journal of ext4 explains what is left.
 func TestReorderModel(t *testing.T) {
+	t.Parallel()
 	b := newBench(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -155,6 +156,7 @@ func TestReorderModel(t *testing.T) {
 
 // TestReorderStates lists all states that a script can leave.
 func TestReorderStates(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ name, synced, script, want string }{
 		{"replaced", "write old 0 3 1", "write new 0 3 2; rm old", "old 3×1 | new, old 3×1 | new 3×2, old 3×1 | new | new 3×2"},
 		{"renamed over", "write a 0 3 1", "write b 0 3 2; mv b a", "a 3×1 | a 3×1, b | a 3×1, b 3×2 | a | a 3×2"},

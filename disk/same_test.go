@@ -194,6 +194,7 @@ func look(string) error {
 
 // TestSame compares a disk with the directory that it is.
 func TestSame(t *testing.T) {
+	t.Parallel()
 	b := newBench(t)
 	got := strings.Split(b.run("look", ""), "\n")
 	p := exec.Command("/proc/self/exe")

@@ -141,6 +141,7 @@ func contents(dir string) string {
 }
 
 func TestDurability(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ name, script, want, lost string }{
 		{"large file removed", "write a 0 3 1; truncate b 0x80000000; rm b", "", "undone: create a, create b, size of b, remove b"},
 		{"append", "write a 0 100 1; sync a; write a 100 7 2", "a 100×1", "lost 7 bytes of a"},
@@ -218,6 +219,7 @@ func TestDirectAlignment(t *testing.T) {
 
 // The test changes the directory of a node that is down, which loses its power before or after it has run again.
 func TestChangesFromOutside(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, node, test, want string
 		kept                   bool
@@ -280,6 +282,7 @@ func init() {
 }
 
 func TestMoreFilesThanDescriptors(t *testing.T) {
+	t.Parallel()
 	b := newBench(t)
 	b.run("script", "mkdir d")
 	limited := 0

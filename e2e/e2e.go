@@ -108,7 +108,7 @@ var built sync.Map
 
 // parallel is how many tests run at once that say t.Parallel, unless -parallel says
 // otherwise: most of them wait for what they have started.
-const parallel = 4
+const parallel = 6
 
 // Main runs tests and removes the binaries.
 func Main(m *testing.M) int {

@@ -36,6 +36,7 @@ var record = flag.Bool("record", false, "write what was generated into testdata/
 // comment say otherwise: "tags: a,b" sets build tags, and "alone" is for what would
 // make loading dearer for all.
 func TestGolden(t *testing.T) {
+	t.Parallel()
 	names, err := filepath.Glob("testdata/golden/*.txtar")
 	if err != nil {
 		t.Fatal(err)

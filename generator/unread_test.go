@@ -25,6 +25,7 @@ func asUTF16(text string) string {
 // TestUnread has packages with a bootstrap whose tests, or the way from there to
 // package dist, cannot be read. Each is a mistake, and no bootstrap goes.
 func TestUnread(t *testing.T) {
+	t.Parallel()
 	const (
 		uses    = "package p\n\nimport (\n\t\"testing\"\n\n\t\"github.com/distkit/dist\"\n)\n\n//dist:nodes=3\nfunc TestA(t *testing.T) { dist.Require(t) }\n"
 		helped  = "package p\n\nimport (\n\t\"testing\"\n\n\t\"example.com/m/HELPER\"\n)\n\nfunc TestA(t *testing.T) { helper.Start(t) }\n"
@@ -103,6 +104,7 @@ func TestUnread(t *testing.T) {
 // TestNotDownloaded has a helper in a module that this machine has not needed yet:
 // the bootstrap is right, and stays.
 func TestNotDownloaded(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	addStubModule(t, dir)
 	const gomod = "module example.com/m\n\ngo 1.26.0\n\nrequire (\n\tgithub.com/distkit/dist v0.0.0\n\texample.org/testkit v1.0.0\n)\n\nreplace github.com/distkit/dist => ./.dist\n"

@@ -74,6 +74,7 @@ func counts(reached [][]bool) (counts []int) {
 
 //dist:nodes=5 ports=tcp
 func TestNetworkFaults(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("who connects is not known here")
 	}
@@ -188,6 +189,7 @@ func reachByDatagrams(ctx context.Context, patience time.Duration) ([]bool, erro
 
 //dist:nodes=4 ports=udp
 func TestLinksOfNodes(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("who sends is not known here")
 	}

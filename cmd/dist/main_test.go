@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testenv.AllowInterrupt()
-	testenv.SetParallel(3)
+	testenv.SetParallel(4)
 	m.Run()
 }
 

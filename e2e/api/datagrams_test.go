@@ -92,6 +92,7 @@ func countDatagrams(ctx context.Context, _ struct{}) (int, error) {
 
 //dist:nodes=3 ports=gossip
 func TestDatagrams(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("network faults between nodes need Linux")
 	}
@@ -219,6 +220,7 @@ func sendBack(ctx context.Context, _ struct{}) (struct{}, error) {
 //
 //dist:nodes=3 ports=udp
 func TestPortOfAnother(t *testing.T) {
+	t.Parallel()
 	c, ctx := dist.Require(t), t.Context()
 	if _, err := dist.Call(ctx, c.Node(2), sendBack, struct{}{}); err != nil {
 		t.Fatal(err)

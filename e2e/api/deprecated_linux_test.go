@@ -13,6 +13,7 @@ import (
 //
 //dist:nodes=3 ports=tcp
 func TestFaultsOfManager(t *testing.T) {
+	t.Parallel()
 	n := newNetwork(t)
 	lease := runtime.Require(t, requirement.Requirement{}).Lease
 	n.ok(lease.Partition(nil, [][]int{{0}}))

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -137,6 +138,7 @@ func serveEcho(ctx context.Context, _ struct{}) (struct{}, error) {
 // reachable reports by address whether a server answers this node.
 func reachable(ctx context.Context, addrs []string) ([]bool, error) {
 	answers := make([]bool, len(addrs))
+	var wg sync.WaitGroup
 	for i, addr := range addrs {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
@@ -145,15 +147,19 @@ func reachable(ctx context.Context, addrs []string) ([]bool, error) {
 		defer c.Close()
 		c.SetDeadline(time.Now().Add(300 * time.Millisecond))
 		fmt.Fprint(c, "x")
-		_, err = c.Read(make([]byte, 1))
-		answers[i] = err == nil
+		wg.Go(func() {
+			_, err := c.Read(make([]byte, 1))
+			answers[i] = err == nil
+		})
 	}
+	wg.Wait()
 	return answers, nil
 }
 
 //dist:nodes=2 ports=tcp group=left
 //dist:nodes=2 ports=tcp group=right
 func TestNetworkOfGroups(t *testing.T) {
+	t.Parallel()
 	c, ctx := dist.Require(t), t.Context()
 	left, right := c.Group("left"), c.Group("right")
 	if _, err := dist.CallAll(ctx, c, serveEcho, struct{}{}); err != nil {

@@ -14,8 +14,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/network/namespaces"
 )
+
+func init() { testenv.SetParallel(4) } // tests of cuts mostly wait for silence
 
 // A mesh is what runs on a node: it answers every line with the same line, and
 // keeps a connection to each node, itself included.
@@ -245,6 +248,7 @@ func (n *networkTest) arrived(lost map[*dist.Node][]message) {
 
 //dist:nodes=3 ports=tcp
 func TestPartition(t *testing.T) {
+	t.Parallel()
 	n := newNetwork(t)
 	nodes := n.Nodes()
 	n.ok(n.Partition(nodes[:1], nodes[1:]))
@@ -265,6 +269,7 @@ func TestPartition(t *testing.T) {
 
 //dist:nodes=3 ports=tcp
 func TestLink(t *testing.T) {
+	t.Parallel()
 	n := newNetwork(t)
 	a, b := n.Node(0), n.Node(1)
 	// An answer takes both directions, and so does a new connection.
@@ -295,6 +300,7 @@ func TestLink(t *testing.T) {
 //
 //dist:nodes=3 ports=tcp
 func TestSever(t *testing.T) {
+	t.Parallel()
 	n := newNetwork(t)
 	nodes := n.Nodes()
 	for name, heal := range map[string]func() error{
@@ -358,6 +364,7 @@ func TestShapedLink(t *testing.T) {
 //
 //dist:nodes=3 ports=tcp
 func TestPartitionAndProcesses(t *testing.T) {
+	t.Parallel()
 	n := newNetwork(t)
 	nodes := n.Nodes()
 	n.ok(n.Isolate(nodes[2]))

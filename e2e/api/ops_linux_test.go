@@ -78,6 +78,7 @@ func TestHitsOfProcesses(t *testing.T) {
 
 //dist:nodes=3 ports=tcp
 func TestHitsOfConnections(t *testing.T) {
+	t.Parallel()
 	needLinks(t)
 	n := newNetwork(t)
 	a, b, c := n.Node(0), n.Node(1), n.Node(2)
@@ -156,6 +157,7 @@ func TestSeedOfLoss(t *testing.T) {
 
 //dist:nodes=2 ports=gossip
 func TestOneWay(t *testing.T) {
+	t.Parallel()
 	needLinks(t)
 	first := func(s *nemesis.Scene) ([]*dist.Node, error) { return s.Cluster.Nodes()[:1], nil }
 	for deaf, f := range []nemesis.Fault{nemesis.CutInbound(first), nemesis.CutOutbound(first)} {
@@ -169,6 +171,7 @@ func TestOneWay(t *testing.T) {
 //
 //dist:nodes=3 ports=tcp
 func TestReplay(t *testing.T) {
+	t.Parallel()
 	var saved []byte
 	t.Run("record", func(t *testing.T) {
 		c := dist.Require(t)

@@ -185,6 +185,7 @@ func TestExcuse(t *testing.T) {
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
 			c := dist.Require(judged(t, test.failure), dist.Nodes(2), dist.Program("store"), dist.Env("ON_DAMAGE="+test.reaction))
 			test.run(t, c.Node(0), c.Node(1))
 		})

@@ -8,7 +8,7 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
-func init() { testenv.SetParallel(4) } // clients mostly wait for their timeouts
+func init() { testenv.SetParallel(6) } // clients mostly wait for their timeouts
 
 var discardArtifacts = testenv.TempArtifacts()
 

@@ -173,6 +173,7 @@ func TestPostgresAnswers(t *testing.T) {
 
 // TestPostgresRecovery has a real server, which stays in recovery until it is promoted.
 func TestPostgresRecovery(t *testing.T) {
+	t.Parallel()
 	server, err := exec.LookPath("postgres")
 	if debian, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres"); err != nil && len(debian) > 0 {
 		server = debian[0]

@@ -112,6 +112,7 @@ func TestRunsTests(t *testing.T) {
 // The go command says of a flag that takes a value, and stands alone, that it
 // needs one.
 func TestGoTestFlags(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for name, alone := range goTestFlags {
 		cmd := exec.CommandContext(t.Context(), "go", "test", "-"+name)

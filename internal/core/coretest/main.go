@@ -36,7 +36,7 @@ func Main(m *testing.M) {
 		os.Setenv(name, dir)
 	}
 	// Several tests only wait for a timeout of 5 s, which must not keep the others from running.
-	testenv.SetParallel(8)
+	testenv.SetParallel(16)
 	status := m.Run()
 	os.RemoveAll(dir)
 	os.Exit(status)

@@ -157,7 +157,7 @@ func (p *portable) awaitNothingLeft() {
 	p.await("no process is left", func() bool { return len(p.processes()) == 0 })
 }
 
-func init() { testenv.SetParallel(4) } // the cases below mostly wait
+func init() { testenv.SetParallel(6) } // the cases below mostly wait
 
 func TestPortableCleanUp(t *testing.T) {
 	binary := buildPortable(t)
