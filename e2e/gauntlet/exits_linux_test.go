@@ -35,7 +35,7 @@ func TestExits(t *testing.T) {
 		"restart":        {fails, fails, fails, fails, fails},
 		"stop":           {fails, unclean, fails, fails, fails},
 		"check":          {fails, fails, fails, fails, fails},
-		"Wait":           {expected, expected, expected, expected, expected},
+		"Wait":           {fails, expected, expected, expected, expected},
 	}
 	cells := make(map[cell]string)
 	for moment, row := range moments {
@@ -50,6 +50,8 @@ func TestExits(t *testing.T) {
 	maps.Copy(cells, map[cell]string{
 		{Moment: "stop", Way: "status 0", Program: asProgram}: clean, // as it was asked to
 		{Moment: "action", Way: "return"}:                     clean, // the process lives on
+
+		{Moment: "ExpectExit", Way: "recovered", Program: asProgram}: expected,
 
 		{Moment: "teardown", Way: "panic"}:                         fails,
 		{Moment: "teardown", Way: "panic", Program: asProgram}:     fails,

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -112,6 +113,9 @@ func (c cell) end() error {
 		panic("corrupt index")
 	case "fatal":
 		log.Fatal("fatal: corrupt index")
+	case "recovered":
+		fmt.Printf("panic: bad request\n\n%s", debug.Stack())
+		log.Fatal("removed from the cluster")
 	case "status 0":
 		os.Exit(0)
 	case "signal":

@@ -74,7 +74,7 @@ var (
 	}
 	ExpectedExit = &Excuse{
 		Name: "expected exit", Forgives: "The exit of a node, or a start that fails outside `Faults`",
-		Evidence: "The test has called `Node.Wait` or `ExpectExit` for that process, or has started it through `Try`. During `Faults`, it has not panicked.",
+		Evidence: "The test has called `Node.Wait` or `ExpectExit` for that process, which has not panicked. Or the test has started it through `Try`, and got the error.",
 		Noun:     "exit", Outcome: "expected by the test",
 	}
 	Finished = &Excuse{

@@ -20,7 +20,7 @@ type Kind struct {
 	Life    Life
 
 	cover  func(*Op, *topology) (reach, error) // finds its targets; nil: its one node
-	ends   func(op, active Op) bool            // within its scope; nil: it ends nothing
+	ends   func(op, active Op) bool            // within its scope; nil: only what it is the Repair of
 	check  func(Args) error                    // nil: it takes no arguments
 	off    func(Args) bool                     // these arguments only end earlier ops
 	random func(Args) bool                     // with these arguments it needs a seed

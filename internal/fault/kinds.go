@@ -133,7 +133,7 @@ var Kinds = []Kind{
 	{
 		Name: Resume, Methods: []string{"Node.Resume"},
 		Layer: Process, Needs: NeedRunning, Places: Anywhere,
-		ends: only(Pause), say: verb("resume", "resumed"),
+		say: verb("resume", "resumed"),
 	},
 	{
 		Name: Failpoint, Methods: []string{"Node.Failpoint"}, Nemesis: []string{"Failpoint"},
@@ -182,7 +182,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name: Release, Layer: Process, Places: InProcess,
-		ends: only(Preempt), say: verb("release the goroutines of", "released"),
+		say: verb("release the goroutines of", "released"),
 	},
 
 	{

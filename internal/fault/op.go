@@ -38,7 +38,7 @@ type Op struct {
 func (op Op) Undo() Op {
 	switch Lookup(op.Kind).Layer {
 	case Process:
-		return Op{Kind: LifeOf(op.Kind).Repair, Nodes: op.Nodes, Undoes: op.ID}
+		return Op{Kind: Release, Nodes: op.Nodes, Undoes: op.ID}
 	case Disk:
 		return Op{Kind: DiskHeal, Nodes: op.Nodes, Undoes: op.ID}
 	case Clock:
@@ -62,10 +62,11 @@ func (op Op) Lasts() bool {
 // Ends reports whether the op ends an active one, as far as its scope reaches.
 func (op Op) Ends(active Op) bool {
 	k := Lookup(op.Kind)
-	if k == nil || k.ends == nil || op.Overlay || op.Undoes != 0 && op.Undoes != active.ID {
+	if k == nil || op.Overlay || op.Undoes != 0 && op.Undoes != active.ID {
 		return false
 	}
-	return k.Layer == Lookup(active.Kind).Layer && k.ends(op, active)
+	other := Lookup(active.Kind)
+	return other.Life.Repair == op.Kind || k.ends != nil && k.Layer == other.Layer && k.ends(op, active)
 }
 
 // Named returns each node that the op names once, in the order of Nodes, Peers and Sides.

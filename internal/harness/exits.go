@@ -29,6 +29,7 @@ type exits struct {
 type process struct {
 	exit    *exit // nil while it runs
 	waiters int   // that expect its exit
+	serving int   // functions that are starting on it
 }
 
 // An exit is a trial.Exit that may yet learn more.
@@ -72,6 +73,7 @@ func (x *exits) Exited(end lease.Ending) {
 	}
 	p.exit = e
 	e.Moment = x.moment
+	e.Start = e.Start || p.serving > 0
 	e.Expected = p.waiters > 0 && e.Cause == trial.Crashed
 	x.all = append(x.all, e)
 }
@@ -95,6 +97,22 @@ func (x *exits) Restarting(ctx context.Context, node string, damaged bool) (done
 			x.all = append(x.all, e)
 		}
 		e.failedToStart(err, damaged, ctx.Err())
+	}
+}
+
+// Serving implements lease.Witness.
+func (x *exits) Serving(node string) (done func(error)) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	p := x.process(node)
+	p.serving++
+	return func(err error) {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		p.serving--
+		if err == nil && p.exit != nil { // it has exited just after it had become ready
+			p.exit.Start = false
+		}
 	}
 }
 

@@ -21,12 +21,15 @@ import (
 func newExit(end lease.Ending) *exit {
 	e := &exit{Exit: trial.Exit{Node: end.Node, Cause: causeOf(end), Start: end.Start}, cluster: end.Cluster, raced: end.Raced}
 	e.final = e.Cause != trial.Crashed || end.Exit.Request != supervisor.NoRequest
-	if end.Diagnosis != nil {
-		e.explain(end.Diagnosis)
+	if d := end.Diagnosis; d != nil {
+		// A diagnosis has only the tail of the log, which a long dump of goroutines may fill.
+		e.Panicked = end.Exit != nil && (blame.Of(d) == blame.Crash || end.Exit.LastPanic != "")
+		if e.Panicked && d.Code == diagnostics.NodeExitUnnoticed { // whose remedy is to expect the exit
+			d.Remedies = []string{"fix the crash, or mark its plan as known: in a trial, neither Node.Wait nor ExpectExit excuses a panic"}
+		}
+		e.explain(d)
 	}
 	if end.Exit != nil {
-		// A diagnosis has only the tail of the log, which a long dump of goroutines may fill.
-		e.Panicked = end.Diagnosis != nil && (blame.Of(end.Diagnosis) == blame.Crash || end.Exit.LastPanic != "")
 		e.Summary = summarize(end.Exit)
 	}
 	return e
@@ -90,11 +93,13 @@ func (e *exit) failedToStart(err error, damaged bool, gaveUp error) {
 		return
 	}
 	e.explain(err)
+	// Not every diagnosis wraps the error of its context.
+	interrupted := gaveUp != nil && (errors.Is(err, gaveUp) || e.diagnosis != nil && !blame.Of(e.diagnosis).Broken())
 	switch {
 	case e.Cause != trial.NotReady:
-	case gaveUp == context.Canceled:
+	case interrupted && gaveUp == context.Canceled:
 		e.Cause = trial.Requested
-	case gaveUp == nil && !e.mayPass():
+	case !interrupted && !e.mayPass():
 		e.Cause, e.Failure.Kind = trial.Unstartable, finding.Unusable
 	}
 }

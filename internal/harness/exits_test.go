@@ -1,12 +1,15 @@
 package harness
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -80,5 +83,29 @@ func TestCrashWhileOthersStart(t *testing.T) {
 	x.Leased("cluster")
 	if got := x.Review(); len(got) != 1 || got[0].Node != "b" || !got[0].Fails || len(x.list()) != 2 {
 		t.Errorf("the problems are %+v, want only the crash in the trial's own cluster; the exits: %+v", got, x.list())
+	}
+}
+
+func TestCrashAsAFunctionStarts(t *testing.T) {
+	for _, err := range []error{nil, errors.New("the node is gone")} {
+		x := crashed()
+		done := x.Serving("a")
+		x.Exited(crash("cluster", "a"))
+		done(err)
+		if x.Crashed("a") != (err == nil) {
+			t.Errorf("Serve has returned %v, and the exit is %+v", err, x.list())
+		}
+	}
+}
+
+func TestStartWhoseContextHasEnded(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for err, want := range map[error]trial.Cause{ctx.Err(): trial.Requested, errors.New("no such program"): trial.Unstartable} {
+		x := crashed()
+		x.Restarting(ctx, "a", false)(err)
+		if got := x.list()[0].Cause; got != want {
+			t.Errorf("%v: the cause is %q, want %q", err, got, want)
+		}
 	}
 }

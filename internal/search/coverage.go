@@ -14,6 +14,7 @@ type coverage struct {
 	hits       map[string]int64  // by kind or action, of those that were planned or injected
 	uncounted  flags             // kinds that were injected where hits cannot be counted
 	planned    flags             // kinds and actions of steps
+	offered    flags             // actions of the test
 	failed     map[string]string // by action: the error of the last step in which it did not succeed
 	idle       map[int]int       // by index: in how many trials that step did not hit
 	leftOut    flags
@@ -25,13 +26,16 @@ type coverage struct {
 func newCoverage() coverage {
 	return coverage{
 		hits: map[string]int64{}, failed: map[string]string{}, idle: map[int]int{},
-		uncounted: flags{}, planned: flags{}, leftOut: flags{}, limits: flags{}, sometimes: flags{}, reached: flags{},
+		uncounted: flags{}, planned: flags{}, offered: flags{}, leftOut: flags{}, limits: flags{}, sometimes: flags{}, reached: flags{},
 	}
 }
 
 func (c *coverage) cover(r trial.Result) {
 	c.operations += r.Operations
 	c.exposed += r.Exposed
+	for _, action := range r.Space.Actions {
+		c.offered.set(action)
+	}
 	for _, step := range r.Plan.Steps {
 		c.hits[step.Name()] += 0 // also if its trigger never fired
 		c.planned.set(step.Name())

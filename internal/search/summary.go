@@ -35,6 +35,11 @@ func (t *Tally) Details() string {
 	if len(t.hits) == 0 && t.Trials() > 0 {
 		hit = []string{"none, because no fault was injected"}
 	}
+	for _, action := range t.offered.names(true) {
+		if t.goal.Tries == 0 && !t.planned[action] { // as when every trial destroys data
+			never = append(never, action+" (never called)")
+		}
+	}
 	lines := line("hits", strings.Join(hit, ", ")) +
 		line("never hit", strings.Join(never, ", ")) +
 		line("never answered a client", strings.Join(t.reached.names(false), ", ")) +

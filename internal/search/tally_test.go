@@ -49,6 +49,7 @@ func TestVerdictOfSeries(t *testing.T) {
 		{"no operation during the faults", results{{Plan: hit.Plan, Hits: hit.Hits, Operations: 9}}, Goal{}, judge.Unknown, "no operation ran"},
 		{"too few tries", results{hit}, Goal{Tries: 2}, judge.Unknown, "only 1 of 2 tries"},
 		{"an action never works", results{hit, refused}, Goal{}, judge.Unknown, "action compact never succeeded"},
+		{"an action is never called", results{hit, {Space: faultplan.Space{Actions: []string{"compact"}}}}, Goal{}, judge.Passed, "compact (never called)"},
 		{"an action works once", results{refused, acted, refused}, Goal{}, judge.Passed, "compact 1"},
 		{"an action fails in a replay", results{hit, refused}, Goal{Tries: 2}, judge.Passed, "never hit: compact"},
 		{"an action fails in one trial", results{refused}, Goal{MayMiss: true}, judge.Passed, "never hit: compact"},

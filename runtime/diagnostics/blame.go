@@ -41,7 +41,8 @@ func crashed(exit *Exit, log *logTail) bool {
 	case exit.Code == goRace && log.race != "", exit.Code == rustPanic && strings.HasPrefix(message, "panicked: "):
 		return true
 	case isPanic(message), strings.HasPrefix(message, "SIGBUS: "), strings.HasPrefix(message, "SIGFPE: "):
-		return exit.Code == goPanic || len(log.cause.Frames) > 0 // any program may print "fatal error: "
+		// A server may log a panic that it has recovered from. A wrapper such as go run prints the status.
+		return exit.Code == goPanic || len(log.lines) > 0 && log.lines[len(log.lines)-1] == "exit status 2"
 	}
 	return false
 }

@@ -35,9 +35,8 @@ type Config struct {
 	// Debugged says that nodes may stop at breakpoints, so that no wait for them is too long.
 	Debugged bool
 
-	// Strict says that the error of a call or a barrier excuses no crash, since the test expects
-	// errors of its faults, and ignores them.
-	Strict bool
+	// Witness, if not nil, judges the exits. The error of a call or a barrier then excuses no crash.
+	Witness lease.Witness
 
 	// Guard makes the engine guard what nodes do outside their process groups. The channel is
 	// closed when it does.
@@ -163,7 +162,7 @@ func (h *Hub) send(ctx context.Context, e *endpoint, p *supervisor.Process, c *c
 
 // attended reports whether the test is going to look at the error of a call or a barrier.
 func (h *Hub) attended(ctx context.Context) bool {
-	return !h.config.Strict && unattended.Of(ctx) == nil
+	return h.config.Witness == nil && unattended.Of(ctx) == nil
 }
 
 // Pending returns the calls on a node that have not returned, the oldest first.

@@ -113,14 +113,18 @@ func (h *Hub) Retire(ctx context.Context, node int) bool {
 }
 
 // start starts a service, even if ctx has ended, and waits until it listens.
-func (h *Hub) start(ctx context.Context, e *endpoint, op string, s *service) error {
+func (h *Hub) start(ctx context.Context, e *endpoint, op string, s *service) (err error) {
+	if w := h.config.Witness; w != nil {
+		done := w.Serving(e.node.Name())
+		defer func() { done(err) }()
+	}
 	p := e.node.Current()
 	if p.Paused() {
 		return errors.New("the node is paused: resume it first")
 	}
 	limited, cancel := context.WithTimeout(h.ctx, e.start)
 	defer cancel()
-	_, err := h.call(limited, e, op, nodeproto.MethodServe+s.function, s.argument)
+	_, err = h.call(limited, e, op, nodeproto.MethodServe+s.function, s.argument)
 	if err == nil {
 		defer context.AfterFunc(ctx, cancel)()
 		_, err = h.call(limited, e, op, nodeproto.MethodReady, nil)

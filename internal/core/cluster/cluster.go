@@ -167,7 +167,7 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 	if r := c.spec.Request; r.Binary != nil {
 		c.hub = calls.NewHub(calls.Config{
 			Who: r.Who, Groups: r.Groups, Nodes: supervisors, Recorder: c.spec.Recorder, Say: r.Binary.Say, Guard: c.spec.Host.Guard,
-			Debugged: len(r.Binary.Debug.Nodes) > 0, Strict: r.Witness != nil,
+			Debugged: len(r.Binary.Debug.Nodes) > 0, Witness: r.Witness,
 		})
 	}
 	return reserved, err

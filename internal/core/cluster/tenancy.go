@@ -57,7 +57,7 @@ func (c *Cluster) Lease(r *lease.Request) (*lease.Lease, *Tenancy) {
 	}
 	l.Network, l.NoNetwork = c.placement.Faults()
 	if l.Calls = lease.NoCalls(l.Info.Nodes); c.hub != nil {
-		c.hub.Open(t.accept)
+		c.hub.Open(t.notice)
 		l.Calls = c.hub
 	}
 	return l, t
@@ -145,14 +145,6 @@ func (t *Tenancy) expect(node string, p *supervisor.Process) (done func()) {
 		return func() {}
 	}
 	return t.witness.Expect(node)
-}
-
-// accept is notice for an error that the test has to judge, even under a witness: that of Serve.
-func (t *Tenancy) accept(p *supervisor.Process) {
-	t.notice(p)
-	if e := p.Exit(); e != nil {
-		t.expect(e.Node, p)()
-	}
 }
 
 // foresaw is notice for a test that was already waiting when p exited. A kill or a restart that has

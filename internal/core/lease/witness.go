@@ -16,6 +16,8 @@ type Witness interface {
 	Exited(Ending)
 	// Restarting is called before an op starts a node again, and done with its error afterwards.
 	Restarting(ctx context.Context, node string, damaged bool) (done func(error))
+	// Serving is the same for a function that a running process begins to serve.
+	Serving(node string) (done func(error))
 	// Expect says that the test expects the exit of a node's latest process, if that comes before done.
 	Expect(node string) (done func())
 

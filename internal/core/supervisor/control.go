@@ -1,12 +1,11 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-
-	"cmp"
 
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/sys/standby"

@@ -132,7 +132,7 @@ func (x *Executor) act(s *step, nodes []string) {
 		x.sleep(time.Duration(s.For))
 		s.undo()
 		if err := c.undo(); err != nil {
-			x.journal.excuse(excuse.ActionError, "the undo of "+c.name, err)
+			x.excuse(excuse.ActionError, "the undo of "+c.name, err)
 			x.operator.pending = c
 		}
 		x.settle()
@@ -152,7 +152,7 @@ func (c *actionCall) do(node string) error {
 	x, began := c.x, time.Now()
 	err := c.call("action "+c.name, func(ctx context.Context) error { return x.Actions[c.name](ctx, node) })
 	if err != nil {
-		x.journal.excuse(excuse.ActionError, c.name, err)
+		x.excuse(excuse.ActionError, c.name, err)
 		x.Test.Logf("explore: %s on %s has an unknown outcome: %v", c.name, node, err)
 	} else {
 		x.Test.Logf("explore: %s on %s done in %v", c.name, node, time.Since(began).Round(time.Millisecond))

@@ -8,9 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/search/trial"
 )
 
 // An Executor carries out the steps of one trial. Report and Calls are safe for concurrent use.
@@ -116,18 +118,31 @@ func (x *Executor) decided() bool {
 // has at least that long to expect it.
 const crashPoll = 500 * time.Millisecond
 
-// watchCrashes confirms the crashes that a restart after the steps would confirm anyway, so that nobody
-// waits for those steps. An action may expect an exit until it has been undone.
+// watchCrashes confirms the crashes of the targets, so that nobody waits for the remaining steps. An action
+// may expect an exit until it has been undone. After the steps it is too late, since some have been skipped.
 func (x *Executor) watchCrashes() {
 	seen := make(map[string]bool)
 	for ; x.ctx.Err() == nil; x.sleep(crashPoll) {
 		for _, node := range x.Targets {
-			crashed := !x.operator.taken() && x.Nodes.Crashed(node) && x.Lenient.NeedsRestart(node)
+			crashed := !x.operator.taken() && x.Nodes.Crashed(node)
 			if crashed && seen[node] {
 				x.Nodes.Confirm(node)
 			}
 			seen[node] = crashed
 		}
+	}
+	for _, node := range x.Targets {
+		if x.Nodes.Crashed(node) {
+			x.Nodes.Confirm(node)
+		}
+	}
+}
+
+// excuse counts the error of a function of the test, unless the end of the trial may have caused it.
+func (x *Executor) excuse(e *excuse.Excuse, subject string, err error) {
+	if x.ctx.Err() == nil {
+		use := e.Once(subject, trial.Text(err.Error()))
+		x.journal.update(func(r *Report) { r.Excuses = append(r.Excuses, use) })
 	}
 }
 

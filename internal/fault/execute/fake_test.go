@@ -157,19 +157,19 @@ func (w *world) Execute(_ context.Context, c fault.Change) (r fault.Result, err 
 	for _, name := range c.Op.Nodes {
 		n := w.nodes[name]
 		n.ops = append(n.ops, w.stamp(c.Op.Kind))
-		switch c.Op.Kind {
-		case fault.Kill, fault.Stop, fault.PowerOff:
-			n.exit = fault.ExitByOp
-		case fault.FlipBits, fault.Truncate:
+		switch life := c.Kind.Life; {
+		case life.Harm == fault.Damaged:
 			n.refuses = !n.refuses
-		case fault.Restart, fault.Replace:
+		case life.Fate == fault.Down && life.Armed:
+			r.Trigger = w.arm(n, c.Op.Args.Files == "log")
+		case life.Fate == fault.Down:
+			n.exit = fault.ExitByOp
+		case life.Fate == fault.Restarted:
 			if n.refuses {
 				return r, fault.Excused(errors.New("bad checksum"))
 			}
 			n.exit = fault.NoExit
 			n.pid++
-		case fault.KillAt, fault.PowerOffAt:
-			r.Trigger = w.arm(n, c.Op.Args.Files == "log")
 		}
 	}
 	return r, nil

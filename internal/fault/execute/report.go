@@ -71,11 +71,6 @@ func (j *journal) hit(action string, hits int64) {
 	})
 }
 
-func (j *journal) excuse(e *excuse.Excuse, subject string, err error) {
-	use := e.Once(subject, trial.Text(err.Error()))
-	j.update(func(r *Report) { r.Excuses = append(r.Excuses, use) })
-}
-
 func (j *journal) leaveOut(what string) {
 	j.update(func(r *Report) { r.LeftOut = append(r.LeftOut, what) })
 }

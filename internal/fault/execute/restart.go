@@ -75,11 +75,11 @@ func (x *Executor) startWhatRan(ctx context.Context, m *member, damaged bool) {
 	switch err := x.call("the Started function", func() error { return x.Started(ctx, m.name) }); {
 	case err == nil, err == errPanicked:
 	case damaged:
-		x.journal.excuse(excuse.DamagedNode, "", fmt.Errorf("%s: %w", m.name, err))
+		x.excuse(excuse.DamagedNode, "", fmt.Errorf("%s: %w", m.name, err))
 		x.Test.Logf("explore: the Started function failed on %s; the trial continues, because the node's files are damaged: %v", m.name, err)
 	case active > 1 || x.begun.Load() > begun:
 		m.unstarted = true
-		x.journal.excuse(excuse.StartDuringFaults, "", fmt.Errorf("%s: %w", m.name, err))
+		x.excuse(excuse.StartDuringFaults, "", fmt.Errorf("%s: %w", m.name, err))
 		x.Test.Logf("explore: the Started function failed on %s during other faults, and will be retried when they have healed: %v", m.name, err)
 	default:
 		f := finding.Finding{Kind: finding.Violation, Signature: "a node does not start again"}

@@ -36,6 +36,9 @@ func TestLifeCycles(t *testing.T) {
 		inWorld(t, func(w *world) {
 			w.replay(`{"nodes":["a1"],"for":"5s","kind":` + step + "}")
 			w.wantOps(want, "", "")
+			for _, a := range w.faults.Applied() {
+				w.want(a.Text+" is active", w.faults.IsActive(a.Op.ID), "false")
+			}
 		})
 	}
 }
@@ -89,7 +92,7 @@ func TestCrashEndsTheSteps(t *testing.T) {
 			{"kind":"kill","nodes":["a1"],"for":"10m"},
 			{"at":"10ms","kind":"kill-at","nodes":["a2"],"args":{"at":1,"files":"<any>"}}`)
 		w.wantOps("kill", "", "")
-		w.want("events", w.events, "[confirm a3@1s]")
+		w.want("events", slices.Compact(w.events), "[confirm a3@1s]")
 		w.want("the time", time.Since(w.began), "1s")
 		w.want("steps reached", r.Reached, "1")
 		w.want("listings of files", w.listings, "0")

@@ -27,8 +27,8 @@ func Exit(e trial.Exit) (because *excuse.Excuse, fails bool) {
 	case e.Cause == trial.UncleanStop:
 		return excuse.UncleanStop, false
 
-	// The test's own code gets the status or the error, and can judge it. That of an action fails nothing.
-	case e.Moment == trial.InTest && (e.Expected || e.Start):
+	// The test's own code has got the error, and can judge it. That of an action fails nothing.
+	case e.Moment == trial.InTest && e.Start && e.Cause != trial.Unstartable:
 		return excuse.ExpectedExit, false
 	case panicked:
 		return nil, true

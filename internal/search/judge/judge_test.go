@@ -159,10 +159,10 @@ func TestVerdictOnExits(t *testing.T) {
 		{exit{Cause: trial.Crashed, Panicked: true}, [...]string{unusable, fails, fails, fails}},
 		{exit{Cause: trial.CrashedStopping}, [...]string{"retried start", fails, fails, fails}},
 		{exit{Cause: trial.Crashed, Expected: true}, [...]string{"retried start", "expected exit", "expected exit", "unclean stop"}},
-		{exit{Cause: trial.Crashed, Expected: true, Panicked: true}, [...]string{unusable, "expected exit", fails, fails}},
+		{exit{Cause: trial.Crashed, Expected: true, Panicked: true}, [...]string{unusable, fails, fails, fails}},
 		{exit{Cause: trial.Crashed, Start: true}, [...]string{"retried start", "expected exit", "start in action", "unclean stop"}},
 		{exit{Cause: trial.Crashed, Start: true, Panicked: true}, [...]string{unusable, "expected exit", fails, fails}},
-		{exit{Cause: trial.Unstartable, Start: true}, [...]string{"retried start", "expected exit", fails, fails}},
+		{exit{Cause: trial.Unstartable, Start: true}, [...]string{"retried start", fails, fails, fails}},
 	} {
 		for i, moment := range moments {
 			e := test.exit
