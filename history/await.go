@@ -7,6 +7,7 @@ import (
 
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -64,7 +65,7 @@ func (h *History[In, Out]) idle() bool {
 }
 
 func (h *History[In, Out]) await(ctx context.Context, n int) error {
-	defer h.scope.Waiting()()
+	defer h.scope.Waiting(scope.ForAnswers)()
 	h.mu.Lock()
 	goal := h.answered + n
 	if h.t.Context().Err() != nil && ctx.Err() == nil {

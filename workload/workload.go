@@ -261,7 +261,7 @@ func (w *Workload) cleanup() {
 func (w *Workload) Await(n int) func(context.Context) error {
 	return func(ctx context.Context) error {
 		w.t.Helper()
-		defer w.scope.Waiting()()
+		defer w.scope.Waiting(scope.ForAnswers)()
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		ended := errors.New("the clients stopped when the test function returned")

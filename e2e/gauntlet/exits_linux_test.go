@@ -73,6 +73,8 @@ func TestExits(t *testing.T) {
 				t.Errorf("passed: %t; want %q:\n%s", passed, want, out)
 			case want == fails && !strings.Contains(out, "[DIST-NODE-"):
 				t.Errorf("the failure is not that of the node:\n%s", out)
+			case want == inAction && c.Moment != "undo" && !strings.Contains(out, "never hit: act"):
+				t.Errorf("the action counts as a success:\n%s", out)
 			case time.Since(began) > 3*time.Minute:
 				t.Errorf("the trial has waited for its deadline:\n%s", out)
 			}

@@ -200,6 +200,9 @@ func (c cell) mortalTrial(t *explore.T) {
 		c.arm("stop")
 	}
 	t.Faults(cluster, explore.Only("stop"), explore.Action("act", c.act))
+	if !n.Running() {
+		t.Error("Faults has left the node down")
+	}
 	switch c.Moment {
 	case "check", "Await":
 		w := workload.Register(t, cluster, new(pinging).dial, workload.Clients(1), workload.Liveness(time.Hour))

@@ -21,8 +21,7 @@ type exits struct {
 	latest map[string]*process // by node
 	moment trial.Moment
 
-	answers int       // of the clients, at the last call of watch
-	moved   time.Time // when the trial was last seen not to be stalled behind a crash
+	moved time.Time // when the trial was last seen not to be stalled behind a crash
 }
 
 // A process is the latest one of a node.
@@ -130,6 +129,16 @@ func (x *exits) Expect(node string) (done func()) {
 		defer x.mu.Unlock()
 		p.waiters--
 	}
+}
+
+// Exit implements execute.Nodes.
+func (x *exits) Exit(node string) trial.Exit {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if e := x.process(node).exit; e != nil {
+		return e.Exit
+	}
+	return trial.Exit{}
 }
 
 // Leased implements lease.Witness.

@@ -10,7 +10,7 @@ import (
 // This file finds the moment at which a crash has decided its trial. That is not always the moment of the
 // crash: a test may make a node exit, and call Node.Wait only afterwards.
 
-// How long one of dist's waits may get no answer behind a crash, before it is too late to expect that crash.
+// How long one of dist's waits may make no progress behind a crash, before it is too late to expect that crash.
 const (
 	maxStall  = 5 * time.Second // covers a failover
 	maxOutage = time.Second     // if no node is running
@@ -51,8 +51,8 @@ func (x *exits) Confirm(node string) {
 }
 
 // watch confirms the crashes behind which the trial has stalled. It is to be called often, with whether dist
-// is waiting for the system, and how many answers the clients have had.
-func (x *exits) watch(waiting bool, answers int) {
+// is waiting for the system without progress.
+func (x *exits) watch(stalled bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	var crashes []*exit
@@ -64,8 +64,8 @@ func (x *exits) watch(waiting bool, answers int) {
 			crashes = append(crashes, p.exit)
 		}
 	}
-	if !waiting || answers != x.answers || crashes == nil {
-		x.answers, x.moved = answers, time.Now()
+	if !stalled || crashes == nil {
+		x.moved = time.Now()
 	} else if time.Since(x.moved) >= limit {
 		for _, e := range crashes {
 			e.final = true

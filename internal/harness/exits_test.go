@@ -33,16 +33,14 @@ func crash(cluster, node string) lease.Ending {
 func TestWhenACrashDecides(t *testing.T) {
 	const never = time.Minute
 	for _, test := range []struct {
-		name     string
-		crashed  []string
-		then     func(*exits)
-		waiting  bool
-		answered int // each tick
-		want     time.Duration
+		name    string
+		crashed []string
+		then    func(*exits)
+		waiting bool
+		want    time.Duration
 	}{
 		{name: "no crash", waiting: true, want: never},
 		{name: "the test is busy, and may yet call Wait", crashed: []string{"a"}, want: never},
-		{name: "clients are served", crashed: []string{"a"}, waiting: true, answered: 1, want: never},
 		{name: "a wait stalls", crashed: []string{"a"}, waiting: true, want: maxStall},
 		{name: "no node is left", crashed: []string{"a", "b"}, waiting: true, want: maxOutage},
 		{name: "expected", crashed: []string{"a"}, then: func(x *exits) { x.Expect("a")() }, waiting: true, want: never},
@@ -62,8 +60,8 @@ func TestWhenACrashDecides(t *testing.T) {
 			if test.then != nil {
 				test.then(x)
 			}
-			for answers := 0; time.Since(began) < never; answers += test.answered {
-				x.watch(test.waiting, answers)
+			for time.Since(began) < never {
+				x.watch(test.waiting)
 				if _, ok := x.decisive(); ok {
 					break
 				}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/load"
@@ -26,7 +27,7 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
 	done, cutOff, alive := t.start(body), ctx.Done(), time.Now()
-	for {
+	for answers := 0; ; {
 		select {
 		case <-done:
 			return r
@@ -44,7 +45,9 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 		case inRuntime: // which has its own limits
 			alive = time.Now()
 		case t.aborted.Err() == nil:
-			t.exits.watch(t.scope.IsWaiting(), t.scope.Tally.Counts().Answers)
+			before := answers
+			answers = t.scope.Tally.Counts().Answers
+			t.exits.watch(t.scope.IsWaiting(scope.ForCondition) || t.scope.IsWaiting(scope.ForAnswers) && answers == before)
 			t.abortIfDecided()
 			t.abortIfHung(&hang)
 			alive = time.Now()

@@ -27,8 +27,8 @@ type Scope struct {
 
 	trial  *Trial // nil for an ordinary test
 	clock  clock
-	waits  atomic.Int32 // see Waiting
-	values map[any]any  // by *Key; guarded by the registry
+	waits  [ForAnswers + 1]atomic.Int32 // in progress, by Wait
+	values map[any]any                  // by *Key; guarded by the registry
 }
 
 // Terms are the rules that a scope runs under. Those of an ordinary test are the zero value.

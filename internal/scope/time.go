@@ -45,16 +45,6 @@ func (s *Scope) Due() (deadline time.Time, paused bool) {
 	return c.deadline, false
 }
 
-// Waiting says that dist waits for the system under test until done is called. A trial does not sit out such
-// a wait behind a crash.
-func (s *Scope) Waiting() (done func()) {
-	s.waits.Add(1)
-	return func() { s.waits.Add(-1) }
-}
-
-// IsWaiting reports whether such a wait is in progress.
-func (s *Scope) IsWaiting() bool { return s.waits.Load() > 0 }
-
 // Deadline returns that of t, if it has the method.
 func Deadline(t testing.TB) (time.Time, bool) {
 	if d, ok := t.(interface{ Deadline() (time.Time, bool) }); ok {

@@ -41,10 +41,19 @@ func crashed(exit *Exit, log *logTail) bool {
 	case exit.Code == goRace && log.race != "", exit.Code == rustPanic && strings.HasPrefix(message, "panicked: "):
 		return true
 	case isPanic(message), strings.HasPrefix(message, "SIGBUS: "), strings.HasPrefix(message, "SIGFPE: "):
-		// A server may log a panic that it has recovered from. A wrapper such as go run prints the status.
-		return exit.Code == goPanic || len(log.lines) > 0 && log.lines[len(log.lines)-1] == "exit status 2"
+		return exit.Code == goPanic || exit.Code > 0 && endsInTrace(log.lines) // a wrapper may change the status
 	}
 	return false
+}
+
+// endsInTrace reports whether nothing follows a stack trace but what go run says of a panic. A server that
+// has recovered from one goes on logging.
+func endsInTrace(lines []string) bool {
+	if len(lines) == 0 {
+		return false
+	}
+	last := lines[len(lines)-1]
+	return strings.HasPrefix(last, "\t") || last == "exit status 2"
 }
 
 // machineCause reports whether code points to the machine, and whether evidence other than the node's

@@ -35,6 +35,7 @@ type operator struct {
 type actionCall struct {
 	x    *Executor
 	name string
+	up   []string // the targets that were running before
 
 	mu       sync.Mutex
 	undos    []func(context.Context) error
@@ -121,6 +122,7 @@ func (x *Executor) act(s *step, nodes []string) {
 			continue
 		}
 		c := &actionCall{x: x, name: s.Action}
+		c.up = slices.DeleteFunc(slices.Clone(x.Targets), func(node string) bool { return !x.Nodes.Running(node) })
 		if err := c.do(node); err != nil {
 			failure = fmt.Errorf("%s: %w", node, err)
 		} else {
@@ -151,6 +153,9 @@ func (x *Executor) act(s *step, nodes []string) {
 func (c *actionCall) do(node string) error {
 	x, began := c.x, time.Now()
 	err := c.call("action "+c.name, func(ctx context.Context) error { return x.Actions[c.name](ctx, node) })
+	if err == nil {
+		err = c.failedStart()
+	}
 	if err != nil {
 		x.excuse(excuse.ActionError, c.name, err)
 		x.Test.Logf("explore: %s on %s has an unknown outcome: %v", c.name, node, err)
@@ -158,6 +163,17 @@ func (c *actionCall) do(node string) error {
 		x.Test.Logf("explore: %s on %s done in %v", c.name, node, time.Since(began).Round(time.Millisecond))
 	}
 	return err
+}
+
+// failedStart returns an error if the action has left a node down that it could not start. It has then not
+// succeeded, even if it has ignored that error, as the code of an ordinary test may.
+func (c *actionCall) failedStart() error {
+	for _, node := range c.up {
+		if e := c.x.Nodes.Exit(node); e.Start {
+			return fmt.Errorf("%s did not start: %s", node, e.Summary)
+		}
+	}
+	return nil
 }
 
 // call runs the action, or one of its undos.
@@ -188,7 +204,19 @@ func (c *actionCall) undo() error {
 	for _, e := range c.expected {
 		c.x.stopExpecting(e)
 	}
+	for _, node := range c.up {
+		c.x.reclaim(c.x.members[node])
+	}
 	return nil
+}
+
+// reclaim has a node restart that an action has seen exit. Anywhere else, the test would have let it go.
+func (x *Executor) reclaim(m *member) {
+	m.lock()
+	defer m.unlock()
+	if e := x.Nodes.Exit(m.name); e.Expected || e.Start {
+		m.stale = true
+	}
 }
 
 func (x *Executor) stopExpecting(e expectedExit) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/search/trial"
 )
 
 // A Config is what an [Executor] works with.
@@ -47,6 +48,8 @@ type Role struct {
 type Nodes interface {
 	Running(node string) bool
 	PID(node string) int
+	// Exit returns that of the latest process; the zero Exit while that runs.
+	Exit(node string) trial.Exit
 	// Expect says that the exit of the current process is expected, if it comes before done.
 	Expect(node string) (done func())
 	// Crashed reports whether the node is down after an exit that decides the trial, unless the test

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/search/trial"
 )
 
 // A world is the nodes a1, a2 and a3, their clients and their test, in fake time. Its injector is the real one.
@@ -202,6 +203,8 @@ func (w *world) Crashed(node string) bool {
 	n := w.node(node)
 	return n.exit == fault.ExitByCrash && !n.expected
 }
+
+func (w *world) Exit(string) trial.Exit { return trial.Exit{} }
 
 func (w *world) Confirm(node string) {
 	w.note("confirm " + node)

@@ -24,7 +24,7 @@ type Timeout struct {
 // limit, and again if that has expired on an overloaded machine. wait returns false only if its context
 // has ended. The result is nil once it returns true.
 func Patiently(t testing.TB, limit time.Duration, wait func(context.Context) (done bool)) *Timeout {
-	defer scope.Of(t).Waiting()()
+	defer scope.Of(t).Waiting(scope.ForCondition)()
 	watch := scope.Of(t).Measure(limit)
 	defer watch.Stop()
 	for round := 1; ; round++ {
