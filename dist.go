@@ -457,7 +457,7 @@ func (e Exit) String() string { return (*diagnostics.Exit)(&e).String() }
 //
 // A node that exits on its own fails the test, unless a fault explains it or it is a program with
 // status 0. Calling Wait, before or after the exit, marks it as expected. After [Trigger.PowerOff],
-// Wait also waits until unsynced writes are discarded. Trials have stricter rules: see docs/reference/verdicts.md.
+// Wait also waits until unsynced writes are discarded. In a trial it excuses no panic.
 func (n *Node) Wait(ctx context.Context) (Exit, error) {
 	n.held.T().Helper()
 	e, err := n.node.Wait(ctx)

@@ -52,6 +52,7 @@ func (c *cell) run(t *testing.T) (out string, passed bool) {
 		add("go.mod", "module example.com/mortal")
 		add("broken/main.go", "package main; func main() { missing() }")
 		env = append(env, "DIST_CONFIG="+filepath.Join(c.Dir, "distributed.toml"), "GOWORK=off")
+		env = append(env, "GOMAXPROCS=1") // these cells do little but start processes, which is then cheaper
 	}
 	if c.Plan != "" {
 		add("testdata/dist/TestSubject/plan.json", `{"version": 2, "signature": "its own", "seed": 1, "tries": %d, "steps": [%s]}`, tries, c.Plan)

@@ -16,12 +16,11 @@ import (
 type exits struct {
 	known []string // see trial.Spec
 
-	mu     sync.Mutex
-	all    []*exit
-	latest map[string]*process // by node
-	moment trial.Moment
-
-	moved time.Time // when the trial was last seen not to be stalled behind a crash
+	mu      sync.Mutex
+	all     []*exit
+	latest  map[string]*process // by node
+	moment  trial.Moment
+	stalled time.Time // since when the trial has been, behind a crash; zero if it is not
 }
 
 // A process is the latest one of a node.
@@ -42,7 +41,7 @@ type exit struct {
 }
 
 func newExits(known []string) *exits {
-	return &exits{known: known, latest: make(map[string]*process), moment: trial.InSetup, moved: time.Now()}
+	return &exits{known: known, latest: make(map[string]*process), moment: trial.InSetup}
 }
 
 // process returns the latest one of a node. x.mu is held.

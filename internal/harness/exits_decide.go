@@ -64,9 +64,12 @@ func (x *exits) watch(stalled bool) {
 			crashes = append(crashes, p.exit)
 		}
 	}
-	if !stalled || crashes == nil {
-		x.moved = time.Now()
-	} else if time.Since(x.moved) >= limit {
+	switch {
+	case !stalled || crashes == nil:
+		x.stalled = time.Time{}
+	case x.stalled.IsZero():
+		x.stalled = time.Now()
+	case time.Since(x.stalled) >= limit:
 		for _, e := range crashes {
 			e.final = true
 		}

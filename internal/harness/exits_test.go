@@ -56,7 +56,9 @@ func TestWhenACrashDecides(t *testing.T) {
 		}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			x, began := crashed(test.crashed...), time.Now()
+			x := crashed(test.crashed...)
+			time.Sleep(never) // nobody watches while the cluster starts
+			began := time.Now()
 			if test.then != nil {
 				test.then(x)
 			}
