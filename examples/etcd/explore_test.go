@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -90,9 +89,6 @@ func TestExplore(t *testing.T) {
 		stop := operate(t.Context(), o.clients, requests, writers)
 		defer stop()
 		t.Faults(c, append(options, explore.Role("leader", election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
-			if leaving := o.leaving.Load(); leaving != nil && same(n)(leaving) && !*askRemoved {
-				return election.Status{}, errors.New("it is being removed")
-			}
 			// Client.Status would open a connection each time.
 			s, err := pb.NewMaintenanceClient(o.clients[n.Index()].ActiveConnection()).Status(ctx, &pb.StatusRequest{})
 			return election.Status{Term: s.GetRaftTerm(), Leads: s.GetLeader() == s.GetHeader().GetMemberId()}, err
@@ -118,8 +114,8 @@ var (
 	// no fix: see TestEtcdLostSnapshot in examples/bugs. So by default a cluster has snapshots or power failures, but not both.
 	lostSnapshots = flag.Bool("lost-snapshots", false, "have snapshots and power failures in the same trials of TestExplore")
 
-	// A member that is asked for its status just after its removal panics (etcd #21966), and 3.7.3 has no fix.
-	askRemoved = flag.Bool("ask-removed", false, "have TestExplore ask for the status of members that are being removed")
+	// A member that gets requests just after its removal may panic (etcd #21966), and 3.7.3 has no fix.
+	removeRunning = flag.Bool("remove-running", false, "have TestExplore remove members without killing them first")
 )
 
 func choose(t *explore.T, values ...string) string {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -27,9 +26,8 @@ func init() {
 // An operator has the actions of a trial. They run one at a time.
 type operator struct {
 	t        *explore.T
-	clients  []*clientv3.Client        // by the index of their node
-	outdated []*dist.Node              // those that run the previous release
-	leaving  atomic.Pointer[dist.Node] // from its removal until it has been killed
+	clients  []*clientv3.Client // by the index of their node
+	outdated []*dist.Node       // those that run the previous release
 }
 
 // upgrade restarts a member as the current release, or another one if that has been done.
@@ -60,12 +58,14 @@ func (o *operator) start(n *dist.Node) error {
 	return err
 }
 
-// remove takes a running member out of a cluster of three. The other two are a quorum before and after,
+// remove takes a member out of a cluster of three. The other two are a quorum before and after,
 // and keep their data, so the cluster recovers from whatever faults come meanwhile.
 func (o *operator) remove(ctx context.Context, n *dist.Node) error {
 	explore.ExpectExit(ctx, n)
-	o.leaving.Store(n)
 	explore.Undo(ctx, func(ctx context.Context) error { return o.rejoin(ctx, n) })
+	if !*removeRunning {
+		n.Kill()
+	}
 	return o.expel(ctx, n)
 }
 
@@ -97,7 +97,6 @@ func (o *operator) rejoin(ctx context.Context, n *dist.Node) error {
 	if err := errors.Join(n.Kill(), o.expel(ctx, n)); err != nil {
 		return err
 	}
-	o.leaving.Store(nil)
 	others := o.others(n)
 	// An ID is a hash of the address and the current second, and that of a removed member is refused.
 	added, err := despite(rpctypes.ErrMemberNotFound, func() (*clientv3.MemberAddResponse, error) {
