@@ -172,6 +172,8 @@ func (c cell) act(ctx context.Context, n *dist.Node) error {
 		return n.Restart(ctx)
 	case "RestartAs":
 		c.first("struck")
+		ctx, cancel := context.WithTimeout(ctx, 0) // as if the build took longer than an action may
+		defer cancel()
 		return n.RestartAs(ctx, c.Way)
 	}
 	return nil

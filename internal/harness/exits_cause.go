@@ -82,6 +82,7 @@ func (e *exit) explain(err error) {
 
 // failedToStart adds the error of the op that has started the node. gaveUp is that of its context.
 func (e *exit) failedToStart(err error, damaged bool, gaveUp error) {
+	begun := e.Start // the op has got past the build
 	e.Start, e.final = true, true
 	if e.Cause == trial.Requested { // its served function did not listen in time
 		e.Cause = trial.NotReady
@@ -93,8 +94,8 @@ func (e *exit) failedToStart(err error, damaged bool, gaveUp error) {
 		return
 	}
 	e.explain(err)
-	// Not every diagnosis wraps the error of its context.
-	interrupted := gaveUp != nil && (errors.Is(err, gaveUp) || e.diagnosis != nil && !blame.Of(e.diagnosis).Broken())
+	// Not every error of a start wraps that of its context.
+	interrupted := gaveUp != nil && (errors.Is(err, gaveUp) || begun)
 	switch {
 	case e.Cause != trial.NotReady:
 	case interrupted && gaveUp == context.Canceled:

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -166,13 +167,18 @@ func restartAs(ctx context.Context, o *operation) error {
 	if o.As.Program == nil {
 		return errors.New("no program to restart the node as")
 	}
-	start, inputs, err := o.node.runner.Successor(ctx, o.As) // first: if it fails, the node runs on
+	building := ctx
+	if o.tenancy.witness != nil { // the timeout of an action must neither hide a build error nor prevent every build
+		building = o.tenancy.ctx
+	}
+	start, inputs, err := o.node.runner.Successor(building, o.As) // first: if it fails, the node runs on
+	err = cmp.Or(err, ctx.Err())
 	if o.reply.Inputs = inputs; err == nil {
 		err = o.node.supervisor.Do(func(c *supervisor.Control) error {
 			if err := o.stop(ctx, c, "restarted by the test as "+o.As.Program.Name); err != nil {
 				return err
 			}
-			return start(c)
+			return start(ctx, c)
 		})
 	}
 	return o.failed("restart "+o.node.Name+" as "+o.As.Program.Name, err)

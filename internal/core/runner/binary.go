@@ -366,7 +366,7 @@ func (r *Binary) Wipe(ctx context.Context, _ *supervisor.Control) error {
 }
 
 // Successor implements [Runner]. It fails.
-func (r *Binary) Successor(context.Context, lease.As) (func(*supervisor.Control) error, []string, error) {
+func (r *Binary) Successor(context.Context, lease.As) (func(context.Context, *supervisor.Control) error, []string, error) {
 	return nil, nil, errors.New("the node runs the test binary, and only a node that runs a program can be restarted as another program: use program= in the directive, or dist.Program")
 }
 

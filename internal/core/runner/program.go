@@ -166,7 +166,7 @@ func (r *Program) Assertions(ctx context.Context) ([]antithesis.Assertion, error
 }
 
 // Successor implements [Runner].
-func (r *Program) Successor(ctx context.Context, as lease.As) (func(*supervisor.Control) error, []string, error) {
+func (r *Program) Successor(ctx context.Context, as lease.As) (func(context.Context, *supervisor.Control) error, []string, error) {
 	if err := canReplace(r.own.Program, as.Program); err != nil {
 		return nil, nil, err
 	}
@@ -176,7 +176,7 @@ func (r *Program) Successor(ctx context.Context, as lease.As) (func(*supervisor.
 	}
 	spec := r.own
 	spec.Program, spec.Executable, spec.Ready, spec.Grace = as.Program, built, as.Ready, as.Grace
-	return func(c *supervisor.Control) error {
+	return func(ctx context.Context, c *supervisor.Control) error {
 		before := r.as.Swap(&spec)
 		err := c.Start(ctx)
 		if err != nil { // a Restart is to start what did run

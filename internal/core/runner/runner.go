@@ -26,7 +26,7 @@ type Runner interface {
 	Wipe(ctx context.Context, c *supervisor.Control) error
 	// Successor builds another program for the node, and returns the files that it is built from.
 	// start starts it on the node, which must be down, and it stays until the lease ends.
-	Successor(ctx context.Context, as lease.As) (start func(*supervisor.Control) error, inputs []string, err error)
+	Successor(ctx context.Context, as lease.As) (start func(context.Context, *supervisor.Control) error, inputs []string, err error)
 	// Failpoints returns those of the node, or why it cannot have any.
 	Failpoints() (*Failpoints, error)
 	// Board returns what preempts the node's goroutines, or why nothing can.
