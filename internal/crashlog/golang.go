@@ -8,7 +8,7 @@ import (
 var (
 	goBanner    = lazy(`^(?:panic: |fatal error: |runtime/cgo: pthread_create failed|SIG(?:ABRT|BUS|FPE|ILL|SEGV|SYS|TRAP): )`)
 	goRecovered = lazy(` \[recovered(?:, repanicked)?\]$`)
-	goroutine   = lazy(`^goroutine (\d+) .*\[.*\]:$`)
+	goroutine   = lazy(`^goroutine (\d+) [^[]*\[.*(?:\]:|\] \{.*)$`) // since Go 1.27, pprof labels follow the state
 	goPosition  = lazy(`^\t(.+):(\d+)(?: |$)`)
 	goRegister  = lazy(`^[a-z]\w{1,6} +0x[0-9a-f]+$`)
 	// goForeign lists the standard library, because a module's path need not have a dot either.
@@ -24,7 +24,10 @@ func goCrash(lines []string, i int, _ entry) (entry, bool) {
 	}
 	e := entry{Cause: Cause{Message: goRecovered().ReplaceAllString(lines[i], ""), From: i}, rank: fatal, end: i + 1}
 	e.echo = strings.HasPrefix(lines[i], "SIGABRT")
-	for k := i + 1; k < min(len(lines), i+2*maxShown); k++ {
+	for k := i + 1; k < min(len(lines), i+2*dumpHead); k++ {
+		if k > i+2*maxShown && !inDump(lines[k]) { // the runtime indents a message of many lines
+			break
+		}
 		if goBanner().MatchString(lines[k]) && k > i+1 {
 			break // this one had no stack; right after it, another goroutine has hit the same
 		}
@@ -80,11 +83,10 @@ func (c *Cause) setGoStack(stack []frame) {
 func goStack(lines []string, i int) (stack []frame, end int) {
 	for end = i; i < len(lines) && lines[i] != "" && i-end < 2 && !goBanner().MatchString(lines[i]); i++ {
 		line, at := lines[i], goPosition().FindStringSubmatch(lineAt(lines, i+1))
-		args := strings.LastIndexByte(line, '(')
-		switch {
+		switch function := goCall(line); {
 		case strings.HasPrefix(line, "\t"), strings.HasPrefix(line, "created by "), strings.HasPrefix(line, "..."):
-		case args > 0 && strings.HasSuffix(line, ")") && !strings.Contains(line[:args], " "):
-			f := frame{function: line[:args], foreign: goForeign().MatchString(line[:args])}
+		case function != "":
+			f := frame{function: function, foreign: goForeign().MatchString(function)}
 			if at != nil {
 				f.file, f.line = at[1], at[2]
 			}
@@ -95,6 +97,15 @@ func goStack(lines []string, i int) (stack []frame, end int) {
 		end = i + 1
 	}
 	return stack, end
+}
+
+// goCall returns the function that a line of a goroutine's stack names; "" if it is no such line.
+func goCall(line string) string {
+	args := strings.LastIndexByte(line, '(')
+	if args <= 0 || !strings.HasSuffix(line, ")") || strings.Contains(line[:args], " ") {
+		return ""
+	}
+	return line[:args]
 }
 
 // skipGoroutines returns the index after the goroutines and registers from lines[i] on.

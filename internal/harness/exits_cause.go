@@ -22,8 +22,7 @@ func newExit(end lease.Ending) *exit {
 	e := &exit{Exit: trial.Exit{Node: end.Node, Cause: causeOf(end), Start: end.Start}, cluster: end.Cluster, raced: end.Raced}
 	e.final = e.Cause != trial.Crashed || end.Exit.Request != supervisor.NoRequest
 	if d := end.Diagnosis; d != nil {
-		// A diagnosis has only the tail of the log, which a long dump of goroutines may fill.
-		e.Panicked = end.Exit != nil && (blame.Of(d) == blame.Crash || end.Exit.LastPanic != "")
+		e.Panicked = end.Exit != nil && blame.Of(d) == blame.Crash
 		if e.Panicked && d.Code == diagnostics.NodeExitUnnoticed { // whose remedy is to expect the exit
 			d.Remedies = []string{"fix the crash, or mark its plan as known: in a trial, neither Node.Wait nor ExpectExit excuses a panic"}
 		}

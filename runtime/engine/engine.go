@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/crashlog"
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"
@@ -232,7 +233,7 @@ func LogSize(file string) int64 {
 }
 
 // Tail returns the last lines of a log, at most n, long ones cut, and without what
-// would control a terminal; nil if it cannot be read.
+// would control a terminal; nil if it cannot be read. The middle of a long stack dump is left out.
 func Tail(file string, n int) []string { return TailFrom(file, 0, n) }
 
 // TailFrom is Tail of what comes after the first bytes of a log: those of an
@@ -241,7 +242,6 @@ func TailFrom(file string, from int64, n int) []string { return TailBetween(file
 
 // TailBetween is TailFrom of a log as it was when it had to bytes; 0: as it is.
 func TailBetween(file string, from, to int64, n int) []string {
-	const most = 64 << 10 // bytes looked at
 	f, err := os.Open(file)
 	if err != nil {
 		return nil
@@ -257,23 +257,19 @@ func TailBetween(file string, from, to int64, n int) []string {
 	if to <= from {
 		return nil
 	}
-	b := make([]byte, min(to-from, most))
-	read, err := f.ReadAt(b, to-int64(len(b)))
-	if err != nil && err != io.EOF {
-		return nil
-	}
-	lines := strings.Split(strings.TrimRight(string(b[:read]), "\r\n"), "\n")
-	if len(lines) > n {
-		lines = lines[len(lines)-n:]
-	}
-	for i, line := range lines {
-		line = diagnostics.Printable(strings.TrimRight(line, "\r"))
-		if len(line) > 1000 {
-			line = strings.ToValidUTF8(line[:1000], "") + "…"
+	// A dump may be any length, so look ever further back until enough is left of it.
+	for size := int64(64 << 10); ; size *= 8 {
+		start := max(from, to-size)
+		lines := crashlog.Tail(io.NewSectionReader(f, start, to-start), n+1) // the first may be a fragment
+		if len(lines) <= n && start > from {
+			continue
 		}
-		lines[i] = line
+		lines = lines[max(len(lines)-n, 0):]
+		for i, line := range lines {
+			lines[i] = diagnostics.Printable(line)
+		}
+		return lines
 	}
-	return lines
 }
 
 // LastPanic is the last line with which the Go runtime has begun to tell why it ends a process;
