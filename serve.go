@@ -135,11 +135,9 @@ func run[In any](ctx context.Context, on any, m mode, fn any, arg reflect.Type, 
 		return err
 	}
 	// To a search, a server that cannot start before any fault is a mistake in the setup.
-	meaning := finding.Classify(finding.Assertion, err)
+	meaning := call.Meaning(err)
 	if mistaken || m == serving && len(private.Get(nodes[0]).Applied()) == 0 {
 		meaning = finding.Refusal(err)
-	} else if meaning.Signature == "" {
-		meaning.Signature = finding.Gist(err.Error())
 	}
 	r.held.T().Helper()
 	r.held.Fail(meaning.Text(err.Error()))

@@ -193,7 +193,7 @@ func TestReleasedFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	same(strings.Replace(text, `"version": 1`, `"version": 2`, 1), json.RawMessage(plan.Format()))
+	same(strings.Replace(text, `"version": 1`, `"version": 3`, 1), json.RawMessage(plan.Format()))
 
 	plans, err := fs.Glob(os.DirFS(released("")), "d7a71d89/search/testdata/dist/*/*.json")
 	if err != nil || len(plans) != 4 {
@@ -205,7 +205,7 @@ func TestReleasedFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		same(text, json.RawMessage(plan.Format()))
+		same(strings.Replace(text, `"version": 2`, `"version": 3`, 1), json.RawMessage(plan.Format()))
 	}
 
 	for history, verdict := range map[string][]string{

@@ -2,15 +2,14 @@ package explore
 
 import (
 	"fmt"
-	"path/filepath"
 	"reflect"
 	"regexp"
 	"runtime"
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/gotest/untracked"
 	"github.com/distkit/dist/internal/harness"
+	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/text/excerpt"
 )
@@ -20,9 +19,9 @@ import (
 //	c := dist.Require(t, dist.Args(explore.Choose(t, "-snapshot-every=20", "-snapshot-every=2000")))
 //
 // A plan saves each choice as [fmt.Sprint] prints it, with the source line of its call. Call Choose on
-// the trial's goroutine, and do not let timing decide whether it is called. You can later add values, and
-// reorder values and calls. A saved plan fails the test if its value is no longer offered, or if a call
-// was added or removed.
+// the trial's goroutine, and do not let timing decide whether it is called. You can later add and reorder
+// values and calls: the tries of a saved plan take the values of a new call in turn. The plan fails the test
+// if one of its own values is no longer offered.
 func Choose[V any](t *T, values ...V) V {
 	if len(values) == 0 {
 		t.trial.Refuse("explore.Choose: nothing to choose from: pass at least one value")
@@ -46,12 +45,8 @@ func sourceOf(file string) []string {
 	if lines, ok := sources.Load(file); ok {
 		return lines.([]string)
 	}
-	text := untracked.ReadFile(file)
-	if text == nil { // as with -trimpath
-		text = untracked.ReadFile(filepath.Join(packageDir, filepath.Base(file)))
-	}
 	var lines []string
-	for line := range strings.Lines(string(text)) {
+	for _, line := range source.Lines(file) {
 		lines = append(lines, fmt.Sprintf("%.*s", excerpt.MaxWidth, strings.Join(strings.Fields(line), " ")))
 	}
 	sources.Store(file, lines)

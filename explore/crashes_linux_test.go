@@ -220,7 +220,7 @@ func TestAssertionInVerify(t *testing.T) {
 	t.Parallel()
 	r := sweep(t, "asserts")
 	r.want(`fails on \d states? .*the assertion always\("not one"\) failed.*for example at point`)
-	if want := (finding.Finding{Kind: finding.Violation, Signature: "assertion: not one"}); !reflect.DeepEqual(r.findings[0], want) {
+	if want := (finding.New(finding.Violation, "assertion: not one")); !reflect.DeepEqual(r.findings[0], want) {
 		t.Errorf("got %v, want %v", r.findings[0], want)
 	}
 }
@@ -246,7 +246,7 @@ func TestAssertionOnNode(t *testing.T) {
 	for _, f := range slices.Backward(c.cleanups) {
 		f()
 	}
-	if want := (finding.Finding{Kind: finding.Violation, Signature: "assertion: 3 are left"}); len(c.findings) != 1 || c.findings[0].Kind != want.Kind || c.findings[0].Signature != want.Signature {
+	if want := (finding.New(finding.Violation, "assertion: 3 are left")); len(c.findings) != 1 || c.findings[0].Kind != want.Kind || c.findings[0].Signature != want.Signature {
 		t.Errorf("got %v, want %v", c.findings, want)
 	}
 }

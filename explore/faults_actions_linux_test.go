@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/harness"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/judge"
 )
 
@@ -114,7 +114,7 @@ func TestSavedSignatureOfAction(t *testing.T) {
 		}))
 	})
 	saved := at + "; " + at + "; faults_actions.go:155; faults_actions.go:190; faults_actions.go:155; faults_run.go:161; faults_run.go:98; waitgroup.go:258; too large"
-	if want := harness.SavedSignature(saved); o.Failure.Signature != want {
-		t.Errorf("the signature is %q, want %q", o.Failure.Signature, want)
+	if want := finding.Saved(saved); o.Failure.Released != want {
+		t.Errorf("the signature is %q, want %q", o.Failure.Released, want)
 	}
 }

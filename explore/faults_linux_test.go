@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
@@ -386,8 +387,8 @@ func TestNoStepFollowsACrash(t *testing.T) {
 	want(tryOnce(t, body), judge.Failed, "", 0)
 	o := replaySteps(t, pause, body)
 	want(o, judge.Failed, "", 1)
-	s := trial.Spec{Plan: o.Plan, Replay: true, Discard: true, Known: []string{"another failure"}}
+	s := trial.Spec{Plan: o.Plan, Replay: true, Discard: true, Known: finding.Set{{Signature: "another failure"}}}
 	want(runTrial(t.Context(), t, s, body), judge.Failed, "", 1)
-	s.Known = []string{o.Failure.Signature}
+	s.Known = finding.Set{o.Failure.Identity}
 	want(runTrial(t.Context(), t, s, body), judge.Known, "pause resume", 1)
 }

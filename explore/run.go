@@ -8,22 +8,19 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
-	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/sys/load"
-	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -42,10 +39,10 @@ import (
 //
 // The plan of a failure is saved immediately. A search then shrinks it for at most DIST_EXPLORE_SHRINK
 // (by default 90 seconds, or up to 5 minutes for slow trials and races; with 0 it is neither saved nor shrunk).
-// A plain go test shrinks only if that variable is set.
+// A plain go test only finds out whether it repeats and needs faults, unless that variable is set.
 //
-// To accept a failure for now, add "known": "why" to its plan. The plan is then skipped, and the search
-// continues past failures with the same signature.
+// To accept a failure for now, add "known": "why" to its plan. The plan is then expected to fail, and the
+// search continues past that failure.
 //
 // Run also fails the test if it could not test anything: a saved plan is invalid or no longer fits body,
 // most verdicts are unknown, a trial was stuck when -timeout was about to expire, no fault of a search
@@ -62,21 +59,13 @@ func Run(t testing.TB, body func(t *T)) {
 	if interrupted.Load() {
 		t.Skip("explore: interrupted")
 	}
-	files, err := planFiles(e.dir)
-	if err != nil {
-		t.Fatalf("explore.Run: list the saved plans: %v", err)
-	}
-	for _, path := range files {
-		if file, err := readPlan(path); err == nil && file.Known != "" && file.Signature != "" {
-			e.searcher.Known = append(e.searcher.Known, file.Signature)
-		}
-	}
+	plans := e.load()
 	var names []string
-	ok, selected, skips := true, 0, 0
+	selected, skips := 0, 0
 	sub := func(name string, f func(testing.TB)) {
 		t.Helper()
 		names = append(names, name)
-		ok = subtest(t, name, func(t testing.TB) {
+		subtest(t, name, func(t testing.TB) {
 			t.Helper()
 			selected++
 			defer func() {
@@ -85,13 +74,20 @@ func Run(t testing.TB, body func(t *T)) {
 				}
 			}()
 			f(t)
-		}) && ok
+		})
 	}
-	for _, file := range files {
-		sub(planName(file), func(t testing.TB) { t.Helper(); e.replaySaved(t, file) })
+	for _, p := range plans {
+		sub(p.Name(), func(t testing.TB) { t.Helper(); e.replaySaved(t, p) })
 	}
-	if ok {
+	if !e.blocked {
 		sub("search", e.search)
+	}
+	// Tools such as gotestsum rerun only the subtests that have failed, and another search may well pass.
+	for _, p := range e.added {
+		sub(p.Name(), func(t testing.TB) {
+			t.Helper()
+			t.Error("explore: from now on, this subtest replays the failure above")
+		})
 	}
 	// -run=/x is meant for whichever tests have such a subtest, but -run=TestThis/x is a mistake.
 	top, _, _ := strings.Cut(t.Name(), "/")
@@ -103,14 +99,14 @@ func Run(t testing.TB, body func(t *T)) {
 	}
 }
 
-// subtest runs f as a subtest if t can have one, and reports whether it has not failed.
-func subtest(t testing.TB, name string, f func(testing.TB)) bool {
+// subtest runs f as a subtest if t can have one.
+func subtest(t testing.TB, name string, f func(testing.TB)) {
 	t.Helper()
 	if t, ok := t.(*testing.T); ok {
-		return t.Run(name, func(t *testing.T) { t.Helper(); f(t) })
+		t.Run(name, func(t *testing.T) { t.Helper(); f(t) })
+		return
 	}
 	f(t)
-	return !t.Failed()
 }
 
 // explorations numbers the calls of Run in a test.
@@ -120,8 +116,13 @@ var explorations scope.Counter
 type exploration struct {
 	settings settings
 	test     testing.TB
-	dir      string // of its plans, relative to packageDir
+	corpus   corpus.Corpus
 	searcher *search.Searcher
+
+	marks   []*corpus.Entry          // the plans of known failures
+	replays map[string]*search.Tally // by the path of the plan
+	added   []*corpus.Entry          // the plans of the failures that this call has found
+	blocked bool                     // a search would only repeat what a replay has reported
 }
 
 func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
@@ -135,7 +136,7 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	if explorations.Next(t) > 1 {
 		return nil, errors.New("called twice in one test, so both calls would share a directory of plans: give each call its own subtest")
 	}
-	replayed.Store(filepath.ToSlash(planDir(name)), true)
+	replayed.Store(filepath.ToSlash(corpus.Dir(name)), true)
 	s, err := readSettings()
 	if err != nil {
 		return nil, err
@@ -149,82 +150,15 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 		spec.Keep = s.keep && !spec.Replay
 		return test.Run(ctx, spec, enter)
 	}
-	e := &exploration{settings: s, test: t, dir: planDir(name), searcher: &search.Searcher{Runner: run, Parallel: s.parallel, Overloaded: load.Overloaded}}
+	e := &exploration{
+		settings: s, test: t, replays: make(map[string]*search.Tally),
+		corpus:   corpus.Corpus{Base: source.WorkDir, Dir: filepath.Join(packageHome().dir, corpus.Dir(name))},
+		searcher: &search.Searcher{Runner: run, Parallel: s.parallel, Overloaded: load.Overloaded},
+	}
 	if s.adaptive {
 		e.searcher.Parallel, e.searcher.Most = 1, s.parallel
 	}
 	return e, nil
-}
-
-// replaySaved is the subtest of a saved plan.
-func (e *exploration) replaySaved(t testing.TB, path string) {
-	t.Helper()
-	file, err := readPlan(path)
-	if err != nil {
-		t.Errorf("explore: %v", err)
-		return
-	}
-	ctx, cancel := beforeTimeout(e.test)
-	defer cancel()
-	if file.Known != "" {
-		e.skipKnown(ctx, t, path, file)
-	}
-	// One anomaly can have two causes. This plan's has not been accepted, whatever others say.
-	defer func(all []string) { e.searcher.Known = all }(e.searcher.Known)
-	e.searcher.Known = slices.DeleteFunc(slices.Clone(e.searcher.Known), func(s string) bool { return s == file.Signature || file.Signature == "" })
-	r := e.replay(ctx, file)
-	verdict, reason := r.Verdict()
-	misfit := verdict == judge.Unusable && r.End.Failure.Misfit != nil
-	switch {
-	case misfit && r.End.Failure.Misfit.Unavailable && e.settings.skipBy != "":
-		reason := fmt.Sprintf("%s is skipped because of %s: %s", path, e.settings.skipBy, r.End.Failure.Text)
-		scope.Skipped(t.Name(), "this machine cannot inject the faults of a saved plan")
-		if !testing.Verbose() {
-			e.live(t)("%s", inert.Text(reason))
-		}
-		t.Skip("explore: " + inert.Text(reason))
-	case misfit && r.End.Failure.Misfit.Unavailable:
-		t.Errorf("explore: %s: %s\nTo skip such plans, set unavailable = \"skip\" in [fallback] or [ci] of distributed.toml.", path, inert.Text(r.End.Failure.Text))
-	case misfit:
-		t.Errorf("explore: %s", misfitText(path, file, r.End.Failure))
-	case verdict == judge.Failed:
-		if r.First != nil {
-			r.First.Discard()
-		}
-		f := discovery{
-			headline: fmt.Sprintf("the saved plan fails, after %s", plural.Either(r.Trials(), "try", "tries")),
-			failure:  *r.End, plan: file.Plan, repeats: savedRepeats(file), path: path, command: e.command(path),
-		}
-		unshrunk := file.Repeats == "" && path == planPath(e.dir, file.Plan)
-		if unshrunk && finding.Gist(file.Failure) == finding.Gist(excerpt.FirstLine(r.End.Failure.Text)) { // or it would be lost to another bug
-			e.pursue(ctx, t, &f)
-		}
-		f.report(t)
-	default:
-		conclude(t, r, verdict, reason, logf(t), "replayed "+path+": "+r.Counts()+r.IdleSteps(file.Steps))
-	}
-}
-
-// replay runs a saved plan until it fails, or has had its tries.
-func (e *exploration) replay(ctx context.Context, file faultplan.File) *search.Tally {
-	r := search.NewTally(search.Goal{Tries: file.Tries, MayMiss: len(file.Steps) == 0})
-	e.searcher.Run(ctx, search.Replay{Plan: file.Plan}, r)
-	return r
-}
-
-// skipKnown skips the subtest of a plan that is marked as known. If the plan does not say how it fails,
-// because it is old or was written by hand, a replay has to tell.
-func (e *exploration) skipKnown(ctx context.Context, t testing.TB, path string, file faultplan.File) {
-	t.Helper()
-	if file.Signature == "" {
-		if r := e.replay(ctx, file); r.End != nil && r.End.Verdict == judge.Failed {
-			e.searcher.Known = append(e.searcher.Known, r.End.Failure.Signature)
-			t.Logf("explore: to avoid replaying this plan each time, add to %s: \"signature\": %q,", path, r.End.Failure.Signature)
-			r.End.Discard()
-		}
-	}
-	scope.Skipped(t.Name(), "the failure of a saved plan is known")
-	t.Skipf("explore: %s is a known failure: %s", path, inert.Line(file.Known))
 }
 
 // search is the subtest of new trials.
@@ -273,7 +207,7 @@ func (e *exploration) search(t testing.TB) {
 	verdict, reason := r.Verdict()
 	if verdict != judge.Failed {
 		if e.settings.search == 0 {
-			summary += stepLines(r.Earliest.Plan.Steps, r.Earliest.Steps) + reportLine("report", r.Earliest.Artifacts)
+			summary += stepLines(r.Earliest.Plan.Nodes, r.Earliest.Plan.Steps, r.Earliest.Steps) + reportLine("report", r.Earliest.Artifacts)
 		}
 		conclude(t, r, verdict, reason, say, summary)
 		return
@@ -284,11 +218,8 @@ func (e *exploration) search(t testing.TB) {
 		failure:  *r.End, plan: r.End.Plan, first: cmp.Or(r.First, r.End).Artifacts,
 		command: fmt.Sprintf("DIST_SEED=%d %s", r.End.Plan.Seed, e.command("search")), // which runs that trial first
 	}
-	if e.settings.shrink != 0 {
-		e.save(&f, faultplan.File{Plan: f.plan, Tries: unmeasuredTries})
-		e.pursue(ctx, t, &f)
-	}
-	f.report(t)
+	e.keep(ctx, t, &f)
+	e.report(t, f)
 }
 
 // conclude ends a subtest in which the system has not failed.
@@ -305,59 +236,6 @@ func conclude(t testing.TB, r *search.Tally, v judge.Verdict, reason string, say
 		t.Errorf("explore: %s\n%s%s", strings.TrimSpace(reason), summary, r.Details())
 	}
 }
-
-// save saves the plan of a discovery, in place of the one that it had.
-func (e *exploration) save(f *discovery, file faultplan.File) {
-	file.Failure, file.Signature = excerpt.FirstLine(f.failure.Failure.Text), f.failure.Failure.Signature
-	path, err := savePlan(e.dir, file, f.path)
-	f.notSaved = err
-	if err == nil {
-		f.path, f.command = path, e.command(path)
-	}
-}
-
-// pursue shrinks a failure whose plan has been saved, if the settings leave time for that.
-func (e *exploration) pursue(ctx context.Context, t testing.TB, f *discovery) {
-	t.Helper()
-	failure := f.failure
-	failure.Plan = f.plan
-	budget := e.settings.shrinkBudget(failure.Result)
-	if budget == 0 {
-		f.unshrunk = len(f.plan.Steps) > 1 && f.path != ""
-		return
-	}
-	ctx, stop := untilInterrupt(ctx)
-	defer stop()
-	say, began := e.live(t), time.Now()
-	say("%s: %s", f.headline, oneLine(failure.Failure))
-	if f.path != "" {
-		say("saved %s; shrinking %s for at most %v, or until Ctrl-C", f.path, plural.Of(len(failure.Plan.Steps), "step"), budget)
-	}
-
-	before := e.searcher.Started()
-	best := shrink.Run(ctx, e.searcher, failure, budget, func(best shrink.Result) {
-		say("shrinking: elapsed: %v, %s, best: %s, failed %d of %s", time.Since(began).Round(time.Second),
-			plural.Of(e.searcher.Started()-before, "trial"), plural.Of(len(best.Plan.Steps), "step"), best.Failures+1, plural.Of(best.Runs+1, "time"))
-	})
-	f.plan, f.shrunkFrom, f.other = best.Plan, len(failure.Plan.Steps), best.Other
-	if best.Recorded != nil {
-		f.failure = *best.Recorded
-		if failure.Artifacts != f.first {
-			failure.Discard()
-		}
-	}
-	file := faultplan.File{Plan: best.Plan, Tries: unmeasuredTries}
-	if best.Runs > 0 {
-		file.Repeats, file.Tries = fmt.Sprintf("%d of %d", best.Failures, best.Runs), best.Tries
-		f.repeats = fmt.Sprintf("repeats %s times; a replay tries up to %s", file.Repeats, plural.Of(file.Tries, "time"))
-	} else {
-		f.repeats = "shrinking ended before it could measure how often this plan fails: raise " + envShrink
-	}
-	e.save(f, file)
-}
-
-// unmeasuredTries is for a plan of which nothing is known but that it has failed once.
-const unmeasuredTries = 20
 
 // logf returns a function that adds to the test's log.
 func logf(t testing.TB) func(format string, args ...any) {
@@ -379,10 +257,10 @@ func (e *exploration) live(t testing.TB) func(format string, args ...any) {
 	}
 }
 
-// command returns the command that runs only the subtest of a plan.
-func (e *exploration) command(path string) string {
+// command returns the command that runs only one subtest.
+func (e *exploration) command(subtest string) string {
 	if _, ok := e.test.(*testing.T); !ok {
 		return rerun.Command(e.test.Name())
 	}
-	return rerun.Command(e.test.Name() + "/" + planName(path))
+	return rerun.Command(e.test.Name() + "/" + subtest)
 }

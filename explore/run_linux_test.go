@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,11 +36,11 @@ func TestSubject(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		size := explore.Choose(t, "small", "large")
 		switch mode {
-		case "forgets", "fixed":
+		case "forgets", "fixed", "broken edit":
 			c := dist.Require(t)
 			dist.Call(t.Context(), c.Node(0), remember, struct{}{})
 			t.Faults(c, explore.Only("kill", "pause"), explore.Started(func(context.Context, *dist.Node) error { return nil }))
-			if kept, err := dist.Call(t.Context(), c.Node(0), remember, struct{}{}); err != nil || !kept && mode == "forgets" {
+			if kept, err := dist.Call(t.Context(), c.Node(0), remember, struct{}{}); err != nil || !kept && mode == "forgets" || mode == "broken edit" {
 				t.Errorf("the write is lost: %v", err)
 			}
 		case "checks too early":
@@ -151,7 +152,7 @@ func TestRunFindsShrinksAndReplays(t *testing.T) {
 
 func TestPlainRunFailsWithoutShrinking(t *testing.T) {
 	s := newSubject(t)
-	m := s.run("forgets", `^--- FAIL.*the write is lost.*plan: +(\S+).*shrink: DIST_EXPLORE_SHRINK=5m go test.*report: go tool distkit report '?([^'\n]+)'?\n`)
+	m := s.run("forgets", `--- FAIL.*the write is lost.*plan: +(\S+).*shrink: DIST_EXPLORE_SHRINK=5m go test.*report: go tool distkit report '?([^'\n]+)'?\n`)
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "replay.txt")))), `^go test [^\n]*\n`+m[1]+`\n$`)
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "plan.json")))), `"nodes": \["node-1"\],.*"kind":"kill"`)
 	s.run("forgets", `saved `+m[1]+`; shrinking .*the saved plan fails`, "DIST_EXPLORE_SHRINK=1ms")
@@ -229,6 +230,7 @@ func TestRunReplays(t *testing.T) {
 	s.run("hangs", `-timeout left time for only 0 of 3 tries.*\nFAIL\n`, "-test.timeout=2s")
 
 	s.save("large.json", strings.Replace(planOfLarge, "large", "huge", 1))
+	s.run("passes", `FAIL: TestSubject/large .*PASS: TestSubject/search`, "-test.v")
 	s.save("small.json", planOfLarge[:50])
 	s.save("steps.json", strings.Replace(planOfLarge, `[]`, "[\n"+`{"kind": "kill", "nodes": ["all"]}]`, 1))
 	s.run("passes", `TestSubject/large.json:3: the plan does not fit the test: [^\n]*"huge".*Edit the plan`+
@@ -319,7 +321,42 @@ func TestRunGoesPastKnownFailures(t *testing.T) {
 		write(path, []byte(plan))
 		s.run("large fails", `is a known failure: issue 7.*\(\d+ known\).*excused: \d+ trials? hit a known failure.*--- PASS: TestSubject/search`, "-test.v", "DIST_EXPLORE=300ms")
 	}
-	s.run("large fails twice", `found a failure.*another bug.*\nFAIL\n`, "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")
+	s.run("large fails twice", `found a failure.*another bug.*\nFAIL\n`, "-test.run=TestSubject/search", "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")
+	s.run("passes", `no longer fails \(\d+ tries passed.*remove "known".*\nPASS\n`)
+	s.run("large fails twice", `in a way that is not known.*another bug.*plan: .*\nFAIL\n`)
+	s.run("large fails twice", `no plan was saved, because \S+ has the same failure`)
+	if plans := s.plans(); len(plans) != 2 || string(must(os.ReadFile(path))) != marked {
+		t.Errorf("want the marked plan as it was, and one more: %q", plans)
+	}
 	s.save("second cause.json", found)
-	s.run("large fails", `the saved plan fails.*too large.*\nFAIL\n`)
+	s.run("large fails", `the saved plan fails.*too large.*mark this plan too.*\nFAIL\n`, "-test.run=TestSubject/second")
+}
+
+func TestRunRenewsReleasedSignatures(t *testing.T) {
+	s := newSubject(t)
+	mark := func(signature string) {
+		s.save("large.json", strings.Replace(planOfLarge, `"version": 1`, `"version": 2, "known": "why", `+signature, 1))
+	}
+	s.save("large.json", planOfLarge)
+	at := s.run("large fails", `(\S+): too large`)[1]
+	mark(fmt.Sprintf(`"signature": "%s; %[1]s; too large"`, at))
+	mark(s.run("large fails", `to renew it, replace it with ([^\n]*),\n.*\nPASS\n`, "-test.v")[1])
+	s.run("large fails", `RUN +TestSubject/large\n[^\n]*is a known failure.*\nPASS\n`, "-test.v")
+	mark(fmt.Sprintf(`"signature": %q`, at))
+	s.run("large fails", `large.json did not have its known failure.*renew that mark.*\nFAIL\n`)
+}
+
+func TestRunSavesBrokenEditWithoutSteps(t *testing.T) {
+	s := newSubject(t)
+	name := s.run("broken edit", `0 steps, shrunk from \d+.*up to 3 times.*--- FAIL: TestSubject/(\w+)`)[1]
+	s.run("broken edit", `the saved plan fails.*0 steps`, "-test.run=TestSubject/"+name) // as gotestsum --rerun-fails would
+}
+
+func TestRunSavesOnePlanForEachFailure(t *testing.T) {
+	s := newSubject(t)
+	s.run("another bug", `plan: `, "-test.run=TestSubject/search")
+	s.run("another bug", `no plan was saved`, "-test.run=TestSubject/search", "DIST_SEED=2")
+	if plans := s.plans(); len(plans) != 1 {
+		t.Errorf("saved %q", plans)
+	}
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/source"
 )
 
 // replayed has the directories of plans that calls of Run have looked into, with slashes.
@@ -23,7 +25,7 @@ func init() { scope.AfterTests = reportOrphans }
 // reportOrphans prints the plans that no test has replayed, and reports whether that fails the run.
 func reportOrphans() (fails bool) {
 	whole := testflag.Value("run")+testflag.Value("skip")+testflag.Value("list") == ""
-	for _, o := range orphans(os.DirFS(packageDir), func(dir string) bool { _, ok := replayed.Load(dir); return ok }) {
+	for _, o := range orphans(os.DirFS(filepath.Join(source.WorkDir, packageHome().dir)), func(dir string) bool { _, ok := replayed.Load(dir); return ok }) {
 		if o.testIsGone {
 			fmt.Fprintf(os.Stderr, "explore: no test replays the plans in %s, because the package has no %s: move them to the directory of the renamed test, or delete them\n", o.dir, o.test)
 			fails = fails || whole
@@ -50,7 +52,7 @@ func orphans(pkg fs.FS, wasReplayed func(dir string) bool) (all []orphan) {
 		}
 		return text
 	})
-	root := filepath.ToSlash(planRoot)
+	root := filepath.ToSlash(corpus.Root)
 	fs.WalkDir(pkg, root, func(name string, d fs.DirEntry, err error) error {
 		dir := path.Dir(name)
 		test, _, _ := strings.Cut(strings.TrimPrefix(dir, root+"/"), "/")

@@ -14,6 +14,8 @@ import (
 	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/recording/replay"
 	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
@@ -26,25 +28,36 @@ type discovery struct {
 	headline   string
 	failure    search.Outcome
 	plan       faultplan.Plan
-	shrunkFrom int    // steps
-	repeats    string // "" if not known
-	path       string // of the saved plan
-	notSaved   error
+	shrunkFrom int      // steps
+	repeats    string   // "" if not known
+	adapted    []string // how the plan differs from the saved one
+	notes      []string
+	saved      *corpus.Entry // nil if the failure has no file
+	notSaved   string        // why the file lacks the plan, and that plan
 	command    string
 	first      string          // the artifacts of the first failure
-	unshrunk   bool            // although that might help
+	unshrunk   bool            // shrinking has not been finished
 	other      *search.Outcome // a different failure, seen while shrinking
 }
 
 // maxSteps is how many steps of a saved plan are shown.
 const maxSteps = 12
 
+func (f *discovery) note(format string, args ...any) {
+	f.notes = append(f.notes, fmt.Sprintf(format, args...))
+}
+
 // report fails the test, and tells the failure's artifacts how to replay it.
-func (f discovery) report(t testing.TB) {
+func (e *exploration) report(t testing.TB, f discovery) {
 	t.Helper()
+	e.compareWithMarks(&f)
+	command := f.command + "\n"
+	if f.saved != nil {
+		command += f.saved.Path + "\n"
+	}
 	for _, dir := range []string{f.failure.Artifacts, f.first} {
 		if dir != "" {
-			os.WriteFile(filepath.Join(dir, replay.CommandFile), []byte(strings.TrimSpace(f.command+"\n"+f.path)+"\n"), 0o600)
+			os.WriteFile(filepath.Join(dir, replay.CommandFile), []byte(command), 0o600)
 		}
 	}
 	t.Errorf("%s", inert.Text(f.String()))
@@ -77,13 +90,16 @@ func (f discovery) String() string {
 	} else {
 		b.WriteString(":")
 	}
-	if n > maxSteps && f.path != "" {
-		fmt.Fprintf(&b, "%s\n  … and %d more", stepLines(f.plan.Steps[:maxSteps], results), n-maxSteps)
+	if n > maxSteps && f.saved != nil {
+		fmt.Fprintf(&b, "%s\n  … and %d more", stepLines(f.failure.Space.Nodes, f.plan.Steps[:maxSteps], results), n-maxSteps)
 	} else {
-		b.WriteString(stepLines(f.plan.Steps, results))
+		b.WriteString(stepLines(f.failure.Space.Nodes, f.plan.Steps, results))
 	}
 	if race != "" {
 		b.WriteString("\n" + race)
+	}
+	for _, change := range f.adapted {
+		b.WriteString("\nadapted: " + change)
 	}
 	if f.repeats != "" {
 		b.WriteString("\n" + f.repeats)
@@ -91,13 +107,16 @@ func (f discovery) String() string {
 	if f.other != nil {
 		fmt.Fprintf(&b, "\nshrinking also found a different failure: %s", oneLine(f.other.Failure))
 	}
-	if f.notSaved != nil {
-		fmt.Fprintf(&b, "\ncannot save the plan: %v; the file would contain:\n%s", f.notSaved, strings.TrimSpace(string(faultplan.File{Plan: f.plan, Tries: unmeasuredTries}.Format())))
-	} else if f.path != "" {
-		fmt.Fprintf(&b, "\nplan:   %s", f.path)
+	for _, note := range f.notes {
+		b.WriteString("\nnote:   " + note)
+	}
+	if f.notSaved != "" {
+		b.WriteString("\n" + f.notSaved)
+	} else if f.saved != nil {
+		b.WriteString("\nplan:   " + f.saved.Path)
 	}
 	fmt.Fprintf(&b, "\nreplay: %s", f.command)
-	if f.unshrunk {
+	if f.unshrunk && f.saved != nil && !shrink.IsMinimal(f.plan) {
 		fmt.Fprintf(&b, "\nshrink: %s=5m %s", envShrink, f.command)
 	}
 	b.WriteString(reportLine("report", f.failure.Artifacts))
@@ -139,12 +158,17 @@ func oneLine(f trial.Failure) string {
 	return excerpt.FirstLine(f.Text) + ": " + diagnostics.Printable(excerpt.FirstLine(f.Cause))
 }
 
-// stepLines returns a numbered line, after a newline, for each step. results may be nil.
-func stepLines(steps []faultplan.Step, results []trial.Step) (lines string) {
+// stepLines returns a numbered line, after a newline, for each step. nodes and results may be nil.
+func stepLines(nodes []string, steps []faultplan.Step, results []trial.Step) (lines string) {
 	for i, step := range steps {
+		step = faultplan.Cluster{Nodes: nodes}.Plain(step) // an earlier release may have saved it
 		lines += fmt.Sprintf("\n  %d. %s", i+1, step.Text(i))
-		if i < len(results) && results[i].Note() != "" {
+		switch {
+		case i >= len(results):
+		case results[i].Note() != "":
 			lines += "   [" + results[i].Note() + "]"
+		case results[i].Nodes != nil && slices.ContainsFunc(step.Nodes, faultplan.Target.HasOffset):
+			lines += "   [" + strings.Join(results[i].Nodes, ", ") + "]"
 		}
 	}
 	return lines

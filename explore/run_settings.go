@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/network"
 )
@@ -41,7 +42,7 @@ const maxParallel = 1024
 func readSettings() (settings, error) {
 	s := settings{shrink: -1}
 	var errs [4]error
-	c, _ := config.Load(packageDir) // the first trial reports an error
+	c, _ := config.Load(source.WorkDir) // the first trial reports an error
 	if text := os.Getenv(envExplore); text != "" {
 		if s.search, errs[0] = time.ParseDuration(text); errs[0] != nil || s.search < 0 {
 			errs[0] = fmt.Errorf("%s=%s is not a valid duration: write a number with a unit, such as 30s or 5m", envExplore, text)
@@ -81,7 +82,7 @@ func defaultParallel(c *config.Config) int {
 	return max(n, 1)
 }
 
-// shrinkBudget returns the time for shrinking a failure.
+// shrinkBudget returns the time for shrinking a failure; 0 if it is only to be measured.
 func (s settings) shrinkBudget(failure trial.Result) time.Duration {
 	if s.shrink >= 0 {
 		return s.shrink
@@ -91,9 +92,6 @@ func (s settings) shrinkBudget(failure trial.Result) time.Duration {
 	}
 	return shrink.Budget(failure)
 }
-
-// packageDir is where go test has started the binary. A test may change the directory later.
-var packageDir, _ = os.Getwd()
 
 // bypassTestCache keeps go test from caching this run, which it does only if it finds the log of the
 // run's inputs. A search has new trials each time, even with the same seed.

@@ -2,7 +2,7 @@ package explore
 
 import (
 	"fmt"
-	"strings"
+	"os"
 	"testing"
 	"testing/fstest"
 	"time"
@@ -19,14 +19,6 @@ func TestOrphans(t *testing.T) {
 	got := fmt.Sprint(orphans(pkg, func(dir string) bool { return dir == "testdata/dist/TestKept" }))
 	if want := "[{testdata/dist/TestKept/renamed TestKept false} {testdata/dist/TestOld TestOld true}]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
-	}
-}
-
-func TestPlanDirOfLongNames(t *testing.T) {
-	long := "TestX/" + strings.Repeat("{ä:1}", 60)
-	a, b := planDir(long+"a"), planDir(long+"b")
-	if a == b || len(a) > maxName {
-		t.Errorf("the directories are %s and %s", a, b)
 	}
 }
 
@@ -55,5 +47,33 @@ func TestActivities(t *testing.T) {
 	got := activities([]trial.Phase{trial.Injecting, trial.AwaitingService, trial.Injecting})
 	if want := "; running: 1 waiting for the first acknowledged write; 2 injecting faults"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestFindHome(t *testing.T) {
+	t.Chdir(t.TempDir())
+	files := make(fstest.MapFS)
+	for _, name := range []string{"kv/a_test.go", "kv/testdata/dist/T", "other/a_test.go", "other/testdata/dist/T", "new/a_test.go", "shipped/testdata/dist/T", "bin/kv.test"} {
+		files[name] = new(fstest.MapFile)
+	}
+	if err := os.CopyFS(".", files); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		workDir, inRepository, builtIn string
+		want                           home
+	}{
+		{"kv", "kv", "kv", home{dir: "."}},
+		{"bin", "kv", "", home{dir: "../kv"}},
+		{"bin", "new", "", home{dir: "../new"}},
+		{"other", "new", "new", home{dir: "../new"}},
+		{"shipped", "", "kv", home{dir: "."}},
+		{"bin", "", "kv", home{dir: "../kv"}},
+		{"bin", "", "new", home{dir: "."}},
+		{"bin", "", "gone", home{dir: ".", guessed: true}},
+	} {
+		if got := findHome(test.workDir, test.inRepository, test.builtIn); got != test.want {
+			t.Errorf("%+v: got %+v", test, got)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/harness"
 	"github.com/distkit/dist/internal/scope"
 )
@@ -71,7 +72,7 @@ func (t *T) Attr(key, value string) {
 }
 
 // Fail marks the trial as failed.
-func (t *T) Fail() { t.trial.Error("failed") }
+func (t *T) Fail() { t.Error("failed") }
 
 // Failed reports whether the trial has failed.
 func (t *T) Failed() bool { return t.trial.Failed() }
@@ -80,10 +81,10 @@ func (t *T) Failed() bool { return t.trial.Failed() }
 func (t *T) FailNow() { t.trial.FailNow() }
 
 // Error is Log followed by Fail.
-func (t *T) Error(args ...any) { t.trial.Error(fmt.Sprintln(args...), args...) }
+func (t *T) Error(args ...any) { t.trial.Error(finding.Sprintln(args...)) }
 
 // Errorf is Logf followed by Fail.
-func (t *T) Errorf(format string, args ...any) { t.trial.Error(fmt.Sprintf(format, args...), args...) }
+func (t *T) Errorf(format string, args ...any) { t.trial.Error(finding.Sprintf(format, args...)) }
 
 // Fatal is Log followed by FailNow.
 func (t *T) Fatal(args ...any) {

@@ -97,8 +97,8 @@ func TestTrialPlaces(t *testing.T) {
 		},
 	} {
 		o := tryOnce(t, body)
-		if o.Verdict != judge.Failed || !strings.Contains(o.Failure.Signature, at) || !strings.HasPrefix(o.Failure.Text, at+": ") {
-			t.Errorf("%s: got %v, %q, %q; want a failure at %s", prefix, o.Verdict, o.Failure.Signature, o.Failure.Text, at)
+		if o.Verdict != judge.Failed || !strings.Contains(o.Failure.Released, at) || !strings.HasPrefix(o.Failure.Text, at+": ") {
+			t.Errorf("%s: got %v, %q, %q; want a failure at %s", prefix, o.Verdict, o.Failure.Released, o.Failure.Text, at)
 		}
 	}
 }
@@ -125,32 +125,6 @@ func TestTrialVerdicts(t *testing.T) {
 		if o := tryOnce(t, c.body); o.Verdict != c.verdict || o.TimedOut != c.timedOut {
 			t.Errorf("%s: got %v, timed out: %t; the log:\n%s", name, o.Verdict, o.TimedOut, o.Log)
 		}
-	}
-}
-
-func noError(t *T, err error) {
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// Shrinking keeps to one signature, so different failures must not share one.
-func TestSignaturesOfOwnFailures(t *testing.T) {
-	signature := func(body func(*T)) string { return tryOnce(t, body).Failure.Signature }
-	fails := func(text string) string { return signature(func(t *T) { t.Errorf("check: %v", errors.New(text)) }) }
-	if a, b, other := fails("key 1 is lost"), fails("key 22 is lost"), fails("key 1 is stale"); a != b || a == other {
-		t.Errorf("one line has the signatures %q and %q, and for another error %q", a, b, other)
-	}
-	a := signature(func(t *T) { noError(t, fs.ErrClosed) })
-	b := signature(func(t *T) { noError(t, fs.ErrClosed) })
-	if a == b {
-		t.Errorf("two callers of a helper share the signature %q", a)
-	}
-	waits := func(text string) string {
-		return signature(func(t *T) { dist.Eventually(t, 100*time.Millisecond, func(t testing.TB) { t.Fatal(text) }) })
-	}
-	if a := waits("the key is lost"); !strings.HasSuffix(a, "the key is lost") {
-		t.Errorf("the signature of a timeout is %q, and lacks its reason", a)
 	}
 }
 
@@ -203,7 +177,6 @@ func TestChoose(t *testing.T) {
 	}), judge.Passed, "")
 	for want, body := range map[string]func(*T){
 		"offers only":  func(t *T) { Choose(t, "a", "c") },
-		"is missing":   func(t *T) { Choose(t, "b"); Choose(t, "b") },
 		"no such call": func(t *T) {},
 	} {
 		if o := runTrial(t.Context(), t, saved, body); o.Verdict != judge.Unusable || o.Failure.Misfit == nil || !strings.Contains(o.Failure.Text, want) {
@@ -236,8 +209,17 @@ func TestChoicesKeepTheirMeaning(t *testing.T) {
 		if o = replay(plan, whole); o.Verdict != judge.Passed || state() != want {
 			t.Errorf("after a fix: %v with %s, want %s", o.Verdict, state(), want)
 		}
-		if o = replay(plan, func(t *T) { fsyncLine(t); cacheLine(t) }); o.Failure.Misfit == nil {
-			t.Errorf("after a call was inserted: %v, want a misfit", o.Verdict)
+		saved, tried, replays := cache, make(map[bool]bool), search.NewReplay(plan)
+		for range 2 {
+			spec, _ := replays.Next()
+			o = runTrial(t.Context(), t, spec, func(t *T) { fsyncLine(t); cacheLine(t) })
+			tried[fsync] = true
+			if o.Verdict != judge.Passed || cache != saved || len(o.Adapted) != 1 {
+				t.Errorf("after a call was inserted: %v with %s, adapted: %q", o.Verdict, state(), o.Adapted)
+			}
+		}
+		if len(tried) != 2 {
+			t.Errorf("two tries gave a new call only %v", tried)
 		}
 	}
 
@@ -260,7 +242,7 @@ func TestTrialHangs(t *testing.T) {
 		t.Cleanup(func() { <-stuck })
 		<-stuck
 	})
-	if o.Failure.Signature != "the trial hangs" {
+	if !strings.HasPrefix(o.Failure.Signature, "the trial hangs") {
 		t.Fatalf("got %v:\n%s", o.Verdict, o.Log)
 	}
 	if pid == 0 { // a busy machine has used up the limit
@@ -268,6 +250,9 @@ func TestTrialHangs(t *testing.T) {
 	}
 	if !strings.Contains(o.Failure.Text, "TestTrialHangs.func") {
 		t.Errorf("want the body's stack, got:\n%s", o.Failure.Text)
+	}
+	if want := []string{"<-stuck"}; !slices.Equal(o.Failure.Code, want) {
+		t.Errorf("the hang is told from others by %q, want %q", o.Failure.Code, want)
 	}
 	if syscall.Kill(pid, 0) == nil {
 		t.Error("the node is still running")

@@ -45,9 +45,10 @@ func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dis
 	case check.Valid:
 		note(t, began, plural.Of(len(nodes), "node")+" converged", fmt.Sprintf("at %v", s.replicas[0].At))
 	case check.Invalid:
-		failf(t, finding.Finding{Kind: finding.Violation, Signature: "convergence: replicas differ"}, "history: nodes at the same position have different state:%s", &s)
+		failf(t, finding.Anomaly("convergence", "replicas differ"), "history: nodes at the same position have different state:%s", &s)
 	default:
-		timeout.Signature = "convergence: timeout"
+		timeout.Identity = finding.Anomaly("convergence", "timeout").Identity
+		timeout.Detail = finding.Detail("reason", reason)
 		failf(t, timeout.Finding, "history: %s within %s:%s", reason, timeout.Within, &s)
 	}
 }

@@ -26,7 +26,7 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 	}
 	h.mu.Unlock()
 	if r.Verdict == check.Unknown {
-		failf(h.t, finding.Finding{Kind: finding.Unknown, Signature: checker + ": not checked"}, "history: %s: not checked: %s\n%v%s", checker, r.Reason, h.snapshot().Counts(), h.lastErrors())
+		failf(h.t, finding.New(finding.Unknown, checker+": not checked"), "history: %s: not checked: %s\n%v%s", checker, r.Reason, h.snapshot().Counts(), h.lastErrors())
 	}
 	for _, w := range r.Witnesses {
 		text, shown := explain(w)
@@ -37,10 +37,10 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 		for _, o := range shown {
 			runtime.Operation(h.t.Name(), o.Client, h.began.Add(o.Call), o.Return-o.Call, fmt.Sprintf("%+v", o.In), fmt.Sprintf("%+v", o.Out))
 		}
-		failf(h.t, finding.Finding{Kind: finding.Violation, Signature: checker + ": " + anomalies[checker]}, "history: %s%s", label(w.Key), text)
+		failf(h.t, finding.Anomaly(checker, anomalies[checker]), "history: %s%s", label(w.Key), text)
 	}
 	if r.More > 0 {
-		failf(h.t, finding.Finding{Kind: finding.Violation}, "history: and at least %s", plural.Of(r.More, "more key"))
+		failf(h.t, finding.Anomaly(checker, anomalies[checker]), "history: and at least %s", plural.Of(r.More, "more key"))
 	}
 	return r.Verdict != check.Valid
 }

@@ -1,11 +1,10 @@
 package nemesis
 
 import (
-	"path/filepath"
 	"runtime"
 	"strings"
 
-	"github.com/distkit/dist/internal/gotest/untracked"
+	"github.com/distkit/dist/internal/source"
 )
 
 // A callSite is where a test has called Run.
@@ -24,11 +23,7 @@ func (c callSite) dropsResult() bool {
 	if c.Function == "runtime.goexit" { // a go statement
 		return true
 	}
-	source := untracked.ReadFile(c.File)
-	if !filepath.IsAbs(c.File) { // -trimpath; tests run in their package's directory
-		source = untracked.ReadFile(filepath.Base(c.File))
-	}
-	lines := strings.Split(string(source), "\n")
+	lines := source.Lines(c.File)
 	return c.Line >= 2 && c.Line <= len(lines) && isStatement(lines[c.Line-2], lines[c.Line-1])
 }
 

@@ -222,7 +222,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 		capture.Notef(t, "nemesis: %s=%d", EnvSeed, seed)
 	}
 	if err := s.preflight(context.WithoutCancel(ctx)); err != nil {
-		return s.fail(fmt.Errorf("nemesis: before the first round: %w", finding.Mark(err, finding.Unusable, "")))
+		return s.fail(fmt.Errorf("nemesis: before the first round: %w", finding.Finding{Kind: finding.Unusable}.Mark(err)))
 	}
 	return s.judge(ctx, s.rounds(ctx))
 }

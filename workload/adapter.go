@@ -93,7 +93,9 @@ func (w *Workload) panicked(k callKind, v any) error {
 		return fmt.Errorf("%s: %v\n%s", what, v, debug.Stack())
 	}
 	err := fmt.Errorf("%s: %v\n%s, so the system may have given a wrong answer\n%s", what, v, worked, debug.Stack())
-	return finding.Mark(err, finding.Assertion, what)
+	f := finding.Finding{Kind: finding.Assertion, Identity: finding.Crash("the adapter panicked", fmt.Sprintf("%v\n%s", v, debug.Stack()))}
+	f.Released = what
+	return f.Mark(err)
 }
 
 // panicSite returns the function and the line that have raised the panic that is being recovered.

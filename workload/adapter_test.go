@@ -26,7 +26,7 @@ func TestPanicAfterAnswers(t *testing.T) {
 		w.Await(1 << 30)(t.Context()) // until it breaks
 		w.Check()
 		j.want("the adapter panicked", "index out of range")
-		if j.Kind != want || strings.Contains(j.Signature, "TestPanicAfterAnswers.func1 (adapter_test.go:") != (good > 0) {
+		if j.Kind != want || strings.Contains(j.Released, "TestPanicAfterAnswers.func1 (adapter_test.go:") != (good > 0) {
 			t.Errorf("after %d good reads: %+v", good, j.Finding)
 		}
 	}

@@ -132,7 +132,8 @@ func (w *Workload) heal() (up []*dist.Node, err error) {
 		}
 	}
 	if up == nil {
-		return nil, late(nil, "no node", finding.Mark(errors.New("liveness: no node is running: restart them before Check"), finding.Unusable, ""))
+		f := finding.Finding{Kind: finding.Unusable, Unanswered: finding.Since(finding.Now())}
+		return nil, unavailable{f.Mark(errors.New("liveness: no node is running: restart them before Check"))}
 	}
 	if down != nil {
 		capture.Notef(w.t, "dist: workload: checking without %s (down)", strings.Join(down, ", "))
@@ -168,6 +169,7 @@ func (w *Workload) recover(ctx context.Context, up []*dist.Node) error {
 	if _, ok := w.firstWrite(); !ok {
 		timeout.Unserved, details = true, details+w.lastWords()
 	}
+	timeout.Detail = w.refusals(finding.Gist(missing))
 	return late(timeout, "no service", fmt.Errorf("liveness: %s within %s after healing (see workload.Liveness and Timeout)%s", missing, timeout.Within, details))
 }
 
@@ -269,6 +271,7 @@ func (w *Workload) readFinally(ctx context.Context, serving []string) error {
 	for i := range w.log.Ops { // what has not been read is not lost
 		w.log.Ops[i].Final = false
 	}
+	timeout.Detail = w.refusals("no progress")
 	return late(timeout, "final read", fmt.Errorf("liveness: the final read made no progress within %s%s", timeout.Within, w.lastErrors()))
 }
 
@@ -304,7 +307,7 @@ func unansweredSwaps(l *oplog.Log) error {
 	if min(swaps, puts) < 20 {
 		return nil
 	}
-	return finding.Mark(fmt.Errorf("not checked: all %d calls of CompareAndSwap returned an error: fix or remove that method: %s", swaps, failure), finding.Unusable, "")
+	return finding.Finding{Kind: finding.Unusable}.Mark(fmt.Errorf("not checked: all %d calls of CompareAndSwap returned an error: fix or remove that method: %s", swaps, failure))
 }
 
 // conclude checks the history, and reports that together with the problems of the recovery.
@@ -367,10 +370,10 @@ func meaning(workload string, c check.Conclusion, problems []error) finding.Find
 	var all []finding.Finding
 	if c.Verdict == check.Invalid {
 		for _, a := range c.Anomalies {
-			all = append(all, finding.Finding{Kind: finding.Violation, Signature: workload + ": " + a.Name})
+			all = append(all, finding.Anomaly(workload, a.Name))
 		}
 	}
-	worst := finding.Finding{Kind: finding.Unknown, Signature: workload + ": not checked"}
+	worst := finding.New(finding.Unknown, workload+": not checked")
 	for _, err := range problems {
 		f := finding.Classify(finding.Unknown, err)
 		if all = append(all, f); f.Kind > worst.Kind || f.Kind == worst.Kind && f.Load == load.Calm {

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -40,12 +41,26 @@ func (u unavailable) Unwrap() error { return u.error }
 func late(timeout *eventually.Timeout, step string, err error) error {
 	f := finding.Classify(finding.Assertion, err)
 	if timeout != nil && f.Kind != finding.Violation && f.Kind != finding.Accident {
+		detail := cmp.Or(timeout.Detail, f.Detail)
 		f = timeout.Finding
+		f.Detail = detail
 	}
 	if f.Diagnosis == nil {
-		f.Signature = "liveness: " + step
+		f.Signature = cmp.Or(f.Signature, "liveness: "+step)
 	}
 	return unavailable{f.Mark(err)}
+}
+
+// refusals returns the detail of a failure of liveness: what is missing, and the errors that the nodes answer
+// with. Which timeout or network error a client has seen last is chance. w.mu is held.
+func (w *Workload) refusals(missing string) string {
+	var answers []string
+	for _, s := range w.served {
+		if !finding.IsNetworkError(s.failure) {
+			answers = append(answers, s.failure)
+		}
+	}
+	return finding.Detail(missing+"; errors", answers...)
 }
 
 // excuse drops the error of a system that does not serve, if it has no intact majority to serve with.

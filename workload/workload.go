@@ -212,6 +212,7 @@ func (w *Workload) awaitService() error {
 		return finding.Classify(finding.Unusable, w.broken).Mark(fmt.Errorf("workload: %s: %w", w.log.Workload, w.broken))
 	case timeout != nil:
 		timeout.Signature, timeout.Unserved = "liveness: never served", true
+		timeout.Detail = w.refusals("no write")
 		return timeout.Mark(fmt.Errorf("workload: %s: liveness: no client completed a write within %s, before any fault (see workload.Liveness and Timeout)%s%s",
 			w.log.Workload, timeout.Within, w.lastErrors(), w.lastWords()))
 	}

@@ -60,6 +60,7 @@ func (c *cell) run(t *testing.T) (out string, passed bool) {
 	}
 	if c.Condition == "known failure" {
 		add("testdata/dist/TestSubject/known.json", `{"version": 2, "known": "why", "signature": "accepted", "seed": 1, "steps": []}`)
+		argv = append(argv, "-test.skip=/search|/known") // its replay would use up what is rare
 	}
 	if err := os.CopyFS(c.Dir, files); err != nil {
 		t.Fatal(err)

@@ -146,7 +146,7 @@ func (c cell) mishap(t testing.TB) {
 	case "empty history":
 		history.Linearizable[int](history.New[int, int](t), nil, nil)
 	case "known failure":
-		t.Error(finding.Finding{Kind: finding.Violation, Signature: "accepted"}.Text("as always"))
+		t.Error(finding.New(finding.Violation, "accepted").Text("as always"))
 	case "port taken":
 		capture.Errorf(t, "%v", diagnostics.Diagnose(diagnostics.Failure{Code: diagnostics.AddrInUse}))
 	}

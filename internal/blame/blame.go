@@ -5,6 +5,8 @@
 // weighs the evidence. This package carries the result, to keep it out of the public API.
 package blame
 
+import "github.com/distkit/dist/internal/stack"
+
 // A Blame is what the system under test is responsible for. Its values are stored with diagnoses.
 type Blame string
 
@@ -36,3 +38,16 @@ var Of func(diagnosis error) Blame
 // OverLimit is the line that dist appends to the log of a container that has a memory limit, when the
 // OOM killer has killed it.
 const OverLimit = "dist: the container has exceeded its memory limit"
+
+// An Origin is what the system under test, or a check of the test, has told of a failure. Package finding
+// makes an identity of it.
+type Origin struct {
+	Message  string        `json:"message,omitempty"`
+	Calls    []stack.Frame `json:"calls,omitempty"`     // innermost first; of a data race, one for each access
+	Doubtful bool          `json:"doubtful,omitempty"`  // the log names no cause, or one that the node may have survived
+	LastLine string        `json:"last_line,omitempty"` // of such a log
+	Status   string        `json:"status,omitempty"`    // of the exit; "" if there was none
+}
+
+// OriginOf returns the origin of a *diagnostics.Diagnosis. That package sets it.
+var OriginOf func(diagnosis error) Origin

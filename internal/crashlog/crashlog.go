@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 	"unicode"
+
+	"github.com/distkit/dist/internal/stack"
 )
 
 // A Cause is why a process has exited, according to its log.
@@ -21,6 +23,11 @@ type Cause struct {
 	// Frames is the stack, innermost first, each as "function at file:line" or a part of that.
 	// A log line has none.
 	Frames []string
+	// Calls has the site as data, and then its callers in the program's own code. It lacks whatever is chance,
+	// such as the line at which a stack overflows.
+	Calls []stack.Frame
+	// Doubtful says that the program may have survived the cause: that is not fatal, and the log goes on.
+	Doubtful bool
 	// lines[From:To] is what to show of the log.
 	From, To int
 }
@@ -36,7 +43,21 @@ func Find(lines []string) Cause {
 		}
 	}
 	best.Message = shorten(best.Message, 2*maxPart)
+	best.Doubtful = best.rank < fatal && !best.final && best.after > 0
+	if outOfMemory().MatchString(best.Message) {
+		best.Calls = nil
+	}
 	return best.Cause
+}
+
+// LastLine returns the message of a log's last entry; "" if it has none.
+func LastLine(lines []string) string {
+	for i, line := range slices.Backward(lines) {
+		if strings.TrimSpace(line) != "" && !isIndented(line) && !strings.HasPrefix(line, "exit status ") { // which go run adds
+			return readLine(lines, i).Message
+		}
+	}
+	return ""
 }
 
 // Signature is equal for one crash on any node and in any run, and differs between messages and
@@ -45,7 +66,7 @@ func (c Cause) Signature() string {
 	if c.Message == "" {
 		return ""
 	}
-	words := cmp.Or(gist(c.Message), "?")
+	words := cmp.Or(Gist(c.Message), "?")
 	if c.Site == "" || outOfMemory().MatchString(c.Message) { // which hits whoever allocates next
 		return words
 	}
@@ -123,7 +144,7 @@ func read(lines []string) []entry {
 }
 
 func readReport(lines []string, i int, before entry) (entry, bool) {
-	for _, parse := range []parser{goCrash, goStacks, rustPanic, pythonTraceback, pythonCrash, jvmCrash, sanitizer, redisReport, cAbort, javaException} {
+	for _, parse := range []parser{goCrash, goStacks, rustPanic, pythonTraceback, pythonCrash, jvmCrash, sanitizer, redisReport, cAbort, nodeError, javaException} {
 		if e, ok := parse(lines, i, before); ok {
 			return e, true
 		}
@@ -215,15 +236,37 @@ func (c *Cause) setStack(stack []frame) {
 	for _, f := range stack {
 		c.Frames = append(c.Frames, f.String())
 	}
-	c.Site = site(stack, c.Message)
+	c.setSite(stack)
+}
+
+// setSite sets the site and its callers, from a part of the stack.
+func (c *Cause) setSite(frames []frame) {
+	c.Site, c.Calls = site(frames, c.Message), calls(frames)
+	if c.Site != "" && overflow().MatchString(c.Message) {
+		c.Calls = []stack.Frame{{Function: c.Site}}
+	}
+}
+
+// calls returns the frames of the program's own code.
+func calls(frames []frame) (all []stack.Frame) {
+	for _, f := range ownFrames(frames) {
+		line, _ := strconv.Atoi(f.line)
+		all = append(all, stack.Frame{Function: f.function, File: f.file, Line: line})
+	}
+	return all
+}
+
+// ownFrames returns those that are not foreign, or else all.
+func ownFrames(stack []frame) []frame {
+	if own := slices.DeleteFunc(slices.Clone(stack), func(f frame) bool { return f.foreign }); len(own) > 0 {
+		return own
+	}
+	return stack
 }
 
 // site returns the innermost frame that is not foreign, or else the innermost.
 func site(stack []frame, message string) string {
-	own := slices.DeleteFunc(slices.Clone(stack), func(f frame) bool { return f.foreign })
-	if len(own) == 0 {
-		own = stack
-	}
+	own := ownFrames(stack)
 	if len(own) == 0 {
 		return ""
 	}
@@ -265,9 +308,9 @@ func lazy(pattern string) func() *regexp.Regexp {
 	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
 }
 
-// gist returns the words of a message that are the same each time. Keys and names of threads are
+// Gist returns the words of a message that are the same each time. Keys and names of threads are
 // usually quoted or in brackets; times, ids, addresses and paths have a digit or a slash.
-func gist(message string) string {
+func Gist(message string) string {
 	stable := func(text string) []string {
 		return slices.DeleteFunc(word().FindAllString(text, -1), func(w string) bool {
 			return !strings.ContainsFunc(w, unicode.IsLetter) || strings.ContainsAny(w, `/\0123456789`)

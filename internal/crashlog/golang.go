@@ -3,6 +3,8 @@ package crashlog
 import (
 	"slices"
 	"strings"
+
+	"github.com/distkit/dist/internal/stack"
 )
 
 var (
@@ -11,10 +13,6 @@ var (
 	goroutine   = lazy(`^goroutine (\d+) [^[]*\[.*(?:\]:|\] \{.*)$`) // since Go 1.27, pprof labels follow the state
 	goPosition  = lazy(`^\t(.+):(\d+)(?: |$)`)
 	goRegister  = lazy(`^[a-z]\w{1,6} +0x[0-9a-f]+$`)
-	// goForeign lists the standard library, because a module's path need not have a dot either.
-	goForeign = lazy(`^(?:panic$|_cgo|(?:bufio|bytes|cmp|compress|container|context|crypto|database|encoding|errors|fmt|hash|internal|io|iter|` +
-		`log|maps|math|net|os|path|reflect|regexp|runtime|slices|sort|strconv|strings|sync|syscall|testing|text|time|unicode)[./]|` +
-		`go\.uber\.org/zap|k8s\.io/klog|github\.com/(?:sirupsen/logrus|rs/zerolog|golang/glog|coreos/pkg/capnslog))`)
 )
 
 // goCrash reads a panic, a fatal error or a signal, with the goroutine that it hit.
@@ -73,30 +71,30 @@ func (c *Cause) setGoStack(stack []frame) {
 	c.setStack(stack)
 	for i, f := range stack {
 		if isPanicking(f) {
-			c.Site = site(stack[i+1:], c.Message)
+			c.setSite(stack[i+1:])
 		}
 	}
 }
 
 // goStack reads the frames from lines[i] on. The runtime writes them piece by piece, so it tolerates
 // a line of another goroutine in between.
-func goStack(lines []string, i int) (stack []frame, end int) {
+func goStack(lines []string, i int) (frames []frame, end int) {
 	for end = i; i < len(lines) && lines[i] != "" && i-end < 2 && !goBanner().MatchString(lines[i]); i++ {
 		line, at := lines[i], goPosition().FindStringSubmatch(lineAt(lines, i+1))
 		switch function := goCall(line); {
 		case strings.HasPrefix(line, "\t"), strings.HasPrefix(line, "created by "), strings.HasPrefix(line, "..."):
 		case function != "":
-			f := frame{function: function, foreign: goForeign().MatchString(function)}
+			f := frame{function: function, foreign: stack.IsLibrary(function)}
 			if at != nil {
 				f.file, f.line = at[1], at[2]
 			}
-			stack = append(stack, f)
+			frames = append(frames, f)
 		default:
 			continue
 		}
 		end = i + 1
 	}
-	return stack, end
+	return frames, end
 }
 
 // goCall returns the function that a line of a goroutine's stack names; "" if it is no such line.
@@ -121,4 +119,17 @@ func skipGoroutines(lines []string, i int) int {
 		}
 	}
 	return i
+}
+
+// GoCalls returns the Calls of the first goroutine that a text quotes; nil if it quotes none.
+func GoCalls(text string) []stack.Frame {
+	lines := strings.Split(text, "\n")
+	header := slices.IndexFunc(lines, goroutine().MatchString)
+	if header < 0 {
+		return nil
+	}
+	var c Cause
+	frames, _ := goStack(lines, header+1)
+	c.setGoStack(frames)
+	return c.Calls
 }

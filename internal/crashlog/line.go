@@ -68,6 +68,9 @@ func readLine(lines []string, i int) entry {
 	e := entry{Cause: Cause{From: i}, end: i + 1}
 	name, text, where := split(strings.TrimSpace(lines[i]))
 	e.Message, e.Site = text, caller().FindString(where)
+	if file, _, ok := strings.Cut(e.Site, ":"); ok { // without its directory, the line cannot be looked up
+		e.Calls = calls([]frame{{file: file}})
+	}
 	if name != "" {
 		e.level, e.Message = levelOf(name), name+": "+text
 	}

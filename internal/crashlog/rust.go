@@ -56,7 +56,7 @@ func rustPanic(lines []string, i int, _ entry) (entry, bool) {
 	// The banner's place makes the site the same with and without RUST_BACKTRACE.
 	e.setStack(stack)
 	if place.file != "" && (!rustForeign().MatchString(place.file) || !slices.ContainsFunc(stack, func(f frame) bool { return !f.foreign })) {
-		e.Site = place.String()
+		e.setSite([]frame{place})
 	}
 	if e.end == len(lines) { // with panic=abort, any thread ends the process
 		e.rank = crash

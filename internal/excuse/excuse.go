@@ -55,7 +55,7 @@ var (
 	}
 	Known = &Excuse{
 		Name: "known", Forgives: "A failure of a trial",
-		Evidence: "A saved plan with `known` has the same signature, and nothing else has failed in the trial.",
+		Evidence: "A saved plan with `known` has [the same identity](explore.md#identity). Nothing else has failed in the trial, except waits and requests that got no answer while a known crash had a node down.",
 		Noun:     "trial", Outcome: "hit a known failure",
 	}
 	CutOff = &Excuse{

@@ -1,16 +1,12 @@
-// Package finding says what a failure of a test means. Whoever raises a failure states that, so a search
-// never has to infer it from a message.
+// Package finding says what a failure of a test means, and what tells it from others. Whoever raises a failure
+// states that, so a search never has to infer it from a message.
 package finding
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
-	"unicode"
 
 	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/fault"
@@ -35,11 +31,15 @@ const (
 // A Finding is the meaning of a failure.
 type Finding struct {
 	Kind Kind
-	// Signature is equal for failures that are the same, on whatever node and in whatever run.
-	// "" stands for the place that reported the failure.
-	Signature string
+	// Without a Signature, the failure is taken for a check at the place that reports it.
+	Identity
 	// Also has what else the same message reports. It counts if this failure is a known one.
 	Also []Finding
+
+	// Unanswered is set if the failure says only that the system did not answer at that time. A crash explains it.
+	Unanswered Span
+	// Quote is set if the test has got the failure as an error, too. A later message with this text repeats it.
+	Quote string
 
 	// These are of a Timeout.
 	Load     load.State // during the wait; 0 if the raiser has not measured it
@@ -48,13 +48,13 @@ type Finding struct {
 	Diagnosis *diagnostics.Diagnosis // that it is about; may be nil
 }
 
-// Mark returns an error with the text of err that carries a finding, for Classify. An error that has
-// been marked before keeps its finding.
-func Mark(err error, k Kind, signature string) error {
-	return Finding{Kind: k, Signature: signature}.Mark(err)
+// New returns a finding whose identity is only a signature.
+func New(k Kind, signature string) Finding {
+	return Finding{Kind: k, Identity: Identity{Signature: signature}}
 }
 
-// Mark is the function Mark for any finding.
+// Mark returns an error with the text of err that carries the finding, for Classify. An error that has
+// been marked before keeps its finding.
 func (f Finding) Mark(err error) error {
 	if _, ok := errors.AsType[*marked](err); ok {
 		return err
@@ -98,12 +98,11 @@ func Classify(otherwise Kind, args ...any) Finding {
 			return m.finding
 		}
 		if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && d != nil {
-			f := Finding{Diagnosis: d}
-			f.Kind, f.Signature = diagnosed(d)
-			return f
+			kind := kindOf(d)
+			return Finding{Kind: kind, Identity: identifyDiagnosis(d, kind), Diagnosis: d}
 		}
 		if p, ok := errors.AsType[*wire.PanicError](err); ok {
-			return Finding{Kind: Violation, Signature: "a node panicked: " + Gist(p.Error())}
+			return Finding{Kind: Violation, Identity: Crash("a node panicked", p.Value+"\n"+p.Stack)}
 		}
 		if errors.Is(err, fault.ErrIneffective) {
 			return Finding{Kind: Unusable}
@@ -127,35 +126,21 @@ func Refusal(err error) Finding {
 	return f
 }
 
-// Said returns the meaning of a failure that a node has reported by dist.T. Its text begins with the place.
-func Said(text string) Finding {
-	at, _, _ := strings.Cut(text, ": ")
-	if !strings.Contains(at, ".go:") {
-		at = Gist(text)
-	}
-	return Finding{Kind: Assertion, Signature: at}
-}
-
-// diagnosed returns the meaning of a diagnosis in a cluster that has started.
-func diagnosed(d *diagnostics.Diagnosis) (_ Kind, signature string) {
-	code := string(d.Code)
+// kindOf returns the meaning of a diagnosis in a cluster that has started.
+func kindOf(d *diagnostics.Diagnosis) Kind {
 	switch {
-	case d.Code == diagnostics.NodeAssertion:
-		return Violation, "assertion: " + d.Signature
 	case blame.Of(d) == blame.Exit, blame.Of(d) == blame.Crash: // even if the code points to the machine
-		return Violation, "a node exited: " + cmp.Or(d.Signature, code)
+		return Violation
 	case slices.Contains(accidents, d.Code):
-		return Accident, code
-	case strings.HasPrefix(code, "DIST-LIMIT-"), d.Code == diagnostics.DirFull:
-		return Unusable, code
-	case d.Signature != "": // the code says when the exit was noticed, which varies
-		return Violation, "a node exited: " + d.Signature
+		return Accident
+	case strings.HasPrefix(string(d.Code), "DIST-LIMIT-"), d.Code == diagnostics.DirFull:
+		return Unusable
+	case d.Signature != "", slices.Contains(violations, d.Code):
+		return Violation
 	case slices.Contains(timeouts, d.Code):
-		return Timeout, code
-	case slices.Contains(violations, d.Code):
-		return Violation, code
+		return Timeout
 	}
-	return Unusable, code
+	return Unusable
 }
 
 var (
@@ -169,20 +154,6 @@ var (
 	}
 	violations = []diagnostics.Code{
 		diagnostics.NodePanic, diagnostics.NodeRace, diagnostics.NodeExit, diagnostics.NodeExitEarly, diagnostics.NodeExitUnnoticed, diagnostics.NodeSignal, diagnostics.NodeServe,
+		diagnostics.NodeAssertion,
 	}
 )
-
-var word = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[^\s,:;=(){}\[\]'"]+`) })
-
-// gistWords is the length of a gist.
-const gistWords = 16
-
-// Gist returns the words of a message that are the same each time: those without digits and slashes.
-// Times, nodes, process ids, addresses and paths all have one or the other.
-func Gist(message string) string {
-	line, _, _ := strings.Cut(message, "\n")
-	words := slices.DeleteFunc(word().FindAllString(line, -1), func(w string) bool {
-		return strings.ContainsFunc(w, func(r rune) bool { return r == '/' || r == '\\' || unicode.IsDigit(r) })
-	})
-	return strings.Join(words[:min(len(words), gistWords)], " ")
-}

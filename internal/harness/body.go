@@ -14,8 +14,7 @@ import (
 
 // goroutines are those that run a trial's body and its cleanups: more than one if some were abandoned.
 type goroutines struct {
-	returned atomic.Bool // the body has
-	exiting  atomic.Bool // FailNow or Skip has been called
+	exiting atomic.Bool // FailNow or Skip has been called
 
 	mu       sync.Mutex
 	latest   string // its ID
@@ -26,7 +25,7 @@ type goroutines struct {
 
 type cleanup struct {
 	f  func()
-	at []uintptr
+	at []stack.Frame
 }
 
 func (g *goroutines) join() {
@@ -62,12 +61,11 @@ func (g *goroutines) nextCleanup(goroutine string) (c cleanup, ok bool) {
 	return c, true
 }
 
-// close says that the trial is over, and reports whether its body has returned.
-func (g *goroutines) close() (returned bool) {
+// close says that the trial is over.
+func (g *goroutines) close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.closed = true
-	return g.returned.Load()
 }
 
 // leave undoes a join. It frees the trial's name and directory when nothing of the trial runs any more. Until
@@ -93,10 +91,7 @@ func (t *Trial) start(body func(*Trial)) (done <-chan struct{}) {
 		defer t.cleanUp(t.goroutines.takeOver())
 		defer t.cancel()
 		if body != nil {
-			t.guard(func() {
-				body(t)
-				t.goroutines.returned.Store(true)
-			})
+			t.guard(func() { body(t) })
 		}
 	}()
 	return ended
@@ -104,7 +99,7 @@ func (t *Trial) start(body func(*Trial)) (done <-chan struct{}) {
 
 // Cleanup registers a function to be called when the trial ends.
 func (t *Trial) Cleanup(f func()) {
-	g, at := &t.goroutines, programCounters()
+	g, at := &t.goroutines, stack.Callers()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.cleanups = append(g.cleanups, cleanup{f, at})
@@ -129,8 +124,10 @@ func (t *Trial) guard(f func()) {
 	returned := false
 	defer func() {
 		if v := recover(); v != nil {
-			at := panicSite()
-			t.fail(at, fmt.Sprintf("panic: %v\n%s", v, debug.Stack()), finding.Finding{Kind: finding.Assertion, Signature: "panic at " + at}, nil)
+			text := fmt.Sprintf("%v\n%s", v, debug.Stack())
+			f := finding.Finding{Kind: finding.Assertion, Identity: finding.Crash("the trial panicked", text)}
+			f.Released = finding.ReleasedPanic()
+			t.fail(t.Caller(), "panic: "+text, f, nil)
 		} else if !returned && !t.goroutines.exiting.Load() {
 			t.fail("", "the trial's goroutine exited, probably because it called Fatal or Skip on the enclosing test: inside a trial, use the *explore.T", mistake, nil)
 		}
@@ -142,7 +139,7 @@ func (t *Trial) guard(f func()) {
 // FailNow fails the trial unless it has failed, and ends the calling goroutine.
 func (t *Trial) FailNow() {
 	if !t.Failed() {
-		t.Error("failed")
+		t.Error(finding.Sprintln("failed"))
 	}
 	t.exit()
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // An Offer is one call of explore.Choose.
@@ -21,10 +23,12 @@ type Offer struct {
 
 // choices are those of a trial.
 type choices struct {
-	mu       sync.Mutex
-	offers   [][]string
-	drawn    []faultplan.Choice
-	unchosen []savedChoice // of a replay, that no call has taken yet
+	mu        sync.Mutex
+	offers    [][]string
+	drawn     []faultplan.Choice
+	unchosen  []savedChoice // of a replay, that no call has taken yet
+	unplanned []string      // the values of the calls for which a replay has drawn
+	adapted   []string
 }
 
 // A savedChoice is a choice of the plan that is replayed.
@@ -39,8 +43,7 @@ func (c *choices) load(s trial.Spec) {
 	}
 }
 
-// Choose returns the index of the value that the plan has for a call, or draws one. It ends the trial if
-// the plan does not fit.
+// Choose returns the index of the value that the plan has for a call, or draws one.
 func (t *Trial) Choose(o Offer) int {
 	c, plan := &t.choices, t.spec.Plan
 	c.mu.Lock()
@@ -49,21 +52,16 @@ func (t *Trial) Choose(o Offer) int {
 	if at := o.among(c.unchosen); at >= 0 {
 		saved := c.unchosen[at]
 		c.unchosen = slices.Delete(c.unchosen, at, at+1)
-		i := o.indexOf(saved.Choice)
-		if i < 0 {
-			t.misfit(trial.Misfit{Choice: saved.call + 1}, "choice %d is %q, but Choose offers only %q", saved.call+1, saved.Value, o.Names)
-		}
-		return i
+		return o.indexOf(saved.Choice)
 	}
 
-	// The saved trial may have failed before it got here. It then goes on as it would have.
-	call := len(c.offers)
-	gotHere := !plan.Partial || len(c.unchosen) > 0 || len(plan.Steps) > 0 && !t.faults.called.Load()
-	if t.spec.Replay && gotHere {
-		t.misfit(trial.Misfit{Choice: call}, "choice %d is missing: the test calls Choose with %q", call, o.Names)
-	}
 	// Each call has its own stream, so that what Faults draws does not depend on the choices.
-	i := rand.New(rand.NewPCG(plan.Seed, uint64(call))).IntN(len(o.Names))
+	drawn := rand.New(rand.NewPCG(plan.Seed, uint64(len(c.offers)))).IntN(len(o.Names))
+	i := (drawn + t.spec.Try) % len(o.Names)
+	if t.spec.Replay {
+		c.unplanned = append(c.unplanned, o.Names...)
+		c.adapted = append(c.adapted, fmt.Sprintf("chose %q (1 of %s) for a new call of Choose", excerpt.FirstLine(o.Names[i]), plural.Of(len(o.Names), "value")))
+	}
 	c.drawn = append(c.drawn, faultplan.Choice{Index: i, Value: o.Names[i], Code: o.Code})
 	return i
 }
@@ -77,17 +75,19 @@ func (o Offer) indexOf(saved faultplan.Choice) int {
 }
 
 // among returns the index of the choice that was saved for this call, or -1. A call whose line has been
-// edited takes the first choice that does not belong to another line.
+// edited takes the first choice that does not belong to another line. No call takes a value that it lacks.
 func (o Offer) among(saved []savedChoice) int {
-	if i := slices.IndexFunc(saved, func(c savedChoice) bool { return c.Code == o.Code }); i >= 0 {
-		return i
-	}
-	if i := slices.IndexFunc(saved, func(c savedChoice) bool { return c.Code == "" || !slices.Contains(o.Source, c.Code) }); i >= 0 {
-		return i
-	}
-	// Another test of the file may still have the old line.
 	before := func(code string) string { s, _, _ := strings.Cut(code, "Choose"); return s }
-	return slices.IndexFunc(saved, func(c savedChoice) bool { return before(c.Code) == before(o.Code) && slices.Contains(o.Names, c.Value) })
+	for _, matches := range []func(code string) bool{
+		func(code string) bool { return code == o.Code },
+		func(code string) bool { return code == "" || !slices.Contains(o.Source, code) },
+		func(code string) bool { return before(code) == before(o.Code) }, // another test of the file has the old line
+	} {
+		if i := slices.IndexFunc(saved, func(c savedChoice) bool { return matches(c.Code) && o.indexOf(c.Choice) >= 0 }); i >= 0 {
+			return i
+		}
+	}
+	return -1
 }
 
 // report adds the choices to a result.
@@ -96,10 +96,14 @@ func (c *choices) report(r *trial.Result) {
 	defer c.mu.Unlock()
 	r.Offers = slices.Clone(c.offers)
 	r.Plan.Choices = slices.Concat(r.Plan.Choices, c.drawn)
+	r.Adapted = append(r.Adapted, c.adapted...)
 	if len(c.unchosen) > 0 {
-		left := c.unchosen[0]
+		left, but := c.unchosen[0], "the test makes no such call of Choose"
+		if c.unplanned != nil {
+			but = excerpt.FirstLine(fmt.Sprintf("Choose offers only %q", c.unplanned))
+		}
 		r.Unused = &trial.Failure{
-			Text:   fmt.Sprintf("choice %d is %q, but the test makes no such call of Choose", left.call+1, left.Value),
+			Text:   fmt.Sprintf("choice %d is %q, but %s", left.call+1, left.Value, but),
 			Misfit: &trial.Misfit{Choice: left.call + 1},
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -14,7 +15,7 @@ import (
 // exits is the lease.Witness of a trial. It records every exit and every failed start, and forgives none:
 // that is up to package judge. It is safe for concurrent use.
 type exits struct {
-	known []string // see trial.Spec
+	known finding.Set // see trial.Spec
 
 	mu      sync.Mutex
 	all     []*exit
@@ -40,7 +41,7 @@ type exit struct {
 	reviewed  bool
 }
 
-func newExits(known []string) *exits {
+func newExits(known finding.Set) *exits {
 	return &exits{known: known, latest: make(map[string]*process), moment: trial.InSetup}
 }
 
@@ -70,7 +71,7 @@ func (x *exits) Exited(end lease.Ending) {
 		p.exit.final = true
 	}
 	p.exit = e
-	e.Moment = x.moment
+	e.Moment, e.Down.From = x.moment, finding.Now()
 	e.Start = e.Start || p.serving > 0
 	e.Expected = p.waiters > 0 && e.Cause == trial.Crashed
 	x.all = append(x.all, e)
@@ -83,18 +84,28 @@ func (x *exits) Restarting(ctx context.Context, node string, damaged bool) (done
 	before := x.process(node)
 	earlier := before.exit
 	return func(err error) {
-		if err == nil {
-			return
-		}
 		x.mu.Lock()
 		defer x.mu.Unlock()
+		if err == nil {
+			x.recovered(node)
+			return
+		}
 		p := x.process(node)
 		e := p.exit
 		if e == nil || e == earlier || p == before && !e.Start { // the op has not got as far as a start
-			e = &exit{Exit: trial.Exit{Node: node, Cause: trial.NotReady, Moment: x.moment}}
+			e = &exit{Exit: trial.Exit{Node: node, Cause: trial.NotReady, Moment: x.moment, Down: finding.Span{From: finding.Now()}}}
 			x.all = append(x.all, e)
 		}
 		e.failedToStart(err, damaged, ctx.Err())
+	}
+}
+
+// recovered ends the outages of a node's earlier processes. x.mu is held.
+func (x *exits) recovered(node string) {
+	for _, e := range x.all {
+		if e.Node == node && e.Down.To == 0 && e != x.process(node).exit {
+			e.Down.To = finding.Now()
+		}
 	}
 }
 

@@ -51,8 +51,8 @@ func (x *exits) Confirm(node string) {
 }
 
 // watch confirms the crashes behind which the trial has stalled. It is to be called often, with whether dist
-// is waiting for the system without progress.
-func (x *exits) watch(stalled bool) {
+// is waiting for the system without progress. It reports whether one of those crashes is known.
+func (x *exits) watch(stalled bool) (known bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	var crashes []*exit
@@ -60,7 +60,7 @@ func (x *exits) watch(stalled bool) {
 	for _, p := range x.latest {
 		if p.exit == nil {
 			limit = maxStall
-		} else if x.crashed(p) {
+		} else if x.crashed(p) || judge.KnownCrash(p.exit.Exit, x.known) {
 			crashes = append(crashes, p.exit)
 		}
 	}
@@ -71,7 +71,8 @@ func (x *exits) watch(stalled bool) {
 		x.stalled = time.Now()
 	case time.Since(x.stalled) >= limit:
 		for _, e := range crashes {
-			e.final = true
+			e.final, known = true, known || judge.KnownCrash(e.Exit, x.known)
 		}
 	}
+	return known
 }

@@ -3,11 +3,9 @@ package harness
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"os"
-	"regexp"
+	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -32,10 +30,10 @@ func (t *Trial) Log(at, text string, args ...any) {
 }
 
 // Error is Log for a message of the caller that fails the trial.
-func (t *Trial) Error(text string, args ...any) {
+func (t *Trial) Error(m finding.Message) {
 	at := t.Caller()
-	t.transcript.noteDiagnoses(args)
-	t.fail(at, text, t.meaning(at, args), nil)
+	t.transcript.noteDiagnoses(m.Args)
+	t.fail(at, m.Text, t.meaning(at, m), nil)
 }
 
 // fail logs a failure. misfit is nil unless that is about the replayed plan.
@@ -53,49 +51,58 @@ func (t *Trial) fail(at, text string, f finding.Finding, misfit *trial.Misfit) {
 	if !t.Failed() { // now: the files that have filled the disk may be the trial's
 		t.transcript.doom(diskFull())
 	}
-	f.Signature = cmp.Or(f.Signature, at)
+	if f.Kind == finding.Timeout {
+		f.Unanswered = cmp.Or(f.Unanswered, finding.Since(finding.Now()))
+	}
+	if f.Signature == "" {
+		f.Identity = finding.Check(finding.Message{Text: text}.Origin())
+	}
 	if t.transcript.fail(at, text, f, misfit) {
 		t.exits.reported(f.Diagnosis)
 	}
 }
 
 // meaning returns that of a call of Error. Unless dist has stated another, the test has failed its trial.
-func (t *Trial) meaning(at string, args []any) finding.Finding {
-	if f, ok := finding.Stated(args...); ok {
-		return f
+func (t *Trial) meaning(at string, m finding.Message) finding.Finding {
+	if f, ok := finding.Stated(m.Args...); ok {
+		return t.withoutEchoes(f)
 	}
-	quoted := finding.Classify(finding.Assertion, args...)
-	if f, ok := t.transcript.findingOf(quoted.Diagnosis); ok { // as in t.Fatal(n.Restart(ctx))
-		return f
+	quoted := finding.Classify(finding.Assertion, m.Args...)
+	repeated, ok := t.transcript.find(func(f finding.Finding) bool { // as in t.Fatal(n.Restart(ctx))
+		if quoted.Diagnosis != nil {
+			return f.Diagnosis == quoted.Diagnosis
+		}
+		return f.Quote != "" && strings.Contains(m.Text, f.Quote)
+	})
+	if ok {
+		return repeated
 	}
-	f := finding.Finding{Kind: finding.Assertion, Signature: signature(at, args), Diagnosis: quoted.Diagnosis}
+	f := finding.Finding{Kind: finding.Assertion, Identity: quoted.Identity, Diagnosis: quoted.Diagnosis}
 	if quoted.Kind == finding.Violation { // two crashes differ, even if one line reports both
-		f.Signature = quoted.Signature
+		return f
+	}
+	f.Identity = finding.Check(m.Origin())
+	f.Released = m.Released(at)
+	if quoted.Kind == finding.Timeout || finding.SaysUnanswered(m.Text) {
+		f.Unanswered = finding.Since(finding.Now())
 	}
 	return f
 }
 
-// signature tells the test's own failures apart by the calls that have led to them, and by the words
-// of the errors and sentences that they quote. One helper may report many different ones.
-func signature(at string, args []any) string {
-	parts := append([]string{at}, testFrames()...)
-	for _, arg := range args {
-		if text, _ := arg.(string); strings.Contains(text, " ") {
-			parts = append(parts, finding.Gist(text))
-		} else if _, ok := arg.(error); ok {
-			parts = append(parts, finding.Gist(fmt.Sprint(arg)))
-		}
+// withoutEchoes gives the error of a call the identity of the check on the node that has ended that call.
+func (t *Trial) withoutEchoes(f finding.Finding) finding.Finding {
+	check, ok := t.transcript.find(func(earlier finding.Finding) bool {
+		return earlier.Quote != "" && strings.HasSuffix(f.Quote, " "+earlier.Quote)
+	})
+	if ok {
+		f.Identity = check.Identity
 	}
-	return strings.Join(parts, "; ")
+	f.Also = slices.Clone(f.Also)
+	for i, also := range f.Also {
+		f.Also[i] = t.withoutEchoes(also)
+	}
+	return f
 }
-
-// executorFrames matches the calls that led to an action, a role or a Started function in release d7a71d89.
-var executorFrames = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`; faults_(actions|nodes|roles)\.go:\d+(; \w+\.go:\d+)*`)
-})
-
-// SavedSignature returns the signature that a failure has now, given the one in a saved plan.
-func SavedSignature(saved string) string { return executorFrames().ReplaceAllString(saved, "") }
 
 // diskFull returns a message if the directory of the nodes has no space left, and otherwise "".
 func diskFull() string {

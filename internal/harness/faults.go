@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/stack"
 )
 
 // FaultOptions are those of a call of Faults.
@@ -35,6 +36,7 @@ type faults struct {
 	executor *execute.Executor // nil until the steps begin
 	space    faultplan.Space
 	leftOut  []string
+	adapted  []string
 	exposed  int
 }
 
@@ -43,7 +45,7 @@ func (t *Trial) Faults(tb testing.TB, c *dist.Cluster, o FaultOptions) {
 	if t.faults.called.Swap(true) {
 		t.Refuse("explore: Faults: called twice in one trial: call it once, with all nodes")
 	}
-	outer := t.callers.behalf.Swap(new(programCounters()))
+	outer := t.callers.behalf.Swap(new(stack.Callers()))
 	defer t.callers.behalf.Store(outer)
 	x, err := t.newExecutor(tb, c, o.Functions)
 	if err != nil {
@@ -116,19 +118,29 @@ func (t *Trial) replay(x *execute.Executor, o FaultOptions) {
 	if len(plan.Steps) > 0 && plan.Nodes != nil && !slices.Equal(plan.Nodes, x.Targets) {
 		t.misfit(trial.Misfit{Step: 1}, "step 1 and those after it were generated for the nodes %s, but Faults was given %s", nodeset.Format(plan.Nodes), nodeset.Format(x.Targets))
 	}
-	for i, s := range plan.Steps {
+	var steps []faultplan.Step
+	for i, saved := range plan.Steps {
+		s, changes := x.Adapt(saved)
+		steps = append(steps, s)
+		t.faults.noteChanges(changes)
 		switch err := x.Admit(s); {
 		case errors.Is(err, fault.ErrUnprepared):
 			t.Refuse("explore: Faults: %v", err)
 		case errors.Is(err, fault.ErrUnavailable):
-			t.misfit(trial.Misfit{Step: i + 1, Unavailable: true}, "step %d (%v) cannot be executed on this machine: %v", i+1, s, err)
+			t.misfit(trial.Misfit{Step: i + 1, Unavailable: true}, "step %d (%v) cannot be executed on this machine: %v", i+1, saved, err)
 		case err != nil:
-			t.misfit(trial.Misfit{Step: i + 1}, "step %d (%v) cannot be executed: %v", i+1, s, err)
+			t.misfit(trial.Misfit{Step: i + 1}, "step %d (%v) cannot be executed: %v", i+1, saved, err)
 		}
 	}
 	space, _ := x.Survey(o.Kinds) // the plan needs none of the kinds that are refused
 	defer t.beginSteps(x, space, nil)()
-	x.Replay(plan.Steps)
+	x.Replay(steps)
+}
+
+func (f *faults) noteChanges(changes []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.adapted = append(f.adapted, changes...)
 }
 
 // beginSteps records that an executor is about to run its steps. end follows them.
@@ -170,6 +182,7 @@ func (f *faults) report(r *trial.Result, replay bool) {
 	}
 	done := f.executor.Report()
 	r.Space, r.Exposed, r.Steps = f.space, f.exposed, done.Results
+	r.Adapted = append(r.Adapted, f.adapted...)
 	r.LeftOut = slices.Concat(f.leftOut, done.LeftOut)
 	r.Excuses = append(r.Excuses, done.Excuses...)
 	if r.Hits == nil {

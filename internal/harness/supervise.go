@@ -47,13 +47,26 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 		case t.aborted.Err() == nil:
 			before := answers
 			answers = t.scope.Tally.Counts().Answers
-			t.exits.watch(t.scope.IsWaiting(scope.ForCondition) || t.scope.IsWaiting(scope.ForAnswers) && answers == before)
+			t.endFutileWaits(answers > before)
 			t.abortIfDecided()
 			t.abortIfHung(&hang)
 			alive = time.Now()
 		case time.Since(alive) > abortGrace:
 			done, alive = t.start(nil), time.Now()
 		}
+	}
+}
+
+// endFutileWaits keeps the trial from sitting out a wait behind a crash. After a known one it goes on if it can,
+// because its checks may yet find another bug.
+func (t *Trial) endFutileWaits(answered bool) {
+	forCondition := t.scope.IsWaiting(scope.ForCondition)
+	switch known := t.exits.watch(forCondition || t.scope.IsWaiting(scope.ForAnswers) && !answered); {
+	case known && forCondition:
+		t.scope.GiveUp()
+	case known:
+		t.Log("", "explore: ending the trial early, because clients get no answers after a known crash")
+		t.abort(errDecided)
 	}
 }
 
@@ -83,8 +96,9 @@ func (t *Trial) abortIfHung(w *hangWatch) {
 		w.rounds++
 		return
 	}
-	t.fail("", fmt.Sprintf("the trial did not finish within %v\n%s", time.Duration(w.rounds)*limit, t.Stack()),
-		finding.Finding{Kind: finding.Timeout, Load: state, Signature: "the trial hangs"}, nil)
+	trace := t.Stack()
+	t.fail("", fmt.Sprintf("the trial did not finish within %v\n%s", time.Duration(w.rounds)*limit, trace),
+		finding.Finding{Kind: finding.Timeout, Load: state, Identity: finding.Hang("the trial hangs", trace)}, nil)
 	t.abort(errHung)
 }
 

@@ -93,7 +93,10 @@ func (s *transcript) doom(diskFull string) {
 func (s *transcript) fail(at, text string, f finding.Finding, misfit *trial.Misfit) (kept bool) {
 	s.update(func() {
 		s.add(at, text, true)
-		kept = len(s.failures) < maxMessages || f.Kind == finding.Violation
+		// A flood of one failure, which may be known, must not push out another.
+		isRepeat := func(earlier finding.Finding) bool { return earlier.Covers(f.Identity) }
+		kept = len(s.failures) < maxMessages || f.Kind == finding.Violation ||
+			len(s.failures) < 2*maxMessages && !slices.ContainsFunc(s.findings, isRepeat)
 		if kept {
 			failure := trial.NewFailure(f, withPlace(at, text))
 			failure.Message, failure.Misfit = s.dropped+len(s.messages), misfit
@@ -142,12 +145,12 @@ func (s *transcript) noteDiagnoses(args []any) {
 	}
 }
 
-// findingOf returns the meaning of an earlier failure that was about d, which may be nil.
-func (s *transcript) findingOf(d *diagnostics.Diagnosis) (_ finding.Finding, ok bool) {
+// find returns the meaning of the first failure that is such.
+func (s *transcript) find(such func(finding.Finding) bool) (_ finding.Finding, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range s.findings {
-		if d != nil && f.Diagnosis == d {
+		if such(f) {
 			return f, true
 		}
 	}

@@ -93,7 +93,7 @@ func (test Test) Run(ctx context.Context, s trial.Spec, enter func(trial.Phase))
 
 // conclude completes the result of a trial whose cleanups have run.
 func (t *Trial) conclude(r *trial.Result) {
-	returned := t.goroutines.close()
+	t.goroutines.close()
 	t.transcript.close()
 	t.transcript.report(r)
 	r.Exits = t.exits.list()
@@ -108,8 +108,8 @@ func (t *Trial) conclude(r *trial.Result) {
 	}
 
 	r.Plan = t.spec.Plan
-	if !t.spec.Replay {
-		r.Plan.Partial = !returned || t.Failed()
+	if t.spec.Change != "" {
+		r.Adapted = []string{t.spec.Change}
 	}
 	t.faults.report(r, t.spec.Replay)
 	t.choices.report(r)

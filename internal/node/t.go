@@ -12,7 +12,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/text/testify"
+
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -40,12 +43,15 @@ type nodeT struct {
 	failed  string          // what it has failed with first
 }
 
-// say has the test's log say something, with the place of the caller.
-func (t *nodeT) say(text string, fails bool) {
-	place := t.place() + ": "
+// fail is say for a failure.
+func (t *nodeT) fail(m finding.Message) { t.say(m.Text, new(m.Origin())) }
+
+// say has the test's log say something, with the place of the caller. origin is nil unless it is a failure.
+func (t *nodeT) say(text string, origin *blame.Origin) {
+	place, fails := t.place()+": ", origin != nil
 	t.mu.Lock()
 	if fails && t.failed == "" {
-		t.failed = place + summary(text)
+		t.failed = place + testify.Summary(text)
 	}
 	t.mu.Unlock()
 	text = place + strings.TrimSuffix(text, "\n")
@@ -56,7 +62,7 @@ func (t *nodeT) say(text string, fails bool) {
 		}
 		undelivered.Store(&text, nil)
 	}
-	body, err := wire.Marshal(nodeproto.Words{Text: text, Fails: fails})
+	body, err := wire.Marshal(nodeproto.Words{Text: text, Fails: fails, Origin: origin})
 	if err == nil {
 		_, err = t.l.conn.Call(context.WithoutCancel(t.ctx), nodeproto.MethodSay, body)
 	}
@@ -76,12 +82,6 @@ func lostFailures() (texts []string) {
 		texts = append(texts, *text.(*string))
 	}
 	return texts
-}
-
-// summary is a failure in one line.
-func summary(text string) string {
-	line, _, _ := strings.Cut(strings.TrimSpace(capture.Plain(text)), "\n")
-	return line
 }
 
 // isOwn reports whether a function is part of dist's runtime, whose lines mean nothing to a user.
@@ -140,7 +140,7 @@ func (t *nodeT) FailNow() {
 
 func (t *nodeT) Fail() {
 	if !t.Failed() {
-		t.say("the test has failed here", true)
+		t.fail(finding.Sprintln("the test has failed here"))
 	}
 }
 
@@ -150,19 +150,19 @@ func (t *nodeT) Failed() bool {
 	return t.failed != ""
 }
 
-func (t *nodeT) Log(args ...any)                 { t.say(fmt.Sprintln(args...), false) }
-func (t *nodeT) Logf(format string, args ...any) { t.say(fmt.Sprintf(format, args...), false) }
+func (t *nodeT) Log(args ...any)                 { t.say(fmt.Sprintln(args...), nil) }
+func (t *nodeT) Logf(format string, args ...any) { t.say(fmt.Sprintf(format, args...), nil) }
 
-func (t *nodeT) Error(args ...any)                 { t.say(fmt.Sprintln(args...), true) }
-func (t *nodeT) Errorf(format string, args ...any) { t.say(fmt.Sprintf(format, args...), true) }
+func (t *nodeT) Error(args ...any)                 { t.fail(finding.Sprintln(args...)) }
+func (t *nodeT) Errorf(format string, args ...any) { t.fail(finding.Sprintf(format, args...)) }
 
 func (t *nodeT) Fatal(args ...any) {
-	t.say(fmt.Sprintln(args...), true)
+	t.fail(finding.Sprintln(args...))
 	t.FailNow()
 }
 
 func (t *nodeT) Fatalf(format string, args ...any) {
-	t.say(fmt.Sprintf(format, args...), true)
+	t.fail(finding.Sprintf(format, args...))
 	t.FailNow()
 }
 
@@ -170,17 +170,17 @@ func (t *nodeT) Fatalf(format string, args ...any) {
 const noSkip = "a function on a node cannot skip the test: find out before, in the test itself"
 
 func (t *nodeT) Skip(args ...any) {
-	t.say(noSkip+": "+fmt.Sprintln(args...), true)
+	t.fail(finding.Message{Text: noSkip + ": " + fmt.Sprintln(args...)})
 	t.FailNow()
 }
 
 func (t *nodeT) Skipf(format string, args ...any) {
-	t.say(noSkip+": "+fmt.Sprintf(format, args...), true)
+	t.fail(finding.Message{Text: noSkip + ": " + fmt.Sprintf(format, args...)})
 	t.FailNow()
 }
 
 func (t *nodeT) SkipNow() {
-	t.say(noSkip, true)
+	t.fail(finding.Sprintln(noSkip))
 	t.FailNow()
 }
 
@@ -236,7 +236,7 @@ func (t *nodeT) TempDir() string {
 
 func (t *nodeT) ArtifactDir() string { return t.TempDir() }
 
-func (t *nodeT) Attr(key, value string) { t.say(key+" = "+value, false) }
+func (t *nodeT) Attr(key, value string) { t.say(key+" = "+value, nil) }
 
 // Output writes to the test's log, without a position.
 func (t *nodeT) Output() io.Writer { return output{t} }

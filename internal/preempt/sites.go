@@ -38,6 +38,7 @@ type Site struct {
 
 // Function returns the part of a site's name that names its function.
 func Function(site string) string {
+	site, _, _ = strings.Cut(site, calledBy)
 	function, _, _ := strings.Cut(site, ": ")
 	return function
 }
@@ -45,6 +46,20 @@ func Function(site string) string {
 // calledBy joins the name of a site and that of a function which calls the site's. A getter has many callers,
 // and a race is usually about one of them.
 const calledBy = ", called by "
+
+// Caller returns the function that a site's name has as the caller; "" if it has none.
+func Caller(site string) string {
+	_, caller, _ := strings.Cut(site, calledBy)
+	return caller
+}
+
+// Widen returns the name of all the sites in a site's function, with the same caller.
+func Widen(site string) string {
+	if caller := Caller(site); caller != "" {
+		return Function(site) + calledBy + caller
+	}
+	return Function(site)
+}
 
 // Brief returns a site's name without its caller and the directories of its package.
 func Brief(site string) string {
@@ -129,7 +144,7 @@ func Select(all []Site, names []string) (selected []Site, err error) {
 			}
 		}
 		if len(selected) == before {
-			return nil, fmt.Errorf("the program has no sites in %s: it has been renamed or removed, no longer synchronizes, or is not instrumented; if its code has moved, put the name of that function in \"sites\"", Function(name))
+			return nil, fmt.Errorf("the program has no sites in %s: it has been renamed or removed, no longer synchronizes, or is not instrumented", Function(name))
 		}
 	}
 	return selected, nil

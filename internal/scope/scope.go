@@ -25,10 +25,11 @@ type Scope struct {
 	Pace  *Pace // of its clients; nil if they run freely
 	Tally Tally // what it has covered
 
-	trial  *Trial // nil for an ordinary test
-	clock  clock
-	waits  [ForAnswers + 1]atomic.Int32 // in progress, by Wait
-	values map[any]any                  // by *Key; guarded by the registry
+	trial    *Trial // nil for an ordinary test
+	clock    clock
+	waits    [ForAnswers + 1]atomic.Int32 // in progress, by Wait
+	futility futility
+	values   map[any]any // by *Key; guarded by the registry
 }
 
 // Terms are the rules that a scope runs under. Those of an ordinary test are the zero value.

@@ -17,6 +17,7 @@ type coverage struct {
 	offered    flags             // actions of the test
 	failed     map[string]string // by action: the error of the last step in which it did not succeed
 	idle       map[int]int       // by index: in how many trials that step did not hit
+	adapted    flags
 	leftOut    flags
 	limits     flags
 	sometimes  flags
@@ -26,7 +27,7 @@ type coverage struct {
 func newCoverage() coverage {
 	return coverage{
 		hits: map[string]int64{}, failed: map[string]string{}, idle: map[int]int{},
-		uncounted: flags{}, planned: flags{}, offered: flags{}, leftOut: flags{}, limits: flags{}, sometimes: flags{}, reached: flags{},
+		uncounted: flags{}, planned: flags{}, offered: flags{}, adapted: flags{}, leftOut: flags{}, limits: flags{}, sometimes: flags{}, reached: flags{},
 	}
 }
 
@@ -54,6 +55,7 @@ func (c *coverage) cover(r trial.Result) {
 			c.uncounted.set(kind)
 		}
 	}
+	c.adapted.set(r.Adapted...)
 	c.leftOut.set(r.LeftOut...)
 	c.limits.set(r.Limits...)
 	c.sometimes.merge(r.Sometimes)

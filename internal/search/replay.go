@@ -5,11 +5,30 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// Replay is the Strategy that runs one plan again and again.
-type Replay struct{ Plan faultplan.Plan }
+// Replay is the Strategy of a saved plan: a small search around it. Each of the plan's neighbors gets one try.
+// The plan itself gets the first, every third until they have all had theirs, and the rest.
+type Replay struct {
+	plan      faultplan.Plan
+	neighbors []faultplan.Neighbor // that are yet to be tried
+	tries     int
+	exact     int // those of them that had the plan itself
+}
+
+// NewReplay returns the Replay of a plan.
+func NewReplay(p faultplan.Plan) *Replay { return &Replay{plan: p, neighbors: p.Neighbors()} }
 
 // Next implements [Strategy].
-func (r Replay) Next() (trial.Spec, bool) { return trial.Spec{Plan: r.Plan, Replay: true}, true }
+func (r *Replay) Next() (trial.Spec, bool) {
+	s := trial.Spec{Plan: r.plan, Replay: true, Try: r.exact}
+	if len(r.neighbors) > 0 && r.tries%3 != 0 {
+		s.Plan, s.Change, s.Try = r.neighbors[0].Plan, r.neighbors[0].Change, r.tries
+		r.neighbors = r.neighbors[1:]
+	} else {
+		r.exact++
+	}
+	r.tries++
+	return s, true
+}
 
 // Observe implements [Strategy].
-func (Replay) Observe(trial.Spec, Outcome) {}
+func (*Replay) Observe(trial.Spec, Outcome) {}

@@ -223,7 +223,7 @@ func TestReplayTries(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := NewTally(Goal{Tries: 10})
-			newSearcher(&simulated.System{Behave: test.behave}, 1, 6).Run(t.Context(), Replay{faultplan.Plan{Seed: 1}}, r)
+			newSearcher(&simulated.System{Behave: test.behave}, 1, 6).Run(t.Context(), NewReplay(faultplan.Plan{Seed: 1}), r)
 			if fails := r.End != nil || doubt(r) != ""; fails != test.fails {
 				t.Errorf("%s: fails: %v; %s", test.name, fails, r.Counts())
 			}

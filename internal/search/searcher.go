@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 )
@@ -15,9 +16,9 @@ import (
 // between calls.
 type Searcher struct {
 	Runner   trial.Runner
-	Known    []string // see trial.Spec
-	Parallel int      // how many trials run at once
-	Most     int      // up to which Parallel adapts; 0: it only falls, when trials are starved
+	Known    finding.Set // see trial.Spec
+	Parallel int         // how many trials run at once
+	Most     int         // up to which Parallel adapts; 0: it only falls, when trials are starved
 
 	// These may be nil.
 	Overloaded func() bool                 // reports whether the trials are starving each other now

@@ -20,6 +20,8 @@ type Goal struct {
 	For time.Duration
 	// MayMiss says that the trials need not hit anything. The one trial of a plain go test may miss by chance.
 	MayMiss bool
+	// Expected says that the first known failure ends the series.
+	Expected bool
 }
 
 // ErrInterrupted is the cause of a context that Ctrl-C has ended.
@@ -114,7 +116,7 @@ func (r *series) repeatAlone(ctx context.Context, suspects []Outcome) {
 			return trial.Spec{}, false
 		}
 		r.started++
-		return Replay{suspects[ended%len(suspects)].Plan}.Next()
+		return trial.Spec{Plan: suspects[ended%len(suspects)].Plan, Replay: true}, true
 	}, func(_ trial.Spec, o Outcome) bool {
 		if o.TimedOut {
 			repeated = ended % len(suspects)

@@ -44,6 +44,9 @@ func (t *Tally) Details() string {
 		line("never hit", strings.Join(never, ", ")) +
 		line("never answered a client", strings.Join(t.reached.names(false), ", ")) +
 		line("left out of some or all trials", strings.Join(t.leftOut.names(true), "; "))
+	for _, change := range t.adapted.names(true) {
+		lines += line("adapted", change)
+	}
 	for _, limit := range t.limits.names(true) {
 		lines += line("note", limit)
 	}

@@ -10,7 +10,7 @@ import (
 // A Tally is what came of a series of trials. Its size does not depend on their number.
 type Tally struct {
 	Earliest Outcome  // that has ended
-	End      *Outcome // the failed or unusable trial that ended the series, or nil
+	End      *Outcome // the trial that ended the series, or nil
 	First    *Outcome // if End is a timeout that repeated alone: the trial that it repeated
 	Hurried  bool     // the series has started no more trials, because its deadline was near
 
@@ -54,7 +54,7 @@ func (t *Tally) Trials() (n int) {
 // count adds an outcome, and reports whether the series goes on.
 func (t *Tally) count(o Outcome) bool {
 	t.add(o)
-	if o.Verdict == judge.Failed || o.Verdict == judge.Unusable {
+	if o.Verdict == judge.Failed || o.Verdict == judge.Unusable || o.Verdict == judge.Known && t.goal.Expected {
 		t.End = &o
 	}
 	return t.End == nil

@@ -12,14 +12,14 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// Verdict returns that on the whole series: Passed, or Failed, Skipped or Unusable if a trial was, and
+// Verdict returns that on the whole series: Passed, or Failed, Known, Skipped or Unusable if a trial was, and
 // Unknown if nothing has failed, but a pass has not been earned. The last three have a reason.
 func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 	switch {
 	case t.End != nil && t.End.Verdict == judge.Failed && t.End.Failure.Unserved && !t.served:
 		return judge.Unusable, "no trial got as far as a successful write, so no fault is to blame: check the test's setup"
-	case t.End != nil && t.End.Verdict == judge.Failed:
-		return judge.Failed, ""
+	case t.End != nil && t.End.Verdict != judge.Unusable:
+		return t.End.Verdict, ""
 	case t.End != nil:
 		return judge.Unusable, "a trial could not run"
 	case t.unresolved != nil:

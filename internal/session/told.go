@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -51,9 +52,11 @@ func (o *told) text(test string, skip bool, err error) string {
 func foldProblems(problems []lease.Problem) []lease.Problem {
 	var folded []lease.Problem
 	var alike [][]string
+	// Two bugs may read alike, as all nil pointers do.
+	identity := func(p lease.Problem) finding.Identity { return finding.Classify(0, p.Diagnosis).Broad() }
 	for _, p := range problems {
 		i := slices.IndexFunc(folded, func(q lease.Problem) bool {
-			return p.Fails == q.Fails && diagnostics.SameOn(p.Diagnosis, p.Node, q.Diagnosis, q.Node)
+			return p.Fails == q.Fails && diagnostics.SameOn(p.Diagnosis, p.Node, q.Diagnosis, q.Node) && identity(p).Covers(identity(q))
 		})
 		if i < 0 {
 			folded, alike = append(folded, p), append(alike, nil)

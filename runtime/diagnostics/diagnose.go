@@ -73,6 +73,7 @@ func Diagnose(f Failure) *Diagnosis {
 		Phase:      f.Phase,
 		Err:        f.Err,
 		blame:      assignBlame(&f, r.code, log),
+		origin:     findOrigin(&f, r.code, log),
 	}
 	if f.Exit != nil {
 		d.Signature = log.signature(f.Exit)

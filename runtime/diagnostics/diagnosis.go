@@ -33,7 +33,8 @@ type Diagnosis struct {
 	// status. For a broken assertion it is the message, and "" for any other diagnosis. Its text may change between releases.
 	Signature string `json:"signature,omitempty"`
 
-	blame blame.Blame
+	blame  blame.Blame
+	origin blame.Origin
 }
 
 // Unwrap returns what the system, or the layer below, said.
@@ -48,7 +49,8 @@ type diagnosisJSON struct {
 	Error        string `json:"error,omitempty"`          // the text of Err
 	More         string `json:"more,omitempty"`           // where the code is explained
 
-	Blame blame.Blame `json:"blame,omitempty"`
+	Blame  blame.Blame  `json:"blame,omitempty"`
+	Origin blame.Origin `json:"origin,omitzero"`
 }
 
 type plainDiagnosis Diagnosis // without the methods
@@ -60,8 +62,9 @@ type plainDiagnosis Diagnosis // without the methods
 //	error           the text of Err
 //	more            where the code is explained: file#anchor
 //	blame           for dist's own use: whether it counts against the system under test
+//	origin          for dist's own use: what tells it from other failures
 func (d Diagnosis) MarshalJSON() ([]byte, error) {
-	j := diagnosisJSON{plainDiagnosis: plainDiagnosis(d), RetryAfterNS: int64(d.RetryAfter), More: d.Code.doc(), Blame: d.blame}
+	j := diagnosisJSON{plainDiagnosis: plainDiagnosis(d), RetryAfterNS: int64(d.RetryAfter), More: d.Code.doc(), Blame: d.blame, Origin: d.origin}
 	if d.RetryAfter > 0 {
 		j.RetryAfter = d.RetryAfter.String()
 	}
@@ -80,7 +83,7 @@ func (d *Diagnosis) UnmarshalJSON(data []byte) error {
 	}
 	*d = Diagnosis(j.plainDiagnosis)
 	d.RetryAfter = time.Duration(j.RetryAfterNS)
-	d.blame = j.Blame
+	d.blame, d.origin = j.Blame, j.Origin
 	if j.Error != "" {
 		d.Err = errorText(j.Error)
 	}

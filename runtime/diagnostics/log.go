@@ -64,7 +64,7 @@ func readLog(lines []string, exit *Exit) *logTail {
 	l.readCause(lines, exit)
 	asked := false // for its stacks, which are not its own words
 	for i, line := range l.lines {
-		quit := strings.HasPrefix(line, "SIGQUIT: ")
+		quit := isStackRequest(line)
 		asked = asked || quit
 		if strings.TrimSpace(line) != "" && !asked {
 			l.last = strings.TrimSpace(line)
@@ -203,7 +203,7 @@ func addressIn(text string) string {
 // readCause finds the cause of an exit. A panic of Go counts however the process has ended, and even
 // if it has not yet.
 func (l *logTail) readCause(lines []string, exit *Exit) {
-	if i := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "SIGQUIT: ") }); i >= 0 {
+	if i := slices.IndexFunc(lines, isStackRequest); i >= 0 {
 		lines, exit = lines[:i], nil // it was asked for its stacks
 	}
 	c := crashlog.Find(lines)

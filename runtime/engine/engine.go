@@ -313,38 +313,14 @@ func IsFit(n Node) bool {
 	return !ok || p.IsFit()
 }
 
-// raceMark begins the race detector's report.
-const raceMark = "WARNING: DATA RACE"
-
 // RaceReport is the first data race that a log tells of from an offset in bytes
 // on, by lines; nil if it tells of none, or cannot be read. Of the log no more is
 // in memory at a time than a report may have: a program may have printed
 // gigabytes.
 func RaceReport(file string, from int64) []string {
-	const most = 256 << 10 // bytes of a report
-	f, err := os.Open(file)
-	if err != nil {
+	reports := crashlog.RaceReports(file, from, 1)
+	if reports == nil {
 		return nil
 	}
-	defer f.Close()
-	buf := make([]byte, most)
-	for kept := 0; ; {
-		n, err := f.ReadAt(buf[kept:], from)
-		from += int64(n)
-		text := buf[:kept+n]
-		if i := bytes.Index(text, []byte(raceMark)); i >= 0 {
-			report := append([]byte(nil), text[i:]...)
-			if err == nil {
-				n, _ = f.ReadAt(buf[:most-len(report)], from)
-				report = append(report, buf[:n]...)
-			}
-			report, _, _ = bytes.Cut(report, []byte("=================="))
-			return strings.Split(diagnostics.Printable(strings.TrimRight(string(report), "\n")), "\n")
-		}
-		if err != nil || n == 0 {
-			return nil
-		}
-		// The mark may be cut in two.
-		kept = copy(buf, text[max(0, len(text)-len(raceMark)+1):])
-	}
+	return strings.Split(diagnostics.Printable(strings.Join(reports[0], "\n")), "\n")
 }

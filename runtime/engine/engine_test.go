@@ -8,6 +8,8 @@ import (
 	"testing"
 )
 
+const raceMark = "WARNING: DATA RACE"
+
 func TestRaceReport(t *testing.T) {
 	const sep = "==================\n"
 	report := raceMark + "\nWrite at 0x1 by goroutine 7:\n  p.f()"

@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/internal/core/runner"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/crashlog"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -77,7 +78,7 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 // review adds to a report the exits and races of a node since a mark. t.mu is held.
 func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 	n.reviewed.Store(engine.LogSize(n.supervisor.LogFile()))
-	race := n.raceReport(since.log) // it is charged to this lease even if the process serves another
+	races := n.raceReports(since.log) // they are charged to this lease even if the process serves another
 	processes := since.cursor.Processes()
 	for i, p := range processes {
 		t.processes = append(t.processes, process{n.Name, p})
@@ -88,7 +89,7 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 		if note := e.Note(); note != "" {
 			r.Notes = append(r.Notes, note)
 		}
-		if t.witness != nil || t.noticed[p] || race != nil && e.Status.Code == nodeproto.ExitRace {
+		if t.witness != nil || t.noticed[p] || races != nil && e.Status.Code == nodeproto.ExitRace {
 			continue
 		}
 		var afterwards []string
@@ -101,7 +102,10 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 			r.Problems = append(r.Problems, problem)
 		}
 	}
-	if race != nil {
+	if t.witness == nil { // a trial needs them all, because the first may be a known one
+		races = races[:min(len(races), 1)]
+	}
+	for _, race := range races {
 		f := diagnostics.Failure{Phase: diagnostics.PhaseCall, Code: diagnostics.NodeRace, Op: "trust the result of " + t.holder.Who, Log: race}
 		if p := n.supervisor.Current(); p != nil && !p.Running() {
 			f.Exit, f.PID = new(p.Exit().Status), p.Exit().PID
@@ -116,12 +120,15 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 	}
 }
 
-// raceReport returns the race detector's first report after an offset in the node's log, or nil.
-func (n *node) raceReport(from int64) []string {
+// maxRaces bounds the reports of one node that are read. Each of its processes repeats them.
+const maxRaces = 200
+
+// raceReports returns the race detector's reports after an offset in the node's log, or nil.
+func (n *node) raceReports(from int64) [][]string {
 	if !n.Request.Flags.Has("-race") {
 		return nil
 	}
-	return engine.RaceReport(n.supervisor.LogFile(), from)
+	return crashlog.RaceReports(n.supervisor.LogFile(), from, maxRaces)
 }
 
 // problemOf returns what a holder has to be told of an exit that it has not noticed, if anything.

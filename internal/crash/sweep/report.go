@@ -120,9 +120,10 @@ func (s *sweep) report() int {
 // fail fails the test for a result of verify.
 func (s *sweep) fail(r verifier.Result, text string) {
 	s.t.Helper()
-	f := finding.Finding{Kind: finding.Assertion}
+	symptom := s.normalize(finding.Gist(strings.ReplaceAll(r.Symptom, s.node.Identity.Dir, "/")))
+	f := finding.Finding{Kind: finding.Assertion, Identity: finding.Crash("a crash state failed", symptom+"\n"+r.Detail)}
 	if r.Broken != "" {
-		f = finding.Finding{Kind: finding.Violation, Signature: "assertion: " + r.Broken}
+		f = finding.New(finding.Violation, "assertion: "+r.Broken)
 	}
 	capture.Errorf(s.t, "%v", f.Text(text))
 }

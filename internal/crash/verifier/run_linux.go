@@ -15,7 +15,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/text/testify"
+
+	"golang.org/x/sys/unix"
+
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/internal/sys/launcher"
@@ -23,7 +26,6 @@ import (
 	"github.com/distkit/dist/runtime/forkexec"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/wire"
-	"golang.org/x/sys/unix"
 )
 
 // A process is a running verifier.
@@ -74,7 +76,7 @@ func Run(ctx context.Context, j Job) (r Result, err error) {
 	panicked, isPanic := errors.AsType[*wire.PanicError](failure)
 	switch {
 	case len(p.failures) > 0:
-		r.Symptom, r.Detail = capture.Plain(p.failures[0]), strings.Join(p.failures[1:], "\n")
+		r.Symptom, r.Detail = testify.Plain(p.failures[0]), strings.Join(p.failures[1:], "\n")
 	case isPanic:
 		r.Symptom, r.Detail = "panic: "+panicked.Value, panicked.Stack
 	case failure != nil && !errors.Is(failure, wire.ErrClosed):

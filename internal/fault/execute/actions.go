@@ -260,7 +260,7 @@ func (x *Executor) finishActions() {
 	})
 	if timeout != nil {
 		f := finding.Classify(finding.Timeout, timeout)
-		f.Signature = "action " + c.name + " cannot be undone"
+		f.Signature, f.Detail = "action "+c.name+" cannot be undone", finding.Detail("error", fmt.Sprint(err))
 		x.fail(f, "action %s was not undone within %v after all faults had healed: %v", c.name, timeout, err)
 	}
 }

@@ -82,7 +82,8 @@ func (x *Executor) startWhatRan(ctx context.Context, m *member, damaged bool) {
 		x.excuse(excuse.StartDuringFaults, "", fmt.Errorf("%s: %w", m.name, err))
 		x.Test.Logf("explore: the Started function failed on %s during other faults, and will be retried when they have healed: %v", m.name, err)
 	default:
-		f := finding.Finding{Kind: finding.Violation, Signature: "a node does not start again"}
+		f := finding.New(finding.Violation, "a node does not start again")
+		f.Detail = finding.Detail("error", err.Error())
 		if ctx.Err() != nil {
 			f.Kind = finding.Timeout
 		}

@@ -96,6 +96,7 @@ func (x *Executor) execute(s *step) {
 		return
 	}
 	x.Test.Logf("explore: step %d: %s", s.index+1, s.Text(s.index))
+	x.journal.update(func(r *Report) { r.Results[s.index].Nodes = nodes })
 	x.begun.Add(1)
 	x.active.Add(1)
 	defer x.active.Add(-1)

@@ -160,7 +160,7 @@ func (d *drawer) add(s Step) {
 	if s.Kind == fault.Action {
 		able = d.Nodes
 	}
-	s.Nodes = slices.Clone(s.Nodes)
+	s = d.Plain(s)
 	for i, t := range s.Nodes {
 		if slices.Contains(d.Nodes, string(t)) && !slices.Contains(able, string(t)) {
 			if d.expendable != nil {

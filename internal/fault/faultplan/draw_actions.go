@@ -41,7 +41,7 @@ func (d *drawer) meddle() {
 	if d.chance(0.4) {
 		first := &d.steps[d.first]
 		first.With, first.Then, first.Healed, first.After = false, true, false, d.ms(0, 30)
-		d.steps = slices.Insert(d.steps, d.first, s)
+		d.steps = slices.Insert(d.steps, d.first, d.Plain(s))
 		return
 	}
 	s.With, s.After = true, d.ms(0, 300)

@@ -161,3 +161,18 @@ func TestPattern(t *testing.T) {
 		}
 	}
 }
+
+func TestStepsNameNodesPlainly(t *testing.T) {
+	c := Cluster{Nodes: []string{"node-1", "node-2", "node-3"}}
+	if got := c.Plain(Step{Nodes: []Target{"node-2+2", "leader+1"}}).Nodes; !slices.Equal(got, []Target{"node-1", "leader+1"}) {
+		t.Errorf("got %q", got)
+	}
+	space := Space{Cluster: c, Actions: []string{"compact"}, Kinds: map[string][]string{"kill": c.Nodes, "cut": c.Nodes, "pause": c.Nodes, "preempt": c.Nodes}}
+	for seed := range uint64(200) {
+		for _, s := range Draw(seed, space) {
+			if strings.Contains(s.String(), "node after") {
+				t.Fatalf("seed %d: %v", seed, s)
+			}
+		}
+	}
+}

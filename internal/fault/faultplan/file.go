@@ -2,6 +2,8 @@ package faultplan
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,12 +15,13 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
 // Version is the version of the file format that this release writes, and the newest that it reads.
-const Version = 2
+const Version = 3
 
 // Limits of a file.
 const (
@@ -33,8 +36,11 @@ type File struct {
 	Repeats string // how often it repeated that, such as "4 of 5"; only for the reader
 	Tries   int    // how often a replay runs it before it passes
 
-	Signature string // equal for failures that are the same
-	Known     string // why the user accepts that failure for now; "" if not
+	Identity finding.Identity // of that failure; zero in a plan of version 1, or one that was written by hand
+	Known    string           // why the user accepts that failure for now; "" if not
+	Unshrunk bool             // shrinking has not begun, or was interrupted
+	Checksum string           // see Sum; "" in a file that a user has written or edited
+	Partial  bool             // of version 2, where it allowed new choices; any plan does now
 
 	// Where Parse found the choices and the steps, from 1.
 	ChoiceLines, StepLines []int
@@ -44,12 +50,15 @@ type File struct {
 func (f File) Format() []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "{\n  \"version\": %d,\n", Version)
-	for _, key := range textFields {
-		if text := *f.text(key); text != "" {
-			fmt.Fprintf(&b, "  %q: %s,\n", key, oneLine(text))
-		}
+	for _, field := range slices.Concat(
+		textField("known", f.Known), textField("failure", f.Failure), IdentityFields(f.Identity), textField("checksum", f.Checksum), textField("repeats", f.Repeats),
+	) {
+		fmt.Fprintf(&b, "  %s\n", field)
 	}
 	fmt.Fprintf(&b, "  \"tries\": %d,\n  \"seed\": %d,\n", max(f.Tries, 1), f.Seed)
+	if f.Unshrunk {
+		b.WriteString("  \"unshrunk\": true,\n")
+	}
 	if f.Partial {
 		b.WriteString("  \"partial\": true,\n")
 	}
@@ -60,11 +69,28 @@ func (f File) Format() []byte {
 	return b.Bytes()
 }
 
-// textFields are the fields of a file that are strings, in its order.
-var textFields = []string{"known", "failure", "signature", "repeats"}
+// IdentityFields returns the lines of a file that hold an identity.
+func IdentityFields(id finding.Identity) []string {
+	lines := textField("signature", id.Signature)
+	if strings.Join(id.Code, "") != "" {
+		lines = append(lines, `"code": `+oneLine(id.Code)+",")
+	}
+	return append(lines, textField("detail", id.Detail)...)
+}
 
+// textField returns the line of a field, or none if that is empty.
+func textField(key, text string) []string {
+	if text == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("%q: %s,", key, oneLine(text))}
+}
+
+// text returns a field that is a string.
 func (f *File) text(key string) *string {
-	return []*string{&f.Known, &f.Failure, &f.Signature, &f.Repeats}[slices.Index(textFields, key)]
+	return map[string]*string{
+		"known": &f.Known, "failure": &f.Failure, "signature": &f.Identity.Signature, "detail": &f.Identity.Detail, "checksum": &f.Checksum, "repeats": &f.Repeats,
+	}[key]
 }
 
 func list[E any](elements []E) string {
@@ -143,7 +169,7 @@ const (
 	repair = "correct the file, restore it from version control, or delete it"
 )
 
-var fields = []string{"version", "known", "failure", "signature", "repeats", "tries", "seed", "partial", "nodes", "choices", "steps"}
+var fields = []string{"version", "known", "failure", "signature", "code", "detail", "checksum", "repeats", "tries", "seed", "unshrunk", "nodes", "choices", "steps"}
 
 // A parser walks through the tokens of a file, because package json tells no lines.
 type parser struct {
@@ -187,8 +213,7 @@ func (p *parser) file() (File, error) {
 			return f, fmt.Errorf("%q is missing: %s", key, repair)
 		}
 	}
-	// Version 1 does not say whether its trial went on after the steps.
-	f.Partial = f.Partial || p.version == 1 && len(f.Steps) > 0
+	f.Identity.Signature = finding.Saved(f.Identity.Signature)
 	return f, nil
 }
 
@@ -232,7 +257,7 @@ func (p *parser) field(f *File, key string) (err error) {
 		if p.dec.Decode(&p.version) != nil || p.version < 1 {
 			return fmt.Errorf(`"version" is not a version: write %d`, Version)
 		}
-	case "known", "failure", "signature", "repeats":
+	case "known", "failure", "signature", "detail", "checksum", "repeats":
 		if p.dec.Decode(f.text(key)) != nil {
 			return fmt.Errorf("%q is not a string: put it in quotes, or remove it", key)
 		}
@@ -247,10 +272,14 @@ func (p *parser) field(f *File, key string) (err error) {
 		if p.dec.Decode(&f.Seed) != nil || f.Seed == 0 {
 			return errors.New(`"seed" is out of range: write a number from 1 to 18446744073709551615`)
 		}
-	case "partial":
-		if p.dec.Decode(&f.Partial) != nil {
-			return errors.New(`"partial" is not true or false: remove it`)
+	case "code":
+		if p.dec.Decode(&f.Identity.Code) != nil {
+			return errors.New(`"code" is not a list of strings: restore it from version control, or remove it`)
 		}
+	case "unshrunk":
+		return p.flag(key, &f.Unshrunk)
+	case "partial":
+		return p.flag(key, &f.Partial)
 	case "nodes":
 		if p.dec.Decode(&f.Nodes) != nil {
 			return errors.New(`"nodes" is not a list of names: write one such as ["node-1"], or remove it`)
@@ -268,6 +297,13 @@ func (p *parser) field(f *File, key string) (err error) {
 		return fmt.Errorf("unknown field %q: %sa plan has %s", key, spelling.DidYouMean(key, fields), strings.Join(fields, ", "))
 	}
 	return err
+}
+
+func (p *parser) flag(key string, value *bool) error {
+	if p.dec.Decode(value) != nil {
+		return fmt.Errorf("%q is not true or false: remove it", key)
+	}
+	return nil
 }
 
 // elements reads a list, and returns the line of each element.
@@ -294,6 +330,13 @@ func elements[E any](p *parser, noun string, validate func(E) error) (all []E, l
 	}
 	p.dec.Token()
 	return all, lines, nil
+}
+
+// Sum returns a hash of all that dist writes. If it differs from Checksum, a user has edited the file.
+func (f File) Sum() string {
+	f.Known, f.Checksum = "", ""
+	sum := sha256.Sum256(f.Format())
+	return hex.EncodeToString(sum[:4])
 }
 
 // Key is equal for equal plans.

@@ -7,10 +7,12 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/distkit/dist/internal/finding"
 )
 
 const sampleFile = `{
-  "version": 2,
+  "version": 3,
   "failure": "kv_test.go:20: \"a\" <lost>,]",
   "repeats": "4 of 5",
   "tries": 6,
@@ -51,13 +53,16 @@ func TestFileRoundTrip(t *testing.T) {
 
 func TestFileVersions(t *testing.T) {
 	want, _ := Parse("p", []byte(sampleFile))
-	want.Partial = true // which version 1 leaves open
-	if got, err := Parse("p", []byte(strings.Replace(sampleFile, `"version": 2`, `"version": 1`, 1))); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := Parse("p", []byte(strings.Replace(sampleFile, `"version": 3`, `"version": 1`, 1))); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("version 1: %+v, %v", got, err)
 	}
 	want.Nodes, want.Choices[0].Code = []string{"node-1"}, `Choose(t, "a")`
-	if got, err := Parse("p", want.Format()); err != nil || !reflect.DeepEqual(got.Plan, want.Plan) {
-		t.Errorf("version 2: %+v, %v", got, err)
+	want.Identity, want.Unshrunk = finding.Identity{Signature: "a", Code: []string{"", `b("c")`}, Detail: "d"}, true
+	want.Checksum = want.Sum()
+	got, err := Parse("p", want.Format())
+	got.ChoiceLines, got.StepLines = want.ChoiceLines, want.StepLines
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("with all fields: %+v, %v", got, err)
 	}
 }
 
@@ -68,11 +73,14 @@ func TestFileDamaged(t *testing.T) {
 		{sampleFile, "null", "p:1: not a plan"},
 		{sampleFile, "\xff\xfe{\x00", "p:1: not text in UTF-8"},
 		{sampleFile, sampleFile + sampleFile, "p:15: text after the end"},
-		{`"version": 2`, `"new": 0, "version": 3`, "p:2: the plan has version 3"},
-		{`"version": 2`, `"version": "1"`, `p:2: "version" is not a version`},
-		{`"version": 2,`, ``, `p:14: "version" is missing`},
+		{`"version": 3`, `"new": 0, "version": 4`, "p:2: the plan has version 4"},
+		{`"version": 3`, `"version": "1"`, `p:2: "version" is not a version`},
+		{`"version": 3,`, ``, `p:14: "version" is missing`},
 		{`"tries"`, `"trys"`, `p:5: unknown field "trys"`},
 		{`"tries": 6`, `"tries": 0`, `p:5: "tries" is out of range`},
+		{`"tries": 6`, `"known": true`, `p:5: "known" is not a string`},
+		{`"tries": 6`, `"code": "a"`, `p:5: "code" is not a list`},
+		{`"tries": 6`, `"unshrunk": 1`, `p:5: "unshrunk" is not true or false`},
 		{`"tries": 6`, `"seed": 6`, `p:6: "seed" appears twice`},
 		{`615,`, `616,`, `p:6: "seed" is out of range`},
 		{`"index":1`, `"index":"1"`, `p:8: choice 1: unexpected string for "index"`},

@@ -9,7 +9,6 @@ type Plan struct {
 	Choices []Choice // one for each call of explore.Choose, in order
 	Nodes   []string // that the steps were drawn for; nil if that is not known
 	Steps   []Step
-	Partial bool // the trial ended early, so the test may make more choices
 }
 
 // A Choice is the result of one call of explore.Choose.

@@ -90,17 +90,45 @@ func (c Cluster) Resolve(targets []Target, holder func(role string, former bool)
 		if slices.Contains(c.Roles, r.name) {
 			node = holder(r.name, r.former)
 		}
-		group := c.group(node)
-		i := slices.Index(group, node)
-		if i < 0 {
+		if !slices.Contains(c.Nodes, node) {
 			continue
 		}
-		node = group[(i+r.offset)%len(group)]
+		node = c.after(node, r.offset)
 		for _, n := range c.Nodes {
 			chosen[n] = chosen[n] || (n == node) != r.not
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n string) bool { return !chosen[n] })
+}
+
+// Plain returns a copy of a step in which no target is relative to a node: "node-1" for "node-2+2".
+func (c Cluster) Plain(s Step) Step {
+	plain := func(targets []Target) (all []Target) {
+		for _, t := range targets {
+			if r, _ := t.parse(); r.offset > 0 && slices.Contains(c.Nodes, r.name) {
+				t = Target(c.after(r.name, r.offset))
+				if r.not {
+					t = "not " + t
+				}
+			}
+			all = append(all, t)
+		}
+		return all
+	}
+	s.Nodes, s.Peers = plain(s.Nodes), plain(s.Peers)
+	return s
+}
+
+// HasOffset reports whether the target is a node after another, so that a reader cannot tell which it is.
+func (t Target) HasOffset() bool {
+	r, _ := t.parse()
+	return r.offset > 0
+}
+
+// after returns the node so many places after one of the cluster's, in the circle of its group.
+func (c Cluster) after(node string, places int) string {
+	group := c.group(node)
+	return group[(slices.Index(group, node)+places)%len(group)]
 }
 
 // group returns the nodes whose names differ from node's only in their number.

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/distkit/dist/internal/text/testify"
+
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/untracked"
 	"github.com/distkit/dist/internal/scope"
@@ -35,7 +37,7 @@ func Trial(s *scope.Scope, r *events.Recorder) (all []events.Event) {
 	log, _ := s.Log()
 	decided := slices.ContainsFunc(log, func(m scope.Message) bool { return m.Decisive })
 	for _, m := range log {
-		e := events.Event{Kind: events.Said, At: max(r.Since(m.Time), 1), Test: s.Name, File: m.At, Text: Plain(m.Text)}
+		e := events.Event{Kind: events.Said, At: max(r.Since(m.Time), 1), Test: s.Name, File: m.At, Text: testify.Plain(m.Text)}
 		if m.Fails {
 			e.Outcome, e.Decisive, decided = events.Failed, m.Decisive || !decided, true
 		} else if isRoutine(m.Text) {
@@ -136,7 +138,7 @@ func Parse(test string, log []byte, dir string) (all []events.Event) {
 	sure := slices.ContainsFunc(all, func(e events.Event) bool { return e.Outcome == events.Failed })
 	for i := range all {
 		e := &all[i]
-		e.Text = Plain(e.Text)
+		e.Text = testify.Plain(e.Text)
 		if e.Outcome == perhaps {
 			if e.Outcome = events.Failed; sure {
 				e.Outcome = ""

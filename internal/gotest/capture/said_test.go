@@ -95,9 +95,9 @@ func (l *logged) Output() io.Writer {
 }
 
 func TestOwnFailuresAreKnown(t *testing.T) {
-	l, lost := &logged{TB: t}, finding.Finding{Kind: finding.Violation, Signature: "lost"}
+	l, lost := &logged{TB: t}, finding.New(finding.Violation, "lost")
 	l.Logf("a helper's progress")
-	FailVerbatim(l, finding.Said("n.go:3: wrong").Text("node-1: n.go:3: wrong"))
+	FailVerbatim(l, finding.Said("n.go:3: wrong", nil).Text("node-1: n.go:3: wrong"))
 	Notef(l, "nemesis: round 1\n::error::of a server")
 	Errorf(l, "dist: no such port")
 	Errorf(l, "workload: %v", lost.Text("lost write\n::error::of a server"))

@@ -5,10 +5,15 @@ import (
 	"fmt"
 	"reflect"
 	goruntime "runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/text/testify"
 
 	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/finding"
@@ -46,7 +51,8 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	if r.running != nil {
 		detail = " the last attempt has not returned" + before(r.last)
 	}
-	timeout.Signature = goruntime.FuncForPC(reflect.ValueOf(f).Pointer()).Name() + " times out: " + finding.Gist(strings.TrimSpace(capture.Plain(r.last)))
+	timeout.Identity = finding.Identify("timed out", r.failure.Message, slices.Concat(r.failure.Calls, stack.OfUser(stack.Callers())))
+	timeout.Released = goruntime.FuncForPC(reflect.ValueOf(f).Pointer()).Name() + " times out: " + finding.ReleasedGist(strings.TrimSpace(testify.Plain(r.last)))
 	capture.Fatalf(t, "%v", timeout.Text("timed out after "+timeout.Within+":"+detail))
 }
 
@@ -54,8 +60,9 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 type retrier struct {
 	t       testing.TB
 	f       func(testing.TB)
-	running *attempt // that has not returned; nil if all have
-	last    string   // what the last one has said
+	running *attempt     // that has not returned; nil if all have
+	last    string       // what the last one has said
+	failure blame.Origin // of its first failure
 }
 
 // until reports whether an attempt has passed before ctx has ended.
@@ -83,7 +90,7 @@ func (r *retrier) until(ctx context.Context) bool {
 			return true
 		}
 		if r.last == "" || try.ctx.Err() == nil { // one that was cut off says less than the one before
-			r.last = try.said()
+			r.last, r.failure = try.said(), try.firstFailure()
 		}
 		select {
 		case <-time.After(realtime.Local(pause)):
@@ -111,6 +118,7 @@ type attempt struct {
 	mu     sync.Mutex
 	text   strings.Builder
 	failed bool
+	origin blame.Origin // of the first failure
 }
 
 func (t *attempt) run(f func(testing.TB)) {
@@ -133,20 +141,34 @@ func (t *attempt) said() string {
 	return strings.TrimSpace(t.text.String())
 }
 
-func (t *attempt) say(text string, fails bool) {
+func (t *attempt) say(text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.text.WriteString(strings.TrimSuffix(text, "\n") + "\n")
-	t.failed = t.failed || fails
+}
+
+func (t *attempt) fail(m finding.Message) {
+	t.say(m.Text)
+	t.failWith(m)
+}
+
+func (t *attempt) failWith(m finding.Message) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.failed {
+		t.failed, t.origin = true, m.Origin()
+	}
+}
+
+func (t *attempt) firstFailure() blame.Origin {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.origin
 }
 
 func (t *attempt) Context() context.Context { return t.ctx }
 
-func (t *attempt) Fail() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.failed = true
-}
+func (t *attempt) Fail() { t.failWith(finding.Message{}) }
 
 func (t *attempt) Failed() bool {
 	t.mu.Lock()
@@ -159,17 +181,17 @@ func (t *attempt) FailNow() {
 	goruntime.Goexit()
 }
 
-func (t *attempt) Log(args ...any)                   { t.say(fmt.Sprintln(args...), false) }
-func (t *attempt) Logf(format string, args ...any)   { t.say(fmt.Sprintf(format, args...), false) }
-func (t *attempt) Error(args ...any)                 { t.say(fmt.Sprintln(args...), true) }
-func (t *attempt) Errorf(format string, args ...any) { t.say(fmt.Sprintf(format, args...), true) }
+func (t *attempt) Log(args ...any)                   { t.say(fmt.Sprintln(args...)) }
+func (t *attempt) Logf(format string, args ...any)   { t.say(fmt.Sprintf(format, args...)) }
+func (t *attempt) Error(args ...any)                 { t.fail(finding.Sprintln(args...)) }
+func (t *attempt) Errorf(format string, args ...any) { t.fail(finding.Sprintf(format, args...)) }
 
 func (t *attempt) Fatal(args ...any) {
-	t.say(fmt.Sprintln(args...), true)
+	t.fail(finding.Sprintln(args...))
 	goruntime.Goexit()
 }
 
 func (t *attempt) Fatalf(format string, args ...any) {
-	t.say(fmt.Sprintf(format, args...), true)
+	t.fail(finding.Sprintf(format, args...))
 	goruntime.Goexit()
 }

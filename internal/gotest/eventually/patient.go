@@ -27,19 +27,24 @@ func Patiently(t testing.TB, limit time.Duration, wait func(context.Context) (do
 	defer scope.Of(t).Waiting(scope.ForCondition)()
 	watch := scope.Of(t).Measure(limit)
 	defer watch.Stop()
+	began, futile := finding.Now(), scope.Of(t).Futile()
 	for round := 1; ; round++ {
 		start := time.Now()
 		ctx, cancel := Context(t, limit)
+		stop := context.AfterFunc(futile, cancel)
 		done := wait(ctx)
+		stop()
 		cause, whole := context.Cause(ctx), time.Since(start) >= limit
 		if cancel(); done {
 			return nil
 		}
-		timeout := &Timeout{Finding: finding.Finding{Kind: finding.Timeout, Load: watch.Judge(limit)}, Within: fmt.Sprint(cause)}
+		timeout := &Timeout{Finding: finding.Finding{Kind: finding.Timeout, Load: watch.Judge(limit), Unanswered: finding.Since(began)}, Within: fmt.Sprint(cause)}
 		if timeout.Load == load.Starved && whole && round < MaxRounds {
 			continue
 		}
-		if round > 1 {
+		if futile.Err() != nil {
+			timeout.Within = time.Since(start).Round(time.Millisecond).String() + " (cut short by a known crash)"
+		} else if round > 1 {
 			timeout.Within += fmt.Sprintf(" (and %d times that, since the machine was overloaded)", round)
 		}
 		return timeout

@@ -2,6 +2,9 @@
 
 package untracked
 
+import "time"
+
 // These are for systems that have nodes.
-func ReadFile(string) []byte { return nil }
-func List(string) []string   { return nil }
+func ReadFile(string) []byte   { return nil }
+func List(string) []string     { return nil }
+func ModTime(string) time.Time { return time.Time{} }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"syscall"
+	"time"
 )
 
 // maxUnnoticed is how much of a file is read at most, in bytes.
@@ -41,6 +42,20 @@ func List(dir string) []string {
 	defer f.Close()
 	names, _ := f.Readdirnames(-1)
 	return names
+}
+
+// ModTime returns when a file or directory was last modified, with the same care.
+func ModTime(name string) time.Time {
+	f := openUnnoticed(name)
+	if f == nil {
+		return time.Time{}
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
 }
 
 func openUnnoticed(name string) *os.File {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/runtime/wire"
 )
 
@@ -71,6 +72,8 @@ type Words struct {
 	Text   string // begins with the position in the code
 	Fails  bool   // it fails the test
 	Urgent bool   // it cannot wait for the end of the test, even without -v
+
+	Origin *blame.Origin // of a failure, for dist's own use
 }
 
 // An Emission is a value that a node sends to the test.

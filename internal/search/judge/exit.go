@@ -1,8 +1,6 @@
 package judge
 
 import (
-	"slices"
-
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
@@ -56,7 +54,7 @@ func failureOf(e trial.Exit) trial.Failure {
 }
 
 // Decisive reports whether an exit settles that its trial fails, so that nothing is worth waiting for.
-func Decisive(e trial.Exit, known []string) bool {
+func Decisive(e trial.Exit, known finding.Set) bool {
 	_, fails := Exit(e)
-	return fails && e.Failure.Kind >= finding.Unusable && !slices.Contains(known, e.Failure.Signature)
+	return fails && e.Failure.Kind >= finding.Unusable && !known.Has(e.Failure.Identity)
 }

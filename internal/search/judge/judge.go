@@ -37,19 +37,18 @@ type Judgment struct {
 	TimedOut bool           // it failed by a timeout under an unknown load, so only a rerun can tell
 	Forgiven []excuse.Use   // parts of the trial
 
-	symptoms []string // the signatures of the violations that Failure reports, unless they are known
+	symptoms finding.Set // the violations that Failure reports, unless they are known
 }
 
 // Resembles reports whether two failures are probably the same bug. One bug may show as several anomalies, of
 // which a run has only some: replicas that have diverged do not always serve a stale read.
 func (j Judgment) Resembles(other Judgment) bool {
-	return j.Failure.Signature == other.Failure.Signature ||
-		slices.ContainsFunc(j.symptoms, func(s string) bool { return slices.Contains(other.symptoms, s) })
+	return other.Failure.Covers(j.Failure.Identity) || slices.ContainsFunc(j.symptoms, other.symptoms.Has)
 }
 
-// Trial returns the judgment on a result. known has the signatures of the failures that the user has
-// accepted; beside one of them, any other failure counts.
-func Trial(r trial.Result, known []string) Judgment {
+// Trial returns the judgment on a result. known are the failures that the user has accepted; beside one of
+// them, any other failure counts, unless it is a consequence.
+func Trial(r trial.Result, known finding.Set) Judgment {
 	forgiven := slices.Clip(r.Excuses)
 	for _, e := range r.Exits {
 		if because, fails := Exit(e); because != nil {
@@ -65,8 +64,8 @@ func Trial(r trial.Result, known []string) Judgment {
 	}
 
 	j := decide(r)
-	if j.Verdict == Failed && slices.Contains(known, j.Failure.Signature) {
-		r.Failures = without(r.Failures, known)
+	if j.Verdict == Failed && known.Has(j.Failure.Identity) {
+		r.Failures, r.Unused = unexplained(r, known), nil // the failure may have ended the trial early
 		if other := decide(r); other.Verdict == Failed || other.Verdict == Unusable {
 			j = other
 		} else {
@@ -75,24 +74,11 @@ func Trial(r trial.Result, known []string) Judgment {
 	}
 	j.Forgiven = forgiven
 	for _, also := range j.Failure.Also {
-		if also.Kind == finding.Violation && !slices.Contains(known, also.Signature) {
-			j.symptoms = append(j.symptoms, also.Signature)
+		if also.Kind == finding.Violation && !known.Has(also.Identity) {
+			j.symptoms = append(j.symptoms, also.Identity)
 		}
 	}
 	return j
-}
-
-// without returns a failure for each thing that some failures report, unless it has one of the signatures.
-func without(failures []trial.Failure, signatures []string) (rest []trial.Failure) {
-	for _, f := range failures {
-		for _, m := range append([]trial.Meaning{f.Meaning}, f.Also...) {
-			if !slices.Contains(signatures, m.Signature) {
-				f.Meaning = m
-				rest = append(rest, f)
-			}
-		}
-	}
-	return rest
 }
 
 // decide picks the failure that matters, as if none were known.

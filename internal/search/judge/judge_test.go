@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
@@ -79,7 +80,7 @@ func TestVerdictOfTrial(t *testing.T) {
 }
 
 func TestKnownFailureHidesNoOther(t *testing.T) {
-	accepted := finding.Finding{Kind: finding.Violation, Signature: "accepted"}
+	accepted := finding.New(finding.Violation, "accepted")
 	for _, test := range []struct {
 		beside finding.Finding
 		want   Verdict
@@ -88,7 +89,7 @@ func TestKnownFailureHidesNoOther(t *testing.T) {
 		{finding.Finding{Kind: finding.Unknown}, Known},
 		{finding.Finding{Kind: finding.Timeout, Load: load.Starved}, Known},
 		{finding.Finding{Kind: finding.Timeout, Load: load.Calm}, Failed},
-		{finding.Finding{Kind: finding.Violation, Signature: "another"}, Failed},
+		{finding.New(finding.Violation, "another"), Failed},
 		{finding.Finding{Kind: finding.Unusable}, Unusable},
 	} {
 		joined := accepted
@@ -109,10 +110,10 @@ func TestResembles(t *testing.T) {
 		return withAccepted(worst)
 	}
 	violation := func(signature string) finding.Finding {
-		return finding.Finding{Kind: finding.Violation, Signature: signature}
+		return finding.New(finding.Violation, signature)
 	}
 	stale, lost, diverged, accepted := violation("stale read"), violation("lost write"), violation("diverged"), violation("accepted")
-	late := finding.Finding{Kind: finding.Timeout, Load: load.Calm, Signature: "liveness"}
+	late := finding.Finding{Kind: finding.Timeout, Load: load.Calm, Identity: finding.Identity{Signature: "liveness"}}
 	for _, test := range []struct {
 		name string
 		a, b Judgment
@@ -137,7 +138,7 @@ func withAccepted(failures ...finding.Finding) Judgment {
 	for _, f := range failures {
 		r.Failures = append(r.Failures, trial.NewFailure(f, ""))
 	}
-	return Trial(r, []string{"accepted"})
+	return Trial(r, finding.Set{{Signature: "accepted"}})
 }
 
 func TestVerdictOnExits(t *testing.T) {
@@ -166,7 +167,7 @@ func TestVerdictOnExits(t *testing.T) {
 	} {
 		for i, moment := range moments {
 			e := test.exit
-			e.Moment, e.Failure = moment, trial.NewFailure(finding.Finding{Kind: finding.Violation, Signature: "crash"}, "")
+			e.Moment, e.Failure = moment, trial.NewFailure(finding.New(finding.Violation, "crash"), "")
 			r := trial.Result{Exits: []trial.Exit{e}}
 			j := Trial(r, nil)
 			got := j.Verdict.String()
@@ -176,9 +177,40 @@ func TestVerdictOnExits(t *testing.T) {
 			if got != test.want[i] || Decisive(e, nil) == (j.Verdict == Passed) {
 				t.Errorf("%+v: %s, want %s; decisive: %t", e, got, test.want[i], Decisive(e, nil))
 			}
-			if known := []string{"crash"}; got == fails && (Trial(r, known).Verdict != Known || Decisive(e, known)) {
+			known := finding.Set{{Signature: "crash"}}
+			if got == fails && (Trial(r, known).Verdict != Known || Decisive(e, known)) {
 				t.Errorf("%+v is known, and fails or ends its trial", e)
 			}
+		}
+	}
+}
+
+func TestConsequencesOfKnownCrash(t *testing.T) {
+	seconds := func(from, to time.Duration) finding.Span {
+		return finding.Span{From: from * time.Second, To: to * time.Second}
+	}
+	for _, test := range []struct {
+		name       string
+		down, wait finding.Span
+		expected   bool
+		want       Verdict
+	}{
+		{"the node stays down", seconds(10, 0), seconds(20, 50), false, Known},
+		{"it crashes during the wait", seconds(30, 31), seconds(20, 50), false, Known},
+		{"a client notices first", seconds(21, 0), seconds(20, 20), false, Known},
+		{"it has recovered", seconds(10, 19), seconds(20, 50), false, Failed},
+		{"it crashes later", seconds(60, 0), seconds(20, 50), false, Failed},
+		{"a wrong answer", seconds(10, 0), finding.Span{}, false, Failed},
+		{"the test has ended it", seconds(10, 0), seconds(20, 50), true, Failed},
+	} {
+		crash := trial.NewFailure(finding.New(finding.Violation, "crash"), "")
+		r := trial.Result{
+			Exits:    []trial.Exit{{Cause: trial.Crashed, Moment: trial.InTest, Down: test.down, Expected: test.expected, Failure: crash}},
+			Failures: []trial.Failure{trial.NewFailure(finding.Finding{Kind: finding.Assertion, Unanswered: test.wait}, "")},
+			Unused:   &trial.Failure{Text: "the trial has not got as far as Faults"},
+		}
+		if got := Trial(r, finding.Set{crash.Identity}).Verdict; got != test.want {
+			t.Errorf("%s: %v, want %v", test.name, got, test.want)
 		}
 	}
 }

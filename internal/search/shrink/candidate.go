@@ -11,6 +11,7 @@ import (
 type candidate struct {
 	plan           faultplan.Plan
 	failures, runs int
+	otherDetail    int // runs that failed alike, but for the Detail of the identity
 	running        int
 	simplified     int              // how many times Step.Simpler went into it
 	variants       []faultplan.Plan // with one step simpler, yet to be tried
@@ -40,10 +41,14 @@ func (c *candidate) worth(rate float64) float64 {
 }
 
 // triesFor returns how many tries miss a failure in at most 1 of 100 replays, given how often it has
-// repeated. It averages over the rates that could have given those counts (a beta distribution).
+// repeated. It averages over the rates that could have given those counts (a beta distribution). But far more
+// failures are deterministic than that assumes, so one that has always repeated gets few tries.
 func triesFor(failures, runs int) (tries int) {
 	for miss := 1.0; miss > 0.01 && tries < maxTries; tries++ {
 		miss *= float64(runs-failures+1+tries) / float64(runs+2+tries)
+	}
+	if failures == runs && runs >= fewRuns {
+		return min(tries, fewRuns)
 	}
 	return tries
 }

@@ -19,13 +19,17 @@ const (
 	fewSteps = 4  // a plan with more is hard to understand
 	minRuns  = 5  // that tell how often a plan repeats its failure
 	maxTries = 50 // of a saved plan's replay
+	// UnmeasuredTries is for a plan of which little is known but that it has failed once.
+	UnmeasuredTries = 20
 )
 
 // A Result is the best plan that shrinking has found.
 type Result struct {
 	Plan           faultplan.Plan
 	Failures, Runs int             // how often it has failed again; Runs is 0 if there was no time to measure that
-	Tries          int             // that a replay needs, if Runs is not 0
+	Tries          int             // that a replay needs
+	Finished       bool            // more shrinking is unlikely to help
+	Broad          bool            // the reruns did not repeat the Detail of the failure's identity
 	Recorded       *search.Outcome // a failure of the plan, with artifacts; may be nil
 	Other          *search.Outcome // the first failure of any candidate that is a different one; may be nil
 }
@@ -39,18 +43,33 @@ func Budget(failure trial.Result) time.Duration {
 	return min(max(20*(failure.Took+failure.Setup), least), most).Round(time.Second)
 }
 
+// IsMinimal reports whether a plan is too short to be worth shrinking.
+func IsMinimal(p faultplan.Plan) bool { return len(p.Steps) <= 1 && !manySites(p) }
+
 // Run shrinks a failure for at most the budget, or until ctx ends. Meanwhile progress takes the place of the
 // Searcher's own.
 func Run(ctx context.Context, s *search.Searcher, failure search.Outcome, budget time.Duration, progress func(best Result)) Result {
-	k, own := newShrinker(s, failure), s.Progress
-	defer func() { s.Progress = own }()
-	s.Progress = func([]trial.Phase) { progress(k.result(k.leader())) }
-	return k.result(k.shrink(ctx, budget))
+	k := newShrinker(s, failure)
+	defer k.showProgress(progress)()
+	c := k.shrink(ctx, budget)
+	return k.result(c, ctx.Err() == nil && c.runs > 1)
 }
 
-func (k *shrinker) result(c *candidate) Result {
-	failures, runs := c.repeats()
-	return Result{Plan: c.plan, Failures: failures, Runs: runs, Tries: triesFor(failures, runs), Recorded: c.recorded, Other: k.other}
+func (k *shrinker) showProgress(progress func(best Result)) (stop func()) {
+	own := k.searcher.Progress
+	k.searcher.Progress = func([]trial.Phase) { progress(k.result(k.leader(), false)) }
+	return func() { k.searcher.Progress = own }
+}
+
+func (k *shrinker) result(c *candidate, finished bool) Result {
+	r := Result{Plan: c.plan, Finished: finished, Broad: k.broad, Recorded: c.recorded, Other: k.other}
+	r.Failures, r.Runs = c.repeats()
+	if tries := triesFor(r.Failures, r.Runs); finished {
+		r.Tries = min(tries+len(c.plan.Neighbors()), maxTries)
+	} else {
+		r.Tries = min(tries, UnmeasuredTries)
+	}
+	return r
 }
 
 // A shrinker looks for the best plan that fails as a given trial did.
@@ -63,6 +82,7 @@ type shrinker struct {
 	candidates []*candidate
 	byKey      map[string]*candidate
 	other      *search.Outcome // the first failure that does not resemble it
+	broad      bool            // see Result
 
 	budget time.Duration
 }
@@ -144,6 +164,7 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 		}
 		return nil
 	}})
+	k.settleDetail(k.original)
 	if k.failure.Space.Kinds[fault.Preempt] != nil {
 		k.attemptRace(ctx, percent(85), searched)
 	} else {
@@ -154,12 +175,16 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 	if k.failure.TimedOut && c != k.original && !k.failsAlone(try, c, began.Add(budget)) {
 		c = k.original
 	}
-	for _, loser := range k.candidates {
-		if loser != c && loser.recorded != nil {
-			loser.recorded.Discard()
+	k.discardLosers(c)
+	return c
+}
+
+func (k *shrinker) discardLosers(winner *candidate) {
+	for _, c := range k.candidates {
+		if c != winner && c.recorded != nil {
+			c.recorded.Discard()
 		}
 	}
-	return c
 }
 
 // attempt deletes parts of the start, and has the results compete.
@@ -218,6 +243,8 @@ func (k *shrinker) try(ctx context.Context, r round) {
 		c.runs++
 		if same {
 			c.failures++
+		} else if o.Verdict == judge.Failed && k.failure.Failure.Broad().Covers(o.Failure.Identity) {
+			c.otherDetail++
 		}
 		if same && !sp.Discard && c.recorded == nil {
 			c.recorded = &o

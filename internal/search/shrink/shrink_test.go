@@ -123,7 +123,7 @@ func TestShrinkKeepsTheSignature(t *testing.T) {
 		if hasSteps(sp.Plan, 2, 5) {
 			return simulated.LostWrite
 		}
-		return simulated.Failure(finding.Finding{Kind: finding.Violation, Signature: "panic"}, "another bug")
+		return simulated.Failure(finding.New(finding.Violation, "panic"), "another bug")
 	}}
 	c, k, _ := shrinkSteps(t, &m, 1, 8, simulated.LostWrite)
 	if len(c.plan.Steps) != 2 || !hasSteps(c.plan, 2, 5) || k.other == nil {
@@ -219,7 +219,7 @@ func TestKeepStepsUnchains(t *testing.T) {
 }
 
 func TestTriesFor(t *testing.T) {
-	for _, test := range [][3]int{{5, 5, 4}, {40, 40, 2}, {4, 5, 6}, {4, 20, 29}, {0, 20, maxTries}} {
+	for _, test := range [][3]int{{2, 2, 7}, {3, 3, 3}, {40, 40, 2}, {4, 5, 6}, {4, 20, 29}, {0, 20, maxTries}} {
 		if got := triesFor(test[0], test[1]); got != test[2] {
 			t.Errorf("%d of %d: %d tries, want %d", test[0], test[1], got, test[2])
 		}

@@ -33,8 +33,8 @@ func Failure(f finding.Finding, text string) trial.Result {
 
 // Typical results.
 var (
-	LostWrite = Failure(finding.Finding{Kind: finding.Violation, Signature: "lost write"}, "a write is lost")
-	Timeout   = Failure(finding.Finding{Kind: finding.Timeout, Load: load.Unmeasured, Signature: "liveness"}, "no progress")
+	LostWrite = Failure(finding.New(finding.Violation, "lost write"), "a write is lost")
+	Timeout   = Failure(finding.Finding{Kind: finding.Timeout, Load: load.Unmeasured, Identity: finding.Identity{Signature: "liveness"}}, "no progress")
 )
 
 // A System is one under test. Read Most and Specs only while no trial runs.

@@ -1,11 +1,14 @@
 package trial
 
+import "github.com/distkit/dist/internal/finding"
+
 // An Exit is the end of one process of a node, or a start that has failed.
 type Exit struct {
 	Node    string
 	Cause   Cause
 	Moment  Moment
-	Summary string // one line: "exit status 1: corrupt index"
+	Summary string       // one line: "exit status 1: corrupt index"
+	Down    finding.Span // until the node was ready again; To is 0 if it never was
 
 	Start    bool // the node had not become ready, so whoever started it got an error
 	Panicked bool // it has died of a panic, a fatal error of its runtime, or a signal such as SIGSEGV

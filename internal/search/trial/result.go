@@ -2,6 +2,7 @@ package trial
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,7 @@ type Result struct {
 
 	// What it did.
 	Plan       faultplan.Plan   // as drawn, or as replayed
+	Adapted    []string         // how a replay has differed from its saved plan
 	Steps      []Step           // by index in the plan; none if Faults has not begun them
 	Hits       map[string]int64 // by kind or action, the test's own faults included; negative: cannot be counted
 	Limits     []string         // how its faults differ from real ones
@@ -55,6 +57,7 @@ const MinStuck = 5 * time.Second
 
 // A Step is what came of one step of the plan.
 type Step struct {
+	Nodes  []string         // that its targets stood for
 	Missed string           // why it had no effect; "" if it had one, or has Failed
 	Failed string           // the last error of an action none of whose calls has succeeded
 	Armed  bool             // it has waited for a file operation
@@ -79,17 +82,35 @@ type Failure struct {
 	Misfit  *Misfit   // not nil if it says that the replayed plan does not fit
 }
 
+// Reports says whether the failure, or something else in its message, has an identity.
+func (f Failure) Reports(id finding.Identity) bool {
+	return id.Covers(f.Identity) || slices.ContainsFunc(f.Also, func(m Meaning) bool { return id.Covers(m.Identity) })
+}
+
+// Has says whether any failure or exit of the trial has an identity.
+func (r Result) Has(id finding.Identity) bool {
+	return slices.ContainsFunc(r.Failures, func(f Failure) bool { return f.Reports(id) }) ||
+		slices.ContainsFunc(r.Exits, func(e Exit) bool { return e.Failure.Reports(id) })
+}
+
 // A Meaning is the part of a [finding.Finding] that a verdict rests on.
 type Meaning struct {
-	Kind      finding.Kind
-	Signature string
-	Load      load.State
-	Unserved  bool
+	Kind finding.Kind
+	finding.Identity
+	Unanswered finding.Span
+	Load       load.State
+	Unserved   bool
 }
 
 // NewFailure returns the failure with a meaning and a text.
 func NewFailure(f finding.Finding, text string) Failure {
-	meaning := func(f finding.Finding) Meaning { return Meaning{f.Kind, Text(f.Signature), f.Load, f.Unserved} }
+	meaning := func(f finding.Finding) Meaning {
+		id := finding.Identity{Signature: Text(f.Signature), Detail: Text(f.Detail), Released: Text(f.Released)}
+		for _, code := range f.Code {
+			id.Code = append(id.Code, Text(code))
+		}
+		return Meaning{f.Kind, id, f.Unanswered, f.Load, f.Unserved}
+	}
 	failure := Failure{Meaning: meaning(f), Text: Text(text)}
 	for _, also := range f.Also {
 		failure.Also = append(failure.Also, meaning(also))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
 )
 
 // A Runner runs one trial, and calls enter whenever that begins a phase. When ctx ends, the trial is
@@ -19,7 +20,11 @@ type Spec struct {
 	Plan   faultplan.Plan // without Replay only the seed is set, and the trial draws the rest
 	Replay bool
 	Limit  time.Duration // after which the trial counts as hung; 0: five minutes
-	Known  []string      // the signatures of the failures that the user has accepted
+	Known  finding.Set   // the failures that the user has accepted
+
+	// Of the replay of a saved plan.
+	Try    int    // from 0; a call of Choose that the plan lacks takes the next value in each try
+	Change string // how Plan differs from the saved one; "" if it does not
 
 	Keep    bool // its artifacts, even if it passes
 	Discard bool // its artifacts, even if it fails

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/node/cause"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -139,11 +140,5 @@ func isConsequence(err error) bool {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return true
 	}
-	text := err.Error()
-	for _, s := range []string{"connection refused", "connection reset", "broken pipe", "i/o timeout", "EOF", "no route to host", "use of closed network connection", "deadline exceeded", "actively refused", "forcibly closed"} {
-		if strings.Contains(text, s) {
-			return true
-		}
-	}
-	return false
+	return finding.IsNetworkError(err.Error())
 }

@@ -1,4 +1,4 @@
-package capture
+package testify
 
 import "testing"
 

@@ -1,4 +1,5 @@
-package capture
+// Package testify reads the failure messages of github.com/stretchr/testify.
+package testify
 
 import "strings"
 
@@ -40,4 +41,13 @@ func Plain(text string) string {
 		all = message + ": " + all
 	}
 	return all
+}
+
+// Unindent removes the margin that testify puts before the second and later lines of an error.
+func Unindent(text string) string { return strings.ReplaceAll(text, "\n\t            \t", "\n") }
+
+// Summary returns the first line of a message that is made Plain.
+func Summary(text string) string {
+	line, _, _ := strings.Cut(strings.TrimSpace(Plain(text)), "\n")
+	return line
 }

@@ -1,0 +1,58 @@
+package explore
+
+import (
+	"cmp"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/distkit/dist/internal/gotest/untracked"
+	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/source"
+	"github.com/distkit/dist/internal/stack"
+)
+
+// A home is the directory that has a package's testdata. go test starts the binary there, but one from
+// go test -c may be started anywhere.
+type home struct {
+	dir     string // relative to source.WorkDir
+	guessed bool   // the package may have plans elsewhere
+}
+
+var packageHome = sync.OnceValue(func() home {
+	var inRepository, builtIn string
+	if info, ok := debug.ReadBuildInfo(); ok {
+		inRepository = source.PackageDir(strings.TrimSuffix(info.Path, ".test"))
+	}
+	for _, f := range stack.Callers() {
+		if strings.HasSuffix(f.File, "_test.go") && filepath.IsAbs(f.File) {
+			builtIn = filepath.Dir(f.File)
+		}
+	}
+	return findHome(source.WorkDir, inRepository, builtIn)
+})
+
+// findHome chooses between the working directory, the package's directory in the repository around that, and
+// the one that the binary was built in. The last two may be "".
+func findHome(workDir, inRepository, builtIn string) home {
+	hasPlans := func(dir string) bool { return dir != "" && len(untracked.List(filepath.Join(dir, corpus.Root))) > 0 }
+	hasTests := func(dir string) bool {
+		return slices.ContainsFunc(untracked.List(dir), func(name string) bool { return strings.HasSuffix(name, "_test.go") })
+	}
+	dir := workDir
+	switch {
+	case hasPlans(inRepository):
+		dir = inRepository
+	case hasPlans(workDir) && (inRepository == "" || !hasTests(workDir)): // or they are another package's
+	case inRepository != "":
+		dir = inRepository
+	case hasPlans(builtIn):
+		dir = builtIn
+	default:
+		return home{dir: ".", guessed: !hasTests(workDir) && !hasTests(builtIn)}
+	}
+	relative, err := filepath.Rel(workDir, dir)
+	return home{dir: cmp.Or(relative, "."), guessed: err != nil}
+}

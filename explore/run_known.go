@@ -1,0 +1,78 @@
+package explore
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/plural"
+)
+
+// This file tells the user what the mark "known" does, and when to change it.
+
+// skipKnown skips the subtest of a marked plan that has failed as expected. A plan that does not say how it
+// fails, because it is old or was written by hand, takes that from its replay.
+func (e *exploration) skipKnown(t testing.TB, p *corpus.Entry, o search.Outcome) {
+	t.Helper()
+	o.Discard()
+	id := o.Failure.Identity
+	switch {
+	case p.Identity.Signature == "":
+		p.Identity, e.searcher.Known = id, append(e.searcher.Known, id)
+		e.live(t)("%s has no signature, so its mark accepts whatever failure it has: to accept only this one, add %s", p.Path, identityFields(id))
+	case !o.Has(p.Identity):
+		t.Logf("explore: the plan has had another known failure than its own: %s", inert.Line(id.Title()))
+	case !p.Identity.Covers(id): // it has had both
+	case p.Identity.Signature != id.Signature:
+		t.Logf("explore: the signature in %s is that of an earlier release, and may not survive edits: to renew it, replace it with %s", p.Path, identityFields(id))
+	case p.Identity.Detail != id.Detail:
+		t.Logf("explore: %s: to narrow it, add %s", breadth(id), identityFields(finding.Identity{Detail: id.Detail}))
+	}
+	scope.Skipped(t.Name(), "the failure of a saved plan is known")
+	t.Skipf("explore: %s is a known failure: %s", p.Path, inert.Line(p.Known))
+}
+
+// obsoleteMark returns the advice on a marked plan that has passed.
+func obsoleteMark(p *corpus.Entry) string {
+	evidence := plural.Either(p.Tries, "try", "tries") + " passed"
+	if p.Repeats != "" {
+		evidence += "; it used to fail " + inert.Line(p.Repeats) + " times"
+	}
+	return fmt.Sprintf(`%s no longer fails (%s), so its mark can go: remove "known", which would hide the bug if it came back`, p.Path, evidence)
+}
+
+// breadth says how much a mark without a detail hides.
+func breadth(id finding.Identity) string {
+	return fmt.Sprintf(`"known" in this plan hides every failure with the signature %q`, id.Signature)
+}
+
+// compareWithMarks notes why the marks do not excuse a failure.
+func (e *exploration) compareWithMarks(f *discovery) {
+	if e.marks == nil {
+		return
+	}
+	id := f.failure.Failure.Identity
+	if i := slices.IndexFunc(e.marks, func(m *corpus.Entry) bool { return m.Identity.Covers(id) }); i >= 0 {
+		f.note("%s marks such a failure as known: if this is the same bug, mark this plan too, or delete it", e.marks[i].Path)
+		return
+	}
+	f.note("no plan marks this failure: %s", id.Title())
+	for _, m := range e.marks {
+		// An edit of the check, a new name of its function, or a new release may have changed its identity.
+		if r := e.replays[m.Path]; r != nil && (r.End == nil || !r.End.Has(m.Identity)) {
+			f.note("%s did not have its known failure (%s): if this is the same bug, renew that mark: move its \"known\" to this plan, and delete it", m.Path, m.Identity.Title())
+		}
+	}
+}
+
+// identityFields returns an identity as a plan has it.
+func identityFields(id finding.Identity) string {
+	return inert.Line(strings.Join(faultplan.IdentityFields(id), " "))
+}

@@ -1,0 +1,156 @@
+package explore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/plural"
+)
+
+// This file replays saved plans.
+
+// load reads the saved plans, and takes note of the marks. Plans whose marks a replay has to complete come first.
+func (e *exploration) load() []*corpus.Entry {
+	t := e.test
+	t.Helper()
+	plans, err := e.corpus.List()
+	if err != nil {
+		t.Fatalf("explore.Run: list the saved plans: %v", err)
+	}
+	if packageHome().guessed {
+		e.live(t)("found no plans in %s, and no directory of the package: if it has any, run the binary where its testdata is", filepath.Join(e.corpus.Base, e.corpus.Dir))
+	}
+	if warning := e.corpus.Ignored(plans...); warning != "" {
+		e.live(t)("%s", inert.Line(warning))
+	}
+	var first, rest []*corpus.Entry
+	for _, p := range plans {
+		if p.Known != "" {
+			e.marks = append(e.marks, p)
+			e.searcher.Known = append(e.searcher.Known, p.Identity)
+		}
+		if p.Known != "" && p.Identity.Signature == "" {
+			first = append(first, p)
+		} else {
+			rest = append(rest, p)
+		}
+	}
+	return append(first, rest...)
+}
+
+// replaySaved is the subtest of a saved plan.
+func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
+	t.Helper()
+	if p.Err != nil {
+		e.blocked = true // it may have a mark
+		t.Errorf("explore: %v", p.Err)
+		return
+	}
+	ctx, cancel := beforeTimeout(e.test)
+	defer cancel()
+	r := e.replay(ctx, t, p)
+	switch verdict, reason := r.Verdict(); {
+	case verdict == judge.Known, verdict == judge.Failed && p.Known != "" && p.Identity.Signature == "":
+		e.skipKnown(t, p, *r.End)
+	case verdict == judge.Failed:
+		e.failSaved(ctx, t, p, r)
+	case verdict == judge.Unusable && r.End.Failure.Misfit != nil:
+		e.refuse(t, p, r.End.Failure)
+	default:
+		e.blocked = e.blocked || verdict == judge.Unusable
+		conclude(t, r, verdict, reason, logf(t), "replayed "+p.Path+": "+r.Counts()+r.IdleSteps(p.Steps))
+		if verdict == judge.Passed && p.Known != "" {
+			e.live(t)("%s", obsoleteMark(p))
+		}
+	}
+}
+
+// replay runs a saved plan until it fails or has had its tries, unless it has been run before.
+func (e *exploration) replay(ctx context.Context, t testing.TB, p *corpus.Entry) *search.Tally {
+	if r := e.replays[p.Path]; r != nil {
+		return r
+	}
+	s := e.searcher
+	known, progress, began := s.Known, s.Progress, time.Now()
+	defer func() { s.Known, s.Progress = known, progress }()
+	if p.Known == "" { // one anomaly can have two causes, and nobody has accepted this plan's
+		s.Known = slices.DeleteFunc(slices.Clone(known), func(id finding.Identity) bool { return p.Identity.Signature == "" || id.Covers(p.Identity) })
+	}
+	r := search.NewTally(search.Goal{Tries: p.Tries, MayMiss: len(p.Steps) == 0, Expected: p.Known != ""})
+	s.Progress = func(stalled []trial.Phase) {
+		e.live(t)("replaying %s: elapsed: %v, %d of %s%s", p.Path, time.Since(began).Round(time.Second), r.Trials(), plural.Either(p.Tries, "try", "tries"), activities(stalled))
+	}
+	s.Run(ctx, search.NewReplay(p.Plan), r)
+	e.replays[p.Path] = r
+	return r
+}
+
+// failSaved fails the subtest of a plan whose replay has failed unexpectedly.
+func (e *exploration) failSaved(ctx context.Context, t testing.TB, p *corpus.Entry, r *search.Tally) {
+	t.Helper()
+	if r.First != nil {
+		r.First.Discard()
+	}
+	id, tries := r.End.Failure.Identity, plural.Either(r.Trials(), "try", "tries")
+	f := discovery{headline: "the saved plan fails, after " + tries, failure: *r.End, plan: r.End.Plan, adapted: r.End.Adapted, command: e.command(p.Name())}
+	e.blocked = e.blocked || !e.searcher.Known.Has(id)
+	switch {
+	case p.Known != "":
+		f.headline = "the saved plan fails in a way that is not known, after " + tries
+		e.keep(ctx, t, &f)
+	case r.End.Failure.Reports(p.Identity):
+		f.saved, f.repeats = p, savedRepeats(p.File)
+		e.resume(ctx, t, &f)
+	default: // shrinking would lose the plan to another bug
+		f.saved = p
+		if p.Identity.Signature != "" {
+			f.note("the plan was saved for another failure: %s", p.Identity.Title())
+		} else if e.settings.shrink > 0 {
+			f.note("not shrunk, because the plan has no signature: to let dist rewrite it, add %s", identityFields(id))
+		}
+	}
+	e.report(t, f)
+}
+
+// refuse ends the subtest of a plan that does not fit the test or the machine.
+func (e *exploration) refuse(t testing.TB, p *corpus.Entry, f trial.Failure) {
+	t.Helper()
+	switch {
+	case !f.Misfit.Unavailable:
+		t.Errorf("explore: %s", inert.Text(misfitText(p.Path, p.File, f)))
+	case e.settings.skipBy == "" && p.Known == "":
+		t.Errorf("explore: %s: %s\nTo skip such plans, set unavailable = \"skip\" in [fallback] or [ci] of distributed.toml.", p.Path, inert.Text(f.Text))
+	default:
+		reason := inert.Text(fmt.Sprintf("%s is skipped because of %s: %s", p.Path, cmp.Or(e.settings.skipBy, `its mark "known"`), f.Text))
+		scope.Skipped(t.Name(), "this machine cannot inject the faults of a saved plan")
+		if !testing.Verbose() {
+			e.live(t)("%s", reason)
+		}
+		t.Skip("explore: " + reason)
+	}
+}
+
+// misfitText explains why a saved plan does not fit the test.
+func misfitText(path string, file faultplan.File, f trial.Failure) string {
+	line, lines, n := 1, file.StepLines, f.Misfit.Step
+	if f.Misfit.Choice > 0 {
+		lines, n = file.ChoiceLines, f.Misfit.Choice
+	}
+	if len(lines) > 0 {
+		line = lines[min(n, len(lines))-1]
+	}
+	return fmt.Sprintf("%s:%d: the plan does not fit the test: %s\nEdit the plan, or delete it and search again with %s=5m.", path, line, f.Text, envExplore)
+}

@@ -1,0 +1,153 @@
+package explore
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/shrink"
+	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/plural"
+)
+
+// This file saves and shrinks the plan of a failure.
+
+// keep saves the plan of a new failure and improves it, unless a saved plan has that failure already.
+func (e *exploration) keep(ctx context.Context, t testing.TB, f *discovery) {
+	t.Helper()
+	if e.settings.shrink == 0 {
+		return
+	}
+	if twin := e.twin(ctx, t, f); twin != nil {
+		f.note("no plan was saved, because %s has the same failure", twin.Path)
+		f.command = e.command(twin.Name())
+		return
+	}
+	e.save(f, shrink.Result{Plan: f.plan, Tries: shrink.UnmeasuredTries})
+	e.improve(ctx, t, f)
+}
+
+// twin returns a saved plan that reproduces a failure, or nil. One that has its identity and passes is no twin:
+// that is the test of an earlier bug with the same symptom.
+func (e *exploration) twin(ctx context.Context, t testing.TB, f *discovery) *corpus.Entry {
+	isAlike := func(p *corpus.Entry) bool { return p.Identity.Covers(f.failure.Failure.Identity) }
+	if i := slices.IndexFunc(e.added, isAlike); i >= 0 {
+		return e.added[i]
+	}
+	plans, _ := e.corpus.List() // another search may have added some; saving will report an error
+	for _, p := range plans {
+		if !isAlike(p) {
+			continue
+		}
+		if r := e.replay(ctx, t, p); r.End != nil && r.End.Has(p.Identity) {
+			return p
+		}
+		f.note("%s was saved for such a failure, but does not reproduce this one", p.Path)
+	}
+	return nil
+}
+
+// resume goes on shrinking a saved plan that has had its own failure again. A search does so if nobody has
+// touched the file, and any run if the user asks for it.
+func (e *exploration) resume(ctx context.Context, t testing.TB, f *discovery) {
+	t.Helper()
+	p, s := f.saved, e.settings
+	if p.Identity.Detail == "" {
+		f.failure.Failure.Identity = f.failure.Failure.Broad()
+	}
+	f.unshrunk = p.Unshrunk || p.Repeats == "" // version 2 tells only by that
+	if s.shrink > 0 && (f.unshrunk || !shrink.IsMinimal(p.Plan)) || s.shrink < 0 && s.search > 0 && p.Unshrunk && !p.Edited() {
+		e.improve(ctx, t, f)
+	}
+}
+
+// improve shrinks a failure, or only measures it if the settings leave no time for that. It saves each better
+// plan, so that even a run which is killed can be resumed.
+func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
+	t.Helper()
+	ctx, stop := untilInterrupt(ctx)
+	defer stop()
+	failure, say, began, before := f.failure, e.live(t), time.Now(), e.searcher.Started()
+	progress := func(best shrink.Result) {
+		if best.Plan.Key() != f.plan.Key() {
+			e.save(f, best)
+		}
+		say("shrinking: elapsed: %v, %s, best: %s, failed %d of %s", time.Since(began).Round(time.Second),
+			plural.Of(e.searcher.Started()-before, "trial"), plural.Of(len(best.Plan.Steps), "step"), best.Failures+1, plural.Of(best.Runs+1, "time"))
+	}
+
+	var best shrink.Result
+	if budget := e.settings.shrinkBudget(failure.Result); budget == 0 {
+		best = shrink.Measure(ctx, e.searcher, failure, progress)
+	} else {
+		say("%s: %s", f.headline, oneLine(failure.Failure))
+		if f.saved != nil {
+			say("saved %s; shrinking %s for at most %v, or until Ctrl-C", f.saved.Path, plural.Of(len(failure.Plan.Steps), "step"), budget)
+		}
+		best = shrink.Run(ctx, e.searcher, failure, budget, progress)
+	}
+
+	f.shrunkFrom, f.other, f.unshrunk = len(failure.Plan.Steps), best.Other, !best.Finished
+	if best.Recorded != nil {
+		f.failure = *best.Recorded
+		if failure.Artifacts != f.first {
+			failure.Discard()
+		}
+	}
+	if best.Broad {
+		f.note("the failure differs between runs (%s), so %s", failure.Failure.Detail, breadth(failure.Failure.Identity))
+	}
+	best.Broad = best.Broad || failure.Failure.Detail == ""
+	// A run that has learned nothing must not replace an earlier measurement.
+	if best.Runs == 0 && best.Plan.Key() == f.plan.Key() {
+		f.repeats = cmp.Or(f.repeats, "there was no time to measure how often this plan fails: raise "+envShrink)
+		return
+	}
+	e.save(f, best)
+}
+
+// save writes the plan of a discovery, in place of the one that it had.
+func (e *exploration) save(f *discovery, best shrink.Result) {
+	failure := f.failure.Failure
+	file := faultplan.File{Plan: best.Plan, Tries: best.Tries, Unshrunk: !best.Finished, Failure: excerpt.FirstLine(failure.Text), Identity: failure.Identity}
+	if best.Broad {
+		file.Identity = failure.Broad()
+	}
+	if best.Runs > 0 {
+		file.Repeats = fmt.Sprintf("%d of %d", best.Failures, best.Runs)
+	}
+	f.plan, f.repeats, f.notSaved = best.Plan, "", ""
+	if err := e.write(f, file); err != nil {
+		f.notSaved = fmt.Sprintf("cannot save the plan: %v; the file would contain:\n%s", err, bytes.TrimSpace(file.Format()))
+	} else {
+		file = f.saved.File // which may have the user's tries
+	}
+	if file.Repeats != "" {
+		f.repeats = fmt.Sprintf("repeats %s times; a replay tries up to %s", file.Repeats, plural.Of(file.Tries, "time"))
+	}
+}
+
+func (e *exploration) write(f *discovery, file faultplan.File) error {
+	if f.saved != nil {
+		backup, err := e.corpus.Update(f.saved, file)
+		if backup != "" {
+			f.note("the plan as it was before shrinking is in %s", backup)
+		}
+		return err
+	}
+	p, err := e.corpus.Add(file)
+	if err != nil {
+		return err
+	}
+	f.saved, f.command, e.added = p, e.command(p.Name()), append(e.added, p)
+	if warning := e.corpus.Ignored(p); warning != "" {
+		f.note("%s", warning)
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package faultplan
+
+import (
+	"slices"
+
+	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/text/plural"
+)
+
+// A Neighbor is a plan that differs from another in something that an edit of the system moves.
+type Neighbor struct {
+	Plan
+	Change string // "crashed 1 file operation later"
+}
+
+// maxShifts is how many other crash points are neighbors. File operations come in cycles, such as create, write,
+// sync, rename and sync. Five in a row meet each part of such a cycle, however far an edit has moved it.
+const maxShifts = 4
+
+// Neighbors returns those of a plan, the nearest first. A fix that only moves a bug does not get past them.
+func (p Plan) Neighbors() (all []Neighbor) {
+	add := func(change string, edit func(*Step)) {
+		n := Neighbor{p, change}
+		n.Steps = slices.Clone(p.Steps)
+		for i := range n.Steps {
+			edit(&n.Steps[i])
+		}
+		isSame := func(other Neighbor) bool { return other.Key() == n.Key() }
+		if n.Key() != p.Key() && !slices.ContainsFunc(all, isSame) {
+			all = append(all, n)
+		}
+	}
+	for by := 1; by <= maxShifts; by++ {
+		operations := "crashed " + plural.Of(by, "file operation")
+		add(operations+" later", func(s *Step) { s.shift(by) })
+		add(operations+" earlier", func(s *Step) { s.shift(-by) })
+	}
+	all = all[:min(len(all), maxShifts)]
+	add("preempted anywhere in the plan's functions and their callers", func(s *Step) { s.widen(true) })
+	add("preempted anywhere in the plan's functions", func(s *Step) { s.widen(false) })
+	return all
+}
+
+// shift moves the file operation that the step waits for, if it has one.
+func (s *Step) shift(by int) {
+	if s.Args.At > 0 {
+		s.Args.At = max(s.Args.At+int64(by), 1)
+	}
+}
+
+// widen replaces the step's sites with their functions.
+func (s *Step) widen(callers bool) {
+	var wider []string
+	for _, site := range s.Sites {
+		wider = append(wider, preempt.Widen(site))
+		if caller := preempt.Caller(site); callers && caller != "" {
+			wider = append(wider, caller)
+		}
+	}
+	slices.Sort(wider)
+	s.Sites = slices.Compact(wider)
+}

@@ -1,0 +1,120 @@
+package finding
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/text/testify"
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// This file says what the identity of each kind of failure is made of.
+
+// Origin returns that of a message with which the calling goroutine fails a test.
+func (m Message) Origin() blame.Origin {
+	calls := stack.OfUser(stack.Callers())
+	if strings.Contains(m.Text, "panic") { // the error of a call may have become text
+		calls = slices.Concat(panicSite(testify.Unindent(m.Text)), calls)
+	}
+	return blame.Origin{Message: m.gist(), Calls: calls}
+}
+
+// Check returns the identity of a check of the test's own. All its calls count, because one helper may report
+// many different failures.
+func Check(o blame.Origin) Identity { return Identify("a check failed", o.Message, o.Calls) }
+
+// Said returns the meaning of a failure that a node has reported by dist.T. Its text begins with the place. o may
+// be nil.
+func Said(text string, o *blame.Origin) Finding {
+	f := Finding{Kind: Assertion}
+	if o != nil {
+		f.Identity = Check(*o)
+	}
+	place, message, _ := strings.Cut(text, ": ")
+	f.Quote = place + ": " + testify.Summary(message) // the error of the call, if it ends with Fatal
+	if SaysUnanswered(text) {
+		f.Unanswered = Since(Now())
+	}
+	return f
+}
+
+// Anomaly returns the finding of a checker that the calling goroutine runs. A test may check several histories,
+// so the statement that has called the checker counts.
+func Anomaly(checker, anomaly string) Finding {
+	f := New(Violation, checker+": "+anomaly)
+	f.Code = CallingCode()
+	return f
+}
+
+// CallingCode returns, as an Identity's Code, the statement of the test that has called into dist.
+func CallingCode() []string {
+	if calls := stack.OfUser(stack.Callers()); len(calls) > 0 {
+		return []string{codeOf(calls[0])}
+	}
+	return nil
+}
+
+// Crash returns the identity of a failure whose text may quote the stack of a panic.
+func Crash(what, text string) Identity { return Identify(what, Gist(text), panicSite(text)) }
+
+func panicSite(text string) []stack.Frame { return site(stack.OfUser(crashlog.GoCalls(text))) }
+
+// Hang returns the identity of a goroutine that is stuck, from its stack.
+func Hang(what, trace string) Identity {
+	return Identify(what, "", stack.OfUser(crashlog.GoCalls(trace)))
+}
+
+// Detail makes an Identity's Detail of some messages, in any order.
+func Detail(label string, messages ...string) string {
+	var gists []string
+	for _, m := range messages {
+		if gist := Gist(m); gist != "" {
+			gists = append(gists, gist)
+		}
+	}
+	slices.Sort(gists)
+	return label + ": " + cmp.Or(strings.Join(slices.Compact(gists), "; "), "none")
+}
+
+// identifyDiagnosis returns the identity of what the runtime has found on a node.
+func identifyDiagnosis(d *diagnostics.Diagnosis, k Kind) (id Identity) {
+	o := blame.OriginOf(d)
+	switch {
+	case d.Code == diagnostics.NodeAssertion:
+		return Identity{Signature: "assertion: " + d.Signature}
+	case d.Code == diagnostics.NodeRace:
+		id = dataRace(o.Calls)
+	case k != Violation:
+		id.Signature = string(d.Code)
+	// The code of an exit says when it was noticed, which varies.
+	case o.Message != "":
+		id = Identify("a node exited", Gist(o.Message), site(o.Calls))
+	case o.Status != "":
+		id.Signature = "a node exited without naming a cause: " + o.Status
+	case d.Err != nil:
+		return Crash(string(d.Code), d.Err.Error())
+	default:
+		id.Signature = string(d.Code)
+	}
+	if o.Doubtful {
+		id.Detail = Detail("last log line", o.LastLine)
+	}
+	id.Released = releasedExit(d, o)
+	return id
+}
+
+// dataRace returns the identity of a race between two accesses, whichever came first.
+func dataRace(accesses []stack.Frame) (id Identity) {
+	var names []string
+	for _, f := range slices.SortedFunc(slices.Values(accesses), func(a, b stack.Frame) int {
+		return cmp.Or(cmp.Compare(functionOf(a), functionOf(b)), cmp.Compare(codeOf(a), codeOf(b)))
+	}) {
+		names, id.Code = append(names, functionOf(f)), append(id.Code, codeOf(f))
+	}
+	id.Signature = "data race, in " + strings.Join(names, " and ")
+	return id
+}

@@ -1,0 +1,34 @@
+package finding
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// A Span is a stretch of time, by the clock of Now.
+type Span struct{ From, To time.Duration }
+
+var began = time.Now()
+
+// Now returns the age of this process. Unlike a time.Time, that stays monotonic in JSON.
+func Now() time.Duration { return time.Since(began) + 1 } // never the zero of an unset Span
+
+// Since returns the span from a value of Now until now.
+func Since(from time.Duration) Span { return Span{from, Now()} }
+
+// IsNetworkError reports whether an error reads like that of a peer of a node that is gone. Only its text
+// survives a call on a node, or an assertion library.
+func IsNetworkError(text string) bool {
+	return containsAny(text, "connection refused", "connection reset", "broken pipe", "i/o timeout", "EOF", "no route to host",
+		"use of closed network connection", "deadline exceeded", "actively refused", "forcibly closed")
+}
+
+// SaysUnanswered reports whether a message may say no more than that a node has not answered.
+func SaysUnanswered(text string) bool {
+	return IsNetworkError(text) || containsAny(text, "[DIST-NODE-", "Unavailable", "Bad Gateway", "server closed", "bad connection", "Condition never satisfied")
+}
+
+func containsAny(text string, phrases ...string) bool {
+	return slices.ContainsFunc(phrases, func(phrase string) bool { return strings.Contains(text, phrase) })
+}

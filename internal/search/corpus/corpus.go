@@ -1,0 +1,153 @@
+// Package corpus keeps the saved plans of a test, as testdata/fuzz keeps the inputs of a fuzz test. The files
+// belong to the user: nothing here loses what somebody has written into one.
+package corpus
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/shrink"
+)
+
+// Root is the directory of all the plans of a package, relative to that.
+var Root = filepath.Join("testdata", "dist")
+
+// maxName is the longest name that file systems take, in bytes.
+const maxName = 255
+
+// Dir returns the directory of a test's plans, relative to its package.
+// A subtest has one within its parent's. Characters
+// that some file system or a module's zip file would refuse are escaped, and a name that is too long ends in a hash.
+func Dir(test string) string {
+	dir := Root
+	for part := range strings.SplitSeq(test, "/") {
+		var b strings.Builder
+		for i, r := range part {
+			if unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("_-+=,#()", r) || r == '.' && i > 0 && i < len(part)-1 {
+				b.WriteRune(r)
+			} else {
+				fmt.Fprintf(&b, "%%%02X", r)
+			}
+		}
+		name := b.String()
+		if len(name) > maxName {
+			sum := sha256.Sum256([]byte(part))
+			name = fmt.Sprintf("%s~%x", strings.ToValidUTF8(name[:maxName/4], ""), sum[:8])
+		}
+		dir = filepath.Join(dir, name)
+	}
+	return dir
+}
+
+// A Corpus is the plans of one test.
+type Corpus struct {
+	Base string // absolute: what Dir and the paths of entries are relative to
+	Dir  string
+}
+
+// An Entry is one file of a Corpus.
+type Entry struct {
+	faultplan.File
+	Path string
+	Err  error // why it is no valid plan, with the line and the remedy
+
+	written string // the Sum of what this process has last written to it
+	tries   int    // that the user has chosen; 0 if none
+}
+
+// Name returns the name of the entry's subtest, as package testing spells it.
+func (e *Entry) Name() string {
+	return strings.ReplaceAll(strings.TrimSuffix(filepath.Base(e.Path), ".json"), " ", "_")
+}
+
+// Edited reports whether a user may have written more of the file than "known".
+func (e *Entry) Edited() bool { return e.Checksum != e.Sum() }
+
+// List reads all plans. Any file counts, so that a renamed plan is not silently dropped, except hidden files,
+// backups and notes in Markdown.
+func (c Corpus) List() (all []*Entry, err error) {
+	files, err := os.ReadDir(c.abs(c.Dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, f := range files {
+		if name := f.Name(); !f.IsDir() && name[0] != '.' && !strings.HasSuffix(name, "~") && !strings.HasSuffix(name, ".md") {
+			all = append(all, c.read(filepath.Join(c.Dir, name)))
+		}
+	}
+	return all, err
+}
+
+func (c Corpus) abs(path string) string { return filepath.Join(c.Base, path) }
+
+func (c Corpus) read(path string) *Entry {
+	dir, name := filepath.Split(path)
+	file, err := faultplan.Read(os.DirFS(c.abs(dir)), name)
+	if err != nil {
+		err = fmt.Errorf("%s%w", dir, err) // which begins with the name
+	}
+	return &Entry{File: file, Path: path, Err: err}
+}
+
+// Add saves a plan in a new file.
+func (c Corpus) Add(file faultplan.File) (*Entry, error) {
+	file.Checksum = file.Sum()
+	name := faultplan.File{Plan: file.Plan, Identity: file.Identity}.Sum()
+	e := &Entry{File: file, Path: c.unused(filepath.Join(c.Dir, name), ".json"), written: file.Checksum}
+	if err := file.Write(c.abs(e.Path)); err != nil {
+		return nil, err
+	}
+	return e, nil
+}
+
+// unused returns a path that no file has: stem and suffix, with a number between them if need be.
+func (c Corpus) unused(stem, suffix string) string {
+	path := stem + suffix
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(c.abs(path)); err != nil {
+			return path
+		}
+		path = fmt.Sprintf("%s-%d%s", stem, n, suffix)
+	}
+}
+
+// Update replaces the plan of an entry with a better one for the same failure. It reads the file again, and
+// keeps its mark. Of a file that is Edited it also keeps the note and the tries, and makes a backup first, whose
+// path it returns. It leaves a file alone that has become malformed.
+func (c Corpus) Update(e *Entry, file faultplan.File) (backup string, err error) {
+	now := c.read(e.Path)
+	if errors.Is(now.Err, fs.ErrNotExist) {
+		now = e
+	} else if now.Err != nil {
+		return "", now.Err
+	} else if now.Edited() && now.Sum() != e.written {
+		if now.Tries != shrink.UnmeasuredTries {
+			e.tries = now.Tries
+		}
+		backup = c.unused(e.Path, "~")
+		if err := now.Write(c.abs(backup)); err != nil {
+			return "", err
+		}
+	}
+	if now.Known != "" {
+		file.Known, file.Identity = now.Known, now.Identity
+	}
+	if now.Edited() {
+		file.Failure, file.Tries = now.Failure, cmp.Or(e.tries, file.Tries)
+	} else {
+		file.Checksum = file.Sum()
+	}
+	if err := file.Write(c.abs(e.Path)); err != nil {
+		return backup, err
+	}
+	e.File, e.written = file, file.Sum()
+	return backup, nil
+}

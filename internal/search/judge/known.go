@@ -1,0 +1,38 @@
+package judge
+
+import (
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+// unexplained returns a failure for each thing that a trial has reported, unless that is known, or is the
+// consequence of a known crash.
+func unexplained(r trial.Result, known finding.Set) (rest []trial.Failure) {
+	for _, f := range r.Failures {
+		for _, m := range append([]trial.Meaning{f.Meaning}, f.Also...) {
+			explains := func(e trial.Exit) bool { return KnownCrash(e, known) && during(m.Unanswered, e.Down) }
+			if !known.Has(m.Identity) && !slices.ContainsFunc(r.Exits, explains) {
+				f.Meaning = m
+				rest = append(rest, f)
+			}
+		}
+	}
+	return rest
+}
+
+// KnownCrash reports whether an exit would fail its trial if it were not known.
+func KnownCrash(e trial.Exit, known finding.Set) bool {
+	_, fails := Exit(e)
+	return fails && known.Has(e.Failure.Identity)
+}
+
+// noticeTime is how long after a node's clients dist may learn of its exit.
+const noticeTime = time.Second
+
+// during reports whether a node was down at some time during a wait.
+func during(wait, down finding.Span) bool {
+	return wait != finding.Span{} && down.From <= wait.To+noticeTime && (down.To == 0 || wait.From < down.To)
+}

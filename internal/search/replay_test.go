@@ -1,0 +1,40 @@
+package search
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/faultplan"
+)
+
+func TestReplayTriesNeighbors(t *testing.T) {
+	for want, step := range map[string]faultplan.Step{
+		"[4 5 3 4 6 2 4 4]": {Args: fault.Args{At: 4}},
+		"[1 2 3 1 4 5 1 1]": {Args: fault.Args{At: 1}},
+		"[0 0 0 0 0 0 0 0]": {},
+	} {
+		r := NewReplay(faultplan.Plan{Steps: []faultplan.Step{step}})
+		var got []int64
+		for range 8 {
+			s, _ := r.Next()
+			at := s.Plan.Steps[0].Args.At
+			got = append(got, at)
+			if (s.Change == "") != (at == step.Args.At) {
+				t.Errorf("a try at %d for %d says %q", at, step.Args.At, s.Change)
+			}
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("got %v, want %s", got, want)
+		}
+	}
+
+	const site = "kv.fill: before mu.Lock(), called by kv.get"
+	r := NewReplay(faultplan.Plan{Steps: []faultplan.Step{{Sites: []string{site}}}})
+	for _, want := range [][]string{{site}, {"kv.fill, called by kv.get", "kv.get"}, {"kv.fill, called by kv.get"}, {site}} {
+		if s, _ := r.Next(); !slices.Equal(s.Plan.Steps[0].Sites, want) {
+			t.Errorf("got %q, want %q", s.Plan.Steps[0].Sites, want)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+// Package source finds and reads the source files that stack traces name, with or without -trimpath. What it
+// reads is no input of Go's test cache. Sources are optional, so errors yield empty results.
+package source
+
+import (
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/gotest/untracked"
+)
+
+var files sync.Map // of []string, by the name in the trace
+
+// Lines returns those of a file, by its name in a stack trace; nil if it cannot be found. It reads each file
+// once, and not at all if that has been edited since this process began: its lines may have moved.
+func Lines(file string) []string {
+	if lines, ok := files.Load(file); ok {
+		return lines.([]string)
+	}
+	var lines []string
+	if path := here().find(file); path != "" && !isEdited(path) {
+		lines = strings.Split(string(untracked.ReadFile(path)), "\n")
+	}
+	files.Store(file, lines)
+	return lines
+}
+
+// WorkDir is the directory in which this process began. A test may change it later.
+var WorkDir, _ = filepath.Abs(".")
+
+var here = sync.OnceValue(func() *tree { return newTree(WorkDir) })
+
+// PackageDir returns the directory of a package in the repository around WorkDir; "" if it is not there.
+func PackageDir(importPath string) string { return here().inModule(importPath) }
+
+var began = time.Now()
+
+// isEdited ignores a time in the future, which is that of another machine's clock.
+func isEdited(path string) bool {
+	modified := untracked.ModTime(path)
+	return modified.After(began) && modified.Before(time.Now())
+}
