@@ -26,9 +26,10 @@ type exits struct {
 
 // A process is the latest one of a node.
 type process struct {
-	exit    *exit // nil while it runs
-	waiters int   // that expect its exit
-	serving int   // functions that are starting on it
+	exit    *exit   // nil while it runs
+	unbegun []*exit // see execute.Nodes
+	waiters int     // that expect its exit
+	serving int     // functions that are starting on it
 }
 
 // An exit is a trial.Exit that may yet learn more.
@@ -94,7 +95,7 @@ func (x *exits) Restarting(ctx context.Context, node string, damaged bool) (done
 		e := p.exit
 		if e == nil || e == earlier || p == before && !e.Start { // the op has not got as far as a start
 			e = &exit{Exit: trial.Exit{Node: node, Cause: trial.NotReady, Moment: x.moment, Down: finding.Span{From: finding.Now()}}}
-			x.all = append(x.all, e)
+			x.all, p.unbegun = append(x.all, e), append(p.unbegun, e)
 		}
 		e.failedToStart(err, damaged, ctx.Err())
 	}
@@ -149,6 +150,16 @@ func (x *exits) Exit(node string) trial.Exit {
 		return e.Exit
 	}
 	return trial.Exit{}
+}
+
+// Unbegun implements execute.Nodes.
+func (x *exits) Unbegun(node string) (all []trial.Exit) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, e := range x.process(node).unbegun {
+		all = append(all, e.Exit)
+	}
+	return all
 }
 
 // Leased implements lease.Witness.

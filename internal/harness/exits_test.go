@@ -109,3 +109,15 @@ func TestStartWhoseContextHasEnded(t *testing.T) {
 		}
 	}
 }
+
+func TestUnbegunRestart(t *testing.T) {
+	x := crashed()
+	x.Restarting(t.Context(), "a", false)(context.DeadlineExceeded)
+	if got := x.Unbegun("a"); len(got) != 1 {
+		t.Errorf("after a restart has timed out in its build: %+v", got)
+	}
+	x.Spawned("a")
+	if got := x.Unbegun("a"); got != nil {
+		t.Errorf("after another has worked: %+v", got)
+	}
+}

@@ -151,10 +151,13 @@ func (x *Executor) act(s *step, nodes []string) {
 
 // do calls the action for a node.
 func (c *actionCall) do(node string) error {
-	x, began := c.x, time.Now()
+	x, began, unbegun := c.x, time.Now(), make(map[string]int)
+	for _, node := range c.up {
+		unbegun[node] = len(x.Nodes.Unbegun(node))
+	}
 	err := c.call("action "+c.name, func(ctx context.Context) error { return x.Actions[c.name](ctx, node) })
 	if err == nil {
-		err = c.failedStart()
+		err = c.failedStart(unbegun)
 	}
 	if err != nil {
 		x.excuse(excuse.ActionError, c.name, err)
@@ -165,12 +168,15 @@ func (c *actionCall) do(node string) error {
 	return err
 }
 
-// failedStart returns an error if the action has left a node down that it could not start. It has then not
-// succeeded, even if it has ignored that error, as the code of an ordinary test may.
-func (c *actionCall) failedStart() error {
+// failedStart returns an error if the action could not start a node. It has then not succeeded, even if it has
+// ignored that error, as the code of an ordinary test may. before counts each node's earlier Unbegun restarts.
+func (c *actionCall) failedStart(before map[string]int) error {
 	for _, node := range c.up {
 		if e := c.x.Nodes.Exit(node); e.Start {
 			return fmt.Errorf("%s did not start: %s", node, e.Summary)
+		}
+		if all := c.x.Nodes.Unbegun(node); len(all) > before[node] {
+			return fmt.Errorf("%s was not restarted: %s", node, all[len(all)-1].Summary)
 		}
 	}
 	return nil

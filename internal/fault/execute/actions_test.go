@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/trial"
 )
 
 // worksOn returns an action that notes its calls, and fails except on some nodes.
@@ -108,4 +109,15 @@ func TestUnprovenActionsAreTriedAfterHealing(t *testing.T) {
 			w.want("steps of the plan", r.Reached, fmt.Sprint(test.steps))
 		})
 	}
+}
+
+func TestRestartThatNeverBeganIsNoHit(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.Actions = map[string]NodeFunc{"compact": w.worksOn("compact", names...), "upgrade": func(context.Context, string) error {
+			w.unbegun = append(w.unbegun, trial.Exit{Summary: "the build timed out"})
+			return nil
+		}}
+		r := w.replay(`{"kind":"action","action":"upgrade","nodes":["a1"]},{"healed":true,"kind":"action","action":"compact","nodes":["a1"]}`)
+		w.want("hits", r.Hits, "map[compact:1 upgrade:0]")
+	})
 }

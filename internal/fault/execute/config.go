@@ -50,6 +50,8 @@ type Nodes interface {
 	PID(node string) int
 	// Exit returns that of the latest process; the zero Exit while that runs.
 	Exit(node string) trial.Exit
+	// Unbegun returns the restarts that have failed before they could end the latest process, as in a build.
+	Unbegun(node string) []trial.Exit
 	// Expect says that the exit of the current process is expected, if it comes before done.
 	Expect(node string) (done func())
 	// Crashed reports whether the node is down after an exit that decides the trial, unless the test

@@ -35,6 +35,7 @@ type world struct {
 	events   []string // of the test's functions
 	failures []string
 	listings int
+	unbegun  []trial.Exit // of any node; only actions use it
 }
 
 type fakeNode struct {
@@ -205,6 +206,8 @@ func (w *world) Crashed(node string) bool {
 }
 
 func (w *world) Exit(string) trial.Exit { return trial.Exit{} }
+
+func (w *world) Unbegun(string) []trial.Exit { return w.unbegun }
 
 func (w *world) Confirm(node string) {
 	w.note("confirm " + node)
