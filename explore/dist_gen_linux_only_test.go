@@ -42,6 +42,7 @@ func init() {
 			{Name: "TestTrialsWaitForCapacity", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialArtifacts", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTrialCountsMisses", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestKnownCrashEndsWaits", Requirement: requirement.Requirement{Nodes: 1}},
 		},
 	})
 	runtime.Func("github.com/distkit/dist/explore.connect", connect)         // undefined? run: go generate

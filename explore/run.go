@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -82,6 +83,7 @@ func Run(t testing.TB, body func(t *T)) {
 	if !e.blocked {
 		sub("search", e.search)
 	}
+	e.reviewMarks()
 	// Tools such as gotestsum rerun only the subtests that have failed, and another search may well pass.
 	for _, p := range e.added {
 		sub(p.Name(), func(t testing.TB) {
@@ -95,7 +97,7 @@ func Run(t testing.TB, body func(t *T)) {
 	case selected == 0 && strings.Contains(testflag.Value("run"), top):
 		t.Errorf("explore.Run: nothing was tested: -run and -skip select none of the subtests of %s: %s", t.Name(), strings.Join(names, ", "))
 	case selected == skips && !t.Failed():
-		t.Skip("explore: no trial ran to completion")
+		t.Skip("explore: every trial was skipped, or had a known failure")
 	}
 }
 
@@ -120,6 +122,7 @@ type exploration struct {
 	searcher *search.Searcher
 
 	marks   []*corpus.Entry          // the plans of known failures
+	struck  sync.Map                 // has the marks whose failure some trial has had
 	replays map[string]*search.Tally // by the path of the plan
 	added   []*corpus.Entry          // the plans of the failures that this call has found
 	blocked bool                     // a search would only repeat what a replay has reported
@@ -146,14 +149,16 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	}
 	test := newTest(t, body)
 	test.Instrumented = s.instrumented
-	run := func(ctx context.Context, spec trial.Spec, enter func(trial.Phase)) trial.Result {
-		spec.Keep = s.keep && !spec.Replay
-		return test.Run(ctx, spec, enter)
-	}
 	e := &exploration{
 		settings: s, test: t, replays: make(map[string]*search.Tally),
 		corpus:   corpus.Corpus{Base: source.WorkDir, Dir: filepath.Join(packageHome().dir, corpus.Dir(name))},
-		searcher: &search.Searcher{Runner: run, Parallel: s.parallel, Overloaded: load.Overloaded},
+		searcher: &search.Searcher{Parallel: s.parallel, Overloaded: load.Overloaded},
+	}
+	e.searcher.Runner = func(ctx context.Context, spec trial.Spec, enter func(trial.Phase)) trial.Result {
+		spec.Keep = s.keep && !spec.Replay
+		r := test.Run(ctx, spec, enter)
+		e.noteStruck(r)
+		return r
 	}
 	if s.adaptive {
 		e.searcher.Parallel, e.searcher.Most = 1, s.parallel

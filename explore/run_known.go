@@ -11,6 +11,8 @@ import (
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -32,23 +34,44 @@ func (e *exploration) skipKnown(t testing.TB, p *corpus.Entry, o search.Outcome)
 	case !p.Identity.Covers(id): // it has had both
 	case p.Identity.Signature != id.Signature:
 		t.Logf("explore: the signature in %s is that of an earlier release, and may not survive edits: to renew it, replace it with %s", p.Path, identityFields(id))
-	case p.Identity.Detail != id.Detail:
-		t.Logf("explore: %s: to narrow it, add %s", breadth(id), identityFields(finding.Identity{Detail: id.Detail}))
+	case p.Identity.Detail != id.Detail, !p.Identity.HasCode() && id.HasCode():
+		t.Logf("explore: %s: to narrow it, write %s", breadth(id), identityFields(id))
 	}
 	scope.Skipped(t.Name(), "the failure of a saved plan is known")
-	t.Skipf("explore: %s is a known failure: %s", p.Path, inert.Line(p.Known))
+	t.Skipf("explore: %s is a known failure: %s\n%s", p.Path, inert.Line(p.Known), oneLine(o.Failure))
 }
 
-// obsoleteMark returns the advice on a marked plan that has passed.
-func obsoleteMark(p *corpus.Entry) string {
-	evidence := plural.Either(p.Tries, "try", "tries") + " passed"
-	if p.Repeats != "" {
-		evidence += "; it used to fail " + inert.Line(p.Repeats) + " times"
+// noteStruck records which known failures a trial has had. Trials call it concurrently.
+func (e *exploration) noteStruck(r trial.Result) {
+	for _, m := range e.marks {
+		if r.Has(m.Identity) {
+			e.struck.Store(m, true)
+		}
 	}
-	return fmt.Sprintf(`%s no longer fails (%s), so its mark can go: remove "known", which would hide the bug if it came back`, p.Path, evidence)
 }
 
-// breadth says how much a mark without a detail hides.
+// reviewMarks says of each marked plan that has passed whether its mark can go. It follows all trials.
+func (e *exploration) reviewMarks() {
+	say := e.live(e.test)
+	for _, m := range e.marks {
+		r := e.replays[m.Path]
+		if r == nil {
+			continue
+		}
+		_, struck := e.struck.Load(m)
+		switch verdict, _ := r.Verdict(); {
+		case verdict != judge.Passed:
+		case struck:
+			say("%s passes, but other trials still have its failure: keep its mark", m.Path)
+		case m.IsRare() || r.Untried > 0:
+			say(`%s passes, but may have missed its failure: remove "known" if a search no longer hits that`, m.Path)
+		default:
+			say(`%s no longer fails (%s passed), so its mark can go: remove "known", which would hide the bug if it came back`, m.Path, plural.Either(r.Trials(), "try", "tries"))
+		}
+	}
+}
+
+// breadth says how much a mark without a detail or statements hides.
 func breadth(id finding.Identity) string {
 	return fmt.Sprintf(`"known" in this plan hides every failure with the signature %q`, id.Signature)
 }
@@ -65,12 +88,21 @@ func (e *exploration) compareWithMarks(f *discovery) {
 	}
 	f.note("no plan marks this failure: %s", id.Title())
 	for _, m := range e.marks {
+		_, struck := e.struck.Load(m)
+		switch {
+		case m.Identity.Broad().Covers(id):
+			f.note(`%s differs only in its detail (%s): if that is mere data, remove its "detail", and delete this plan`, m.Path, m.Identity.Detail)
+		case struck || e.replays[m.Path] == nil:
 		// An edit of the check, a new name of its function, or a new release may have changed its identity.
-		if r := e.replays[m.Path]; r != nil && (r.End == nil || !r.End.Has(m.Identity)) {
-			f.note("%s did not have its known failure (%s): if this is the same bug, renew that mark: move its \"known\" to this plan, and delete it", m.Path, m.Identity.Title())
+		case m.Identity.Signature == id.Signature:
+			f.note("%s did not have its known failure, which was at %q, not at %q: %s", m.Path, m.Identity.Code, id.Code, renewal)
+		default:
+			f.note("%s did not have its known failure (%s): %s", m.Path, m.Identity.Title(), renewal)
 		}
 	}
 }
+
+const renewal = `if this is the same bug, renew that mark: move its "known" to this plan, and delete it`
 
 // identityFields returns an identity as a plan has it.
 func identityFields(id finding.Identity) string {

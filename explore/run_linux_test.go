@@ -71,6 +71,11 @@ func TestSubject(t *testing.T) {
 			t.Error("first")
 		case "hangs":
 			<-t.Context().Done()
+		case "new choices":
+			cache, sync := explore.Choose(t, true, false), explore.Choose(t, "never", "sometimes", "always")
+			if os.Getenv("BUGGY") == fmt.Sprint(cache, " ", sync) {
+				t.Errorf("lost with %s", sync)
+			}
 		case "another bug":
 			t.Fatal("unrelated")
 		case "skips":
@@ -359,4 +364,24 @@ func TestRunSavesOnePlanForEachFailure(t *testing.T) {
 	if plans := s.plans(); len(plans) != 1 {
 		t.Errorf("saved %q", plans)
 	}
+}
+
+func TestRunTriesNewChoices(t *testing.T) {
+	s := newSubject(t)
+	s.save("large.json", planOfLarge)
+	s.run("new choices", `large.json: 6 trials.*adapted: the plan has no choice for cache, sync :=.*\nPASS\n`, "-test.v")
+	for _, buggy := range []string{"true always", "false always", "true never", "false never"} {
+		s.run("new choices", `the saved plan fails.*adapted: `, "BUGGY="+buggy)
+	}
+}
+
+func TestRunKeepsMarkOfLiveBug(t *testing.T) {
+	s := newSubject(t)
+	rare := strings.NewReplacer("large", "small", `"seed"`, `"signature": "a check failed: too large, in the test", "repeats": "0 of 9", "seed"`).Replace(planOfLarge)
+	s.save("rare.json", rare)
+	s.run("large fails", `no plan was saved.*replay: DIST_SEED`, "DIST_EXPLORE=4m")
+	s.save("rare.json", strings.Replace(rare, "{", `{"known": "why",`, 1))
+	s.run("passes", `may have missed its failure`)
+	s.save("large.json", planOfLarge)
+	s.run("large fails", `keep its mark`)
 }

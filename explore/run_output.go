@@ -153,9 +153,9 @@ func otherDiagnoses(all []trial.Diagnosis, shown string) (lines string) {
 // of two different crashes are alike.
 func oneLine(f trial.Failure) string {
 	if f.Cause == "" {
-		return excerpt.FirstLine(f.Text)
+		return f.Line()
 	}
-	return excerpt.FirstLine(f.Text) + ": " + diagnostics.Printable(excerpt.FirstLine(f.Cause))
+	return f.Line() + ": " + diagnostics.Printable(excerpt.FirstLine(f.Cause))
 }
 
 // stepLines returns a numbered line, after a newline, for each step. nodes and results may be nil.

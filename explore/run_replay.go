@@ -72,9 +72,6 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 	default:
 		e.blocked = e.blocked || verdict == judge.Unusable
 		conclude(t, r, verdict, reason, logf(t), "replayed "+p.Path+": "+r.Counts()+r.IdleSteps(p.Steps))
-		if verdict == judge.Passed && p.Known != "" {
-			e.live(t)("%s", obsoleteMark(p))
-		}
 	}
 }
 
@@ -86,12 +83,14 @@ func (e *exploration) replay(ctx context.Context, t testing.TB, p *corpus.Entry)
 	s := e.searcher
 	known, progress, began := s.Known, s.Progress, time.Now()
 	defer func() { s.Known, s.Progress = known, progress }()
+	goal := search.Goal{Tries: p.Tries, MayMiss: len(p.Steps) == 0, Expected: p.Known != ""}
 	if p.Known == "" { // one anomaly can have two causes, and nobody has accepted this plan's
+		goal.Own = p.Identity
 		s.Known = slices.DeleteFunc(slices.Clone(known), func(id finding.Identity) bool { return p.Identity.Signature == "" || id.Covers(p.Identity) })
 	}
-	r := search.NewTally(search.Goal{Tries: p.Tries, MayMiss: len(p.Steps) == 0, Expected: p.Known != ""})
+	r := search.NewTally(goal)
 	s.Progress = func(stalled []trial.Phase) {
-		e.live(t)("replaying %s: elapsed: %v, %d of %s%s", p.Path, time.Since(began).Round(time.Second), r.Trials(), plural.Either(p.Tries, "try", "tries"), activities(stalled))
+		e.live(t)("replaying %s: elapsed: %v, %d of %s%s", p.Path, time.Since(began).Round(time.Second), r.Trials(), plural.Either(r.Tries(), "try", "tries"), activities(stalled))
 	}
 	s.Run(ctx, search.NewReplay(p.Plan), r)
 	e.replays[p.Path] = r

@@ -12,7 +12,6 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/shrink"
-	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -25,16 +24,21 @@ func (e *exploration) keep(ctx context.Context, t testing.TB, f *discovery) {
 		return
 	}
 	if twin := e.twin(ctx, t, f); twin != nil {
-		f.note("no plan was saved, because %s has the same failure", twin.Path)
-		f.command = e.command(twin.Name())
+		f.note("no plan was saved, because %s has the same failure: to get a new one, delete that", twin.Path)
+		if !twin.IsRare() {
+			f.command = e.command(twin.Name())
+		}
 		return
 	}
 	e.save(f, shrink.Result{Plan: f.plan, Tries: shrink.UnmeasuredTries})
+	if id := f.failure.Failure.Identity; id.Code != nil && !id.HasCode() {
+		f.note("the failure's statement is not known (is its source missing, or edited since this run began?), so %s", breadth(id))
+	}
 	e.improve(ctx, t, f)
 }
 
-// twin returns a saved plan that reproduces a failure, or nil. One that has its identity and passes is no twin:
-// that is the test of an earlier bug with the same symptom.
+// twin returns a saved plan that reproduces a failure, or nil. One that used to have it reliably, and now passes,
+// is no twin: that is the test of an earlier bug with the same symptom.
 func (e *exploration) twin(ctx context.Context, t testing.TB, f *discovery) *corpus.Entry {
 	isAlike := func(p *corpus.Entry) bool { return p.Identity.Covers(f.failure.Failure.Identity) }
 	if i := slices.IndexFunc(e.added, isAlike); i >= 0 {
@@ -45,7 +49,11 @@ func (e *exploration) twin(ctx context.Context, t testing.TB, f *discovery) *cor
 		if !isAlike(p) {
 			continue
 		}
-		if r := e.replay(ctx, t, p); r.End != nil && r.End.Has(p.Identity) {
+		if p.IsRare() {
+			return p
+		}
+		r := e.replay(ctx, t, p)
+		if r.End != nil && r.End.Has(p.Identity) {
 			return p
 		}
 		f.note("%s was saved for such a failure, but does not reproduce this one", p.Path)
@@ -115,7 +123,7 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 // save writes the plan of a discovery, in place of the one that it had.
 func (e *exploration) save(f *discovery, best shrink.Result) {
 	failure := f.failure.Failure
-	file := faultplan.File{Plan: best.Plan, Tries: best.Tries, Unshrunk: !best.Finished, Failure: excerpt.FirstLine(failure.Text), Identity: failure.Identity}
+	file := faultplan.File{Plan: best.Plan, Tries: best.Tries, Unshrunk: !best.Finished, Failure: failure.Line(), Identity: failure.Identity}
 	if best.Broad {
 		file.Identity = failure.Broad()
 	}

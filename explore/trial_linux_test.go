@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
@@ -545,5 +546,26 @@ func TestTrialCountsMisses(t *testing.T) {
 	wantOutcome(t, o, judge.Passed, "")
 	if got := fmt.Sprint(o.Hits); got != "map[disk-fail:0 kill-at:0 pause:2]" {
 		t.Errorf("the hits are %s", got)
+	}
+}
+
+// The waits behind a known crash end, and what the clients have seen until then is still checked.
+//
+//dist:nodes=1
+func TestKnownCrashEndsWaits(t *testing.T) {
+	t.Parallel()
+	crash := func(t *T) { dist.Call(t.Context(), dist.Require(t).Node(0), dieOf, "bad checksum") }
+	known := finding.Set{tryOnce(t, crash).Failure.Identity}
+	for kept, want := range map[bool]judge.Verdict{true: judge.Known, false: judge.Failed} {
+		wantOutcome(t, runTrial(t.Context(), t, trial.Spec{Name: "trial", Known: known, Discard: true}, func(t *T) {
+			h := history.New[int, int](t)
+			h.Write(1, func() (int, error) { return 0, nil })
+			crash(t)
+			if err := h.Await(1)(t.Context()); err != nil {
+				t.Errorf("await: %s", err.Error())
+			}
+			h.Stop()
+			history.Kept(h, func(int) bool { return kept })
+		}), want, "")
 	}
 }

@@ -72,7 +72,7 @@ func (h *History[In, Out]) await(ctx context.Context, n int) error {
 		defer h.run(h.clients)()
 	}
 	h.mu.Unlock()
-	for {
+	for futile := h.scope.Futile(); ; {
 		h.mu.Lock()
 		if h.more == nil {
 			h.more = make(chan struct{})
@@ -86,6 +86,8 @@ func (h *History[In, Out]) await(ctx context.Context, n int) error {
 		case <-more:
 		case <-ctx.Done():
 			return ctx.Err()
+		case <-futile.Done():
+			return finding.Futile()
 		case <-eventually.BeforeTimeout(h.t):
 			return finding.Finding{Kind: finding.Timeout}.Text("-timeout is about to expire")
 		}

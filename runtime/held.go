@@ -155,7 +155,7 @@ func (h *Held) say(node string, w nodeproto.Words) error {
 	}
 	h.recording().Print(h.Test(), text)
 	if w.Fails {
-		capture.FailVerbatim(h.t, finding.Said(w.Text, w.Origin).Text(text))
+		capture.FailVerbatim(h.t, finding.Said(w.Text, w.Checks).Text(text))
 	} else {
 		fmt.Fprintln(h.t.Output(), inert.Text(text)) // Log would name a line of ours
 	}

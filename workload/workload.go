@@ -268,6 +268,8 @@ func (w *Workload) Await(n int) func(context.Context) error {
 		ended := errors.New("the clients stopped when the test function returned")
 		defer context.AfterFunc(w.ctx, func() { cancel(ended) })()
 		late := finding.Finding{Kind: finding.Timeout}.Text("-timeout is about to expire")
+		futile := finding.Futile()
+		defer context.AfterFunc(w.scope.Futile(), func() { cancel(futile) })()
 		go func(timeout <-chan time.Time) {
 			select {
 			case <-timeout:
@@ -293,8 +295,8 @@ func (w *Workload) Await(n int) func(context.Context) error {
 			err = errors.New("Check already stopped the clients: end the faults before calling it")
 		case !w.checked && w.answers-before >= n:
 			return nil
-		case cause == late:
-			err = late
+		case cause == late, cause == futile:
+			err = cause
 		case cause == ended:
 			err, fails = fmt.Errorf("%w: %w", ended, err), false
 		default:

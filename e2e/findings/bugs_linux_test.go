@@ -2,6 +2,7 @@ package findings
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -75,6 +76,18 @@ var ways = map[string]way{
 			expect(t, b != other)
 		})
 	}},
+
+	"second check in Eventually": {strike: func(t *explore.T, _ *dist.Node, b bug) {
+		dist.Eventually(t, patience, func(t testing.TB) {
+			expect(t, false)
+			expect(t, b == marked)
+		})
+	}, alone: true},
+	"EventuallyWithT": {strike: func(t *explore.T, _ *dist.Node, b bug) { eventuallyWithT(t, b != marked, b != other) }, long: true},
+	"joined errors": {strike: func(t *explore.T, _ *dist.Node, b bug) {
+		t.Error(fmt.Errorf("verify: %w", errors.Join(marked.err(), b.err())))
+	}},
+	"named invariant": {strike: func(t *explore.T, _ *dist.Node, b bug) { t.Errorf("invariant %s is broken", string(b)) }},
 
 	"call error":            {strike: func(t *explore.T, n *dist.Node, b bug) { dist.Do(t.Context(), n, returnError, b) }},
 	"call panic":            {strike: func(t *explore.T, n *dist.Node, b bug) { dist.Do(t.Context(), n, dereference, b) }},

@@ -32,7 +32,7 @@ func TestMarkHidesOnlyItsBug(t *testing.T) {
 			switch {
 			case !strings.Contains(out, "--- "+result+": TestBugs/"+name+" "), (result == "FAIL") != (m != nil):
 				t.Errorf("%s with %q: want %s:\n%s", name, env, result, cmp.Or(own, out))
-			case m != nil && m[1] != "" && m[1] != "bugs_linux_test.go":
+			case m != nil && m[1] != "" && !strings.HasSuffix(m[1], "_test.go"):
 				t.Errorf("%s: the failure is headed by %s", name, m[1])
 			}
 		}
@@ -79,7 +79,7 @@ func (p *project) buildCopy(bugs string, flags ...string) {
 	p.write("go.mod", string(mod)+"require "+testify+"\n")
 	p.write("go.sum", string(sum))
 	p.write("bugs_linux_test.go", strings.Replace(bugs, "\tload.Assumed", "\t_ = (*dist.Node).PowerOff\n\tload.Assumed", 1)) // gives the nodes disks
-	p.write("testify_test.go", `package findings; import "github.com/stretchr/testify/require"; var noError = require.NoError`)
+	p.write("testify_test.go", realTestify)
 	p.run("go", "mod", "tidy")
 	p.run("go", "tool", "distgen")
 	p.binary = filepath.Join(p.dir, "findings.test")

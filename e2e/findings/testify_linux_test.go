@@ -15,3 +15,25 @@ func noError(t testing.TB, err error) {
 		t.FailNow()
 	}
 }
+
+func eventuallyWithT(t testing.TB, _, _ bool) { t.Skip("only the long form has testify") }
+
+// realTestify takes the place of this file in the long form.
+const realTestify = `package findings
+
+import (
+	"testing"
+
+	check "github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var noError = require.NoError
+
+func eventuallyWithT(t testing.TB, first, second bool) {
+	require.EventuallyWithT(t, func(c *check.CollectT) {
+		check.True(c, first)
+		check.True(c, second)
+	}, 10*patience, patience)
+}
+`

@@ -39,8 +39,7 @@ var Of func(diagnosis error) Blame
 // OOM killer has killed it.
 const OverLimit = "dist: the container has exceeded its memory limit"
 
-// An Origin is what the system under test, or a check of the test, has told of a failure. Package finding
-// makes an identity of it.
+// An Origin is what a node's log tells of a failure. Package finding makes an identity of it.
 type Origin struct {
 	Message  string        `json:"message,omitempty"`
 	Calls    []stack.Frame `json:"calls,omitempty"`     // innermost first; of a data race, one for each access

@@ -17,7 +17,7 @@ type Identity struct {
 	// Signature has the kind of failure, the gist of its message, and its functions:
 	// "a node exited: panic no quorum, in raft.(*Node).elect".
 	Signature string
-	// Code has the statement at which each of those functions was; "" for one whose source was not found.
+	// Code has the statement of each call in those functions; "" for one whose source was not found.
 	Code []string
 	// Detail is a symptom that may or may not belong to the failure, such as the last line of a log. It is
 	// dropped from a finding whose reruns do not repeat it.
@@ -39,6 +39,9 @@ func (id Identity) Covers(failure Identity) bool {
 	}
 	return id.Detail == "" || id.Detail == failure.Detail
 }
+
+// HasCode reports whether any statement is known.
+func (id Identity) HasCode() bool { return strings.Join(id.Code, "") != "" }
 
 // Broad returns the identity without its detail.
 func (id Identity) Broad() Identity {
@@ -78,7 +81,7 @@ func Identify(what, gist string, calls []stack.Frame) Identity {
 		names, id.Code = append(names, functionOf(f)), append(id.Code, codeOf(f))
 	}
 	if names != nil {
-		id.Signature += ", in " + strings.Join(names, " < ")
+		id.Signature += ", in " + strings.Join(slices.Compact(names), " < ")
 	}
 	return id
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -34,7 +35,11 @@ func testifyMessage(lines ...string) Message {
 
 // Users' plans have these texts. A change makes their known failures fail their tests.
 func TestIdentitiesAreStable(t *testing.T) {
-	check := func(m Message) Identity { return Identify("check", m.gist(), nil) }
+	check := func(m Message) Identity {
+		c := m.check()
+		c.Calls = nil
+		return Finding{}.Because("check", []blame.Check{c}).Identity
+	}
 	for want, all := range map[string][]Identity{
 		"a node exited: panic term is stale, in raft.(*Node).elect": {
 			exit(2, goPanic("term 7 is stale", "example.com/raft.(*Node).elect", "main.get")),
@@ -55,15 +60,20 @@ func TestIdentitiesAreStable(t *testing.T) {
 		},
 		"a node exited without naming a cause: exit status 3 (last log line: none)": {exit(3, "")},
 		"a node exited: ERROR slow disk (last log line: two leaders)":               {exit(1, "ERROR slow disk\ntwo leaders")},
+		"a node exited: open no such file (about: index)":                           {exit(1, "2026/01/02 03:04:05 open /tmp/7/index: no such file")},
 		"data race, in main.get and main.put":                                       {exit(66, race("main.get", "main.put")), exit(66, race("main.put", "main.get"))},
 
 		"check: key is lost": {
-			check(Sprintf("key %s is lost", "apple")), check(Sprintf("key %-5v is lost: %v", true, nil)), check(Sprintln(errors.New(`key "pear" is lost`))),
+			check(Sprintf("key %q is lost", "apple")), check(Sprintf("key %s is lost", "k7")), check(Sprintf("key %-5v is lost: %v", true, nil)), check(Sprintln(errors.New(`key "pear" is lost`))),
 			check(Sprintln("key 7:\n  is lost\n  and more")),
 		},
-		"check: stale": {check(Sprintf("%s", "stale"))},
-		"check: Received unexpected error no quorum": {check(testifyMessage("Received unexpected error:", "node-2: no quorum"))},
-		"check: Not equal":                           {check(testifyMessage("Not equal: ", "expected: kv.Row{Live:true}", "actual  : kv.Row{Live:false}"))},
+		"check: put not the leader":                      {check(Sprintln(errors.New(`put "k": "not the leader"`)))},
+		"check: invariant is broken (about: durability)": {check(Sprintf("invariant %s is broken", "durability"))},
+		"check: Expected nil but got no quorum":          {check(testifyMessage(`Expected nil, but got: &errors.errorString{s:"no quorum"}`))},
+		"check: Not equal (about: Balance)":              {check(testifyMessage("Not equal: ", "expected: 1", "Diff:", "--- Expected", "- Balance: (int) 1,", "+ Balance: (int) 2,"))},
+		"check: stale (about: stale)":                    {check(Sprintf("%s", "stale"))},
+		"check: Received unexpected error no quorum":     {check(testifyMessage("Received unexpected error:", "node-2: no quorum"))},
+		"check: Not equal":                               {check(testifyMessage("Not equal: ", "expected: kv.Row{Live:true}", "actual  : kv.Row{Live:false}"))},
 	} {
 		for _, id := range all {
 			if got := id.Title(); got != want {

@@ -8,39 +8,10 @@ import (
 	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/crashlog"
 	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// This file says what the identity of each kind of failure is made of.
-
-// Origin returns that of a message with which the calling goroutine fails a test.
-func (m Message) Origin() blame.Origin {
-	calls := stack.OfUser(stack.Callers())
-	if strings.Contains(m.Text, "panic") { // the error of a call may have become text
-		calls = slices.Concat(panicSite(testify.Unindent(m.Text)), calls)
-	}
-	return blame.Origin{Message: m.gist(), Calls: calls}
-}
-
-// Check returns the identity of a check of the test's own. All its calls count, because one helper may report
-// many different failures.
-func Check(o blame.Origin) Identity { return Identify("a check failed", o.Message, o.Calls) }
-
-// Said returns the meaning of a failure that a node has reported by dist.T. Its text begins with the place. o may
-// be nil.
-func Said(text string, o *blame.Origin) Finding {
-	f := Finding{Kind: Assertion}
-	if o != nil {
-		f.Identity = Check(*o)
-	}
-	place, message, _ := strings.Cut(text, ": ")
-	f.Quote = place + ": " + testify.Summary(message) // the error of the call, if it ends with Fatal
-	if SaysUnanswered(text) {
-		f.Unanswered = Since(Now())
-	}
-	return f
-}
+// This file says what the identity of each kind of failure is made of. check.go has the test's own.
 
 // Anomaly returns the finding of a checker that the calling goroutine runs. A test may check several histories,
 // so the statement that has called the checker counts.
@@ -102,6 +73,8 @@ func identifyDiagnosis(d *diagnostics.Diagnosis, k Kind) (id Identity) {
 	}
 	if o.Doubtful {
 		id.Detail = Detail("last log line", o.LastLine)
+	} else if len(o.Calls) == 0 || o.Calls[0].Line == 0 { // no statement tells one log.Fatal(err) from another
+		id.Detail = about(fileNames(o.Message))
 	}
 	id.Released = releasedExit(d, o)
 	return id

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/distkit/dist/internal/text/testify"
 )
 
 // A Span is a stretch of time, by the clock of Now.
@@ -26,9 +28,15 @@ func IsNetworkError(text string) bool {
 
 // SaysUnanswered reports whether a message may say no more than that a node has not answered.
 func SaysUnanswered(text string) bool {
-	return IsNetworkError(text) || containsAny(text, "[DIST-NODE-", "Unavailable", "Bad Gateway", "server closed", "bad connection", "Condition never satisfied")
+	return IsNetworkError(text) || testify.GaveUp(text) || containsAny(text, "[DIST-NODE-", "Unavailable", "Bad Gateway", "server closed", "bad connection")
 }
 
 func containsAny(text string, phrases ...string) bool {
 	return slices.ContainsFunc(phrases, func(phrase string) bool { return strings.Contains(text, phrase) })
+}
+
+// Futile returns the error of a wait that a known crash has ended.
+func Futile() error {
+	const text = "a node is down after a known crash"
+	return Finding{Kind: Timeout, Quote: text}.Text(text)
 }

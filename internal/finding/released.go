@@ -67,3 +67,12 @@ var executorFrames = lazy(`; faults_(actions|nodes|roles)\.go:\d+(; \w+\.go:\d+)
 
 // Saved returns a signature of that release as Identity.Released has it: without dist's own lines.
 func Saved(signature string) string { return executorFrames().ReplaceAllString(signature, "") }
+
+// WithReleased returns f with the signature that release d7a71d89 gave all that its message reports.
+func (f Finding) WithReleased(signature string) Finding {
+	f.Released, f.Also = signature, slices.Clone(f.Also)
+	for i := range f.Also {
+		f.Also[i].Released = signature
+	}
+	return f
+}

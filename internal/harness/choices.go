@@ -1,7 +1,9 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -10,7 +12,6 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/excerpt"
-	"github.com/distkit/dist/internal/text/plural"
 )
 
 // An Offer is one call of explore.Choose.
@@ -23,12 +24,13 @@ type Offer struct {
 
 // choices are those of a trial.
 type choices struct {
-	mu        sync.Mutex
-	offers    [][]string
-	drawn     []faultplan.Choice
-	unchosen  []savedChoice // of a replay, that no call has taken yet
-	unplanned []string      // the values of the calls for which a replay has drawn
-	adapted   []string
+	mu           sync.Mutex
+	offers       [][]string
+	drawn        []faultplan.Choice
+	unchosen     []savedChoice // of a replay, that no call has taken yet
+	unplanned    []string      // the values of the calls for which a replay has drawn
+	combinations int           // of those
+	adapted      []string
 }
 
 // A savedChoice is a choice of the plan that is replayed.
@@ -38,6 +40,7 @@ type savedChoice struct {
 }
 
 func (c *choices) load(s trial.Spec) {
+	c.combinations = 1
 	for i, choice := range s.Plan.Choices {
 		c.unchosen = append(c.unchosen, savedChoice{choice, i})
 	}
@@ -57,13 +60,22 @@ func (t *Trial) Choose(o Offer) int {
 
 	// Each call has its own stream, so that what Faults draws does not depend on the choices.
 	drawn := rand.New(rand.NewPCG(plan.Seed, uint64(len(c.offers)))).IntN(len(o.Names))
-	i := (drawn + t.spec.Try) % len(o.Names)
+	i := (drawn + t.spec.Try/c.combinations) % len(o.Names) // the tries count through all of them
 	if t.spec.Replay {
+		c.combinations = min(c.combinations*len(o.Names), math.MaxInt16)
 		c.unplanned = append(c.unplanned, o.Names...)
-		c.adapted = append(c.adapted, fmt.Sprintf("chose %q (1 of %s) for a new call of Choose", excerpt.FirstLine(o.Names[i]), plural.Of(len(o.Names), "value")))
+		c.adapted = append(c.adapted, fmt.Sprintf("the plan has no choice for %s: chose %q", cmp.Or(o.Code, "a call of Choose"), excerpt.FirstLine(o.Names[i])))
 	}
 	c.drawn = append(c.drawn, faultplan.Choice{Index: i, Value: o.Names[i], Code: o.Code})
 	return i
+}
+
+// isValue reports whether an argument of a message is a word that Choose has offered.
+func (c *choices) isValue(arg any) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	word, ok := arg.(string)
+	return ok && slices.ContainsFunc(c.offers, func(values []string) bool { return slices.Contains(values, word) })
 }
 
 // indexOf returns that of a saved value, or -1.
@@ -96,7 +108,7 @@ func (c *choices) report(r *trial.Result) {
 	defer c.mu.Unlock()
 	r.Offers = slices.Clone(c.offers)
 	r.Plan.Choices = slices.Concat(r.Plan.Choices, c.drawn)
-	r.Adapted = append(r.Adapted, c.adapted...)
+	r.Adapted, r.NewChoices = append(r.Adapted, c.adapted...), c.combinations
 	if len(c.unchosen) > 0 {
 		left, but := c.unchosen[0], "the test makes no such call of Choose"
 		if c.unplanned != nil {

@@ -21,7 +21,8 @@ type exits struct {
 	all     []*exit
 	latest  map[string]*process // by node
 	moment  trial.Moment
-	stalled time.Time // since when the trial has been, behind a crash; zero if it is not
+	stalled time.Time     // since when the trial has been, behind a crash; zero if it is not
+	awaited time.Duration // by awaitKnownCrash
 }
 
 // A process is the latest one of a node.

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"slices"
 	"time"
 
 	"github.com/distkit/dist/internal/search/judge"
@@ -75,4 +76,25 @@ func (x *exits) watch(stalled bool) (known bool) {
 		}
 	}
 	return known
+}
+
+// noticeTime is how long a trial waits, in all, to learn of exits that clients may have noticed first.
+const noticeTime = time.Second
+
+// awaitKnownCrash holds up a test that is about to fail for a network error, until a known crash explains that.
+// Afterwards such a crash could not be told from one that the test, or its teardown, has gone on to cause.
+func (x *exits) awaitKnownCrash() {
+	const pause = 5 * time.Millisecond
+	settled := func() bool {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		if slices.ContainsFunc(x.all, func(e *exit) bool { return e.Down.To == 0 && judge.KnownCrash(e.Exit, x.known) }) {
+			return true
+		}
+		x.awaited += pause
+		return len(x.known) == 0 || x.awaited > noticeTime
+	}
+	for !settled() {
+		time.Sleep(pause)
+	}
 }

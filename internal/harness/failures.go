@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/text/testify"
 )
 
 // This file says what a message of the trial means.
@@ -54,8 +55,12 @@ func (t *Trial) fail(at, text string, f finding.Finding, misfit *trial.Misfit) {
 	if f.Kind == finding.Timeout {
 		f.Unanswered = cmp.Or(f.Unanswered, finding.Since(finding.Now()))
 	}
+	if f.Kind != finding.Timeout && f.Unanswered != (finding.Span{}) {
+		t.exits.awaitKnownCrash()
+		f.Unanswered.To = finding.Now()
+	}
 	if f.Signature == "" {
-		f.Identity = finding.Check(finding.Message{Text: text}.Origin())
+		f.Identity = finding.OfChecks(finding.Message{Text: text}.Checks()).Identity
 	}
 	if t.transcript.fail(at, text, f, misfit) {
 		t.exits.reported(f.Diagnosis)
@@ -77,13 +82,19 @@ func (t *Trial) meaning(at string, m finding.Message) finding.Finding {
 	if ok {
 		return repeated
 	}
-	f := finding.Finding{Kind: finding.Assertion, Identity: quoted.Identity, Diagnosis: quoted.Diagnosis}
 	if quoted.Kind == finding.Violation { // two crashes differ, even if one line reports both
-		return f
+		return finding.Finding{Kind: finding.Assertion, Identity: quoted.Identity, Diagnosis: quoted.Diagnosis}
 	}
-	f.Identity = finding.Check(m.Origin())
-	f.Released = m.Released(at)
-	if quoted.Kind == finding.Timeout || finding.SaysUnanswered(m.Text) {
+	if testify.GaveUp(m.Text) { // EventuallyWithT has just reported why
+		if reason, ok := t.transcript.lastAt(at); ok {
+			return reason
+		}
+	}
+	released := m.Released(at)
+	m.Args = slices.DeleteFunc(slices.Clone(m.Args), t.choices.isValue) // which varies with the seed
+	f := finding.OfChecks(m.Checks()).WithReleased(released)
+	f.Diagnosis = quoted.Diagnosis
+	if quoted.Kind == finding.Timeout {
 		f.Unanswered = finding.Since(finding.Now())
 	}
 	return f

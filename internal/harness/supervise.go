@@ -47,26 +47,17 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 		case t.aborted.Err() == nil:
 			before := answers
 			answers = t.scope.Tally.Counts().Answers
-			t.endFutileWaits(answers > before)
+			stalled := t.scope.IsWaiting(scope.ForCondition) || t.scope.IsWaiting(scope.ForAnswers) && answers == before
+			behindKnown := t.exits.watch(stalled)
+			if behindKnown { // the trial goes on, because its checks may yet find another bug
+				t.scope.GiveUp()
+			}
 			t.abortIfDecided()
 			t.abortIfHung(&hang)
 			alive = time.Now()
 		case time.Since(alive) > abortGrace:
 			done, alive = t.start(nil), time.Now()
 		}
-	}
-}
-
-// endFutileWaits keeps the trial from sitting out a wait behind a crash. After a known one it goes on if it can,
-// because its checks may yet find another bug.
-func (t *Trial) endFutileWaits(answered bool) {
-	forCondition := t.scope.IsWaiting(scope.ForCondition)
-	switch known := t.exits.watch(forCondition || t.scope.IsWaiting(scope.ForAnswers) && !answered); {
-	case known && forCondition:
-		t.scope.GiveUp()
-	case known:
-		t.Log("", "explore: ending the trial early, because clients get no answers after a known crash")
-		t.abort(errDecided)
 	}
 }
 

@@ -157,6 +157,16 @@ func (s *transcript) find(such func(finding.Finding) bool) (_ finding.Finding, o
 	return finding.Finding{}, false
 }
 
+// lastAt returns the meaning of the latest failure, if that was at a place.
+func (s *transcript) lastAt(at string) (_ finding.Finding, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n := len(s.messages); n > 0 && s.messages[n-1].Fails && s.messages[n-1].At == at {
+		return s.findings[len(s.findings)-1], true
+	}
+	return finding.Finding{}, false
+}
+
 // last returns the messages that are kept. decisive is the number of one, from 1, or 0.
 func (s *transcript) last(decisive int) []scope.Message {
 	s.mu.Lock()

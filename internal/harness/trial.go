@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/distkit/dist/internal/excuse"
@@ -113,6 +114,7 @@ func (t *Trial) conclude(r *trial.Result) {
 	}
 	t.faults.report(r, t.spec.Replay)
 	t.choices.report(r)
+	r.Adapted = slices.Compact(slices.Sorted(slices.Values(r.Adapted)))
 	r.Artifacts = t.closeArtifacts(*r)
 	t.files.remove()
 }

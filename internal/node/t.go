@@ -14,9 +14,8 @@ import (
 
 	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/text/testify"
-
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/runtime/wire"
 )
 
@@ -44,11 +43,11 @@ type nodeT struct {
 }
 
 // fail is say for a failure.
-func (t *nodeT) fail(m finding.Message) { t.say(m.Text, new(m.Origin())) }
+func (t *nodeT) fail(m finding.Message) { t.say(m.Text, new(m.Checks())) }
 
-// say has the test's log say something, with the place of the caller. origin is nil unless it is a failure.
-func (t *nodeT) say(text string, origin *blame.Origin) {
-	place, fails := t.place()+": ", origin != nil
+// say has the test's log say something, with the place of the caller. checks is nil unless it is a failure.
+func (t *nodeT) say(text string, checks *[]blame.Check) {
+	place, fails := t.place()+": ", checks != nil
 	t.mu.Lock()
 	if fails && t.failed == "" {
 		t.failed = place + testify.Summary(text)
@@ -62,7 +61,7 @@ func (t *nodeT) say(text string, origin *blame.Origin) {
 		}
 		undelivered.Store(&text, nil)
 	}
-	body, err := wire.Marshal(nodeproto.Words{Text: text, Fails: fails, Origin: origin})
+	body, err := wire.Marshal(nodeproto.Words{Text: text, Fails: fails, Checks: checks})
 	if err == nil {
 		_, err = t.l.conn.Call(context.WithoutCancel(t.ctx), nodeproto.MethodSay, body)
 	}

@@ -23,7 +23,7 @@ func (s *Scope) Waiting(w Wait) (done func()) {
 // IsWaiting reports whether such a wait is in progress.
 func (s *Scope) IsWaiting(w Wait) bool { return s.waits[w].Load() > 0 }
 
-// futility ends the waits for a condition that are in progress.
+// futility ends the waits that are in progress.
 type futility struct {
 	mu     sync.Mutex
 	ctx    context.Context // nil until a wait asks for it
@@ -32,6 +32,9 @@ type futility struct {
 
 // Futile returns a context that ends at the next call of GiveUp.
 func (s *Scope) Futile() context.Context {
+	if s.trial == nil { // nothing gives up, and a channel must not cross bubbles of synctest
+		return context.Background()
+	}
 	f := &s.futility
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -41,7 +44,7 @@ func (s *Scope) Futile() context.Context {
 	return f.ctx
 }
 
-// GiveUp makes the current waits for a condition time out at once. Later ones get their full time.
+// GiveUp makes the current waits time out at once. Later ones get their full time.
 func (s *Scope) GiveUp() {
 	f := &s.futility
 	f.mu.Lock()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 )
@@ -22,6 +23,8 @@ type Goal struct {
 	MayMiss bool
 	// Expected says that the first known failure ends the series.
 	Expected bool
+	// Own is the failure of a saved plan without a mark. No other plan's mark excuses it.
+	Own finding.Identity
 }
 
 // ErrInterrupted is the cause of a context that Ctrl-C has ended.
@@ -32,15 +35,18 @@ const (
 	giveUpAfter = 100
 	// aloneTries is how often a search reruns timeouts. It stands still meanwhile.
 	aloneTries = 2
+	// maxNewChoices is up to how many combinations of new choices a replay adds tries.
+	maxNewChoices = 16
 )
 
 // A series is one call of Run.
 type series struct {
-	searcher *Searcher
-	strategy Strategy
-	tally    *Tally
-	began    time.Time
-	started  int
+	searcher  *Searcher
+	strategy  Strategy
+	tally     *Tally
+	began     time.Time
+	started   int
+	neighbors int // of a saved plan, that have been tried
 }
 
 // Run runs the trials of a strategy, and adds them to an empty tally, until one fails or is unusable, the
@@ -93,6 +99,10 @@ func (r *series) untilSuspect(ctx context.Context) (suspects []Outcome) {
 		return spec, ok
 	}, func(spec trial.Spec, o Outcome) bool {
 		r.strategy.Observe(spec, o)
+		r.allowForChoices(spec, o)
+		if o.Verdict == judge.Known && o.Has(r.tally.goal.Own) {
+			o.Judgment = judge.Trial(o.Result, nil)
+		}
 		if o.TimedOut {
 			suspects = append(suspects, o)
 			return true
@@ -103,6 +113,18 @@ func (r *series) untilSuspect(ctx context.Context) (suspects []Outcome) {
 		r.tally.addCutOff(o)
 	}
 	return suspects
+}
+
+// allowForChoices gives a saved plan enough tries for the calls of Choose that it lacks. Only one combination of
+// their values may be the configuration in which it was found.
+func (r *series) allowForChoices(spec trial.Spec, o Outcome) {
+	if spec.Change != "" {
+		r.neighbors++
+	}
+	if goal := &r.tally.goal; goal.Tries > 0 && o.NewChoices > 1 {
+		goal.Tries = max(goal.Tries, min(o.NewChoices, maxNewChoices)+r.neighbors)
+		r.tally.Untried = max(r.tally.Untried, o.NewChoices+r.neighbors-goal.Tries)
+	}
 }
 
 // repeatAlone replays the plans of trials that timed out, in turn and one at a time, until one fails.

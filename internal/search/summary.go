@@ -47,6 +47,9 @@ func (t *Tally) Details() string {
 	for _, change := range t.adapted.names(true) {
 		lines += line("adapted", change)
 	}
+	if t.Untried > 0 {
+		lines += line("not tried", plural.Of(t.Untried, "combination")+` of the new choices: add those that matter to "choices", or raise "tries"`)
+	}
 	for _, limit := range t.limits.names(true) {
 		lines += line("note", limit)
 	}
@@ -67,7 +70,7 @@ func (t *Tally) excuseLines(e *excuse.Excuse) string {
 	if used.count == 0 {
 		return ""
 	}
-	first := excerpt.FirstLine(used.first.Failure.Text)
+	first := used.first.Failure.Line()
 	if t.verdicts[judge.Unknown] > t.verdicts[judge.Passed] { // then it is all that explains the search's failure
 		first = strings.ReplaceAll(inert.Text(used.first.Failure.Text), "\n", "\n    ")
 	}

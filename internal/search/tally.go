@@ -13,6 +13,7 @@ type Tally struct {
 	End      *Outcome // the trial that ended the series, or nil
 	First    *Outcome // if End is a timeout that repeated alone: the trial that it repeated
 	Hurried  bool     // the series has started no more trials, because its deadline was near
+	Untried  int      // combinations of new choices that a replay has no tries for
 
 	goal        Goal
 	verdicts    [judge.Canceled]int
@@ -50,6 +51,9 @@ func (t *Tally) Trials() (n int) {
 	}
 	return n
 }
+
+// Tries returns how many a saved plan gets.
+func (t *Tally) Tries() int { return t.goal.Tries }
 
 // count adds an outcome, and reports whether the series goes on.
 func (t *Tally) count(o Outcome) bool {

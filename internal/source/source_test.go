@@ -25,6 +25,8 @@ const checks = `func check(t *testing.T) {
 	} else if stale {
 		t.Fatal("bad // or worse")
 	}
+	got, _ := read("a")
+	require.Equal(t, 1, got, "got = ")
 	verify(t)
 	verify(t)
 }`
@@ -47,6 +49,7 @@ func TestStatement(t *testing.T) {
 		`err = get() … if err != nil { … t.Fatal(err)`,
 		`if lost { … t.Fatal("bad // or worse")`,
 		`} else if stale { … t.Fatal("bad // or worse")`,
+		`got, _ = read("a") … require.Equal(t, 1, got, "got = ")`,
 		`verify(t)`,
 		`verify(t) #2`,
 	}
@@ -56,12 +59,20 @@ func TestStatement(t *testing.T) {
 		"comments":          strings.ReplaceAll(checks, "\n", " // known\n\n// if only\n"),
 		"spaces":            strings.ReplaceAll(checks, "\t", "    "),
 		"a log line":        strings.ReplaceAll(checks, "\t\tt.Fatal", "\t\tlog.Print()\n\t\tt.Fatal"),
+		"no gofmt":          strings.ReplaceAll(checks, "\t\tt.Fatal", "log.Print()\nif a { b() }\nif c {\nd()\n}\n\t\tt.Fatal"),
 		"another check":     strings.Replace(checks, "err := put()", "err := open()\n\trequire.NoError(t, err)\n\terr = put()", 1),
 		"a function before": checks + "\n" + checks,
 	} {
 		if got := statements(edited); !slices.Equal(got[len(got)-len(want):], want) {
 			t.Errorf("%s: got %q", name, got)
 		}
+	}
+}
+
+func TestDeferredCallHasNoStatement(t *testing.T) {
+	lines := []string{"\treturn", "})"}
+	if got := Statement(lines, 1) + Statement(lines, 2); got != "" {
+		t.Errorf("got %q", got)
 	}
 }
 

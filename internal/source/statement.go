@@ -9,17 +9,17 @@ import (
 )
 
 // Statement returns a text that tells a line from the others of its function, and that edits of other
-// statements leave alone; "" if there is no such line. line is from 1.
+// statements leave alone; "" if there is none. line is from 1.
 //
 // A check is often the same words again and again, so the text includes its condition, and the call whose
-// error it checks: "err = load() … if err != nil { … t.Fatal(err)". If the function has all of that twice, the
+// result it checks: "err = load() … if err != nil { … t.Fatal(err)". If the function has all of that twice, the
 // second ends in " #2". It goes by indentation, because a parser would know only Go, and weigh on every node.
 func Statement(lines []string, line int) string {
-	if line < 1 || line > len(lines) {
+	if line < 1 || line > len(lines) || exitPoint().MatchString(code(lines[line-1])) {
 		return ""
 	}
 	start := line - 1
-	for start > 0 && (indent(lines[start]) > 0 || code(lines[start]) == "") {
+	for start > 0 && !declaration().MatchString(lines[start]) {
 		start--
 	}
 	function := lines[start:line]
@@ -40,9 +40,14 @@ func lazy(pattern string) func() *regexp.Regexp {
 }
 
 var (
-	condition = lazy(`^(?:\} )?(?:if|else|elif|case|default)\b`)
-	usesErr   = lazy(`\berr\b`)
-	setsErr   = lazy(`\berr :?= `)
+	declaration = lazy(`^(?:func [(\w]|(?:var|const) .*[({]\s*$|\s*(?:pub |async |export )*(?:def|fn|function|public|private|protected|static) )`)
+	condition   = lazy(`^(?:\} )?(?:if|else|elif|case|default)\b`)
+	// result matches the usual names of what a check looks at.
+	result = lazy(`\b(?:err|got|ok|actual)\b`)
+	// assigned has a submatch for the variables that a statement sets.
+	assigned = lazy(`(\w+(?:, ?\w+)*) ?:?=[^=]`)
+	// exitPoint is where a function is while its deferred calls run. Which one it has taken is chance.
+	exitPoint = lazy(`^(?:\}[(),]*|return(?: nil| err)?)$`)
 	// literalOrComment has a submatch for a literal, in which "//" begins no comment.
 	literalOrComment = lazy(`("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|` + "`[^`]*`" + `)|/\*.*?\*/|//.*|(?:^|\s)#(?:\s.*|$)`)
 )
@@ -52,24 +57,45 @@ func describe(lines []string) string {
 	const gap = " … "
 	last := len(lines) - 1
 	text := code(lines[last])
-	for _, line := range slices.Backward(lines[:last]) {
-		if block := code(line); block != "" && indent(line) < indent(lines[last]) {
-			if condition().MatchString(block) {
-				text = block + gap + text
-			}
-			break
-		}
+	if header := enclosing(lines); condition().MatchString(header) {
+		text = header + gap + text
 	}
-	if !usesErr().MatchString(text) || setsErr().MatchString(text) {
+	name := result().FindString(literalOrComment().ReplaceAllString(text, ""))
+	if name == "" || sets(text, name) {
 		return text
 	}
 	for _, line := range slices.Backward(lines[:last]) {
-		if call := code(line); setsErr().MatchString(call) && !condition().MatchString(call) {
+		if call := code(line); sets(call, name) && !condition().MatchString(call) {
 			// A call that is inserted above may take over the declaration.
 			return strings.Replace(call, " := ", " = ", 1) + gap + text
 		}
 	}
 	return text
+}
+
+// enclosing returns the line that opens the block of the last of some lines. It skips statements and whole blocks
+// that somebody has inserted without their indentation.
+func enclosing(lines []string) string {
+	last, closed := len(lines)-1, 0
+	for _, line := range slices.Backward(lines[:last]) {
+		switch text := code(line); {
+		case indent(line) >= indent(lines[last]):
+		case text == "}":
+			closed++
+		case closed > 0:
+			closed -= strings.Count(text, "{") - strings.Count(text, "}")
+		case strings.HasSuffix(text, "{"), strings.HasSuffix(text, ":"), condition().MatchString(text) && !strings.HasSuffix(text, "}"):
+			return text
+		}
+	}
+	return ""
+}
+
+// sets reports whether some code assigns to a result.
+func sets(code, name string) bool {
+	return slices.ContainsFunc(assigned().FindAllStringSubmatch(literalOrComment().ReplaceAllString(code, `""`), -1), func(m []string) bool {
+		return slices.Contains(result().FindAllString(m[1], -1), name)
+	})
 }
 
 // maxCode is the length at which a line is cut, in characters.

@@ -15,14 +15,13 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/text/testify"
-
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/procfs"
+	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/runtime/forkexec"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/wire"

@@ -32,6 +32,8 @@ func (x *Executor) Adapt(s faultplan.Step) (_ faultplan.Step, changes []string) 
 		case caller != "" && exists(caller):
 			sites = append(sites, caller)
 			changes = append(changes, fmt.Sprintf("preempted in %s, because %s has no sites now", preempt.Brief(caller), preempt.Function(preempt.Brief(site))))
+		case site != preempt.Function(site): // not a caller that a neighbor has added
+			changes = append(changes, preempt.Function(preempt.Brief(site))+" has no sites now")
 		}
 	}
 	if sites == nil {

@@ -72,7 +72,7 @@ func (f File) Format() []byte {
 // IdentityFields returns the lines of a file that hold an identity.
 func IdentityFields(id finding.Identity) []string {
 	lines := textField("signature", id.Signature)
-	if strings.Join(id.Code, "") != "" {
+	if id.HasCode() {
 		lines = append(lines, `"code": `+oneLine(id.Code)+",")
 	}
 	return append(lines, textField("detail", id.Detail)...)

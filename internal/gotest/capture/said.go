@@ -10,11 +10,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/distkit/dist/internal/text/testify"
-
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/untracked"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/runtime/events"
 )
 

@@ -12,13 +12,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/blame"
-	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/internal/text/testify"
-
 	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/text/testify"
 )
 
 // Pauses between two tries of Eventually.
@@ -51,25 +50,37 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	if r.running != nil {
 		detail = " the last attempt has not returned" + before(r.last)
 	}
-	timeout.Identity = finding.Identify("timed out", r.failure.Message, slices.Concat(r.failure.Calls, stack.OfUser(stack.Callers())))
-	timeout.Released = goruntime.FuncForPC(reflect.ValueOf(f).Pointer()).Name() + " times out: " + finding.ReleasedGist(strings.TrimSpace(testify.Plain(r.last)))
+	released := goruntime.FuncForPC(reflect.ValueOf(f).Pointer()).Name() + " times out: " + finding.ReleasedGist(strings.TrimSpace(testify.Plain(r.last)))
+	timeout.Finding = timeout.Because("timed out", r.reasons()).WithReleased(released)
 	capture.Fatalf(t, "%v", timeout.Text("timed out after "+timeout.Within+":"+detail))
 }
 
 // A retrier makes the attempts of one Run, one at a time.
 type retrier struct {
-	t       testing.TB
-	f       func(testing.TB)
-	running *attempt     // that has not returned; nil if all have
-	last    string       // what the last one has said
-	failure blame.Origin // of its first failure
+	t        testing.TB
+	f        func(testing.TB)
+	running  *attempt      // that has not returned; nil if all have
+	last     string        // what the last one has said
+	failures []blame.Check // of that one
+}
+
+// reasons returns the checks that have kept Run from passing, with the calls that have led to Run.
+func (r *retrier) reasons() []blame.Check {
+	all, callers := r.failures, stack.OfUser(stack.Callers())
+	if all == nil { // no attempt has said why
+		all = make([]blame.Check, 1)
+	}
+	for i := range all {
+		all[i].Calls = slices.Concat(all[i].Calls, callers)
+	}
+	return all
 }
 
 // until reports whether an attempt has passed before ctx has ended.
 func (r *retrier) until(ctx context.Context) bool {
 	for pause := firstPause; ; pause = min(2*pause, mostPause) {
 		if r.running == nil {
-			r.running = &attempt{TB: r.t, ctx: ctx, over: make(chan struct{})}
+			r.running = &attempt{TB: r.t, ctx: ctx, inTrial: scope.Of(r.t).Isolated, over: make(chan struct{})}
 			go r.running.run(r.f)
 		}
 		try := r.running
@@ -90,7 +101,7 @@ func (r *retrier) until(ctx context.Context) bool {
 			return true
 		}
 		if r.last == "" || try.ctx.Err() == nil { // one that was cut off says less than the one before
-			r.last, r.failure = try.said(), try.firstFailure()
+			r.last, r.failures = try.said(), try.failures()
 		}
 		select {
 		case <-time.After(realtime.Local(pause)):
@@ -114,11 +125,12 @@ type attempt struct {
 	ctx      context.Context
 	over     chan struct{} // closed when the try has returned
 	panicked any
+	inTrial  bool // nothing else needs the identities of failures
 
 	mu     sync.Mutex
 	text   strings.Builder
 	failed bool
-	origin blame.Origin // of the first failure
+	checks []blame.Check // that have failed, each once
 }
 
 func (t *attempt) run(f func(testing.TB)) {
@@ -152,23 +164,37 @@ func (t *attempt) fail(m finding.Message) {
 	t.failWith(m)
 }
 
+// maxChecks is how many failures of one attempt are told apart.
+const maxChecks = 100
+
 func (t *attempt) failWith(m finding.Message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.failed {
-		t.failed, t.origin = true, m.Origin()
+	t.failed = true
+	if !t.inTrial {
+		return
+	}
+	for _, c := range m.Checks() {
+		isSame := func(earlier blame.Check) bool { return reflect.DeepEqual(earlier, c) }
+		if len(t.checks) < maxChecks && !slices.ContainsFunc(t.checks, isSame) {
+			t.checks = append(t.checks, c)
+		}
 	}
 }
 
-func (t *attempt) firstFailure() blame.Origin {
+func (t *attempt) failures() []blame.Check {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.origin
+	return slices.Clone(t.checks)
 }
 
 func (t *attempt) Context() context.Context { return t.ctx }
 
-func (t *attempt) Fail() { t.failWith(finding.Message{}) }
+func (t *attempt) Fail() {
+	if !t.Failed() {
+		t.failWith(finding.Message{})
+	}
+}
 
 func (t *attempt) Failed() bool {
 	t.mu.Lock()

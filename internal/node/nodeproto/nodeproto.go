@@ -73,7 +73,7 @@ type Words struct {
 	Fails  bool   // it fails the test
 	Urgent bool   // it cannot wait for the end of the test, even without -v
 
-	Origin *blame.Origin // of a failure, for dist's own use
+	Checks *[]blame.Check // that have failed, for dist's own use; a pointer keeps Words comparable
 }
 
 // An Emission is a value that a node sends to the test.

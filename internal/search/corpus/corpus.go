@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -71,6 +72,13 @@ func (e *Entry) Name() string {
 // Edited reports whether a user may have written more of the file than "known".
 func (e *Entry) Edited() bool { return e.Checksum != e.Sum() }
 
+// IsRare reports whether the plan has repeated its failure so seldom that a replay which passes says little.
+func (e *Entry) IsRare() bool {
+	var failures, runs float64
+	_, err := fmt.Sscanf(e.Repeats, "%g of %g", &failures, &runs)
+	return err == nil && math.Pow(1-failures/runs, float64(e.Tries)) > 0.05
+}
+
 // List reads all plans. Any file counts, so that a renamed plan is not silently dropped, except hidden files,
 // backups and notes in Markdown.
 func (c Corpus) List() (all []*Entry, err error) {
@@ -121,19 +129,18 @@ func (c Corpus) unused(stem, suffix string) string {
 
 // Update replaces the plan of an entry with a better one for the same failure. It reads the file again, and
 // keeps its mark. Of a file that is Edited it also keeps the note and the tries, and makes a backup first, whose
-// path it returns. It leaves a file alone that has become malformed.
+// path it returns. It fails if the file is gone, or has become malformed.
 func (c Corpus) Update(e *Entry, file faultplan.File) (backup string, err error) {
 	now := c.read(e.Path)
-	if errors.Is(now.Err, fs.ErrNotExist) {
-		now = e
-	} else if now.Err != nil {
+	if now.Err != nil {
 		return "", now.Err
-	} else if now.Edited() && now.Sum() != e.written {
+	}
+	if now.Edited() && now.Sum() != e.written {
 		if now.Tries != shrink.UnmeasuredTries {
 			e.tries = now.Tries
 		}
 		backup = c.unused(e.Path, "~")
-		if err := now.Write(c.abs(backup)); err != nil {
+		if err := c.copy(e.Path, backup); err != nil {
 			return "", err
 		}
 	}
@@ -150,4 +157,12 @@ func (c Corpus) Update(e *Entry, file faultplan.File) (backup string, err error)
 	}
 	e.File, e.written = file, file.Sum()
 	return backup, nil
+}
+
+func (c Corpus) copy(from, to string) error {
+	text, err := os.ReadFile(c.abs(from))
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(c.abs(to), text, 0o644)
 }

@@ -43,7 +43,7 @@ type Judgment struct {
 // Resembles reports whether two failures are probably the same bug. One bug may show as several anomalies, of
 // which a run has only some: replicas that have diverged do not always serve a stale read.
 func (j Judgment) Resembles(other Judgment) bool {
-	return other.Failure.Covers(j.Failure.Identity) || slices.ContainsFunc(j.symptoms, other.symptoms.Has)
+	return j.Failure.Reports(other.Failure.Identity) || slices.ContainsFunc(j.symptoms, other.symptoms.Has)
 }
 
 // Trial returns the judgment on a result. known are the failures that the user has accepted; beside one of

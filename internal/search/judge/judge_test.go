@@ -197,9 +197,8 @@ func TestConsequencesOfKnownCrash(t *testing.T) {
 	}{
 		{"the node stays down", seconds(10, 0), seconds(20, 50), false, Known},
 		{"it crashes during the wait", seconds(30, 31), seconds(20, 50), false, Known},
-		{"a client notices first", seconds(21, 0), seconds(20, 20), false, Known},
 		{"it has recovered", seconds(10, 19), seconds(20, 50), false, Failed},
-		{"it crashes later", seconds(60, 0), seconds(20, 50), false, Failed},
+		{"it crashes in the teardown", seconds(51, 0), seconds(20, 50), false, Failed},
 		{"a wrong answer", seconds(10, 0), finding.Span{}, false, Failed},
 		{"the test has ended it", seconds(10, 0), seconds(20, 50), true, Failed},
 	} {

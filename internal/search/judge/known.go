@@ -2,7 +2,6 @@ package judge
 
 import (
 	"slices"
-	"time"
 
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
@@ -29,10 +28,7 @@ func KnownCrash(e trial.Exit, known finding.Set) bool {
 	return fails && known.Has(e.Failure.Identity)
 }
 
-// noticeTime is how long after a node's clients dist may learn of its exit.
-const noticeTime = time.Second
-
 // during reports whether a node was down at some time during a wait.
 func during(wait, down finding.Span) bool {
-	return wait != finding.Span{} && down.From <= wait.To+noticeTime && (down.To == 0 || wait.From < down.To)
+	return wait != finding.Span{} && down.From <= wait.To && (down.To == 0 || wait.From < down.To)
 }

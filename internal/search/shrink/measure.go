@@ -53,12 +53,26 @@ func Measure(ctx context.Context, s *search.Searcher, failure search.Outcome, pr
 // settleDetail drops the Detail from the identity of the failure if the reruns of a candidate show it to be
 // chance. It may differ now and then, as when another thread logs a line just before the exit.
 func (k *shrinker) settleDetail(rerun *candidate) {
-	if repeated, _ := rerun.repeats(); 3*rerun.otherDetail <= repeated {
-		return
+	if repeated, _ := rerun.repeats(); 3*rerun.otherDetail > repeated {
+		k.dropDetail()
 	}
+}
+
+// doubtDetail is settleDetail for a failure that is too rare to have repeated in the first reruns.
+func (k *shrinker) doubtDetail() {
+	repeated, others := -1, 0 // the first failure is no repeat
+	for _, c := range k.candidates {
+		repeated, others = repeated+c.failures, others+c.otherDetail
+	}
+	if repeated == 0 && others >= fewRuns {
+		k.dropDetail()
+	}
+}
+
+func (k *shrinker) dropDetail() {
 	k.broad, k.failure.Failure.Identity = true, k.failure.Failure.Broad()
 	for _, c := range k.candidates {
-		c.failures += c.otherDetail
+		c.failures, c.otherDetail = c.failures+c.otherDetail, 0
 	}
 	if k.other != nil && k.other.Resembles(k.failure.Judgment) {
 		k.other = nil

@@ -12,10 +12,11 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
+func exit(lastLine string) trial.Result {
+	return simulated.Failure(finding.Finding{Kind: finding.Violation, Identity: finding.Identity{Signature: "exit", Detail: lastLine}}, "")
+}
+
 func TestMeasure(t *testing.T) {
-	exit := func(lastLine string) trial.Result {
-		return simulated.Failure(finding.Finding{Kind: finding.Violation, Identity: finding.Identity{Signature: "exit", Detail: lastLine}}, "")
-	}
 	// Each row has the last line of an exit without and with steps: "" for a pass, and "any" for chance.
 	for lines, want := range map[[2]string]string{
 		{"bye", "bye"}:     "0 steps, 3 tries, finished: true, broad: false",
@@ -42,5 +43,18 @@ func TestMeasure(t *testing.T) {
 				t.Errorf("%q: %s after %d trials, want %s", lines, got, len(m.Specs), want)
 			}
 		})
+	}
+}
+
+func TestRareFailureLosesChanceDetail(t *testing.T) {
+	m := new(simulated.System)
+	m.Behave = func(s trial.Spec, _ *rand.Rand, _ int) trial.Result {
+		if len(m.Specs) <= 6 || !hasSteps(s.Plan, 2) {
+			return trial.Result{}
+		}
+		return exit(s.Name)
+	}
+	if c, k, _ := shrinkSteps(t, m, 1, 6, exit("bye")); !k.broad || len(c.plan.Steps) != 1 || k.other != nil {
+		t.Errorf("%d steps, broad: %t, another failure: %t", len(c.plan.Steps), k.broad, k.other != nil)
 	}
 }

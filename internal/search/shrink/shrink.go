@@ -64,10 +64,9 @@ func (k *shrinker) showProgress(progress func(best Result)) (stop func()) {
 func (k *shrinker) result(c *candidate, finished bool) Result {
 	r := Result{Plan: c.plan, Finished: finished, Broad: k.broad, Recorded: c.recorded, Other: k.other}
 	r.Failures, r.Runs = c.repeats()
-	if tries := triesFor(r.Failures, r.Runs); finished {
-		r.Tries = min(tries+len(c.plan.Neighbors()), maxTries)
-	} else {
-		r.Tries = min(tries, UnmeasuredTries)
+	r.Tries = min(triesFor(r.Failures, r.Runs)+len(c.plan.Neighbors()), maxTries)
+	if !finished {
+		r.Tries = min(r.Tries, UnmeasuredTries)
 	}
 	return r
 }
@@ -245,6 +244,7 @@ func (k *shrinker) try(ctx context.Context, r round) {
 			c.failures++
 		} else if o.Verdict == judge.Failed && k.failure.Failure.Broad().Covers(o.Failure.Identity) {
 			c.otherDetail++
+			k.doubtDetail()
 		}
 		if same && !sp.Discard && c.recorded == nil {
 			c.recorded = &o

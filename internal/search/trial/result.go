@@ -11,14 +11,17 @@ import (
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/testify"
 )
 
 // A Result is all that a trial has observed. It has no verdict: package judge derives that.
 type Result struct {
 	// What the trial could have done.
-	Space   faultplan.Space // zero if it has not called Faults
-	Offers  [][]string      // the values of each call of Choose
-	LeftOut []string        // faults that it could not inject, each with the reason
+	Space      faultplan.Space // zero if it has not called Faults
+	Offers     [][]string      // the values of each call of Choose
+	NewChoices int             // the combinations of values in the calls that a replayed plan lacks
+	LeftOut    []string        // faults that it could not inject, each with the reason
 
 	// What it did.
 	Plan       faultplan.Plan   // as drawn, or as replayed
@@ -80,6 +83,17 @@ type Failure struct {
 	Cause   string    // of the diagnosis that it is about, if any
 	Message int       // its number among the trial's messages, from 1; 0 if it was not logged
 	Misfit  *Misfit   // not nil if it says that the replayed plan does not fit
+}
+
+// Line returns the first line of the failure's text. If that only introduces the rest, as that of a timeout or of
+// testify does, the reason follows.
+func (f Failure) Line() string {
+	first, rest, _ := strings.Cut(f.Text, "\n")
+	first = strings.TrimSpace(first)
+	if strings.HasSuffix(first, ":") {
+		first += " " + testify.Summary(rest)
+	}
+	return excerpt.FirstLine(first)
 }
 
 // Reports says whether the failure, or something else in its message, has an identity.

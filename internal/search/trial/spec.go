@@ -23,7 +23,7 @@ type Spec struct {
 	Known  finding.Set   // the failures that the user has accepted
 
 	// Of the replay of a saved plan.
-	Try    int    // from 0; a call of Choose that the plan lacks takes the next value in each try
+	Try    int    // from 0; selects the values for the calls of Choose that the plan lacks
 	Change string // how Plan differs from the saved one; "" if it does not
 
 	Keep    bool // its artifacts, even if it passes

@@ -7,8 +7,27 @@ import "strings"
 // error, the test and the message, of which the error and the message are new to people. The message
 // comes first, then the error in a line.
 func Plain(text string) string {
-	if !strings.Contains(text, "Error Trace:") {
+	parts := sections(text)
+	if len(parts["Error:"]) == 0 {
 		return text
+	}
+	all := parts["Error:"][0]
+	for i, line := range parts["Error:"][1:] {
+		if i > 0 {
+			all += ","
+		}
+		all += " " + strings.Replace(line, "actual  :", "actual:", 1)
+	}
+	if message := strings.Join(parts["Messages:"], " "); message != "" {
+		all = message + ": " + all
+	}
+	return all
+}
+
+// sections returns the lines of that table, by their labels.
+func sections(text string) map[string][]string {
+	if !strings.Contains(text, "Error Trace:") {
+		return nil
 	}
 	parts := make(map[string][]string)
 	label := ""
@@ -27,20 +46,7 @@ func Plain(text string) string {
 			parts[label] = append(parts[label], line)
 		}
 	}
-	if len(parts["Error:"]) == 0 {
-		return text
-	}
-	all := parts["Error:"][0]
-	for i, line := range parts["Error:"][1:] {
-		if i > 0 {
-			all += ","
-		}
-		all += " " + strings.Replace(line, "actual  :", "actual:", 1)
-	}
-	if message := strings.Join(parts["Messages:"], " "); message != "" {
-		all = message + ": " + all
-	}
-	return all
+	return parts
 }
 
 // Unindent removes the margin that testify puts before the second and later lines of an error.
