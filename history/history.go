@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/unattended"
@@ -215,7 +216,7 @@ func (c *Client[In, Out]) Read(in In, op func() (Out, error)) { c.do(in, op, fal
 //
 // Never wrap it around a timeout or a lost connection. If an anomaly depends on such an error, the
 // test fails with "not checked".
-var ErrNotDone = errors.New("not done")
+var ErrNotDone = clients.ErrNotDone
 
 // Write calls op and records it as a write. Unless its error wraps [ErrNotDone], a failed write is
 // indeterminate: it may have taken effect, or may still do so.

@@ -2,13 +2,13 @@ package workload
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/clients"
 )
 
 // An AppendClient is the adapter for a transactional database.
@@ -49,7 +49,8 @@ const (
 // transaction has at most 4 steps, and a list at most 32 elements.
 func Append(t testing.TB, c *dist.Cluster, level Isolation, dial func(*dist.Node) (AppendClient, error), opts ...Option) *Workload {
 	t.Helper()
-	return start(t, c, "append", string(level), dial, opts, func(o *options) generator { return newLists(max(4, o.clients/2)) })
+	w := clients.Workload{Name: "append", Model: string(level)}
+	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator { return newLists(max(4, o.Clients/2)) })
 }
 
 const maxSteps = 4
@@ -72,16 +73,17 @@ func newLists(active int) *lists {
 // insert a row, long ones for races to update it.
 func full(k *key) bool { return k.writes >= 4<<(k.number%4) }
 
-func (g *lists) next(r *rand.Rand, want intent, _ any) []oplog.Step {
+func (g *lists) Next(turn clients.Turn) []oplog.Step {
+	r, want := turn.Rand, turn.Want
 	steps := make([]oplog.Step, 1+r.IntN(maxSteps))
-	reads := want == onlyRead || want == mustRead
+	reads := want == clients.OnlyRead || want == clients.MustRead
 	for i := range steps {
 		// Low slots are chosen more often, for contention.
 		k := g.pick(min(r.IntN(len(g.active)), r.IntN(len(g.active)+1)), full)
 		if reads && r.IntN(3) == 0 && len(g.written) > 0 {
 			k = g.revisit(r)
 		}
-		if reads || r.IntN(2) == 0 && (want != mustWrite || i > 0) {
+		if reads || r.IntN(2) == 0 && (want != clients.MustWrite || i > 0) {
 			steps[i] = k.step(oplog.ReadList, oplog.Nil)
 		} else {
 			g.value++
@@ -91,7 +93,7 @@ func (g *lists) next(r *rand.Rand, want intent, _ any) []oplog.Step {
 	return steps
 }
 
-func (g *lists) perform(ctx context.Context, adapter any, steps []oplog.Step) (func(*oplog.Op, *oplog.Symbols), error) {
+func (g *lists) Perform(ctx context.Context, adapter any, steps []oplog.Step) (clients.Result, error) {
 	ops := make([]Op, len(steps))
 	for i, s := range steps {
 		if ops[i] = (Op{Key: g.name(s.Key), Read: s.Func == oplog.ReadList}); !ops[i].Read {
@@ -99,7 +101,7 @@ func (g *lists) perform(ctx context.Context, adapter any, steps []oplog.Step) (f
 		}
 	}
 	err := adapter.(AppendClient).Transact(ctx, ops)
-	return func(op *oplog.Op, _ *oplog.Symbols) {
+	return func(op *oplog.Op, _ *oplog.Symbols) clients.Sequel {
 		for i := range op.Steps {
 			if s := &op.Steps[i]; s.Func == oplog.ReadList {
 				s.List = make([]oplog.Value, len(ops[i].List))
@@ -108,11 +110,12 @@ func (g *lists) perform(ctx context.Context, adapter any, steps []oplog.Step) (f
 				}
 			}
 		}
+		return clients.Sequel{}
 	}, err
 }
 
-func (g *lists) done(l *oplog.Log, op *oplog.Op) {
-	g.keys.done(l, op)
+func (g *lists) Done(l *oplog.Log, op *oplog.Op) {
+	g.keys.Done(l, op)
 	if op.Outcome != oplog.OK {
 		return
 	}
@@ -136,7 +139,7 @@ func (g *lists) done(l *oplog.Log, op *oplog.Op) {
 	}
 }
 
-func (g *lists) final(string) []oplog.Step {
+func (g *lists) Final(clients.Turn) []oplog.Step {
 	if g.left == len(g.short) && len(g.unread) > 0 {
 		if time.Now().Before(g.notUntil) {
 			return nil
@@ -146,12 +149,12 @@ func (g *lists) final(string) []oplog.Step {
 	return g.readNext(oplog.ReadList)
 }
 
-func (g *lists) progress() (int, finality) {
+func (g *lists) Progress() (int, clients.Finality) {
 	switch unanswered := g.left - len(g.short); {
 	case unanswered > 0:
-		return -g.left - unanswered, unfinished
+		return -g.left - unanswered, clients.Unfinished
 	case g.left > 0:
-		return -g.left, lacking
+		return -g.left, clients.Lacking
 	}
-	return 0, finished
+	return 0, clients.Finished
 }

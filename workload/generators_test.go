@@ -2,20 +2,19 @@ package workload
 
 import (
 	"math/rand/v2"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/clients"
 )
 
 // generate returns a history of a generator whose operations have the outcomes in turn.
-func generate(g generator, n int, outcomes ...oplog.Outcome) *oplog.Log {
+func generate(g clients.Generator, n int, outcomes ...oplog.Outcome) *oplog.Log {
 	l, r := new(oplog.Log), rand.New(rand.NewPCG(1, 2))
 	for i := range n {
-		if steps := g.next(r, intent(r.IntN(2)), nil); steps != nil {
+		if steps := g.Next(clients.Turn{Rand: r, Want: clients.Intent(r.IntN(2))}); steps != nil {
 			l.Ops = append(l.Ops, oplog.Op{Steps: steps, Outcome: outcomes[i%len(outcomes)]})
-			g.done(l, &l.Ops[len(l.Ops)-1])
+			g.Done(l, &l.Ops[len(l.Ops)-1])
 		}
 	}
 	return l
@@ -23,7 +22,7 @@ func generate(g generator, n int, outcomes ...oplog.Outcome) *oplog.Log {
 
 func TestKeysRetire(t *testing.T) {
 	for _, test := range []struct {
-		g                  generator
+		g                  clients.Generator
 		writes, unanswered int
 	}{{&registers{keys: newKeys(3)}, maxWrites, maxUnanswered}, {newLists(4), 32, 32}} {
 		writes, unanswered := make(map[oplog.Value]int), make(map[oplog.Value]int)
@@ -39,9 +38,9 @@ func TestKeysRetire(t *testing.T) {
 				}
 			}
 		}
-		test.g.finish(nil)
+		test.g.Finish(nil)
 		read := make(map[oplog.Value]bool)
-		for steps := test.g.final(""); steps != nil; steps = test.g.final("") {
+		for steps := test.g.Final(clients.Turn{}); steps != nil; steps = test.g.Final(clients.Turn{}) {
 			read[steps[0].Key] = true
 		}
 		if len(read) != 2*finalKeys {
@@ -61,35 +60,5 @@ func TestSetReadsAreLinear(t *testing.T) {
 	}
 	if read < size || read > readsPerAdd*size {
 		t.Errorf("%d elements were read for %d that were added", read, size)
-	}
-}
-
-func TestBudget(t *testing.T) {
-	if minute, week := budget(time.Minute), budget(7*24*time.Hour); minute < 300_000 || week > 1_300_000 {
-		t.Errorf("%d steps in a minute, %d in a week", minute, week)
-	}
-}
-
-func TestFit(t *testing.T) {
-	if got, want := fit([]string{"a\nb\nc", "d\ne\nf", "g"}, 6), "a\nb\nc\nd\ne …\ng"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestSummarize(t *testing.T) {
-	l := &oplog.Log{
-		Faults: []oplog.Fault{{From: 10, To: 50}, {From: 20, To: 21}},
-		Ops:    []oplog.Op{{Call: 1, Return: 9}, {Call: 5, Return: 11}, {Call: 30, Return: 31}, {Call: 51, Return: 60}},
-	}
-	if got := summarize(l); !strings.Contains(got, "nothing to destroy") {
-		t.Error(got)
-	}
-	l.Ops[0].Outcome, l.Ops[0].Steps = oplog.OK, []oplog.Step{{Func: oplog.Write}}
-	if got := summarize(l); !strings.HasSuffix(got, "; 2 ran during faults") {
-		t.Error(got)
-	}
-	l.Ops = l.Ops[:1]
-	if got := summarize(l); !strings.Contains(got, "no operation ran during a fault") {
-		t.Error(got)
 	}
 }

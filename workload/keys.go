@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/clients"
 )
 
 // keys are those of Register or Append: a few active ones, which retire, and are then only read.
@@ -59,7 +60,7 @@ func (ks *keys) revisit(r *rand.Rand) *key {
 // step returns a step on a key, and counts it.
 func (k *key) step(f oplog.Func, value oplog.Value) oplog.Step {
 	s := oplog.Step{Func: f, Key: k.number, Value: value, Old: oplog.Nil}
-	if k.busy++; writes(s) {
+	if k.busy++; s.Writes() {
 		k.writes++
 		k.unanswered++
 	} else {
@@ -68,11 +69,11 @@ func (k *key) step(f oplog.Func, value oplog.Value) oplog.Step {
 	return s
 }
 
-func (ks *keys) done(_ *oplog.Log, op *oplog.Op) {
+func (ks *keys) Done(_ *oplog.Log, op *oplog.Op) {
 	for _, s := range op.Steps {
 		k := ks.all[s.Key]
 		k.busy--
-		switch wrote := writes(s) || s.Func == oplog.CASMiss; {
+		switch wrote := s.Writes() || s.Func == oplog.CASMiss; {
 		case op.Final && op.Outcome == oplog.OK:
 			ks.left--
 		case op.Final:
@@ -97,7 +98,7 @@ func (ks *keys) done(_ *oplog.Log, op *oplog.Op) {
 // finalKeys is how many of the latest keys the final read covers, and how many of the earlier ones.
 const finalKeys = 1000
 
-func (ks *keys) finish([]string) {
+func (ks *keys) Finish([]string) {
 	earlier := max(len(ks.written)-finalKeys, 0)
 	for i, n := 0, min(earlier, finalKeys); i < n; i++ {
 		ks.unread = append(ks.unread, ks.written[i*earlier/n])
@@ -116,9 +117,9 @@ func (ks *keys) readNext(f oplog.Func) []oplog.Step {
 	return []oplog.Step{k.step(f, oplog.Nil)}
 }
 
-func (ks *keys) progress() (int, finality) {
+func (ks *keys) Progress() (int, clients.Finality) {
 	if ks.left > 0 {
-		return -ks.left, unfinished
+		return -ks.left, clients.Unfinished
 	}
-	return 0, finished
+	return 0, clients.Finished
 }

@@ -4,19 +4,16 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/distkit/dist/internal/clients"
 )
 
 // An Option changes how a workload runs. An invalid one fails the test.
 type Option func(*options)
 
 type options struct {
-	clients   int
-	timeout   time.Duration
-	liveness  time.Duration
-	everyNode bool
-	noRestart bool
-	seed      uint64
-	err       error
+	driver clients.Options
+	err    error
 }
 
 const maxClients = 1000
@@ -26,7 +23,7 @@ const maxClients = 1000
 // writers per node that run only while its other writers are blocked.
 func Clients(n int) Option {
 	return func(o *options) {
-		o.clients = n
+		o.driver.Clients = n
 		o.require(n >= 1 && n <= maxClients, "Clients(%d): pass a number from 1 to %d", n, maxClients)
 	}
 }
@@ -34,7 +31,7 @@ func Clients(n int) Option {
 // Timeout sets the deadline of each operation. The default is one second.
 func Timeout(d time.Duration) Option {
 	return func(o *options) {
-		o.timeout = d
+		o.driver.Timeout = d
 		o.require(d > 0, "Timeout(%v): pass a positive duration", d)
 	}
 }
@@ -44,27 +41,24 @@ func Timeout(d time.Duration) Option {
 // trial's first write. The default is 30 seconds.
 func Liveness(limit time.Duration) Option {
 	return func(o *options) {
-		o.liveness = limit
+		o.driver.Liveness = limit
 		o.require(limit > 0, "Liveness(%v): pass a positive duration", limit)
 	}
 }
 
 // EveryNode requires every running node to serve a write and a read after healing. By default any
 // node will do, since followers and standbys may refuse.
-func EveryNode() Option { return func(o *options) { o.everyNode = true } }
+func EveryNode() Option { return func(o *options) { o.driver.EveryNode = true } }
 
 // NoRestart keeps [Workload.Check] from restarting nodes that are down, so the others must serve.
-func NoRestart() Option { return func(o *options) { o.noRestart = true } }
+func NoRestart() Option { return func(o *options) { o.driver.NoRestart = true } }
 
 // Seed seeds the clients' random choices; the operations also depend on timing. The default, or 0,
 // is the test's seed (DIST_SEED).
-func Seed(seed uint64) Option { return func(o *options) { o.seed = seed } }
+func Seed(seed uint64) Option { return func(o *options) { o.driver.Seed = seed } }
 
 func (o *options) require(ok bool, format string, args ...any) {
 	if !ok {
 		o.err = cmp.Or(o.err, fmt.Errorf(format, args...))
 	}
 }
-
-// patience is how long the final read waits for data that may only be late.
-func (o *options) patience() time.Duration { return min(5*o.timeout, o.liveness) }

@@ -2,8 +2,7 @@ package workload
 
 import (
 	"context"
-	"errors"
-	"math/rand/v2"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -11,6 +10,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/excuse"
 )
 
 // A QueueClient is the adapter for one queue. A failed Dequeue may have consumed a message, so it
@@ -29,6 +30,10 @@ type QueueClient interface {
 	// Dequeue takes a message and acknowledges it. If there is none, it returns "" well before the
 	// deadline of ctx.
 	Dequeue(ctx context.Context) (message string, err error)
+}
+
+type receiver interface {
+	Receive(ctx context.Context) (message string, ack func(context.Context) error, err error)
 }
 
 // A Guarantee is a queue's delivery guarantee for acknowledged messages. Each forbids delivering a
@@ -59,13 +64,15 @@ const (
 func Queue(t testing.TB, c *dist.Cluster, guarantee Guarantee, dial func(*dist.Node) (QueueClient, error), opts ...Option) *Workload {
 	t.Helper()
 	g := &queue{items: items{prefix: newPrefix()}, missing: make(map[oplog.Value]bool), seen: make(map[oplog.Value]bool)}
-	g.held, g.dropped, g.mayDrop = make(map[int]func(context.Context) error), make(map[oplog.Value]bool), guarantee == AtLeastOnce
+	g.stalled, g.dropped, g.mayDrop = make(map[string]bool), make(map[oplog.Value]bool), guarantee == AtLeastOnce
 	g.mayLose = guarantee == AtMostOnce || guarantee == AtMostOnceOrdered
 	consuming.Store(g.prefix, true)
 	t.Cleanup(func() { consuming.Delete(g.prefix) })
-	w := start(t, c, "queue", string(guarantee), dial, opts, func(*options) generator { return g })
+	w := start(t, c, clients.Workload{
+		Name: "queue", Model: string(guarantee), Optional: []reflect.Type{reflect.TypeFor[receiver]()}, NeedsFinalRead: true, Excuse: excuse.UnansweredDequeue,
+	}, dial, opts, func(clients.Options) clients.Generator { return g })
 	// Each unanswered dequeue excuses a lost message, so a fault must find many more than there are clients.
-	w.within(w.timeout, func() bool { return g.acked == 0 || g.backlog >= min(8*w.clients, maxBacklog/2) })
+	w.driver.Within(w.driver.Timeout, func() bool { return g.acked == 0 || g.backlog >= min(8*w.driver.Clients, maxBacklog/2) })
 	return w
 }
 
@@ -91,31 +98,45 @@ type queue struct {
 	empty    bool                 // a final dequeue that was called after that has found none
 	drained  bool                 // it was empty, with nothing left to wait for
 	notUntil time.Time            // of the next final dequeue
+	stalled  map[string]bool      // by node: a dequeue has had no answer, and no operation has had one since
 
 	// For adapters with Receive.
 	mayDrop  bool
 	received int
-	held     map[int]func(context.Context) error // by client: the ack of what it has just received; nil to drop that
-	dropped  map[oplog.Value]bool                // and not seen since
-	inFlight bool                                // the system may be waiting for an ack that will never come
+	dropped  map[oplog.Value]bool // and not seen since
+	inFlight bool                 // the system may be waiting for an ack that will never come
 }
 
-func (g *queue) next(r *rand.Rand, want intent, _ any) []oplog.Step {
+func (g *queue) Next(turn clients.Turn) []oplog.Step {
+	r, want := turn.Rand, turn.Want
 	goal := min(g.acked/4, maxBacklog/2)
 	switch {
-	case want == mustWrite:
-	case want == mustRead, g.backlog > goal && (want == onlyRead || g.backlog > 2*goal+4 || r.IntN(2) == 0):
-		return readStep(oplog.Dequeue)
-	case want == onlyRead:
+	case g.stalled[turn.Node] && !turn.ReadOwed:
+		// Each unanswered dequeue may excuse a lost message, so only liveness is worth another.
+		if turn.Reader {
+			return nil
+		}
+	case want == clients.MustWrite:
+	case want == clients.MustRead, g.backlog > goal && (want == clients.OnlyRead || g.backlog > 2*goal+4 || r.IntN(2) == 0):
+		return take(turn)
+	case want == clients.OnlyRead:
 		return nil
 	}
 	return g.step(oplog.Enqueue)
 }
 
-func (g *queue) perform(ctx context.Context, adapter any, steps []oplog.Step) (func(*oplog.Op, *oplog.Symbols), error) {
+// take returns the step with which a client takes a message.
+func take(turn clients.Turn) []oplog.Step {
+	if _, ok := turn.Adapter.(receiver); ok {
+		return readStep(oplog.Receive)
+	}
+	return readStep(oplog.Dequeue)
+}
+
+func (g *queue) Perform(ctx context.Context, adapter any, steps []oplog.Step) (clients.Result, error) {
 	c := adapter.(QueueClient)
 	if steps[0].Func == oplog.Enqueue {
-		return noResult, c.Enqueue(ctx, g.text(steps[0].Value))
+		return nil, c.Enqueue(ctx, g.text(steps[0].Value))
 	}
 	var (
 		message string
@@ -125,17 +146,17 @@ func (g *queue) perform(ctx context.Context, adapter any, steps []oplog.Step) (f
 	if steps[0].Func == oplog.Dequeue {
 		message, err = c.Dequeue(ctx)
 	} else if message, ack, err = c.(receiver).Receive(ctx); err == nil && message != "" && ack == nil {
-		return nil, misuseError{errors.New("the adapter's Receive returned a message with a nil ack: return a function that acknowledges the message")}
+		return nil, clients.Misuse("the adapter's Receive returned a message with a nil ack: return a function that acknowledges the message")
 	}
 	if err != nil || message == "" {
-		return noResult, err
+		return nil, err
 	}
 	if prefix := message[:strings.IndexByte(message, '-')+1]; prefix != g.prefix {
 		if _, ok := consuming.Load(prefix); ok {
-			return nil, misuseError{errors.New("dequeued a message from another running workload: give each workload its own queue")}
+			return nil, clients.Misuse("dequeued a message from another running workload: give each workload its own queue")
 		}
 	}
-	return func(op *oplog.Op, symbols *oplog.Symbols) {
+	return func(op *oplog.Op, symbols *oplog.Symbols) (sequel clients.Sequel) {
 		v, foreign := g.parse(message, symbols)
 		if op.Steps[0].Value = v; foreign { // the queue was not empty, and has given nothing of this history
 			op.Outcome, op.Error = oplog.Failed, "discarded "+message+" of an earlier workload"
@@ -144,10 +165,11 @@ func (g *queue) perform(ctx context.Context, adapter any, steps []oplog.Step) (f
 		g.lastTake, g.empty = max(g.lastTake, op.Return), false
 		if ack != nil {
 			if g.received++; !foreign && g.drops(v) {
-				g.held[op.Client], g.dropped[v], g.inFlight = nil, true, true
-				return
+				g.dropped[v], g.inFlight = true, true
+				return clients.Sequel{Disconnect: true}
 			}
-			g.held[op.Client] = ack
+			sequel.Steps = []oplog.Step{{Func: oplog.Ack, Key: oplog.Nil, Value: op.Steps[0].Value, Old: oplog.Nil}}
+			sequel.Perform = func(ctx context.Context) (clients.Result, error) { return nil, ack(ctx) }
 		}
 		g.seen[v] = true
 		delete(g.missing, v)
@@ -155,6 +177,7 @@ func (g *queue) perform(ctx context.Context, adapter any, steps []oplog.Step) (f
 		if !foreign {
 			g.backlog--
 		}
+		return sequel
 	}, nil
 }
 
@@ -164,33 +187,12 @@ func (g *queue) drops(v oplog.Value) bool {
 	return g.mayDrop && g.received%dropEvery == 1 && len(g.dropped) < maxDropped && !g.dropped[v] && !g.seen[v]
 }
 
-// settle acknowledges or drops the message that op has received, if any. It returns the client's last
-// operation, and the error of that.
-func (c *client) settle(ctx context.Context, g *queue, op *oplog.Op, timeout time.Duration) (*oplog.Op, error) {
-	c.w.mu.Lock()
-	ack, holds := g.held[op.Client]
-	if delete(g.held, op.Client); ack != nil {
-		op = c.open([]oplog.Step{{Func: oplog.Ack, Key: oplog.Nil, Value: op.Steps[0].Value, Old: oplog.Nil}})
-	}
-	c.w.mu.Unlock()
-	if ack == nil {
-		if holds {
-			c.disconnect()
-		}
-		return op, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return op, c.do(ctx, op, timeout, func(ctx context.Context, _ any, _ []oplog.Step) (func(*oplog.Op, *oplog.Symbols), error) {
-		return noResult, ack(ctx)
-	})
-}
-
-func (g *queue) done(_ *oplog.Log, op *oplog.Op) {
+func (g *queue) Done(_ *oplog.Log, op *oplog.Op) {
+	g.stalled[op.Node] = op.Outcome != oplog.OK && (g.stalled[op.Node] || op.MayGoOn() && op.Steps[0].Func == oplog.Dequeue)
 	switch s := op.Steps[0]; {
 	case op.Outcome != oplog.OK:
 		// After any such error the adapter is closed, with the messages that were sent ahead to it.
-		g.inFlight = g.inFlight || (s.Func == oplog.Receive || g.received > 0) && (op.Outcome == oplog.Indeterminate || op.Doubtful)
+		g.inFlight = g.inFlight || (s.Func == oplog.Receive || g.received > 0) && op.MayGoOn()
 	case s.Func == oplog.Ack:
 	case s.Func == oplog.Enqueue:
 		g.acked++
@@ -211,23 +213,23 @@ func (g *queue) done(_ *oplog.Log, op *oplog.Op) {
 	}
 }
 
-func (g *queue) finish([]string) { g.mayDrop = false }
+func (g *queue) Finish([]string) { g.mayDrop = false }
 
-func (g *queue) final(string) []oplog.Step {
+func (g *queue) Final(turn clients.Turn) []oplog.Step {
 	if g.drained || time.Now().Before(g.notUntil) {
 		return nil
 	}
-	return readStep(oplog.Dequeue)
+	return take(turn)
 }
 
-func (g *queue) progress() (int, finality) {
+func (g *queue) Progress() (int, clients.Finality) {
 	switch {
 	case g.drained:
-		return len(g.seen), finished
+		return len(g.seen), clients.Finished
 	case g.empty && g.inFlight:
-		return len(g.seen), redelivering
+		return len(g.seen), clients.Overdue
 	case g.empty:
-		return len(g.seen), lacking
+		return len(g.seen), clients.Lacking
 	}
-	return len(g.seen), unfinished
+	return len(g.seen), clients.Unfinished
 }

@@ -2,13 +2,17 @@ package workload
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/finding"
 )
 
 // A RegisterClient is the adapter for a key-value store. It may also implement this method:
@@ -22,6 +26,10 @@ type RegisterClient interface {
 	Put(ctx context.Context, key, value string) error
 }
 
+type swapper interface {
+	CompareAndSwap(ctx context.Context, key, old, new string) (swapped bool, err error)
+}
+
 // Register starts clients that read and write keys. [Workload.Check] requires the history to be
 // linearizable. Keys look like "w5f3a09c1-17", with a prefix unique to the workload; values are
 // decimal numbers.
@@ -30,7 +38,8 @@ type RegisterClient interface {
 // [Timeout].
 func Register(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (RegisterClient, error), opts ...Option) *Workload {
 	t.Helper()
-	return start(t, c, "register", "", dial, opts, func(o *options) generator { return &registers{keys: newKeys(max(2, o.clients/3))} })
+	w := clients.Workload{Name: "register", Optional: []reflect.Type{reflect.TypeFor[swapper]()}, Audit: unansweredSwaps}
+	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator { return &registers{keys: newKeys(max(2, o.Clients/3))} })
 }
 
 // The search for a linearization is exponential in the operations that overlap on a key, and an
@@ -56,10 +65,11 @@ type registers struct {
 	nextRead time.Time   // of those that are spaced
 }
 
-func (g *registers) next(r *rand.Rand, want intent, adapter any) []oplog.Step {
+func (g *registers) Next(turn clients.Turn) []oplog.Step {
+	r, want := turn.Rand, turn.Want
 	slot := r.IntN(len(g.active))
-	if want == onlyRead || want == mustRead || want == anything && r.IntN(3) == 0 {
-		if steps := g.read(r, slot, want); steps != nil || want != anything {
+	if want == clients.OnlyRead || want == clients.MustRead || want == clients.Anything && r.IntN(3) == 0 {
+		if steps := g.read(r, slot, want); steps != nil || want != clients.Anything {
 			return steps
 		}
 	}
@@ -67,7 +77,7 @@ func (g *registers) next(r *rand.Rand, want intent, adapter any) []oplog.Step {
 		return k.writes >= maxWrites || k.unanswered >= maxUnanswered || k.busy >= maxBusy || k.reads >= maxReads
 	})
 	g.value++
-	if _, ok := adapter.(swapper); !ok || want == mustWrite || k.last == oplog.Nil || r.IntN(2) == 0 {
+	if _, ok := turn.Adapter.(swapper); !ok || want == clients.MustWrite || k.last == oplog.Nil || r.IntN(2) == 0 {
 		return []oplog.Step{k.step(oplog.Write, g.value)}
 	}
 	s := k.step(oplog.CAS, g.value)
@@ -75,7 +85,7 @@ func (g *registers) next(r *rand.Rand, want intent, adapter any) []oplog.Step {
 	return []oplog.Step{s}
 }
 
-func (g *registers) read(r *rand.Rand, slot int, want intent) []oplog.Step {
+func (g *registers) read(r *rand.Rand, slot int, want clients.Intent) []oplog.Step {
 	spent := func(k *key) bool { return k.reads >= maxReads || k.busy >= maxBusy }
 	var k *key
 	switch r.IntN(3) {
@@ -87,7 +97,7 @@ func (g *registers) read(r *rand.Rand, slot int, want intent) []oplog.Step {
 	if k == nil || spent(k) {
 		k = g.pick(slot, spent)
 	}
-	if now := time.Now(); k.reads >= readsPerWrite*(k.writes-k.unanswered) && want != mustRead {
+	if now := time.Now(); k.reads >= readsPerWrite*(k.writes-k.unanswered) && want != clients.MustRead {
 		if now.Before(g.nextRead) {
 			return nil
 		}
@@ -96,28 +106,30 @@ func (g *registers) read(r *rand.Rand, slot int, want intent) []oplog.Step {
 	return []oplog.Step{k.step(oplog.Read, oplog.Nil)}
 }
 
-func (g *registers) perform(ctx context.Context, adapter any, steps []oplog.Step) (func(*oplog.Op, *oplog.Symbols), error) {
+func (g *registers) Perform(ctx context.Context, adapter any, steps []oplog.Step) (clients.Result, error) {
 	c, s := adapter.(RegisterClient), steps[0]
 	key, value := g.name(s.Key), strconv.Itoa(int(s.Value))
 	switch s.Func {
 	case oplog.Read:
 		got, err := c.Get(ctx, key)
-		return func(op *oplog.Op, symbols *oplog.Symbols) { op.Steps[0].Value = symbols.Value(got) }, err
+		return func(op *oplog.Op, symbols *oplog.Symbols) clients.Sequel {
+			op.Steps[0].Value = symbols.Value(got)
+			return clients.Sequel{}
+		}, err
 	case oplog.CAS:
 		swapped, err := c.(swapper).CompareAndSwap(ctx, key, strconv.Itoa(int(s.Old)), value)
-		return func(op *oplog.Op, _ *oplog.Symbols) {
+		return func(op *oplog.Op, _ *oplog.Symbols) clients.Sequel {
 			if !swapped {
 				op.Steps[0].Func = oplog.CASMiss
 			}
+			return clients.Sequel{}
 		}, err
 	}
-	return noResult, c.Put(ctx, key, value)
+	return nil, c.Put(ctx, key, value)
 }
 
-func noResult(*oplog.Op, *oplog.Symbols) {}
-
-func (g *registers) done(l *oplog.Log, op *oplog.Op) {
-	g.keys.done(l, op)
+func (g *registers) Done(l *oplog.Log, op *oplog.Op) {
+	g.keys.Done(l, op)
 	s := op.Steps[0]
 	if op.Outcome != oplog.OK || s.Func == oplog.CASMiss {
 		return
@@ -126,9 +138,32 @@ func (g *registers) done(l *oplog.Log, op *oplog.Op) {
 	if s.Value > 0 { // neither absent nor a text that nobody wrote
 		k.last = s.Value
 	}
-	if writes(s) {
+	if s.Writes() {
 		g.latest = k
 	}
 }
 
-func (g *registers) final(string) []oplog.Step { return g.readNext(oplog.Read) }
+func (g *registers) Final(clients.Turn) []oplog.Step { return g.readNext(oplog.Read) }
+
+// unansweredSwaps returns an error if CompareAndSwap has never worked although Put has. Clients choose
+// between the two at random, so that faults do not explain 20 errors of one beside 20 answers of the other.
+func unansweredSwaps(l *oplog.Log) error {
+	swaps, puts, failure := 0, 0, ""
+	for i := range l.Ops {
+		switch op := &l.Ops[i]; op.Steps[0].Func {
+		case oplog.CAS, oplog.CASMiss:
+			if op.Outcome == oplog.OK {
+				return nil
+			}
+			swaps, failure = swaps+1, op.Error
+		case oplog.Write:
+			if op.Outcome == oplog.OK {
+				puts++
+			}
+		}
+	}
+	if min(swaps, puts) < 20 {
+		return nil
+	}
+	return finding.Finding{Kind: finding.Unusable}.Mark(fmt.Errorf("not checked: all %d calls of CompareAndSwap returned an error: fix or remove that method: %s", swaps, failure))
+}

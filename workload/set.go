@@ -2,12 +2,12 @@ package workload
 
 import (
 	"context"
-	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/clients"
 )
 
 // A SetClient is the adapter for one grow-only set.
@@ -25,8 +25,8 @@ type SetClient interface {
 // Elements look like "w5f3a09c1-17". Those of other workloads, earlier or concurrent, are ignored.
 func Set(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (SetClient, error), opts ...Option) *Workload {
 	t.Helper()
-	return start(t, c, "set", "", dial, opts, func(o *options) generator {
-		return &set{items: items{prefix: newPrefix()}, maxPause: o.patience() / 5}
+	return start(t, c, clients.Workload{Name: "set", NeedsFinalRead: true}, dial, opts, func(o clients.Options) clients.Generator {
+		return &set{items: items{prefix: newPrefix()}, maxPause: o.Patience() / 5}
 	})
 }
 
@@ -54,26 +54,27 @@ type finalReader struct {
 	fewest   int
 }
 
-func (g *set) next(r *rand.Rand, want intent, _ any) []oplog.Step {
+func (g *set) Next(turn clients.Turn) []oplog.Step {
+	r, want := turn.Rand, turn.Want
 	switch cost := len(g.acked) + 1; {
-	case want == mustRead:
+	case want == clients.MustRead:
 		return readStep(oplog.ReadList)
-	case g.credit >= cost && (want == onlyRead || want == anything && r.IntN(8) == 0):
+	case g.credit >= cost && (want == clients.OnlyRead || want == clients.Anything && r.IntN(8) == 0):
 		g.credit -= cost
 		return readStep(oplog.ReadList)
-	case want == onlyRead:
+	case want == clients.OnlyRead:
 		return nil
 	}
 	return g.step(oplog.Add)
 }
 
-func (g *set) perform(ctx context.Context, adapter any, steps []oplog.Step) (func(*oplog.Op, *oplog.Symbols), error) {
+func (g *set) Perform(ctx context.Context, adapter any, steps []oplog.Step) (clients.Result, error) {
 	c := adapter.(SetClient)
 	if steps[0].Func == oplog.Add {
-		return noResult, c.Add(ctx, g.text(steps[0].Value))
+		return nil, c.Add(ctx, g.text(steps[0].Value))
 	}
 	elements, err := c.Elements(ctx)
-	return func(op *oplog.Op, symbols *oplog.Symbols) {
+	return func(op *oplog.Op, symbols *oplog.Symbols) clients.Sequel {
 		list := make([]oplog.Value, 0, min(len(elements), int(g.last)))
 		for _, e := range elements {
 			if v, foreign := g.parse(e, symbols); !foreign {
@@ -81,10 +82,11 @@ func (g *set) perform(ctx context.Context, adapter any, steps []oplog.Step) (fun
 			}
 		}
 		op.Steps[0].List = list
+		return clients.Sequel{}
 	}, err
 }
 
-func (g *set) done(l *oplog.Log, op *oplog.Op) {
+func (g *set) Done(l *oplog.Log, op *oplog.Op) {
 	s := op.Steps[0]
 	if s.Func == oplog.Add && op.Outcome == oplog.OK {
 		g.acked, g.credit = append(g.acked, s.Value), g.credit+readsPerAdd
@@ -116,7 +118,7 @@ func (g *set) done(l *oplog.Log, op *oplog.Op) {
 	r.notUntil = time.Now().Add(r.pause)
 }
 
-func (g *set) finish(nodes []string) {
+func (g *set) Finish(nodes []string) {
 	g.readers = make(map[string]*finalReader)
 	for _, name := range nodes {
 		g.readers[name] = new(finalReader)
@@ -125,7 +127,8 @@ func (g *set) finish(nodes []string) {
 
 func (r *finalReader) complete() bool { return r.op > 0 && r.missing == 0 }
 
-func (g *set) final(node string) []oplog.Step {
+func (g *set) Final(turn clients.Turn) []oplog.Step {
+	node := turn.Node
 	if g.readers[node] == nil { // it has been slower than the others to recover, or does not serve
 		g.readers[node] = &finalReader{optional: true}
 	}
@@ -137,15 +140,15 @@ func (g *set) final(node string) []oplog.Step {
 	return readStep(oplog.ReadList)
 }
 
-func (g *set) progress() (count int, state finality) {
-	state = finished
+func (g *set) Progress() (count int, state clients.Finality) {
+	state = clients.Finished
 	for _, r := range g.readers {
 		if count += r.gained; !r.complete() && (r.op > 0 || !r.optional) {
-			state = lacking
+			state = clients.Lacking
 		}
 	}
 	if count == 0 {
-		return 0, unfinished
+		return 0, clients.Unfinished
 	}
 	return count, state
 }

@@ -35,6 +35,9 @@ type Op struct {
 	Text     string // instead of Steps, in the workload "history"
 }
 
+// MayGoOn reports whether the operation may take effect after its client has stopped waiting.
+func (o *Op) MayGoOn() bool { return o.Outcome == Indeterminate || o.Doubtful }
+
 // An Outcome is Jepsen's :ok, :fail or :info.
 type Outcome uint8
 
@@ -53,6 +56,11 @@ type Step struct {
 	Value Value // that is written, added, appended or enqueued, or that Read, Dequeue or Receive has returned
 	Old   Value // that CAS expects
 	List  []Value
+}
+
+// Writes reports whether the step gives the system something to keep.
+func (s Step) Writes() bool {
+	return s.Func == Write || s.Func == CAS || s.Func == Add || s.Func == Append || s.Func == Enqueue
 }
 
 // A Func is the kind of a Step.

@@ -1,48 +1,47 @@
-package workload
+package clients
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"path"
 	"reflect"
-	"runtime"
-	"runtime/debug"
-	"strings"
 	"time"
 
+	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/stack"
 )
 
-// The optional methods of adapters, besides io.Closer.
-type (
-	swapper interface {
-		CompareAndSwap(ctx context.Context, key, old, new string) (swapped bool, err error)
+// This file calls the test's code.
+
+// A replica is an adapter with the optional method State.
+type replica interface {
+	State(ctx context.Context) (applied uint64, hash string, err error)
+}
+
+// dial returns a new adapter for a node.
+func (d *Driver) dial(n *dist.Node) (any, error) {
+	adapter, err := d.Dial(n)
+	if err != nil {
+		return nil, err
 	}
-	receiver interface {
-		Receive(ctx context.Context) (message string, ack func(context.Context) error, err error)
+	if err := checkMethods(adapter, d.Optional); err != nil {
+		d.rec.Break(err)
+		return nil, err
 	}
-	replica interface {
-		State(ctx context.Context) (applied uint64, hash string, err error)
+	if _, ok := adapter.(replica); ok {
+		d.replicas.Store(true)
 	}
-)
+	return adapter, nil
+}
 
 // checkMethods returns an error if an adapter has an optional method that would silently not be used.
-func checkMethods(adapter any, workload string) error {
+func checkMethods(adapter any, own []reflect.Type) error {
 	v := reflect.ValueOf(adapter)
 	if !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
 		return errors.New("the dial function returned neither a client nor an error")
 	}
-	optional := []reflect.Type{reflect.TypeFor[io.Closer](), reflect.TypeFor[replica]()}
-	switch workload {
-	case "register":
-		optional = append(optional, reflect.TypeFor[swapper]())
-	case "queue":
-		optional = append(optional, reflect.TypeFor[receiver]())
-	}
+	optional := append([]reflect.Type{reflect.TypeFor[io.Closer](), reflect.TypeFor[replica]()}, own...)
 	t := v.Type()
 	for _, want := range optional {
 		if t.Implements(want) {
@@ -82,52 +81,34 @@ func kindOf(steps []oplog.Step) (k callKind) {
 	return k
 }
 
-// panicked returns the error of a panic that is being recovered. If such calls have worked before, the
-// adapter has probably met a wrong answer, which a search has to keep. Otherwise the test is mistaken.
-func (w *Workload) panicked(k callKind, v any) error {
-	what := "the adapter panicked in " + panicSite()
-	worked := "such calls had worked before"
-	if k == comparing && len(w.faults.Spans()) > 0 {
-		worked = "it is first called after the faults"
-	} else if k == closing || callKind(w.worked.Load())&k != k {
-		return fmt.Errorf("%s: %v\n%s", what, v, debug.Stack())
+// evidence says why the system may be to blame for a panic in a kind of call; "" if nothing does.
+func (d *Driver) evidence(k callKind) string {
+	switch {
+	case k == comparing && len(d.faults.Spans()) > 0:
+		return "it is first called after the faults"
+	case k != closing && callKind(d.worked.Load())&k == k:
+		return "such calls had worked before"
 	}
-	err := fmt.Errorf("%s: %v\n%s, so the system may have given a wrong answer\n%s", what, v, worked, debug.Stack())
-	f := finding.Finding{Kind: finding.Assertion, Identity: finding.Crash("the adapter panicked", fmt.Sprintf("%v\n%s", v, debug.Stack()))}
-	f.Released = what
-	return f.Mark(err)
-}
-
-// panicSite returns the function and the line that have raised the panic that is being recovered.
-func panicSite() string {
-	pcs := make([]uintptr, 32)
-	frames := runtime.CallersFrames(pcs[:runtime.Callers(0, pcs)])
-	for raised := false; ; {
-		f, more := frames.Next()
-		raised = raised || f.Function == "runtime.gopanic"
-		if !more || raised && !strings.HasPrefix(f.Function, "runtime.") && !strings.HasPrefix(f.Function, "internal/") {
-			return fmt.Sprintf("%s (%s:%d)", stack.ShortName(f.Function), path.Base(f.File), f.Line)
-		}
-	}
+	return ""
 }
 
 // guard calls the test's code on a goroutine of its own, and waits for it until giveUp ends. Then it
 // returns errAbandoned, and late is called if f ever returns. A panic breaks the workload.
-func guard[T any](w *Workload, k callKind, ctx, giveUp context.Context, f func(context.Context) (T, error), late func(T, error)) (T, error) {
+func guard[T any](d *Driver, k callKind, ctx, giveUp context.Context, f func(context.Context) (T, error), late func(T, error)) (T, error) {
 	type result struct {
 		value T
 		err   error
 	}
 	results, abandoned := make(chan result), make(chan struct{})
-	w.callers.Go(func() {
+	d.callers.Go(func() {
 		r, returned := result{err: errors.New("the adapter has not returned")}, false
 		defer func() {
 			if v := recover(); v != nil {
-				w.fail(w.panicked(k, v))
+				d.rec.Break(Panicked("the adapter", v, d.evidence(k)))
 			} else if !returned {
-				w.fail(errors.New("the adapter exited its goroutine, as t.Fatal does: return an error instead"))
+				d.rec.Break(errors.New("the adapter exited its goroutine, as t.Fatal does: return an error instead"))
 			} else if r.err == nil {
-				w.worked.Or(uint32(k))
+				d.worked.Or(uint32(k))
 			}
 			select {
 			case results <- r:
@@ -135,7 +116,7 @@ func guard[T any](w *Workload, k callKind, ctx, giveUp context.Context, f func(c
 				late(r.value, r.err)
 			}
 		}()
-		r.value, r.err = f(w.callers.Mark(ctx))
+		r.value, r.err = f(d.callers.Mark(ctx))
 		returned = true
 	})
 	select {
@@ -161,10 +142,10 @@ func invoke[T any](ctx context.Context, c *client, k callKind, timeout time.Dura
 
 // call is invoke for a context that has the deadline already.
 func call[T any](ctx context.Context, c *client, k callKind, timeout time.Duration, f func(ctx context.Context, adapter any) (T, error)) (T, error) {
-	w, adapter := c.w, c.adapter
+	d, adapter := c.d, c.adapter
 	giveUp, cancel := context.WithTimeout(context.Background(), timeout+min(timeout, maxGrace))
 	defer cancel()
-	v, err := guard(w, k, ctx, giveUp, func(ctx context.Context) (T, error) { return f(ctx, adapter) }, func(T, error) { w.close(adapter) })
+	v, err := guard(d, k, ctx, giveUp, func(ctx context.Context) (T, error) { return f(ctx, adapter) }, func(T, error) { d.close(adapter) })
 	if err == errAbandoned {
 		c.adapter = nil
 	}
@@ -182,13 +163,13 @@ func (c *client) connect(ctx context.Context) error {
 	if !c.node.Running() {
 		return errors.New("the node is down")
 	}
-	w := c.w
-	ctx, cancel := context.WithTimeout(ctx, dialTimeouts*w.timeout)
+	d := c.d
+	ctx, cancel := context.WithTimeout(ctx, dialTimeouts*d.Timeout)
 	defer cancel()
 	began := time.Now()
-	adapter, err := guard(w, dialing, ctx, ctx, func(context.Context) (any, error) { return w.dial(c.node) }, func(adapter any, err error) {
+	adapter, err := guard(d, dialing, ctx, ctx, func(context.Context) (any, error) { return d.dial(c.node) }, func(adapter any, err error) {
 		if err == nil {
-			w.close(adapter)
+			d.close(adapter)
 		}
 	})
 	switch {
@@ -202,15 +183,15 @@ func (c *client) connect(ctx context.Context) error {
 }
 
 func (c *client) disconnect() {
-	c.w.close(c.adapter)
+	c.d.close(c.adapter)
 	c.adapter = nil
 }
 
 // close closes an adapter if it can be. Errors are to be expected of a broken connection.
-func (w *Workload) close(adapter any) {
+func (d *Driver) close(adapter any) {
 	if closer, ok := adapter.(io.Closer); ok {
-		ctx, cancel := context.WithTimeout(context.Background(), w.timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), d.Timeout)
 		defer cancel()
-		guard(w, closing, ctx, ctx, func(context.Context) (any, error) { return nil, closer.Close() }, func(any, error) {})
+		guard(d, closing, ctx, ctx, func(context.Context) (any, error) { return nil, closer.Close() }, func(any, error) {})
 	}
 }

@@ -1,4 +1,4 @@
-package workload
+package clients
 
 import (
 	"cmp"
@@ -19,16 +19,16 @@ import (
 
 // A node with damaged files is asked like any other, and its answers are checked. It only need not answer.
 
-func (w *Workload) isDamaged(n *dist.Node) bool { return w.faults.Harm(n.Name()) == fault.Damaged }
+func (d *Driver) isDamaged(n *dist.Node) bool { return d.faults.Harm(n.Name()) == fault.Damaged }
 
 // intact returns those of the nodes whose files are not damaged.
-func (w *Workload) intact(nodes []*dist.Node) []*dist.Node {
-	return slices.DeleteFunc(slices.Clone(nodes), w.isDamaged)
+func (d *Driver) intact(nodes []*dist.Node) []*dist.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), d.isDamaged)
 }
 
 // damaged returns the others.
-func (w *Workload) damaged(nodes []*dist.Node) []*dist.Node {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n *dist.Node) bool { return !w.isDamaged(n) })
+func (d *Driver) damaged(nodes []*dist.Node) []*dist.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *dist.Node) bool { return !d.isDamaged(n) })
 }
 
 // An unavailable is the error of a system that does not serve.
@@ -51,30 +51,18 @@ func late(timeout *eventually.Timeout, step string, err error) error {
 	return unavailable{f.Mark(err)}
 }
 
-// refusals returns the detail of a failure of liveness: what is missing, and the errors that the nodes answer
-// with. Which timeout or network error a client has seen last is chance. w.mu is held.
-func (w *Workload) refusals(missing string) string {
-	var answers []string
-	for _, s := range w.served {
-		if !finding.IsNetworkError(s.failure) {
-			answers = append(answers, s.failure)
-		}
-	}
-	return finding.Detail(missing+"; errors", answers...)
-}
-
 // excuse drops the error of a system that does not serve, if it has no intact majority to serve with.
-func (w *Workload) excuse(err error) error {
-	w.t.Helper()
-	damaged := w.damaged(w.nodes)
-	if 2*len(damaged) < len(w.nodes) || !errors.As(err, new(unavailable)) {
+func (d *Driver) excuse(err error) error {
+	d.t.Helper()
+	damaged := d.damaged(d.nodes)
+	if 2*len(damaged) < len(d.nodes) || !errors.As(err, new(unavailable)) {
 		return err
 	}
-	capture.Notef(w.t, "dist: workload: liveness is not required, because the files of %s are damaged: %v", strings.Join(nodeset.Names(damaged), ", "), err)
-	w.scope.Tally.Excuse(excuse.DamagedMajority, 1)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.excused = true
+	capture.Notef(d.t, "dist: workload: liveness is not required, because the files of %s are damaged: %v", strings.Join(nodeset.Names(damaged), ", "), err)
+	d.scope.Tally.Excuse(excuse.DamagedMajority, 1)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.excused = true
 	return nil
 }
 
@@ -83,14 +71,14 @@ type stateFunc func(context.Context, *dist.Node) (applied uint64, hash string, e
 
 // tolerating returns look for a comparison in which an intact node is asked first. A damaged node has some
 // time to get as far as that. If it does not, or is down, it is taken to agree.
-func (w *Workload) tolerating(look stateFunc) stateFunc {
+func (d *Driver) tolerating(look stateFunc) stateFunc {
 	var intactApplied uint64
 	var intactHash string
 	lagging := make(map[*dist.Node]bool)
-	grace := min(w.patience(), w.liveness/2)
+	grace := min(d.Patience(), d.Liveness/2)
 	deadline := time.Now().Add(grace)
 	return func(ctx context.Context, n *dist.Node) (applied uint64, hash string, err error) {
-		if !w.isDamaged(n) {
+		if !d.isDamaged(n) {
 			intactApplied, intactHash, err = look(ctx, n)
 			return intactApplied, intactHash, err
 		}
@@ -100,7 +88,7 @@ func (w *Workload) tolerating(look stateFunc) stateFunc {
 		if (err != nil || applied != intactApplied) && (time.Now().After(deadline) || !n.Running()) {
 			if !lagging[n] {
 				lagging[n] = true
-				w.scope.Tally.Excuse(excuse.DamagedNode, 1)
+				d.scope.Tally.Excuse(excuse.DamagedNode, 1)
 			}
 			return intactApplied, intactHash, nil
 		}

@@ -1,0 +1,217 @@
+package clients
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/unattended"
+)
+
+// enough is the number of operations that Check lets run during faults that are still active, and the number of
+// answers that it wants in all.
+const enough = 200
+
+// Check is workload.Workload.Check.
+func (d *Driver) Check() {
+	d.t.Helper()
+	d.mu.Lock()
+	again, ops := d.checked, len(d.log.Ops)
+	d.checked = true
+	d.rec.Wake()
+	d.mu.Unlock()
+	if d.report() {
+		d.stop()
+		return
+	}
+	if again {
+		d.errorf("Check was already called: start a new workload for more faults")
+		return
+	}
+	if d.ctx.Err() == nil && slices.ContainsFunc(d.faults.Spans(), func(s fault.Span) bool { return s.To.IsZero() }) {
+		d.Within(d.Timeout, func() bool { return len(d.log.Ops) >= ops+enough })
+	}
+
+	ctx := context.WithoutCancel(d.ctx)
+	var problems []error
+	up, err := d.heal()
+	if d.stop(); err == nil {
+		err = d.recover(ctx, up)
+	}
+	if err == nil {
+		serving := d.nodesThat(up, func(s *service) bool { return s.read })
+		problems = append(problems, d.converge(up))
+		err = d.readFinally(ctx, serving)
+	}
+	d.closeAll()
+	if !d.report() {
+		d.noteUnreached()
+		problems = append(problems, d.excuse(err))
+		if d.Audit != nil {
+			problems = append(problems, d.Audit(&d.log))
+		}
+		d.conclude(slices.DeleteFunc(problems, func(err error) bool { return err == nil }))
+	}
+}
+
+// heal ends the faults, and returns the workload's running nodes when they are ready.
+func (d *Driver) heal() (up []*dist.Node, err error) {
+	d.t.Helper()
+	long, cancel := eventually.Context(d.t, 24*time.Hour) // the configuration limits a restart
+	defer cancel()
+	if d.faults.Heal(long) != nil {
+		return nil, errors.New("liveness: not checked: the faults could not be healed")
+	}
+	var servers []string
+	if !d.NoRestart {
+		servers = d.faults.Servers()
+	}
+	restart := func(name string) error { return d.faults.Restart(long, name) }
+	failed := d.faults.Revive(servers, restart)
+	if failed == nil {
+		intact := nodeset.Names(d.intact(d.nodes))
+		stop := d.faults.KeepUp(long, slices.DeleteFunc(servers, func(name string) bool { return !slices.Contains(intact, name) }), restart)
+		timeout := eventually.Patiently(d.t, d.Liveness, func(ctx context.Context) bool {
+			err = d.faults.Ready(unattended.With(ctx, d.rec.Break), intact)
+			return err == nil || ctx.Err() == nil
+		})
+		if err != nil {
+			err = late(timeout, "not ready", fmt.Errorf("liveness: nodes did not become ready after healing: %w", err))
+		}
+		failed = stop()
+	}
+	if failed != nil {
+		d.faults.Fail(failed)
+		return nil, errors.New("liveness: a node did not restart")
+	}
+	if err != nil {
+		return nil, err
+	}
+	var down []string
+	for _, n := range d.nodes {
+		if n.Running() {
+			up = append(up, n)
+		} else {
+			down = append(down, n.Name())
+		}
+	}
+	if up == nil {
+		f := finding.Finding{Kind: finding.Unusable, Unanswered: finding.Since(finding.Now())}
+		return nil, unavailable{f.Mark(errors.New("liveness: no node is running: restart them before Check"))}
+	}
+	if down != nil {
+		capture.Notef(d.t, "dist: workload: checking without %s (down)", strings.Join(down, ", "))
+	}
+	return up, nil
+}
+
+// recover runs the clients until they have proved liveness, and the history has something to check.
+func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
+	d.addClients(len(d.nodes)) // the one node that serves may have had none
+	d.run(ctx, recovering)
+	var missing string
+	intact, damaged := d.intact(up), d.damaged(up)
+	timeout := d.rec.Demand(d.t, d.Liveness, func() bool {
+		missing = d.unserved(intact)
+		return missing == ""
+	})
+	live := timeout == nil
+	if live {
+		d.Within(d.Patience(), func() bool {
+			return d.rec.Answers >= enough && d.nodesThat(damaged, func(s *service) bool { return !s.read }) == nil
+		})
+	}
+	d.stop()
+	if live {
+		return nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	details := d.lastErrors()
+	if _, ok := d.firstWrite(); !ok {
+		timeout.Unserved, details = true, details+d.lastWords()
+	}
+	timeout.Detail = d.refusals(finding.Gist(missing))
+	return late(timeout, "no service", fmt.Errorf("liveness: %s within %s after healing (see workload.Liveness and Timeout)%s", missing, timeout.Within, details))
+}
+
+// unserved says what is missing for liveness; "" if nothing is. d.mu is held.
+func (d *Driver) unserved(up []*dist.Node) string {
+	switch {
+	case !d.anyNode(func(s *service) bool { return s.wrote }):
+		return "no client completed a write"
+	case !d.anyNode(func(s *service) bool { return s.read }):
+		return "no client completed a read"
+	case d.EveryNode:
+		if idle := d.nodesThat(up, func(s *service) bool { return !s.wrote || !s.read }); idle != nil {
+			return "no client completed a write and a read on " + strings.Join(idle, ", ")
+		}
+	}
+	return ""
+}
+
+// nodesThat returns the names of the nodes whose service is such. d.mu is held, or no client runs.
+func (d *Driver) nodesThat(nodes []*dist.Node, such func(*service) bool) (names []string) {
+	for _, n := range nodes {
+		if such(d.served[n.Name()]) {
+			names = append(names, n.Name())
+		}
+	}
+	return names
+}
+
+// readFinally runs the final read for as long as it makes progress.
+func (d *Driver) readFinally(ctx context.Context, serving []string) error {
+	d.mu.Lock()
+	d.Generator.Finish(serving)
+	count, state := d.Generator.Progress()
+	d.mu.Unlock()
+	d.run(ctx, finishing)
+	var timeout *eventually.Timeout
+	for moved := true; moved && state != Finished; {
+		limit, before, was := d.Liveness, count, state
+		if state == Lacking {
+			limit = d.Patience()
+		}
+		timeout = eventually.Patiently(d.t, limit, func(ctx context.Context) bool {
+			moved = d.rec.Until(ctx, func() bool {
+				count, state = d.Generator.Progress()
+				return count > before || state > was
+			})
+			return moved || ctx.Err() == nil
+		})
+	}
+	d.stop()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if timeout == nil || state != Unfinished { // the system has answered, however overloaded the machine was
+		return nil
+	}
+	for i := range d.log.Ops { // what has not been read is not lost
+		d.log.Ops[i].Final = false
+	}
+	timeout.Detail = d.refusals("no progress")
+	return late(timeout, "final read", fmt.Errorf("liveness: the final read made no progress within %s%s", timeout.Within, d.lastErrors()))
+}
+
+// noteUnreached logs the nodes that have never answered. They may be standbys, or be dialled wrongly.
+func (d *Driver) noteUnreached() {
+	d.t.Helper()
+	for _, n := range d.nodes {
+		answered := slices.ContainsFunc(d.log.Ops, func(op oplog.Op) bool { return op.Node == n.Name() && op.Outcome == oplog.OK })
+		d.scope.Tally.Reach(n.Name(), answered)
+		if failure := d.served[n.Name()].failure; failure != "" && !answered {
+			capture.Notef(d.t, "dist: workload: %s never responded (see workload.EveryNode): %s", n.Name(), failure)
+		}
+	}
+}

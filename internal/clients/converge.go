@@ -1,0 +1,152 @@
+package clients
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/unattended"
+)
+
+// converge compares the nodes' states, if the adapter has them.
+func (d *Driver) converge(up []*dist.Node) error {
+	d.t.Helper()
+	intact := d.intact(up)
+	if len(up) < 2 || len(intact) == 0 || !d.replicas.Load() {
+		return nil
+	}
+	type state struct {
+		applied uint64
+		hash    string
+	}
+	err := Converge(d.t, d.rec.NodePanicked, d.Liveness, append(intact, d.damaged(up)...), d.tolerating(func(ctx context.Context, n *dist.Node) (uint64, string, error) {
+		c := d.all[slices.Index(d.nodes, n)]
+		if err := c.connect(ctx); err != nil {
+			return 0, "", err
+		}
+		s, err := invoke(ctx, c, comparing, d.Patience(), func(ctx context.Context, adapter any) (s state, err error) {
+			r, ok := adapter.(replica)
+			if !ok {
+				return s, fmt.Errorf("%T has no method State, unlike the adapters of other nodes", adapter)
+			}
+			s.applied, s.hash, err = r.State(ctx)
+			return s, err
+		})
+		if err != nil {
+			c.disconnect()
+		}
+		return s.applied, s.hash, err
+	}))
+	if err != nil {
+		return fmt.Errorf("convergence: %w", err)
+	}
+	return nil
+}
+
+// Converge is history.Agree for at least two nodes. It returns the failure, with its finding.
+func Converge[At, State comparable](t testing.TB, panicked unattended.Reporter, limit time.Duration, nodes []*dist.Node, look func(context.Context, *dist.Node) (At, State, error)) error {
+	t.Helper()
+	began := time.Now()
+	s := survey[At, State]{nodes: nodes, look: look, replicas: make([]check.Replica[At, State], len(nodes)), answered: make([]bool, len(nodes)), errs: make([]error, len(nodes))}
+	var verdict check.Verdict
+	var reason string
+	timeout := eventually.Patiently(t, limit, func(ctx context.Context) bool {
+		verdict, reason = s.await(unattended.With(ctx, panicked))
+		return verdict != check.Unknown
+	})
+	switch verdict {
+	case check.Valid:
+		capture.Notef(t, "dist: history: %s converged in %v (at %v)", plural.Of(len(nodes), "node"), time.Since(began).Round(10*time.Microsecond), s.replicas[0].At)
+		return nil
+	case check.Invalid:
+		return finding.Anomaly("convergence", "replicas differ").Mark(fmt.Errorf("nodes at the same position have different state:%s", &s))
+	}
+	timeout.Identity = finding.Anomaly("convergence", "timeout").Identity
+	timeout.Detail = finding.Detail("reason", reason)
+	return timeout.Mark(fmt.Errorf("%s within %s:%s", reason, timeout.Within, &s))
+}
+
+// await looks at the nodes until they agree, they differ for certain, or ctx ends.
+func (s *survey[At, State]) await(ctx context.Context) (_ check.Verdict, reason string) {
+	const pause = 10 * time.Millisecond // between two looks
+	var suspect []check.Replica[At, State]
+	for began := time.Now(); ; {
+		fresh := s.poll(ctx, began)
+		verdict, reason := check.Converged(s.replicas)
+		if slices.ContainsFunc(s.errs, func(err error) bool { return err != nil }) || !fresh && verdict == check.Valid {
+			verdict, reason = check.Unknown, "nodes could not be compared"
+		}
+		// A node may have gone on between its two answers, so one look proves nothing.
+		if verdict == check.Valid || verdict == check.Invalid && slices.Equal(s.replicas, suspect) || ctx.Err() != nil {
+			return verdict, reason
+		}
+		suspect = nil
+		if verdict == check.Invalid {
+			suspect = slices.Clone(s.replicas)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// A survey is what each node said last.
+type survey[At, State comparable] struct {
+	nodes    []*dist.Node
+	look     func(context.Context, *dist.Node) (At, State, error)
+	replicas []check.Replica[At, State]
+	answered []bool  // ever
+	errs     []error // since the last answer
+}
+
+// poll asks the nodes one by one, and reports whether all answered. That the time runs out during a
+// look says nothing about that node, unless it has used a good part of the time since began.
+func (s *survey[At, State]) poll(ctx context.Context, began time.Time) (all bool) {
+	deadline, _ := ctx.Deadline()
+	all = true
+	for i, n := range s.nodes {
+		left := time.Until(deadline)
+		at, state, err := s.look(ctx, n)
+		all = all && err == nil
+		switch first := !s.answered[i] && s.errs[i] == nil; {
+		case err == nil:
+			s.replicas[i], s.answered[i], s.errs[i] = check.Replica[At, State]{At: at, State: state}, true, nil
+		case time.Now().Before(deadline):
+			s.errs[i] = err
+		case left > 0 && (first || left > deadline.Sub(began)/2):
+			s.errs[i] = fmt.Errorf("no response for %v: %w", left.Round(time.Millisecond), err)
+		case first:
+			s.errs[i] = errNotAsked
+		}
+	}
+	return all
+}
+
+var errNotAsked = errors.New("no time was left to query it")
+
+func (s *survey[At, State]) String() string {
+	var b strings.Builder
+	for i, n := range s.nodes {
+		b.WriteString("\n  " + n.Name())
+		separator := ": "
+		if s.answered[i] {
+			fmt.Fprintf(&b, " at %v: %+v", s.replicas[i].At, s.replicas[i].State)
+			separator = "; then: "
+		}
+		if s.errs[i] != nil {
+			b.WriteString(separator + s.errs[i].Error())
+		}
+	}
+	return b.String()
+}

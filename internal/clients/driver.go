@@ -1,0 +1,170 @@
+package clients
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/historyfile"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/nodeset"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/unattended"
+)
+
+// A Driver is a set of running clients, and the history of their operations.
+type Driver struct {
+	Options
+	Workload
+	t      testing.TB
+	scope  *scope.Scope
+	nodes  []*dist.Node
+	faults *fault.Injector
+	began  time.Time
+	ctx    context.Context                 // of the clients until Check
+	save   func() (file string, err error) // nil if no artifacts are kept
+
+	callers *unattended.Pool // of the goroutines that call adapters
+
+	replicas atomic.Bool   // an adapter has had the method State
+	worked   atomic.Uint32 // the kinds of call that adapters have answered without an error
+
+	// Only the test's goroutine uses these.
+	all  []*client
+	stop func() // ends the clients that run, and waits for them
+
+	mu      sync.Mutex
+	rec     *Recorder
+	log     oplog.Log
+	steps   int // in log
+	nextID  int
+	pending map[*client]*oplog.Op
+	phase   phase
+	served  map[string]*service // by node
+	checked bool                // Check has been called
+	excused bool                // the system does not serve, and damaged files excuse that
+	over    bool                // the test may have completed
+	result  *check.Conclusion
+}
+
+// A phase is what the clients are doing.
+type phase int
+
+const (
+	injecting  phase = iota // while the test injects faults
+	recovering              // after healing
+	finishing               // the final read
+)
+
+// A service is what a node has done for clients in this phase.
+type service struct {
+	wrote, read bool
+	idle        int           // writers that a trial holds back
+	failure     string        // the last one
+	returned    time.Duration // the last operation of a writer that is no standby
+}
+
+// Start starts the clients of a workload. It returns once a write is acknowledged, or after one Timeout.
+func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver {
+	t.Helper()
+	d := newDriver(t, o, workload)
+	d.nodes, d.faults, d.pending = c.Nodes(), private.Get(c), make(map[*client]*oplog.Op)
+	d.faults.KeepSpeedUp(nodeset.Names(d.nodes))
+	if l := recording.LeaseOf(d.faults.Test()); l != nil {
+		d.save = l.Add(d.Name, d.began, d.encode)
+	}
+	t.Cleanup(d.cleanup)
+	if d.scope.Isolated { // the scope of an ordinary test would keep the history
+		d.scope.Tally.Expect(d.awaitService)
+	}
+
+	// The clients end with the test function, because its cleanups close what they use.
+	if d.ctx.Err() != nil {
+		d.ctx = context.WithoutCancel(d.ctx)
+	}
+	d.addClients(o.Clients)
+	if o.Standbys {
+		d.addStandbys()
+	}
+	d.run(d.ctx, injecting)
+	// A fault that follows at once should meet connections and data.
+	if slices.ContainsFunc(d.nodes, (*dist.Node).Running) {
+		d.Within(d.Timeout, func() bool { return d.anyNode(func(s *service) bool { return s.wrote }) })
+	}
+	d.report()
+	return d
+}
+
+// Refuse fails the test for a mistake in the arguments of a workload, and returns a Driver that does nothing.
+func Refuse(t testing.TB, name string, mistake error) *Driver {
+	t.Helper()
+	d := newDriver(t, Options{}, Workload{Name: name})
+	d.rec.Break(mistake)
+	d.report()
+	return d
+}
+
+func newDriver(t testing.TB, o Options, workload Workload) *Driver {
+	d := &Driver{Options: o, Workload: workload, t: t, scope: scope.Of(t), ctx: t.Context(), began: time.Now(), stop: func() {}}
+	d.log = oplog.Log{Workload: d.Name, Model: d.Model, Initial: oplog.Nil}
+	d.rec = NewRecorder(d.scope, &d.mu)
+	d.callers = unattended.NewPool(d.rec.NodePanicked)
+	return d
+}
+
+func (d *Driver) cleanup() {
+	d.t.Helper()
+	d.stop()
+	d.closeAll()
+	d.mu.Lock()
+	d.over = true
+	checked := d.checked
+	d.mu.Unlock()
+	if !d.report() && !checked && !d.t.Failed() && !d.t.Skipped() && !scope.Panics(d.t) {
+		d.errorf("not checked: the test ended without calling Check")
+	}
+}
+
+// report fails the test, once, if the workload is broken, and reports whether it is.
+func (d *Driver) report() bool {
+	d.t.Helper()
+	d.mu.Lock()
+	err, broken := d.rec.Unreported(), d.rec.Broken != nil
+	d.mu.Unlock()
+	if err != nil {
+		d.errorf("%v", err)
+	}
+	return broken
+}
+
+// errorf fails the test for a mistake of its own, unless an error among args says otherwise.
+func (d *Driver) errorf(format string, args ...any) {
+	d.t.Helper()
+	capture.Errorf(d.t, "workload: %s: %v", d.Name, finding.Classify(finding.Unusable, args...).Text(fmt.Sprintf(format, args...)))
+}
+
+func (d *Driver) encode() recording.History {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.result != nil {
+		return historyfile.Encode(&d.log, d.result.Anomalies, d.result.Verdict.String())
+	}
+	// Clients may still run, and a read may have seen a write that has not returned.
+	l := d.log
+	l.Ops, l.Faults = slices.Clip(l.Ops), historyfile.Faults(d.faults, d.began)
+	for _, op := range d.pending {
+		l.Ops = append(l.Ops, *op)
+	}
+	return historyfile.Encode(&l, nil, "")
+}

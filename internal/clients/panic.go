@@ -1,0 +1,38 @@
+package clients
+
+import (
+	"fmt"
+	"path"
+	"runtime"
+	"runtime/debug"
+	"strings"
+
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/stack"
+)
+
+// Panicked returns the error of a panic in the test's code, to the deferred function that recovers it. If such calls
+// have worked, the code has probably met a wrong answer, which a search has to keep: evidence then says so. If that
+// is "", the test is mistaken.
+func Panicked(who string, v any, evidence string) error {
+	what := who + " panicked in " + panicSite()
+	if evidence == "" {
+		return fmt.Errorf("%s: %v\n%s", what, v, debug.Stack())
+	}
+	f := finding.Finding{Kind: finding.Assertion, Identity: finding.Crash(who+" panicked", fmt.Sprintf("%v\n%s", v, debug.Stack()))}
+	f.Released = what
+	return f.Mark(fmt.Errorf("%s: %v\n%s, so the system may have given a wrong answer\n%s", what, v, evidence, debug.Stack()))
+}
+
+// panicSite returns the function and the line that have raised the panic that is being recovered.
+func panicSite() string {
+	pcs := make([]uintptr, 32)
+	frames := runtime.CallersFrames(pcs[:runtime.Callers(0, pcs)])
+	for raised := false; ; {
+		f, more := frames.Next()
+		raised = raised || f.Function == "runtime.gopanic"
+		if !more || raised && !strings.HasPrefix(f.Function, "runtime.") && !strings.HasPrefix(f.Function, "internal/") {
+			return fmt.Sprintf("%s (%s:%d)", stack.ShortName(f.Function), path.Base(f.File), f.Line)
+		}
+	}
+}

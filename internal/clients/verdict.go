@@ -1,0 +1,162 @@
+package clients
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/historyfile"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/gotest/rerun"
+	"github.com/distkit/dist/internal/sys/load"
+)
+
+const (
+	// checkTime is what the checker may take.
+	checkTime = time.Minute
+	// maxLines is the length of a failure.
+	maxLines = 25
+)
+
+// conclude checks the history, and reports that together with the problems of the recovery.
+func (d *Driver) conclude(problems []error) {
+	d.t.Helper()
+	ctx, cancel := eventually.Context(d.t, checkTime)
+	defer cancel()
+	began := time.Now()
+	d.mu.Lock()
+	d.log.Faults = historyfile.Faults(d.faults, d.began)
+	d.mu.Unlock()
+	c := d.Checker.Check(ctx, &d.log)
+	d.mu.Lock()
+	d.result = &c
+	d.mu.Unlock()
+	if c.Excused > 0 {
+		d.scope.Tally.Excuse(d.Excuse, c.Excused)
+	}
+	if c.Verdict == check.Valid && len(problems) == 0 {
+		capture.Notef(d.t, "dist: workload: %s: valid: checked %s in %v (%s)", d.Name, c.Checked, time.Since(began).Round(10*time.Microsecond), summarize(&d.log))
+		return
+	}
+	// What a system refuses to serve, it has not lost.
+	if c.Verdict == check.Unknown && len(problems) == 0 && d.excused && d.rec.Answers > 0 && ctx.Err() == nil && d.NeedsFinalRead {
+		capture.Notef(d.t, "dist: workload: %s: no anomaly in %s, but %s", d.Name, c.Checked, c.Reason)
+		return
+	}
+
+	var parts []string
+	if c.Verdict == check.Invalid {
+		parts = append(parts, d.Checker.Explain(&d.log, c))
+	}
+	for _, err := range problems {
+		parts = append(parts, err.Error())
+	}
+	switch {
+	case c.Verdict == check.Unknown:
+		parts = append(parts, "not checked: "+c.Reason+"\n"+summarize(&d.log))
+	case c.Verdict == check.Valid:
+		parts = append(parts, "the history itself has no anomaly: "+summarize(&d.log))
+	}
+	if faults := d.log.Faults; c.Verdict != check.Invalid && len(faults) > 0 {
+		last := faults[len(faults)-1]
+		parts = append(parts, fmt.Sprintf("the last fault: %s, from %v to %v", last.Text, last.From.Round(time.Millisecond), last.To.Round(time.Millisecond)))
+	}
+	if d.save != nil {
+		parts = append(parts, d.saved())
+	}
+	if c.Verdict != check.Invalid { // an explanation names the workload itself
+		parts[0] = d.Name + ": " + parts[0]
+	}
+	capture.Errorf(d.t, "workload: %v", meaning(d.Name, c, problems).Text(fit(parts, maxLines)))
+}
+
+// meaning says what a failed Check means to a trial of explore.Run.
+func meaning(workload string, c check.Conclusion, problems []error) finding.Finding {
+	if c.Mistake && c.Verdict != check.Invalid {
+		return finding.Finding{Kind: finding.Unusable}
+	}
+	var all []finding.Finding
+	if c.Verdict == check.Invalid {
+		for _, a := range c.Anomalies {
+			all = append(all, finding.Anomaly(workload, a.Name))
+		}
+	}
+	worst := finding.New(finding.Unknown, workload+": not checked")
+	for _, err := range problems {
+		f := finding.Classify(finding.Unknown, err)
+		if all = append(all, f); f.Kind > worst.Kind || f.Kind == worst.Kind && f.Load == load.Calm {
+			worst = f
+		}
+	}
+	if c.Verdict == check.Invalid {
+		worst = all[0]
+	}
+	worst.Also = all
+	return worst
+}
+
+// saved saves the history, and returns a line that says how to check it again.
+func (d *Driver) saved() string {
+	file, err := d.save()
+	if err != nil {
+		return "the history was not saved: " + brief(err)
+	}
+	if strings.ContainsAny(file, " \t'\"$&()*;<>?[]`|#") {
+		file = rerun.Quote(file)
+	}
+	model := ""
+	if d.log.Model != "" {
+		model = " -model " + d.log.Model
+	}
+	return fmt.Sprintf("check the saved history again: go tool distkit check -workload %s%s %s", d.Name, model, file)
+}
+
+// fit joins texts in at most limit lines. Each keeps its first line, and earlier ones get the rest first.
+func fit(parts []string, limit int) string {
+	var all []string
+	spare := limit - len(parts)
+	for _, part := range parts {
+		lines := strings.Split(strings.TrimRight(part, "\n"), "\n")
+		more := min(len(lines)-1, spare)
+		if more < len(lines)-1 {
+			lines[more] += " …"
+		}
+		all, spare = append(all, lines[:1+more]...), spare-more
+	}
+	return strings.Join(all, "\n")
+}
+
+// summarize counts operations by outcome, and those that overlap a fault.
+func summarize(l *oplog.Log) string {
+	reach := make([]time.Duration, len(l.Faults)) // the latest end of the faults up to each
+	for i, f := range l.Faults {
+		reach[i] = max(f.To, reach[max(i-1, 0)])
+	}
+	var outcomes [3]int
+	during := 0
+	for i := range l.Ops {
+		op := &l.Ops[i]
+		outcomes[op.Outcome]++
+		if n := sort.Search(len(reach), func(i int) bool { return l.Faults[i].From > op.Return }); n > 0 && reach[n-1] >= op.Call {
+			during++
+		}
+	}
+	text := fmt.Sprintf("%d ok, %d failed, %d indeterminate; ", outcomes[oplog.OK], outcomes[oplog.Failed], outcomes[oplog.Indeterminate])
+	switch {
+	case len(l.Faults) == 0:
+		return text + "there was no fault"
+	case !slices.ContainsFunc(l.Ops, func(op oplog.Op) bool {
+		return op.Outcome == oplog.OK && op.Return <= reach[len(reach)-1] && slices.ContainsFunc(op.Steps, oplog.Step.Writes)
+	}):
+		return text + "the faults had nothing to destroy, because no write was acknowledged before their end: call Await(1) first"
+	case during == 0:
+		return text + "no operation ran during a fault: hold faults with Await"
+	}
+	return text + fmt.Sprintf("%d ran during faults", during)
+}
