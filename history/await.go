@@ -1,13 +1,12 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
 	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/gotest/eventually"
-	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -25,6 +24,7 @@ func (h *History[In, Out]) Await(n int) func(context.Context) error {
 		began, before := time.Now(), h.snapshot()
 		caller, _ := stack.Goroutine()
 		var err error
+		var broken bool // which Stop reports
 		switch {
 		case n < 1:
 			err = mistake.Text("nothing to wait for: pass Await a positive number")
@@ -32,7 +32,7 @@ func (h *History[In, Out]) Await(n int) func(context.Context) error {
 			// A schedule in the background, by contrast, may begin before the clients and outlast them.
 			err = mistake.Text("no client is running: call Await after Clients, and before Stop and the checks")
 		default:
-			err = h.await(ctx, n)
+			broken, err = h.await(ctx, n)
 		}
 
 		since := h.snapshot()
@@ -40,7 +40,7 @@ func (h *History[In, Out]) Await(n int) func(context.Context) error {
 		since.FailedReads -= before.FailedReads
 		since.RefusedWrites -= before.RefusedWrites
 		c := since.Counts()
-		fails := err != nil && err != ctx.Err()
+		fails := err != nil && err != ctx.Err() && !broken
 		if err != nil {
 			err = fmt.Errorf("history: clients received %d of %s: %w\n%v%s", c.Reads+c.Writes, plural.Of(n, "answer"), err, c, h.lastErrors())
 		}
@@ -64,32 +64,18 @@ func (h *History[In, Out]) idle() bool {
 	return len(h.clients) == 0 && h.singles == nil || h.ctx.Err() != nil
 }
 
-func (h *History[In, Out]) await(ctx context.Context, n int) error {
-	defer h.scope.Waiting(scope.ForAnswers)()
+func (h *History[In, Out]) await(ctx context.Context, n int) (broken bool, _ error) {
 	h.mu.Lock()
-	goal := h.answered + n
+	goal := h.rec.Answers + n
 	if h.t.Context().Err() != nil && ctx.Err() == nil {
 		defer h.run(h.clients)()
 	}
 	h.mu.Unlock()
-	for futile := h.scope.Futile(); ; {
-		h.mu.Lock()
-		if h.more == nil {
-			h.more = make(chan struct{})
-		}
-		more, done := h.more, h.answered >= goal
-		h.mu.Unlock()
-		if done {
-			return nil
-		}
-		select {
-		case <-more:
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-futile.Done():
-			return finding.Futile()
-		case <-eventually.BeforeTimeout(h.t):
-			return finding.Finding{Kind: finding.Timeout}.Text("-timeout is about to expire")
-		}
+	gaveUp := h.rec.Await(ctx, h.t, h.scope, func() bool { return h.rec.Answers >= goal })
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.rec.Answers >= goal {
+		return false, nil
 	}
+	return h.rec.Broken != nil, cmp.Or(h.rec.Broken, gaveUp, ctx.Err())
 }

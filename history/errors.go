@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
-	"testing"
 	"time"
 
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -38,26 +37,20 @@ func (h *History[In, Out]) lastErrors() string {
 	return b.String()
 }
 
-// panics keeps the first panic of a function on a node until the test can be failed with it.
-type panics struct {
-	mu    sync.Mutex
-	first error
-}
-
-func (p *panics) add(err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.first == nil {
-		p.first = err
+// unreported returns the first panic of a client, or of a function on a node, but only once.
+func (h *History[In, Out]) unreported() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err := h.rec.Unreported(); err != nil {
+		return finding.Classify(finding.Unusable, err).Mark(fmt.Errorf("history: %w", err))
 	}
+	return nil
 }
 
-func (p *panics) report(t testing.TB) {
-	t.Helper()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if err := p.first; err != nil {
-		p.first = nil
-		failf(t, finding.Classify(finding.Violation, err), "history: a node panicked: %v", err)
+// report fails the test with that panic.
+func (h *History[In, Out]) report() {
+	h.t.Helper()
+	if err := h.unreported(); err != nil {
+		capture.Errorf(h.t, "%v", err)
 	}
 }

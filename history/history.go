@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/stack"
@@ -20,32 +21,32 @@ import (
 
 // A History records the operations of clients and their results. It is safe for concurrent use.
 type History[In, Out comparable] struct {
-	t      testing.TB
-	scope  *scope.Scope
-	began  time.Time
-	owner  string          // the goroutine that called New
-	ctx    context.Context // ends with Stop
-	stop   context.CancelFunc
-	work   sync.WaitGroup
-	panics panics
-	saved  atomic.Bool // it is among the test's artifacts
-	begun  sync.Once   // by the first client or operation
+	t     testing.TB
+	scope *scope.Scope
+	began time.Time
+	owner string          // the goroutine that called New
+	ctx   context.Context // ends with Stop
+	stop  context.CancelFunc
+	work  sync.WaitGroup
+	saved atomic.Bool // it is among the test's artifacts
+	begun sync.Once   // by the first client or operation
 
 	logging sync.Mutex
 	over    bool // the History's cleanup has run
 
 	mu       sync.Mutex
+	rec      *clients.Recorder
+	traffic  traffic
+	liveness time.Duration
 	clients  []*worker[In, Out]
 	late     bool // Clients was called in a cleanup
 	all      check.History[In, Out]
 	exported []Operation[In, Out] // a prefix of all, so that polling Operations is cheap
-	answered int
 	found    findings[In, Out]
 	singles  map[int]*Operation[In, Out] // under way, by client; nil until Read or Write is called
 	failed   []failure[In]               // the first operations that all leaves out, for the saved history
 	doubted  []check.Op[In, Out]         // refused writes whose error is doubtful
 	doubt    error                       // the first of those errors
-	more     chan struct{}               // closed at the next answer; nil if nobody waits
 }
 
 // An Operation is one read or write.
@@ -68,7 +69,8 @@ func (o Operation[In, Out]) String() string {
 
 // New returns an empty History. Its clients stop when t ends, if not before.
 func New[In, Out comparable](t testing.TB) *History[In, Out] {
-	h := &History[In, Out]{t: t, scope: scope.Of(t), began: time.Now()}
+	h := &History[In, Out]{t: t, scope: scope.Of(t), began: time.Now(), liveness: clients.DefaultLiveness}
+	h.rec = clients.NewRecorder(h.scope, &h.mu)
 	t.Helper()
 	h.owner, _ = stack.Goroutine()
 	h.ctx, h.stop = context.WithCancel(context.WithoutCancel(t.Context()))
@@ -79,6 +81,7 @@ func New[In, Out comparable](t testing.TB) *History[In, Out] {
 		h.over = true
 		h.logging.Unlock()
 		h.Stop()
+		h.requireEvidence()
 	})
 	return h
 }
@@ -88,7 +91,10 @@ func New[In, Out comparable](t testing.TB) *History[In, Out] {
 // Calling it after Stop fails the test.
 //
 // The test never sees a client's errors, so a node crash or a panic in a function on a node fails
-// the test, however do handles the error.
+// the test, however do handles the error. So does a panic of do.
+//
+// In a trial of explore.Run, clients that are running have to be served before the faults begin, and again
+// after they have healed: see [History.Liveness].
 func (h *History[In, Out]) Clients(n int, do func(context.Context, *Client[In, Out])) {
 	h.t.Helper()
 	h.begun.Do(h.offer)
@@ -99,9 +105,12 @@ func (h *History[In, Out]) Clients(n int, do func(context.Context, *Client[In, O
 		return
 	}
 	first := len(h.clients)
+	if first == 0 && n > 0 && h.scope.Isolated { // the scope of an ordinary test would keep the history
+		h.scope.Tally.Expect(scope.Gate{Served: h.awaitService, Recovered: h.awaitRecovery})
+	}
 	for id := first; id < first+n; id++ {
 		w := &worker[In, Out]{id: id, do: do, idle: make(chan *Client[In, Out], 1)}
-		w.idle <- &Client[In, Out]{ID: id, h: h, w: w, rest: firstRest}
+		w.idle <- &Client[In, Out]{ID: id, h: h, w: w}
 		h.clients = append(h.clients, w)
 	}
 	h.late = h.t.Context().Err() != nil
@@ -134,12 +143,14 @@ func (h *History[In, Out]) run(clients []*worker[In, Out]) (pause func()) {
 	context.AfterFunc(h.ctx, cancel)
 	var wg sync.WaitGroup
 	for _, w := range clients {
+		h.traffic.running++
 		wg.Go(func() {
+			defer h.leave()
 			select {
 			case <-ctx.Done():
 			case c := <-w.idle:
 				defer func() { w.idle <- c }()
-				unattended.Do(ctx, h.panics.add, func(ctx context.Context) {
+				unattended.Do(ctx, h.rec.NodePanicked, func(ctx context.Context) {
 					for c.ctx = ctx; ctx.Err() == nil && h.ctx.Err() == nil; c.N++ {
 						w.do(ctx, c)
 					}
@@ -152,6 +163,22 @@ func (h *History[In, Out]) run(clients []*worker[In, Out]) (pause func()) {
 		cancel()
 		wg.Wait()
 	}
+}
+
+// leave is deferred by the goroutine of a client, and takes its panic.
+func (h *History[In, Out]) leave() {
+	v := recover()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if v != nil {
+		evidence := ""
+		if h.rec.Answers > 0 {
+			evidence = "operations had worked before"
+		}
+		h.rec.Broken = cmp.Or(h.rec.Broken, clients.Panicked("a client", v, evidence))
+	}
+	h.traffic.running--
+	h.rec.Wake()
 }
 
 // running reports whether clients may still begin operations.
@@ -168,7 +195,7 @@ func (h *History[In, Out]) Stop() {
 	h.stop()
 	h.mu.Unlock()
 	h.work.Wait()
-	h.panics.report(h.t)
+	h.report()
 }
 
 // Operations returns the operations so far in completion order, omitting failed reads and rejected
@@ -194,18 +221,11 @@ type Client[In, Out comparable] struct {
 	ID int // from 0
 	N  int // the number of earlier calls to its function
 
-	h    *History[In, Out]
-	w    *worker[In, Out]
-	ctx  context.Context
-	rest time.Duration // after the next error
+	h      *History[In, Out]
+	w      *worker[In, Out]
+	ctx    context.Context
+	errors int // in a row
 }
-
-// A client rests after an error, longer after each in a row: there may be nobody to answer, and each
-// write whose outcome is unknown makes the check harder.
-const (
-	firstRest = time.Millisecond
-	mostRest  = 100 * time.Millisecond
-)
 
 // Read calls op and records it as a read. A failed read is counted and saved, but not checked.
 func (c *Client[In, Out]) Read(in In, op func() (Out, error)) { c.do(in, op, false) }
@@ -224,10 +244,12 @@ func (c *Client[In, Out]) Write(in In, op func() (Out, error)) { c.do(in, op, tr
 
 func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {
 	h := c.h
+	h.mu.Lock()
+	h.traffic.of(write).begun++
+	h.mu.Unlock()
 	o := Operation[In, Out]{Client: c.ID, In: in, Write: write, Call: time.Since(h.began)}
 	c.w.waiting.Store(true)
-	out, err := op()
-	c.w.waiting.Store(false)
+	out, err := c.call(o, op)
 	o.Return = time.Since(h.began)
 	h.mu.Lock()
 	if err != nil && (c.ctx.Err() == nil || c.w.failed == nil) { // being stopped would hide the error that matters
@@ -236,19 +258,38 @@ func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {
 	h.end(o, out, err, c.ctx.Err() != nil)
 	h.mu.Unlock()
 	if err == nil {
-		c.rest = firstRest
+		c.errors = 0
 		return
 	}
+	c.errors++
 	select {
-	case <-time.After(c.rest):
+	case <-time.After(clients.Rest(c.errors)):
 	case <-c.ctx.Done():
 	}
-	c.rest = min(2*c.rest, mostRest)
+}
+
+// call calls op. If that never returns, its outcome is recorded as unknown: a read may have seen its write.
+func (c *Client[In, Out]) call(o Operation[In, Out], op func() (Out, error)) (out Out, err error) {
+	returned := false
+	defer func() {
+		c.w.waiting.Store(false)
+		if !returned {
+			c.h.mu.Lock()
+			defer c.h.mu.Unlock()
+			o.Return = time.Since(c.h.began)
+			c.h.end(o, out, errors.New("the operation panicked, or exited its goroutine"), false)
+		}
+	}()
+	out, err = op()
+	returned = true
+	return out, err
 }
 
 // end records the outcome of an operation, which is late if its context had ended. h.mu is held.
 func (h *History[In, Out]) end(o Operation[In, Out], out Out, err error, late bool) {
-	h.scope.Tally.Operation(err == nil)
+	outcome, doubtful := clients.Outcome(err, late)
+	h.traffic.of(o.Write).end(err)
+	h.rec.Record(outcome, h.traffic.served())
 	switch {
 	case err == nil:
 		o.Out, o.Known = out, true
@@ -256,9 +297,9 @@ func (h *History[In, Out]) end(o Operation[In, Out], out Out, err error, late bo
 		return
 	case !o.Write:
 		h.all.FailedReads++
-	case errors.Is(err, ErrNotDone):
+	case outcome == oplog.Failed:
 		h.all.RefusedWrites++
-		if late || check.Doubtful(err) {
+		if doubtful {
 			h.doubted, h.doubt = append(h.doubted, check.Op[In, Out](o)), cmp.Or(h.doubt, err)
 		}
 	default:
@@ -272,12 +313,4 @@ func (h *History[In, Out]) end(o Operation[In, Out], out Out, err error, late bo
 
 func (h *History[In, Out]) add(o Operation[In, Out]) {
 	h.all.Ops = append(h.all.Ops, check.Op[In, Out](o))
-	if !o.Known {
-		return
-	}
-	h.answered++
-	if h.more != nil {
-		close(h.more)
-		h.more = nil
-	}
 }

@@ -29,6 +29,7 @@ func (h *History[In, Out]) single(in In, op func() (Out, error), write bool) (Ou
 	for h.singles[o.Client] != nil {
 		o.Client--
 	}
+	h.traffic.of(write).begun++
 	o.Call, h.singles[o.Client] = time.Since(h.began), &o
 	h.mu.Unlock()
 

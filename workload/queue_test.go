@@ -164,7 +164,14 @@ func TestQueueDoubts(t *testing.T) {
 				}
 				return &consumer{broker: b}, nil
 			}, opts...)
-			excused := func() int { return scope.Of(t).Tally.Counts().Excuses[excuse.UnansweredDequeue] }
+			excused := func() (n int) {
+				for _, use := range scope.Of(t).Tally.Counts().Excuses {
+					if use.Name == excuse.UnansweredDequeue.Name {
+						n += use.Count
+					}
+				}
+				return n
+			}
 			before := excused() // with -count, tests of one name share their tally
 			w.Await(600)(t.Context())
 			w.Check()

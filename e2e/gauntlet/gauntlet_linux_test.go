@@ -96,13 +96,13 @@ func TestGauntlet(t *testing.T) {
 	var cells []cell
 	for _, condition := range []string{"", "slow election", "standby", "unwrapped errors", "starved", "near -timeout", "full disk"} {
 		for _, system := range []string{"", "lose", "stale", "deadlock", "crash", "rare lose", "rare stale", "rare deadlock", "rare crash"} {
-			for _, workload := range []string{"register", "set", "append", "queue"} {
+			for _, workload := range []string{"register", "set", "append", "queue", "history"} {
 				bug, rare := strings.CutPrefix(system, "rare ")
 				c := cell{Bug: bug, Rare: rare, Condition: condition, Workload: workload}
 				if bug != "" && condition != "near -timeout" || condition == "full disk" { // these would wait in vain
 					c.Liveness = 2 * election
 				}
-				if !rare { // by hand there is only one restart
+				if !rare && workload != "history" { // by hand there is only one restart, and a history has no liveness
 					cells = append(cells, c)
 				}
 				c.Search = true
@@ -113,7 +113,7 @@ func TestGauntlet(t *testing.T) {
 	for i, c := range cells {
 		if !*whole {
 			// A stride that is prime to the sizes of all dimensions meets each of their values.
-			if i%23 != 0 || c.Condition == "starved" || c.Condition == "near -timeout" {
+			if i%29 != 0 || c.Condition == "starved" || c.Condition == "near -timeout" {
 				continue
 			}
 			if c.Plan = kill; c.Liveness > 0 {
@@ -146,6 +146,7 @@ func TestExcuses(t *testing.T) {
 		failingDisk = `{"kind": "disk-fail", "nodes": ["node-1"], "args": {"errno": 5, "writes": true}, "for": "200ms"}`
 		damage      = `{"kind": "flip-bits", "nodes": ["node-1"], "args": {"bits": 64, "files": "log"}, "on": {"answers": 10}}`
 		overlap     = `{"kind": "disk-slow", "nodes": ["node-1"], "args": {"delay": 1000000}, "for": "1s"}, {"then": true, "kind": "kill", "nodes": ["node-1"]}`
+		lateKill    = `{"kind": "kill", "nodes": ["node-1"], "on": {"answers": 20}}`
 		noTarget    = `{"kind": "kill", "nodes": ["not node-1"]}`
 		action      = `{"kind": "action", "action": "compact", "nodes": ["node-1"]}`
 	)
@@ -169,6 +170,7 @@ func TestExcuses(t *testing.T) {
 		excuse.RetriedStart:      {ends("start", "fatal"), ends("start", "panic")},
 		excuse.StartInAction:     {ends("upgrade", "fatal"), ends("upgrade", "panic")},
 		excuse.DamagedMajority:   {damaged, intact},
+		excuse.SilentNode:        {cell{Condition: "silent node", Plan: lateKill}, cell{Condition: "silent node", Bug: "deadlock", Liveness: election, Load: load.Calm}},
 		excuse.DamagedNode:       {damaged, cell{Condition: "never starts"}},
 		excuse.StartDuringFaults: {cell{Condition: "fails to start once", Plan: overlap}, cell{Condition: "fails to start once"}},
 		excuse.ActionError:       {cell{Condition: "failing action", Plan: action + "," + kill}, cell{Condition: "failing action", Plan: action}},

@@ -101,9 +101,9 @@ func (c cell) started(ctx context.Context, n *dist.Node) error {
 }
 
 // begin starts the store and its clients.
-func (c cell) begin(t testing.TB) (*dist.Cluster, *workload.Workload) {
+func (c cell) begin(t testing.TB) (*dist.Cluster, clients) {
 	size := 1
-	if c.Condition == "standby" {
+	if c.Condition == "standby" || c.Condition == "silent node" {
 		size = 2
 	}
 	cluster := dist.Require(t, dist.Nodes(size))
@@ -114,16 +114,22 @@ func (c cell) begin(t testing.TB) (*dist.Cluster, *workload.Workload) {
 	if c.Liveness > 0 {
 		opts = append(opts, workload.Liveness(c.Liveness))
 	}
-	var w *workload.Workload
+	var w clients
 	switch c.Workload {
 	case "register":
 		w = workload.Register(t, cluster, dialer[workload.RegisterClient](c), opts...)
+	case "history":
+		w = c.record(t, cluster)
 	case "append":
 		w = workload.Append(t, cluster, workload.StrictSerializable, dialer[workload.AppendClient](c), opts...)
 	case "queue":
 		w = workload.Queue(t, cluster, workload.ExactlyOnce, dialer[workload.QueueClient](c), opts...)
 	default:
-		w = workload.Set(t, cluster, dialer[workload.SetClient](c), opts...)
+		dial := dialer[workload.SetClient](c)
+		if c.Condition == "silent node" {
+			dial = c.dialProxy(cluster.Node(0))
+		}
+		w = workload.Set(t, cluster, dial, opts...)
 	}
 	if c.Condition == "full disk" { // another job uses it up
 		os.WriteFile(filepath.Join(os.TempDir(), "filler"), make([]byte, smallDisk), 0o600)

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/finding"
@@ -117,6 +118,7 @@ func (d *Driver) heal() (up []*dist.Node, err error) {
 
 // recover runs the clients until they have proved liveness, and the history has something to check.
 func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
+	d.t.Helper()
 	d.addClients(len(d.nodes)) // the one node that serves may have had none
 	d.run(ctx, recovering)
 	var missing string
@@ -130,9 +132,14 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 		d.Within(d.Patience(), func() bool {
 			return d.rec.Answers >= enough && d.nodesThat(damaged, func(s *service) bool { return !s.read }) == nil
 		})
+		// A node that is merely the last to come back is not to be named. Trials cannot afford to wait long.
+		d.Within(d.Timeout/4, func() bool {
+			return !slices.ContainsFunc(d.silent(intact), func(node string) bool { return !d.served[node].refused })
+		})
 	}
 	d.stop()
 	if live {
+		d.excuseSilent(intact)
 		return nil
 	}
 	d.mu.Lock()
@@ -143,6 +150,22 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	}
 	timeout.Detail = d.refusals(finding.Gist(missing))
 	return late(timeout, "no service", fmt.Errorf("liveness: %s within %s after healing (see workload.Liveness and Timeout)%s", missing, timeout.Within, details))
+}
+
+// silent returns those of some nodes that have served before, but not in this phase. d.mu is held, or no client runs.
+func (d *Driver) silent(nodes []*dist.Node) []string {
+	idle := d.nodesThat(nodes, func(s *service) bool { return !s.wrote && !s.read })
+	return slices.DeleteFunc(idle, func(node string) bool { return !d.reached[node] })
+}
+
+// excuseSilent names those nodes. They may be former leaders, or deadlocked.
+func (d *Driver) excuseSilent(nodes []*dist.Node) {
+	d.t.Helper()
+	for _, node := range d.silent(nodes) {
+		why := cmp.Or(d.served[node].failure, "no response")
+		capture.Notef(d.t, "dist: workload: %s no longer serves after healing (see workload.EveryNode): %s", node, why)
+		d.scope.Tally.Excuse(excuse.SilentNode.Once(node, why))
+	}
 }
 
 // unserved says what is missing for liveness; "" if nothing is. d.mu is held.
@@ -208,7 +231,7 @@ func (d *Driver) readFinally(ctx context.Context, serving []string) error {
 func (d *Driver) noteUnreached() {
 	d.t.Helper()
 	for _, n := range d.nodes {
-		answered := slices.ContainsFunc(d.log.Ops, func(op oplog.Op) bool { return op.Node == n.Name() && op.Outcome == oplog.OK })
+		answered := d.reached[n.Name()]
 		d.scope.Tally.Reach(n.Name(), answered)
 		if failure := d.served[n.Name()].failure; failure != "" && !answered {
 			capture.Notef(d.t, "dist: workload: %s never responded (see workload.EveryNode): %s", n.Name(), failure)

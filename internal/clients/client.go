@@ -271,13 +271,14 @@ func (c *client) end(op *oplog.Op, result Result, err error, late bool) (sequel 
 	}
 	op.Outcome, op.Doubtful = Outcome(err, late)
 	if err != nil {
-		s.failure = failure
+		s.failure, s.refused = failure, !op.MayGoOn()
 	} else if result != nil {
 		sequel = result(op, &d.log.Symbols) // which may reject an answer that has old data
 	}
 	wrote := slices.ContainsFunc(op.Steps, oplog.Step.Writes)
 	switch {
 	case op.Outcome == oplog.OK:
+		d.reached.Add(op.Node, true)
 		s.wrote = s.wrote || wrote
 		s.read = s.read || slices.ContainsFunc(op.Steps, func(s oplog.Step) bool { return !s.Writes() })
 		d.scope.Pace.Answered(wrote)
@@ -294,5 +295,5 @@ func (c *client) end(op *oplog.Op, result Result, err error, late bool) (sequel 
 
 // brief returns an error as one line of at most 200 characters.
 func brief(err error) string {
-	return fmt.Sprintf("%.200s", strings.Join(strings.Fields(fmt.Sprint(err)), " "))
+	return fmt.Sprintf("%.200s", strings.Join(strings.Fields(strings.ToValidUTF8(fmt.Sprint(err), "\uFFFD")), " "))
 }

@@ -59,7 +59,7 @@ func (d *Driver) excuse(err error) error {
 		return err
 	}
 	capture.Notef(d.t, "dist: workload: liveness is not required, because the files of %s are damaged: %v", strings.Join(nodeset.Names(damaged), ", "), err)
-	d.scope.Tally.Excuse(excuse.DamagedMajority, 1)
+	d.scope.Tally.Excuse(excuse.DamagedMajority.Once("", ""))
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.excused = true
@@ -88,7 +88,7 @@ func (d *Driver) tolerating(look stateFunc) stateFunc {
 		if (err != nil || applied != intactApplied) && (time.Now().After(deadline) || !n.Running()) {
 			if !lagging[n] {
 				lagging[n] = true
-				d.scope.Tally.Excuse(excuse.DamagedNode, 1)
+				d.scope.Tally.Excuse(excuse.DamagedNode.Once("", ""))
 			}
 			return intactApplied, intactHash, nil
 		}

@@ -50,6 +50,7 @@ type Driver struct {
 	steps   int // in log
 	nextID  int
 	pending map[*client]*oplog.Op
+	reached scope.Flags // by node: it has answered in any phase
 	phase   phase
 	served  map[string]*service // by node
 	checked bool                // Check has been called
@@ -72,6 +73,7 @@ type service struct {
 	wrote, read bool
 	idle        int           // writers that a trial holds back
 	failure     string        // the last one
+	refused     bool          // that was a definite answer, such as a follower's
 	returned    time.Duration // the last operation of a writer that is no standby
 }
 
@@ -86,7 +88,7 @@ func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver 
 	}
 	t.Cleanup(d.cleanup)
 	if d.scope.Isolated { // the scope of an ordinary test would keep the history
-		d.scope.Tally.Expect(d.awaitService)
+		d.scope.Tally.Expect(scope.Gate{Served: d.awaitService})
 	}
 
 	// The clients end with the test function, because its cleanups close what they use.

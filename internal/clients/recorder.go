@@ -67,13 +67,8 @@ func (r *Recorder) Wake() {
 // evaluate the condition after each operation.
 func (r *Recorder) Until(ctx context.Context, cond func() bool) bool {
 	for {
-		r.mu.Lock()
-		if r.changed == nil {
-			r.changed = make(chan struct{})
-		}
-		ok, broken, changed := cond(), r.Broken != nil, r.changed
-		r.mu.Unlock()
-		if ok || broken || ctx.Err() != nil {
+		ok, changed := r.look(cond)
+		if changed == nil || ctx.Err() != nil {
 			return ok
 		}
 		select {
@@ -81,6 +76,20 @@ func (r *Recorder) Until(ctx context.Context, cond func() bool) bool {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// look evaluates a condition with the mutex. changed is nil if there is nothing left to wait for.
+func (r *Recorder) look(cond func() bool) (ok bool, changed <-chan struct{}) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	ok = cond()
+	if ok || r.Broken != nil {
+		return ok, nil
+	}
+	if r.changed == nil {
+		r.changed = make(chan struct{})
+	}
+	return false, r.changed
 }
 
 // Demand is Until for something that the system owes within a limit. It returns nil if the clients break.
@@ -92,23 +101,27 @@ func (r *Recorder) Demand(t testing.TB, limit time.Duration, cond func() bool) *
 // the test if -timeout is near, or a known crash has made the wait futile.
 func (r *Recorder) Await(ctx context.Context, t testing.TB, s *scope.Scope, cond func() bool) (gaveUp error) {
 	defer s.Waiting(scope.ForAnswers)()
-	ctx, cancel := context.WithCancel(ctx)
-	var watcher sync.WaitGroup
-	futile, late := s.Futile(), eventually.BeforeTimeout(t)
-	watcher.Go(func() {
-		defer cancel()
-		select {
-		case <-late:
-			gaveUp = finding.Finding{Kind: finding.Timeout}.Text("-timeout is about to expire")
-		case <-futile.Done():
-			gaveUp = finding.Futile()
-		case <-ctx.Done():
+	var late <-chan time.Time
+	for answers, futile := -1, s.Futile(); ; {
+		_, changed := r.look(func() bool {
+			if r.Answers > answers { // clients that make progress get more of the time that is left
+				answers, late = r.Answers, eventually.BeforeTimeout(t)
+			}
+			return cond()
+		})
+		if changed == nil {
+			return nil
 		}
-	})
-	r.Until(ctx, cond)
-	cancel()
-	watcher.Wait()
-	return gaveUp
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return nil
+		case <-late:
+			return finding.Finding{Kind: finding.Timeout}.Text("-timeout is about to expire")
+		case <-futile.Done():
+			return finding.Futile()
+		}
+	}
 }
 
 // Break ends all waits for good. It takes the mutex, and keeps the first error.

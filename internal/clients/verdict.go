@@ -10,6 +10,7 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
@@ -38,7 +39,7 @@ func (d *Driver) conclude(problems []error) {
 	d.result = &c
 	d.mu.Unlock()
 	if c.Excused > 0 {
-		d.scope.Tally.Excuse(d.Excuse, c.Excused)
+		d.scope.Tally.Excuse(excuse.Use{Name: d.Excuse.Name, Count: c.Excused})
 	}
 	if c.Verdict == check.Valid && len(problems) == 0 {
 		capture.Notef(d.t, "dist: workload: %s: valid: checked %s in %v (%s)", d.Name, c.Checked, time.Since(began).Round(10*time.Microsecond), summarize(&d.log))
@@ -154,7 +155,7 @@ func summarize(l *oplog.Log) string {
 	case !slices.ContainsFunc(l.Ops, func(op oplog.Op) bool {
 		return op.Outcome == oplog.OK && op.Return <= reach[len(reach)-1] && slices.ContainsFunc(op.Steps, oplog.Step.Writes)
 	}):
-		return text + "the faults had nothing to destroy, because no write was acknowledged before their end: call Await(1) first"
+		return text + "the faults had nothing to destroy, because no write was acknowledged before their end: call Await(1)(ctx) first"
 	case during == 0:
 		return text + "no operation ran during a fault: hold faults with Await"
 	}

@@ -127,14 +127,17 @@ func (d *Driver) lastErrors() string {
 	return strings.Join(lines[:min(len(lines), shownErrors)], "")
 }
 
-// refusals returns the detail of a failure of liveness: what is missing, and the errors that the nodes answer
-// with. Which timeout or network error a client has seen last is chance. d.mu is held.
+// refusals is Refusals for the last error of each node. d.mu is held.
 func (d *Driver) refusals(missing string) string {
-	var answers []string
+	var errs []string
 	for _, s := range d.served {
-		if !finding.IsNetworkError(s.failure) {
-			answers = append(answers, s.failure)
-		}
+		errs = append(errs, s.failure)
 	}
-	return finding.Detail(missing+"; errors", answers...)
+	return Refusals(missing, errs)
+}
+
+// Refusals returns the detail of a failure of liveness: what is missing, and the errors that the system answers
+// with. Which timeout or network error a client has seen last is chance.
+func Refusals(missing string, errs []string) string {
+	return finding.Detail(missing+"; errors", slices.DeleteFunc(errs, finding.IsNetworkError)...)
 }

@@ -102,6 +102,11 @@ var (
 		Evidence: "The files of at least half of the nodes are damaged.",
 		Noun:     "outage", Outcome: "tolerated without an intact majority",
 	}
+	SilentNode = &Excuse{
+		Name: "silent node", Forgives: "A node that has served a workload, and serves none of its operations after healing",
+		Evidence: "Another node serves, as after a failover, and the workload lacks `EveryNode`.",
+		Noun:     "node", Outcome: "no longer served after healing",
+	}
 	DamagedNode = &Excuse{
 		Name: "damaged node", Forgives: "A node that does not start, or does not catch up",
 		Evidence: "Its own files are damaged. The answers that it gives are still checked.",
@@ -133,5 +138,5 @@ var (
 var Table = []*Excuse{
 	Starved, Unrepeated, Accident, Undecided, Known, CutOff,
 	DiskExit, ExpectedExit, Finished, UncleanStop, RetriedStart, StartInAction,
-	DamagedMajority, DamagedNode, StartDuringFaults, ActionError, UnansweredDequeue, Missed,
+	DamagedMajority, SilentNode, DamagedNode, StartDuringFaults, ActionError, UnansweredDequeue, Missed,
 }

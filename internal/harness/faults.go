@@ -54,9 +54,11 @@ func (t *Trial) Faults(tb testing.TB, c *dist.Cluster, o FaultOptions) {
 
 	t.phases.enter(trial.AwaitingService)
 	began := time.Now()
-	if err := t.scope.Tally.AwaitService(); err != nil {
-		x.Test.Fail(finding.Classify(finding.Unusable, err), err.Error())
-		t.exit()
+	for _, gate := range t.scope.Tally.Gates() {
+		if err := gate.Served(); err != nil {
+			x.Test.Fail(finding.Classify(finding.Unusable, err), err.Error())
+			t.exit()
+		}
 	}
 	x.Observe(time.Since(began))
 
@@ -74,6 +76,22 @@ func (t *Trial) Faults(tb testing.TB, c *dist.Cluster, o FaultOptions) {
 	}
 	if err := x.Vacancy(); err != nil { // if that is the rule, the search fails for its unknown verdicts
 		x.Test.Fail(finding.Finding{Kind: finding.Unknown}, "explore: not checked: "+err.Error())
+	}
+	t.phases.enter(trial.Checking)
+	t.awaitRecovery(x)
+}
+
+// awaitRecovery fails the trial if some clients are not served again. It goes on, because their history may
+// have the graver failure.
+func (t *Trial) awaitRecovery(x *execute.Executor) {
+	damaged := slices.ContainsFunc(x.Targets, func(node string) bool { return x.Lenient.Harm(node) == fault.Damaged })
+	for _, gate := range t.scope.Tally.Gates() {
+		if gate.Recovered == nil {
+			continue
+		}
+		if err := gate.Recovered(damaged); err != nil {
+			x.Test.Fail(finding.Classify(finding.Unusable, err), err.Error())
+		}
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session"
@@ -102,11 +101,7 @@ func (t *Trial) conclude(r *trial.Result) {
 	counts := t.scope.Tally.Counts()
 	r.Operations, r.Served, r.Hits, r.Limits = counts.Operations, counts.Answers > 0, counts.Hits, counts.Limits
 	r.Sometimes, r.Reached = counts.Sometimes, counts.Reached
-	for _, e := range excuse.Table {
-		if n := counts.Excuses[e]; n > 0 {
-			r.Excuses = append(r.Excuses, excuse.Use{Name: e.Name, Count: n})
-		}
-	}
+	r.Excuses = counts.Excuses
 
 	r.Plan = t.spec.Plan
 	if t.spec.Change != "" {

@@ -14,20 +14,20 @@ import (
 type Tally struct {
 	mu     sync.Mutex
 	counts Counts
-	gates  []func() error // see Expect
-	served time.Time      // when the first answer came
-	more   chan struct{}  // closed at the next answer; nil if nobody waits
+	gates  []Gate        // see Expect
+	served time.Time     // when the first answer came
+	more   chan struct{} // closed at the next answer; nil if nobody waits
 }
 
 // Counts say what a scope has covered.
 type Counts struct {
-	Operations int                    // of clients, whatever their outcome
-	Answers    int                    // operations that succeeded
-	Hits       map[string]int64       // by kind of fault that was injected; negative if they cannot be counted
-	Excuses    map[*excuse.Excuse]int // how often each was used
-	Sometimes  Flags                  // whether each such assertion of the programs has held
-	Reached    Flags                  // whether each node of a workload has answered a client
-	Limits     []string               // how its faults differ from real ones
+	Operations int              // of clients, whatever their outcome
+	Answers    int              // operations that succeeded
+	Hits       map[string]int64 // by kind of fault that was injected; negative if they cannot be counted
+	Excuses    []excuse.Use     // in order
+	Sometimes  Flags            // whether each such assertion of the programs has held
+	Reached    Flags            // whether each node of a workload has answered a client
+	Limits     []string         // how its faults differ from real ones
 }
 
 // Counts returns the counts so far. Hits and Sometimes are known once the cluster has been released.
@@ -35,7 +35,7 @@ func (t *Tally) Counts() Counts {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.counts
-	c.Hits, c.Excuses, c.Sometimes, c.Reached = maps.Clone(c.Hits), maps.Clone(c.Excuses), maps.Clone(c.Sometimes), maps.Clone(c.Reached)
+	c.Hits, c.Excuses, c.Sometimes, c.Reached = maps.Clone(c.Hits), slices.Clip(c.Excuses), maps.Clone(c.Sometimes), maps.Clone(c.Reached)
 	return c
 }
 
@@ -55,25 +55,27 @@ func (t *Tally) Operation(answered bool) {
 	}
 }
 
-// Expect says that a workload has begun. await waits for its first acknowledged write, and returns
-// why there is none.
-func (t *Tally) Expect(await func() error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.gates = append(t.gates, await)
+// A Gate is how the faults of a trial wait for a set of clients. Each function returns why it has waited in vain.
+type Gate struct {
+	// Served waits for the first acknowledged write.
+	Served func() error
+	// Recovered waits for service after healing. damaged says whether some node's files are. It is nil if the
+	// clients have a check of their own for that.
+	Recovered func(damaged bool) error
 }
 
-// AwaitService returns when each workload has had a write acknowledged, or with the first error.
-func (t *Tally) AwaitService() error {
+// Expect says that a set of clients has begun.
+func (t *Tally) Expect(g Gate) {
 	t.mu.Lock()
-	gates := t.gates
-	t.mu.Unlock()
-	for _, await := range gates {
-		if err := await(); err != nil {
-			return err
-		}
-	}
-	return nil
+	defer t.mu.Unlock()
+	t.gates = append(t.gates, g)
+}
+
+// Gates returns those of the clients that have begun.
+func (t *Tally) Gates() []Gate {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Clip(t.gates)
 }
 
 // TooEarly reports whether there is a workload, and a fault that was over at this time has found none of
@@ -125,14 +127,11 @@ func (t *Tally) Limit(limits ...string) {
 	t.counts.Limits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.counts.Limits, limits))))
 }
 
-// Excuse counts n things that have been forgiven.
-func (t *Tally) Excuse(e *excuse.Excuse, n int) {
+// Excuse counts what has been forgiven.
+func (t *Tally) Excuse(u excuse.Use) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.counts.Excuses == nil {
-		t.counts.Excuses = make(map[*excuse.Excuse]int)
-	}
-	t.counts.Excuses[e] += n
+	t.counts.Excuses = append(t.counts.Excuses, u)
 }
 
 // Sometimes notes an assertion that should hold at least once in a search.
