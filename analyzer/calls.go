@@ -41,6 +41,7 @@ func runCalls(pass *analysis.Pass) (any, error) {
 		c.checkProcesses()
 	}
 	c.checkRequireCalls()
+	c.checkAwaits()
 	c.checkGroups(p.result.Tests)
 	c.traceTests(p.result.Tests)
 	return c, nil

@@ -40,6 +40,7 @@ const (
 	InSynctest     = Code("insynctest")
 	OutsideTest    = Code("outsidetest")
 	OutsideTrial   = Code("outsidetrial")
+	Unawaited      = Code("unawaited")
 
 	NotPlain     = Code("notplain")
 	Unregistered = Code("unregistered")

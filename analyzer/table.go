@@ -208,6 +208,13 @@ var Findings = []Finding{
 		Good: "explore.Run(t, func(t *explore.T) {\n\tc := dist.Require(t)",
 	},
 	{
+		Code:  Unawaited,
+		Title: "Await whose result is dropped",
+		Text:  "`Await` of a history or a workload returns a function, and only that function waits. A test that drops it can pass on a system that no longer responds.",
+		Bad:   "h.Await(100)",
+		Good:  "h.Await(100)(t.Context())",
+	},
+	{
 		Code:  OutsideTest,
 		Title: "dist.Require outside a test",
 		Text:  "A lease ends with its test, and there is no test in `TestMain`, `init`, an example, a package variable initializer or a function that runs on a node. To keep nodes running between tests, use `reuse`.",
