@@ -25,7 +25,7 @@ func TestHistoryEarnsItsPass(t *testing.T) {
 	}{
 		{[2]string{"ok", "ok"}, [2]string{"ok", "ok"}, ""},
 		{[2]string{"ok", "ok"}, [2]string{"none", "none"}, ""},
-		{[2]string{"ok", "ok"}, [2]string{"ok", "none"}, ""},
+		{[2]string{"ok", "hang"}, [2]string{"ok", "none"}, ""},
 		{[2]string{"ok", "exit"}, [2]string{"ok", "exit"}, ""},
 		{[2]string{"ok", "ok"}, [2]string{"refused", "refused"}, "history: liveness: never served"},
 		{[2]string{"none", "none"}, [2]string{"none", "none"}, "history: liveness: never served"},
@@ -86,7 +86,34 @@ func operate(ctx context.Context, record func(int, func() (int, error)), how str
 }
 
 func TestHistoryOfRefusalsIsNotChecked(t *testing.T) {
-	wantOutcome(t, tryOnce(t, func(t *T) {
-		history.New[int, int](t).Write(0, func() (int, error) { return 0, history.ErrNotDone })
-	}), judge.Unknown, "history: not checked")
+	for liveness, want := range map[time.Duration]judge.Verdict{time.Second: judge.Unknown, 0: judge.Passed} {
+		wantOutcome(t, tryOnce(t, func(t *T) {
+			h := history.New[int, int](t)
+			h.Liveness(liveness)
+			h.Write(0, func() (int, error) { return 0, history.ErrNotDone })
+		}), want, "")
+	}
+}
+
+func TestClientsOutliveAPanic(t *testing.T) {
+	o := tryOnce(t, func(t *T) {
+		h := history.New[int, int](t)
+		h.Write(0, func() (int, error) { return 0, nil })
+		var panicking sync.WaitGroup
+		panicking.Add(3)
+		h.Clients(4, func(ctx context.Context, me *history.Client[int, int]) {
+			if me.ID < 3 {
+				defer panicking.Done()
+				panic([]string{"short reply", "short reply", "negative balance"}[me.ID])
+			}
+			operate(ctx, me.Read, "ok")
+		})
+		panicking.Wait()
+		if err := h.Await(1000)(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	if len(o.Failures) != 2 || !strings.Contains(o.Log, "short reply") || !strings.Contains(o.Log, "negative balance") {
+		t.Errorf("want each panic once:\n%s", o.Log)
+	}
 }

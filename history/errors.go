@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -35,22 +33,4 @@ func (h *History[In, Out]) lastErrors() string {
 		fmt.Fprintf(&b, "\n  awaiting a response: %d of %s", waiting, plural.Of(len(h.clients), "client"))
 	}
 	return b.String()
-}
-
-// unreported returns the first panic of a client, or of a function on a node, but only once.
-func (h *History[In, Out]) unreported() error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if err := h.rec.Unreported(); err != nil {
-		return finding.Classify(finding.Unusable, err).Mark(fmt.Errorf("history: %w", err))
-	}
-	return nil
-}
-
-// report fails the test with that panic.
-func (h *History[In, Out]) report() {
-	h.t.Helper()
-	if err := h.unreported(); err != nil {
-		capture.Errorf(h.t, "%v", err)
-	}
 }

@@ -36,7 +36,9 @@ type History[In, Out comparable] struct {
 
 	mu       sync.Mutex
 	rec      *clients.Recorder
-	traffic  traffic
+	traffic  traffic // of the clients
+	total    traffic // with the single operations
+	panics   panics
 	liveness time.Duration
 	clients  []*worker[In, Out]
 	late     bool // Clients was called in a cleanup
@@ -70,6 +72,7 @@ func (o Operation[In, Out]) String() string {
 // New returns an empty History. Its clients stop when t ends, if not before.
 func New[In, Out comparable](t testing.TB) *History[In, Out] {
 	h := &History[In, Out]{t: t, scope: scope.Of(t), began: time.Now(), liveness: clients.DefaultLiveness}
+	h.panics.ofClient = make(chan struct{})
 	h.rec = clients.NewRecorder(h.scope, &h.mu)
 	t.Helper()
 	h.owner, _ = stack.Goroutine()
@@ -150,7 +153,7 @@ func (h *History[In, Out]) run(clients []*worker[In, Out]) (pause func()) {
 			case <-ctx.Done():
 			case c := <-w.idle:
 				defer func() { w.idle <- c }()
-				unattended.Do(ctx, h.rec.NodePanicked, func(ctx context.Context) {
+				unattended.Do(ctx, h.nodePanicked, func(ctx context.Context) {
 					for c.ctx = ctx; ctx.Err() == nil && h.ctx.Err() == nil; c.N++ {
 						w.do(ctx, c)
 					}
@@ -163,22 +166,6 @@ func (h *History[In, Out]) run(clients []*worker[In, Out]) (pause func()) {
 		cancel()
 		wg.Wait()
 	}
-}
-
-// leave is deferred by the goroutine of a client, and takes its panic.
-func (h *History[In, Out]) leave() {
-	v := recover()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if v != nil {
-		evidence := ""
-		if h.rec.Answers > 0 {
-			evidence = "operations had worked before"
-		}
-		h.rec.Broken = cmp.Or(h.rec.Broken, clients.Panicked("a client", v, evidence))
-	}
-	h.traffic.running--
-	h.rec.Wake()
 }
 
 // running reports whether clients may still begin operations.
@@ -194,7 +181,7 @@ func (h *History[In, Out]) Stop() {
 	h.mu.Lock()
 	h.stop()
 	h.mu.Unlock()
-	h.work.Wait()
+	h.awaitClients()
 	h.report()
 }
 
@@ -232,7 +219,7 @@ func (c *Client[In, Out]) Read(in In, op func() (Out, error)) { c.do(in, op, fal
 
 // ErrNotDone marks a [Client.Write] that has definitely not taken effect and never will. Wrap it if
 // the store rejected the write or never received it. The write is counted and saved, but not
-// checked.
+// checked, and it does not show that the system serves: see [History.Liveness].
 //
 // Never wrap it around a timeout or a lost connection. If an anomaly depends on such an error, the
 // test fails with "not checked".
@@ -245,7 +232,8 @@ func (c *Client[In, Out]) Write(in In, op func() (Out, error)) { c.do(in, op, tr
 func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {
 	h := c.h
 	h.mu.Lock()
-	h.traffic.of(write).begun++
+	h.traffic.of(write).begin()
+	h.total.of(write).begin()
 	h.mu.Unlock()
 	o := Operation[In, Out]{Client: c.ID, In: in, Write: write, Call: time.Since(h.began)}
 	c.w.waiting.Store(true)
@@ -288,8 +276,11 @@ func (c *Client[In, Out]) call(o Operation[In, Out], op func() (Out, error)) (ou
 // end records the outcome of an operation, which is late if its context had ended. h.mu is held.
 func (h *History[In, Out]) end(o Operation[In, Out], out Out, err error, late bool) {
 	outcome, doubtful := clients.Outcome(err, late)
-	h.traffic.of(o.Write).end(err)
-	h.rec.Record(outcome, h.traffic.served())
+	if o.Client >= 0 {
+		h.traffic.of(o.Write).end(err)
+	}
+	h.total.of(o.Write).end(err)
+	h.rec.Record(outcome, h.total.served())
 	switch {
 	case err == nil:
 		o.Out, o.Known = out, true

@@ -29,7 +29,7 @@ func (h *History[In, Out]) single(in In, op func() (Out, error), write bool) (Ou
 	for h.singles[o.Client] != nil {
 		o.Client--
 	}
-	h.traffic.of(write).begun++
+	h.total.of(write).begin()
 	o.Call, h.singles[o.Client] = time.Since(h.began), &o
 	h.mu.Unlock()
 

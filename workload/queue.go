@@ -109,10 +109,12 @@ type queue struct {
 
 func (g *queue) Next(turn clients.Turn) []oplog.Step {
 	r, want := turn.Rand, turn.Want
+	if turn.ReadOwed { // each unanswered dequeue may excuse a lost message, so only liveness is worth another
+		clear(g.stalled)
+	}
 	goal := min(g.acked/4, maxBacklog/2)
 	switch {
-	case g.stalled[turn.Node] && !turn.ReadOwed:
-		// Each unanswered dequeue may excuse a lost message, so only liveness is worth another.
+	case g.stalled[turn.Node]:
 		if turn.Reader {
 			return nil
 		}

@@ -85,7 +85,7 @@ var ways = map[string]way{
 	}, alone: true},
 	"EventuallyWithT": {strike: func(t *explore.T, _ *dist.Node, b bug) { eventuallyWithT(t, b != marked, b != other) }, long: true},
 	"joined errors": {strike: func(t *explore.T, _ *dist.Node, b bug) {
-		t.Error(fmt.Errorf("verify: %w", errors.Join(marked.err(), b.err())))
+		t.Error(fmt.Errorf("verify: %w", errors.Join(errors.Join(marked.err(), b.err()), marked.err())))
 	}},
 	"named invariant": {strike: func(t *explore.T, _ *dist.Node, b bug) { t.Errorf("invariant %s is broken", string(b)) }},
 

@@ -36,7 +36,11 @@ func (c cell) record(t testing.TB, cluster *dist.Cluster) recorded {
 		store, key := client{c, cluster.Node(me.ID % len(cluster.Nodes()))}, fmt.Sprint(me.ID, "-", me.N)
 		ctx, cancel := context.WithTimeout(ctx, 2*opTimeout)
 		defer cancel()
-		me.Write(access{key, "v"}, func() (string, error) { return "", store.Put(ctx, key, "v") })
+		if c.Condition != "one write" || me.N == 0 {
+			me.Write(access{key, "v"}, func() (string, error) { return "", store.Put(ctx, key, "v") })
+		} else {
+			key = fmt.Sprint(me.ID, "-0")
+		}
 		me.Read(access{key: key}, func() (string, error) { return store.Get(ctx, key) })
 	})
 	return recorded{h}

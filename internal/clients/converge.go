@@ -29,7 +29,7 @@ func (d *Driver) converge(up []*dist.Node) error {
 		applied uint64
 		hash    string
 	}
-	err := Converge(d.t, d.rec.NodePanicked, d.Liveness, append(intact, d.damaged(up)...), d.tolerating(func(ctx context.Context, n *dist.Node) (uint64, string, error) {
+	err := Converge(d.t, d.nodePanicked, d.Liveness, append(intact, d.damaged(up)...), d.tolerating(func(ctx context.Context, n *dist.Node) (uint64, string, error) {
 		c := d.all[slices.Index(d.nodes, n)]
 		if err := c.connect(ctx); err != nil {
 			return 0, "", err

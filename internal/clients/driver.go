@@ -44,19 +44,20 @@ type Driver struct {
 	all  []*client
 	stop func() // ends the clients that run, and waits for them
 
-	mu      sync.Mutex
-	rec     *Recorder
-	log     oplog.Log
-	steps   int // in log
-	nextID  int
-	pending map[*client]*oplog.Op
-	reached scope.Flags // by node: it has answered in any phase
-	phase   phase
-	served  map[string]*service // by node
-	checked bool                // Check has been called
-	excused bool                // the system does not serve, and damaged files excuse that
-	over    bool                // the test may have completed
-	result  *check.Conclusion
+	mu       sync.Mutex
+	rec      *Recorder
+	log      oplog.Log
+	steps    int // in log
+	nextID   int
+	pending  map[*client]*oplog.Op
+	reached  scope.Flags // by node: it has answered in any phase
+	phase    phase
+	served   map[string]*service // by node
+	reported bool                // rec.Broken has failed the test
+	checked  bool                // Check has been called
+	excused  bool                // the system does not serve, and damaged files excuse that
+	over     bool                // the test may have completed
+	result   *check.Conclusion
 }
 
 // A phase is what the clients are doing.
@@ -121,7 +122,7 @@ func newDriver(t testing.TB, o Options, workload Workload) *Driver {
 	d := &Driver{Options: o, Workload: workload, t: t, scope: scope.Of(t), ctx: t.Context(), began: time.Now(), stop: func() {}}
 	d.log = oplog.Log{Workload: d.Name, Model: d.Model, Initial: oplog.Nil}
 	d.rec = NewRecorder(d.scope, &d.mu)
-	d.callers = unattended.NewPool(d.rec.NodePanicked)
+	d.callers = unattended.NewPool(d.nodePanicked)
 	return d
 }
 
@@ -138,16 +139,20 @@ func (d *Driver) cleanup() {
 	}
 }
 
+// nodePanicked is the unattended.Reporter of the clients.
+func (d *Driver) nodePanicked(err error) { d.rec.Break(fmt.Errorf("a node panicked: %w", err)) }
+
 // report fails the test, once, if the workload is broken, and reports whether it is.
 func (d *Driver) report() bool {
 	d.t.Helper()
 	d.mu.Lock()
-	err, broken := d.rec.Unreported(), d.rec.Broken != nil
+	err, first := d.rec.Broken, !d.reported
+	d.reported = err != nil
 	d.mu.Unlock()
-	if err != nil {
+	if err != nil && first {
 		d.errorf("%v", err)
 	}
-	return broken
+	return err != nil
 }
 
 // errorf fails the test for a mistake of its own, unless an error among args says otherwise.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -25,10 +24,9 @@ type Recorder struct {
 	Answers int   // operations that have succeeded
 	Broken  error // what keeps the clients from going on, such as a panic
 
-	mu       *sync.Mutex
-	tally    *scope.Tally
-	changed  chan struct{} // closed at the next Wake; nil if nobody waits
-	reported bool          // Broken has failed the test
+	mu      *sync.Mutex
+	tally   *scope.Tally
+	changed chan struct{} // closed at the next Wake; nil if nobody waits
 }
 
 // NewRecorder returns a Recorder that counts in the tally of a scope.
@@ -130,18 +128,6 @@ func (r *Recorder) Break(err error) {
 	defer r.mu.Unlock()
 	r.Broken = cmp.Or(r.Broken, err)
 	r.Wake()
-}
-
-// NodePanicked is Break as an unattended.Reporter.
-func (r *Recorder) NodePanicked(err error) { r.Break(fmt.Errorf("a node panicked: %w", err)) }
-
-// Unreported returns Broken, but only once: the caller fails the test with it.
-func (r *Recorder) Unreported() error {
-	if r.reported {
-		return nil
-	}
-	r.reported = r.Broken != nil
-	return r.Broken
 }
 
 // Rest returns how long a client rests after so many errors in a row. There may be nobody to answer, and each

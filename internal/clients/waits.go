@@ -26,7 +26,7 @@ func (d *Driver) awaitService() error {
 	defer d.mu.Unlock()
 	switch {
 	case d.rec.Broken != nil:
-		d.rec.Unreported() // Faults reports it
+		d.reported = true
 		return finding.Classify(finding.Unusable, d.rec.Broken).Mark(fmt.Errorf("workload: %s: %w", d.Name, d.rec.Broken))
 	case timeout != nil:
 		timeout.Signature, timeout.Unserved = "liveness: never served", true

@@ -107,6 +107,11 @@ var (
 		Evidence: "Another node serves, as after a failover, and the workload lacks `EveryNode`.",
 		Noun:     "node", Outcome: "no longer served after healing",
 	}
+	UnprovenRecovery = &Excuse{
+		Name: "unproven recovery", Forgives: "Clients of a history that complete no write, or no read, after healing",
+		Evidence: "They record no further attempt, or their reads only wait, as long polls do; or a node's files are damaged.",
+		Noun:     "trial", Outcome: "did not show that a history's clients were served again",
+	}
 	DamagedNode = &Excuse{
 		Name: "damaged node", Forgives: "A node that does not start, or does not catch up",
 		Evidence: "Its own files are damaged. The answers that it gives are still checked.",
@@ -138,5 +143,5 @@ var (
 var Table = []*Excuse{
 	Starved, Unrepeated, Accident, Undecided, Known, CutOff,
 	DiskExit, ExpectedExit, Finished, UncleanStop, RetriedStart, StartInAction,
-	DamagedMajority, SilentNode, DamagedNode, StartDuringFaults, ActionError, UnansweredDequeue, Missed,
+	DamagedMajority, SilentNode, UnprovenRecovery, DamagedNode, StartDuringFaults, ActionError, UnansweredDequeue, Missed,
 }

@@ -35,10 +35,13 @@ func Sprintf(format string, args ...any) Message {
 // error of errors.Join.
 func (m Message) Checks() (all []blame.Check) {
 	for i, arg := range m.Args {
-		for _, err := range joined(arg) {
-			one := Message{Text: err.Error(), Format: m.Format, Args: slices.Clone(m.Args)}
-			one.Args[i] = errors.New(wrapping(arg) + err.Error())
-			all = append(all, one.check())
+		err, _ := arg.(error)
+		if parts := unjoin(err); len(parts) > 1 {
+			for _, text := range parts {
+				one := Message{Text: text, Format: m.Format, Args: slices.Clone(m.Args)}
+				one.Args[i] = errors.New(text)
+				all = append(all, one.check())
+			}
 		}
 	}
 	if all == nil {
@@ -52,19 +55,20 @@ type multiError interface {
 	Unwrap() []error
 }
 
-// joined returns the errors of an errors.Join that arg is, or wraps.
-func joined(arg any) []error {
-	err, _ := arg.(error)
-	if multi, ok := errors.AsType[multiError](err); ok && multi.Error() == fmt.Sprint(errors.Join(multi.Unwrap()...)) {
-		return multi.Unwrap()
+// unjoin returns the text of each error that errors.Join has put into err, after the text of what wraps it.
+func unjoin(err error) (texts []string) {
+	text := fmt.Sprint(err)
+	multi, ok := errors.AsType[multiError](err)
+	if !ok || multi.Error() != fmt.Sprint(errors.Join(multi.Unwrap()...)) {
+		return []string{text}
 	}
-	return nil
-}
-
-// wrapping returns the text before those errors.
-func wrapping(arg any) string {
-	text, _, _ := strings.Cut(fmt.Sprint(arg), joined(arg)[0].Error())
-	return text
+	wrapping, _, _ := strings.Cut(text, multi.Error())
+	for _, part := range multi.Unwrap() {
+		for _, text := range unjoin(part) {
+			texts = append(texts, wrapping+text)
+		}
+	}
+	return texts
 }
 
 var verb = lazy(`%[-+# 0-9.*\[\]]*[a-zA-Z%]`)
@@ -90,7 +94,9 @@ func (m Message) check() blame.Check {
 func (m Message) gist() string {
 	parts := []string{Gist(verb().ReplaceAllString(m.Format, "0"))}
 	for _, text := range m.prose() {
-		parts = append(parts, Gist(text))
+		if !m.quotes(text) {
+			parts = append(parts, Gist(text))
+		}
 	}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
 	return cmp.Or(strings.Join(parts, " "), Gist(m.Text))
@@ -108,15 +114,23 @@ func (m Message) prose() (texts []string) {
 	return texts
 }
 
-// words returns the arguments that may name an invariant. One that is quoted, or very short, is a key or a value.
+// words returns the arguments that may say what is wrong, or be data: bare words and quoted sentences. A word
+// that is quoted, or very short, is a key or a value.
 func (m Message) words() (all []string) {
 	for _, arg := range m.Args {
-		if word, _ := arg.(string); len(word) > 2 && Gist(word) != "" && !strings.Contains(word, " ") && !strings.Contains(m.Text, strconv.Quote(word)) {
+		if word, _ := arg.(string); len(word) > 2 && Gist(word) != "" && !strings.Contains(word, " ") && !m.quotes(word) {
 			all = append(all, word)
+		}
+	}
+	for _, text := range m.prose() {
+		if m.quotes(text) {
+			all = append(all, Gist(text))
 		}
 	}
 	return all
 }
+
+func (m Message) quotes(text string) bool { return strings.Contains(m.Text, strconv.Quote(text)) }
 
 // OfChecks returns the meaning of a message that reports some checks.
 func OfChecks(checks []blame.Check) Finding {

@@ -68,6 +68,7 @@ func TestIdentitiesAreStable(t *testing.T) {
 			check(Sprintln("key 7:\n  is lost\n  and more")),
 		},
 		"check: put not the leader":                      {check(Sprintln(errors.New(`put "k": "not the leader"`)))},
+		"check: lost (about: Ann Lee)":                   {check(Sprintf("lost %q", "Ann Lee"))},
 		"check: invariant is broken (about: durability)": {check(Sprintf("invariant %s is broken", "durability"))},
 		"check: Expected nil but got no quorum":          {check(testifyMessage(`Expected nil, but got: &errors.errorString{s:"no quorum"}`))},
 		"check: Not equal (about: Balance)":              {check(testifyMessage("Not equal: ", "expected: 1", "Diff:", "--- Expected", "- Balance: (int) 1,", "+ Balance: (int) 2,"))},

@@ -1,0 +1,95 @@
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
+)
+
+// panics keeps those of clients, and of functions on nodes, until Stop fails the test with them. The other
+// clients go on meanwhile, because in a trial a panic may be known, and their history may show another bug.
+type panics struct {
+	seen       finding.Set
+	unreported []error
+	firstOwn   error         // of a client itself
+	ofClient   chan struct{} // closed with that
+}
+
+// maxPanics is how many different ones are reported.
+const maxPanics = 10
+
+func (p *panics) add(err error) {
+	f := finding.Classify(finding.Unusable, err)
+	f.Signature = cmp.Or(f.Signature, "a mistake")
+	if len(p.seen) < maxPanics && !p.seen.Has(f.Identity) {
+		p.seen, p.unreported = append(p.seen, f.Identity), append(p.unreported, f.Mark(err))
+	}
+}
+
+// nodePanicked is the unattended.Reporter of the clients.
+func (h *History[In, Out]) nodePanicked(err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.panics.add(fmt.Errorf("a node panicked: %w", err))
+}
+
+// leave is deferred by the goroutine of a client, and takes its panic.
+func (h *History[In, Out]) leave() {
+	v := recover()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if v != nil {
+		evidence := ""
+		if h.rec.Answers > 0 {
+			evidence = "operations had worked before"
+		}
+		err := clients.Panicked("a client", v, evidence)
+		h.panics.add(err)
+		if h.panics.firstOwn == nil {
+			h.panics.firstOwn = err
+			close(h.panics.ofClient)
+		}
+	}
+	h.traffic.running--
+	if h.traffic.running == 0 || !h.scope.Isolated { // nothing is left that a wait could find
+		h.rec.Broken = h.panics.firstOwn
+	}
+	h.rec.Wake()
+}
+
+// abandonAfter is how long Stop waits for the other clients after one has panicked, perhaps with a lock that
+// they need.
+const abandonAfter = 5 * time.Second
+
+// awaitClients waits for clients that have been told to stop.
+func (h *History[In, Out]) awaitClients() {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		h.work.Wait()
+	}()
+	select {
+	case <-done:
+	case <-h.panics.ofClient:
+		select {
+		case <-done:
+		case <-time.After(abandonAfter):
+		}
+	}
+}
+
+// report fails the test with the panics so far.
+func (h *History[In, Out]) report() {
+	h.t.Helper()
+	h.mu.Lock()
+	errs := h.panics.unreported
+	h.panics.unreported = nil
+	h.mu.Unlock()
+	for _, err := range errs {
+		capture.Errorf(h.t, "history: %v", err)
+	}
+}
