@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/recording/replay"
 	"github.com/distkit/dist/internal/search"
@@ -67,6 +68,7 @@ func (f discovery) String() string {
 	var b strings.Builder
 	shown := excerpt.Lines(f.failure.Failure.Text, "  ")
 	fmt.Fprintf(&b, "explore: %s:\n%s\n%s", f.headline, shown, otherDiagnoses(f.failure.Diagnoses, shown))
+	b.WriteString(otherChecks(f.failure))
 	if f.failure.TimedOut {
 		b.WriteString("It also timed out with no other trial running.\n")
 	}
@@ -126,7 +128,7 @@ func (f discovery) String() string {
 	return b.String()
 }
 
-// maxDiagnoses is how many diagnoses are shown besides the failure.
+// maxDiagnoses is how many diagnoses, and how many checks, are shown besides the failure.
 const maxDiagnoses = 3
 
 // otherDiagnoses returns two lines for each diagnosis of the trial whose cause is not in shown.
@@ -147,6 +149,18 @@ func otherDiagnoses(all []trial.Diagnosis, shown string) (lines string) {
 		lines += fmt.Sprintf("  … and %d more in the trial's log\n", n-maxDiagnoses)
 	}
 	return diagnostics.Printable(lines)
+}
+
+// otherChecks returns a line for the first of the test's own checks that have failed beside a trial's failure.
+func otherChecks(o search.Outcome) (lines string) {
+	shown := finding.Set{o.Failure.Broad()}
+	for _, f := range o.Failures {
+		if f.Kind == finding.Assertion && f.Message != o.Failure.Message && !shown.Has(f.Identity) && len(shown) <= maxDiagnoses {
+			shown = append(shown, f.Broad())
+			lines += "also:   " + f.Line() + "\n"
+		}
+	}
+	return lines
 }
 
 // oneLine returns a failure in one line. For a diagnosis it adds the cause, because the first lines

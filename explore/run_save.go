@@ -31,7 +31,7 @@ func (e *exploration) keep(ctx context.Context, t testing.TB, f *discovery) {
 		return
 	}
 	e.save(f, shrink.Result{Plan: f.plan, Tries: shrink.UnmeasuredTries})
-	if id := f.failure.Failure.Identity; id.Code != nil && !id.HasCode() {
+	if id := f.failure.Failure.Identity; id.Code != nil && !id.HasCode() && id.Detail == "" {
 		f.note("the failure's statement is not known (is its source missing, or edited since this run began?), so %s", breadth(id))
 	}
 	e.improve(ctx, t, f)
@@ -104,6 +104,9 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 	f.shrunkFrom, f.other, f.unshrunk = len(failure.Plan.Steps), best.Other, !best.Finished
 	if best.Recorded != nil {
 		f.failure = *best.Recorded
+		if id := failure.Failure.Identity; f.failure.Failure.Reports(id) { // even if it leads with something else
+			f.failure.Failure.Identity = id
+		}
 		if failure.Artifacts != f.first {
 			failure.Discard()
 		}
@@ -111,7 +114,6 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 	if best.Broad {
 		f.note("the failure differs between runs (%s), so %s", failure.Failure.Detail, breadth(failure.Failure.Identity))
 	}
-	best.Broad = best.Broad || failure.Failure.Detail == ""
 	// A run that has learned nothing must not replace an earlier measurement.
 	if best.Runs == 0 && best.Plan.Key() == f.plan.Key() {
 		f.repeats = cmp.Or(f.repeats, "there was no time to measure how often this plan fails: raise "+envShrink)

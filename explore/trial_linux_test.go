@@ -424,6 +424,12 @@ func TestOutputShowsCauses(t *testing.T) {
 	}{
 		"crash":             {func(t *T) { t.Error(crashed) }, "| java.io.IOException: no snapshot", 0},
 		"after a long text": {func(t *T) { t.Errorf("%s%v", strings.Repeat("\n", excerpt.MaxLines), crashed) }, "no snapshot (com.example.Server.load at Server.java:5)", 1},
+		"two checks": {func(t *T) {
+			for range 2 {
+				t.Error("the write is lost")
+				t.Error("no recovery")
+			}
+		}, "no recovery", 1},
 		"killed": {func(t *T) {
 			t.Error("the write is lost")
 			t.Logf("%v", killed("node-1"))

@@ -68,9 +68,10 @@ func Queue(t testing.TB, c *dist.Cluster, guarantee Guarantee, dial func(*dist.N
 	g.mayLose = guarantee == AtMostOnce || guarantee == AtMostOnceOrdered
 	consuming.Store(g.prefix, true)
 	t.Cleanup(func() { consuming.Delete(g.prefix) })
-	w := start(t, c, clients.Workload{
+	workload := clients.Workload{
 		Name: "queue", Model: string(guarantee), Optional: []reflect.Type{reflect.TypeFor[receiver]()}, NeedsFinalRead: true, Excuse: excuse.UnansweredDequeue,
-	}, dial, opts, func(clients.Options) clients.Generator { return g })
+	}
+	w := start(t, c, workload, dial, opts, func(clients.Options) clients.Generator { return g })
 	// Each unanswered dequeue excuses a lost message, so a fault must find many more than there are clients.
 	w.driver.Within(w.driver.Timeout, func() bool { return g.acked == 0 || g.backlog >= min(8*w.driver.Clients, maxBacklog/2) })
 	return w

@@ -58,6 +58,9 @@ type multiError interface {
 // unjoin returns the text of each error that errors.Join has put into err, after the text of what wraps it.
 func unjoin(err error) (texts []string) {
 	text := fmt.Sprint(err)
+	if !strings.Contains(text, "\n") { // also of a nil pointer, whose Unwrap would panic
+		return []string{text}
+	}
 	multi, ok := errors.AsType[multiError](err)
 	if !ok || multi.Error() != fmt.Sprint(errors.Join(multi.Unwrap()...)) {
 		return []string{text}

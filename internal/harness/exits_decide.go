@@ -71,6 +71,7 @@ func (x *exits) watch(stalled bool) (known bool) {
 	case x.stalled.IsZero():
 		x.stalled = time.Now()
 	case time.Since(x.stalled) >= limit:
+		x.stalled = time.Time{}
 		for _, e := range crashes {
 			e.final, known = true, known || judge.KnownCrash(e.Exit, x.known)
 		}

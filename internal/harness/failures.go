@@ -54,8 +54,7 @@ func (t *Trial) fail(at, text string, f finding.Finding, misfit *trial.Misfit) {
 	}
 	if f.Kind == finding.Timeout {
 		f.Unanswered = cmp.Or(f.Unanswered, finding.Since(finding.Now()))
-	}
-	if f.Kind != finding.Timeout && f.Unanswered != (finding.Span{}) {
+	} else if f.Unanswered != (finding.Span{}) {
 		t.exits.awaitKnownCrash()
 		f.Unanswered.To = finding.Now()
 	}
