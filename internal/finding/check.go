@@ -85,7 +85,8 @@ func (m Message) check() blame.Check {
 			c.Calls = slices.Insert(c.Calls, 0, stack.Frame{Function: c.Calls[0].Function, File: report.File, Line: report.Line})
 		}
 	} else {
-		c.Gist, c.Names = m.gist(), m.words()
+		c.Gist = m.gist()
+		c.Names = slices.DeleteFunc(m.words(), func(name string) bool { return name == c.Gist })
 	}
 	if strings.Contains(m.Text, "panic") { // the error of a call may have become text
 		c.Calls = slices.Concat(panicSite(testify.Unindent(m.Text)), c.Calls)

@@ -72,7 +72,7 @@ func TestIdentitiesAreStable(t *testing.T) {
 		"check: invariant is broken (about: durability)": {check(Sprintf("invariant %s is broken", "durability"))},
 		"check: Expected nil but got no quorum":          {check(testifyMessage(`Expected nil, but got: &errors.errorString{s:"no quorum"}`))},
 		"check: Not equal (about: Balance)":              {check(testifyMessage("Not equal: ", "expected: 1", "Diff:", "--- Expected", "- Balance: (int) 1,", "+ Balance: (int) 2,"))},
-		"check: stale (about: stale)":                    {check(Sprintf("%s", "stale"))},
+		"check: stale":                                   {check(Sprintf("%s", "stale"))},
 		"check: Received unexpected error no quorum":     {check(testifyMessage("Received unexpected error:", "node-2: no quorum"))},
 		"check: Not equal":                               {check(testifyMessage("Not equal: ", "expected: kv.Row{Live:true}", "actual  : kv.Row{Live:false}"))},
 	} {
