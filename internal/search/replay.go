@@ -11,7 +11,8 @@ type Replay struct {
 	plan      faultplan.Plan
 	neighbors []faultplan.Neighbor // that are yet to be tried
 	tries     int
-	exact     int // those of them that had the plan itself
+	exact     int  // those of them that had the plan itself
+	answered  bool // the first has ended
 }
 
 // NewReplay returns the Replay of a plan.
@@ -21,6 +22,9 @@ func NewReplay(p faultplan.Plan) *Replay { return &Replay{plan: p, neighbors: p.
 func (r *Replay) Next() (trial.Spec, bool) {
 	s := trial.Spec{Plan: r.plan, Replay: true, Try: r.exact}
 	if len(r.neighbors) > 0 && r.tries%3 != 0 {
+		if !r.answered { // a neighbor must not get the credit for what the plan itself finds
+			return trial.Spec{}, false
+		}
 		s.Plan, s.Change, s.Try = r.neighbors[0].Plan, r.neighbors[0].Change, r.tries
 		r.neighbors = r.neighbors[1:]
 	} else {
@@ -31,4 +35,4 @@ func (r *Replay) Next() (trial.Spec, bool) {
 }
 
 // Observe implements [Strategy].
-func (*Replay) Observe(trial.Spec, Outcome) {}
+func (r *Replay) Observe(trial.Spec, Outcome) { r.answered = true }

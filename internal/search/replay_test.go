@@ -19,6 +19,7 @@ func TestReplayTriesNeighbors(t *testing.T) {
 		var got []int64
 		for range 8 {
 			s, _ := r.Next()
+			r.Observe(s, Outcome{})
 			at := s.Plan.Steps[0].Args.At
 			got = append(got, at)
 			if (s.Change == "") != (at == step.Args.At) {
@@ -32,7 +33,12 @@ func TestReplayTriesNeighbors(t *testing.T) {
 
 	const site = "kv.fill: before mu.Lock(), called by kv.get"
 	r := NewReplay(faultplan.Plan{Steps: []faultplan.Step{{Sites: []string{site}}}})
-	for _, want := range [][]string{{site}, {"kv.fill, called by kv.get", "kv.get"}, {"kv.fill, called by kv.get"}, {site}} {
+	first, _ := r.Next()
+	if _, more := r.Next(); more || first.Change != "" {
+		t.Error("a neighbor does not wait for the exact try")
+	}
+	r.Observe(first, Outcome{})
+	for _, want := range [][]string{{"kv.fill, called by kv.get", "kv.get"}, {"kv.fill, called by kv.get"}, {site}} {
 		if s, _ := r.Next(); !slices.Equal(s.Plan.Steps[0].Sites, want) {
 			t.Errorf("got %q, want %q", s.Plan.Steps[0].Sites, want)
 		}
