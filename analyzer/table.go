@@ -211,8 +211,8 @@ var Findings = []Finding{
 		Code:  Unawaited,
 		Title: "Await whose result is dropped",
 		Text:  "`Await` of a history or a workload returns a function, and only that function waits. A test that drops it can pass on a system that no longer responds.",
-		Bad:   "h := history.New[string, string](t)\nh.Await(100)",
-		Good:  "h := history.New[string, string](t)\nh.Await(100)(t.Context())",
+		Bad:   "var w *workload.Workload\nw.Await(100)",
+		Good:  "var w *workload.Workload\nw.Await(100)(t.Context())",
 	},
 	{
 		Code:  OutsideTest,
