@@ -80,7 +80,11 @@ func parkAt(t *testing.T, x *Executable, site string) string {
 	defer cmd.Wait()
 	defer cmd.Process.Kill()
 	bufio.NewReader(stderr).ReadString('\n')
-	parked, err := board.Park(t.Context(), preempt.Request{ID: 1, Sites: []string{site}, Window: time.Minute, Limit: 1})
+	// A goroutine that was being counted at another site may take the only spot, and is then let go.
+	var parked []preempt.Parked
+	for try := 0; try < 3 && err == nil && parked == nil; try++ {
+		parked, err = board.Park(t.Context(), preempt.Request{ID: 1, Sites: []string{site}, Window: time.Minute, Limit: 1})
+	}
 	if err != nil || len(parked) != 1 || parked[0].Name != site {
 		t.Fatalf("parked at %s: %v, %v", site, parked, err)
 	}
