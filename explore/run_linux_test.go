@@ -50,7 +50,7 @@ func TestSubject(t *testing.T) {
 		case "never serves":
 			c := dist.Require(t)
 			workload.Register(t, c, func(*dist.Node) (workload.RegisterClient, error) { return nil, errors.New("wrong port") },
-				workload.Timeout(time.Millisecond), workload.Liveness(time.Millisecond))
+				workload.Timeout(300*time.Millisecond), workload.Liveness(time.Millisecond))
 			t.Faults(c, explore.Only("kill"), explore.Started(func(context.Context, *dist.Node) error { return nil }))
 		case "large panics":
 			if size == "large" {
