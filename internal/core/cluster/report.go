@@ -78,7 +78,11 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 // review adds to a report the exits and races of a node since a mark. t.mu is held.
 func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 	n.reviewed.Store(engine.LogSize(n.supervisor.LogFile()))
-	races := n.raceReports(since.log) // they are charged to this lease even if the process serves another
+	wanted := 1
+	if t.witness != nil { // a trial needs them all, because the first may be a known one
+		wanted = maxRaces
+	}
+	races := n.raceReports(since.log, wanted) // they are charged to this lease even if the process serves another
 	processes := since.cursor.Processes()
 	for i, p := range processes {
 		t.processes = append(t.processes, process{n.Name, p})
@@ -102,10 +106,10 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 			r.Problems = append(r.Problems, problem)
 		}
 	}
-	if t.witness == nil { // a trial needs them all, because the first may be a known one
-		races = races[:min(len(races), 1)]
-	}
 	for _, race := range races {
+		for i, line := range race {
+			race[i] = diagnostics.Printable(line)
+		}
 		f := diagnostics.Failure{Phase: diagnostics.PhaseCall, Code: diagnostics.NodeRace, Op: "trust the result of " + t.holder.Who, Log: race}
 		if p := n.supervisor.Current(); p != nil && !p.Running() {
 			f.Exit, f.PID = new(p.Exit().Status), p.Exit().PID
@@ -123,12 +127,12 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 // maxRaces bounds the reports of one node that are read. Each of its processes repeats them.
 const maxRaces = 200
 
-// raceReports returns the race detector's reports after an offset in the node's log, or nil.
-func (n *node) raceReports(from int64) [][]string {
+// raceReports returns the race detector's first reports after an offset in the node's log, or nil.
+func (n *node) raceReports(from int64, most int) [][]string {
 	if !n.Request.Flags.Has("-race") {
 		return nil
 	}
-	return crashlog.RaceReports(n.supervisor.LogFile(), from, maxRaces)
+	return crashlog.RaceReports(n.supervisor.LogFile(), from, most)
 }
 
 // problemOf returns what a holder has to be told of an exit that it has not noticed, if anything.

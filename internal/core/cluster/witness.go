@@ -36,7 +36,7 @@ func (w witnessed) Exited(e *supervisor.Exit) {
 	w.Listener.Exited(e)
 	n := w.node
 	end := lease.Ending{Cluster: w.cluster, Node: n.Name, Exit: e}
-	end.Raced = e.Status.Code == nodeproto.ExitRace && n.raceReports(0) != nil
+	end.Raced = e.Status.Code == nodeproto.ExitRace && n.raceReports(0, 1) != nil
 	holder := supervisor.Holder{Who: n.Request.Who, Test: n.Request.Test, NeedsServer: len(n.Group.Ports) > 0}
 	if problem, ok := problemOf(n.supervisor, e, holder); ok {
 		end.Diagnosis = problem.Diagnosis
