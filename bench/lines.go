@@ -176,7 +176,7 @@ var lines = slices.Concat([]line{
 		floor:   "3 bare processes, told to exit, until they are reaped",
 		measure: one(suite.Job{Kind: suite.Stops, Nodes: 3}),
 	},
-}, trialLines, clockLines, reap, idle, appendLines("append_valid", "all valid", "strict-serializable"), appendLines("append_cycles", "full of cycles", "read-committed"), []line{
+}, trialLines, clockLines, reap, idle, checkerLines, []line{
 	{
 		name:    "distgen_none",
 		doc:     "processor time of distgen ./... in a large module where no test needs a cluster",

@@ -40,7 +40,7 @@ func (h *History[In, Out]) offer() {
 	}
 	if l := recording.LeaseOf(scope.Identify(h.t).Path); l != nil {
 		h.saved.Store(true)
-		l.Add("history", h.began, func() recording.History { return h.encode(historyfile.Faults(l.Faults(), h.began)) })
+		l.Add("history", h.began, func() recording.History { return h.encode(historyfile.Faults(l.Faults().Spans(), h.began)) })
 	}
 }
 

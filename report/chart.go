@@ -61,7 +61,7 @@ func chartOf(log *oplog.Log) *chart {
 	for _, outcome := range [outcomes]oplog.Outcome{oplog.OK, oplog.Failed, oplog.Indeterminate} {
 		latencies, ended, found := make([][]float32, n), make([]int, n), false
 		for i := range log.Ops {
-			if o := &log.Ops[i]; o.Outcome == outcome {
+			if o := &log.Ops[i]; o.Outcome == outcome && o.IsRequest() {
 				found = true
 				ended[bucket(endOf(o))]++
 				if b := bucket(o.Call); o.Return > o.Call { // a log scale has no 0

@@ -67,7 +67,9 @@ func historiesOf(r *Run, a *Analysis, dir string) (histories []pageHistory) {
 		}
 		var n [outcomes]int
 		for i := range log.Ops {
-			n[log.Ops[i].Outcome]++
+			if o := &log.Ops[i]; o.IsRequest() {
+				n[o.Outcome]++
+			}
 		}
 		h.Counts = fmt.Sprintf("%d ok, %d failed, %d indeterminate", n[oplog.OK], n[oplog.Failed], n[oplog.Indeterminate])
 		h.Model, h.Chart = oneLine(log.Model), chartOf(log)

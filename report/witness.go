@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -88,7 +87,7 @@ func witnessOf(log *oplog.Log, a oplog.Anomaly) witness {
 		o := &log.Ops[i]
 		op := witnessOp{
 			bar: scale.bar(o.Call, endOf(o)), Label: fmt.Sprint(k+1, "."), Who: fmt.Sprint("client ", o.Client),
-			When: seconds(o.Call) + " + " + brief(endOf(o)-o.Call), Text: oneLine(cmp.Or(o.Text, log.Describe(o))),
+			When: seconds(o.Call) + " + " + brief(endOf(o)-o.Call), Text: oneLine(log.Describe(o)),
 			Outcome: o.Outcome.String(), Error: oneLine(o.Error), Closes: w.Cycle && k == len(shown)-1,
 		}
 		if o.Node != "" {

@@ -110,7 +110,7 @@ func (g *lists) Perform(ctx context.Context, adapter any, steps []oplog.Step) (c
 				}
 			}
 		}
-		return clients.Sequel{}
+		return nil
 	}, err
 }
 

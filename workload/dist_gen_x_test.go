@@ -19,12 +19,16 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestPanicAfterAnswers", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestCustom", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestLock", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestNoUnknown", Requirement: requirement.Requirement{Nodes: 1, Program: "kv"}},
 			{Name: "TestCheckHeals", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "kv"}, {Name: "other", Nodes: 1, Program: "kv"}, {Name: "spare", Nodes: 1, Program: "kv", Late: true}}}, Faults: true},
 			{Name: "TestQueueDoubts", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestStandbysExcuseNoBacklog", Requirement: requirement.Requirement{Nodes: 3}},
 			{Name: "TestReceiveSignature", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestEnding", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestStream", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestStreamOfEarlierWorkloads", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestVerdicts", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestOldData", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestStaleFinalRead", Requirement: requirement.Requirement{Nodes: 1}},
@@ -39,7 +43,7 @@ func init() {
 			{Name: "TestSavedHistory", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestOutageExcusesFewMessages", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "af08fe20c5116ce3",
+		Digest: "b82d378d8aab29af",
 	})
 	runtime.Func("github.com/distkit/dist/workload_test.serve", serve) // undefined? run: go generate
 }

@@ -5,8 +5,9 @@
 //	nemesis.Run(t, c, nemesis.Options{Rounds: 10, During: w.Await(100)}, nemesis.Halves())
 //	w.Check()
 //
-// [Register] checks linearizability, [Set] durability, [Append] transaction isolation, and [Queue]
-// message delivery. docs/reference/workloads.md is the manual.
+// [Register] checks linearizability, [Set] durability, [Append] transaction isolation, [Queue]
+// message delivery, [Stream] watches and change feeds, and [Lock] locks and leases. [Custom] runs a
+// workload of your own. docs/reference/workloads.md is the manual.
 //
 // # Adapters
 //

@@ -38,7 +38,7 @@ func TestKeysRetire(t *testing.T) {
 				}
 			}
 		}
-		test.g.Finish(nil)
+		test.g.Finish(clients.Recovery{})
 		read := make(map[oplog.Value]bool)
 		for steps := test.g.Final(clients.Turn{}); steps != nil; steps = test.g.Final(clients.Turn{}) {
 			read[steps[0].Key] = true

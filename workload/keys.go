@@ -98,7 +98,7 @@ func (ks *keys) Done(_ *oplog.Log, op *oplog.Op) {
 // finalKeys is how many of the latest keys the final read covers, and how many of the earlier ones.
 const finalKeys = 1000
 
-func (ks *keys) Finish([]string) {
+func (ks *keys) Finish(clients.Recovery) {
 	earlier := max(len(ks.written)-finalKeys, 0)
 	for i, n := 0, min(earlier, finalKeys); i < n; i++ {
 		ks.unread = append(ks.unread, ks.written[i*earlier/n])

@@ -19,8 +19,8 @@ type options struct {
 const maxClients = 1000
 
 // Clients sets the number of clients, from 1 to 1000, assigned to nodes round-robin. A node's 2nd,
-// 5th, 8th, … clients only read. The default is three per node and at least 8, plus two standby
-// writers per node that run only while its other writers are blocked.
+// 5th, 8th, … clients only read, except in [Stream] and [Lock]. The default is three per node and at
+// least 8, plus two standby writers per node that run only while its other writers are blocked.
 func Clients(n int) Option {
 	return func(o *options) {
 		o.driver.Clients = n

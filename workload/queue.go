@@ -169,10 +169,12 @@ func (g *queue) Perform(ctx context.Context, adapter any, steps []oplog.Step) (c
 		if ack != nil {
 			if g.received++; !foreign && g.drops(v) {
 				g.dropped[v], g.inFlight = true, true
-				return clients.Sequel{Disconnect: true}
+				return (*clients.Session).Disconnect
 			}
-			sequel.Steps = []oplog.Step{{Func: oplog.Ack, Key: oplog.Nil, Value: op.Steps[0].Value, Old: oplog.Nil}}
-			sequel.Perform = func(ctx context.Context) (clients.Result, error) { return nil, ack(ctx) }
+			step := oplog.Step{Func: oplog.Ack, Key: oplog.Nil, Value: op.Steps[0].Value, Old: oplog.Nil}
+			sequel = func(s *clients.Session) {
+				s.Do(step, func(ctx context.Context, _ any) (clients.Result, error) { return nil, ack(ctx) })
+			}
 		}
 		g.seen[v] = true
 		delete(g.missing, v)
@@ -216,7 +218,7 @@ func (g *queue) Done(_ *oplog.Log, op *oplog.Op) {
 	}
 }
 
-func (g *queue) Finish([]string) { g.mayDrop = false }
+func (g *queue) Finish(clients.Recovery) { g.mayDrop = false }
 
 func (g *queue) Final(turn clients.Turn) []oplog.Step {
 	if g.drained || time.Now().Before(g.notUntil) {

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"strconv"
@@ -12,7 +11,6 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
-	"github.com/distkit/dist/internal/finding"
 )
 
 // A RegisterClient is the adapter for a key-value store. It may also implement this method:
@@ -38,7 +36,7 @@ type swapper interface {
 // [Timeout].
 func Register(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (RegisterClient, error), opts ...Option) *Workload {
 	t.Helper()
-	w := clients.Workload{Name: "register", Optional: []reflect.Type{reflect.TypeFor[swapper]()}, Audit: unansweredSwaps}
+	w := clients.Workload{Name: "register", Optional: []reflect.Type{reflect.TypeFor[swapper]()}, Audit: auditRegisters}
 	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator { return &registers{keys: newKeys(max(2, o.Clients/3))} })
 }
 
@@ -114,7 +112,7 @@ func (g *registers) Perform(ctx context.Context, adapter any, steps []oplog.Step
 		got, err := c.Get(ctx, key)
 		return func(op *oplog.Op, symbols *oplog.Symbols) clients.Sequel {
 			op.Steps[0].Value = symbols.Value(got)
-			return clients.Sequel{}
+			return nil
 		}, err
 	case oplog.CAS:
 		swapped, err := c.(swapper).CompareAndSwap(ctx, key, strconv.Itoa(int(s.Old)), value)
@@ -122,7 +120,7 @@ func (g *registers) Perform(ctx context.Context, adapter any, steps []oplog.Step
 			if !swapped {
 				op.Steps[0].Func = oplog.CASMiss
 			}
-			return clients.Sequel{}
+			return nil
 		}, err
 	}
 	return nil, c.Put(ctx, key, value)
@@ -145,25 +143,6 @@ func (g *registers) Done(l *oplog.Log, op *oplog.Op) {
 
 func (g *registers) Final(clients.Turn) []oplog.Step { return g.readNext(oplog.Read) }
 
-// unansweredSwaps returns an error if CompareAndSwap has never worked although Put has. Clients choose
-// between the two at random, so that faults do not explain 20 errors of one beside 20 answers of the other.
-func unansweredSwaps(l *oplog.Log) error {
-	swaps, puts, failure := 0, 0, ""
-	for i := range l.Ops {
-		switch op := &l.Ops[i]; op.Steps[0].Func {
-		case oplog.CAS, oplog.CASMiss:
-			if op.Outcome == oplog.OK {
-				return nil
-			}
-			swaps, failure = swaps+1, op.Error
-		case oplog.Write:
-			if op.Outcome == oplog.OK {
-				puts++
-			}
-		}
-	}
-	if min(swaps, puts) < 20 {
-		return nil
-	}
-	return finding.Finding{Kind: finding.Unusable}.Mark(fmt.Errorf("not checked: all %d calls of CompareAndSwap returned an error: fix or remove that method: %s", swaps, failure))
+func auditRegisters(l *oplog.Log) error {
+	return neverWorks(l, oplog.Write, "CompareAndSwap", "fix or remove", oplog.CAS, oplog.CASMiss)
 }

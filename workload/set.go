@@ -82,7 +82,7 @@ func (g *set) Perform(ctx context.Context, adapter any, steps []oplog.Step) (cli
 			}
 		}
 		op.Steps[0].List = list
-		return clients.Sequel{}
+		return nil
 	}, err
 }
 
@@ -118,9 +118,9 @@ func (g *set) Done(l *oplog.Log, op *oplog.Op) {
 	r.notUntil = time.Now().Add(r.pause)
 }
 
-func (g *set) Finish(nodes []string) {
+func (g *set) Finish(r clients.Recovery) {
 	g.readers = make(map[string]*finalReader)
-	for _, name := range nodes {
+	for _, name := range r.Serving {
 		g.readers[name] = new(finalReader)
 	}
 }

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -64,6 +65,11 @@ func (w *Workload) Check() {
 // test that is repeated may find the data of its last run.
 func newPrefix() string { return fmt.Sprintf("w%08x-", rand.Uint32()) }
 
+// between returns a random duration from least to most.
+func between(r *rand.Rand, least, most time.Duration) time.Duration {
+	return least + time.Duration(r.Int64N(int64(most-least)+1))
+}
+
 // start completes a workload and runs it. If it fails the test, the result does nothing.
 func start[C any](t testing.TB, c *dist.Cluster, w clients.Workload, dial func(*dist.Node) (C, error), opts []Option, generator func(clients.Options) clients.Generator) *Workload {
 	t.Helper()
@@ -88,7 +94,7 @@ func start[C any](t testing.TB, c *dist.Cluster, w clients.Workload, dial func(*
 	if o.driver.Clients == 0 {
 		o.driver.Clients, o.driver.Standbys = max(3*len(c.Nodes()), 8), true
 	}
-	w.Generator, w.Checker = generator(o.driver), builtIn{}
+	w.Generator, w.Checker = generator(o.driver), cmp.Or[clients.Checker](w.Checker, builtIn{})
 	w.Dial = func(n *dist.Node) (any, error) { return dial(n) }
 	return &Workload{t, clients.Start(t, c, o.driver, w)}
 }
@@ -100,3 +106,11 @@ func (builtIn) Check(ctx context.Context, l *oplog.Log) check.Conclusion {
 	return verdict.Check(ctx, l)
 }
 func (builtIn) Explain(l *oplog.Log, c check.Conclusion) string { return verdict.Explain(l, c) }
+
+func (builtIn) Recheck(l *oplog.Log, file string) string {
+	model := ""
+	if l.Model != "" {
+		model = " -model " + l.Model
+	}
+	return fmt.Sprintf("check the saved history again: go tool distkit check -workload %s%s %s", l.Workload, model, file)
+}

@@ -96,7 +96,7 @@ func TestGauntlet(t *testing.T) {
 	var cells []cell
 	for _, condition := range []string{"", "slow election", "standby", "unwrapped errors", "starved", "near -timeout", "full disk"} {
 		for _, system := range []string{"", "lose", "stale", "deadlock", "crash", "rare lose", "rare stale", "rare deadlock", "rare crash"} {
-			for _, workload := range []string{"register", "set", "append", "queue", "history"} {
+			for _, workload := range []string{"register", "set", "append", "queue", "stream", "lock", "custom", "history"} {
 				bug, rare := strings.CutPrefix(system, "rare ")
 				c := cell{Bug: bug, Rare: rare, Condition: condition, Workload: workload}
 				if bug != "" && condition != "near -timeout" || condition == "full disk" { // these would wait in vain
@@ -112,8 +112,8 @@ func TestGauntlet(t *testing.T) {
 	}
 	for i, c := range cells {
 		if !*whole {
-			// A stride that is prime to the sizes of all dimensions meets each of their values.
-			if i%29 != 0 || c.Condition == "starved" || c.Condition == "near -timeout" {
+			// This stride meets each condition, bug and workload.
+			if i%45 != 0 || c.Condition == "starved" || c.Condition == "near -timeout" {
 				continue
 			}
 			if c.Plan = kill; c.Liveness > 0 {
@@ -147,6 +147,7 @@ func TestExcuses(t *testing.T) {
 		damage      = `{"kind": "flip-bits", "nodes": ["node-1"], "args": {"bits": 64, "files": "log"}, "on": {"answers": 10}}`
 		overlap     = `{"kind": "disk-slow", "nodes": ["node-1"], "args": {"delay": 1000000}, "for": "1s"}, {"then": true, "kind": "kill", "nodes": ["node-1"]}`
 		lateKill    = `{"kind": "kill", "nodes": ["node-1"], "on": {"answers": 20}}`
+		clockStep   = `{"kind": "clock-step", "nodes": ["node-1"], "args": {"step": 3600000000000}, "on": {"answers": 5}, "until": {"answers": 10}}`
 		noTarget    = `{"kind": "kill", "nodes": ["not node-1"]}`
 		action      = `{"kind": "action", "action": "compact", "nodes": ["node-1"]}`
 	)
@@ -176,6 +177,7 @@ func TestExcuses(t *testing.T) {
 		excuse.StartDuringFaults: {cell{Condition: "fails to start once", Plan: overlap}, cell{Condition: "fails to start once"}},
 		excuse.ActionError:       {cell{Condition: "failing action", Plan: action + "," + kill}, cell{Condition: "failing action", Plan: action}},
 		excuse.UnansweredDequeue: {lostAnswer, cell{Condition: "lost answer", Workload: "queue", Bug: "lose", Rare: true, Load: lostAnswer.Load}},
+		excuse.SkewedLease:       {cell{Workload: "lock", Plan: clockStep}, cell{Workload: "lock", Bug: "lose", Plan: clockStep + "," + kill}},
 		excuse.Missed:            {cell{Plan: noTarget + "," + kill}, cell{Plan: noTarget}},
 	}
 	for _, e := range excuse.Table {

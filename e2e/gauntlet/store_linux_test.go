@@ -97,6 +97,13 @@ func apply(lists map[string][]string, r request) (read [][]string) {
 			lists[step.Key] = []string{step.Value}
 		case "append":
 			lists[step.Key] = append(list, step.Value)
+		case "length":
+			read[i] = []string{strconv.Itoa(len(list))}
+		case "tail":
+			after, _ := strconv.Atoi(step.Value)
+			read[i] = list[min(after, len(list)):]
+		case "acquire", "renew", "release":
+			lists[step.Key], read[i] = applyToLock(list, step.Do, step.Value)
 		case "take":
 			n := min(len(list), 1)
 			read[i], lists[step.Key] = list[:n], list[n:]
@@ -115,6 +122,9 @@ func execute(ctx context.Context, r request) ([][]string, error) {
 		return nil, ctx.Err()
 	}
 	s.calls++
+	if s.Workload == "lock" { // the log has to replay in the same way
+		r[0].Value += fmt.Sprint(" ", time.Now().UnixMilli())
+	}
 	switch {
 	case s.standby, s.Condition == "slow election" && time.Since(s.since) < election, s.Condition == "unwrapped errors" && s.calls%10 == 0:
 		return nil, errRefused

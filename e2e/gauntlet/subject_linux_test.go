@@ -124,6 +124,12 @@ func (c cell) begin(t testing.TB) (*dist.Cluster, clients) {
 		w = workload.Append(t, cluster, workload.StrictSerializable, dialer[workload.AppendClient](c), opts...)
 	case "queue":
 		w = workload.Queue(t, cluster, workload.ExactlyOnce, dialer[workload.QueueClient](c), opts...)
+	case "stream":
+		w = workload.Stream(t, cluster, workload.NoGaps, dialer[workload.StreamClient](c), opts...)
+	case "lock":
+		w = workload.Lock(t, cluster, workload.Leased, ttl, dialer[workload.LockClient](c), opts...)
+	case "custom":
+		w = workload.Custom(t, cluster, counter, dialer[workload.CustomClient[bool, int]](c), opts...)
 	default:
 		dial := dialer[workload.SetClient](c)
 		if c.Condition == "silent node" {

@@ -22,7 +22,7 @@ var layers = []struct{ name, packages string }{
 	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample"},
 	{"searches", "explore internal/harness internal/crash/sweep internal/crash/verifier"},
 	{"schedules and workloads", "nemesis workload"},
-	{"checkers", "history internal/clients internal/check internal/check/historyfile internal/check/isolation internal/check/isolation/simulated internal/check/jepsen internal/check/verdict"},
+	{"checkers", "history internal/clients internal/check internal/check/historyfile internal/check/isolation internal/check/simulated internal/check/jepsen internal/check/verdict"},
 	{"API", "."},
 	{"runtime", "runtime"},
 	{"session", "internal/session"},

@@ -2,8 +2,11 @@ package check
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
 )
@@ -113,3 +116,19 @@ func ofKey(l *oplog.Log, key oplog.Value) string {
 	}
 	return " of key " + l.Show(key)
 }
+
+// stopped is the conclusion of a check whose context has ended.
+func stopped(ctx context.Context) Conclusion {
+	return Conclusion{Reason: fmt.Sprint("the check was stopped: ", context.Cause(ctx))}
+}
+
+// inOrder returns an anomaly that some operations prove, in the order of their calls. It leaves out indexes
+// that are negative or repeated.
+func inOrder(l *oplog.Log, summary string, ops ...int) oplog.Anomaly {
+	ops = slices.DeleteFunc(ops, func(i int) bool { return i < 0 })
+	slices.SortFunc(ops, func(a, b int) int { return cmp.Or(cmp.Compare(l.Ops[a].Call, l.Ops[b].Call), a-b) })
+	return oplog.Anomaly{Summary: summary, Ops: slices.Compact(ops)}
+}
+
+// never is later than any time in a history.
+const never = time.Duration(math.MaxInt64)

@@ -43,7 +43,7 @@ func Queue(ctx context.Context, l *oplog.Log) Conclusion {
 	acked, delivered := 0, 0
 	for _, steps := range byKey(l) {
 		if ctx.Err() != nil {
-			return Conclusion{Reason: fmt.Sprint("the check was stopped: ", context.Cause(ctx))}
+			return stopped(ctx)
 		}
 		q := queue{l: l, found: found, byValue: make(map[oplog.Value]*message)}
 		q.replay(steps, guarantee != "at-least-once")

@@ -54,7 +54,7 @@ func Set(ctx context.Context, l *oplog.Log) Conclusion {
 		}
 		for i, r := range reads {
 			if ctx.Err() != nil {
-				return Conclusion{Reason: fmt.Sprint("the check was stopped: ", context.Cause(ctx))}
+				return stopped(ctx)
 			}
 			for _, v := range r.List {
 				e := elements[v]

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/nodeset"
@@ -50,11 +51,11 @@ func (d *Driver) Check() {
 		err = d.recover(ctx, up)
 	}
 	if err == nil {
-		serving := d.nodesThat(up, func(s *service) bool { return s.read })
 		problems = append(problems, d.converge(up))
-		err = d.readFinally(ctx, serving)
+		err = d.readFinally(ctx, up)
 	}
 	d.closeAll()
+	problems = append(problems, d.awaitSubscriptions())
 	if !d.report() {
 		d.noteUnreached()
 		problems = append(problems, d.excuse(err))
@@ -120,7 +121,11 @@ func (d *Driver) heal() (up []*dist.Node, err error) {
 func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	d.t.Helper()
 	d.addClients(len(d.nodes)) // the one node that serves may have had none
-	d.run(ctx, recovering)
+	d.enter(recovering)
+	if d.ctx.Err() != nil {
+		d.startBackground(ctx)
+	}
+	d.run(ctx)
 	var missing string
 	intact, damaged := d.intact(up), d.damaged(up)
 	timeout := d.rec.Demand(d.t, d.Liveness, func() bool {
@@ -138,12 +143,12 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 		})
 	}
 	d.stop()
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if live {
 		d.excuseSilent(intact)
 		return nil
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	details := d.lastErrors()
 	if _, ok := d.firstWrite(); !ok {
 		timeout.Unserved, details = true, details+d.lastWords()
@@ -152,13 +157,15 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	return late(timeout, "no service", fmt.Errorf("liveness: %s within %s after healing (see workload.Liveness and Timeout)%s", missing, timeout.Within, details))
 }
 
-// silent returns those of some nodes that have served before, but not in this phase. d.mu is held, or no client runs.
+// silent returns those of some nodes that have served before, but not in this phase, or no longer serve reads. d.mu is held.
 func (d *Driver) silent(nodes []*dist.Node) []string {
-	idle := d.nodesThat(nodes, func(s *service) bool { return !s.wrote && !s.read })
-	return slices.DeleteFunc(idle, func(node string) bool { return !d.reached[node] })
+	return slices.DeleteFunc(nodeset.Names(nodes), func(node string) bool {
+		s := d.served[node]
+		return !d.reached[node] || s.read || s.wrote && !d.readFrom[node]
+	})
 }
 
-// excuseSilent names those nodes. They may be former leaders, or deadlocked.
+// excuseSilent names those nodes. They may be former leaders, or deadlocked. d.mu is held.
 func (d *Driver) excuseSilent(nodes []*dist.Node) {
 	d.t.Helper()
 	for _, node := range d.silent(nodes) {
@@ -183,7 +190,7 @@ func (d *Driver) unserved(up []*dist.Node) string {
 	return ""
 }
 
-// nodesThat returns the names of the nodes whose service is such. d.mu is held, or no client runs.
+// nodesThat returns the names of the nodes whose service is such. d.mu is held.
 func (d *Driver) nodesThat(nodes []*dist.Node, such func(*service) bool) (names []string) {
 	for _, n := range nodes {
 		if such(d.served[n.Name()]) {
@@ -194,25 +201,36 @@ func (d *Driver) nodesThat(nodes []*dist.Node, such func(*service) bool) (names 
 }
 
 // readFinally runs the final read for as long as it makes progress.
-func (d *Driver) readFinally(ctx context.Context, serving []string) error {
+func (d *Driver) readFinally(ctx context.Context, up []*dist.Node) error {
+	intact, skews := nodeset.Names(d.intact(up)), historyfile.Faults(d.faults.Skews(), d.began)
 	d.mu.Lock()
-	d.Generator.Finish(serving)
+	d.Generator.Finish(Recovery{
+		Serving: d.nodesThat(up, func(s *service) bool { return s.read }),
+		Sound:   slices.DeleteFunc(intact, func(node string) bool { return !d.reached[node] }),
+		Skewed:  len(skews) > 0,
+	})
 	count, state := d.Generator.Progress()
 	d.mu.Unlock()
-	d.run(ctx, finishing)
+	d.enter(finishing)
+	d.run(ctx)
 	var timeout *eventually.Timeout
+	var deadline time.Time
 	for moved := true; moved && state != Finished; {
 		limit, before, was := d.Liveness, count, state
 		if state == Lacking {
 			limit = d.Patience()
 		}
-		timeout = eventually.Patiently(d.t, limit, func(ctx context.Context) bool {
+		deadline = time.Now().Add(d.TTL + limit)
+		timeout = eventually.Patiently(d.t, d.TTL+limit, func(ctx context.Context) bool {
 			moved = d.rec.Until(ctx, func() bool {
 				count, state = d.Generator.Progress()
 				return count > before || state > was
 			})
 			return moved || ctx.Err() == nil
 		})
+	}
+	if state == Overdue && time.Now().Before(deadline) { // -timeout has cut the wait short
+		state = Unfinished
 	}
 	d.stop()
 	d.mu.Lock()

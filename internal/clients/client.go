@@ -17,14 +17,16 @@ import (
 
 // A client does one operation at a time on one node. One goroutine at a time uses it.
 type client struct {
-	d       *Driver
-	node    *dist.Node
-	reader  bool          // writers get stuck on a node that is cut off, and would miss its stale reads
-	standby time.Duration // if not 0, it runs only while the node's writers have been stuck for this long
-	rand    *rand.Rand
-	id      int // in the history
-	adapter any // nil: it has to dial
-	errors  int // in a row
+	d          *Driver
+	node       *dist.Node
+	reader     bool          // writers get stuck on a node that is cut off, and would miss its stale reads
+	standby    time.Duration // if not 0, it runs only while the node's writers have been stuck for this long
+	rand       *rand.Rand
+	id         int       // in the history
+	adapter    any       // nil: it has to dial
+	errors     int       // in a row
+	failed     *oplog.Op // the last operation of this turn to return an error
+	background bool      // it belongs to a Session that outlasts the phases
 }
 
 const (
@@ -44,10 +46,15 @@ func (d *Driver) addClients(n int) {
 	defer d.mu.Unlock()
 	for i := len(d.all); i < n; i++ {
 		d.all = append(d.all, &client{
-			d: d, node: d.nodes[i%len(d.nodes)], reader: i/len(d.nodes)%3 == 1, rand: rand.New(rand.NewPCG(d.Seed, uint64(i))), id: d.nextID,
+			d: d, node: d.nodes[i%len(d.nodes)], reader: !d.NoReaders && i/len(d.nodes)%3 == 1, rand: rand.New(rand.NewPCG(d.Seed, uint64(i))), id: d.newID(),
 		})
-		d.nextID++
 	}
+}
+
+// newID returns a number for a client in the history. d.mu is held.
+func (d *Driver) newID() int {
+	d.nextID++
+	return d.nextID - 1
 }
 
 // addStandbys adds two writers for each node that step in one after the other. When a leader is cut
@@ -90,26 +97,25 @@ func (c *client) pace(ctx context.Context) {
 	d.scope.Pace.Wait(ctx, !c.reader)
 }
 
-// run starts the clients in a phase. The end of ctx interrupts their operations. d.stop lets them
-// return instead, since each unanswered write may excuse an anomaly.
-func (d *Driver) run(ctx context.Context, p phase) {
+// enter begins a phase. No client runs.
+func (d *Driver) enter(p phase) {
 	d.mu.Lock()
+	defer d.mu.Unlock()
 	d.phase, d.served = p, make(map[string]*service)
 	for _, n := range d.nodes {
 		d.served[n.Name()] = new(service)
 	}
-	d.mu.Unlock()
+}
+
+// run starts the clients. The end of ctx interrupts their operations. d.stop lets them
+// return instead, since each unanswered write may excuse an anomaly.
+func (d *Driver) run(ctx context.Context) {
 	running, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	for _, c := range d.all {
 		wg.Go(func() {
 			for c.errors = 0; running.Err() == nil; {
-				if rest := c.step(ctx, running); rest > 0 {
-					select {
-					case <-time.After(rest):
-					case <-running.Done():
-					}
-				}
+				sleep(running, c.step(ctx, running))
 			}
 		})
 	}
@@ -120,6 +126,7 @@ func (d *Driver) run(ctx context.Context, p phase) {
 }
 
 func (d *Driver) closeAll() {
+	d.background.end()
 	var wg sync.WaitGroup
 	for _, c := range d.all {
 		wg.Go(c.disconnect)
@@ -137,12 +144,7 @@ func (c *client) step(ctx, running context.Context) time.Duration {
 	if c.pace(running); running.Err() != nil {
 		return 0
 	}
-	if err := c.connect(running); err != nil {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		if s := d.served[c.node.Name()]; running.Err() == nil || s.failure == "" {
-			s.failure = brief(err)
-		}
+	if !c.dial(running) {
 		return c.backOff()
 	}
 	op, rest := c.begin()
@@ -153,41 +155,57 @@ func (c *client) step(ctx, running context.Context) time.Duration {
 	if op.Final { // which may be much larger than other operations
 		timeout = max(timeout, min(timeout<<min(c.errors, 5), d.Patience()))
 	}
-	steps := op.Steps
-	op, err := c.do(ctx, op, timeout, func(ctx context.Context, adapter any) (Result, error) {
-		return d.Generator.Perform(ctx, adapter, steps)
-	})
-	if err == nil {
+	c.failed = nil
+	c.do(ctx, op, timeout, d.generated(op.Steps))
+	if c.failed == nil {
 		c.errors = 0
 		return rest
 	}
+	rest = c.backOff()
 	// After an unknown outcome, the answer may still arrive, or a transaction may be open.
-	if rest = c.backOff(); op.Outcome != oplog.Failed || op.Doubtful || c.errors%maxRefusals == 0 {
+	if c.failed.MayGoOn() || c.errors%maxRefusals == 0 {
 		c.disconnect()
 	}
 	return rest
 }
 
-// do performs an operation that has begun, and its sequels. It returns the last of them, and the error of that.
-func (c *client) do(ctx context.Context, op *oplog.Op, timeout time.Duration, perform func(context.Context, any) (Result, error)) (*oplog.Op, error) {
+// generated returns the call for steps that the Generator performs.
+func (d *Driver) generated(steps []oplog.Step) Call {
+	return func(ctx context.Context, adapter any) (Result, error) {
+		return d.Generator.Perform(ctx, adapter, steps)
+	}
+}
+
+// dial reports whether the client has or gets an adapter. Otherwise it keeps the reason for messages.
+func (c *client) dial(ctx context.Context) bool {
+	err := c.connect(ctx)
+	if err == nil {
+		return true
+	}
+	c.d.mu.Lock()
+	defer c.d.mu.Unlock()
+	if s := c.d.served[c.node.Name()]; ctx.Err() == nil || s.failure == "" {
+		s.failure = brief(err)
+	}
+	return false
+}
+
+// do performs an operation that has begun, and its sequel.
+func (c *client) do(ctx context.Context, op *oplog.Op, timeout time.Duration, perform Call) {
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	result, err := call(limited, c, kindOf(op.Steps), timeout, perform)
 	if misuse, ok := errors.AsType[Misuse](err); ok {
 		c.d.rec.Break(misuse)
 	}
+	if err != nil {
+		c.failed = op
+	}
 	deadline, _ := limited.Deadline() // a connection's deadline may fire before the context's
 	sequel := c.end(op, result, err, limited.Err() != nil || !time.Now().Before(deadline))
-	if sequel.Disconnect {
-		c.disconnect()
+	if sequel != nil {
+		sequel(&Session{c, ctx, timeout})
 	}
-	if sequel.Steps == nil {
-		return op, err
-	}
-	c.d.mu.Lock()
-	op = c.open(sequel.Steps)
-	c.d.mu.Unlock()
-	return c.do(ctx, op, timeout, func(ctx context.Context, _ any) (Result, error) { return sequel.Perform(ctx) })
 }
 
 func (c *client) backOff() time.Duration {
@@ -202,20 +220,27 @@ func (c *client) backOff() time.Duration {
 // a run of any length fits into memory, and still has operations during its last faults.
 func budget(age time.Duration) int { return int(100_000 * math.Log1p(age.Seconds()/2)) }
 
+// throttle returns how long a client has to rest, and whether it may begin an operation first. d.mu is held.
+func (d *Driver) throttle() (rest time.Duration, mayBegin bool) {
+	switch age := time.Since(d.began); {
+	case d.rec.Broken != nil:
+		return maxRest, false
+	case d.steps <= budget(age):
+		return 0, true
+	case d.phase == injecting:
+		return maxRest - age%maxRest, false // all wake at once, so that operations still overlap
+	}
+	return firstRest, true // Check has its own limits
+}
+
 // begin returns the client's next operation, if any, and how long to rest after it.
 func (c *client) begin() (op *oplog.Op, rest time.Duration) {
 	d := c.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	age := time.Since(d.began)
-	if d.rec.Broken != nil {
-		return nil, maxRest
-	}
-	if d.steps > budget(age) {
-		if d.phase == injecting {
-			return nil, maxRest - age%maxRest // all wake at once, so that operations still overlap
-		}
-		rest = firstRest // Check has its own limits
+	rest, mayBegin := d.throttle()
+	if !mayBegin {
+		return nil, rest
 	}
 	next := d.Generator.Next
 	if d.phase == finishing {
@@ -266,7 +291,7 @@ func (c *client) end(op *oplog.Op, result Result, err error, late bool) (sequel 
 	delete(d.pending, c)
 	op.Return, op.Error = now, failure
 	s := d.served[op.Node]
-	if !c.reader && c.standby == 0 {
+	if !c.reader && c.standby == 0 && !c.background {
 		s.returned = now
 	}
 	op.Outcome, op.Doubtful = Outcome(err, late)
@@ -278,19 +303,31 @@ func (c *client) end(op *oplog.Op, result Result, err error, late bool) (sequel 
 	wrote := slices.ContainsFunc(op.Steps, oplog.Step.Writes)
 	switch {
 	case op.Outcome == oplog.OK:
-		d.reached.Add(op.Node, true)
-		s.wrote = s.wrote || wrote
-		s.read = s.read || slices.ContainsFunc(op.Steps, func(s oplog.Step) bool { return !s.Writes() })
-		d.scope.Pace.Answered(wrote)
+		d.serve(op.Node, wrote, slices.ContainsFunc(op.Steps, func(s oplog.Step) bool { return !s.Writes() }))
+		if !c.background {
+			d.scope.Pace.Answered(wrote)
+		}
 	case op.MayGoOn(): // and a client has only one operation at a time
-		c.id = d.nextID
-		d.nextID++
+		c.id = d.newID()
 	}
+	d.append(op)
+	d.rec.Record(op.Outcome, wrote) // a deposed leader may answer reads
+	return sequel
+}
+
+// serve notes what a node has done for a client. d.mu is held.
+func (d *Driver) serve(node string, wrote, read bool) {
+	s := d.served[node]
+	s.wrote, s.read = s.wrote || wrote, s.read || read
+	d.reached.Add(node, true)
+	d.readFrom.Add(node, read)
+}
+
+// append adds an operation that has ended to the history. d.mu is held.
+func (d *Driver) append(op *oplog.Op) {
 	d.log.Ops = append(d.log.Ops, *op)
 	d.steps += len(op.Steps)
 	d.Generator.Done(&d.log, &d.log.Ops[len(d.log.Ops)-1])
-	d.rec.Record(op.Outcome, wrote) // a deposed leader may answer reads
-	return sequel
 }
 
 // brief returns an error as one line of at most 200 characters.

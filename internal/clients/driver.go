@@ -44,20 +44,24 @@ type Driver struct {
 	all  []*client
 	stop func() // ends the clients that run, and waits for them
 
-	mu       sync.Mutex
-	rec      *Recorder
-	log      oplog.Log
-	steps    int // in log
-	nextID   int
-	pending  map[*client]*oplog.Op
-	reached  scope.Flags // by node: it has answered in any phase
-	phase    phase
-	served   map[string]*service // by node
-	reported bool                // rec.Broken has failed the test
-	checked  bool                // Check has been called
-	excused  bool                // the system does not serve, and damaged files excuse that
-	over     bool                // the test may have completed
-	result   *check.Conclusion
+	background background
+
+	mu        sync.Mutex
+	rec       *Recorder
+	log       oplog.Log
+	steps     int // in log
+	nextID    int
+	pending   map[*client]*oplog.Op
+	reached   scope.Flags          // by node: it has answered in any phase
+	readFrom  scope.Flags          // likewise, a read
+	listening map[*oplog.Op]string // the methods of the subscriptions that have not returned
+	phase     phase
+	served    map[string]*service // by node
+	reported  bool                // rec.Broken has failed the test
+	checked   bool                // Check has been called
+	excused   bool                // the system does not serve, and damaged files excuse that
+	over      bool                // the test may have completed
+	result    *check.Conclusion
 }
 
 // A phase is what the clients are doing.
@@ -100,7 +104,9 @@ func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver 
 	if o.Standbys {
 		d.addStandbys()
 	}
-	d.run(d.ctx, injecting)
+	d.enter(injecting)
+	d.startBackground(d.ctx)
+	d.run(d.ctx)
 	// A fault that follows at once should meet connections and data.
 	if slices.ContainsFunc(d.nodes, (*dist.Node).Running) {
 		d.Within(d.Timeout, func() bool { return d.anyNode(func(s *service) bool { return s.wrote }) })
@@ -120,7 +126,8 @@ func Refuse(t testing.TB, name string, mistake error) *Driver {
 
 func newDriver(t testing.TB, o Options, workload Workload) *Driver {
 	d := &Driver{Options: o, Workload: workload, t: t, scope: scope.Of(t), ctx: t.Context(), began: time.Now(), stop: func() {}}
-	d.log = oplog.Log{Workload: d.Name, Model: d.Model, Initial: oplog.Nil}
+	d.log = oplog.Log{Workload: d.Name, Model: d.Model, Initial: oplog.Nil, TTL: d.TTL, Liveness: d.Liveness}
+	d.listening = make(map[*oplog.Op]string)
 	d.rec = NewRecorder(d.scope, &d.mu)
 	d.callers = unattended.NewPool(d.nodePanicked)
 	return d
@@ -169,9 +176,14 @@ func (d *Driver) encode() recording.History {
 	}
 	// Clients may still run, and a read may have seen a write that has not returned.
 	l := d.log
-	l.Ops, l.Faults = slices.Clip(l.Ops), historyfile.Faults(d.faults, d.began)
+	l.Ops = slices.Clip(l.Ops)
+	d.addFaults(&l)
 	for _, op := range d.pending {
 		l.Ops = append(l.Ops, *op)
 	}
 	return historyfile.Encode(&l, nil, "")
+}
+
+func (d *Driver) addFaults(l *oplog.Log) {
+	l.Faults, l.Skews = historyfile.Faults(d.faults.Spans(), d.began), historyfile.Faults(d.faults.Skews(), d.began)
 }

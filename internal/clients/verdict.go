@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/finding"
@@ -32,7 +31,7 @@ func (d *Driver) conclude(problems []error) {
 	defer cancel()
 	began := time.Now()
 	d.mu.Lock()
-	d.log.Faults = historyfile.Faults(d.faults, d.began)
+	d.addFaults(&d.log)
 	d.mu.Unlock()
 	c := d.Checker.Check(ctx, &d.log)
 	d.mu.Lock()
@@ -111,11 +110,7 @@ func (d *Driver) saved() string {
 	if strings.ContainsAny(file, " \t'\"$&()*;<>?[]`|#") {
 		file = rerun.Quote(file)
 	}
-	model := ""
-	if d.log.Model != "" {
-		model = " -model " + d.log.Model
-	}
-	return fmt.Sprintf("check the saved history again: go tool distkit check -workload %s%s %s", d.Name, model, file)
+	return d.Checker.Recheck(&d.log, file)
 }
 
 // fit joins texts in at most limit lines. Each keeps its first line, and earlier ones get the rest first.
@@ -133,7 +128,7 @@ func fit(parts []string, limit int) string {
 	return strings.Join(all, "\n")
 }
 
-// summarize counts operations by outcome, and those that overlap a fault.
+// summarize counts requests by outcome, and those that overlap a fault.
 func summarize(l *oplog.Log) string {
 	reach := make([]time.Duration, len(l.Faults)) // the latest end of the faults up to each
 	for i, f := range l.Faults {
@@ -143,6 +138,9 @@ func summarize(l *oplog.Log) string {
 	during := 0
 	for i := range l.Ops {
 		op := &l.Ops[i]
+		if !op.IsRequest() {
+			continue
+		}
 		outcomes[op.Outcome]++
 		if n := sort.Search(len(reach), func(i int) bool { return l.Faults[i].From > op.Return }); n > 0 && reach[n-1] >= op.Call {
 			during++

@@ -19,6 +19,13 @@ type Workload struct {
 	Dial        func(*dist.Node) (adapter any, err error)
 	// Optional has an interface for each optional method of an adapter, besides State and Close.
 	Optional []reflect.Type
+	// NoReaders says that no request only reads, so that every client may write.
+	NoReaders bool
+	// Background returns the sessions that run on a node beside the clients. It may be nil. It is called again
+	// for Check if they have ended with the test function.
+	Background func(node string) []Sequel
+	// TTL is how long the system may keep something for a client that is gone. The final read waits that much longer.
+	TTL time.Duration
 
 	Checker Checker
 	// Audit returns why a history has not tested what the adapter offers. It may be nil.
@@ -35,6 +42,8 @@ type Checker interface {
 	Check(context.Context, *oplog.Log) check.Conclusion
 	// Explain words a conclusion that is Invalid.
 	Explain(*oplog.Log, check.Conclusion) string
+	// Recheck says how to look at the history again, given its file as a word for a shell.
+	Recheck(l *oplog.Log, file string) string
 }
 
 // A Generator makes the operations of a Workload. The Driver serializes all calls but those of Perform.
@@ -46,12 +55,19 @@ type Generator interface {
 	// Done is told of the operation that has just been appended to l.
 	Done(l *oplog.Log, op *oplog.Op)
 
-	// Finish begins the final read, in which these nodes are expected to answer.
-	Finish(nodes []string)
+	// Finish begins the final read.
+	Finish(Recovery)
 	// Final is Next for the final read.
 	Final(Turn) []oplog.Step
 	// Progress returns how far the final read is: a count that grows while it gets anywhere.
 	Progress() (count int, state Finality)
+}
+
+// A Recovery is the state of the cluster before the final read.
+type Recovery struct {
+	Serving []string // the nodes that have answered a read since healing
+	Sound   []string // those that run on intact files, and have answered at any time
+	Skewed  bool     // some node's clock has been changed
 }
 
 // A Turn is a client's request for an operation.
@@ -80,15 +96,12 @@ const (
 // it with the methods of the Generator. It may be nil.
 type Result func(*oplog.Op, *oplog.Symbols) Sequel
 
-// A Sequel is what a client does right after an operation has succeeded. The zero Sequel ends the turn.
-type Sequel struct {
-	// Steps are those of another operation, which Perform does. The contexts of the earlier ones are not
-	// canceled yet, since they may have begun a transaction.
-	Steps   []oplog.Step
-	Perform func(context.Context) (Result, error)
-	// Disconnect closes the adapter instead, as the crash of a client would.
-	Disconnect bool
-}
+// A Sequel is what a client does right after an operation has succeeded; nil ends the turn. The context of that
+// operation is not canceled yet, since it may have begun a transaction.
+type Sequel func(*Session)
+
+// A Call calls an adapter, as Generator.Perform does.
+type Call func(ctx context.Context, adapter any) (Result, error)
 
 // A Misuse is an error of Perform that breaks the workload: the adapter or the test is mistaken.
 type Misuse string

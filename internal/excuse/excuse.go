@@ -103,7 +103,7 @@ var (
 		Noun:     "outage", Outcome: "tolerated without an intact majority",
 	}
 	SilentNode = &Excuse{
-		Name: "silent node", Forgives: "A node that has served a workload, and serves none of its operations after healing",
+		Name: "silent node", Forgives: "A node that has served a workload, and serves none of its operations, or no more reads, after healing",
 		Evidence: "Another node serves, as after a failover, and the workload lacks `EveryNode`.",
 		Noun:     "node", Outcome: "no longer served after healing",
 	}
@@ -132,6 +132,11 @@ var (
 		Evidence: "A call of `Dequeue` without an answer may have taken it. Each such call explains one message, and under an ordered guarantee only the head of the queue.",
 		Noun:     "missing message", Outcome: "excused by dequeues without an answer: give the adapter a Receive method to close this gap",
 	}
+	SkewedLease = &Excuse{
+		Name: "skewed lease", Forgives: "A lease of a lock that ends too early, or never",
+		Evidence: "The hold overlaps a clock fault or, if it never ends, follows one. Two holders and wrong tokens are not excused.",
+		Noun:     "hold", Outcome: "not checked for expiry, because of clock faults",
+	}
 	Missed = &Excuse{
 		Name: "missed", Forgives: "A step of a trial that finds no target, or whose trigger does not fire",
 		Evidence: "Another fault of the search, or of the saved plan, has hit something. The single trial of a plain `go test` needs none.",
@@ -143,5 +148,5 @@ var (
 var Table = []*Excuse{
 	Starved, Unrepeated, Accident, Undecided, Known, CutOff,
 	DiskExit, ExpectedExit, Finished, UncleanStop, RetriedStart, StartInAction,
-	DamagedMajority, SilentNode, UnprovenRecovery, DamagedNode, StartDuringFaults, ActionError, UnansweredDequeue, Missed,
+	DamagedMajority, SilentNode, UnprovenRecovery, DamagedNode, StartDuringFaults, ActionError, UnansweredDequeue, SkewedLease, Missed,
 }

@@ -45,3 +45,15 @@ func (in *Injector) Spans() (spans []Span) {
 	slices.SortStableFunc(spans, func(a, b Span) int { return a.From.Compare(b.From) })
 	return spans
 }
+
+// Skews returns the spans in which some node's clock was not the machine's. Unlike Spans, they include a speed-up.
+func (in *Injector) Skews() (spans []Span) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for _, r := range in.order {
+		if r.Op.Kind == ClockStep || r.Op.Kind == ClockRate {
+			spans = append(spans, Span{r.Text, r.began, r.ended})
+		}
+	}
+	return spans
+}

@@ -21,20 +21,23 @@ import (
 	"github.com/distkit/dist/internal/check/verdict"
 )
 
-const checkHelp = `usage: go tool distkit check -workload register|set|append|queue [-model M] [-initial V] FILE
+const checkHelp = `usage: go tool distkit check [-workload W] [-model M] [-initial V] FILE
 
 Checks a history saved by a test, or a Jepsen history in EDN or JSON, optionally gzipped.
 The format is auto-detected. FILE is - for standard input. The first word of the
 output is valid, invalid or unknown. An invalid history comes with the operations that
 prove it.
 
-  -workload W   register, set, append or queue; optional for a history saved by a test
+  -workload W   register, set, append or queue, for a Jepsen history; one saved by a test
+                names its own, which may also be stream or lock
   -model M      the consistency model; defaults to the history's own, or the first of:
                   register: linearizable
                   set:      durable
                   append:   serializable, strict-serializable, repeatable-read,
                             snapshot-isolation, read-committed, read-uncommitted
                   queue:    at-least-once, at-most-once, exactly-once, each also with -ordered
+                  stream:   no-gaps, skips-trimmed, skips-superseded
+                  lock:     leased, revocable
   -initial V    the value of each register before the first write; defaults to the
                 history's own, or nil
   -json         print one JSON object
@@ -253,15 +256,17 @@ func (c *checking) load() (l *oplog.Log, ours bool, err error) {
 	case ours:
 		l, _, err = oplog.ReadFrom(text)
 	case c.workload == "":
-		return nil, false, fmt.Errorf("the file does not name its workload: add -workload %s", strings.Join(verdict.Workloads, "|"))
+		return nil, false, fmt.Errorf("the file does not name its workload: add -workload %s", strings.Join(jepsen.Workloads, "|"))
+	case !slices.Contains(jepsen.Workloads, c.workload):
+		return nil, false, fmt.Errorf("the file was not saved by a test, and Jepsen's histories of the workload %s cannot be read: see docs/reference/history-format.md", c.workload)
 	default:
 		l, err = jepsen.Read(text, jepsen.Options{Workload: c.workload, Initial: *cmp.Or(c.initial, new("")), RealTime: c.model == "strict-serializable"})
 	}
 	switch {
 	case err != nil:
 		return nil, false, err
-	case l.Workload == "history":
-		return nil, false, errors.New("a history from package history can only be checked by its test, because the model is Go code; go tool distkit report shows it")
+	case l.Workload == "history", l.Workload == "custom":
+		return nil, false, errors.New("a history from workload.Custom or package history can only be checked by its test, because the model is Go code; go tool distkit report shows it")
 	case c.workload != "" && c.workload != l.Workload:
 		return nil, false, fmt.Errorf("the history is of the workload %.40q, not %s", l.Workload, c.workload)
 	}

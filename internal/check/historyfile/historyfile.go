@@ -41,10 +41,10 @@ func Encode(l *oplog.Log, anomalies []oplog.Anomaly, verdict string) recording.H
 	return h
 }
 
-// Faults returns those of a cluster that have held since a history began, in the history's time.
+// Faults returns the spans that have held since a history began, in the history's time.
 // Those that still hold end now.
-func Faults(in *fault.Injector, began time.Time) (faults []oplog.Fault) {
-	for _, s := range in.Spans() {
+func Faults(spans []fault.Span, began time.Time) (faults []oplog.Fault) {
+	for _, s := range spans {
 		if s.To.IsZero() {
 			s.To = time.Now()
 		}

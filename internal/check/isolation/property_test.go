@@ -12,8 +12,8 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/isolation"
-	"github.com/distkit/dist/internal/check/isolation/simulated"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/check/simulated"
 )
 
 // checked is Check as a model, with every cycle verified.

@@ -17,7 +17,7 @@ import (
 
 // Options say what a file does not.
 type Options struct {
-	Workload string // "register", "set", "append" or "queue"
+	Workload string // one of Workloads
 	Initial  string // of each register; "": nil
 	RealTime bool   // the model needs to know when operations began
 }

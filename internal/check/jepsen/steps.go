@@ -9,6 +9,9 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
+// Workloads are those whose histories can be read.
+var Workloads = []string{"register", "set", "append", "queue"}
+
 // functions has what :f may be in each workload but append, whose transactions have any or none.
 var functions = map[string]map[string]oplog.Func{
 	"register": {"read": oplog.Read, "write": oplog.Write, "cas": oplog.CAS},

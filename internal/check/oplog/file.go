@@ -18,7 +18,7 @@ import (
 // The name and the latest version of the format that docs/reference/history-format.md describes.
 const (
 	FormatName    = "distkit-history"
-	FormatVersion = 2
+	FormatVersion = 3
 )
 
 // A header is the first line of a file.
@@ -29,14 +29,11 @@ type header struct {
 	Model      string          `json:"model,omitempty"`
 	Initial    json.RawMessage `json:"initial"`
 	Operations *int            `json:"operations"`
-	Faults     []savedFault    `json:"faults,omitempty"`
+	Faults     []Fault         `json:"faults,omitempty"`
+	Skews      []Fault         `json:"skews,omitempty"`
+	TTL        time.Duration   `json:"ttl,omitempty"`
+	Liveness   time.Duration   `json:"liveness,omitempty"`
 	Anomalies  []Anomaly       `json:"anomalies,omitempty"`
-}
-
-type savedFault struct {
-	Text string        `json:"text"`
-	From time.Duration `json:"from"`
-	To   time.Duration `json:"to"`
 }
 
 // A savedOp is any other line. WriteTo formats it by hand, which is several times faster.
@@ -48,15 +45,15 @@ type savedOp struct {
 }
 
 type savedStep struct {
-	F                     string
-	Key, Value, Old, List json.RawMessage
+	F                               string
+	Key, Value, Old, List, Position json.RawMessage
 }
 
 // WriteTo saves a history, with the anomalies that were found in it, as JSON lines. It buffers.
 func WriteTo(w io.Writer, l *Log, anomalies []Anomaly) error {
-	h := header{FormatName, l.version(), l.Workload, l.Model, l.appendValue(nil, l.Initial), new(len(l.Ops)), nil, anomalies}
-	for _, f := range l.Faults {
-		h.Faults = append(h.Faults, savedFault(f))
+	h := header{
+		Format: FormatName, Version: l.version(), Workload: l.Workload, Model: l.Model, Initial: l.appendValue(nil, l.Initial),
+		Operations: new(len(l.Ops)), Faults: l.Faults, Skews: l.Skews, TTL: l.TTL, Liveness: l.Liveness, Anomalies: anomalies,
 	}
 	out := bufio.NewWriterSize(w, 64<<10)
 	first := json.NewEncoder(out)
@@ -76,10 +73,17 @@ func WriteTo(w io.Writer, l *Log, anomalies []Anomaly) error {
 
 // version returns the earliest version that can express l, so that older programs read what they can.
 func (l *Log) version() int {
+	var newest Func
 	for i := range l.Ops {
-		if slices.ContainsFunc(l.Ops[i].Steps, func(s Step) bool { return s.Func == Receive || s.Func == Ack }) {
-			return 2
+		for _, s := range l.Ops[i].Steps {
+			newest = max(newest, s.Func)
 		}
+	}
+	switch {
+	case newest >= Publish:
+		return 3
+	case newest >= Receive:
+		return 2
 	}
 	return 1
 }
@@ -120,6 +124,9 @@ func (l *Log) appendOp(b []byte, o *Op) []byte {
 			b = append(b, ']')
 		} else {
 			b = l.appendValue(append(b, `,"value":`...), s.Value)
+		}
+		if s.Position != 0 {
+			b = strconv.AppendUint(append(b, `,"position":`...), s.Position, 10)
 		}
 		if b = append(b, '}'); i == len(o.Steps)-1 {
 			b = append(b, ']')
@@ -241,9 +248,7 @@ func (l *Log) readHeader(line []byte) (*header, error) {
 			return nil, fmt.Errorf("the anomaly %.40q refers to an operation that the file does not have", a.Name)
 		}
 	}
-	for _, f := range h.Faults {
-		l.Faults = append(l.Faults, Fault(f))
-	}
+	l.Faults, l.Skews, l.TTL, l.Liveness = h.Faults, h.Skews, h.TTL, h.Liveness
 	slices.SortStableFunc(l.Faults, func(a, b Fault) int { return cmp.Compare(a.From, b.From) })
 	l.Workload, l.Model = h.Workload, h.Model
 	l.Initial, err = l.readValue(h.Initial)
@@ -278,11 +283,17 @@ func (l *Log) readOp(line []byte, nodes map[string]string) error {
 	}
 	o.Steps = slices.Grow(o.Steps, len(saved.Steps))
 	for _, in := range saved.Steps {
-		var s Step
-		for s.Func.String() != in.F {
-			if s.Func++; s.Func > Ack {
-				return fmt.Errorf("a step has the unknown function %.40q", in.F)
+		f := slices.Index(funcNames, in.F)
+		if f < 0 {
+			return fmt.Errorf("a step has the unknown function %.40q", in.F)
+		}
+		s := Step{Func: Func(f)}
+		if s.Func >= Publish && in.Position != nil {
+			position, err := strconv.ParseUint(string(in.Position), 10, 64)
+			if err != nil {
+				return fmt.Errorf("%.40q is not a position: want an unsigned 64-bit integer", in.Position)
 			}
+			s.Position = position
 		}
 		var errs [3]error
 		s.Key, errs[0] = l.readValue(in.Key)

@@ -102,7 +102,7 @@ func TestDamagedFiles(t *testing.T) {
 	edit := func(old, new string) string { return strings.Replace(file, old, new, 1) }
 	for _, c := range [][2]string{
 		{"\n# nothing\n", "the file is empty"},
-		{`{"format":"distkit-history","version":3,"operations":"many"}`, "line 1: the history has version 3 of the format, and this program reads up to version 2"},
+		{`{"format":"distkit-history","version":4,"operations":"many"}`, "line 1: the history has version 4 of the format, and this program reads up to version 3"},
 		{`{"type":"invoke"}`, "line 1: not a saved history"},
 		{edit(`"operations":6`, `"operations":7`), "line 7: the file is cut off after 6 of 7 operations"},
 		{edit(`"operations":6`, `"operations":5`), "line 7: there are more than the 5 operations"},

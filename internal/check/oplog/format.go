@@ -22,6 +22,9 @@ const shownElements = 6
 
 // Describe returns what an operation has done, in one line: "append(3, 7) read(4) = [1 2]".
 func (l *Log) Describe(o *Op) string {
+	if o.Text != "" {
+		return o.Text
+	}
 	words := make([]string, len(o.Steps))
 	for i, s := range o.Steps {
 		var args []string
@@ -46,6 +49,30 @@ func (l *Log) Describe(o *Op) string {
 			}
 		case CAS, CASMiss:
 			name, args, result = "cas", append(args, l.Show(s.Old), l.Show(s.Value)), strconv.FormatBool(s.Func == CAS)
+		case Trim:
+			args = append(args, fmt.Sprint("through ", s.Position))
+		case Watch:
+			args = append(args, fmt.Sprint("after ", s.Position))
+		case Mark:
+			args = append(args, fmt.Sprint("position ", s.Position))
+		case Publish, Delete, Deliver:
+			if s.Value != Nil {
+				args = append(args, l.Show(s.Value))
+			} else if s.Func == Deliver {
+				args = append(args, "deleted")
+			}
+			if s.Position != 0 {
+				result = fmt.Sprint("position ", s.Position)
+			}
+		case Acquire, AcquireMiss, Renew, RenewMiss:
+			var missed bool
+			name, missed = strings.CutSuffix(name, "-miss")
+			args, result = append(args, "owner "+l.Show(s.Value)), strconv.FormatBool(!missed)
+			if s.Position != 0 {
+				result = fmt.Sprint("token ", s.Position)
+			}
+		case Release, Abandon:
+			args = append(args, "owner "+l.Show(s.Value))
 		default:
 			args = append(args, l.Show(s.Value))
 		}

@@ -4,19 +4,24 @@ package oplog
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"time"
 )
 
 // A Log is one history.
 type Log struct {
-	Workload string // "register", "set", "append" or "queue"
+	Workload string // one that package verdict checks, "custom" or "history"
 	Model    string // the isolation level or guarantee that was promised; "": the workload's default
 	Initial  Value  // of each register
 	Untimed  bool   // its times only give the order, as the file of another tool had none
 
+	TTL      time.Duration // of a lock's lease
+	Liveness time.Duration // how long the final read waits for the system
+
 	Ops     []Op    // in any order
 	Faults  []Fault // in order of From
+	Skews   []Fault // in which some node's clock was not the machine's
 	Symbols Symbols
 }
 
@@ -32,11 +37,16 @@ type Op struct {
 	Return   time.Duration // when the client stopped waiting; no bound on the effect if Indeterminate
 	Steps    []Step
 	Error    string // unless OK
-	Text     string // instead of Steps, in the workload "history"
+	Text     string // what it does, if only the test knows the model
 }
 
 // MayGoOn reports whether the operation may take effect after its client has stopped waiting.
 func (o *Op) MayGoOn() bool { return o.Outcome == Indeterminate || o.Doubtful }
+
+// IsRequest reports whether the client has waited for an answer, so that the operation has a latency.
+func (o *Op) IsRequest() bool {
+	return len(o.Steps) == 0 || !slices.Contains([]Func{Watch, Deliver, Mark, Abandon}, o.Steps[0].Func)
+}
 
 // An Outcome is Jepsen's :ok, :fail or :info.
 type Outcome uint8
@@ -56,11 +66,13 @@ type Step struct {
 	Value Value // that is written, added, appended or enqueued, or that Read, Dequeue or Receive has returned
 	Old   Value // that CAS expects
 	List  []Value
+	// Position is one in a stream, or a fencing token. As a result, 0 means that the system does not tell.
+	Position uint64
 }
 
 // Writes reports whether the step gives the system something to keep.
 func (s Step) Writes() bool {
-	return s.Func == Write || s.Func == CAS || s.Func == Add || s.Func == Append || s.Func == Enqueue
+	return slices.Contains([]Func{Write, CAS, Add, Append, Enqueue, Publish, Delete, Trim, Acquire}, s.Func)
 }
 
 // A Func is the kind of a Step.
@@ -78,16 +90,35 @@ const (
 	Dequeue              // Value, or Nil if the queue was empty
 	Receive              // like Dequeue, but the queue keeps the message until an Ack
 	Ack                  // of the message that the client has just received
+
+	Publish // an event, which gets Position
+	Delete  // a key, which makes an event without a Value
+	Trim    // the stream through Position
+	Watch   // after Position, as a client of its own; OK if the client has ended it
+	Deliver // an event to the client's watch
+	Mark    // tells the client's watch that it has all events through Position
+
+	Acquire     // the lock Key for the owner Value, with the token Position
+	AcquireMiss // an Acquire that was refused
+	Renew       // the owner has held the lock ever since Acquire
+	RenewMiss   // it has lost the lock
+	Release     // the lock, if the owner still has it
+	Abandon     // the owner's client disconnects instead
 )
 
-func (f Func) String() string {
-	return [...]string{"read", "write", "cas", "cas-miss", "add", "read-list", "append", "enqueue", "dequeue", "receive", "ack"}[f]
+var funcNames = []string{
+	"read", "write", "cas", "cas-miss", "add", "read-list", "append", "enqueue", "dequeue", "receive", "ack",
+	"publish", "delete", "trim", "watch", "deliver", "mark",
+	"acquire", "acquire-miss", "renew", "renew-miss", "release", "abandon",
 }
+
+func (f Func) String() string { return funcNames[f] }
 
 // A Fault is a span of time in which one was active. From and To are equal for an instant.
 type Fault struct {
-	Text     string // "partition node-1 | node-2, node-3"
-	From, To time.Duration
+	Text string        `json:"text"` // "partition node-1 | node-2, node-3"
+	From time.Duration `json:"from"`
+	To   time.Duration `json:"to"`
 }
 
 // A Value is a key or a value: an integer, Nil, or a symbol. Histories have millions, so they are

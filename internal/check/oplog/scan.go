@@ -23,6 +23,7 @@ func (o *savedOp) scan(line []byte) bool {
 			}
 			step.List = step.List[:len(step.List)-len(s.rest)]
 		}
+		step.Position = s.value(`,"position":`)
 		s.need("}")
 		o.Steps = append(o.Steps, step)
 	}

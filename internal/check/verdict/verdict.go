@@ -14,26 +14,48 @@ import (
 )
 
 // Workloads are those that have a checker.
-var Workloads = []string{"register", "set", "append", "queue"}
+var Workloads = []string{"register", "set", "append", "queue", "stream", "lock"}
 
 // SearchMemory is about how many bytes the search for a linearization may use.
 const SearchMemory = 1 << 30
 
-// Models returns the models of a workload, the default first; nil if there is no such workload.
-func Models(workload string) []string {
-	switch workload {
-	case "register":
-		return []string{"linearizable"}
-	case "set":
-		return []string{"durable"}
-	case "append":
-		const usual = isolation.DefaultModel
-		return append([]string{usual}, slices.DeleteFunc(slices.Clone(isolation.Models), func(m string) bool { return m == usual })...)
-	case "queue":
-		return slices.Clone(check.Guarantees)
-	}
-	return nil
+// A checker judges the histories of one workload.
+type checker struct {
+	models  []string // the default first
+	funcs   []oplog.Func
+	oneStep bool // in each operation
+	check   func(context.Context, *oplog.Log) check.Conclusion
 }
+
+var checkers = map[string]checker{
+	"register": {
+		models: []string{"linearizable"}, oneStep: true,
+		funcs: []oplog.Func{oplog.Read, oplog.Write, oplog.CAS, oplog.CASMiss},
+		check: func(ctx context.Context, l *oplog.Log) check.Conclusion { return check.Register(ctx, l, SearchMemory) },
+	},
+	"set":    {models: []string{"durable"}, check: check.Set, funcs: []oplog.Func{oplog.Add, oplog.ReadList}},
+	"append": {models: isolationLevels(), check: isolation.Check, funcs: []oplog.Func{oplog.Append, oplog.ReadList}},
+	"queue": {
+		models: check.Guarantees, check: check.Queue,
+		funcs: []oplog.Func{oplog.Enqueue, oplog.Dequeue, oplog.Receive, oplog.Ack, oplog.ReadList},
+	},
+	"stream": {
+		models: []string{check.NoGaps, check.SkipsTrimmed, check.SkipsSuperseded}, check: check.Stream, oneStep: true,
+		funcs: []oplog.Func{oplog.Publish, oplog.Delete, oplog.Trim, oplog.Watch, oplog.Deliver, oplog.Mark},
+	},
+	"lock": {
+		models: []string{check.Leased, check.Revocable}, check: check.Lock, oneStep: true,
+		funcs: []oplog.Func{oplog.Acquire, oplog.AcquireMiss, oplog.Renew, oplog.RenewMiss, oplog.Release, oplog.Abandon},
+	},
+}
+
+func isolationLevels() []string {
+	const usual = isolation.DefaultModel
+	return append([]string{usual}, slices.DeleteFunc(slices.Clone(isolation.Models), func(m string) bool { return m == usual })...)
+}
+
+// Models returns the models of a workload, the default first; nil if there is no such workload.
+func Models(workload string) []string { return slices.Clone(checkers[workload].models) }
 
 // Model returns the model that l is checked against.
 func Model(l *oplog.Log) string {
@@ -43,26 +65,19 @@ func Model(l *oplog.Log) string {
 	return l.Model
 }
 
-var funcs = map[string][]oplog.Func{
-	"register": {oplog.Read, oplog.Write, oplog.CAS, oplog.CASMiss},
-	"set":      {oplog.Add, oplog.ReadList},
-	"append":   {oplog.Append, oplog.ReadList},
-	"queue":    {oplog.Enqueue, oplog.Dequeue, oplog.Receive, oplog.Ack, oplog.ReadList},
-}
-
 // Validate returns an error if l has no checker, or has operations of another workload.
 func Validate(l *oplog.Log) error {
-	models, allowed := Models(l.Workload), funcs[l.Workload]
+	c := checkers[l.Workload]
 	switch {
-	case models == nil:
+	case c.models == nil:
 		return fmt.Errorf("no checker for the workload %.40q: want one of %s", l.Workload, strings.Join(Workloads, ", "))
-	case !slices.Contains(models, Model(l)):
-		return fmt.Errorf("the workload %s has no model %.40q: want one of %s", l.Workload, l.Model, strings.Join(models, ", "))
+	case !slices.Contains(c.models, Model(l)):
+		return fmt.Errorf("the workload %s has no model %.40q: want one of %s", l.Workload, l.Model, strings.Join(c.models, ", "))
 	}
 	for i := range l.Ops {
 		o := &l.Ops[i]
-		foreign := slices.ContainsFunc(o.Steps, func(s oplog.Step) bool { return !slices.Contains(allowed, s.Func) })
-		if foreign || l.Workload == "register" && len(o.Steps) != 1 {
+		foreign := slices.ContainsFunc(o.Steps, func(s oplog.Step) bool { return !slices.Contains(c.funcs, s.Func) })
+		if foreign || c.oneStep && len(o.Steps) != 1 {
 			return fmt.Errorf("operation %d does not belong to the workload %s: %s", i+1, l.Workload, cut(l.Describe(o), 60))
 		}
 	}
@@ -75,6 +90,7 @@ func Check(ctx context.Context, l *oplog.Log) check.Conclusion {
 	if err := Validate(l); err != nil {
 		return check.Conclusion{Reason: err.Error()}
 	}
+	run := checkers[l.Workload].check
 	c := run(ctx, l)
 	first := slices.IndexFunc(l.Ops, func(o oplog.Op) bool { return o.Doubtful })
 	if c.Verdict != check.Invalid || first < 0 {
@@ -91,16 +107,4 @@ func Check(ctx context.Context, l *oplog.Log) check.Conclusion {
 		return proven
 	}
 	return check.Conclusion{Mistake: true, Reason: check.DoubtReason(c.Anomalies[0].Name, n, l.Ops[first].Error), Checked: c.Checked}
-}
-
-func run(ctx context.Context, l *oplog.Log) check.Conclusion {
-	switch l.Workload {
-	case "register":
-		return check.Register(ctx, l, SearchMemory)
-	case "set":
-		return check.Set(ctx, l)
-	case "queue":
-		return check.Queue(ctx, l)
-	}
-	return isolation.Check(ctx, l)
 }

@@ -1,5 +1,3 @@
-// Package simulated runs list-append transactions against a simulated database, to give tests and
-// benchmarks histories whose isolation level is known.
 package simulated
 
 import (

@@ -1,0 +1,122 @@
+package clients
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/check/oplog"
+)
+
+// A Session lets a workload script one client. Its operations are not paced, and it keeps its adapter after errors.
+// Only Sync is safe for concurrent use.
+type Session struct {
+	c       *client
+	ctx     context.Context
+	timeout time.Duration // of an operation
+}
+
+// Context ends when the session has to.
+func (s *Session) Context() context.Context { return s.ctx }
+
+// Sync calls f, serialized with the methods of the Generator. It may change the Progress.
+func (s *Session) Sync(f func(*rand.Rand)) {
+	d := s.c.d
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	f(s.c.rand)
+	d.rec.Wake()
+}
+
+// Do performs an operation by a call, or by the Generator if that is nil, and returns it. The session must be Connected.
+func (s *Session) Do(step oplog.Step, perform Call) oplog.Op {
+	d := s.c.d
+	d.mu.Lock()
+	op := s.c.open([]oplog.Step{step})
+	d.mu.Unlock()
+	if perform == nil {
+		perform = d.generated(op.Steps)
+	}
+	s.c.do(s.ctx, op, s.timeout, perform)
+	return *op
+}
+
+// Note records a step that the client has taken by itself.
+func (s *Session) Note(step oplog.Step, at time.Time) {
+	s.c.d.mu.Lock()
+	defer s.c.d.mu.Unlock()
+	s.c.note(step, at)
+}
+
+// note is Note with d.mu held.
+func (c *client) note(step oplog.Step, at time.Time) {
+	age := at.Sub(c.d.began)
+	c.d.append(&oplog.Op{Client: c.id, Node: c.node.Name(), Outcome: oplog.OK, Call: age, Return: age, Steps: []oplog.Step{step}})
+	c.d.rec.Wake()
+}
+
+// Connected reports whether the session has an adapter. It loses one whose call has been abandoned.
+func (s *Session) Connected() bool { return s.c.adapter != nil }
+
+// Disconnect closes the adapter, as the crash of a client would.
+func (s *Session) Disconnect() { s.c.disconnect() }
+
+// Detach hands the adapter to a session in the background, and frees the client for other operations.
+func (s *Session) Detach(f Sequel) {
+	c, d := s.c, s.c.d
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.spawn(&client{node: c.node, id: c.id, adapter: c.adapter}, f)
+	c.id, c.adapter = d.newID(), nil
+}
+
+// sleep reports whether a duration has passed before ctx ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
+}
+
+// A background has the sessions that go on through healing and the final read, while clients stop between those.
+type background struct {
+	ctx      context.Context
+	cancel   context.CancelFunc // nil before they start
+	sessions sync.WaitGroup
+}
+
+// startBackground ends the sessions that there are, and starts those of the workload. No client runs.
+func (d *Driver) startBackground(ctx context.Context) {
+	d.background.end()
+	d.background.ctx, d.background.cancel = context.WithCancel(ctx)
+	if d.Background == nil {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, n := range d.nodes {
+		for _, f := range d.Background(n.Name()) {
+			d.spawn(&client{node: n, id: d.newID()}, f)
+		}
+	}
+}
+
+// spawn completes a client, and starts its session in the background.
+func (d *Driver) spawn(c *client, f Sequel) {
+	c.d, c.background, c.rand = d, true, rand.New(rand.NewPCG(^d.Seed, uint64(c.id)))
+	d.background.sessions.Go(func() {
+		defer c.disconnect()
+		f(&Session{c, d.background.ctx, d.Timeout})
+	})
+}
+
+func (b *background) end() {
+	if b.cancel != nil {
+		b.cancel()
+		b.sessions.Wait()
+	}
+}

@@ -1,0 +1,202 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/clients"
+)
+
+// A CustomClient is the adapter for a [Spec].
+type CustomClient[In, Out any] interface {
+	// Do performs one request. It must not modify in, or reuse the memory of its result.
+	Do(ctx context.Context, in In) (Out, error)
+}
+
+// A Spec defines a workload of your own, with requests of type In and results of type Out. All fields are required.
+type Spec[In, Out any] struct {
+	Name string // for messages: "bank"
+
+	// Next returns a request that changes the system's state if write is true, and otherwise one that reads it.
+	// Calls are serialized, and must not block.
+	Next func(r *rand.Rand, write bool) In
+
+	// Check returns the anomalies in a history, if any. ops has the successful reads, and the writes that were not
+	// rejected, in the order of their calls. At least one read is Final.
+	Check func(ops []Operation[In, Out]) []Anomaly
+}
+
+// An Operation is a request in the history of a [Custom] workload.
+type Operation[In, Out any] struct {
+	In    In
+	Out   Out // zero unless Known
+	Node  string
+	Write bool
+	Known bool // it succeeded; otherwise it is a write that may take effect at any time after Call, or never
+	Final bool // it is a node's last read, after healing and after all writes have returned
+
+	// Call and Return count from the start of the workload. Unless Known, Return is the greatest Duration.
+	Call, Return time.Duration
+}
+
+// An Anomaly is a violation that [Spec.Check] has found.
+type Anomaly struct {
+	Name    string // of its kind, such as "wrong total"; a search tells failures apart by it, so leave out values
+	Summary string // what is wrong in this case, in one line
+	Ops     []int  // the operations that prove it, as indexes into the argument of Check
+}
+
+// Custom starts clients that perform the requests of spec. They are driven like those of the other workloads: a
+// pass takes an acknowledged write, service after healing, and a final read. [Workload.Check] fails on the anomalies
+// that spec finds, and with "not checked" if all reads have returned the same.
+//
+// Every request and result stays in memory, and is printed with %+v.
+func Custom[In, Out any](t testing.TB, c *dist.Cluster, spec Spec[In, Out], dial func(*dist.Node) (CustomClient[In, Out], error), opts ...Option) *Workload {
+	t.Helper()
+	if spec.Name == "" || spec.Next == nil || spec.Check == nil {
+		return &Workload{t, clients.Refuse(t, "custom", errors.New("the Spec is incomplete: set its Name, Next and Check"))}
+	}
+	g := &custom[In, Out]{spec: spec, reads: make(map[string]finalRead)}
+	w := clients.Workload{Name: "custom", Model: spec.Name, Checker: g, NeedsFinalRead: true}
+	return start(t, c, w, dial, opts, func(clients.Options) clients.Generator { return g })
+}
+
+// custom is the generator of a Spec, and its checker. A step is a Read or a Write whose Value is the number of a request.
+type custom[In, Out any] struct {
+	builtIn
+	spec     Spec[In, Out]
+	credit   int       // reads that writes have paid for
+	nextRead time.Time // of the others, which are spaced
+	serving  []string
+	reads    map[string]finalRead // by node
+
+	mu       sync.Mutex // since Perform runs beside Next
+	requests []*request[In, Out]
+}
+
+type request[In, Out any] struct {
+	in  In
+	out Out
+	err error // instead of in, if Next has panicked
+}
+
+// A finalRead is the state of one node's.
+type finalRead int
+
+const (
+	unread finalRead = iota
+	reading
+	answered
+)
+
+func (g *custom[In, Out]) Next(turn clients.Turn) []oplog.Step {
+	switch now := time.Now(); {
+	case turn.Want == clients.MustRead:
+	case turn.Want == clients.MustWrite, turn.Want == clients.Anything && (g.credit == 0 || turn.Rand.IntN(3) > 0):
+		return g.generate(turn.Rand, oplog.Write)
+	case g.credit > 0:
+		g.credit--
+	case now.Before(g.nextRead):
+		return nil
+	default:
+		g.nextRead = now.Add(readSpacing)
+	}
+	return g.generate(turn.Rand, oplog.Read)
+}
+
+func (g *custom[In, Out]) generate(r *rand.Rand, f oplog.Func) []oplog.Step {
+	req := new(request[In, Out])
+	req.err = <-protect("Spec.Next", func() { req.in = g.spec.Next(r, f == oplog.Write) })
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.requests = append(g.requests, req)
+	return []oplog.Step{{Func: f, Key: oplog.Nil, Value: oplog.Value(len(g.requests) - 1)}}
+}
+
+// protect calls the test's code on a goroutine of its own. The result is an error if it does not return normally.
+func protect(name string, f func()) <-chan error {
+	result := make(chan error, 1)
+	go func() {
+		returned := false
+		defer func() {
+			if v := recover(); v != nil {
+				result <- clients.Panicked(name, v, "")
+			} else if !returned {
+				result <- fmt.Errorf("%s exited its goroutine, as t.Fatal does: it has to return", name)
+			}
+			close(result)
+		}()
+		f()
+		returned = true
+	}()
+	return result
+}
+
+func (g *custom[In, Out]) request(steps []oplog.Step) *request[In, Out] {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.requests[steps[0].Value]
+}
+
+func (g *custom[In, Out]) Perform(ctx context.Context, adapter any, steps []oplog.Step) (clients.Result, error) {
+	req := g.request(steps)
+	if req.err != nil {
+		return nil, clients.Misuse(req.err.Error())
+	}
+	out, err := adapter.(CustomClient[In, Out]).Do(ctx, req.in)
+	if err != nil {
+		return nil, err
+	}
+	text := " = " + show(out) // before the driver's mutex is taken: it may be large
+	return func(op *oplog.Op, _ *oplog.Symbols) clients.Sequel {
+		req.out, op.Text = out, text
+		return nil
+	}, nil
+}
+
+func show(v any) string { return fmt.Sprintf("%.500s", fmt.Sprintf("%+v", v)) }
+
+func (g *custom[In, Out]) Done(_ *oplog.Log, op *oplog.Op) {
+	op.Text = fmt.Sprintf("%s(%s)%s", op.Steps[0].Func, show(g.request(op.Steps).in), op.Text)
+	switch {
+	case op.Final && op.Outcome == oplog.OK:
+		g.reads[op.Node] = answered
+	case op.Final:
+		g.reads[op.Node] = unread
+	case op.Outcome == oplog.OK && op.Steps[0].Writes():
+		g.credit++
+	}
+}
+
+func (g *custom[In, Out]) Finish(r clients.Recovery) { g.serving = r.Serving }
+
+func (g *custom[In, Out]) Final(turn clients.Turn) []oplog.Step {
+	if g.reads[turn.Node] != unread {
+		return nil
+	}
+	g.reads[turn.Node] = reading
+	return g.generate(turn.Rand, oplog.Read)
+}
+
+func (g *custom[In, Out]) Progress() (count int, _ clients.Finality) {
+	for _, state := range g.reads {
+		if state == answered {
+			count++
+		}
+	}
+	switch {
+	case count == 0:
+		return 0, clients.Unfinished
+	case slices.ContainsFunc(g.serving, func(node string) bool { return g.reads[node] != answered }):
+		return count, clients.Lacking
+	}
+	return count, clients.Finished
+}

@@ -1,0 +1,200 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/excuse"
+)
+
+// A LockClient is the adapter for named locks, leases or elections. Each attempt has a new owner. An adapter holds
+// at most one lock at a time, and gets all calls for that hold, even after errors.
+type LockClient interface {
+	// Acquire tries to take a lock for the TTL. If the lock is taken, it returns false well before the deadline of
+	// ctx. token is the fencing token, or 0 if the system has none. The hold must outlast ctx.
+	Acquire(ctx context.Context, name, owner string) (token uint64, ok bool, err error)
+	// Renew starts the TTL anew. It reports whether the owner has held the lock ever since Acquire, so it must
+	// never take a free lock. If it cannot tell, it returns an error.
+	Renew(ctx context.Context, name, owner string) (ok bool, err error)
+	// Release frees a lock if the owner still holds it. It is also called after the lock has expired.
+	Release(ctx context.Context, name, owner string) error
+}
+
+// A Tenure says how long the holder of a lock can count on it.
+type Tenure string
+
+// The tenures.
+const (
+	Leased    Tenure = "leased"    // for the TTL, from the call that acquired or renewed it
+	Revocable Tenure = "revocable" // not at all: the system may take it away at any time, as when a session breaks
+)
+
+// Lock starts clients that compete for a few locks. Some holders release at once, some keep renewing, and some fall
+// silent beyond their lease. [Workload.Check] fails if a lock has two holders, if fencing tokens do not increase,
+// if a lock is still taken ttl plus [Liveness] after healing, or if one that is [Leased] ends early.
+// docs/reference/locks.md has the rules.
+//
+// ttl is the time to live that the adapter asks for, from 1 ms to 24 hours. Keep it short: only a run of several
+// TTLs tests expiry. Names and owners look like "w5f3a09c1-17".
+func Lock(t testing.TB, c *dist.Cluster, tenure Tenure, ttl time.Duration, dial func(*dist.Node) (LockClient, error), opts ...Option) *Workload {
+	t.Helper()
+	if ttl < time.Millisecond || ttl > 24*time.Hour {
+		return &Workload{t, clients.Refuse(t, "lock", fmt.Errorf("the TTL is %v: pass the one that the adapter asks for, from 1ms to 24h", ttl))}
+	}
+	w := clients.Workload{Name: "lock", Model: string(tenure), TTL: ttl, NoReaders: true, Audit: auditLocks, NeedsFinalRead: true, Excuse: excuse.SkewedLease}
+	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
+		return &locks{items: items{prefix: newPrefix()}, ttl: ttl, owesExpiry: ttl <= o.Patience(), finishing: make(signal)}
+	})
+}
+
+func auditLocks(l *oplog.Log) error {
+	return cmp.Or(neverWorks(l, oplog.Acquire, "Renew", "fix", oplog.Renew, oplog.RenewMiss), neverWorks(l, oplog.Acquire, "Release", "fix", oplog.Release))
+}
+
+// The numbers of the locks say how they are held.
+const (
+	briefLock oplog.Value = 1 + iota
+	renewedLock
+	silentLock
+	otherSilentLock
+	// The later ones are brief too, and each is used only for a while. So clients race to create a lock, and
+	// have one to take while the others wait to expire.
+	freshLock
+)
+
+const (
+	freshEvery    = 40 // attempts on any lock
+	maxHolders    = 16 // in the background, should a system grant every request
+	maxFinalLocks = 100
+	finalSpacing  = 20 * time.Millisecond // between two attempts on one lock
+)
+
+type locks struct {
+	items      // the owners; names have the same prefix
+	ttl        time.Duration
+	holders    int  // in the background
+	owesExpiry bool // no holder has been told to vanish, and Check can afford to wait for that
+	finishing  signal
+
+	recovery clients.Recovery
+	unfreed  []*finalLock // that the final read has yet to acquire
+}
+
+// A finalLock is one that may have been left behind. One client at a time tries it, since rivals could keep each
+// other from a quorum.
+type finalLock struct {
+	name     oplog.Value
+	busy     bool
+	failed   bool // the last attempt has returned an error
+	notUntil time.Time
+}
+
+func (g *locks) Next(turn clients.Turn) []oplog.Step {
+	name := briefLock + oplog.Value(turn.Rand.IntN(int(freshLock)))
+	if name == freshLock {
+		name += g.last / freshEvery
+	}
+	return g.attempt(name)
+}
+
+func (g *locks) attempt(name oplog.Value) []oplog.Step {
+	g.last++
+	return []oplog.Step{{Func: oplog.Acquire, Key: name, Value: g.last}}
+}
+
+func (g *locks) Perform(ctx context.Context, adapter any, steps []oplog.Step) (clients.Result, error) {
+	c, s := adapter.(LockClient), steps[0]
+	name, owner := g.text(s.Key), g.text(s.Value)
+	switch s.Func {
+	case oplog.Release:
+		return nil, c.Release(ctx, name, owner)
+	case oplog.Renew:
+		ok, err := c.Renew(ctx, name, owner)
+		return func(op *oplog.Op, _ *oplog.Symbols) clients.Sequel {
+			if !ok {
+				op.Steps[0].Func = oplog.RenewMiss
+			}
+			return nil
+		}, err
+	}
+	token, ok, err := c.Acquire(ctx, name, owner)
+	return func(op *oplog.Op, _ *oplog.Symbols) clients.Sequel {
+		if !ok {
+			op.Steps[0].Func = oplog.AcquireMiss
+			return nil
+		}
+		op.Steps[0].Position = token
+		return g.hold(s.Key, s.Value)
+	}, err
+}
+
+// hold returns what an owner does with the lock that it has got.
+func (g *locks) hold(name, owner oplog.Value) clients.Sequel {
+	h := &holder{locks: g, name: name, owner: owner}
+	if name == briefLock || name >= freshLock || g.finishing.fired() || g.holders == maxHolders {
+		return h.finish
+	}
+	keep := h.fallSilent
+	if name == renewedLock {
+		keep = h.keepRenewing
+	}
+	g.holders++
+	return func(s *clients.Session) {
+		s.Detach(func(s *clients.Session) {
+			keep(s)
+			s.Sync(func(*rand.Rand) { g.holders-- })
+		})
+	}
+}
+
+func (g *locks) Done(_ *oplog.Log, op *oplog.Op) {
+	s := op.Steps[0]
+	i := slices.IndexFunc(g.unfreed, func(f *finalLock) bool { return f.name == s.Key })
+	switch {
+	case i < 0:
+		if !g.finishing.fired() && (s.Key < freshLock || op.Outcome != oplog.OK && len(g.unfreed) < maxFinalLocks) {
+			g.unfreed = append(g.unfreed, &finalLock{name: s.Key})
+		}
+	case !op.Final, s.Func != oplog.Acquire && s.Func != oplog.AcquireMiss:
+	case op.Outcome == oplog.OK && (s.Func == oplog.Acquire || g.recovery.Skewed): // the expiry may then be hours away
+		g.unfreed = slices.Delete(g.unfreed, i, i+1)
+	default:
+		f := g.unfreed[i]
+		f.busy, f.failed, f.notUntil = false, op.Outcome != oplog.OK, time.Now().Add(finalSpacing)
+	}
+}
+
+func (g *locks) Finish(r clients.Recovery) {
+	g.recovery = r
+	close(g.finishing)
+}
+
+func (g *locks) Final(turn clients.Turn) []oplog.Step {
+	// An attempt without an answer may take the lock anew, so other nodes are only the last resort.
+	serves := slices.Contains(g.recovery.Serving, turn.Node)
+	for _, f := range g.unfreed {
+		if !f.busy && (serves || f.failed) && time.Now().After(f.notUntil) {
+			f.busy = true
+			return g.attempt(f.name)
+		}
+	}
+	return nil
+}
+
+func (g *locks) Progress() (int, clients.Finality) {
+	switch {
+	case len(g.unfreed) == 0:
+		return 0, clients.Finished
+	case slices.ContainsFunc(g.unfreed, func(f *finalLock) bool { return f.failed }):
+		return -len(g.unfreed), clients.Unfinished
+	}
+	return -len(g.unfreed), clients.Overdue
+}

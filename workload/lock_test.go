@@ -1,0 +1,133 @@
+package workload_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/workload"
+)
+
+const ttl = 50 * time.Millisecond
+
+// A lockServer is in the test's memory.
+type lockServer struct {
+	quirk  string
+	mu     sync.Mutex
+	leases map[string]lease
+	token  uint64
+}
+
+type lease struct {
+	owner  string
+	expiry time.Time
+}
+
+// A locker is an adapter. It remembers its last hold.
+type locker struct {
+	*lockServer
+	name, owner string
+}
+
+// holder returns the owner of a lock, if any, with the mutex held.
+func (s *lockServer) holder(name string) string {
+	roundTrip()
+	s.mu.Lock()
+	if l := s.leases[name]; time.Now().Before(l.expiry) || s.quirk == "never expires" {
+		return l.owner
+	}
+	return ""
+}
+
+func (s *lockServer) extend(name, owner string) {
+	length := ttl
+	if s.quirk == "expires early" {
+		length /= 3
+	}
+	s.leases[name] = lease{owner, time.Now().Add(length)}
+}
+
+func (l *locker) Acquire(_ context.Context, name, owner string) (uint64, bool, error) {
+	taken := l.holder(name) != ""
+	defer l.mu.Unlock()
+	switch {
+	case taken && l.quirk == "refuses by an error":
+		return 0, false, errors.New("taken")
+	case taken && l.quirk != "grants all":
+		return 0, false, nil
+	case l.quirk == "forgets its tokens":
+		l.token %= 10
+	}
+	l.name, l.owner = name, owner
+	l.extend(name, owner)
+	l.token++
+	return l.token, true, nil
+}
+
+func (l *locker) Renew(_ context.Context, name, owner string) (bool, error) {
+	held := l.holder(name) == owner || l.quirk == "grants all"
+	defer l.mu.Unlock()
+	if owner != l.owner {
+		panic("another adapter has acquired the lock")
+	}
+	if held && l.quirk != "does not extend" {
+		l.extend(name, owner)
+	}
+	return held, nil
+}
+
+func (l *locker) Release(_ context.Context, name, owner string) error {
+	held := l.holder(name) == owner || l.quirk == "releases for anyone"
+	defer l.mu.Unlock()
+	if l.quirk == "cannot release" {
+		return errors.ErrUnsupported
+	}
+	if held {
+		delete(l.leases, name)
+	}
+	return nil
+}
+
+func (l *locker) Close() error {
+	if l.quirk == "sessions" {
+		return l.Release(context.Background(), l.name, l.owner)
+	}
+	return nil
+}
+
+func TestLock(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		quirk  string
+		tenure workload.Tenure
+		ttl    time.Duration
+		ops    int
+		want   []string
+	}{
+		{"none", workload.Leased, ttl, 600, nil},
+		{"sessions", workload.Leased, ttl, 600, nil},
+		{"expires early", workload.Revocable, ttl, 600, nil},
+		{"expires early", workload.Leased, ttl, 1000, []string{"): overlapping leases", "-workload lock -model leased"}},
+		{"does not extend", workload.Leased, ttl, 1000, []string{"overlapping leases", "lost lease"}},
+		{"releases for anyone", workload.Leased, ttl, 3000, []string{"overlapping leases"}},
+		{"grants all", workload.Revocable, ttl, 1, []string{"): two holders"}},
+		{"forgets its tokens", workload.Revocable, ttl, 600, []string{"reused token", "token regression"}},
+		{"never expires", workload.Leased, ttl, 1, []string{"): stuck lock"}},
+		{"refuses by an error", workload.Leased, ttl, 1, []string{"not checked: Acquire never returned false"}},
+		{"cannot release", workload.Leased, ttl, 1000, []string{"calls of Release returned an error"}},
+		{"none", workload.Leased, 5, 1, []string{"the TTL is 5ns"}},
+	} {
+		t.Run(test.quirk, func(t *testing.T) {
+			t.Parallel()
+			c, j, s := dist.Require(t, dist.Nodes(1)), &judge{TB: t}, &lockServer{quirk: test.quirk, leases: make(map[string]lease)}
+			dial := func(*dist.Node) (workload.LockClient, error) { return &locker{lockServer: s}, nil }
+			w := workload.Lock(j, c, test.tenure, test.ttl, dial, patience(test.want))
+			_ = w.Await(test.ops)(t.Context()) // Check reports a mistake
+			w.Check()
+			j.want(test.want...)
+		})
+	}
+}

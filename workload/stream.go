@@ -1,0 +1,278 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/clients"
+)
+
+// A StreamClient is the adapter for one totally ordered stream of events: the watch of a key-value store, a log, or
+// a change feed. It may also implement these methods:
+//
+//	// Delete deletes a key, which makes an event without a value. Its result is that of Publish.
+//	Delete(ctx context.Context, key string) (position uint64, err error)
+//	// Trim lets the system discard the events up to and including a position.
+//	Trim(ctx context.Context, through uint64) error
+type StreamClient interface {
+	// Publish writes an event. It returns the event's position, or 0 if the system does not tell.
+	Publish(ctx context.Context, key, value string) (position uint64, err error)
+	// Watch calls emit with each event whose position is greater than after, in order, until ctx is done or the
+	// watch fails. emit may block. An error excuses no missing event: the client watches again.
+	//
+	// If Watch has not returned some time after ctx is done, Close is called to interrupt it.
+	Watch(ctx context.Context, after uint64, emit func(Event)) error
+}
+
+type deleter interface {
+	Delete(ctx context.Context, key string) (position uint64, err error)
+}
+
+type trimmer interface {
+	Trim(ctx context.Context, through uint64) error
+}
+
+// An Event is what a watch delivers. Without a Value, it is a delete. With only a Position, it is a progress mark:
+// the promise that the watch has delivered all events up to and including that position.
+type Event struct {
+	Position   uint64 // positive; positions need not be consecutive
+	Key, Value string
+}
+
+// Gaps says which events a watch may skip without failing.
+type Gaps string
+
+// The kinds of stream.
+const (
+	NoGaps          Gaps = "no-gaps"          // none, as in etcd
+	SkipsTrimmed    Gaps = "skips-trimmed"    // those that Trim has discarded, as in Redis and JetStream
+	SkipsSuperseded Gaps = "skips-superseded" // also those whose key has a later event, as in a compacted log
+)
+
+// Stream starts clients that publish events, and three watchers on each node: a steady one, a slow one, and one
+// that keeps starting over at other positions. [Workload.Check] fails if events are lost, skipped, repeated or
+// reordered, if a progress mark is wrong, or if a watch stalls. docs/reference/streams.md has the rules.
+//
+// Keys and values look like "w5f3a09c1-17"; in some runs, values are padded to 8 KiB. Events of other workloads are
+// ignored. Nothing but this workload may trim the stream, so turn off the system's own retention.
+func Stream(t testing.TB, c *dist.Cluster, gaps Gaps, dial func(*dist.Node) (StreamClient, error), opts ...Option) *Workload {
+	t.Helper()
+	g := newStream(gaps)
+	w := clients.Workload{
+		Name: "stream", Model: string(gaps), Optional: []reflect.Type{reflect.TypeFor[deleter](), reflect.TypeFor[trimmer]()},
+		NoReaders: true, Background: g.addWatchers, Audit: auditStream, NeedsFinalRead: true,
+	}
+	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
+		// Trims hide the bugs of old events, and padding slows the system down, so only some runs have them.
+		r := rand.New(rand.NewPCG(o.Seed, math.MaxUint64))
+		g.trimEvery, g.padded = []int{0, 15, 60}[r.IntN(3)], r.IntN(3) == 0
+		return g
+	})
+}
+
+func auditStream(l *oplog.Log) error {
+	return cmp.Or(neverWorks(l, oplog.Publish, "Delete", "fix or remove", oplog.Delete), neverWorks(l, oplog.Publish, "Trim", "fix or remove", oplog.Trim))
+}
+
+const (
+	// Padding fills the buffers between the system and a slow watcher. Only the first values have it, or a long run
+	// would fill the disk.
+	paddedSize   = 8 << 10
+	paddedValues = 2000
+	// maxRecent is how many events a trim or a new watch may lie behind.
+	maxRecent = 32
+)
+
+// stream generates the writes. watchers.go has the reads.
+type stream struct {
+	items     // the values; keys have the same prefix
+	gaps      Gaps
+	padded    bool
+	trimEvery int // writes, on average; 0: never
+	trimWorks bool
+
+	active   [4]streamKey
+	lastKey  oplog.Value
+	unplaced map[[2]oplog.Value]bool // by key and value: the pending and acknowledged writes whose position is unknown
+
+	// Positions.
+	origin  uint64 // right before the first event, since earlier workloads may have trimmed the stream
+	trimmed uint64 // by the furthest attempt
+	passed  uint64 // up to which each event has been delivered to some watch
+	newest  uint64
+	recent  []uint64 // of the events that led up to passed
+
+	watchers  map[string][]*watcher // by node
+	begun     signal                // closed at the first acknowledgement
+	finishing signal                // closed by Finish
+	ended     signal                // closed when the sentinel is acknowledged
+
+	// The final read ends at a last event, the sentinel.
+	recovery clients.Recovery
+	sentinel oplog.Value // of the last attempt, unless that has failed; 0: none
+	end      uint64      // its position; 0: unknown
+	gained   int         // steps towards it
+}
+
+// A streamKey is deleted at most once, so that a delete is as unique as a value.
+type streamKey struct {
+	number          oplog.Value
+	writes          int // that it has left
+	exists, deleted bool
+}
+
+func newStream(gaps Gaps) *stream {
+	return &stream{
+		items: items{prefix: newPrefix()}, gaps: gaps, unplaced: make(map[[2]oplog.Value]bool), watchers: make(map[string][]*watcher),
+		begun: make(signal), finishing: make(signal), ended: make(signal),
+	}
+}
+
+// floor returns the lowest position after which the system must still have every event.
+func (g *stream) floor() uint64 { return max(g.origin, g.trimmed) }
+
+func (g *stream) Next(turn clients.Turn) []oplog.Step {
+	r := turn.Rand
+	_, trims := turn.Adapter.(trimmer)
+	_, deletes := turn.Adapter.(deleter)
+	if trims && turn.Want == clients.Anything {
+		if through := g.nextTrim(r); through > g.trimmed {
+			g.trimmed = through
+			return []oplog.Step{{Func: oplog.Trim, Key: oplog.Nil, Value: oplog.Nil, Position: through}}
+		}
+	}
+	k := &g.active[r.IntN(len(g.active))]
+	if deletes && k.exists && !k.deleted && r.IntN(2) == 0 {
+		k.deleted = true
+		return g.write(oplog.Delete, k.number, oplog.Nil)
+	}
+	if k.writes == 0 {
+		g.lastKey++
+		*k = streamKey{number: g.lastKey, writes: 1 + r.IntN(8)}
+	}
+	k.writes--
+	g.last++
+	return g.write(oplog.Publish, k.number, g.last)
+}
+
+// nextTrim returns how far to trim now; 0 for not at all. At least one delivered event remains.
+func (g *stream) nextTrim(r *rand.Rand) (through uint64) {
+	every := g.trimEvery
+	if !g.trimWorks { // so that even a short run finds out if it never does
+		every = min(every, 3)
+	}
+	if every == 0 || len(g.recent) < 2 || r.IntN(every) > 0 {
+		return 0
+	}
+	return g.recent[len(g.recent)-2-r.IntN(min(len(g.recent)-1, every))]
+}
+
+func (g *stream) write(f oplog.Func, key, value oplog.Value) []oplog.Step {
+	g.unplaced[[2]oplog.Value{key, value}] = true
+	return []oplog.Step{{Func: f, Key: key, Value: value}}
+}
+
+var padding = strings.Repeat("x", paddedSize)
+
+// payload returns the text of a value, and its padding.
+func (g *stream) payload(v oplog.Value) (text, pad string) {
+	text = g.text(v)
+	if g.padded && v <= paddedValues {
+		pad = padding[len(text):]
+	}
+	return text, pad
+}
+
+// parseValue is the inverse of payload. Any other text but "" is a symbol.
+func (g *stream) parseValue(got string, symbols *oplog.Symbols) oplog.Value {
+	if got == "" {
+		return oplog.Nil
+	}
+	head, _, _ := strings.Cut(got, padding[:1])
+	v, _ := g.parse(head, symbols)
+	if text, pad := g.payload(v); head != text || got[len(head):] != pad {
+		return symbols.Value(fmt.Sprintf("%d bytes: %.100s", len(got), got))
+	}
+	return v
+}
+
+func (g *stream) Perform(ctx context.Context, adapter any, steps []oplog.Step) (_ clients.Result, err error) {
+	var position uint64
+	switch s := steps[0]; s.Func {
+	case oplog.Trim:
+		return nil, adapter.(trimmer).Trim(ctx, s.Position)
+	case oplog.Delete:
+		position, err = adapter.(deleter).Delete(ctx, g.text(s.Key))
+	default:
+		text, pad := g.payload(s.Value)
+		position, err = adapter.(StreamClient).Publish(ctx, g.text(s.Key), text+pad)
+	}
+	return func(op *oplog.Op, _ *oplog.Symbols) clients.Sequel {
+		op.Steps[0].Position = position
+		return nil
+	}, err
+}
+
+func (g *stream) Done(_ *oplog.Log, op *oplog.Op) {
+	s := op.Steps[0]
+	switch {
+	case s.Func == oplog.Trim:
+		g.trimWorks = g.trimWorks || op.Outcome == oplog.OK
+	case s.Func == oplog.Watch, s.Func == oplog.Mark:
+	case op.Outcome != oplog.OK:
+		delete(g.unplaced, [2]oplog.Value{s.Key, s.Value})
+		g.sentinel, g.end = 0, 0
+	case s.Position != 0:
+		delete(g.unplaced, [2]oplog.Value{s.Key, s.Value})
+		g.newest = max(g.newest, s.Position)
+		if s.Value == g.sentinel {
+			g.end = s.Position
+		}
+	}
+	if s.Func == oplog.Publish && op.Outcome == oplog.OK {
+		g.published(s)
+	}
+}
+
+func (g *stream) published(s oplog.Step) {
+	before := max(s.Position, 1) - 1
+	if !g.begun.fired() {
+		g.origin, g.passed = before, before
+		close(g.begun)
+	}
+	g.origin = min(g.origin, before)
+	for i := range g.active {
+		if k := &g.active[i]; k.number == s.Key {
+			k.exists = true
+		}
+	}
+	if s.Value == g.sentinel {
+		g.gained++
+		close(g.ended)
+	}
+}
+
+func (g *stream) Finish(r clients.Recovery) {
+	g.recovery = r
+	close(g.finishing)
+}
+
+// Final publishes the sentinel, under a key of its own. Nothing follows it, since that would wake a watch that has
+// missed its notification.
+func (g *stream) Final(clients.Turn) []oplog.Step {
+	if g.sentinel != 0 {
+		return nil
+	}
+	g.lastKey++
+	g.last++
+	g.sentinel = g.last
+	return g.write(oplog.Publish, g.lastKey, g.sentinel)
+}
