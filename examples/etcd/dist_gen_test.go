@@ -25,10 +25,12 @@ func init() {
 			{Name: "TestFresh", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}},
 			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"client"}}, Faults: true, Disks: true},
 			{Name: "TestLinearizable", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}},
+			{Name: "TestLocks", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"client"}}, Faults: true, Disks: true},
 			{Name: "TestRegisterUnderPartitions", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}, Faults: true},
 			{Name: "TestSerializableReadsAreStale", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd", Ports: []string{"client"}}, Faults: true},
+			{Name: "TestWatches", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"client"}}, Faults: true, Disks: true},
 		},
-		Digest: "f2bfda498f3b3443",
+		Digest: "daafed6278a08095",
 	})
 }
 

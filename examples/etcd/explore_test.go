@@ -30,7 +30,7 @@ import (
 //dist:nodes=3 ports=client
 func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
-		members := map[string]int{"single": 1, "cluster": 3}[choose(t, "single", "cluster", "cluster")]
+		members := chooseSize(t)
 		busy := choose(t, "busy", "busy", "quiet") == "busy"
 		// Swarm testing (Groce et al., 2012): one feature can mask the bugs of another, so each trial omits some.
 		requests := []request{put, remove, transact}
@@ -44,22 +44,7 @@ func TestExplore(t *testing.T) {
 		if members > 1 && uses(t, "membership") {
 			options = append(options, explore.Action("remove", o.remove))
 		}
-		snapshotCount, catchUp := "50", "10"
-		if !uses(t, "snapshots") {
-			snapshotCount, catchUp = "1000000", "1000000" // members keep their whole logs
-		} else if members > 1 && !*lostSnapshots {
-			options = append(options, explore.Only("kill", "kill-at", "pause", "cut", "sever", "delay", "preempt"))
-		}
-		// Releases differ in these names, and ignore an unknown variable but not an unknown flag. 3.6 refuses to have both.
-		program, env := "previous", []string{"ETCD_COMPACTION_BATCH_LIMIT=1", "ETCD_SNAPSHOT_CATCHUP_ENTRIES=" + catchUp}
-		if !*upgrade {
-			program, env = "etcd", append(env, "ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT=1", "ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES="+catchUp)
-		}
-		c := dist.Require(t, dist.Nodes(members), dist.Program(program), dist.Env(env...),
-			dist.Args("--heartbeat-interval=20", "--election-timeout=200",
-				"--strict-reconfig-check=false", // it refuses changes of membership for 5 s after any fault
-				"--snapshot-count="+snapshotCount,
-				choose(t, "--backend-batch-interval=1ms", "--backend-batch-interval=10ms", "--backend-batch-interval=10s")))
+		c, common := startMembers(t, members)
 		if *upgrade {
 			o.outdated, options = c.Nodes(), append(options, explore.Action("upgrade", o.upgrade))
 		}
@@ -88,11 +73,7 @@ func TestExplore(t *testing.T) {
 		}
 		stop := operate(t.Context(), o.clients, requests, writers)
 		defer stop()
-		t.Faults(c, append(options, explore.Role("leader", election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
-			// Client.Status would open a connection each time.
-			s, err := pb.NewMaintenanceClient(o.clients[n.Index()].ActiveConnection()).Status(ctx, &pb.StatusRequest{})
-			return election.Status{Term: s.GetRaftTerm(), Leads: s.GetLeader() == s.GetHeader().GetMemberId()}, err
-		})))...)
+		t.Faults(c, append(options, common...)...)
 		stop()
 		for len(o.outdated) > 0 {
 			if o.start(o.outdated[0]) != nil {
@@ -100,19 +81,56 @@ func TestExplore(t *testing.T) {
 			}
 		}
 		register().Check()
-		for _, n := range c.Nodes() {
-			n.Kill() // a graceful stop waits for pending compactions, and 3.5.2 then panics
-		}
 	})
 }
 
+func chooseSize(t *explore.T) int {
+	return map[string]int{"single": 1, "cluster": 3}[choose(t, "single", "cluster", "cluster")]
+}
+
+// startMembers starts the cluster of a trial, and returns the options for its faults.
+func startMembers(t *explore.T, members int) (_ *dist.Cluster, options []explore.Option) {
+	snapshotCount, catchUp := "50", "10"
+	if !uses(t, "snapshots") {
+		snapshotCount, catchUp = "1000000", "1000000" // members keep their whole logs
+	} else if members > 1 && !*lostSnapshots {
+		options = append(options, explore.Only("kill", "kill-at", "pause", "cut", "sever", "delay", "preempt"))
+	}
+	// Releases differ in these names, and ignore an unknown variable but not an unknown flag. 3.6 refuses to have both.
+	program, env := "previous", []string{"ETCD_COMPACTION_BATCH_LIMIT=1", "ETCD_SNAPSHOT_CATCHUP_ENTRIES=" + catchUp}
+	if !*upgrade {
+		program, env = "etcd", append(env, "ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT=1", "ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES="+catchUp)
+	}
+	c := dist.Require(t, dist.Nodes(members), dist.Program(program), dist.Env(env...),
+		dist.Args("--heartbeat-interval=20", "--election-timeout=200",
+			"--strict-reconfig-check=false", // it refuses changes of membership for 5 s after any fault
+			"--snapshot-count="+snapshotCount,
+			choose(t, "--backend-batch-interval=1ms", "--backend-batch-interval=10ms", "--backend-batch-interval=10s")))
+	var statuses []pb.MaintenanceClient // Client.Status would open a connection each time
+	for _, n := range c.Nodes() {
+		client, err := connect(n)
+		if err != nil {
+			t.Fatal(err)
+		}
+		statuses = append(statuses, pb.NewMaintenanceClient(client.ActiveConnection()))
+		t.Cleanup(func() {
+			client.Close()
+			n.Kill() // a graceful stop waits for pending compactions, and 3.5.2 then panics
+		})
+	}
+	return c, append(options, explore.Role("leader", election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
+		s, err := statuses[n.Index()].Status(ctx, &pb.StatusRequest{})
+		return election.Status{Term: s.GetRaftTerm(), Leads: s.GetLeader() == s.GetHeader().GetMemberId()}, err
+	})))
+}
+
 var (
-	omit    = flag.String("omit", "", "choices that TestExplore avoids, to search past a bug that it has found; as in history,single")
+	omit    = flag.String("omit", "", "choices that a search avoids, to search past a bug that it has found; as in history,single")
 	upgrade = flag.Bool("upgrade", false, "have TestExplore start on the program \"previous\", and upgrade one member after the other")
 
 	// A member that loses power soon after it has received a snapshot may serve stale data from then on, and 3.7.3 has
 	// no fix: see TestEtcdLostSnapshot in examples/bugs. So by default a cluster has snapshots or power failures, but not both.
-	lostSnapshots = flag.Bool("lost-snapshots", false, "have snapshots and power failures in the same trials of TestExplore")
+	lostSnapshots = flag.Bool("lost-snapshots", false, "have snapshots and power failures in the same trials")
 
 	// A member that gets requests just after its removal may panic (etcd #21966), and 3.7.3 has no fix.
 	removeRunning = flag.Bool("remove-running", false, "have TestExplore remove members without killing them first")

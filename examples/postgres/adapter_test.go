@@ -27,9 +27,13 @@ type lists struct {
 
 func dial(ctx context.Context, level pgx.TxIsoLevel) func(*dist.Node) (workload.AppendClient, error) {
 	return func(n *dist.Node) (workload.AppendClient, error) {
-		conn, err := pgx.Connect(ctx, "postgres://postgres@"+n.Addr("sql")+"?sslmode=disable")
+		conn, err := connect(ctx, n)
 		return lists{conn, level}, err
 	}
+}
+
+func connect(ctx context.Context, n *dist.Node) (*pgx.Conn, error) {
+	return pgx.Connect(ctx, "postgres://postgres@"+n.Addr("sql")+"?sslmode=disable")
 }
 
 func (l lists) Transact(ctx context.Context, ops []workload.Op) error {
@@ -43,6 +47,10 @@ func (l lists) Transact(ctx context.Context, ops []workload.Op) error {
 		}
 		return err
 	})
+	return markRollback(err)
+}
+
+func markRollback(err error) error {
 	// After a serialization failure or a deadlock, the transaction has been rolled back.
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && (e.Code == "40001" || e.Code == "40P01") {
 		return fmt.Errorf("%w: %w", history.ErrNotDone, err)

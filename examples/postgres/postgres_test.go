@@ -1,4 +1,4 @@
-// Package postgres checks the isolation levels of PostgreSQL with workload.Append.
+// Package postgres checks the isolation levels of PostgreSQL with workload.Append, and with a bank.
 package postgres
 
 import (
@@ -34,7 +34,7 @@ func TestIsolation(t *testing.T) {
 		t.Skip("PostgreSQL is not installed, or its commands are not in PATH: apt install postgresql")
 	}
 	c := dist.Require(t)
-	createTable(t, c)
+	execute(t, c, schema)
 	for _, tt := range []struct {
 		level   pgx.TxIsoLevel
 		promise workload.Isolation
@@ -53,6 +53,10 @@ func TestIsolation(t *testing.T) {
 			})
 		}
 	}
+	t.Run("a bank needs repeatable read", func(t *testing.T) {
+		checkBank(t, c, pgx.RepeatableRead)
+		expect.Anomaly(t, "wrong total", 30, func(t testing.TB) { checkBank(t, c, pgx.ReadCommitted) })
+	})
 }
 
 // Up to 12.3, SERIALIZABLE missed a conflict with the transaction that had inserted a row if another
@@ -64,19 +68,18 @@ func TestSerializableIn12_3(t *testing.T) {
 		t.Skip("set POSTGRES_12_3 to the directory with the commands of PostgreSQL 12.3: see docs/reference/bugs.md")
 	}
 	c := dist.Require(t)
-	createTable(t, c)
+	execute(t, c, schema)
 	expect.Anomaly(t, "G2-item", 1 + 500_000 / *transactions, func(t testing.TB) { check(t, c, pgx.Serializable, workload.Serializable) })
 }
 
-func createTable(t *testing.T, c *dist.Cluster) {
+func execute(t testing.TB, c *dist.Cluster, sql string) {
 	t.Helper()
-	client, err := dial(t.Context(), "")(c.Node(0))
+	conn, err := connect(t.Context(), c.Node(0))
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := client.(lists)
-	defer l.Close()
-	if _, err := l.conn.Exec(t.Context(), schema); err != nil {
+	defer conn.Close(t.Context())
+	if _, err := conn.Exec(t.Context(), sql); err != nil {
 		t.Fatal(err)
 	}
 }

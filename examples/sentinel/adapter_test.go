@@ -14,9 +14,11 @@ import (
 // set is the adapter for workload.Set: a client of one server, which takes writes while it is a master.
 type set struct{ client *redis.Client }
 
-func dial(n *dist.Node) (workload.SetClient, error) {
+func dial(n *dist.Node) (workload.SetClient, error) { return set{connect(n)}, nil }
+
+func connect(n *dist.Node) *redis.Client {
 	// By default, go-redis retries commands and ignores the deadlines of contexts.
-	return set{redis.NewClient(&redis.Options{Addr: n.Addr("redis"), MaxRetries: -1, ContextTimeoutEnabled: true})}, nil
+	return redis.NewClient(&redis.Options{Addr: n.Addr("redis"), MaxRetries: -1, ContextTimeoutEnabled: true})
 }
 
 func (s set) Add(ctx context.Context, element string) error {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -18,10 +19,13 @@ func init() {
 		Package: "github.com/distkit/dist/examples/sentinel",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestLock", Requirement: requirement.Requirement{Nodes: 1, Program: "durable"}, Faults: true, Disks: true},
+			{Name: "TestLockAcrossFailover", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "redis", Nodes: 3, Program: "redis"}, {Name: "sentinel", Nodes: 3, Program: "sentinel"}}}, Faults: true, Disks: true},
 			{Name: "TestFailover", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "redis", Nodes: 3, Program: "redis"}, {Name: "sentinel", Nodes: 3, Program: "sentinel"}}}},
 			{Name: "TestPartitionLosesWrites", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "redis", Nodes: 3, Program: "redis"}, {Name: "sentinel", Nodes: 3, Program: "sentinel"}}}, Faults: true},
+			{Name: "TestStream", Requirement: requirement.Requirement{Nodes: 1, Program: "durable"}, Faults: true, Disks: true},
 		},
-		Digest: "d8b3011b47235f11",
+		Digest: "76fe0bf382a0d943",
 	})
 }
 

@@ -1,5 +1,5 @@
 // Package sentinel tests the failover of Redis: sentinels make a replica the new master when the
-// old one is killed or cut off.
+// old one is killed or cut off. It also tests Redis as a stream and as a lock.
 package sentinel
 
 import (

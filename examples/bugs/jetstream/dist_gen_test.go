@@ -20,8 +20,9 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 3, Program: "nats"}, Faults: true, Disks: true},
+			{Name: "TestConsumers", Requirement: requirement.Requirement{Nodes: 3, Program: "nats"}, Faults: true, Disks: true},
 		},
-		Digest: "2434e39bd15e88af",
+		Digest: "1b7bb0a507691492",
 	})
 }
 

@@ -25,16 +25,20 @@ var faults = map[string]explore.Option{
 	"damage":  explore.Only("stop", "flip-bits"),
 }
 
+func chosenFaults(t *testing.T) explore.Option {
+	kinds, ok := faults[os.Getenv("NATS_FAULTS")]
+	if !ok {
+		t.Fatalf("NATS_FAULTS is %q: set it to kills, crashes, outages or damage, or unset it", os.Getenv("NATS_FAULTS"))
+	}
+	return kinds
+}
+
 // TestExplore checks that a stream with three replicas, which sync each write, keeps and delivers what it
 // has acknowledged.
 //
 //dist:nodes=3 program=nats
 func TestExplore(t *testing.T) {
-	kinds, ok := faults[os.Getenv("NATS_FAULTS")]
-	if !ok {
-		t.Fatalf("NATS_FAULTS is %q: set it to kills, crashes, outages or damage, or unset it", os.Getenv("NATS_FAULTS"))
-	}
-	options := []explore.Option{kinds}
+	options := []explore.Option{chosenFaults(t)}
 	for name := range strings.SplitSeq(cmp.Or(os.Getenv("NATS_ACTIONS"), allActions), ",") {
 		if f := actions[name]; f != nil {
 			options = append(options, explore.Action(name, f))
