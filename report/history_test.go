@@ -283,3 +283,14 @@ func TestLimitsHoldWhileReading(t *testing.T) {
 		}
 	}
 }
+
+func TestWitnessDrawsLeases(t *testing.T) {
+	op := func(f oplog.Func, call time.Duration) oplog.Op {
+		return oplog.Op{Outcome: oplog.OK, Call: call, Return: call + 1, Steps: []oplog.Step{{Func: f}}}
+	}
+	log := &oplog.Log{TTL: 100, Ops: []oplog.Op{op(oplog.Acquire, 0), op(oplog.RenewMiss, 50)}}
+	ops := witnessOf(log, oplog.Anomaly{Ops: []int{0, 1}}).Ops
+	if lease := ops[0].Lease; lease == nil || lease.Left != ops[0].Right || lease.Right != ops[1].Right || ops[1].Lease != nil {
+		t.Errorf("the leases are %+v and %+v, want one from the grant to the end", lease, ops[1].Lease)
+	}
+}

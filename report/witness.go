@@ -43,6 +43,7 @@ type witnessOp struct {
 	Outcome          string
 	Why              string  // it precedes the next operation; "": no arrow
 	Next             float64 // the middle of the next operation
+	Lease            *bar    // that it has begun or renewed, as far as the drawing goes
 	Closes           bool    // its arrow closes the cycle
 }
 
@@ -90,6 +91,9 @@ func witnessOf(log *oplog.Log, a oplog.Anomaly) witness {
 			When: seconds(o.Call) + " + " + brief(endOf(o)-o.Call), Text: oneLine(log.Describe(o)),
 			Outcome: o.Outcome.String(), Error: oneLine(o.Error), Closes: w.Cycle && k == len(shown)-1,
 		}
+		if end := o.Call + log.TTL; startsLease(o) && end > o.Return {
+			op.Lease, op.When = new(scale.bar(o.Return, min(end, to))), op.When+" · its TTL ends at "+seconds(end)
+		}
 		if o.Node != "" {
 			op.Who += " on " + oneLine(o.Node)
 		}
@@ -105,6 +109,10 @@ func witnessOf(log *oplog.Log, a oplog.Anomaly) witness {
 		w.Ops = append(w.Ops, op)
 	}
 	return w
+}
+
+func startsLease(o *oplog.Op) bool {
+	return o.Outcome == oplog.OK && slices.ContainsFunc(o.Steps, func(s oplog.Step) bool { return s.Func == oplog.Acquire || s.Func == oplog.Renew })
 }
 
 // endOf is when the client stopped waiting, or the call if the history does not say.

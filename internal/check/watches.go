@@ -24,7 +24,7 @@ type delivery struct {
 	event    *event // nil for a mark
 }
 
-// start stands for the delivery before the first.
+// start stands for the delivery before the first. Only in that role is a watch part of a proof: it may span every fault.
 func (w *watch) start() delivery { return delivery{op: w.index, at: w.Call, position: w.Position} }
 
 // findRereads notes what the final read has covered.
@@ -55,19 +55,19 @@ func (s *stream) checkOrder(w *watch) (reordered bool) {
 		case d.position > front.position, d.event == nil && d.position == front.position:
 			front = d
 		case d.event == nil:
-			s.report(staleMark, []int{w.index, front.op, d.op}, "a progress mark set a watch back from position %d to %d", front.position, d.position)
+			s.report(staleMark, []int{front.op, d.op}, "a progress mark set a watch back from position %d to %d", front.position, d.position)
 		case d.position <= w.Position:
 			s.report(eventBeforeStart, []int{w.index, d.op}, "a watch of the events after position %d delivered the one at %d", w.Position, d.position)
 		case d.event.lastWatch == w:
 			s.found.add(repeatedEvent, func() oplog.Anomaly {
 				first := w.deliveries[slices.IndexFunc(w.deliveries, func(other delivery) bool { return other.event == d.event })]
-				return inOrder(s.l, fmt.Sprintf("a watch delivered the event at position %d twice", d.position), w.index, first.op, last.op, d.op)
+				return inOrder(s.l, fmt.Sprintf("a watch delivered the event at position %d twice", d.position), first.op, last.op, d.op)
 			})
 		case d.position <= last.position:
 			reordered = true
-			s.report(reorderedEvent, []int{w.index, last.op, d.op}, "a watch delivered the event at position %d after the one at %d", d.position, last.position)
+			s.report(reorderedEvent, []int{last.op, d.op}, "a watch delivered the event at position %d after the one at %d", d.position, last.position)
 		default:
-			s.report(prematureMark, []int{w.index, front.op, d.op}, "a progress mark at position %d came before the event at %d", front.position, d.position)
+			s.report(prematureMark, []int{front.op, d.op}, "a progress mark at position %d came before the event at %d", front.position, d.position)
 		}
 		if d.event == nil {
 			continue
@@ -110,17 +110,23 @@ func (s *stream) checkGap(w *watch, from, to delivery, skipped []*event) {
 		return
 	}
 	report := func(name string, e *event, trim int, what string) {
-		ops := []int{e.write.index, trim, w.index, from.op, to.op}
+		ops := []int{e.write.index, trim, from.op, to.op}
 		if e.write.Position == 0 {
 			ops = append(ops, e.source)
 		}
 		s.report(name, ops, "a watch went from position %d to %d without the event at %d%s", from.position, to.position, e.position, what)
 	}
-	nearTrim := -1 // one that ends right before what is missing, and so is a likely cause
-	if n := sort.Search(len(s.trims), func(i int) bool { return s.trims[i].Call > to.at }); n > 0 {
-		trim := s.trims[n-1]
+	isPublish := func(e *event) bool { return e.write.Func == oplog.Publish }
+	trims := s.trims[:sort.Search(len(s.trims), func(i int) bool { return s.trims[i].Call > to.at })]
+	strict := s.l.Model != SkipsTrimmed && s.l.Model != SkipsSuperseded
+	if strict && !slices.ContainsFunc(skipped, isPublish) { // a trim that has spared the next event is hardly the cause
+		trims = trims[:sort.Search(len(trims), func(i int) bool { return trims[i].Position >= to.position })]
+	}
+	nearTrim := -1 // one that ends right before what is missing
+	if len(trims) > 0 {
+		trim := trims[len(trims)-1]
 		trimmed := sort.Search(len(skipped), func(i int) bool { return skipped[i].position > trim.Position })
-		if trimmed == len(skipped) && s.l.Model != SkipsTrimmed && s.l.Model != SkipsSuperseded {
+		if strict && trimmed == len(skipped) {
 			report(silentTrim, skipped[0], trim.index, ", which was trimmed: the watch should have failed")
 		}
 		if trim.Position >= from.position {
@@ -128,17 +134,17 @@ func (s *stream) checkGap(w *watch, from, to delivery, skipped []*event) {
 		}
 		skipped = skipped[trimmed:]
 	}
-	i := slices.IndexFunc(skipped, func(e *event) bool { return e.superseded > to.at && e.write.Func == oplog.Publish })
+	i := slices.IndexFunc(skipped, func(e *event) bool { return e.superseded > to.at && isPublish(e) })
 	if i < 0 {
 		i = slices.IndexFunc(skipped, func(e *event) bool { return e.superseded > to.at })
 	}
 	switch {
 	case i < 0:
-	case skipped[i].write.Func == oplog.Publish && s.isLost(skipped[i]):
+	case isPublish(skipped[i]) && s.isLost(skipped[i]):
 		report(lostEvent, skipped[i], nearTrim, ", which is gone from the stream")
 	case to.event == nil:
 		report(prematureMark, skipped[i], nearTrim, ", by a progress mark")
-	case skipped[i].write.Func == oplog.Delete:
+	case !isPublish(skipped[i]):
 		report(skippedDelete, skipped[i], nearTrim, ", a delete")
 	default:
 		report(skippedEvent, skipped[i], nearTrim, "")
