@@ -30,7 +30,7 @@ type Spec[In, Out any] struct {
 	Next func(r *rand.Rand, write bool) In
 
 	// Check returns the anomalies in a history, if any. ops has the successful reads, and the writes that were not
-	// rejected, in the order of their calls. At least one read is Final.
+	// rejected, in the order of their calls. It must stay in that order. If the system has not recovered, no read is Final.
 	Check func(ops []Operation[In, Out]) []Anomaly
 }
 

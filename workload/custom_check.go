@@ -17,10 +17,7 @@ func (g *custom[In, Out]) Check(ctx context.Context, l *oplog.Log) check.Conclus
 	ops, indexes := g.history(l)
 	reads := slices.DeleteFunc(slices.Clone(ops), func(o Operation[In, Out]) bool { return o.Write })
 	c := check.Conclusion{Checked: fmt.Sprintf("%s and %s", plural.Of(len(ops)-len(reads), "write"), plural.Of(len(reads), "read"))}
-	if !slices.ContainsFunc(reads, func(o Operation[In, Out]) bool { return o.Final }) {
-		c.Reason = "no final read succeeded, so Spec.Check was not called"
-		return c
-	}
+	complete := slices.ContainsFunc(reads, func(o Operation[In, Out]) bool { return o.Final })
 	varied := slices.ContainsFunc(reads, func(o Operation[In, Out]) bool { return !reflect.DeepEqual(o.Out, reads[0].Out) })
 
 	var found []Anomaly
@@ -34,10 +31,12 @@ func (g *custom[In, Out]) Check(ctx context.Context, l *oplog.Log) check.Conclus
 		c.Anomalies, err = byName(found, indexes)
 	}
 	switch {
-	case err != nil:
-		c.Reason, c.Mistake = err.Error(), true
 	case len(c.Anomalies) > 0:
 		c.Verdict = check.Invalid
+	case !complete: // which may also be why Spec.Check has panicked
+		c.Reason = "no final read succeeded, so data loss would go undetected"
+	case err != nil:
+		c.Reason, c.Mistake = err.Error(), true
 	case !varied:
 		c.Reason = fmt.Sprintf("every read returned %.80s, so no write is known to have had an effect: have reads return the data that writes change", show(reads[0].Out))
 	default:
@@ -73,7 +72,7 @@ func byName(found []Anomaly, indexes []int) (kinds []oplog.Anomaly, _ error) {
 		if a.Name == "" {
 			return nil, fmt.Errorf("an anomaly from Spec.Check has no Name: name its kind (its Summary is %.80q)", a.Summary)
 		}
-		kind := oplog.Anomaly{Name: a.Name, Summary: a.Summary, Count: 1}
+		kind := oplog.Anomaly{Name: a.Name, Summary: cmp.Or(a.Summary, a.Name), Count: 1}
 		for _, i := range a.Ops {
 			if i < 0 || i >= len(indexes) {
 				return nil, fmt.Errorf("the anomaly %.80q has operation %d of %d: list indexes into the argument of Spec.Check", a.Name, i, len(indexes))

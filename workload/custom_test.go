@@ -64,7 +64,7 @@ func TestCustom(t *testing.T) {
 	}{
 		{"none", nil, nil},
 		{"adds twice", nil, []string{"invalid (custom, counter): wrong sum", `\x1b[2J`, "final: read(0) = "}},
-		{"read-only", nil, []string{"no client completed a write"}},
+		{"read-only", finds(workload.Anomaly{Name: "odd"}), []string{"): odd", "no client completed a write"}},
 		{"does nothing", finds(), []string{"not checked: every read returned 0"}},
 		{"no Check", func(s *counterSpec) { s.Check = nil }, []string{"set its Name, Next and Check"}},
 		{"Next panics", func(s *counterSpec) { s.Next = func(*rand.Rand, bool) int64 { panic("out of cheese") } }, []string{"Spec.Next panicked", "out of cheese"}},

@@ -21,6 +21,7 @@ func init() {
 			{Name: "TestPanicAfterAnswers", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestCustom", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestLock", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestLateHolders", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestNoUnknown", Requirement: requirement.Requirement{Nodes: 1, Program: "kv"}},
 			{Name: "TestCheckHeals", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "kv"}, {Name: "other", Nodes: 1, Program: "kv"}, {Name: "spare", Nodes: 1, Program: "kv", Late: true}}}, Faults: true},
 			{Name: "TestQueueDoubts", Requirement: requirement.Requirement{Nodes: 1}},
@@ -29,6 +30,8 @@ func init() {
 			{Name: "TestEnding", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestStream", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestStreamOfEarlierWorkloads", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestStalledWatch", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestStreamOfFollower", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestVerdicts", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestOldData", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestStaleFinalRead", Requirement: requirement.Requirement{Nodes: 1}},
@@ -43,7 +46,7 @@ func init() {
 			{Name: "TestSavedHistory", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestOutageExcusesFewMessages", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "b82d378d8aab29af",
+		Digest: "386bb0a33b6b8f0e",
 	})
 	runtime.Func("github.com/distkit/dist/workload_test.serve", serve) // undefined? run: go generate
 }

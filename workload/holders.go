@@ -37,8 +37,11 @@ func (h *holder) fallSilent(s *clients.Session) {
 	var mustVanish bool
 	s.Sync(func(r *rand.Rand) {
 		silence, end = between(r, h.ttl/2, h.ttl*17/10), []clients.Sequel{h.finish, h.release, h.vanish}[r.IntN(3)]
-		mustVanish, h.owesExpiry = h.owesExpiry, false
+		mustVanish, h.abandoned[h.name] = h.awaitsExpiry && !h.abandoned[h.name], true
 	})
+	if h.name == loneSilentLock {
+		h.renew(s)
+	}
 	switch slept := h.finishing.sleep(s.Context(), silence); {
 	case mustVanish: // so that even the shortest run sees a lock expire
 		h.vanish(s)

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -49,22 +48,20 @@ func Lock(t testing.TB, c *dist.Cluster, tenure Tenure, ttl time.Duration, dial 
 	if ttl < time.Millisecond || ttl > 24*time.Hour {
 		return &Workload{t, clients.Refuse(t, "lock", fmt.Errorf("the TTL is %v: pass the one that the adapter asks for, from 1ms to 24h", ttl))}
 	}
-	w := clients.Workload{Name: "lock", Model: string(tenure), TTL: ttl, NoReaders: true, Audit: auditLocks, NeedsFinalRead: true, Excuse: excuse.SkewedLease}
+	w := clients.Workload{Name: "lock", Model: string(tenure), TTL: ttl, NoReaders: true, NeedsFinalRead: true, Excuse: excuse.SkewedLease}
 	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
-		return &locks{items: items{prefix: newPrefix()}, ttl: ttl, owesExpiry: ttl <= o.Patience(), finishing: make(signal)}
+		return &locks{items: items{prefix: newPrefix()}, ttl: ttl, awaitsExpiry: ttl <= o.Liveness/2, finishing: make(signal)}
 	})
-}
-
-func auditLocks(l *oplog.Log) error {
-	return cmp.Or(neverWorks(l, oplog.Acquire, "Renew", "fix", oplog.Renew, oplog.RenewMiss), neverWorks(l, oplog.Acquire, "Release", "fix", oplog.Release))
 }
 
 // The numbers of the locks say how they are held.
 const (
 	briefLock oplog.Value = 1 + iota
 	renewedLock
+	// A silent holder of the first wakes up to a lock that somebody else holds. One of the second has renewed its
+	// lease, and wakes up to a lock that others have taken and released.
 	silentLock
-	otherSilentLock
+	loneSilentLock
 	// The later ones are brief too, and each is used only for a while. So clients race to create a lock, and
 	// have one to take while the others wait to expire.
 	freshLock
@@ -72,20 +69,23 @@ const (
 
 const (
 	freshEvery    = 40 // attempts on any lock
-	maxHolders    = 16 // in the background, should a system grant every request
+	maxHolders    = 4  // of a lock in the background, should a system grant every request
 	maxFinalLocks = 100
 	finalSpacing  = 20 * time.Millisecond // between two attempts on one lock
 )
 
 type locks struct {
-	items      // the owners; names have the same prefix
-	ttl        time.Duration
-	holders    int  // in the background
-	owesExpiry bool // no holder has been told to vanish, and Check can afford to wait for that
-	finishing  signal
+	items        // the owners; names have the same prefix
+	ttl          time.Duration
+	holders      [freshLock]int  // in the background, by lock
+	awaitsExpiry bool            // Check can afford to wait for a TTL
+	abandoned    [freshLock]bool // some holder has been told to vanish
+	finishing    signal
 
-	recovery clients.Recovery
-	unfreed  []*finalLock // that the final read has yet to acquire
+	recovery          clients.Recovery
+	unfreed           []*finalLock // that the final read has yet to acquire
+	renewed, released bool         // some lock, in the final read
+	spare             *finalLock   // a new one to do that with, should the others be stuck
 }
 
 // A finalLock is one that may have been left behind. One client at a time tries it, since rivals could keep each
@@ -139,24 +139,27 @@ func (g *locks) Perform(ctx context.Context, adapter any, steps []oplog.Step) (c
 // hold returns what an owner does with the lock that it has got.
 func (g *locks) hold(name, owner oplog.Value) clients.Sequel {
 	h := &holder{locks: g, name: name, owner: owner}
-	if name == briefLock || name >= freshLock || g.finishing.fired() || g.holders == maxHolders {
+	if name == briefLock || name >= freshLock || g.finishing.fired() || g.holders[name] == maxHolders || name == loneSilentLock && g.holders[name] > 0 {
 		return h.finish
 	}
 	keep := h.fallSilent
 	if name == renewedLock {
 		keep = h.keepRenewing
 	}
-	g.holders++
+	g.holders[name]++
 	return func(s *clients.Session) {
 		s.Detach(func(s *clients.Session) {
 			keep(s)
-			s.Sync(func(*rand.Rand) { g.holders-- })
+			s.Sync(func(*rand.Rand) { g.holders[name]-- })
 		})
 	}
 }
 
 func (g *locks) Done(_ *oplog.Log, op *oplog.Op) {
 	s := op.Steps[0]
+	if op.Final && op.Outcome == oplog.OK {
+		g.renewed, g.released = g.renewed || s.Func == oplog.Renew, g.released || s.Func == oplog.Release
+	}
 	i := slices.IndexFunc(g.unfreed, func(f *finalLock) bool { return f.name == s.Key })
 	switch {
 	case i < 0:
@@ -178,6 +181,10 @@ func (g *locks) Finish(r clients.Recovery) {
 }
 
 func (g *locks) Final(turn clients.Turn) []oplog.Step {
+	if !(g.renewed && g.released) && !slices.Contains(g.unfreed, g.spare) {
+		g.spare = &finalLock{name: freshLock + g.last, notUntil: time.Now().Add(finalSpacing)}
+		g.unfreed = append(g.unfreed, g.spare)
+	}
 	// An attempt without an answer may take the lock anew, so other nodes are only the last resort.
 	serves := slices.Contains(g.recovery.Serving, turn.Node)
 	for _, f := range g.unfreed {
@@ -191,10 +198,10 @@ func (g *locks) Final(turn clients.Turn) []oplog.Step {
 
 func (g *locks) Progress() (int, clients.Finality) {
 	switch {
+	case !g.renewed, !g.released, slices.ContainsFunc(g.unfreed, func(f *finalLock) bool { return f.failed }):
+		return -len(g.unfreed), clients.Unfinished
 	case len(g.unfreed) == 0:
 		return 0, clients.Finished
-	case slices.ContainsFunc(g.unfreed, func(f *finalLock) bool { return f.failed }):
-		return -len(g.unfreed), clients.Unfinished
 	}
 	return -len(g.unfreed), clients.Overdue
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,10 +16,11 @@ const ttl = 50 * time.Millisecond
 
 // A lockServer is in the test's memory.
 type lockServer struct {
-	quirk  string
-	mu     sync.Mutex
-	leases map[string]lease
-	token  uint64
+	quirk   string
+	mu      sync.Mutex
+	leases  map[string]lease
+	token   uint64
+	strikes atomic.Int64 // calls that have acted on a lock that their owner had lost
 }
 
 type lease struct {
@@ -68,24 +70,37 @@ func (l *locker) Acquire(_ context.Context, name, owner string) (uint64, bool, e
 }
 
 func (l *locker) Renew(_ context.Context, name, owner string) (bool, error) {
-	held := l.holder(name) == owner || l.quirk == "grants all"
+	holder := l.holder(name)
+	held := holder == owner || l.quirk == "grants all" || l.quirk == "renews free locks" && holder == ""
 	defer l.mu.Unlock()
+	if held && holder != owner {
+		l.strikes.Add(1)
+	}
 	if owner != l.owner {
 		panic("another adapter has acquired the lock")
 	}
-	if held && l.quirk != "does not extend" {
+	switch {
+	case l.quirk == "stops renewing" && l.token > 10:
+		return false, errors.New("no such script")
+	case held && l.quirk == "renews for ever":
+		l.leases[name] = lease{owner, time.Now().Add(time.Hour)}
+	case held && l.quirk != "does not extend":
 		l.extend(name, owner)
 	}
 	return held, nil
 }
 
 func (l *locker) Release(_ context.Context, name, owner string) error {
-	held := l.holder(name) == owner || l.quirk == "releases for anyone"
+	holder := l.holder(name)
+	held := holder == owner || l.quirk == "releases for anyone"
+	if held && holder != owner && holder != "" {
+		l.strikes.Add(1)
+	}
 	defer l.mu.Unlock()
 	if l.quirk == "cannot release" {
 		return errors.ErrUnsupported
 	}
-	if held {
+	if held && l.quirk != "releases nothing" {
 		delete(l.leases, name)
 	}
 	return nil
@@ -112,11 +127,13 @@ func TestLock(t *testing.T) {
 		{"expires early", workload.Revocable, ttl, 600, nil},
 		{"expires early", workload.Leased, ttl, 1000, []string{"): overlapping leases", "-workload lock -model leased"}},
 		{"does not extend", workload.Leased, ttl, 1000, []string{"overlapping leases", "lost lease"}},
-		{"releases for anyone", workload.Leased, ttl, 3000, []string{"overlapping leases"}},
 		{"grants all", workload.Revocable, ttl, 1, []string{"): two holders"}},
 		{"forgets its tokens", workload.Revocable, ttl, 600, []string{"reused token", "token regression"}},
 		{"never expires", workload.Leased, ttl, 1, []string{"): stuck lock"}},
+		{"renews for ever", workload.Leased, ttl, 1, []string{"): stuck lock"}},
+		{"stops renewing", workload.Leased, ttl, 1, []string{"the final read made no progress", "no such script"}},
 		{"refuses by an error", workload.Leased, ttl, 1, []string{"not checked: Acquire never returned false"}},
+		{"releases nothing", workload.Leased, ttl, 600, []string{"Release never freed a lock"}},
 		{"cannot release", workload.Leased, ttl, 1000, []string{"calls of Release returned an error"}},
 		{"none", workload.Leased, 5, 1, []string{"the TTL is 5ns"}},
 	} {
@@ -128,6 +145,25 @@ func TestLock(t *testing.T) {
 			_ = w.Await(test.ops)(t.Context()) // Check reports a mistake
 			w.Check()
 			j.want(test.want...)
+		})
+	}
+}
+
+// These bugs take a holder that wakes up too late, which is left to chance.
+func TestLateHolders(t *testing.T) {
+	t.Parallel()
+	for quirk, want := range map[string]string{"releases for anyone": "overlapping leases", "renews free locks": "two holders"} {
+		t.Run(quirk, func(t *testing.T) {
+			t.Parallel()
+			c, j, s := dist.Require(t, dist.Nodes(1)), &judge{TB: t}, &lockServer{quirk: quirk, leases: make(map[string]lease)}
+			w := workload.Lock(j, c, workload.Leased, ttl, func(*dist.Node) (workload.LockClient, error) { return &locker{lockServer: s}, nil })
+			dist.Eventually(t, time.Minute, func(t testing.TB) {
+				if n := s.strikes.Load(); n < 6 {
+					t.Errorf("the bug has struck only %d times", n)
+				}
+			})
+			w.Check()
+			j.want(want)
 		})
 	}
 }

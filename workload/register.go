@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"reflect"
 	"strconv"
@@ -9,8 +10,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/finding"
 )
 
 // A RegisterClient is the adapter for a key-value store. It may also implement this method:
@@ -143,6 +146,11 @@ func (g *registers) Done(l *oplog.Log, op *oplog.Op) {
 
 func (g *registers) Final(clients.Turn) []oplog.Step { return g.readNext(oplog.Read) }
 
+// auditRegisters is not part of the checker, since Jepsen's histories record a failed comparison as an error.
 func auditRegisters(l *oplog.Log) error {
-	return neverWorks(l, oplog.Write, "CompareAndSwap", "fix or remove", oplog.CAS, oplog.CASMiss)
+	reason := check.NeverWorks(l, oplog.Write, "CompareAndSwap", "fix or remove", oplog.CAS, oplog.CASMiss)
+	if reason == "" {
+		return nil
+	}
+	return finding.Finding{Kind: finding.Unusable}.Mark(errors.New("not checked: " + reason))
 }

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -68,18 +67,14 @@ func Stream(t testing.TB, c *dist.Cluster, gaps Gaps, dial func(*dist.Node) (Str
 	g := newStream(gaps)
 	w := clients.Workload{
 		Name: "stream", Model: string(gaps), Optional: []reflect.Type{reflect.TypeFor[deleter](), reflect.TypeFor[trimmer]()},
-		NoReaders: true, Background: g.addWatchers, Audit: auditStream, NeedsFinalRead: true,
+		NoReaders: true, Background: g.addWatchers, NeedsFinalRead: true,
 	}
 	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
 		// Trims hide the bugs of old events, and padding slows the system down, so only some runs have them.
 		r := rand.New(rand.NewPCG(o.Seed, math.MaxUint64))
-		g.trimEvery, g.padded = []int{0, 15, 60}[r.IntN(3)], r.IntN(3) == 0
+		g.trimEvery, g.padded = []int{0, eagerTrims, lazyTrims}[r.IntN(3)], r.IntN(3) == 0
 		return g
 	})
-}
-
-func auditStream(l *oplog.Log) error {
-	return cmp.Or(neverWorks(l, oplog.Publish, "Delete", "fix or remove", oplog.Delete), neverWorks(l, oplog.Publish, "Trim", "fix or remove", oplog.Trim))
 }
 
 const (
@@ -87,17 +82,20 @@ const (
 	// would fill the disk.
 	paddedSize   = 8 << 10
 	paddedValues = 2000
-	// maxRecent is how many events a trim or a new watch may lie behind.
-	maxRecent = 32
+	// A run trims once in so many writes. Eager trims race with watches. Lazy ones leave events for faults to destroy.
+	eagerTrims = 15
+	lazyTrims  = 60
+	maxRecent  = 1000 // positions that are remembered
 )
 
 // stream generates the writes. watchers.go has the reads.
 type stream struct {
-	items     // the values; keys have the same prefix
-	gaps      Gaps
-	padded    bool
-	trimEvery int // writes, on average; 0: never
-	trimWorks bool
+	items       // the values; keys have the same prefix
+	gaps        Gaps
+	padded      bool
+	trimEvery   int // writes, on average; 0: never
+	trimWorks   bool
+	firstHealed oplog.Value // to be published after healing; 0 until then
 
 	active   [4]streamKey
 	lastKey  oplog.Value
@@ -143,7 +141,11 @@ func (g *stream) Next(turn clients.Turn) []oplog.Step {
 	r := turn.Rand
 	_, trims := turn.Adapter.(trimmer)
 	_, deletes := turn.Adapter.(deleter)
-	if trims && turn.Want == clients.Anything {
+	if turn.Healed && g.firstHealed == 0 {
+		g.firstHealed = g.last + 1
+	}
+	// A trim after healing would destroy the evidence of a loss, so it is only for a Trim that has yet to work.
+	if trims && turn.Want == clients.Anything && !(turn.Healed && g.trimWorks) {
 		if through := g.nextTrim(r); through > g.trimmed {
 			g.trimmed = through
 			return []oplog.Step{{Func: oplog.Trim, Key: oplog.Nil, Value: oplog.Nil, Position: through}}
@@ -172,8 +174,14 @@ func (g *stream) nextTrim(r *rand.Rand) (through uint64) {
 	if every == 0 || len(g.recent) < 2 || r.IntN(every) > 0 {
 		return 0
 	}
+	if g.trimEvery == lazyTrims {
+		return g.recent[len(g.recent)/4]
+	}
 	return g.recent[len(g.recent)-2-r.IntN(min(len(g.recent)-1, every))]
 }
+
+// fresh reports whether an event was published after healing.
+func (g *stream) fresh(s oplog.Step) bool { return g.firstHealed != 0 && s.Value >= g.firstHealed }
 
 func (g *stream) write(f oplog.Func, key, value oplog.Value) []oplog.Step {
 	g.unplaced[[2]oplog.Value{key, value}] = true

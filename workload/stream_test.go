@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ type feed struct {
 	changed *sync.Cond
 	events  []workload.Event
 	trimmed uint64
+	forgot  atomic.Bool
 	release context.Context // ends the calls that hang
 }
 
@@ -88,9 +90,6 @@ func (f *feed) Watch(ctx context.Context, after uint64, emit func(workload.Event
 		defer f.mu.Unlock()
 		f.changed.Broadcast()
 	})()
-	f.mu.Lock()
-	old := len(f.events) <= 200
-	f.mu.Unlock()
 	for start := after; ; {
 		e, err := f.next(ctx, after)
 		if err != nil {
@@ -108,9 +107,10 @@ func (f *feed) Watch(ctx context.Context, after uint64, emit func(workload.Event
 			e = workload.Event{Position: start}
 		case f.quirk == "marks ahead":
 			emit(workload.Event{Position: after})
-		case f.quirk == "omits deletes" && e.Value == "", f.quirk == "no positions, and loses" && after == 50,
-			f.quirk == "forgets old watches" && old && after > 200:
+		case f.quirk == "omits deletes" && e.Value == "", f.quirk == "no positions, and loses" && after == 50:
 			continue
+		case f.quirk == "forgets a watch" && after > start+200 && !f.forgot.Swap(true):
+			<-ctx.Done()
 		}
 		emit(e)
 	}
@@ -136,12 +136,11 @@ func TestStream(t *testing.T) {
 		{"omits deletes", workload.NoGaps, padding, []string{"): skipped delete"}},
 		{"marks ahead", workload.NoGaps, trimming, []string{"): premature mark"}},
 		{"truncates", workload.NoGaps, padding, []string{"): never-written event", "4096 bytes"}},
-		{"forgets old watches", workload.NoGaps, padding, []string{"): stalled watch"}},
-		{"own retention", workload.SkipsTrimmed, padding, []string{"the final read made no progress", "Watch: compacted"}},
+		{"own retention", workload.SkipsTrimmed, padding, []string{"the final read made no progress", "watch(after 0): compacted"}},
 		{"cannot delete", workload.NoGaps, trimming, []string{"calls of Delete returned an error"}},
 		{"cannot trim", workload.NoGaps, trimming, []string{"calls of Trim returned an error"}},
 		{"only marks", workload.NoGaps, trimming, []string{"no client completed a read"}},
-		{"returns at once", workload.NoGaps, trimming, []string{"Watch: it returned nil before its context ended"}},
+		{"returns at once", workload.NoGaps, trimming, []string{"): it returned nil before its context ended"}},
 		{"no keys", workload.NoGaps, trimming, []string{"Watch emitted an event with position", `and key ""`}},
 		{"panics", workload.NoGaps, trimming, []string{"the adapter panicked", "Watch", "out of cheese"}},
 		{"ignores its context", workload.NoGaps, trimming, []string{"the adapter's Watch hangs"}},
@@ -178,6 +177,59 @@ func TestStreamOfEarlierWorkloads(t *testing.T) {
 	j.want("method Trim of workload_test.wrongTrim is a func(context.Context, int64) error")
 
 	workload.Stream(t, c, workload.NoGaps, dial[workload.StreamClient](f), trimming).Check()
-	// These watchers end with the test function, so Check needs new ones.
-	t.Cleanup(workload.Stream(t, c, workload.NoGaps, dial[workload.StreamClient](f), padding).Check)
+	workload.Stream(t, c, workload.NoGaps, dial[workload.StreamClient](f), padding).Check()
+}
+
+//dist:nodes=1
+func TestStalledWatch(t *testing.T) {
+	t.Parallel()
+	c, j := dist.Require(t), &judge{TB: t}
+	t.Cleanup(func() { j.want("stalled watch") })
+	w := workload.Stream(j, c, workload.NoGaps, dial[workload.StreamClient](newFeed(t, "forgets a watch")), padding, workload.Liveness(2*time.Second))
+	t.Cleanup(w.Check) // the watches have to outlast the test function
+	if err := w.Await(400)(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+// A follower forwards writes. From the 100th event on, it is frozen and its watches fail, or it takes no new ones.
+type follower struct {
+	*feed
+	frozen bool
+}
+
+func (f follower) Watch(ctx context.Context, after uint64, emit func(workload.Event)) error {
+	f.mu.Lock()
+	deposed := !f.frozen && len(f.events) >= 100
+	f.mu.Unlock()
+	if deposed {
+		return errors.New("not the leader")
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	return f.feed.Watch(ctx, after, func(e workload.Event) {
+		if f.frozen && e.Position >= 100 {
+			cancel()
+		} else {
+			emit(e)
+		}
+	})
+}
+
+func TestStreamOfFollower(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string][]string{"frozen": {"the final read made no progress", "last error on node-2"}, "deposed": nil} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, f, j := dist.Require(t, dist.Nodes(2)), newFeed(t, "none"), &judge{TB: t}
+			adapters := []workload.StreamClient{f, follower{f, name == "frozen"}}
+			dial := func(n *dist.Node) (workload.StreamClient, error) { return adapters[n.Index()], nil }
+			w := workload.Stream(j, c, workload.NoGaps, dial, padding, workload.Timeout(100*time.Millisecond), patience(want))
+			if err := w.Await(200)(t.Context()); err != nil {
+				t.Error(err)
+			}
+			w.Check()
+			j.want(want...)
+		})
+	}
 }

@@ -41,11 +41,11 @@ type watcher struct {
 
 	// Of the watch that is open.
 	due                      bool // it has to reach the sentinel, or fail
+	late                     bool // it has begun after healing
 	events, marks, anomalous int
 }
 
 func (g *stream) addWatchers(node string) (sessions []clients.Sequel) {
-	g.watchers[node] = nil
 	for h := range habits {
 		w := &watcher{stream: g, node: node, habit: h}
 		g.watchers[node], sessions = append(g.watchers[node], w), append(sessions, w.run)
@@ -92,7 +92,7 @@ func (w *watcher) watch(s *clients.Session, attempt int) {
 	defer time.AfterFunc(stay, leave).Stop()
 	began := time.Now()
 	s.Listen(ctx, clients.Subscription{
-		Method: "Watch", Step: oplog.Step{Func: oplog.Watch, Key: oplog.Nil, Value: oplog.Nil, Position: after}, Ended: w.close,
+		Method: "Watch", Step: oplog.Step{Func: oplog.Watch, Key: oplog.Nil, Value: oplog.Nil, Position: after}, Fresh: w.fresh, Ended: w.close,
 		Call: func(ctx context.Context, adapter any, push func(clients.Push)) error {
 			return adapter.(StreamClient).Watch(ctx, after, func(e Event) {
 				if e.Key == "" && e.Value != "" || e.Key != "" && e.Position == 0 {
@@ -125,11 +125,12 @@ func (w *watcher) open(r *rand.Rand) uint64 {
 	if w.habit == restless && !w.finishing.fired() {
 		starts := []uint64{w.cursor, w.floor(), w.newest} // which this node may not have yet
 		if len(w.recent) > 0 {
-			starts = append(starts, w.recent[r.IntN(len(w.recent))])
+			starts = append(starts, w.recent[len(w.recent)-1-r.IntN(min(len(w.recent), 2*eagerTrims))])
 		}
 		w.cursor = starts[r.IntN(len(starts))]
 	}
-	w.due, w.events, w.marks, w.anomalous = w.habit == rereading || !w.ended.fired(), 0, 0, 0
+	w.due, w.late = w.habit == rereading || !w.ended.fired(), w.firstHealed != 0
+	w.events, w.marks, w.anomalous = 0, 0, 0
 	return w.cursor
 }
 
@@ -213,13 +214,14 @@ func (g *stream) progressOn(node string) clients.Finality {
 	reader, sound := watchers[rereading], slices.Contains(g.recovery.Sound, node)
 	// A reader that keeps failing has an open watch now and then, which is not one to wait for.
 	behind := func(w *watcher) bool { return w.due && !w.arrived() && (w != reader || w.failures == 0) }
+	takesWatches := reader.served || slices.ContainsFunc(watchers, func(w *watcher) bool { return w.late && w.events > 0 && w.arrived() })
 	switch {
 	case sound && slices.ContainsFunc(watchers, behind):
 		return clients.Overdue
 	case reader.arrived():
 		return clients.Finished
-	case sound && (reader.failures == 0 || slices.ContainsFunc(watchers, (*watcher).arrived)):
-		return clients.Unfinished // a node that serves new events owes the old ones, too
+	case sound && (reader.failures == 0 || takesWatches):
+		return clients.Unfinished // a node that serves some events owes them all
 	case slices.Contains(g.recovery.Serving, node):
 		return clients.Lacking // it may have stepped down since
 	}

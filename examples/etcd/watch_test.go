@@ -20,9 +20,12 @@ import (
 func TestWatches(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c, options := startMembers(t, chooseSize(t))
-		progress := uses(t, "progress")
+		progress, deletes := uses(t, "progress"), choose(t, "deletes", "deletes", "deletes", "no deletes") == "deletes"
 		w := workload.Stream(t, c, workload.NoGaps, func(n *dist.Node) (workload.StreamClient, error) {
 			client, err := connect(n)
+			if deletes {
+				return deleting{changes{client, progress}}, err
+			}
 			return changes{client, progress}, err
 		})
 		t.Faults(c, options...)
@@ -38,14 +41,6 @@ type changes struct {
 
 func (c changes) Publish(ctx context.Context, key, value string) (uint64, error) {
 	r, err := c.client.Put(ctx, key, value)
-	if err != nil {
-		return 0, err
-	}
-	return uint64(r.Header.Revision), nil
-}
-
-func (c changes) Delete(ctx context.Context, key string) (uint64, error) {
-	r, err := c.client.Delete(ctx, key)
 	if err != nil {
 		return 0, err
 	}
@@ -94,3 +89,14 @@ func requestProgress(stream pb.Watch_WatchClient) {
 }
 
 func (c changes) Close() error { return c.client.Close() }
+
+// deleting is the same adapter with one more optional method.
+type deleting struct{ changes }
+
+func (c deleting) Delete(ctx context.Context, key string) (uint64, error) {
+	r, err := c.client.Delete(ctx, key)
+	if err != nil {
+		return 0, err
+	}
+	return uint64(r.Header.Revision), nil
+}

@@ -54,14 +54,30 @@ func Lock(ctx context.Context, l *oplog.Log) Conclusion {
 			k.checkLeases(holds)
 		}
 		k.checkFreed(steps)
+		k.countReleases(steps)
 	}
 
-	c := Conclusion{Excused: k.excused}
-	c.Checked = fmt.Sprintf("%s of %s, %d with tokens; %s, %s", plural.Of(k.holds, "hold"), plural.Of(len(keys), "lock"), k.tokens, plural.Of(k.renewals, "renewal"), plural.Of(k.refusals, "refusal"))
+	return k.found.conclude(k.weigh(len(keys)), twoHolders, overlappingLeases, reusedToken, tokenRegression, lostLease, stuckLock)
+}
+
+// weigh returns the conclusion if there is no anomaly: whether the history of so many locks is evidence enough.
+func (k *locks) weigh(locks int) Conclusion {
+	c := Conclusion{Excused: min(k.excused, k.holds), Reason: cmp.Or( // a stuck hold may have been excused twice
+		NeverWorks(k.l, oplog.Acquire, "Renew", "fix", oplog.Renew, oplog.RenewMiss),
+		NeverWorks(k.l, oplog.Acquire, "Release", "fix", oplog.Release),
+	)}
+	c.Checked = fmt.Sprintf("%s of %s, %d with tokens; %s, %s", plural.Of(k.holds, "hold"), plural.Of(locks, "lock"), k.tokens, plural.Of(k.renewals, "renewal"), plural.Of(k.refusals, "refusal"))
 	if k.excused > 0 {
-		c.Checked += fmt.Sprintf("; the expiry of %s is excused by clock faults", plural.Of(k.excused, "hold"))
+		c.Checked += fmt.Sprintf("; the expiry of %s is excused by clock faults", plural.Of(c.Excused, "hold"))
+	}
+	if !k.abandoned {
+		c.Checked += "; no lock was left to expire, which takes a longer run or a shorter TTL"
 	}
 	switch {
+	case c.Reason != "":
+		c.Mistake = true
+	case k.reacquired == 0 && k.stillTaken >= 20:
+		c.Reason = fmt.Sprintf("Release never freed a lock: all %d attempts on released locks were refused until those expired", k.stillTaken)
 	case k.handovers == 0:
 		c.Reason = nothing("no lock passed from one owner to another")
 	case k.refusals == 0:
@@ -71,11 +87,11 @@ func Lock(ctx context.Context, l *oplog.Log) Conclusion {
 	case k.undecided != "":
 		c.Reason = k.undecided
 	case k.finals == 0:
-		c.Reason = "no lock was tried after healing, so a stuck one would go undetected"
+		c.Reason = "no final read succeeded, so a stuck lock would go undetected"
 	default:
 		c.Verdict = Valid
 	}
-	return k.found.conclude(c, twoHolders, overlappingLeases, reusedToken, tokenRegression, lostLease, stuckLock)
+	return c
 }
 
 // locks is the state of one check.
@@ -85,6 +101,9 @@ type locks struct {
 	undecided string // why some lock may or may not be stuck
 
 	holds, tokens, renewals, refusals, handovers, finals, excused int
+
+	abandoned              bool // some lock was
+	reacquired, stillTaken int  // attempts between a release and the end of its lease
 }
 
 // A hold is what one owner has been told of a lock.
@@ -178,7 +197,10 @@ func (k *locks) checkExclusion(holds []*hold) {
 
 func (k *locks) checkTokens(holds []*hold) {
 	token := func(h *hold) uint64 { return h.acquire.Position }
-	holds = slices.DeleteFunc(slices.Clone(holds), func(h *hold) bool { return token(h) == 0 })
+	if !slices.ContainsFunc(holds, func(h *hold) bool { return token(h) != 0 }) {
+		return
+	}
+	holds = slices.Clone(holds)
 	k.tokens += len(holds)
 	highest := greatest(holds, token)
 	for _, b := range holds {
@@ -213,6 +235,30 @@ func (k *locks) checkLeases(all []*hold) {
 				summary := fmt.Sprintf("%s lost lock %s at most %v into a lease of %v", k.owner(h), k.l.Show(h.lost.Key), (h.lost.Return - h.confirmed).Round(time.Microsecond), k.l.TTL)
 				return inOrder(k.l, summary, h.acquire.index, h.confirm.index, h.lost.index)
 			})
+		}
+	}
+}
+
+// countReleases gathers the evidence that locks are freed. A single refusal proves nothing, since a rival may have
+// the lock, or a part of its quorum.
+func (k *locks) countReleases(steps []access) {
+	var last hold
+	released := never
+	for _, a := range steps {
+		switch {
+		case a.Outcome != oplog.OK:
+		case a.Func == oplog.Abandon:
+			k.abandoned = true
+		case a.Func == oplog.Acquire:
+			if a.Return < last.promised {
+				k.reacquired++
+			}
+			last.extend(a, k.l.TTL)
+			released = never
+		case a.Func == oplog.Release && last.confirm.Op != nil && a.Value == last.confirm.Value:
+			released = a.Return
+		case a.Func == oplog.AcquireMiss && released < a.Call && a.Return < last.promised:
+			k.stillTaken++
 		}
 	}
 }

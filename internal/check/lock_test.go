@@ -46,6 +46,7 @@ func TestLock(t *testing.T) {
 		{Leased, "get 0-1 a 2; get 200-201 b 1", "1 token regression [0 1]"},
 		{Revocable, "get 0-500 a 1; get 200-201 b 2; renew 501-502 a", "1 token regression [0 1 2]"},
 		{Leased, "get 0-1 a 1; get 200-201 b 1", "1 reused token [0 1]"},
+		{Leased, "get 0-1 a 0; get 200-201 b 1; get 400-401 c 0", "1 reused token [0 2], 1 token regression [1 2]"},
 		// Leases.
 		{Leased, "get 0-1 a; get 95-96 b", "1 overlapping leases [0 1]"},
 		{Leased, "get 0-1 a; get 95-97 b", "valid"},
@@ -77,7 +78,7 @@ func TestLock(t *testing.T) {
 		"$get 0-1 a; taken 2-3 b; renew 4-5 a":               "no lock passed",
 		"get 0-1 a; renew 4-5 a; $get 200-201 c":             "Acquire never returned false",
 		"get 0-1 a; taken 2-3 b; $get 200-201 c":             "Renew never returned true",
-		"get 0-1 a; taken 2-3 b; renew 4-5 a; get 200-201 c": "no lock was tried after healing",
+		"get 0-1 a; taken 2-3 b; renew 4-5 a; get 200-201 c": "no final read",
 	} {
 		if c := Lock(t.Context(), lockOf(Leased, text)); c.Verdict != Unknown || !strings.Contains(c.Reason, want) {
 			t.Errorf("%s: %v: %s", text, c.Verdict, c.Reason)

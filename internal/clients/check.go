@@ -121,11 +121,7 @@ func (d *Driver) heal() (up []*dist.Node, err error) {
 func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	d.t.Helper()
 	d.addClients(len(d.nodes)) // the one node that serves may have had none
-	d.enter(recovering)
-	if d.ctx.Err() != nil {
-		d.startBackground(ctx)
-	}
-	d.run(ctx)
+	d.run(ctx, recovering)
 	var missing string
 	intact, damaged := d.intact(up), d.damaged(up)
 	timeout := d.rec.Demand(d.t, d.Liveness, func() bool {
@@ -157,12 +153,10 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	return late(timeout, "no service", fmt.Errorf("liveness: %s within %s after healing (see workload.Liveness and Timeout)%s", missing, timeout.Within, details))
 }
 
-// silent returns those of some nodes that have served before, but not in this phase, or no longer serve reads. d.mu is held.
+// silent returns those of some nodes that have served before, but no read in this phase. d.mu is held.
 func (d *Driver) silent(nodes []*dist.Node) []string {
-	return slices.DeleteFunc(nodeset.Names(nodes), func(node string) bool {
-		s := d.served[node]
-		return !d.reached[node] || s.read || s.wrote && !d.readFrom[node]
-	})
+	idle := d.nodesThat(nodes, func(s *service) bool { return !s.read })
+	return slices.DeleteFunc(idle, func(node string) bool { return !d.reached[node] })
 }
 
 // excuseSilent names those nodes. They may be former leaders, or deadlocked. d.mu is held.
@@ -211,8 +205,7 @@ func (d *Driver) readFinally(ctx context.Context, up []*dist.Node) error {
 	})
 	count, state := d.Generator.Progress()
 	d.mu.Unlock()
-	d.enter(finishing)
-	d.run(ctx)
+	d.run(ctx, finishing)
 	var timeout *eventually.Timeout
 	var deadline time.Time
 	for moved := true; moved && state != Finished; {

@@ -97,19 +97,15 @@ func (c *client) pace(ctx context.Context) {
 	d.scope.Pace.Wait(ctx, !c.reader)
 }
 
-// enter begins a phase. No client runs.
-func (d *Driver) enter(p phase) {
+// run starts the clients in a phase. The end of ctx interrupts their operations. d.stop lets them
+// return instead, since each unanswered write may excuse an anomaly.
+func (d *Driver) run(ctx context.Context, p phase) {
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.phase, d.served = p, make(map[string]*service)
 	for _, n := range d.nodes {
 		d.served[n.Name()] = new(service)
 	}
-}
-
-// run starts the clients. The end of ctx interrupts their operations. d.stop lets them
-// return instead, since each unanswered write may excuse an anomaly.
-func (d *Driver) run(ctx context.Context) {
+	d.mu.Unlock()
 	running, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	for _, c := range d.all {
@@ -247,7 +243,7 @@ func (c *client) begin() (op *oplog.Op, rest time.Duration) {
 		next = d.Generator.Final
 	}
 	steps := next(Turn{
-		Want: c.intent(), Node: c.node.Name(), Adapter: c.adapter, Rand: c.rand, Reader: c.reader,
+		Want: c.intent(), Node: c.node.Name(), Adapter: c.adapter, Rand: c.rand, Reader: c.reader, Healed: d.phase != injecting,
 		ReadOwed: d.phase == recovering && !d.anyNode(func(s *service) bool { return s.read }),
 	})
 	if steps == nil {
@@ -320,7 +316,6 @@ func (d *Driver) serve(node string, wrote, read bool) {
 	s := d.served[node]
 	s.wrote, s.read = s.wrote || wrote, s.read || read
 	d.reached.Add(node, true)
-	d.readFrom.Add(node, read)
 }
 
 // append adds an operation that has ended to the history. d.mu is held.

@@ -53,7 +53,6 @@ type Driver struct {
 	nextID    int
 	pending   map[*client]*oplog.Op
 	reached   scope.Flags          // by node: it has answered in any phase
-	readFrom  scope.Flags          // likewise, a read
 	listening map[*oplog.Op]string // the methods of the subscriptions that have not returned
 	phase     phase
 	served    map[string]*service // by node
@@ -104,9 +103,8 @@ func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver 
 	if o.Standbys {
 		d.addStandbys()
 	}
-	d.enter(injecting)
-	d.startBackground(d.ctx)
-	d.run(d.ctx)
+	d.run(d.ctx, injecting)
+	d.startBackground()
 	// A fault that follows at once should meet connections and data.
 	if slices.ContainsFunc(d.nodes, (*dist.Node).Running) {
 		d.Within(d.Timeout, func() bool { return d.anyNode(func(s *service) bool { return s.wrote }) })
@@ -127,6 +125,7 @@ func Refuse(t testing.TB, name string, mistake error) *Driver {
 func newDriver(t testing.TB, o Options, workload Workload) *Driver {
 	d := &Driver{Options: o, Workload: workload, t: t, scope: scope.Of(t), ctx: t.Context(), began: time.Now(), stop: func() {}}
 	d.log = oplog.Log{Workload: d.Name, Model: d.Model, Initial: oplog.Nil, TTL: d.TTL, Liveness: d.Liveness}
+	d.background.ctx, d.background.cancel = context.WithCancel(context.WithoutCancel(d.ctx))
 	d.listening = make(map[*oplog.Op]string)
 	d.rec = NewRecorder(d.scope, &d.mu)
 	d.callers = unattended.NewPool(d.nodePanicked)

@@ -15,7 +15,7 @@ import (
 // This file runs the calls that have no deadline, and in which the system pushes data to the client.
 
 // A Push returns the step for something that the system has sent, unless there is nothing to record. The Driver
-// serializes it with the methods of the Generator. A step with a key counts as a read.
+// serializes it with the methods of the Generator. A step with a key is data.
 type Push func(*oplog.Symbols) (step oplog.Step, record bool)
 
 // A Subscription is such a call.
@@ -24,7 +24,10 @@ type Subscription struct {
 	Step   oplog.Step
 	// Call runs until ctx ends. What it pushes after that, or after it has returned, is dropped.
 	Call func(ctx context.Context, adapter any, push func(Push)) error
-	// Ended may amend the operation before it is recorded. It is serialized like a Push.
+
+	// These are serialized like a Push. Fresh reports whether data was written after healing: from then on, only that
+	// counts as a read. Ended may amend the operation before it is recorded.
+	Fresh func(oplog.Step) bool
 	Ended func(*oplog.Op)
 }
 
@@ -79,7 +82,7 @@ func (s *Session) Listen(ctx context.Context, sub Subscription) {
 		if step.Key != oplog.Nil {
 			served = true
 			d.worked.Or(uint32(kind))
-			d.serve(op.Node, false, true)
+			d.serve(op.Node, false, d.phase == injecting || sub.Fresh(step))
 		}
 		c.note(step, time.Now())
 	}
@@ -128,7 +131,7 @@ func (c *client) endSubscription(op *oplog.Op, sub Subscription, failure string)
 	op.Return, op.Outcome = time.Since(d.began), oplog.OK
 	if failure != "" {
 		op.Outcome, op.Error = oplog.Failed, failure
-		d.served[op.Node].failure = sub.Method + ": " + failure
+		d.served[op.Node].failure = d.log.Describe(op) + ": " + failure
 	}
 	sub.Ended(op)
 	d.append(op)

@@ -83,16 +83,15 @@ func sleep(ctx context.Context, d time.Duration) bool {
 }
 
 // A background has the sessions that go on through healing and the final read, while clients stop between those.
+// They even outlast the test function, since Check may be a cleanup.
 type background struct {
 	ctx      context.Context
-	cancel   context.CancelFunc // nil before they start
+	cancel   context.CancelFunc
 	sessions sync.WaitGroup
 }
 
-// startBackground ends the sessions that there are, and starts those of the workload. No client runs.
-func (d *Driver) startBackground(ctx context.Context) {
-	d.background.end()
-	d.background.ctx, d.background.cancel = context.WithCancel(ctx)
+// startBackground starts the sessions of the workload.
+func (d *Driver) startBackground() {
 	if d.Background == nil {
 		return
 	}
@@ -115,8 +114,6 @@ func (d *Driver) spawn(c *client, f Sequel) {
 }
 
 func (b *background) end() {
-	if b.cancel != nil {
-		b.cancel()
-		b.sessions.Wait()
-	}
+	b.cancel()
+	b.sessions.Wait()
 }

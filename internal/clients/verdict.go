@@ -135,19 +135,24 @@ func summarize(l *oplog.Log) string {
 		reach[i] = max(f.To, reach[max(i-1, 0)])
 	}
 	var outcomes [3]int
-	during := 0
+	during, failure := 0, ""
 	for i := range l.Ops {
 		op := &l.Ops[i]
 		if !op.IsRequest() {
 			continue
 		}
 		outcomes[op.Outcome]++
+		if op.Outcome == oplog.Indeterminate {
+			failure = op.Error
+		}
 		if n := sort.Search(len(reach), func(i int) bool { return l.Faults[i].From > op.Return }); n > 0 && reach[n-1] >= op.Call {
 			during++
 		}
 	}
 	text := fmt.Sprintf("%d ok, %d failed, %d indeterminate; ", outcomes[oplog.OK], outcomes[oplog.Failed], outcomes[oplog.Indeterminate])
 	switch {
+	case len(l.Faults) == 0 && failure != "":
+		return text + "there was no fault to explain errors such as: " + failure
 	case len(l.Faults) == 0:
 		return text + "there was no fault"
 	case !slices.ContainsFunc(l.Ops, func(op oplog.Op) bool {

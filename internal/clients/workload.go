@@ -21,8 +21,7 @@ type Workload struct {
 	Optional []reflect.Type
 	// NoReaders says that no request only reads, so that every client may write.
 	NoReaders bool
-	// Background returns the sessions that run on a node beside the clients. It may be nil. It is called again
-	// for Check if they have ended with the test function.
+	// Background returns the sessions that run on a node beside the clients. It may be nil.
 	Background func(node string) []Sequel
 	// TTL is how long the system may keep something for a client that is gone. The final read waits that much longer.
 	TTL time.Duration
@@ -77,6 +76,7 @@ type Turn struct {
 	Adapter any
 	Rand    *rand.Rand
 	Reader  bool // the client never writes
+	Healed  bool // Check has ended the faults
 	// ReadOwed says that no node has answered a read since healing, so that liveness is worth any read's price.
 	ReadOwed bool
 }

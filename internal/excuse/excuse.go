@@ -103,7 +103,7 @@ var (
 		Noun:     "outage", Outcome: "tolerated without an intact majority",
 	}
 	SilentNode = &Excuse{
-		Name: "silent node", Forgives: "A node that has served a workload, and serves none of its operations, or no more reads, after healing",
+		Name: "silent node", Forgives: "A node that has served a workload, and serves none of its reads after healing",
 		Evidence: "Another node serves, as after a failover, and the workload lacks `EveryNode`.",
 		Noun:     "node", Outcome: "no longer served after healing",
 	}
