@@ -3,11 +3,13 @@ package etcd
 import (
 	"context"
 	"fmt"
+	"math"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
@@ -54,7 +56,7 @@ func (c changes) Trim(ctx context.Context, through uint64) error {
 
 // Watch uses gRPC itself. Client.Watch reads ahead without a limit, so the server would never meet a slow watcher.
 func (c changes) Watch(ctx context.Context, after uint64, emit func(workload.Event)) error {
-	stream, err := pb.NewWatchClient(c.client.ActiveConnection()).Watch(ctx)
+	stream, err := pb.NewWatchClient(c.client.ActiveConnection()).Watch(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err != nil {
 		return err
 	}

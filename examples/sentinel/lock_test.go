@@ -33,7 +33,8 @@ func TestLock(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t, dist.Args("--appendonly", *appendOnly))
 		w := workload.Lock(t, c, workload.Leased, ttl, dialLocker)
-		t.Faults(c, explore.Also("clock-step"))
+		// Power failures would find a bug of Redis 7.0: https://github.com/valkey-io/valkey/pull/4342.
+		t.Faults(c, explore.Only("kill", "kill-at", "pause", "sever", "clock-step"))
 		w.Check()
 	})
 }

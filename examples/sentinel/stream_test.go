@@ -23,7 +23,9 @@ func TestStream(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
 		w := workload.Stream(t, c, workload.SkipsTrimmed, func(n *dist.Node) (workload.StreamClient, error) { return entries{connect(n)}, nil })
-		t.Faults(c)
+		// After a kill, Redis serves entries that it has not synced, and a power failure would take those back.
+		crash := explore.Choose(t, "kill", "power-off")
+		t.Faults(c, explore.Only(crash, crash+"-at", "pause", "sever"))
 		w.Check()
 	})
 }
