@@ -33,7 +33,7 @@ func (d *directory) prepare(ctx context.Context, spec program.Spec) (err error) 
 				return failure.Prepare("give back the disk of "+d.node.Name, d.node.Dir, err)
 			}
 		}
-		return d.wipe(ctx, spec)
+		err = d.prepareFirst(ctx, spec)
 	}
 	if err == nil {
 		d.preparedFor = spec.Program

@@ -1,0 +1,179 @@
+package runner
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"net"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/runtime/program"
+)
+
+// This file saves the trials of a search from running the same init commands again and again.
+
+const (
+	maxSnapshotSize = 256 << 20 // bytes
+	maxRecipes      = 4         // of one node, since its templates may expand differently in each trial
+)
+
+// A snapshotOwner is a node in all trials of a run. Other nodes never get its files, which may hold an identity.
+type snapshotOwner struct{ root, program, node string }
+
+// snapshots has copies of freshly prepared directories, by recipe. They are in the engine's root, and go with that.
+// The path is "" while a copy is being made, or if there can be none.
+var snapshots = struct {
+	sync.Mutex
+	paths map[snapshotOwner]map[string]string
+}{paths: make(map[snapshotOwner]map[string]string)}
+
+// prepareFirst prepares the directory of a new node, from a snapshot if it can. A node that is replaced later
+// runs init again, since it has to be a different one.
+func (d *directory) prepareFirst(ctx context.Context, spec program.Spec) error {
+	e := d.node.Site.Engine
+	recipe := d.recipe(spec)
+	if recipe == "" {
+		return program.Prepare(ctx, e, spec)
+	}
+	root, err := e.Root()
+	if err != nil {
+		return err
+	}
+	path, keep := findSnapshot(snapshotOwner{root, spec.Program.Name, d.node.Name}, recipe)
+	if path != "" {
+		p := *spec.Program
+		p.Init, p.Files, p.Texts, p.Copy = nil, nil, nil, map[string]string{".": path}
+		spec.Program = &p
+	}
+	err = program.Prepare(ctx, e, spec)
+	if err == nil && keep != nil {
+		keep(takeSnapshot(ctx, d.node.Dir, root, spec.Program))
+	}
+	return err
+}
+
+// findSnapshot returns the path of one; or keep, if the caller is to take it; or neither.
+func findSnapshot(owner snapshotOwner, recipe string) (path string, keep func(path string)) {
+	snapshots.Lock()
+	defer snapshots.Unlock()
+	if snapshots.paths[owner] == nil {
+		snapshots.paths[owner] = make(map[string]string)
+	}
+	paths := snapshots.paths[owner]
+	if path, ok := paths[recipe]; ok || len(paths) == maxRecipes {
+		return path, nil
+	}
+	paths[recipe] = ""
+	return "", func(path string) {
+		snapshots.Lock()
+		defer snapshots.Unlock()
+		paths[recipe] = path
+	}
+}
+
+// recipe returns all that goes into preparing the directory, as a text. It is "" if the result must not be reused,
+// as when init may talk to another node.
+func (d *directory) recipe(spec program.Spec) string {
+	p := spec.Program
+	if !d.node.Request.Disposable || !d.node.Site.Local() || len(p.Init) == 0 || len(p.After) > 0 {
+		return ""
+	}
+	x, err := p.Expand(spec.View)
+	if err != nil {
+		return ""
+	}
+	// Only the directory itself and the paths within it are the same in each trial.
+	dir := quote(d.node.Dir)
+	inside := strings.NewReplacer(dir+"/..", dir+"/..", dir+"/", "./", dir+`"`, `."`, dir+" ", ". ", dir+`\`, `.\`)
+	own := inside.Replace(quote([]any{x.Init, x.Env, x.Files}))
+	if strings.Contains(own, dir) || strings.Contains(quote(x.Init), "..") || mentionsOthers(own, spec.View) {
+		return ""
+	}
+	return own + quote([]any{spec.Env, p.Copy, p.User, spec.Executable.Path})
+}
+
+// quote returns plain data as JSON, without the outer quotes or brackets.
+func quote(v any) string {
+	text, _ := json.Marshal(v)
+	return string(text[1 : len(text)-1])
+}
+
+// mentionsOthers reports whether a text has the host or the port of another node. Later trials may get the same addresses.
+func mentionsOthers(text string, v config.View) bool {
+	nodes := slices.Clone(v.Nodes)
+	for _, g := range v.Groups {
+		nodes = append(nodes, g.Nodes...)
+	}
+	for _, n := range nodes {
+		for _, addr := range n.Addr {
+			host, port, _ := net.SplitHostPort(addr)
+			if n.Name != v.Nodes[v.Index].Name && (strings.Contains(text, port) || strings.Contains(text, host)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// takeSnapshot copies a directory into root. It returns "" if a copy could behave differently, or fails.
+func takeSnapshot(ctx context.Context, dir, root string, p *config.Program) string {
+	entries, err := nodefiles.List(map[string]string{".": dir})
+	// If init has added nothing here, its work is elsewhere.
+	if err != nil || !slices.ContainsFunc(entries, func(e nodefiles.Entry) bool { return isNew(e, p) }) || !isRelocatable(entries, dir) {
+		return ""
+	}
+	path, err := os.MkdirTemp(root, "init-")
+	if err != nil {
+		return ""
+	}
+	if nodefiles.Copy(ctx, path, entries) != nil {
+		nodefiles.RemoveAll(path)
+		return ""
+	}
+	return path
+}
+
+// isNew reports whether an entry is a file that neither files nor copy can have put there.
+func isNew(e nodefiles.Entry, p *config.Program) bool {
+	for name := e.Name; name != "."; name = path.Dir(name) {
+		if p.Files[name] != "" || p.Copy[name] != "" {
+			return false
+		}
+	}
+	return e.Mode.IsRegular() && p.Copy["."] == ""
+}
+
+// isRelocatable reports whether the entries of a directory are small, and a copy of them elsewhere is as good.
+func isRelocatable(entries []nodefiles.Entry, dir string) bool {
+	// The end of the path is the same whether or not symbolic links have been resolved.
+	place := []byte(filepath.Join(filepath.Base(filepath.Dir(dir)), filepath.Base(dir)))
+	var size int64
+	for _, e := range entries {
+		info, err := os.Lstat(e.Source)
+		if err != nil {
+			return false
+		}
+		size += info.Size()
+		switch {
+		case e.Link != "":
+			if !filepath.IsLocal(e.Link) {
+				return false
+			}
+		case size > maxSnapshotSize, info.Mode() != e.Mode:
+			return false
+		case e.Mode.IsRegular():
+			data, err := os.ReadFile(e.Source)
+			if err != nil || bytes.Contains(data, place) {
+				return false
+			}
+		}
+	}
+	return true
+}

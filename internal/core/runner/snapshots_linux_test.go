@@ -1,0 +1,63 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/runtime/engine/process"
+	"github.com/distkit/dist/runtime/program"
+)
+
+func TestSnapshots(t *testing.T) {
+	e := process.New()
+	t.Cleanup(func() { e.Close() })
+	const identity = "umask 077; echo $$ >\"{{.Dir}}/id\""
+	for name, test := range map[string]struct {
+		script string
+		change func(*directory, *config.Program) // before each trial
+		reused bool
+	}{
+		"plain":              {identity, nil, true},
+		"its own path":       {identity + "; pwd >where", nil, false},
+		"a link that leaves": {identity + "; ln -s /tmp out", nil, false},
+		"a pipe":             {identity + "; mkfifo pipe", nil, false},
+		"a sibling":          {identity + "; : {{.Dir}}.wal", nil, false},
+		"the parent":         {identity + "; : ../shared", nil, false},
+		"the cluster":        {identity + "; : {{.Cluster}}", nil, false},
+		"another node":       {identity + `; : {{index (.Addrs "sql") 1}}`, nil, false},
+		"after":              {identity, func(_ *directory, p *config.Program) { p.After = []string{"primary"} }, false},
+		"no trial":           {identity, func(d *directory, _ *config.Program) { d.node.Request.Disposable = false }, false},
+		"different nodes":    {identity, func(d *directory, _ *config.Program) { d.node.Name = d.node.Dir }, false},
+	} {
+		var ids [2][2]string // by trial: at first, and after the node has been replaced
+		for trial := range ids {
+			d := &directory{node: Node{Name: "db-1", Dir: filepath.Join(t.TempDir(), "db-1"), Request: new(lease.Request)}}
+			d.node.Site.Engine, d.node.Request.Disposable = e, true
+			p := &config.Program{Name: name, Init: [][]string{{"sh", "-c", test.script}}}
+			if test.change != nil {
+				test.change(d, p)
+			}
+			spec := program.Spec{Program: p, Executable: new(program.Executable), View: config.View{Cluster: fmt.Sprint(trial), Nodes: []config.NodeView{
+				{Name: "db-1", Dir: d.node.Dir, Addr: map[string]string{"sql": "127.0.0.2:5432"}},
+				{Name: "db-2", Addr: map[string]string{"sql": "127.0.0.3:5432"}},
+			}}}
+			for i, prepare := range []func(context.Context, program.Spec) error{d.prepare, d.wipe} {
+				err := prepare(t.Context(), spec)
+				id, missing := os.ReadFile(filepath.Join(d.node.Dir, "id"))
+				if err := errors.Join(err, missing); err != nil {
+					t.Fatalf("%s: %v", name, err)
+				}
+				ids[trial][i] = string(id)
+			}
+		}
+		if (ids[0][0] == ids[1][0]) != test.reused || ids[1][0] == ids[1][1] {
+			t.Errorf("%s: the identities are %q; reuse is wanted: %t", name, ids, test.reused)
+		}
+	}
+}
