@@ -220,7 +220,7 @@ func (c *Cluster) Size() int { return len(c.nodes) }
 // Network faults are those of links among them; for links between groups, see [Cluster.Links].
 // Group panics if there is no group of that name.
 func (c *Cluster) Group(name string) *Cluster {
-	part := &Cluster{held: c.held, tester: c.tester, injector: c.injector, group: name}
+	part := &Cluster{held: c.held, tester: c.tester, injector: private.Wrap(private.Get(c).ForGroup()), group: name}
 	var names []string
 	for _, n := range c.nodes {
 		g := n.node.Group()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
@@ -23,6 +24,7 @@ type options struct {
 	actions map[string]action
 	only    []string
 	also    []string
+	lease   time.Duration
 	err     error
 }
 
@@ -70,14 +72,29 @@ func Also(kinds ...string) Option {
 	return func(o *options) { o.also = append(o.also, kinds...) }
 }
 
+// Lease states how long the system's leases, locks or visibility timeouts last, in real time and up to two minutes.
+// About half of the trials then have an outage that is longer; otherwise few exceed three seconds. A trial with
+// workload.Lock knows the TTL of that.
+func Lease(d time.Duration) Option {
+	return func(o *options) {
+		o.lease = max(o.lease, d)
+		if d < time.Millisecond || d > faultplan.MaxLease {
+			o.err = fmt.Errorf("Lease(%v): pass a duration from 1ms to %v; shorten a longer lease, or speed up the nodes' clocks", d, faultplan.MaxLease)
+		}
+	}
+}
+
 // Faults injects a few seconds of faults into the running nodes of c, which may be a group. It returns
 // when all faults have healed and the crashed nodes have restarted. A node that does not come back fails
 // the trial, unless its files were damaged. Call Faults once per trial, on the trial's goroutine, while
 // clients are running. If a workload is running, Faults first waits for an acknowledged write, for up to
 // the workload's Liveness timeout.
 //
+// If c is a group, Faults also breaks its links to the groups that it depends on, which keep running, and
+// loses replies to the test's own clients. A node may exit while its dependencies are away, and is restarted.
+//
 // A search generates the faults from the trial's seed; a replay takes them from its plan. The defaults are
-// kills, pauses, power failures, and cut, severed and slow links. Crashes may be timed to a file operation,
+// kills, pauses, power failures, and cut, severed, reset and slow links. Crashes may be timed to a file operation,
 // and may hit all nodes at once. If the nodes are instrumented, half of the trials preempt goroutines: see
 // docs/reference/races.md. Kinds that the machine or the cluster does not support are left out, and the
 // search's summary lists them.
@@ -95,7 +112,7 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	if err := o.check(); err != nil {
 		t.trial.Refuse("explore: Faults: %v", err)
 	}
-	t.trial.Faults(t, c, harness.FaultOptions{Functions: o.functions(c), Kinds: o.kinds(), Named: slices.Concat(o.only, o.also)})
+	t.trial.Faults(t, c, harness.FaultOptions{Functions: o.functions(c), Lease: o.lease, Kinds: o.kinds(), Named: slices.Concat(o.only, o.also)})
 }
 
 // check returns what is wrong with the options on any cluster.

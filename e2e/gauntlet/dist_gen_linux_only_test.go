@@ -16,10 +16,13 @@ func init() {
 		Package: "github.com/distkit/dist/e2e/gauntlet",
 		Config:  "../../distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestServiceSubject", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"echo"}}, {Name: "api", Nodes: 1, Ports: []string{"echo"}}}}, Faults: true, Disks: true},
 			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 2}, Faults: true, Disks: true},
 		},
 	})
+	dist.RegisterFunc(echo)                                               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/gauntlet.execute", execute) // undefined? run: go generate
 	dist.RegisterFuncArg(mortal)                                          // undefined? run: go generate
+	dist.RegisterFuncArg(service)                                         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/gauntlet.start", start)     // undefined? run: go generate
 }

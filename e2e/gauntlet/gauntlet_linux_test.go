@@ -36,17 +36,26 @@ const starve = `cpu=$(taskset -pc $$ | sed 's/.*[ ,-]//'); taskset -pc $cpu $$ >
 for i in 1 2 3 4; do (while kill -0 $$ 2>/dev/null; do :; done) >/dev/null 2>&1 & done
 exec "$@"`
 
+func (c *cell) subject() string {
+	if c.Moment == "outage" {
+		return "TestServiceSubject"
+	}
+	return "TestSubject"
+}
+
 // run returns the output of a cell's test, and whether it has passed.
 func (c *cell) run(t *testing.T) (out string, passed bool) {
 	c.Dir = t.TempDir()
 	self, _ := os.Executable()
-	argv := []string{self, "-test.v", "-test.run=^TestSubject$", "-test.timeout=10m"}
+	argv := []string{self, "-test.v", "-test.run=^" + c.subject() + "$", "-test.timeout=10m"}
 	env := []string{"DIST_CONFIG=/dev/null", "DIST_ARTIFACTS_KEEP=never", "DIST_SEED=", "DIST_EXPLORE=3s", "DIST_EXPLORE_SHRINK=0", "DIST_EXPLORE_PARALLEL=2", "GORACE=atexit_sleep_ms=0"}
 	files, tries := make(fstest.MapFS), 3
 	add := func(name, format string, args ...any) {
 		files[name] = &fstest.MapFile{Data: fmt.Appendf(nil, format, args...)}
 	}
-	if c.Moment != "" {
+	if c.Moment == "outage" {
+		tries = 1
+	} else if c.Moment != "" {
 		c.Plan, tries = mortalPlan, 1
 		add("distributed.toml", programs, self)
 		add("go.mod", "module example.com/mortal")
@@ -55,7 +64,7 @@ func (c *cell) run(t *testing.T) (out string, passed bool) {
 		env = append(env, "GOMAXPROCS=1") // these cells do little but start processes, which is then cheaper
 	}
 	if c.Plan != "" {
-		add("testdata/dist/TestSubject/plan.json", `{"version": 2, "signature": "its own", "seed": 1, "tries": %d, "steps": [%s]}`, tries, c.Plan)
+		add("testdata/dist/"+c.subject()+"/plan.json", `{"version": 2, "signature": "its own", "seed": 1, "tries": %d, "steps": [%s]}`, tries, c.Plan)
 		argv = append(argv, "-test.skip=/search")
 	}
 	if c.Condition == "known failure" {
@@ -86,7 +95,7 @@ func (c *cell) run(t *testing.T) (out string, passed bool) {
 	if strings.Contains(string(all), "cannot be executed") {
 		t.Skipf("this machine lacks a kind of fault:\n%s", all)
 	}
-	return string(all), err == nil && strings.Contains(string(all), "--- PASS: TestSubject ")
+	return string(all), err == nil && strings.Contains(string(all), "--- PASS: "+c.subject()+" ")
 }
 
 var accusation = regexp.MustCompile(`workload: invalid|found a failure|the saved plan fails`)
@@ -169,6 +178,7 @@ func TestExcuses(t *testing.T) {
 		excuse.Finished:          {cell{Moment: "job", Way: "0", Program: "job"}, cell{Moment: "job", Way: "1", Program: "job"}},
 		excuse.UncleanStop:       {ends("stop", "fatal"), ends("stop", "panic")},
 		excuse.RetriedStart:      {ends("start", "fatal"), ends("start", "panic")},
+		excuse.Deprived:          {cell{Moment: "outage", Way: "fatal", Plan: killDatabase}, cell{Moment: "outage", Way: "runtime error", Plan: killDatabase}},
 		excuse.StartInAction:     {ends("upgrade", "fatal"), ends("upgrade", "panic")},
 		excuse.DamagedMajority:   {damaged, intact},
 		excuse.SilentNode:        {cell{Condition: "silent node", Plan: lateKill}, cell{Condition: "silent node", Bug: "deadlock", Liveness: election, Load: load.Calm}},
@@ -177,7 +187,7 @@ func TestExcuses(t *testing.T) {
 		excuse.StartDuringFaults: {cell{Condition: "fails to start once", Plan: overlap}, cell{Condition: "fails to start once"}},
 		excuse.ActionError:       {cell{Condition: "failing action", Plan: action + "," + kill}, cell{Condition: "failing action", Plan: action}},
 		excuse.UnansweredDequeue: {lostAnswer, cell{Condition: "lost answer", Workload: "queue", Bug: "lose", Rare: true, Load: lostAnswer.Load}},
-		excuse.SkewedLease:       {cell{Workload: "lock", Plan: clockStep}, cell{Workload: "lock", Bug: "lose", Plan: clockStep + "," + kill}},
+		excuse.SkewedLease:       {cell{Workload: "lock", Plan: clockStep}, cell{Workload: "lock", Bug: "lose", Plan: clockStep + "," + kill, Liveness: election, Load: load.Calm}},
 		excuse.Missed:            {cell{Plan: noTarget + "," + kill}, cell{Plan: noTarget}},
 	}
 	for _, e := range excuse.Table {
@@ -195,7 +205,7 @@ func TestExcuses(t *testing.T) {
 					t.Skip("it takes 20 s: pass -whole")
 				}
 				out, passed := c.run(t)
-				if name == "needed" && (!passed || !strings.Contains(out, e.Outcome)) || name == "refused" && (passed || !strings.Contains(out, "--- FAIL: TestSubject/")) {
+				if name == "needed" && (!passed || !strings.Contains(out, e.Outcome)) || name == "refused" && (passed || !strings.Contains(out, "--- FAIL: "+c.subject()+"/")) {
 					t.Errorf("passed: %t\n%s", passed, out)
 				}
 			})

@@ -111,6 +111,8 @@ func (c cell) end() error {
 	switch c.Way {
 	case "panic":
 		panic("corrupt index")
+	case "runtime error":
+		_ = os.Args[len(os.Args)]
 	case "fatal":
 		log.Fatal("fatal: corrupt index")
 	case "recovered":

@@ -28,7 +28,7 @@ type cell struct {
 	Workload  string
 	Search    bool // otherwise the test kills the node by hand
 
-	// With a Moment, the system is the server of mortalTrial instead.
+	// With a Moment, the system is the server of mortalTrial or serviceTrial instead.
 	Moment, Way string
 	Program     string // "": a served function
 
@@ -51,15 +51,20 @@ const (
 // first reports whether no process of the cell has called it with this name before.
 func (c cell) first(name string) bool { return os.Mkdir(filepath.Join(c.Dir, name), 0o700) == nil }
 
-// TestSubject runs only as a child of the other tests.
-//
-//dist:nodes=2
-func TestSubject(t *testing.T) {
+func givenCell(t *testing.T) cell {
 	var c cell
 	if json.Unmarshal([]byte(os.Getenv(envCell)), &c) != nil {
 		t.Skip("other tests run this one")
 	}
 	load.Assumed = c.Load
+	return c
+}
+
+// TestSubject runs only as a child of the other tests.
+//
+//dist:nodes=2
+func TestSubject(t *testing.T) {
+	c := givenCell(t)
 	if c.Moment != "" {
 		explore.Run(t, c.mortalTrial)
 		return

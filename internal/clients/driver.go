@@ -92,7 +92,7 @@ func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver 
 	}
 	t.Cleanup(d.cleanup)
 	if d.scope.Isolated { // the scope of an ordinary test would keep the history
-		d.scope.Tally.Expect(scope.Gate{Served: d.awaitService})
+		d.scope.Tally.Expect(scope.Gate{Served: d.awaitService, Lease: d.TTL})
 	}
 
 	// The clients end with the test function, because its cleanups close what they use.

@@ -92,6 +92,11 @@ var (
 		Evidence: "It has not panicked, and the trial got another cluster, or was skipped as configured.",
 		Noun:     "node", Outcome: "failed in a cluster that was given up",
 	}
+	Deprived = &Excuse{
+		Name: "missing dependency", Forgives: "A node that exits, or fails to start, without a group that it needs",
+		Evidence: "A step has kept it from that group within the last second. The exit is no runtime error, fatal signal or data race. The node is restarted, and must start once the group is back.",
+		Noun:     "node", Outcome: "exited while a dependency was away",
+	}
 	StartInAction = &Excuse{
 		Name: "start in action", Forgives: "A start that fails in an action or its undo",
 		Evidence: "The program exists and builds, and has not panicked. The function got the error. The node is restarted after the step, and must start then.",
@@ -147,6 +152,6 @@ var (
 // Table has all excuses, in the order of the summary.
 var Table = []*Excuse{
 	Starved, Unrepeated, Accident, Undecided, Known, CutOff,
-	DiskExit, ExpectedExit, Finished, UncleanStop, RetriedStart, StartInAction,
+	DiskExit, ExpectedExit, Finished, UncleanStop, RetriedStart, Deprived, StartInAction,
 	DamagedMajority, SilentNode, UnprovenRecovery, DamagedNode, StartDuringFaults, ActionError, UnansweredDequeue, SkewedLease, Missed,
 }

@@ -24,6 +24,8 @@ type Cluster struct {
 	AwaitExit func(ctx context.Context, node int) error
 	// Inventory returns what a node has that ops can select.
 	Inventory func(ctx context.Context, node int) Inventory
+	// Survey is Meter.Survey, and includes the open connections. It returns nil if the network cannot tell.
+	Survey func() (dialed func(Target) bool)
 	// Ready waits until some nodes answer, or are ready if they run a program.
 	Ready  func(ctx context.Context, nodes []int) error
 	Seed   func() (uint64, error) // of the test
@@ -35,6 +37,8 @@ type Node struct {
 	Name    string
 	Program string // "" for the test binary
 	Place   Place
+	Group   string
+	After   []string // the groups that its program waits for
 }
 
 // An Executor carries out the ops of one layer. It gets one op of the network at a time, and

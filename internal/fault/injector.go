@@ -16,6 +16,7 @@ type Injector struct {
 	*state
 	log   Log
 	seeds *Seeds // nil: those of the current schedule, or of the test
+	group bool
 }
 
 // state is shared by all Injectors of a cluster.
@@ -84,7 +85,13 @@ func New(c Cluster) *Injector {
 }
 
 // Logging returns an Injector for the same cluster that tells a test of its ops.
-func (in *Injector) Logging(log Log) *Injector { return &Injector{in.state, log, in.seeds} }
+func (in *Injector) Logging(log Log) *Injector { return &Injector{in.state, log, in.seeds, in.group} }
+
+// ForGroup returns the Injector of a dist.Cluster that the test has asked for as a group, even if that has all nodes.
+func (in *Injector) ForGroup() *Injector { return &Injector{in.state, in.log, in.seeds, true} }
+
+// IsForGroup reports whether ForGroup has made it.
+func (in *Injector) IsForGroup() bool { return in.group }
 
 // Apply checks an op, executes it, records it and logs it. It returns when the op has taken
 // effect. The result has the op with its ID and seed, also after an error: an op that nodes

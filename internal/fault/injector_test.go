@@ -19,7 +19,7 @@ func succeed(Change) (Result, error) { return Result{}, nil }
 
 func newInjector(f executorFunc) *Injector {
 	return New(Cluster{
-		Nodes:     []Node{{"a", "", InProcess}, {"b", "db", InContainer}, {"c", "", InPod}},
+		Nodes:     []Node{{Name: "a", Place: InProcess}, {Name: "b", Program: "db", Place: InContainer}, {Name: "c", Place: InPod}},
 		Executors: map[Layer]Executor{Process: f, Network: f, Disk: f},
 		Allow:     func(string) error { return nil },
 		Seed:      func() (uint64, error) { return 7, nil },

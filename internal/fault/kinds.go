@@ -379,7 +379,7 @@ var Kinds = []Kind{
 	{
 		Name: Reset, Methods: []string{"Link.Reset"},
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections reset",
-		Drawn: OnRequest,
+		Drawn: ByDefault,
 		cover: links, say: verb("reset", "reset"),
 	},
 	{

@@ -20,9 +20,10 @@ const (
 // network knows only the state of each link, which several ops may share. The zero Meter is
 // ready for use, and safe for concurrent use.
 type Meter struct {
-	mu    sync.Mutex
-	links map[Target][]*Entry
-	hits  map[int]*int64 // by op
+	mu     sync.Mutex
+	links  map[Target][]*Entry
+	hits   map[int]*int64  // by op
+	dialed map[Target]bool // see Survey; nil until then
 }
 
 // Counted holds the counters that include a connection, so that each counts it once. It is
@@ -90,4 +91,46 @@ func (m *Meter) Hits(op int) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return *m.counter(op)
+}
+
+// SparesIdle reports whether all ops that break the connections of a link are Busy ones, and there is one.
+func (m *Meter) SparesIdle(link Target) (spares bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, e := range m.links[link] {
+		if e.Kind.Effect&Broken != 0 && !e.Op.Busy {
+			return false
+		}
+		spares = spares || e.Op.Busy
+	}
+	return spares
+}
+
+// Survey has the network tell from now on who dials whom, which makes each new connection slower. It returns a
+// function that reports whether the From of a link has dialed its To since.
+func (m *Meter) Survey() (dialed func(Target) bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.dialed = make(map[Target]bool)
+	return func(link Target) bool {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return m.dialed[link]
+	}
+}
+
+// Surveys reports whether Survey has been called.
+func (m *Meter) Surveys() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.dialed != nil
+}
+
+// Dial notes a connection, or a flow of datagrams.
+func (m *Meter) Dial(link Target) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.dialed != nil {
+		m.dialed[link] = true
+	}
 }

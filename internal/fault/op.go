@@ -29,6 +29,8 @@ type Op struct {
 	Seed uint64 `json:"seed,omitempty,string"`
 	// Overlay adds the op to those that it would otherwise replace.
 	Overlay bool `json:"overlay,omitempty"`
+	// Busy limits the resets that end a sever of replies to the client: they hit only connections that have lost one.
+	Busy bool `json:"busy,omitempty"`
 	// Undoes limits a repair to the op with this ID. If that op is not active, the repair
 	// does nothing, so a list of ops stays valid when one is deleted.
 	Undoes int `json:"undoes,omitempty"`

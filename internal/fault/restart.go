@@ -58,14 +58,18 @@ func (in *Injector) Servers() (names []string) {
 	return names
 }
 
+// Quiet returns an Injector that leaves its errors to the caller, without logging them.
+func (in *Injector) Quiet() *Injector {
+	return in.Logging(Log{T: noTest{}, Logf: in.log.Logf, Fail: func(error) {}})
+}
+
 // Restart restarts a node, on any goroutine. It logs no error, and returns none that is excused.
 func (in *Injector) Restart(ctx context.Context, name string) error {
-	quiet := in.Logging(Log{T: noTest{}, Logf: in.log.Logf, Fail: func(error) {}})
-	_, err := quiet.Apply(ctx, Op{Kind: Restart, Nodes: []string{name}})
+	_, err := in.Quiet().Apply(ctx, Op{Kind: Restart, Nodes: []string{name}})
 	return UnlessExcused(err)
 }
 
-// Fail fails the test with an error of Restart, as Apply would have.
+// Fail fails the test with an error of Restart or of a Quiet Injector, as Apply would have.
 func (in *Injector) Fail(err error) {
 	if in.log.T.Helper(); in.log.Fail != nil {
 		in.log.Fail(err)

@@ -34,7 +34,7 @@ func (s *Seeds) next(op Op) uint64 {
 
 // Seeded returns an Injector for the same cluster whose ops take their seeds from s, unless s
 // is nil.
-func (in *Injector) Seeded(s *Seeds) *Injector { return &Injector{in.state, in.log, s} }
+func (in *Injector) Seeded(s *Seeds) *Injector { return &Injector{in.state, in.log, s, in.group} }
 
 // SeedAll makes s the source for all ops of the cluster that have no other, until release is
 // called. It lets a schedule seed the faults that the test's own code injects in a round.

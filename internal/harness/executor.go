@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/execute"
+	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/private"
@@ -19,17 +20,27 @@ import (
 
 // This file connects an executor to a real cluster, and to its trial.
 
-func (t *Trial) newExecutor(tb testing.TB, c *dist.Cluster, f execute.Functions) (*execute.Executor, error) {
+func (t *Trial) newExecutor(tb testing.TB, c *dist.Cluster, o FaultOptions) (*execute.Executor, error) {
 	seed := t.spec.Plan.Seed
 	seeds, byName := fault.NewSeeds(seed, 1), make(map[string]*dist.Node)
 	config := execute.Config{
-		Functions: f, Seed: seed, FileMisses: t.spec.FileMisses,
+		Functions: o.Functions, Lease: o.Lease, Seed: seed, FileMisses: t.spec.FileMisses,
 		Strict: private.Get(c).Seeded(seeds), Lenient: private.Get(c.Node(0).Try()).Seeded(seeds),
 		Nodes: nodes{t.exits, byName}, Clients: clients{t.scope.Pace, &t.scope.Tally}, Test: reporter{t, tb, t.Caller()},
 	}
+	asked := o.Named
+	if config.Strict.IsForGroup() {
+		asked = o.Kinds
+	}
+	config.Replies = slices.Contains(asked, fault.Sever) || slices.Contains(asked, fault.Reset)
+	for _, gate := range t.scope.Tally.Gates() {
+		if gate.Lease <= faultplan.MaxLease {
+			config.Lease = max(config.Lease, gate.Lease)
+		}
+	}
 	servers := config.Strict.Servers()
 	for _, n := range c.Nodes() {
-		if f.Started == nil && !slices.Contains(servers, n.Name()) {
+		if o.Started == nil && !slices.Contains(servers, n.Name()) {
 			return nil, fmt.Errorf("%s runs the test binary, and would do nothing after a restart: start its server with Serve, or pass explore.Started", n.Name())
 		}
 		if n.Running() {

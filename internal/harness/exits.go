@@ -2,7 +2,9 @@ package harness
 
 import (
 	"context"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/internal/core/lease"
@@ -15,7 +17,8 @@ import (
 // exits is the lease.Witness of a trial. It records every exit and every failed start, and forgives none:
 // that is up to package judge. It is safe for concurrent use.
 type exits struct {
-	known finding.Set // see trial.Spec
+	known    finding.Set                            // see trial.Spec
+	deprived atomic.Pointer[func(node string) bool] // see execute.Executor.Deprived; nil before the steps
 
 	mu      sync.Mutex
 	all     []*exit
@@ -66,6 +69,7 @@ func (x *exits) Spawned(node string) {
 // Exited implements lease.Witness.
 func (x *exits) Exited(end lease.Ending) {
 	e := newExit(end)
+	e.deprive(x.isDeprived(end.Node))
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	p := x.process(end.Node)
@@ -86,6 +90,7 @@ func (x *exits) Restarting(ctx context.Context, node string, damaged bool) (done
 	before := x.process(node)
 	earlier := before.exit
 	return func(err error) {
+		deprived := x.isDeprived(node)
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		if err == nil {
@@ -99,6 +104,7 @@ func (x *exits) Restarting(ctx context.Context, node string, damaged bool) (done
 			x.all, p.unbegun = append(x.all, e), append(p.unbegun, e)
 		}
 		e.failedToStart(err, damaged, ctx.Err())
+		e.deprive(e.Deprived || deprived)
 	}
 }
 
@@ -153,6 +159,21 @@ func (x *exits) Exit(node string) trial.Exit {
 	return trial.Exit{}
 }
 
+// isDeprived calls back into x, so x.mu is not held.
+func (x *exits) isDeprived(node string) bool {
+	deprived := x.deprived.Load()
+	return deprived != nil && (*deprived)(node)
+}
+
+// DownWithin implements execute.Nodes. A job that has finished is not missed.
+func (x *exits) DownWithin(node string, d time.Duration) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return slices.ContainsFunc(x.all, func(e *exit) bool {
+		return e.Node == node && e.Moment == trial.InFaults && e.Cause != trial.Finished && (e.Down.To == 0 || finding.Now()-e.Down.To < d)
+	})
+}
+
 // Unbegun implements execute.Nodes.
 func (x *exits) Unbegun(node string) (all []trial.Exit) {
 	x.mu.Lock()
@@ -176,7 +197,8 @@ func (x *exits) Leased(cluster string) {
 }
 
 // enterFaults says that the steps run until leave is called.
-func (x *exits) enterFaults() (leave func()) {
+func (x *exits) enterFaults(deprived func(node string) bool) (leave func()) {
+	x.deprived.Store(&deprived)
 	x.advance(trial.InTest, trial.InFaults)
 	return func() { x.advance(trial.InFaults, trial.InTest) }
 }

@@ -24,8 +24,9 @@ import (
 // FaultOptions are those of a call of Faults.
 type FaultOptions struct {
 	execute.Functions
-	Kinds []string // of the faults to draw, each once
-	Named []string // those of them that the test has asked for by name
+	Kinds []string      // of the faults to draw, each once
+	Named []string      // those of them that the test has asked for by name
+	Lease time.Duration // 0 if it has stated none
 }
 
 // faults is what a trial's call of Faults has done.
@@ -47,7 +48,7 @@ func (t *Trial) Faults(tb testing.TB, c *dist.Cluster, o FaultOptions) {
 	}
 	outer := t.callers.behalf.Swap(new(stack.Callers()))
 	defer t.callers.behalf.Store(outer)
-	x, err := t.newExecutor(tb, c, o.Functions)
+	x, err := t.newExecutor(tb, c, o)
 	if err != nil {
 		t.Refuse("explore: Faults: %v", err)
 	}
@@ -107,8 +108,11 @@ func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 			t.Refuse("explore: Faults: %v", refused[kind])
 		}
 	}
+	if space.Replies {
+		delete(refused, fault.Sever)
+	}
 	leftOut := reasons(refused)
-	hasFaults := slices.ContainsFunc(o.Kinds, func(kind string) bool { return space.Kinds[kind] != nil })
+	hasFaults := space.Replies || slices.ContainsFunc(o.Kinds, func(kind string) bool { return space.Kinds[kind] != nil })
 	if !hasFaults && (space.Actions == nil || leftOut != nil) { // actions are enough only if the test has asked for nothing else
 		t.Refuse("explore: Faults: none of the faults can be injected, so the trials would test nothing:\n%s", strings.Join(leftOut, "\n"))
 	}
@@ -165,7 +169,7 @@ func (f *faults) noteChanges(changes []string) {
 func (t *Trial) beginSteps(x *execute.Executor, space faultplan.Space, leftOut []string) (end func()) {
 	f := &t.faults
 	before, _ := x.Clients.Counts()
-	leave := t.exits.enterFaults()
+	leave := t.exits.enterFaults(x.Deprived)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.executor, f.space, f.leftOut = x, space, leftOut
@@ -199,7 +203,7 @@ func (f *faults) report(r *trial.Result, replay bool) {
 		return
 	}
 	done := f.executor.Report()
-	r.Space, r.Exposed, r.Steps = f.space, f.exposed, done.Results
+	r.Space, r.Exposed, r.Steps, r.Outage = f.space, f.exposed, done.Results, done.Outage
 	r.Adapted = append(r.Adapted, f.adapted...)
 	r.LeftOut = slices.Concat(f.leftOut, done.LeftOut)
 	r.Excuses = append(r.Excuses, done.Excuses...)

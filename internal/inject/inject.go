@@ -46,10 +46,13 @@ func Executors(l Lease) map[fault.Layer]fault.Executor {
 }
 
 // Nodes describes the nodes of a cluster for package fault.
-func Nodes(info lease.Info, inPods bool) []fault.Node {
+func Nodes(info lease.Info, programs map[string]*config.Program, inPods bool) []fault.Node {
 	nodes := make([]fault.Node, len(info.Nodes))
 	for i, n := range info.Nodes {
-		nodes[i] = fault.Node{Name: n.Name, Program: n.Program, Place: fault.InProcess}
+		nodes[i] = fault.Node{Name: n.Name, Program: n.Program, Group: n.Group, Place: fault.InProcess}
+		if p := programs[n.Program]; p != nil {
+			nodes[i].After = p.After
+		}
 		switch {
 		case inPods:
 			nodes[i].Place = fault.InPod

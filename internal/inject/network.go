@@ -137,6 +137,23 @@ func (l Lease) Faults() (network.Faults, error) {
 	return l.Network, nil
 }
 
+// Survey is that of a fault.Cluster.
+func (l Lease) Survey() (dialed func(fault.Target) bool) {
+	net, err := l.Faults()
+	if err != nil {
+		return nil
+	}
+	if chosen, ok := net.(*backend.Network); ok {
+		net = chosen.Faults
+	}
+	if _, ok := net.(*proxies.Network); !ok {
+		return nil
+	}
+	dialed = meterOf(net).Survey()
+	net.Reset(nil) // which finds out where the open connections come from
+	return dialed
+}
+
 // byKernel reports whether the kernel makes the faults of any of these links, and not a proxy.
 func byKernel(net network.Faults, targets []fault.Target) bool {
 	return net.Backend() == namespaces.Backend && slices.ContainsFunc(targets, func(t fault.Target) bool { return !t.OfClient() })

@@ -62,6 +62,8 @@ type Gate struct {
 	// Recovered waits for service after healing. damaged says whether some node's files are. It is nil if the
 	// clients have a check of their own for that.
 	Recovered func(damaged bool) error
+	// Lease is the length of the leases that the clients hold, which some faults should outlast; 0: none.
+	Lease time.Duration
 }
 
 // Expect says that a set of clients has begun.

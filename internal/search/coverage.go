@@ -3,6 +3,7 @@ package search
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/distkit/dist/internal/search/trial"
 )
@@ -11,6 +12,7 @@ import (
 type coverage struct {
 	operations int
 	exposed    int               // operations during Faults
+	outage     time.Duration     // the longest
 	hits       map[string]int64  // by kind or action, of those that were planned or injected
 	uncounted  flags             // kinds that were injected where hits cannot be counted
 	planned    flags             // kinds and actions of steps
@@ -33,6 +35,7 @@ func newCoverage() coverage {
 
 func (c *coverage) cover(r trial.Result) {
 	c.operations += r.Operations
+	c.outage = max(c.outage, r.Outage)
 	c.exposed += r.Exposed
 	for _, action := range r.Space.Actions {
 		c.offered.set(action)

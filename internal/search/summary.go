@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
@@ -44,6 +45,9 @@ func (t *Tally) Details() string {
 		line("never hit", strings.Join(never, ", ")) +
 		line("never answered a client", strings.Join(t.reached.names(false), ", ")) +
 		line("left out of some or all trials", strings.Join(t.leftOut.names(true), "; "))
+	if t.outage >= time.Millisecond && t.goal.Tries == 0 {
+		lines += line("longest outage", t.outage.Round(time.Millisecond).String())
+	}
 	for _, change := range t.adapted.names(true) {
 		lines += line("adapted", change)
 	}

@@ -31,11 +31,12 @@ func (l *Lease) prepareFaults(info lease.Info) {
 	l.faults = fault.New(fault.Cluster{
 		Test:      l.Test(),
 		Ready:     l.WaitHealthy,
-		Nodes:     inject.Nodes(info, isAway(l.request.Config)),
+		Nodes:     inject.Nodes(info, l.request.Config.Programs, isAway(l.request.Config)),
 		Executors: inject.Executors(l.target()),
 		Allow:     l.allowFault,
 		Probe:     l.target().Probe,
 		Inventory: l.target().Inventory,
+		Survey:    l.target().Survey,
 		Running:   func(node int) bool { return l.Nodes[node].Running() },
 		Serves:    l.held.Calls.Serves,
 		Exit:      l.target().Exit,

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"runtime/debug"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/stack"
@@ -27,10 +29,45 @@ func (x *Executor) Calls() (calls []Call) {
 
 // call is guard for a function that is waited for, however long it takes.
 func (x *Executor) call(what string, f func() error) error {
+	for !x.own.enter(calling) { // the step that is in the way ends, even if the trial has failed
+		time.Sleep(fastPoll)
+	}
+	defer x.own.leave(calling)
 	c := Call{what, stack.ID()}
 	x.calls.Store(c, true)
 	defer x.calls.Delete(c)
 	return x.guard(what, f)
+}
+
+// ownConnections keeps the functions of the test apart from the steps that lose replies, since nobody can tell
+// their connections from those of clients.
+type ownConnections struct {
+	mu    sync.Mutex
+	users [2]int // by use
+}
+
+type use int
+
+const (
+	calling use = iota
+	losingReplies
+)
+
+// enter begins a use, unless there is one of the other kind.
+func (o *ownConnections) enter(u use) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.users[1-u] > 0 {
+		return false
+	}
+	o.users[u]++
+	return true
+}
+
+func (o *ownConnections) leave(u use) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.users[u]--
 }
 
 // errPanicked stands for the result of a function of the test whose panic has been reported.

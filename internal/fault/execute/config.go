@@ -20,6 +20,8 @@ type Config struct {
 	Targets    []string // the nodes that steps may act on, all of which are running
 	Seed       uint64
 	FileMisses map[string]int // see trial.Spec
+	Replies    bool           // to the test's clients may be lost
+	Lease      time.Duration  // see faultplan.Space
 
 	Strict  *fault.Injector // its errors fail the trial
 	Lenient *fault.Injector // of the same cluster; its errors are only logged
@@ -54,6 +56,8 @@ type Nodes interface {
 	Unbegun(node string) []trial.Exit
 	// Expect says that the exit of the current process is expected, if it comes before done.
 	Expect(node string) (done func())
+	// DownWithin reports whether the node has been down or starting, during the faults, in the last d.
+	DownWithin(node string, d time.Duration) bool
 	// Crashed reports whether the node is down after an exit that decides the trial, unless the test
 	// goes on to expect it.
 	Crashed(node string) bool

@@ -22,6 +22,14 @@ type Executor struct {
 	members map[string]*member
 	roles   map[string]*role
 	able    map[string][]string // by kind: the nodes that steps may apply it to
+	drawn   bool                // the steps are, so they may be aimed elsewhere
+
+	grouped     bool           // the cluster has several groups
+	traffic     *fault.Traffic // nil unless it has, or replies may be lost
+	outages     outages
+	servers     []string // of a grouped cluster: see fault.Injector.Servers
+	supervising atomic.Bool
+	own         ownConnections
 
 	lasting context.Context // ends with the trial
 	ctx     context.Context // ends the waits of all steps, once the trial has failed
@@ -52,6 +60,14 @@ func New(ctx context.Context, c Config) (*Executor, error) {
 		x.cluster.Roles = append(x.cluster.Roles, r.Name)
 		x.roles[r.Name] = &role{Role: r, turn: newTurn()}
 	}
+	all := c.Lenient.Nodes()
+	x.grouped = slices.ContainsFunc(all, func(n fault.Node) bool { return n.Group != all[0].Group })
+	if x.grouped {
+		x.servers = c.Lenient.Servers()
+	}
+	if x.grouped || c.Replies {
+		x.traffic = c.Lenient.Traffic()
+	}
 	x.ctx, x.stop = context.WithCancel(ctx)
 	return x, nil
 }
@@ -59,7 +75,7 @@ func New(ctx context.Context, c Config) (*Executor, error) {
 // Explore executes steps that were drawn from a space of [Executor.Survey]. Then it tries each action that
 // has not succeeded, and is not proven, on the healed cluster.
 func (x *Executor) Explore(space faultplan.Space, steps []faultplan.Step, proven []string) {
-	x.able = space.Kinds
+	x.able, x.drawn, x.Replies = space.Kinds, true, space.Replies
 	defer x.begin()()
 	x.run(steps)
 	// An action may hit any node, so none meets the loss of data.
@@ -100,6 +116,7 @@ func (x *Executor) noteUntested(began time.Time) {
 	if x.ctx.Err() != nil {
 		return
 	}
+	x.noteUnusedLinks()
 	losesPower := func(k fault.Kind) bool { return k.Life.LosesPower && x.able[k.Name] != nil }
 	// Having files is not enough: a server may read its configuration there, and keep its data elsewhere.
 	wrote := func(node string) bool { return x.Lenient.Inventory(x.lasting, node).Modified.After(began) }

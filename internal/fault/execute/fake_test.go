@@ -30,6 +30,8 @@ type world struct {
 	began  time.Time
 	abort  context.CancelFunc
 
+	stateless bool // the nodes have no files
+
 	mu       sync.Mutex
 	nodes    map[string]*fakeNode
 	events   []string // of the test's functions
@@ -147,6 +149,9 @@ func (w *world) apply(kind, node string) error {
 
 func (w *world) inventory(context.Context, int) fault.Inventory {
 	w.locked(func() { w.listings++ })
+	if w.stateless {
+		return fault.Inventory{}
+	}
 	return fault.Inventory{Files: map[string]int64{"log": 1}}
 }
 
@@ -236,3 +241,5 @@ func (w *world) Patiently(limit time.Duration, wait func(context.Context) bool) 
 	}
 	return errors.New(limit.String())
 }
+
+func (w *world) DownWithin(node string, _ time.Duration) bool { return !w.Running(node) }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
@@ -17,6 +18,7 @@ type Report struct {
 	Results []trial.Step     // of each
 	Reached int              // the steps after so many did not even wait for their triggers
 	Hits    map[string]int64 // by action that had a step: the calls that succeeded
+	Outage  time.Duration    // the longest
 	Excuses []excuse.Use
 	LeftOut []string // what the faults could not test, each with the reason
 }

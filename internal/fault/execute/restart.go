@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/internal/excuse"
@@ -21,7 +22,9 @@ const (
 // A member is a node that steps act on. Steps overlap, so a node restarts only when the last one that
 // keeps it down has been undone.
 type member struct {
-	name string
+	name     string
+	hasFiles atomic.Bool
+
 	turn // guards the node's process, and the fields below
 
 	pid       int  // of the last process that the test or the function of Started has set up
@@ -57,11 +60,20 @@ func (x *Executor) start(m *member, op fault.Op) {
 	}
 	m.stale, m.unstarted = false, false
 	began, alone := time.Now(), x.active.Load() <= 1
-	_, ok := x.apply(ctx, op)
+	_, err := x.Strict.Quiet().Apply(ctx, op)
+	ok := err == nil
+	switch {
+	case fault.UnlessExcused(err) == nil:
+	case x.Nodes.Exit(m.name).Deprived:
+		x.Test.Logf("explore: %s did not start without the nodes that it needs, and will be restarted when they are back", m.name)
+	default:
+		x.Strict.Fail(err)
+		x.stop()
+	}
 	if ok && alone { // otherwise it may have waited for another fault to end
 		x.Observe(time.Since(began))
 	}
-	if ok && x.Started != nil {
+	if ok && x.Started != nil && x.members[m.name] != nil {
 		x.startWhatRan(ctx, m, damaged)
 	}
 }
@@ -77,7 +89,8 @@ func (x *Executor) startWhatRan(ctx context.Context, m *member, damaged bool) {
 	case damaged:
 		x.excuse(excuse.DamagedNode, "", fmt.Errorf("%s: %w", m.name, err))
 		x.Test.Logf("explore: the Started function failed on %s; the trial continues, because the node's files are damaged: %v", m.name, err)
-	case active > 1 || x.begun.Load() > begun:
+	case x.Nodes.Exit(m.name).Deprived:
+	case active > 1 || x.Deprived(m.name) || x.begun.Load() > begun:
 		m.unstarted = true
 		x.excuse(excuse.StartDuringFaults, "", fmt.Errorf("%s: %w", m.name, err))
 		x.Test.Logf("explore: the Started function failed on %s during other faults, and will be retried when they have healed: %v", m.name, err)

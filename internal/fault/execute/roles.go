@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/unattended"
 )
@@ -45,12 +47,19 @@ func (x *Executor) Vacancy() error {
 }
 
 func (x *Executor) resolve(targets []faultplan.Target) []string {
-	return x.cluster.Resolve(targets, func(role string, former bool) string {
+	nodes := x.cluster.Resolve(targets, func(role string, former bool) string {
 		if former {
 			return x.holders(role).former
 		}
 		return x.holders(role).last
 	})
+	if slices.Contains(targets, faultplan.Dependencies) {
+		nodes = slices.Compact(slices.Sorted(slices.Values(append(nodes, x.dependencies()...))))
+	}
+	if slices.Contains(targets, faultplan.Client) {
+		nodes = append(nodes, fault.ClientName)
+	}
+	return nodes
 }
 
 // holders is look, but waits for the role's first holder.
@@ -67,9 +76,10 @@ func (x *Executor) look(role string) holders {
 	r := x.roles[role]
 	r.lock()
 	defer r.unlock()
-	if time.Since(r.looked) < fastPoll {
+	if time.Since(r.looked) < fastPoll || !x.own.enter(calling) {
 		return r.seen
 	}
+	defer x.own.leave(calling)
 	name, err := x.ask(r.Role)
 	r.looked = time.Now()
 	h := &r.seen

@@ -2,8 +2,6 @@ package execute
 
 import (
 	"context"
-	"maps"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -39,6 +37,7 @@ func (x *Executor) run(planned []faultplan.Step) {
 			s.across = &steps[i+1]
 		}
 	}
+	dismiss := x.supervise()
 	var wg sync.WaitGroup
 	for i := range steps {
 		wg.Go(func() {
@@ -55,6 +54,7 @@ func (x *Executor) run(planned []faultplan.Step) {
 	wg.Wait()
 	x.revive()
 	x.finishActions()
+	dismiss()
 }
 
 // awaitTrigger reports whether the trial is still undecided when a step's time has come.
@@ -84,11 +84,13 @@ func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
 // execute injects the fault of a step that has been triggered, and undoes it.
 func (x *Executor) execute(s *step) {
 	x.Clients.Refill() // the fault is to meet operations
-	if s.Args.Files == faultplan.AnyFile {
-		s.Args.Files = x.pattern(s)
-		x.journal.update(func(r *Report) { r.Steps[s.index].Args.Files = s.Args.Files })
+	if x.drawn {
+		x.aim(s)
 	}
-	nodes := slices.DeleteFunc(x.resolve(s.Nodes), func(node string) bool { return !slices.Contains(x.able[s.Kind], node) })
+	nodes := x.resolve(s.Nodes)
+	if !faultplan.OnLinks(s.Kind) {
+		nodes = slices.DeleteFunc(nodes, func(node string) bool { return !slices.Contains(x.able[s.Kind], node) })
+	}
 	ops := x.ops(s.Step, nodes, x.resolve(s.Peers))
 	if ops == nil {
 		x.Test.Logf("explore: step %d skipped, because no node matches its target: %s", s.index+1, s.Text(s.index))
@@ -101,32 +103,37 @@ func (x *Executor) execute(s *step) {
 	x.active.Add(1)
 	defer x.active.Add(-1)
 
-	switch s.Kind {
-	case fault.Action:
+	switch {
+	case s.Kind == fault.Action:
 		x.act(s, nodes)
-	case fault.Preempt:
+	case s.LosesReplies():
+		x.loseReplies(s, ops)
+	case s.Kind == fault.Reset && s.Rounds > 0:
+		defer x.Clients.Hurry()()
+		for round := 0; round < s.Rounds && !x.decided(); round++ {
+			x.injectAll(s, ops)
+		}
+	case s.Kind == fault.Preempt:
 		x.preempt(s, ops)
 	default:
 		x.injectAll(s, ops)
 	}
 }
 
-// pattern draws the files of a step from those that the nodes have had so far. Each pattern is as likely as
-// any other, however rarely it is written, unless steps have only waited for it in vain.
-func (x *Executor) pattern(s *step) (chosen string) {
-	r, sizes := rand.New(rand.NewPCG(x.Seed, uint64(2+s.index))), x.inventory().Files
-	sum := 0.0
-	for _, p := range slices.Sorted(maps.Keys(sizes)) {
-		weight := 1 / float64(1+x.FileMisses[p])
-		if faultplan.Harms(s.Kind) { // any byte is as likely to rot as any other
-			weight = float64(sizes[p])
-		}
-		sum += weight
-		if r.Float64()*sum < weight {
-			chosen = p
-		}
+// loseReplies is injectAll for the test's own connections.
+func (x *Executor) loseReplies(s *step, ops []fault.Op) {
+	entered := false
+	x.poll(x.paced(faultplan.Patience), time.Millisecond, func() bool {
+		entered = x.own.enter(losingReplies)
+		return entered
+	})
+	if !entered {
+		x.journal.miss(s.index, "skipped: a function of the test was running")
+		return
 	}
-	return chosen
+	defer x.own.leave(losingReplies)
+	defer x.Clients.Hurry()()
+	x.injectAll(s, ops)
 }
 
 // injectAll applies the ops of a step, and undoes them. Its targets are independent of each other: one may
@@ -139,6 +146,7 @@ func (x *Executor) injectAll(s *step, ops []fault.Op) {
 	for _, op := range ops {
 		wg.Go(func() {
 			until := x.expect(s.Until, slowPoll)
+			defer x.outages.begin(op)()
 			undo, ok := x.inject(s, op)
 			defer x.Clients.Refill()
 			defer undo()
@@ -148,8 +156,12 @@ func (x *Executor) injectAll(s *step, ops []fault.Op) {
 			}
 			if ok {
 				effective.Store(true)
+				began := time.Now()
 				until()
 				x.sleep(time.Duration(s.For))
+				if faultplan.TakesAway(s.Kind) {
+					x.journal.update(func(r *Report) { r.Outage = max(r.Outage, time.Since(began)) })
+				}
 				s.undo() // not later: a restart may need a goroutine that is parked across it
 			}
 		})
@@ -170,7 +182,7 @@ func (x *Executor) ops(s faultplan.Step, nodes, peers []string) (ops []fault.Op)
 	switch {
 	case len(nodes) == 0:
 	case faultplan.OnLinks(s.Kind):
-		op.Nodes, op.Peers, op.Both = nodes, peers, s.Both
+		op.Nodes, op.Peers, op.Both, op.Busy = nodes, peers, s.Both, s.LosesReplies()
 		if len(peers) > 1 || len(peers) == 1 && !slices.Equal(nodes, peers) {
 			ops = append(ops, op)
 		}

@@ -29,6 +29,11 @@ func (x *Executor) hasClients() bool {
 // cannot be injected.
 func (x *Executor) Survey(kinds []string) (s faultplan.Space, refused map[string]error) {
 	s = faultplan.Space{Cluster: x.cluster, Kinds: make(map[string][]string), Actions: slices.Sorted(maps.Keys(x.Actions)), Clients: x.hasClients()}
+	s.Groups, s.Lease = x.grouped, x.Lease
+	if x.Replies {
+		_, err := x.probe(faultplan.Step{Kind: fault.Sever, Peers: []faultplan.Target{faultplan.Client}})
+		s.Replies = err == nil
+	}
 	if s.Actions != nil {
 		s.Kinds[fault.Action] = x.Targets
 	}
@@ -93,15 +98,23 @@ func (x *Executor) probe(s faultplan.Step) (able []string, err error) {
 
 // check returns why a step's fault does not work on a node.
 func (x *Executor) check(s faultplan.Step, node string) error {
+	peers := x.Targets
 	switch {
 	case s.Kind == fault.Action && x.Actions[s.Action] == nil:
 		return fmt.Errorf("the test passes no explore.Action(%q, …) to Faults", s.Action)
 	case s.Kind == fault.Action:
 		return nil
+	case s.LosesReplies():
+		peers = []string{fault.ClientName}
+	case faultplan.OnLinks(s.Kind) && x.grouped:
+		peers = nil
+		for _, n := range x.Lenient.Nodes() {
+			peers = append(peers, n.Name)
+		}
 	case fault.Lookup(s.Kind).Layer == fault.Network && len(x.Targets) < 2:
 		return errors.New("a single node has no links")
 	}
-	return x.Lenient.Check(x.lasting, x.ops(s, []string{node}, x.Targets)[0])
+	return x.Lenient.Check(x.lasting, x.ops(s, []string{node}, peers)[0])
 }
 
 // inventory returns the file patterns and the failpoints of the targets.

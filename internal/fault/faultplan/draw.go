@@ -21,6 +21,10 @@ type Space struct {
 	Failpoints []string
 	Actions    []string // the names of the test's
 	Clients    bool     // their answers can be counted
+
+	Groups  bool          // the cluster has several, so that nodes may have Dependencies
+	Replies bool          // to the Client may be lost
+	Lease   time.Duration // that some outages have to outlast; 0: none
 }
 
 // AnyFile is the Args.Files of a drawn step that is to get the [Pattern] of one of their files when it is
@@ -53,6 +57,7 @@ func Draw(seed uint64, space Space) []Step {
 	if d.harmful != nil && d.chance(max(0.15, float64(len(d.harmful))/float64(len(d.harmful)+len(d.harmless)))) && d.damage() {
 		return d.steps
 	}
+	d.services()
 	if d.harmless != nil && d.chance(freeShare) {
 		d.episode((*drawer).free)
 		return d.steps
@@ -157,7 +162,7 @@ func (d *drawer) add(s Step) {
 		s.Nodes, s.Peers = []Target{Target(oneOf(d, d.expendable...))}, nil
 	}
 	able := d.Kinds[s.Kind]
-	if s.Kind == fault.Action {
+	if s.Kind == fault.Action || s.LosesReplies() {
 		able = d.Nodes
 	}
 	s = d.Plain(s)
@@ -174,6 +179,9 @@ func (d *drawer) add(s Step) {
 	}
 	if !OnLinks(s.Kind) {
 		s.Peers, s.Both = nil, false
+	}
+	if s.Kind == fault.Reset { // a single one rarely meets a request
+		s.Rounds, s.Until, s.For = 4+d.IntN(13), Event{}, d.ms(3, 25)
 	}
 	s.Reorder = fault.LifeOf(s.Kind).LosesPower && d.Kinds[fault.DiskReorder] != nil && d.chance(0.5)
 	if s.Args == (fault.Args{}) {

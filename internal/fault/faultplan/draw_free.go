@@ -51,7 +51,7 @@ func (d *drawer) anyStep() Step {
 	lasting := d.chance(0.6)
 	switch d.IntN(8) {
 	case 0, 1, 2:
-		if s.Nodes = d.holder(); lasting && len(d.Nodes) > 1 && takesAway(s.Kind) {
+		if s.Nodes = d.holder(); lasting && len(d.Nodes) > 1 && TakesAway(s.Kind) {
 			s.Until, lasting = d.handover(oneOf(d, 0, 1, 4, 16, 64)), false
 		}
 	case 3, 4, 5:

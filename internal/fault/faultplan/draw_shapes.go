@@ -49,10 +49,6 @@ var (
 	cutOffs = []string{fault.Sever, fault.Sever, fault.Sever, fault.Cut, fault.Pause, fault.Isolate, fault.Partition}
 )
 
-func takesAway(kind string) bool {
-	return slices.Contains(crashes, kind) || slices.Contains(cutOffs, kind) || fault.LifeOf(kind).Armed
-}
-
 func (d *drawer) crash() string { return d.kind(crashes...) }
 
 func (d *drawer) armed() string {

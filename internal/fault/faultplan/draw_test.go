@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/distkit/dist/internal/fault"
 )
@@ -37,7 +38,9 @@ func TestDrawnStepsAreValid(t *testing.T) {
 		space.Actions = []string{"compact"}
 		spaces = append(spaces, space)
 	}
-	for _, space := range spaces {
+	service := spaceOf("api-1 api-2", "", fault.Kill, fault.Pause, fault.Sever, fault.Reset)
+	service.Groups, service.Replies, service.Lease = true, true, MaxLease
+	for _, space := range append(spaces, service) {
 		drawn := make(map[string]bool)
 		for seed := range uint64(24*len(space.Kinds) + len(space.Actions)) {
 			steps := Draw(seed, space)
@@ -174,5 +177,18 @@ func TestStepsNameNodesPlainly(t *testing.T) {
 				t.Fatalf("seed %d: %v", seed, s)
 			}
 		}
+	}
+}
+
+func TestOutagesOutlastTheLease(t *testing.T) {
+	space, long := spaceOf("api-1 api-2", "", fault.Kill, fault.Pause, fault.Delay), 0
+	space.Lease = 8 * time.Second
+	for seed := range uint64(100) {
+		if slices.ContainsFunc(Draw(seed, space), func(s Step) bool { return TakesAway(s.Kind) && s.For > Duration(space.Lease) }) {
+			long++
+		}
+	}
+	if long < 35 || long > 65 {
+		t.Errorf("%d of 100 trials outlast the lease, want about half", long)
 	}
 }

@@ -33,6 +33,7 @@ type Step struct {
 	Reorder bool       `json:"reorder,omitempty"` // a power failure keeps some of what was not synced
 	Sites   []string   `json:"sites,omitempty"`   // of a preemption; nil: any
 	// Rounds repeats an action, or a preemption at each of its sites in turn. For is then the limit of its wait for Until.
+	// It also repeats a reset, For apart.
 	Rounds int `json:"rounds,omitempty"`
 
 	// The step is undone after these three, one after the other. A node that it has ended restarts then.
@@ -54,6 +55,8 @@ const (
 	// ArmedFor and ArmedAnswers limit how long a step waits for a file operation or a failpoint.
 	ArmedFor     = time.Second
 	ArmedAnswers = 100
+	// MaxLease is the limit of Space.Lease. A trial has five minutes.
+	MaxLease = 2 * time.Minute
 	// MaxRounds is the limit of Step.Rounds.
 	MaxRounds = 1000
 	// MaxTime is the limit of each time in a step.
@@ -108,6 +111,10 @@ func (s Step) Validate() error {
 		return fmt.Errorf(`%s needs the other end of its links: add "peers", such as ["all"]`, s.Kind)
 	case !OnLinks(s.Kind) && (len(s.Peers) > 0 || s.Both):
 		return fmt.Errorf(`%s is not a fault of single links: remove "peers" and "both"`, s.Kind)
+	case !OnLinks(s.Kind) && slices.ContainsFunc(s.Nodes, Target.IsOutside):
+		return fmt.Errorf("%s is not a fault of single links, so it cannot target %q or %q: name other nodes", s.Kind, Dependencies, Client)
+	case slices.Contains(s.Nodes, Client), s.LosesReplies() && (s.Kind != fault.Sever || s.Both || len(s.Peers) > 1):
+		return fmt.Errorf(`%q can only lose replies: make it the only one of the "peers" of a sever, without "both"`, Client)
 	case s.Reorder && !fault.LifeOf(s.Kind).LosesPower:
 		return fmt.Errorf(`%s is not a power failure: remove "reorder"`, s.Kind)
 	case min(s.At, s.After, s.For) < 0 || max(s.At, s.After, s.For) > MaxTime:
@@ -116,7 +123,7 @@ func (s Step) Validate() error {
 		return errors.New(`"answers" must not be negative`)
 	case (s.Kind == fault.Action) != (s.Action != ""):
 		return errors.New(`a step has the name of an "action" if and only if its "kind" is "action"`)
-	case s.Kind != fault.Preempt && (s.Sites != nil || s.Rounds != 0 && s.Kind != fault.Action || s.Across):
+	case s.Kind != fault.Preempt && (s.Sites != nil || s.Rounds != 0 && s.Kind != fault.Action && s.Kind != fault.Reset || s.Across):
 		return fmt.Errorf(`%s is not a preemption: remove "sites", "rounds" and "across"`, s.Kind)
 	case s.Sites != nil && len(s.Sites) == 0:
 		return errors.New(`"sites" is empty: name some, or remove it to allow any`)
@@ -145,6 +152,14 @@ func (s Step) Validate() error {
 	return nil
 }
 
+// LosesReplies reports whether the step acts on the test's own connections.
+func (s Step) LosesReplies() bool { return slices.Contains(s.Peers, Client) }
+
+// TakesAway reports whether steps of a kind make an outage.
+func TakesAway(kind string) bool {
+	return slices.Contains(crashes, kind) || slices.Contains(cutOffs, kind) || fault.LifeOf(kind).Armed
+}
+
 // Name returns the name of the step's action, or else its kind.
 func (s Step) Name() string { return cmp.Or(s.Action, s.Kind) }
 
@@ -163,7 +178,7 @@ func (s Step) Simpler() (steps []Step) {
 	try(unarmed != "", func(s *Step) { s.Kind, s.Args = unarmed, fault.Args{} })
 	try(s.Kind == fault.PowerOff && !s.Reorder, func(s *Step) { s.Kind = fault.Kill })
 	try(s.Reorder, func(s *Step) { s.Reorder = false })
-	try(s.Kind == fault.Action && s.Rounds > 1, func(s *Step) { s.Rounds = 0 })
+	try(s.Kind != fault.Preempt && s.Rounds > 1, func(s *Step) { s.Rounds = 0 })
 	try(s.On != Event{}, func(s *Step) { s.On = Event{} })
 	for i := range s.Nodes {
 		try(len(s.Nodes) > 1, func(s *Step) { s.Nodes = slices.Delete(slices.Clone(s.Nodes), i, i+1) })

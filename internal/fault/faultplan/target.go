@@ -21,8 +21,17 @@ import (
 // The last two also take a node's name, or a former holder.
 type Target string
 
-// All is the Target of all nodes.
+// All is the Target of all nodes that were passed to Faults.
 const All Target = "all"
+
+// These are only ends of links. Each has two words, so that it cannot be the name of a role.
+const (
+	Dependencies Target = "the dependencies" // the groups that those nodes start after or dial
+	Client       Target = "the client"       // the test's own connections
+)
+
+// IsOutside reports whether the target is one of those, which [Cluster.Resolve] leaves to its caller.
+func (t Target) IsOutside() bool { return t == Dependencies || t == Client }
 
 // A reference is a parsed Target.
 type reference struct {
@@ -36,6 +45,9 @@ var targetSyntax = sync.OnceValue(func() *regexp.Regexp {
 })
 
 func (t Target) parse() (reference, error) {
+	if t.IsOutside() {
+		return reference{name: string(t)}, nil
+	}
 	m := targetSyntax().FindStringSubmatch(string(t))
 	if m == nil || m[3] == string(All) && t != All {
 		return reference{}, fmt.Errorf(`%q is not a target: write a node's name, "all", or a role, as in "leader", "former leader", "leader+1" and "not leader"`, t)
@@ -52,7 +64,7 @@ type Cluster struct {
 
 // CheckRole refuses a name that would make targets ambiguous.
 func (c Cluster) CheckRole(name string) error {
-	if r, err := Target(name).parse(); err != nil || r.name != name || Target(name) == All {
+	if r, err := Target(name).parse(); err != nil || r.name != name || Target(name) == All || Target(name).IsOutside() {
 		return fmt.Errorf(`a role cannot be called %q: use one word, such as "leader"`, name)
 	}
 	if slices.Contains(c.Nodes, name) || slices.Contains(c.Roles, name) {
@@ -65,7 +77,7 @@ func (c Cluster) CheckRole(name string) error {
 func (c Cluster) Fits(s Step) error {
 	for _, t := range slices.Concat(s.Nodes, s.Peers) {
 		r, _ := t.parse()
-		if t != All && !slices.Contains(c.Roles, r.name) && (r.former || !slices.Contains(c.Nodes, r.name)) {
+		if t != All && !t.IsOutside() && !slices.Contains(c.Roles, r.name) && (r.former || !slices.Contains(c.Nodes, r.name)) {
 			return fmt.Errorf("the test has no node or role %q: it has %s", t, strings.Join(slices.Concat(c.Nodes, c.Roles), ", "))
 		}
 	}

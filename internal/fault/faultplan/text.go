@@ -3,7 +3,6 @@ package faultplan
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/distkit/dist/internal/fault"
@@ -75,10 +74,10 @@ var verbs = map[string]string{
 
 func (s Step) what() string {
 	verb, nodes, peers := cmp.Or(verbs[s.Kind], s.Kind), join(s.Nodes), join(s.Peers)
-	if slices.Contains(s.Peers, All) {
-		peers = "all other nodes"
-	}
+	peers = strings.Replace(peers, All.phrase(), "all other nodes", 1)
 	switch {
+	case s.LosesReplies():
+		return "lose the replies of " + nodes + " to the client"
 	case s.Kind == fault.Action:
 		return "run " + s.Action + " on " + nodes
 	case s.Kind == fault.Partition:
@@ -140,6 +139,8 @@ func (s Step) lasts() string {
 		return "until the next step ends, then " + text
 	case s.Across:
 		return "until the next step ends"
+	case s.Rounds > 0 && s.Kind == fault.Reset:
+		return fmt.Sprintf("%s, %v apart", plural.Of(s.Rounds, "time"), s.For)
 	case s.Rounds > 0:
 		return strings.TrimSpace(plural.Of(s.Rounds, "time") + " " + text)
 	}
@@ -169,7 +170,7 @@ func join(targets []Target) string {
 // phrase returns "node-2", "the former leader" or "all but the node after the leader".
 func (t Target) phrase() string {
 	r, err := t.parse()
-	if err != nil {
+	if err != nil || t.IsOutside() {
 		return string(t)
 	}
 	text := r.name

@@ -20,6 +20,8 @@ func Exit(e trial.Exit) (because *excuse.Excuse, fails bool) {
 		return excuse.DiskExit, false
 	case e.Cause == trial.Damaged:
 		return excuse.DamagedNode, false
+	case e.Deprived:
+		return excuse.Deprived, false
 	case e.Cause == trial.Finished:
 		return excuse.Finished, false
 	case e.Cause == trial.UncleanStop:

@@ -13,6 +13,7 @@ type Exit struct {
 	Start    bool // the node had not become ready, so whoever started it got an error
 	Panicked bool // it has died of a panic, a fatal error of its runtime, or a signal such as SIGSEGV
 	Expected bool // by Node.Wait or explore.ExpectExit
+	Deprived bool // it has given up while the steps kept away a node that it needs
 
 	Failure  Failure // what it means unless it is forgiven
 	Reported bool    // one of the trial's failures tells of it

@@ -31,6 +31,7 @@ type Result struct {
 	Limits     []string         // how its faults differ from real ones
 	Operations int              // of the clients of workloads and histories
 	Exposed    int              // those of them that ran during Faults
+	Outage     time.Duration    // the longest for which a step has taken a node or a link away
 	Served     bool             // clients have had a write acknowledged
 	Sometimes  map[string]bool  // whether each Sometimes or Reachable of the programs has held
 	Reached    map[string]bool  // whether each node of a workload has answered a client

@@ -314,6 +314,7 @@ func (n *Network) answer(f *flow) {
 
 // apply has the conditions of now hold for a flow. n.mu is held.
 func (n *Network) apply(f *flow) {
+	n.noteTraffic(f.from, f.box.node)
 	up, down := n.between(f.from, f.box.node)
 	f.up.set(up, n.direction(f.from, f.box.node, up))
 	if f.down != nil {

@@ -37,10 +37,19 @@ func (n *Network) direction(from, to int, c network.Condition) *direction {
 
 // direct gives a connection its directions, and returns their conditions. n.mu is held.
 func (n *Network) direct(l *link) (up, down network.Condition) {
+	n.noteTraffic(l.from, l.to)
 	up, down = n.between(l.from, l.to)
 	l.up.direction.Store(n.direction(l.from, l.to, up))
 	l.down.direction.Store(n.direction(l.to, l.from, down))
 	return up, down
+}
+
+// noteTraffic tells the meter who has dialed a node. A stranger is most likely a command of the test.
+func (n *Network) noteTraffic(from, to int) {
+	if from == foreign {
+		from = outside
+	}
+	private.Get(n).Dial(fault.Target{From: from, To: to})
 }
 
 func (d *direction) hit(effect fault.Effect, connection *fault.Counted) {

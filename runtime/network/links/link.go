@@ -193,6 +193,13 @@ func (l *link) end(hard bool) bool {
 	return true
 }
 
+// holdsReply reports whether something from the node waits at a cut.
+func (l *link) holdsReply() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.down.parked
+}
+
 // dialPatience is what a connection to a node has to come to be, when somebody
 // waits for it.
 const dialPatience = time.Second

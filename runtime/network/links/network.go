@@ -201,7 +201,7 @@ func (n *Network) Serve(node int, addr, to string) error {
 func (n *Network) connect(l *link, to netip.AddrPort) {
 	client, node := l.client, l.to
 	n.mu.Lock()
-	if n.distinguishes(node) || len(n.dialled[addrPort(client.LocalAddr())]) > 0 { // no dial may be left over
+	if n.distinguishes(node) || private.Get(n).Surveys() || len(n.dialled[addrPort(client.LocalAddr())]) > 0 { // no dial may be left over
 		n.mu.Unlock()
 		n.identifyLink(l, n.look)
 		n.mu.Lock()
@@ -418,7 +418,14 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 		return 0, net.ErrClosed
 	}
 	var links []*link
+	for _, f := range n.flows {
+		n.noteTraffic(f.from, f.box.node)
+	}
 	for l := range n.links {
+		n.noteTraffic(l.from, l.to)
+		if l.from == outside && private.Get(n).SparesIdle(fault.Target{From: l.to, To: outside}) && !l.holdsReply() {
+			continue
+		}
 		for _, p := range pairs {
 			if p == (network.Pair{From: l.from, To: l.to}) || p == (network.Pair{From: l.to, To: l.from}) {
 				n.direct(l) // for its hits

@@ -1,0 +1,132 @@
+package execute
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/fault/nodeset"
+)
+
+// aim completes a drawn step when it is triggered. Which files and links a system uses is known only once it has
+// worked for a while. The plan gets the result, so that a replay does the same.
+func (x *Executor) aim(s *step) {
+	switch kind := fault.Lookup(s.Kind); {
+	case s.Kind == fault.Action:
+	case kind.Needs&fault.NeedDisk != 0 && !faultplan.Harms(s.Kind):
+		x.aimAtFiles(s)
+	case kind.Layer == fault.Network && x.traffic != nil:
+		s.Step = x.aimAtTraffic(s.Step)
+	}
+	if s.Args.Files == faultplan.AnyFile {
+		s.Args.Files = x.pattern(s)
+	}
+	x.journal.update(func(r *Report) { r.Steps[s.index] = s.Step })
+}
+
+// aimAtFiles makes a kill of a disk fault whose nodes have never had a file.
+func (x *Executor) aimAtFiles(s *step) {
+	nodes := x.resolve(s.Nodes)
+	if x.able[fault.Kill] != nil && len(nodes) > 0 && !slices.ContainsFunc(nodes, x.hasFiles) {
+		s.Kind, s.Args, s.Reorder = fault.Kill, fault.Args{}, false
+		x.journal.leaveOut("disk faults of nodes without files, which were killed instead")
+	}
+}
+
+func (x *Executor) hasFiles(node string) bool {
+	m := x.members[node]
+	if !m.hasFiles.Load() && len(x.Lenient.Inventory(x.lasting, node).Files) > 0 {
+		m.hasFiles.Store(true)
+	}
+	return m.hasFiles.Load()
+}
+
+// pattern draws the files of a step from those that the nodes have had so far. Each pattern is as likely as
+// any other, however rarely it is written, unless steps have only waited for it in vain.
+func (x *Executor) pattern(s *step) (chosen string) {
+	r, sizes := rand.New(rand.NewPCG(x.Seed, uint64(2+s.index))), x.inventory().Files
+	sum := 0.0
+	for _, p := range slices.Sorted(maps.Keys(sizes)) {
+		weight := 1 / float64(1+x.FileMisses[p])
+		if faultplan.Harms(s.Kind) { // any byte is as likely to rot as any other
+			weight = float64(sizes[p])
+		}
+		sum += weight
+		if r.Float64()*sum < weight {
+			chosen = p
+		}
+	}
+	return chosen
+}
+
+// aimAtTraffic extends a network fault to the dependencies outside the targets, and moves it to other links of its
+// nodes if its own are unused. If all are, it stays, so that traffic which bypasses the links is still noticed.
+func (x *Executor) aimAtTraffic(s faultplan.Step) faultplan.Step {
+	all, everybody := []faultplan.Target{faultplan.All}, []faultplan.Target{faultplan.All}
+	if slices.ContainsFunc(x.dependencies(), func(node string) bool { return x.members[node] == nil }) {
+		everybody = append(everybody, faultplan.Dependencies)
+	}
+	own := s.Nodes // the end that the step is about
+	switch {
+	case !faultplan.OnLinks(s.Kind):
+		if len(everybody) > 1 { // isolations and partitions end at the targets
+			s.Kind, s.Peers, s.Both = fault.Cut, everybody, true
+		}
+		return s
+	case slices.Contains(s.Nodes, faultplan.Dependencies):
+		own = s.Peers
+	case slices.Equal(s.Peers, all):
+		s.Peers = everybody
+	case slices.Equal(s.Nodes, all) && !s.LosesReplies():
+		s.Nodes, own = everybody, s.Peers
+	}
+
+	candidates := []faultplan.Step{s}
+	if x.able[s.Kind] != nil {
+		isolation := s
+		isolation.Nodes, isolation.Peers, isolation.Both = own, everybody, true
+		candidates = append(candidates, isolation)
+	}
+	if x.Replies { // briefly, since neither answers nor roles can be awaited meanwhile
+		loss := s
+		loss.Kind, loss.Args, loss.Nodes, loss.Peers, loss.Both = fault.Sever, fault.Args{}, own, []faultplan.Target{faultplan.Client}, false
+		loss.Rounds, loss.Until, loss.For = 0, faultplan.Event{}, faultplan.Duration(100*time.Millisecond)
+		candidates = append(candidates, loss)
+	}
+	return candidates[max(slices.IndexFunc(candidates, x.meetsTraffic), 0)]
+}
+
+func (x *Executor) meetsTraffic(s faultplan.Step) bool {
+	peers := x.resolve(s.Peers)
+	return slices.ContainsFunc(x.resolve(s.Nodes), func(node string) bool {
+		return slices.ContainsFunc(peers, func(peer string) bool { return x.traffic.Carries(node, peer) })
+	})
+}
+
+// dependencies returns those of the targets, as far as they are known by now.
+func (x *Executor) dependencies() []string {
+	if !x.grouped {
+		return nil
+	}
+	return x.traffic.Dependencies(x.Targets...)
+}
+
+// noteUnusedLinks names the nodes that the targets may have reached past the links.
+func (x *Executor) noteUnusedLinks() {
+	if !x.grouped || !slices.ContainsFunc(slices.Collect(maps.Keys(x.able)), faultplan.OnLinks) {
+		return
+	}
+	var spared []string
+	used := x.dependencies()
+	for _, n := range x.Lenient.Nodes() {
+		if x.members[n.Name] == nil && !slices.Contains(used, n.Name) {
+			spared = append(spared, n.Name)
+		}
+	}
+	if spared != nil {
+		x.journal.leaveOut("the links to " + nodeset.Format(spared) + ": no target starts after them, or has dialed their Addr")
+	}
+}

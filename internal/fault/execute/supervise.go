@@ -1,0 +1,111 @@
+package execute
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+)
+
+// This file does for services what their supervisor does in production: many exit when their database is away.
+
+// lingering is how long after an outage a service may still run into it, as by a dead connection in its pool.
+const lingering = time.Second
+
+// outages are the ops that may have kept one node from another.
+type outages struct {
+	mu  sync.Mutex
+	all []*outage
+}
+
+type outage struct {
+	op    fault.Op
+	ended time.Time // zero until the op has been undone, and its node is back
+}
+
+// begin is called before an op is applied.
+func (o *outages) begin(op fault.Op) (end func()) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	one := &outage{op: op}
+	o.all = append(o.all, one)
+	return func() {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		one.ended = time.Now()
+	}
+}
+
+// between reports whether an op has come between a node and its dependency in the last d.
+func (o *outages) between(node, dependency string, d time.Duration) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.ContainsFunc(o.all, func(one *outage) bool {
+		return (one.ended.IsZero() || time.Since(one.ended) < d) && separates(one.op, node, dependency)
+	})
+}
+
+func separates(op fault.Op, node, dependency string) bool {
+	from := func(a, b string) bool { return slices.Contains(op.Nodes, a) && slices.Contains(op.Peers, b) }
+	switch layer := fault.Lookup(op.Kind).Layer; {
+	case layer == fault.Clock:
+		return false
+	case layer != fault.Network:
+		return op.Nodes[0] == dependency
+	case op.Kind == fault.Partition:
+		return slices.Contains(op.Nodes, dependency) && slices.Contains(op.Sides[0], node) != slices.Contains(op.Sides[0], dependency)
+	}
+	return from(node, dependency) || from(dependency, node)
+}
+
+// Deprived reports whether the steps keep a node from another that it needs, or have just done so. If it exits
+// now, the Executor restarts it. It is safe for concurrent use.
+func (x *Executor) Deprived(node string) bool {
+	restartable := x.members[node] != nil || slices.Contains(x.servers, node)
+	return x.supervising.Load() && restartable && x.deprivedWithin(node, x.paced(lingering))
+}
+
+func (x *Executor) deprivedWithin(node string, d time.Duration) bool {
+	return slices.ContainsFunc(x.traffic.Needs(node), func(dependency string) bool {
+		return x.outages.between(node, dependency, d) || x.Nodes.DownWithin(dependency, d)
+	})
+}
+
+// supervise restarts the nodes of any group that have exited while they were Deprived, once their dependencies
+// are back. dismiss waits until the outages no longer linger. Those that are down then have to start.
+func (x *Executor) supervise() (dismiss func()) {
+	if !x.grouped {
+		return nothing
+	}
+	x.supervising.Store(true)
+	var wg sync.WaitGroup
+	for _, n := range x.Lenient.Nodes() {
+		m := cmp.Or(x.members[n.Name], &member{name: n.Name, turn: newTurn()})
+		wg.Go(func() {
+			for ; x.supervising.Load() && x.ctx.Err() == nil; x.sleep(2 * slowPoll) {
+				if x.Nodes.Exit(m.name).Deprived && !x.deprivedWithin(m.name, 0) {
+					x.restartDeprived(m)
+				}
+			}
+			x.restartDeprived(m)
+		})
+	}
+	return func() {
+		x.poll(x.paced(5*lingering), slowPoll, func() bool {
+			return x.decided() || !slices.ContainsFunc(x.Lenient.Nodes(), func(n fault.Node) bool { return x.Deprived(n.Name) })
+		})
+		x.supervising.Store(false)
+		wg.Wait()
+	}
+}
+
+func (x *Executor) restartDeprived(m *member) {
+	m.lock()
+	defer m.unlock()
+	if (x.Nodes.Exit(m.name).Deprived || m.unstarted) && !x.decided() {
+		m.stale = true
+		x.restart(m)
+	}
+}
