@@ -94,7 +94,7 @@ var (
 	}
 	Deprived = &Excuse{
 		Name: "missing dependency", Forgives: "A node that exits, or fails to start, without a group that it needs",
-		Evidence: "A step has kept it from that group within the last second. The exit is no runtime error, fatal signal or data race. The node is restarted, and must start once the group is back.",
+		Evidence: "A step has kept it from that group within the last second, or earlier if its last words are a network error. The exit is no runtime error, fatal signal or data race. The node is restarted, and must start once the group is back.",
 		Noun:     "node", Outcome: "exited while a dependency was away",
 	}
 	StartInAction = &Excuse{

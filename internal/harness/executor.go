@@ -34,7 +34,7 @@ func (t *Trial) newExecutor(tb testing.TB, c *dist.Cluster, o FaultOptions) (*ex
 	}
 	config.Replies = slices.Contains(asked, fault.Sever) || slices.Contains(asked, fault.Reset)
 	for _, gate := range t.scope.Tally.Gates() {
-		if gate.Lease <= faultplan.MaxLease {
+		if o.Lease == 0 && gate.Lease <= faultplan.MaxLease {
 			config.Lease = max(config.Lease, gate.Lease)
 		}
 	}

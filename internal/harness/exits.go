@@ -2,7 +2,6 @@ package harness
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,8 +16,8 @@ import (
 // exits is the lease.Witness of a trial. It records every exit and every failed start, and forgives none:
 // that is up to package judge. It is safe for concurrent use.
 type exits struct {
-	known    finding.Set                            // see trial.Spec
-	deprived atomic.Pointer[func(node string) bool] // see execute.Executor.Deprived; nil before the steps
+	known    finding.Set                                             // see trial.Spec
+	deprived atomic.Pointer[func(node string, d time.Duration) bool] // see execute.Executor.Deprived; nil before the steps
 
 	mu      sync.Mutex
 	all     []*exit
@@ -30,6 +29,7 @@ type exits struct {
 
 // A process is the latest one of a node.
 type process struct {
+	spawned time.Time
 	exit    *exit   // nil while it runs
 	unbegun []*exit // see execute.Nodes
 	waiters int     // that expect its exit
@@ -44,6 +44,7 @@ type exit struct {
 	final     bool                   // it is too late to expect it
 	raced     bool                   // see lease.Ending
 	reviewed  bool
+	lack      lack
 }
 
 func newExits(known finding.Set) *exits {
@@ -63,13 +64,13 @@ func (x *exits) Spawned(node string) {
 	x.Confirm(node)
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.latest[node] = new(process)
+	x.latest[node] = &process{spawned: time.Now()}
 }
 
 // Exited implements lease.Witness.
 func (x *exits) Exited(end lease.Ending) {
 	e := newExit(end)
-	e.deprive(x.isDeprived(end.Node))
+	e.deprive(x.lackOf(end.Node))
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	p := x.process(end.Node)
@@ -90,7 +91,7 @@ func (x *exits) Restarting(ctx context.Context, node string, damaged bool) (done
 	before := x.process(node)
 	earlier := before.exit
 	return func(err error) {
-		deprived := x.isDeprived(node)
+		lack := x.lackOf(node)
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		if err == nil {
@@ -104,7 +105,7 @@ func (x *exits) Restarting(ctx context.Context, node string, damaged bool) (done
 			x.all, p.unbegun = append(x.all, e), append(p.unbegun, e)
 		}
 		e.failedToStart(err, damaged, ctx.Err())
-		e.deprive(e.Deprived || deprived)
+		e.deprive(lack)
 	}
 }
 
@@ -159,21 +160,6 @@ func (x *exits) Exit(node string) trial.Exit {
 	return trial.Exit{}
 }
 
-// isDeprived calls back into x, so x.mu is not held.
-func (x *exits) isDeprived(node string) bool {
-	deprived := x.deprived.Load()
-	return deprived != nil && (*deprived)(node)
-}
-
-// DownWithin implements execute.Nodes. A job that has finished is not missed.
-func (x *exits) DownWithin(node string, d time.Duration) bool {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return slices.ContainsFunc(x.all, func(e *exit) bool {
-		return e.Node == node && e.Moment == trial.InFaults && e.Cause != trial.Finished && (e.Down.To == 0 || finding.Now()-e.Down.To < d)
-	})
-}
-
 // Unbegun implements execute.Nodes.
 func (x *exits) Unbegun(node string) (all []trial.Exit) {
 	x.mu.Lock()
@@ -197,7 +183,7 @@ func (x *exits) Leased(cluster string) {
 }
 
 // enterFaults says that the steps run until leave is called.
-func (x *exits) enterFaults(deprived func(node string) bool) (leave func()) {
+func (x *exits) enterFaults(deprived func(node string, d time.Duration) bool) (leave func()) {
 	x.deprived.Store(&deprived)
 	x.advance(trial.InTest, trial.InFaults)
 	return func() { x.advance(trial.InFaults, trial.InTest) }

@@ -70,16 +70,6 @@ func summarize(e *supervisor.Exit) string {
 	return e.Status.String()
 }
 
-// deprive notes that the node lacked a dependency, if that can explain the exit. A service may give up by
-// panic(err), but not by a bad pointer or a data race.
-func (e *exit) deprive(lacked bool) {
-	defect := e.raced
-	if d := e.diagnosis; d != nil && blame.Of(d) == blame.Crash {
-		defect = defect || !crashlog.IsDeliberate(blame.OriginOf(d).Message)
-	}
-	e.Deprived = lacked && !defect && (e.Cause == trial.Crashed || e.Cause == trial.NotReady)
-}
-
 // explain says what the exit means unless it is forgiven.
 func (e *exit) explain(err error) {
 	f := finding.Classify(finding.Unusable, err)

@@ -54,6 +54,9 @@ func (t *Tally) Details() string {
 	if t.Untried > 0 {
 		lines += line("not tried", plural.Of(t.Untried, "combination")+` of the new choices: add those that matter to "choices", or raise "tries"`)
 	}
+	if t.operations == 0 && t.goal.For > 0 && t.verdicts[judge.Passed] > 0 {
+		lines += line("note", "without a workload or a history, only the test's own checks can show that the faults met any work")
+	}
 	for _, limit := range t.limits.names(true) {
 		lines += line("note", limit)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"io/fs"
 	"net"
 	"os"
 	"path"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/sys/nodefiles"
@@ -52,9 +54,10 @@ func (d *directory) prepareFirst(ctx context.Context, spec program.Spec) error {
 		p.Init, p.Files, p.Texts, p.Copy = nil, nil, nil, map[string]string{".": path}
 		spec.Program = &p
 	}
+	began := time.Now()
 	err = program.Prepare(ctx, e, spec)
 	if err == nil && keep != nil {
-		keep(takeSnapshot(ctx, d.node.Dir, root, spec.Program))
+		keep(takeSnapshot(ctx, d.node.Dir, root, spec.Program, began))
 	}
 	return err
 }
@@ -123,10 +126,10 @@ func mentionsOthers(text string, v config.View) bool {
 }
 
 // takeSnapshot copies a directory into root. It returns "" if a copy could behave differently, or fails.
-func takeSnapshot(ctx context.Context, dir, root string, p *config.Program) string {
+func takeSnapshot(ctx context.Context, dir, root string, p *config.Program, began time.Time) string {
 	entries, err := nodefiles.List(map[string]string{".": dir})
 	// If init has added nothing here, its work is elsewhere.
-	if err != nil || !slices.ContainsFunc(entries, func(e nodefiles.Entry) bool { return isNew(e, p) }) || !isRelocatable(entries, dir) {
+	if err != nil || !slices.ContainsFunc(entries, func(e nodefiles.Entry) bool { return isNew(e, p) }) || !isRelocatable(entries, dir, began) {
 		return ""
 	}
 	path, err := os.MkdirTemp(root, "init-")
@@ -151,22 +154,27 @@ func isNew(e nodefiles.Entry, p *config.Program) bool {
 }
 
 // isRelocatable reports whether the entries of a directory are small, and a copy of them elsewhere is as good.
-func isRelocatable(entries []nodefiles.Entry, dir string) bool {
+// A copy has no hard links, and no times but that of its making.
+func isRelocatable(entries []nodefiles.Entry, dir string, began time.Time) bool {
 	// The end of the path is the same whether or not symbolic links have been resolved.
 	place := []byte(filepath.Join(filepath.Base(filepath.Dir(dir)), filepath.Base(dir)))
 	var size int64
+	byTime := make(map[int64][]fs.FileInfo)
 	for _, e := range entries {
 		info, err := os.Lstat(e.Source)
 		if err != nil {
 			return false
 		}
 		size += info.Size()
+		modified := info.ModTime()
+		linked := slices.ContainsFunc(byTime[modified.UnixNano()], func(other fs.FileInfo) bool { return os.SameFile(info, other) })
+		byTime[modified.UnixNano()] = append(byTime[modified.UnixNano()], info)
 		switch {
 		case e.Link != "":
 			if !filepath.IsLocal(e.Link) {
 				return false
 			}
-		case size > maxSnapshotSize, info.Mode() != e.Mode:
+		case size > maxSnapshotSize, info.Mode() != e.Mode, linked, modified.Before(began.Add(-time.Second)), modified.After(time.Now()):
 			return false
 		case e.Mode.IsRegular():
 			data, err := os.ReadFile(e.Source)

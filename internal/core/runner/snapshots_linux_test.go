@@ -26,6 +26,8 @@ func TestSnapshots(t *testing.T) {
 		"plain":              {identity, nil, true},
 		"its own path":       {identity + "; pwd >where", nil, false},
 		"a link that leaves": {identity + "; ln -s /tmp out", nil, false},
+		"a hard link":        {identity + "; ln id twin", nil, false},
+		"an old file":        {identity + "; touch -t 200101010000 old", nil, false},
 		"a pipe":             {identity + "; mkfifo pipe", nil, false},
 		"a sibling":          {identity + "; : {{.Dir}}.wal", nil, false},
 		"the parent":         {identity + "; : ../shared", nil, false},

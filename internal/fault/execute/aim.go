@@ -72,7 +72,7 @@ func (x *Executor) aimAtTraffic(s faultplan.Step) faultplan.Step {
 	own := s.Nodes // the end that the step is about
 	switch {
 	case !faultplan.OnLinks(s.Kind):
-		if len(everybody) > 1 { // isolations and partitions end at the targets
+		if len(everybody) > 1 && (s.Kind == fault.Isolate || !x.meetsTraffic(faultplan.Step{Nodes: all, Peers: all})) { // isolations and partitions end at the targets
 			s.Kind, s.Peers, s.Both = fault.Cut, everybody, true
 		}
 		return s
@@ -90,7 +90,8 @@ func (x *Executor) aimAtTraffic(s faultplan.Step) faultplan.Step {
 		isolation.Nodes, isolation.Peers, isolation.Both = own, everybody, true
 		candidates = append(candidates, isolation)
 	}
-	if x.Replies { // briefly, since neither answers nor roles can be awaited meanwhile
+	// A single node may have no other links. The loss is brief, since neither answers nor roles can be awaited meanwhile.
+	if x.Replies && len(x.Targets) == 1 {
 		loss := s
 		loss.Kind, loss.Args, loss.Nodes, loss.Peers, loss.Both = fault.Sever, fault.Args{}, own, []faultplan.Target{faultplan.Client}, false
 		loss.Rounds, loss.Until, loss.For = 0, faultplan.Event{}, faultplan.Duration(100*time.Millisecond)
@@ -106,11 +107,16 @@ func (x *Executor) meetsTraffic(s faultplan.Step) bool {
 	})
 }
 
+// firstDial is how long the targets get to show a dependency, in case their connections are short.
+const firstDial = time.Second
+
 // dependencies returns those of the targets, as far as they are known by now.
 func (x *Executor) dependencies() []string {
 	if !x.grouped {
 		return nil
 	}
+	known := func() bool { return x.traffic.Dependencies(x.Targets...) != nil }
+	x.poll(x.paced(firstDial)-time.Since(x.created), slowPoll, known)
 	return x.traffic.Dependencies(x.Targets...)
 }
 

@@ -39,10 +39,10 @@ func TestAimAtTraffic(t *testing.T) {
 	}{
 		{fault.Target{From: 1, To: 0}, betweenAPIs, "cut the links from api-1 to api-2"},
 		{fault.Target{From: 2, To: 0}, betweenAPIs, "cut the links from api-1 to api-2"},
-		{fault.Target{From: 1, To: 2}, betweenAPIs, "cut the links between api-1 and all other nodes, the dependencies"},
-		{fault.Target{From: 1, To: 2}, `{"kind": "isolate", "nodes": ["api-1"]}`, "cut the links between api-1 and all other nodes, the dependencies"},
-		{fault.Target{From: 1, To: 2}, `{"kind": "cut", "nodes": ["all"], "peers": ["api-1"]}`, "cut the links from all nodes, the dependencies to api-1"},
-		{fault.Target{From: fault.Client, To: 1}, betweenAPIs, "lose the replies of api-1 to the client, for 100ms"},
+		{fault.Target{From: 1, To: 2}, betweenAPIs, "cut the links between api-1 and all other nodes or their dependencies"},
+		{fault.Target{From: 1, To: 2}, `{"kind": "isolate", "nodes": ["api-1"]}`, "cut the links between api-1 and all other nodes or their dependencies"},
+		{fault.Target{From: 1, To: 2}, `{"kind": "cut", "nodes": ["all"], "peers": ["api-1"]}`, "cut the links from all nodes or their dependencies to api-1"},
+		{fault.Target{From: fault.Client, To: 1}, betweenAPIs, "cut the links from api-1 to api-2"},
 	} {
 		faults := fault.New(fault.Cluster{
 			Nodes:  []fault.Node{{Name: "api-1", Group: "api"}, {Name: "api-2", Group: "api"}, {Name: "db-1", Group: "db"}},
@@ -55,7 +55,7 @@ func TestAimAtTraffic(t *testing.T) {
 		if err := errors.Join(err, json.Unmarshal([]byte(test.step), &s)); err != nil {
 			t.Fatal(err)
 		}
-		x.able[s.Kind] = x.Targets
+		x.able[s.Kind], x.created = x.Targets, x.created.Add(-firstDial)
 		if got := x.aimAtTraffic(s); got.String() != "at 0s: "+test.want || got.Validate() != nil {
 			t.Errorf("%s with traffic on %v: got %q (%v), want %q", test.step, test.dialed, got, got.Validate(), test.want)
 		}

@@ -18,6 +18,7 @@ import (
 // An Executor carries out the steps of one trial. Report and Calls are safe for concurrent use.
 type Executor struct {
 	Config
+	created time.Time
 	cluster faultplan.Cluster
 	members map[string]*member
 	roles   map[string]*role
@@ -47,7 +48,7 @@ type Executor struct {
 // New returns an Executor that works until ctx ends. The error says what is wrong with the name of a role.
 func New(ctx context.Context, c Config) (*Executor, error) {
 	x := &Executor{
-		Config: c, cluster: faultplan.Cluster{Nodes: c.Targets}, lasting: ctx, operator: operator{turn: newTurn()},
+		Config: c, cluster: faultplan.Cluster{Nodes: c.Targets}, lasting: ctx, created: time.Now(), operator: operator{turn: newTurn()},
 		members: make(map[string]*member), roles: make(map[string]*role), able: make(map[string][]string),
 	}
 	for _, node := range c.Targets {

@@ -90,7 +90,7 @@ func (x *Executor) startWhatRan(ctx context.Context, m *member, damaged bool) {
 		x.excuse(excuse.DamagedNode, "", fmt.Errorf("%s: %w", m.name, err))
 		x.Test.Logf("explore: the Started function failed on %s; the trial continues, because the node's files are damaged: %v", m.name, err)
 	case x.Nodes.Exit(m.name).Deprived:
-	case active > 1 || x.Deprived(m.name) || x.begun.Load() > begun:
+	case active > 1 || x.Deprived(m.name, 0) || x.begun.Load() > begun:
 		m.unstarted = true
 		x.excuse(excuse.StartDuringFaults, "", fmt.Errorf("%s: %w", m.name, err))
 		x.Test.Logf("explore: the Started function failed on %s during other faults, and will be retried when they have healed: %v", m.name, err)

@@ -79,7 +79,6 @@ func (x *Executor) look(role string) holders {
 	if time.Since(r.looked) < fastPoll || !x.own.enter(calling) {
 		return r.seen
 	}
-	defer x.own.leave(calling)
 	name, err := x.ask(r.Role)
 	r.looked = time.Now()
 	h := &r.seen
@@ -94,13 +93,14 @@ func (x *Executor) look(role string) holders {
 	return *h
 }
 
-// ask calls a role's function.
+// ask calls a role's function, and leaves x.own when that returns.
 func (x *Executor) ask(r Role) (string, error) {
 	ctx, cancel := context.WithTimeout(x.ctx, roleTimeout)
 	defer cancel()
 	var holder string
 	answered := make(chan error, 1)
 	go unattended.Do(ctx, x.nodePanicked, func(ctx context.Context) {
+		defer x.own.leave(calling)
 		answered <- x.guard("the function of role "+r.Name, func() (err error) {
 			holder, err = r.Find(ctx)
 			return err

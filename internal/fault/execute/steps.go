@@ -146,8 +146,9 @@ func (x *Executor) injectAll(s *step, ops []fault.Op) {
 	for _, op := range ops {
 		wg.Go(func() {
 			until := x.expect(s.Until, slowPoll)
-			defer x.outages.begin(op)()
+			end := x.outages.begin(op)
 			undo, ok := x.inject(s, op)
+			defer end(ok)
 			defer x.Clients.Refill()
 			defer undo()
 			last := injected.Add(1) == int64(len(ops))
@@ -159,7 +160,7 @@ func (x *Executor) injectAll(s *step, ops []fault.Op) {
 				began := time.Now()
 				until()
 				x.sleep(time.Duration(s.For))
-				if faultplan.TakesAway(s.Kind) {
+				if faultplan.TakesAway(s.Kind) && !s.LosesReplies() {
 					x.journal.update(func(r *Report) { r.Outage = max(r.Outage, time.Since(began)) })
 				}
 				s.undo() // not later: a restart may need a goroutine that is parked across it

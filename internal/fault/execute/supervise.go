@@ -26,15 +26,16 @@ type outage struct {
 }
 
 // begin is called before an op is applied.
-func (o *outages) begin(op fault.Op) (end func()) {
+func (o *outages) begin(op fault.Op) (end func(tookEffect bool)) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	one := &outage{op: op}
 	o.all = append(o.all, one)
-	return func() {
+	return func(tookEffect bool) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		one.ended = time.Now()
+		o.all = slices.DeleteFunc(o.all, func(other *outage) bool { return other == one && !tookEffect })
 	}
 }
 
@@ -47,10 +48,13 @@ func (o *outages) between(node, dependency string, d time.Duration) bool {
 	})
 }
 
+// minTimeout is the least delay that a service may take for an outage.
+const minTimeout = 100 * time.Millisecond
+
 func separates(op fault.Op, node, dependency string) bool {
 	from := func(a, b string) bool { return slices.Contains(op.Nodes, a) && slices.Contains(op.Peers, b) }
 	switch layer := fault.Lookup(op.Kind).Layer; {
-	case layer == fault.Clock:
+	case layer == fault.Clock, op.Args.Delay > 0 && op.Args.Delay < minTimeout:
 		return false
 	case layer != fault.Network:
 		return op.Nodes[0] == dependency
@@ -60,11 +64,11 @@ func separates(op fault.Op, node, dependency string) bool {
 	return from(node, dependency) || from(dependency, node)
 }
 
-// Deprived reports whether the steps keep a node from another that it needs, or have just done so. If it exits
-// now, the Executor restarts it. It is safe for concurrent use.
-func (x *Executor) Deprived(node string) bool {
+// Deprived reports whether the steps keep a node from another that it needs, or have done so just now or in
+// the last d. If it exits now, the Executor restarts it. It is safe for concurrent use.
+func (x *Executor) Deprived(node string, d time.Duration) bool {
 	restartable := x.members[node] != nil || slices.Contains(x.servers, node)
-	return x.supervising.Load() && restartable && x.deprivedWithin(node, x.paced(lingering))
+	return x.supervising.Load() && restartable && x.deprivedWithin(node, max(d, x.paced(lingering)))
 }
 
 func (x *Executor) deprivedWithin(node string, d time.Duration) bool {
@@ -94,7 +98,7 @@ func (x *Executor) supervise() (dismiss func()) {
 	}
 	return func() {
 		x.poll(x.paced(5*lingering), slowPoll, func() bool {
-			return x.decided() || !slices.ContainsFunc(x.Lenient.Nodes(), func(n fault.Node) bool { return x.Deprived(n.Name) })
+			return x.decided() || !slices.ContainsFunc(x.Lenient.Nodes(), func(n fault.Node) bool { return x.Deprived(n.Name, 0) })
 		})
 		x.supervising.Store(false)
 		wg.Wait()

@@ -51,15 +51,17 @@ func (d *drawer) expiry() {
 	if kind == "" {
 		kind = d.kind(slices.Concat(cutOffs, crashes)...)
 	}
-	nodes := d.holder()
-	if d.role == "" && d.chance(0.7) { // any node may hold the lease
-		nodes = slices.DeleteFunc(targets(d.group(string(d.center))), func(t Target) bool { return t == d.center })
+	length := Duration((d.Lease + d.Lease/10).Round(time.Millisecond)) + d.ms(300, 800)
+	if d.role == "" && kind == fault.Pause { // any node may hold the lease; after this, the center is likely to
+		rivals := slices.DeleteFunc(targets(d.group(string(d.center))), func(t Target) bool { return t == d.center })
+		if len(rivals) > 0 {
+			d.add(Step{Kind: kind, Nodes: rivals, For: length})
+			if d.Lease > MaxLease/4 { // the trial has no time for another
+				return
+			}
+		}
 	}
-	if len(nodes) == 0 {
-		nodes = d.holder()
-	}
-	length := (d.Lease + d.Lease/10).Round(time.Millisecond)
-	d.add(Step{Kind: kind, Nodes: nodes, For: Duration(length) + d.ms(300, 800)})
+	d.add(Step{Healed: true, Kind: kind, Nodes: d.holder(), For: length})
 }
 
 func targets(nodes []string) (all []Target) {

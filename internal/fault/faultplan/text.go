@@ -164,7 +164,7 @@ func join(targets []Target) string {
 	for i, t := range targets {
 		texts[i] = t.phrase()
 	}
-	return strings.Join(texts, ", ")
+	return strings.Replace(strings.Join(texts, ", "), ", "+string(Dependencies), " or their dependencies", 1)
 }
 
 // phrase returns "node-2", "the former leader" or "all but the node after the leader".
