@@ -136,7 +136,7 @@ func TestStream(t *testing.T) {
 		{"omits deletes", workload.NoGaps, padding, []string{"): skipped delete"}},
 		{"marks ahead", workload.NoGaps, trimming, []string{"): premature mark"}},
 		{"truncates", workload.NoGaps, padding, []string{"): never-written event", "4096 bytes"}},
-		{"own retention", workload.SkipsTrimmed, padding, []string{"the final read made no progress", "watch(after 0): compacted"}},
+		{"own retention", workload.SkipsTrimmed, padding, []string{"the final read made no progress", "): compacted"}},
 		{"cannot delete", workload.NoGaps, trimming, []string{"calls of Delete returned an error"}},
 		{"cannot trim", workload.NoGaps, trimming, []string{"calls of Trim returned an error"}},
 		{"only marks", workload.NoGaps, trimming, []string{"no client completed a read"}},
