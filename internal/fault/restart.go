@@ -21,11 +21,14 @@ const (
 	ExitOfItsOwn             // it has finished, or the test has seen it crash, and may have meant that
 )
 
+// Exit returns why a node is down.
+func (in *Injector) Exit(name string) Exit { return in.cluster.Exit(in.topology().index[name]) }
+
 // NeedsRestart reports whether a node is down, and should run again once the faults are over. That
 // includes one that has crashed, so that the test fails for the crash, and not after a long wait for
 // the node. One that the test has let go stays down, unless a fault may be behind that.
 func (in *Injector) NeedsRestart(name string) bool {
-	switch in.cluster.Exit(in.topology().index[name]) {
+	switch in.Exit(name) {
 	case NoExit:
 		return false
 	case ExitOfItsOwn:

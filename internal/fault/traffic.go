@@ -15,7 +15,12 @@ func (in *Injector) Nodes() []Node { return in.cluster.Nodes }
 
 // Traffic begins to follow who dials whom, which makes each new connection slower.
 func (in *Injector) Traffic() *Traffic {
-	return &Traffic{in.cluster.Nodes, in.topology().index, in.cluster.Survey()}
+	t := &Traffic{nodes: in.cluster.Nodes, index: in.topology().index}
+	if proxy, err := in.Proxy(); err == nil {
+		t.dialed = proxy.Survey()
+		proxy.Identify()
+	}
+	return t
 }
 
 // groupOf returns the indexes of a node's group, or the client alone.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -67,7 +68,7 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	}
 	if c.Op.Kind == fault.Reset {
 		n, err := net.Reset(pairs(c.Targets))
-		return fault.Result{Hits: int64(n), Detail: connections(n)}, failed(c, l.withNames(err))
+		return fault.Result{Hits: int64(n), Detail: connections(n)}, failed(c, l.lease.withNames(err))
 	}
 
 	var r fault.Result
@@ -95,7 +96,7 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	if meter != nil {
 		meter.Watch(active)
 	}
-	return r, failed(c, l.withNames(errors.Join(resetErr, err)))
+	return r, failed(c, l.lease.withNames(errors.Join(resetErr, err)))
 }
 
 // resetSevered resets the connections of severed links that are about to heal. They are still
@@ -121,7 +122,7 @@ func (l *links) Close() error {
 		return nil // then it has no faults either
 	}
 	if err := net.Set(nil); err != nil {
-		return fmt.Errorf("network faults by %v: %w", net, l.withNames(err))
+		return fmt.Errorf("network faults by %v: %w", net, l.lease.withNames(err))
 	}
 	return nil
 }
@@ -137,21 +138,33 @@ func (l Lease) Faults() (network.Faults, error) {
 	return l.Network, nil
 }
 
-// Survey is that of a fault.Cluster.
-func (l Lease) Survey() (dialed func(fault.Target) bool) {
+// Proxy is that of a fault.Cluster.
+func (l Lease) Proxy() (fault.Proxy, error) {
 	net, err := l.Faults()
 	if err != nil {
-		return nil
+		return fault.Proxy{}, err
 	}
+	between, ok := unwrap(net).(*proxies.Network)
+	switch {
+	case net.Backend() == namespaces.Backend:
+		return fault.Proxy{}, fmt.Errorf(`the network is made of %v, so no proxy sees the traffic between nodes: set faults = "links" in [network]`, net)
+	case !ok:
+		return fault.Proxy{}, errors.New(`the test cannot see the traffic between pods: set engine = "process" in [cluster]`)
+	}
+	proxy := private.Get(between)
+	proxy.Untapped = func() ([]netip.AddrPort, error) {
+		addrs, err := private.Get(between).Untapped()
+		return addrs, l.withNames(err)
+	}
+	return proxy, nil
+}
+
+// unwrap returns the backend that was chosen.
+func unwrap(net network.Faults) network.Faults {
 	if chosen, ok := net.(*backend.Network); ok {
-		net = chosen.Faults
+		return chosen.Faults
 	}
-	if _, ok := net.(*proxies.Network); !ok {
-		return nil
-	}
-	dialed = meterOf(net).Survey()
-	net.Reset(nil) // which finds out where the open connections come from
-	return dialed
+	return net
 }
 
 // byKernel reports whether the kernel makes the faults of any of these links, and not a proxy.
@@ -161,14 +174,12 @@ func byKernel(net network.Faults, targets []fault.Target) bool {
 
 // meterOf returns nil for a backend that cannot count.
 func meterOf(net network.Faults) *fault.Meter {
-	if chosen, ok := net.(*backend.Network); ok {
-		net = chosen.Faults
-	}
+	net = unwrap(net)
 	if behind, ok := net.(interface{ Front() *proxies.Network }); ok {
 		net = behind.Front()
 	}
-	if h, ok := net.(private.Holder[*fault.Meter]); ok {
-		return private.Get(h)
+	if h, ok := net.(private.Holder[fault.Proxy]); ok {
+		return private.Get(h).Meter
 	}
 	return nil
 }
@@ -189,11 +200,11 @@ var placeName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile
 
 // withNames returns an error of the network with the names of nodes in groups. The network
 // itself knows only their indexes.
-func (l *links) withNames(err error) error {
+func (l Lease) withNames(err error) error {
 	if err == nil {
 		return nil
 	}
-	nodes := l.lease.Info.Nodes
+	nodes := l.Info.Nodes
 	return &namedError{err, placeName().ReplaceAllStringFunc(err.Error(), func(name string) string {
 		if n, err := strconv.Atoi(strings.TrimPrefix(name, "node-")); err == nil && 1 <= n && n <= len(nodes) {
 			return nodes[n-1].Name

@@ -8,7 +8,6 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/runtime/network/backend"
 	proxies "github.com/distkit/dist/runtime/network/links"
 	"github.com/distkit/dist/runtime/network/namespaces"
 )
@@ -56,10 +55,8 @@ func (l Lease) probeNetwork(e fault.Entry) error {
 	if byKernel(net, e.Targets) {
 		return fault.Unavailable(namespaces.TryShaping())
 	}
-	if chosen, ok := net.(*backend.Network); ok {
-		if proxy, ok := chosen.Faults.(*proxies.Network); ok {
-			return proxies.CheckLoss(conditions(fault.Ledger{e}), func() bool { return proxy.Receives(nil) })
-		}
+	if proxy, ok := unwrap(net).(*proxies.Network); ok {
+		return proxies.CheckLoss(conditions(fault.Ledger{e}), func() bool { return proxy.Receives(nil) })
 	}
 	return nil
 }

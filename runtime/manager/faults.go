@@ -36,7 +36,7 @@ func (l *Lease) prepareFaults(info lease.Info) {
 		Allow:     l.allowFault,
 		Probe:     l.target().Probe,
 		Inventory: l.target().Inventory,
-		Survey:    l.target().Survey,
+		Proxy:     l.target().Proxy,
 		Running:   func(node int) bool { return l.Nodes[node].Running() },
 		Serves:    l.held.Calls.Serves,
 		Exit:      l.target().Exit,

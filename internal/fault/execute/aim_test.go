@@ -47,7 +47,10 @@ func TestAimAtTraffic(t *testing.T) {
 		faults := fault.New(fault.Cluster{
 			Nodes:  []fault.Node{{Name: "api-1", Group: "api"}, {Name: "api-2", Group: "api"}, {Name: "db-1", Group: "db"}},
 			Serves: func(int) bool { return true },
-			Survey: func() func(fault.Target) bool { return func(link fault.Target) bool { return link == test.dialed } },
+			Proxy: func() (fault.Proxy, error) {
+				m := new(fault.Meter)
+				return fault.Proxy{Meter: m, Identify: func() { m.Dial(test.dialed) }}, nil
+			},
 		})
 		nodes := &world{nodes: map[string]*fakeNode{"api-1": {}, "api-2": {}}}
 		x, err := New(t.Context(), Config{Targets: []string{"api-1", "api-2"}, Replies: true, Lenient: faults, Nodes: nodes})

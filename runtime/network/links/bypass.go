@@ -18,6 +18,7 @@ type bypass struct {
 	datagram bool           // from an unconnected socket
 
 	container bool // addr is a container's own
+	tapped    bool // it escapes a tap, which namespaces cannot have
 }
 
 func (b *bypass) Error() string {
@@ -28,10 +29,14 @@ func (b *bypass) Error() string {
 	if b.container {
 		return fmt.Sprintf(`%s, which is the container's own address: have nodes dial node-%d by its Addr or its name, also where they advertise an address to each other`, what, b.To+1)
 	}
-	if b.declared {
-		return fmt.Sprintf(`%s, which is what node-%d binds (ListenAddr), instead of its Addr: have nodes advertise Addr, or set faults = "namespaces" in [network]`, what, b.To+1)
+	otherwise := `, or set faults = "namespaces" in [network]`
+	if b.tapped {
+		otherwise = ""
 	}
-	return fmt.Sprintf(`%s, which is not a declared port of node-%d: add the port to ports (and to derived_ports, if the program computes it) and have nodes dial its Addr, or set faults = "namespaces" in [network]`, what, b.To+1)
+	if b.declared {
+		return fmt.Sprintf(`%s, which is what node-%d binds (ListenAddr), instead of its Addr: have nodes advertise Addr%s`, what, b.To+1, otherwise)
+	}
+	return fmt.Sprintf(`%s, which is not a declared port of node-%d: add the port to ports (and to derived_ports, if the program computes it) and have nodes dial its Addr%s`, what, b.To+1, otherwise)
 }
 
 func (b *bypass) Unwrap() error { return fault.ErrIneffective }

@@ -49,6 +49,21 @@ func (n *Network) openBypass(faulty scope) error {
 	return n.past(faulty)
 }
 
+// noteOpenEscapes calls noteEscape for the open connections.
+func (n *Network) noteOpenEscapes(t *tap) error {
+	all, err := n.finder.diag.List(uint8(tcp), sockets.Established, 0)
+	if err != nil {
+		return fmt.Errorf("see whether anything goes past the links: %w", err)
+	}
+	owner := n.ownerFunc()
+	for _, s := range all {
+		if from := owner(s.Inode); t.covers(from) && !n.isProxy(s.Remote) && n.listener(tcp, s.Local) == 0 {
+			n.noteEscape(t, from, n.peer(tcp, s, owner), s.Remote)
+		}
+	}
+	return nil
+}
+
 // peer returns who is at the other end of a socket.
 func (n *Network) peer(p protocol, s sockets.Socket, owner func(uint32) int) int {
 	if node, ok := n.nodeAt(s.Remote); ok && s.State&(sockets.Established|sockets.SynSent) != 0 {
@@ -80,8 +95,9 @@ func (n *Network) listener(p protocol, addr netip.AddrPort) uint32 {
 func (n *Network) observe(from int, c nettrace.Call) {
 	n.mu.Lock()
 	conditions, matters := n.conditions, n.observed == nil && n.distinguishes(from)
+	tap := n.tap
 	n.mu.Unlock()
-	if len(conditions) > 0 && c.Connects() { // a proxy may soon ask whose it is
+	if (len(conditions) > 0 || tap != nil) && c.Connects() { // a proxy may soon ask whose it is
 		n.finder.note(c.Socket(), from)
 	}
 	if !matters && !n.finder.commands.Load() {
@@ -93,7 +109,7 @@ func (n *Network) observe(from int, c nettrace.Call) {
 			inode := c.Socket()
 			n.noteDial(addr, inode, &dial{protocol: protocol(c.Protocol()), node: from, open: func() bool { return c.Socket() == inode }})
 		}
-		if proxy || !matters {
+		if proxy || !matters && !tap.covers(from) {
 			continue
 		}
 		p := protocol(c.Protocol())
@@ -103,6 +119,9 @@ func (n *Network) observe(from int, c nettrace.Call) {
 		to, ok := n.nodeAt(addr)
 		if !ok {
 			to = n.ownerFunc()(n.listener(p, addr))
+		}
+		if p == tcp && tap.covers(from) {
+			n.noteEscape(tap, from, to, addr)
 		}
 		datagram := p == udp && !c.Connects()
 		if affects(conditions[network.Pair{From: from, To: to}], p) || !datagram && scopeOf(conditions)(p, from, to) {

@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist/runtime/network"
 )
 
-// meter is where a Network counts hits, for the executor of faults to read.
-type meter = private.Field[*fault.Meter]
+// proxy is what only this module may use of a Network.
+type proxy = private.Field[fault.Proxy]
 
 // A direction is what all traffic from one node to another shares besides its condition.
 type direction struct {
@@ -24,7 +24,7 @@ type direction struct {
 func (n *Network) direction(from, to int, c network.Condition) *direction {
 	d := &direction{link: fault.Target{From: from, To: to}}
 	if source := min(from, to); source >= outside || source == unknown {
-		d.meter = private.Get(n)
+		d.meter = private.Get(n).Meter
 	}
 	if p := network.Pair(d.link); random(c) {
 		if d.chance = n.chances[p]; d.chance == nil || d.chance.seed != c.Seed {
@@ -42,6 +42,20 @@ func (n *Network) direct(l *link) (up, down network.Condition) {
 	l.up.direction.Store(n.direction(l.from, l.to, up))
 	l.down.direction.Store(n.direction(l.to, l.from, down))
 	return up, down
+}
+
+// identifyOpen is the Identify of a fault.Proxy.
+func (n *Network) identifyOpen() {
+	n.identifyLinks()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, f := range n.flows {
+		n.noteTraffic(f.from, f.box.node)
+	}
+	for l := range n.links {
+		n.noteTraffic(l.from, l.to)
+		n.attach(l)
+	}
 }
 
 // noteTraffic tells the meter who has dialed a node. A stranger is most likely a command of the test.

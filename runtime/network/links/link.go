@@ -22,8 +22,9 @@ type link struct {
 	shortage *shortage
 	counted  fault.Counted
 
-	identifying sync.Mutex  // also held to change from
-	unanswered  atomic.Bool // the last bytes that were passed on went to the node
+	identifying sync.Mutex                   // also held to change from
+	unanswered  atomic.Bool                  // the last bytes that were passed on went to the node
+	filter      atomic.Pointer[fault.Filter] // nil unless the link is tapped
 
 	ctx    context.Context // until the link has ended
 	cancel context.CancelFunc
@@ -292,7 +293,7 @@ func (h *half) run() {
 				p.what = reset
 			}
 		}
-		if h.pass(p) != nil || p.what != data {
+		if h.admits(p) && h.pass(p) != nil || p.what != data {
 			return
 		}
 		if n == len(buf) && n < largeRead {

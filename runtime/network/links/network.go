@@ -49,12 +49,13 @@ type Network struct {
 	dialled    map[netip.AddrPort]dials  // by front; see sender
 	observed   error                     // a bypass that the next Set reports
 	links      map[*link]bool
+	tap        *tap // nil if there is none
 	closed     bool
 	done       chan struct{} // closed, too
 
 	shortage shortage
 	owners   owners
-	meter
+	proxy
 	datagrams
 }
 
@@ -92,12 +93,13 @@ type dialFunc func(ctx context.Context, node int, network string, source netip.A
 
 func newNetwork(dial dialFunc) (*Network, error) {
 	n := &Network{
-		dial: dial, meter: private.Wrap(new(fault.Meter)), dialled: make(map[netip.AddrPort]dials),
+		dial: dial, dialled: make(map[netip.AddrPort]dials),
 		conditions: make(map[network.Pair]network.Condition), links: make(map[*link]bool),
 		behind: make(map[netip.AddrPort]int), done: make(chan struct{}),
 		fronts: make(map[netip.AddrPort]bool), advertised: make(map[netip.Addr]netip.Addr),
 		datagrams: newDatagrams(),
 	}
+	n.proxy = private.Wrap(fault.Proxy{Meter: new(fault.Meter), Identify: n.identifyOpen, Tap: n.install, Untapped: n.untapped})
 	if err := n.shortage.end(); err != nil {
 		return nil, err
 	}
@@ -201,7 +203,7 @@ func (n *Network) Serve(node int, addr, to string) error {
 func (n *Network) connect(l *link, to netip.AddrPort) {
 	client, node := l.client, l.to
 	n.mu.Lock()
-	if n.distinguishes(node) || private.Get(n).Surveys() || len(n.dialled[addrPort(client.LocalAddr())]) > 0 { // no dial may be left over
+	if n.distinguishes(node) || n.tap != nil || private.Get(n).Surveys() || len(n.dialled[addrPort(client.LocalAddr())]) > 0 { // no dial may be left over
 		n.mu.Unlock()
 		n.identifyLink(l, n.look)
 		n.mu.Lock()
@@ -210,6 +212,7 @@ func (n *Network) connect(l *link, to netip.AddrPort) {
 		l.end(true)
 	}
 	l.set(n.direct(l))
+	n.attach(l)
 	source := n.sourceFor(addrPort(client.RemoteAddr()), to)
 	n.mu.Unlock()
 	err := l.work(func(ctx context.Context) (net.Conn, error) { return n.dial(ctx, node, "tcp", source, to) })
@@ -418,11 +421,7 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 		return 0, net.ErrClosed
 	}
 	var links []*link
-	for _, f := range n.flows {
-		n.noteTraffic(f.from, f.box.node)
-	}
 	for l := range n.links {
-		n.noteTraffic(l.from, l.to)
 		if l.from == outside && private.Get(n).SparesIdle(fault.Target{From: l.to, To: outside}) && !l.holdsReply() {
 			continue
 		}

@@ -42,6 +42,8 @@ func hasLeft(interface {
 
 func (n *Network) openBypass(faulty scope) error { return n.past(faulty) }
 
+func (*Network) noteOpenEscapes(*tap) error { return nil }
+
 func (*Network) checkHidden(_ protocol, client, server netip.AddrPort) {}
 
 // Prepare readies the links for a new process of a node. There are none on this system.
