@@ -52,6 +52,9 @@ func needsOf(fn *types.Func) fault.Need {
 	if isCrashes(fn) {
 		return fault.NeedDisk
 	}
+	if exploreName(fn) == "Exchanges" {
+		return fault.NeedNetwork
+	}
 	if exploreName(fn) == "Faults" { // whatever it draws, or a saved plan has
 		return fault.NeedNetwork | fault.NeedDisk
 	}

@@ -69,7 +69,7 @@ func Ack(ctx context.Context, key string) {
 	sweep.Ack(key)
 }
 
-var errNoTime = errors.New("-timeout is about to expire: raise it, or shorten fill")
+var errNoTime = errors.New("-timeout is about to expire: raise it, or shorten the scenario")
 
 // beforeTimeout returns a context that leaves time to report, before dist begins to dump the nodes
 // of a test that -timeout is about to end.

@@ -20,5 +20,9 @@
 //	//dist:nodes=1
 //	func TestCrashes(t *testing.T) { explore.Crashes(t, dist.Require(t).Node(0), fill, verify) }
 //
-// See docs/reference/explore.md and docs/reference/crashes.md for details.
+// [Exchanges] breaks every query and call that a service makes for one request:
+//
+//	explore.Exchanges(t, c.Group("api"), placeOrder, chargedOnce)
+//
+// See docs/reference/explore.md, docs/reference/crashes.md and docs/reference/exchanges.md for details.
 package explore

@@ -15,17 +15,18 @@ import (
 	"github.com/distkit/dist/internal/harness"
 )
 
-// An Option changes what [T.Faults] does. An invalid one ends the search.
+// An Option changes what [T.Faults] or [Exchanges] does. An invalid one fails the test.
 type Option func(*options)
 
 type options struct {
-	started func(context.Context, *dist.Node) error
-	roles   []*role
-	actions map[string]action
-	only    []string
-	also    []string
-	lease   time.Duration
-	err     error
+	started     func(context.Context, *dist.Node) error
+	roles       []*role
+	actions     map[string]action
+	only        []string
+	also        []string
+	lease       time.Duration
+	allowErrors bool
+	err         error
 }
 
 // Started calls f after each restart of a node, to start the node's server again. Programs and functions
@@ -57,7 +58,7 @@ func Role(name string, f func(ctx context.Context) (*dist.Node, error)) Option {
 }
 
 // Only replaces the default kinds of fault. Kinds are named as in [dist.Fault]: "kill", "pause",
-// "cut" and so on. docs/reference/explore-faults.md lists them.
+// "cut" and so on. docs/reference/explore-faults.md lists them. For [Exchanges], it takes the ways to break an exchange.
 func Only(kinds ...string) Option {
 	return func(o *options) {
 		if o.only = append(o.only, kinds...); len(kinds) == 0 {
@@ -74,7 +75,7 @@ func Also(kinds ...string) Option {
 
 // Lease states how long the system's leases, locks or visibility timeouts last, in real time and up to two minutes.
 // About half of the trials then have an outage that is longer; otherwise few exceed three seconds. A trial with
-// workload.Lock knows the TTL of that.
+// workload.Lock knows the TTL of that. In [Exchanges], retries and held requests outlast it.
 func Lease(d time.Duration) Option {
 	return func(o *options) {
 		o.lease = max(o.lease, d)
@@ -117,6 +118,9 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 
 // check returns what is wrong with the options on any cluster.
 func (o *options) check() error {
+	if o.allowErrors {
+		return errors.New("AllowErrors is an option of Exchanges: remove it")
+	}
 	known := append(faultplan.Kinds(), fault.DiskReorder)
 	for _, kind := range slices.Concat(o.only, o.also) {
 		if !slices.Contains(known, kind) && o.actions[kind] == nil && o.err == nil {

@@ -728,6 +728,8 @@ func Describe(e *Event) string {
 		return strings.TrimPrefix(e.File+": ", ": ") + firstLine(e.Text)
 	case "anomaly":
 		return "anomaly: " + e.What + suffix(firstLine(e.Text))
+	case "exchange":
+		return firstLine(e.Text) + suffix(e.What)
 	case "stuck":
 		return firstLine(e.Text)
 	case "history":

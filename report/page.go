@@ -49,9 +49,14 @@ var (
 	uplotCSS string
 	//go:embed assets/uplot/LICENSE
 	uplotLicence string
+
+	//go:embed assets/sequence.html
+	sequenceHTML string
+	//go:embed assets/sequence.css
+	sequenceCSS string
 )
 
-var page = template.Must(template.New("page").Parse(pageHTML + storyHTML + historyHTML))
+var page = template.Must(template.New("page").Parse(pageHTML + storyHTML + historyHTML + sequenceHTML))
 
 // pageData is what there is of a run for the page's script: events as columns
 // and texts as numbers in a table, for runs of hundreds of thousands.
@@ -108,9 +113,9 @@ func Write(w io.Writer, run *Run, dir string) error {
 		return fmt.Errorf("write report: %w", err)
 	}
 	script := strings.Join([]string{modelJS, timelineJS, listJS, panelJS, mainJS}, "\n")
-	css, histories := pageCSS, historiesOf(run, a, dir)
-	if len(histories) > 0 {
-		css += historyCSS
+	css, histories, sequences := pageCSS, historiesOf(run, a, dir), sequencesOf(run, a)
+	if len(histories)+len(sequences) > 0 {
+		css += historyCSS + sequenceCSS
 	}
 	if slices.ContainsFunc(histories, func(h pageHistory) bool { return h.Chart != nil }) {
 		css += uplotCSS
@@ -124,6 +129,7 @@ func Write(w io.Writer, run *Run, dir string) error {
 		"Stories":   storiesOf(a, replay.Read(dir)),
 		"CSS":       template.CSS(css),
 		"Histories": histories,
+		"Sequences": sequences,
 		"Script":    template.JS(script),
 		"Data":      template.JS(data),
 		// Nothing but these two may run or be fetched, whatever the events say.

@@ -103,9 +103,10 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 	if anomaly >= 0 {
 		since, until = all[anomaly].At, all[anomaly].End()
 	}
+	swept := anomaly >= 0 && all[anomaly].File == "" // by explore.Exchanges, whose other runs explain nothing
 	// A workload's witness explains its verdict. The verdict's words, such as how many anomalies
 	// there are, match events only by chance.
-	if slices.ContainsFunc(own, func(i int) bool {
+	if swept || slices.ContainsFunc(own, func(i int) bool {
 		return all[i].Kind == events.History && all[i].Outcome == "invalid" && all[i].What != "history"
 	}) {
 		about.Reset()
@@ -128,6 +129,8 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 		e := &all[i]
 		step := Step{Events: []int{i}, At: e.At, Nodes: e.Node, Kind: string(e.Kind), Bad: grade(e) > fine, Text: withoutTime(Describe(e)), score: r.score(e)}
 		switch {
+		case swept && e.At < since:
+			continue
 		case e.At <= until, e.Kind == events.Stuck:
 		case e.Kind == events.Log && e.Cluster == rootEvent.Cluster && e.Node == rootEvent.Node && rootEvent.Kind == events.Exit:
 			step.At = root.At // its last lines are read when it has ended
@@ -161,6 +164,11 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 				faults = append(faults, step)
 			}
 			continue
+		case events.Exchange:
+			if e.Reason == "" {
+				continue
+			}
+			step.score, step.Bad = certain, true
 		case events.Operation:
 			if !unexplained[i] {
 				continue

@@ -114,30 +114,11 @@ func (g *custom[In, Out]) Next(turn clients.Turn) []oplog.Step {
 
 func (g *custom[In, Out]) generate(r *rand.Rand, f oplog.Func) []oplog.Step {
 	req := new(request[In, Out])
-	req.err = <-protect("Spec.Next", func() { req.in = g.spec.Next(r, f == oplog.Write) })
+	req.err = <-clients.Protect("Spec.Next", func() { req.in = g.spec.Next(r, f == oplog.Write) })
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.requests = append(g.requests, req)
 	return []oplog.Step{{Func: f, Key: oplog.Nil, Value: oplog.Value(len(g.requests) - 1)}}
-}
-
-// protect calls the test's code on a goroutine of its own. The result is an error if it does not return normally.
-func protect(name string, f func()) <-chan error {
-	result := make(chan error, 1)
-	go func() {
-		returned := false
-		defer func() {
-			if v := recover(); v != nil {
-				result <- clients.Panicked(name, v, "")
-			} else if !returned {
-				result <- fmt.Errorf("%s exited its goroutine, as t.Fatal does: it has to return", name)
-			}
-			close(result)
-		}()
-		f()
-		returned = true
-	}()
-	return result
 }
 
 func (g *custom[In, Out]) request(steps []oplog.Step) *request[In, Out] {

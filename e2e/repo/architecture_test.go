@@ -20,7 +20,7 @@ const root = "../.."
 // and from those below. See docs/reference/architecture.md.
 var layers = []struct{ name, packages string }{
 	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample"},
-	{"searches", "explore internal/harness internal/crash/sweep internal/crash/verifier"},
+	{"searches", "explore internal/harness internal/crash/sweep internal/crash/verifier internal/exchange/sweep"},
 	{"schedules and workloads", "nemesis workload"},
 	{"checkers", "history internal/clients internal/check internal/check/historyfile internal/check/isolation internal/check/simulated internal/check/jepsen internal/check/verdict"},
 	{"API", "."},
@@ -45,7 +45,7 @@ var layers = []struct{ name, packages string }{
 		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
 	{"strategies", "internal/search internal/search/corpus internal/search/shrink internal/search/simulated"},
 	{"trials as data", "internal/fault/execute internal/search/judge internal/search/trial"},
-	{"services", `config internal/fault/faultplan internal/core/teardown internal/excuse internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
+	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/excuse internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/node/protobuf internal/crashlog internal/inject/damage internal/gotest/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
 		internal/blame internal/clock internal/clock/realtime internal/clock/vdso

@@ -11,6 +11,25 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
+// Protect calls the test's code on a goroutine of its own. The result is an error if it does not return normally.
+func Protect(name string, f func()) <-chan error {
+	result := make(chan error, 1)
+	go func() {
+		returned := false
+		defer func() {
+			if v := recover(); v != nil {
+				result <- Panicked(name, v, "")
+			} else if !returned {
+				result <- fmt.Errorf("%s exited its goroutine, as t.Fatal does: it has to return", name)
+			}
+			close(result)
+		}()
+		f()
+		returned = true
+	}()
+	return result
+}
+
 // Panicked returns the error of a panic in the test's code, to the deferred function that recovers it. If such calls
 // have worked, the code has probably met a wrong answer, which a search has to keep: evidence then says so. If that
 // is "", the test is mistaken.

@@ -38,6 +38,12 @@ func LeaseOf(test string) *Lease { return leases.Inherited(scope.Named(test)) }
 // Faults returns the injector of the lease's cluster.
 func (l *Lease) Faults() *fault.Injector { return l.tenant.Faults }
 
+// Record adds an event of the test and its cluster that has begun at some earlier time.
+func (l *Lease) Record(at time.Time, e events.Event) {
+	e.At, e.Test, e.Cluster = l.r.events.Since(at), l.tenant.Test(), l.tenant.ID
+	l.r.events.Add(e)
+}
+
 // Mkdir creates a directory among the artifacts. Its name is the test's, a suffix and a number.
 func (l *Lease) Mkdir(suffix string) (string, error) {
 	if _, err := l.r.open(); err != nil {

@@ -13,7 +13,7 @@ const PROCESS = 0; // the lane of the test process
 
 // Groups of kinds, as they can be shown and hidden.
 const GROUPS = [
-  ["call", "Calls", ["call", "call.done", "stuck", "operation"]],
+  ["call", "Calls", ["call", "call.done", "stuck", "operation", "exchange"]],
   ["fault", "Faults", ["fault", "fault.done", "schedule"]],
   ["process", "Processes", ["start", "retry", "exit", "leak"]],
   ["barrier", "Barriers", ["barrier"]],
@@ -287,6 +287,7 @@ function describe(i) {
     case "dropped": return (more(i).size || "some") + " events were dropped" + (what ? ": " + what : "");
     case "operation": return what + ": " + field("in", i) + " → " + field("out", i) + " cannot be explained";
     case "history": return "the " + what + " history begins";
+    case "exchange": return text + (what ? " (" + what + ")" : "");
     case "anomaly": return "anomaly: " + what + why;
     case "said": return (more(i).file ? more(i).file + ": " : "") + text;
     case "log": case "print": case "stuck": return text;

@@ -31,6 +31,7 @@ const (
 	Operation Kind = "operation"
 	History   Kind = "history"
 	Anomaly   Kind = "anomaly"
+	Exchange  Kind = "exchange"
 	Leak      Kind = "leak"
 	Diagnose  Kind = "diagnosis"
 	Log       Kind = "log"
@@ -40,7 +41,7 @@ const (
 )
 
 // Kinds are all kinds of events.
-var Kinds = []Kind{Run, Test, Decision, Lease, Start, Retry, Exit, Call, CallDone, Barrier, Stuck, Fault, FaultDone, Schedule, Operation, History, Anomaly, Leak, Diagnose, Log, Print, Said, Dropped}
+var Kinds = []Kind{Run, Test, Decision, Lease, Start, Retry, Exit, Call, CallDone, Barrier, Stuck, Fault, FaultDone, Schedule, Operation, History, Anomaly, Exchange, Leak, Diagnose, Log, Print, Said, Dropped}
 
 // frequent are the kinds of which there may be any number: where they do not
 // fit any more, the oldest of them make room for the newest.

@@ -228,7 +228,7 @@ func (c *compiler) check(page string, b block, all []block) error {
 
 // imports reports whether an unindented file imports a package of that name.
 func imports(file, name string) bool {
-	return regexp.MustCompile(`(?m)^(` + name + ` ".*|".*[/"]` + name + `(/v\d+|[.-]go)?)"$`).MatchString(file)
+	return regexp.MustCompile(`(?m)^(` + name + ` ".*|".*[/"](go-)?` + name + `(/v\d+|[.-]go)?)"$`).MatchString(file)
 }
 
 // parse parses a block of page as any number of declarations followed by any number of statements.

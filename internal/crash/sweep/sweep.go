@@ -215,25 +215,15 @@ func fullDisk(text string) string {
 // showProgress returns when done is closed.
 func (s *sweep) showProgress(done <-chan struct{}, total int) {
 	s.t.Helper()
-	ticker, began := time.NewTicker(progressEvery), time.Now()
-	defer ticker.Stop()
-	for {
-		select {
-		case <-done:
-			return
-		case <-ticker.C:
-		}
+	began := time.Now()
+	capture.Progress(s.t, progressEvery, done, func() string {
 		s.mu.Lock()
+		defer s.mu.Unlock()
 		text := fmt.Sprintf("explore: %s: %d of %d states verified, %d failed", s.t.Name(), s.verified, total, s.groups.states)
 		if s.verified > 0 {
 			left := time.Since(began) / time.Duration(s.verified) * time.Duration(total-s.verified)
 			text += fmt.Sprintf("; about %v to go", left.Round(time.Second))
 		}
-		s.mu.Unlock()
-		if testing.Verbose() {
-			capture.Notef(s.t, "%s", text)
-		} else { // the log would appear only in the end
-			fmt.Fprintln(os.Stderr, text)
-		}
-	}
+		return text
+	})
 }

@@ -1,0 +1,94 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/exchange"
+	"github.com/distkit/dist/internal/exchange/sweep"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/gotest/capture"
+)
+
+// Exchanges checks that a service keeps an invariant, whichever exchange of a request is broken: a query, a
+// command, a call to another service, or the request itself. It works for any protocol over TCP.
+//
+// group is the service's nodes, and its databases and stubs are other nodes of the cluster. request sends one request
+// to n, and waits for its result. check is the invariant; calls has the outcome of each call of request for that id.
+// Both run in the test's process, and return errors instead of failing t. Each run has a new id of 12 lowercase
+// letters and digits that begins with a letter, so servers are never reset.
+//
+// Exchanges records a few runs without faults. Then it breaks each exchange in each of these ways, one per run:
+//
+//   - lost-reply, eof: the server acts, and the connection is reset, or closed.
+//   - lost-request: the connection is reset before the server gets the request.
+//   - kill: the server acts, and the service's node is killed and restarted.
+//   - held: the request waits while a second, concurrent call serves the same id.
+//   - outage, reply-outage: the request or the reply is lost, and the link stays down until the call returns.
+//   - late: the connection is reset, and the request arrives after the retry.
+//
+// After an error, it repeats the request with the same id, on another node if there is one, until that succeeds.
+// Then it calls check, and sends a new request to see that the node has recovered.
+//
+// It calls t.Errorf once for each symptom, with the list of exchanges and a command that replays the one at fault.
+// It also fails the test if the scenario fails without a fault, if the group dials no node, if a recorded exchange
+// does not recur, and beyond 200 exchanges.
+//
+// The options are [Lease], [AllowErrors], [Started], and [Only] with the names above. Exchanges needs Linux, but
+// neither root nor FUSE. docs/services.md has an example, and docs/reference/exchanges.md the time limits.
+func Exchanges(t testing.TB, group *dist.Cluster,
+	request func(ctx context.Context, n *dist.Node, id string) error,
+	check func(ctx context.Context, id string, calls []error) error,
+	opts ...Option,
+) {
+	t.Helper()
+	ctx, cancel := beforeTimeout(t)
+	defer cancel()
+	scenario := sweep.Scenario{Group: group, Request: request, Check: check}
+	err := configure(&scenario, opts)
+	if err == nil {
+		err = sweep.Run(ctx, t, scenario)
+	}
+	if err != nil {
+		capture.Errorf(t, "%v", finding.Classify(finding.Unusable, err).Text("explore.Exchanges: "+err.Error()))
+	}
+}
+
+// AllowErrors lets a request of [Exchanges] fail for good, as when a service refuses to repeat a payment whose outcome
+// it does not know. The request is retried once, or until the [Lease] is over, and then check decides.
+func AllowErrors() Option {
+	return func(o *options) { o.allowErrors = true }
+}
+
+// configure checks a scenario, and applies options to it.
+func configure(s *sweep.Scenario, opts []Option) error {
+	if s.Group == nil || s.Request == nil || s.Check == nil {
+		return errors.New("the group, request or check is nil")
+	}
+	var o options
+	for _, opt := range opts {
+		if opt == nil {
+			return errors.New("an option is nil")
+		}
+		opt(&o)
+	}
+	if o.roles != nil || o.actions != nil || o.also != nil {
+		return errors.New("the options Role, Action and Also are for Faults: remove them")
+	}
+	for _, name := range o.only {
+		if !slices.Contains(exchange.Ways, exchange.Way(name)) {
+			return fmt.Errorf("unknown way to break an exchange %q: use one of %v", name, exchange.Ways)
+		}
+	}
+	s.Started, s.Lease, s.AllowErrors = o.started, o.lease, o.allowErrors
+	for _, way := range exchange.Ways {
+		if o.only == nil || slices.Contains(o.only, string(way)) {
+			s.Ways = append(s.Ways, way)
+		}
+	}
+	return o.err
+}

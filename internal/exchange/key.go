@@ -1,0 +1,75 @@
+package exchange
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+)
+
+// A Key names a turn for another process, which has recordings of its own.
+type Key struct {
+	Hash       uint32 // of the server's group and the request's gist
+	Size       int    // in bytes, if the request has no gist
+	Occurrence int    // among the turns with the same Hash and Size, from 1
+}
+
+const keyFormat = "%08x.%d.%d"
+
+func (k Key) String() string { return fmt.Sprintf(keyFormat, k.Hash, k.Size, k.Occurrence) }
+
+// ParseKey reads the result of Key.String.
+func ParseKey(text string) (k Key, ok bool) {
+	_, err := fmt.Sscanf(text, keyFormat, &k.Hash, &k.Size, &k.Occurrence)
+	return k, err == nil && k.Occurrence > 0 && k.String() == text
+}
+
+// class returns the turn's key without an occurrence.
+func (t *Turn) class() Key {
+	text := gist(t.text)
+	if handle, _ := findHandle(t.text); text == "" {
+		text = handle
+	}
+	k := Key{Hash: crc32.ChecksumIEEE(fmt.Appendln(nil, t.Group, t.OfClient(), t.concernsID(), text))}
+	if text == "" {
+		k.Size = t.Size
+	}
+	return k
+}
+
+// ByPriority returns the regular turns, and then the others. So its beginning is the same in each sweep.
+func (s *Script) ByPriority() []*Turn {
+	var regular, others []*Turn
+	for _, t := range s.Turns {
+		if t.Regular {
+			regular = append(regular, t)
+		} else {
+			others = append(others, t)
+		}
+	}
+	return append(regular, others...)
+}
+
+// near returns the turns whose class is k, but for a few bytes.
+func (s *Script) near(k Key, slack int) []*Turn {
+	return slices.DeleteFunc(s.ByPriority(), func(t *Turn) bool {
+		class := t.class()
+		return class.Hash != k.Hash || abs(class.Size-k.Size) > slack
+	})
+}
+
+// Key returns that of one of the script's turns.
+func (s *Script) Key(t *Turn) Key {
+	k := t.class()
+	k.Occurrence = slices.Index(s.near(k, sizeSlack[1]), t) + 1
+	return k
+}
+
+// Find returns the turn with a key, or nil.
+func (s *Script) Find(k Key) *Turn {
+	for _, slack := range sizeSlack[1:] {
+		if turns := s.near(k, slack); len(turns) >= k.Occurrence {
+			return turns[k.Occurrence-1]
+		}
+	}
+	return nil
+}

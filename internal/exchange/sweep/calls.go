@@ -1,0 +1,131 @@
+package sweep
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/unattended"
+)
+
+// This file plays the service's client.
+
+// A call is one of a function of the test.
+type call struct {
+	node  *dist.Node // of a request
+	began time.Time
+	done  chan struct{}
+
+	// These are valid once it is done.
+	ended    time.Time
+	err      error
+	timedOut bool
+	misuse   error // the function has panicked, or has called t.Fatal
+}
+
+func (c *call) isDone() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// start calls f in the background. If f ignores the end of its context, it is abandoned.
+func (r *run) start(ctx context.Context, name string, timeout time.Duration, f func(context.Context) error) *call {
+	c := &call{began: time.Now(), done: make(chan struct{})}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	var err error
+	returned := clients.Protect(name, func() {
+		unattended.Do(ctx, r.nodePanicked, func(ctx context.Context) { err = f(ctx) })
+	})
+	go func() {
+		defer close(c.done)
+		defer cancel()
+		for expired, abandoned := ctx.Done(), (<-chan time.Time)(nil); c.ended.IsZero(); {
+			select {
+			case <-expired:
+				expired, abandoned = nil, time.After(grace)
+			case <-abandoned:
+				c.ended, c.err = time.Now(), fmt.Errorf("%s has not returned: %w", name, ctx.Err())
+			case c.misuse = <-returned:
+				c.ended, c.err = time.Now(), err
+			}
+		}
+		c.timedOut = c.ended.Sub(c.began) >= timeout
+	}()
+	return c
+}
+
+// nodePanicked is an unattended.Reporter. A retry must not hide the panic of a function that dist.Call runs.
+func (r *run) nodePanicked(err error) {
+	select {
+	case r.panics <- err:
+	default:
+	}
+}
+
+// call sends the request to a node.
+func (r *run) call(ctx context.Context, n *dist.Node, timeout time.Duration) *call {
+	c := r.start(ctx, "request", timeout, func(ctx context.Context) error { return r.s.Request(ctx, n.Try(), r.id) })
+	c.node = n
+	r.calls = append(r.calls, c)
+	return c
+}
+
+func (r *run) last() *call { return r.calls[len(r.calls)-1] }
+
+func (r *run) succeeded() bool {
+	return slices.ContainsFunc(r.calls, func(c *call) bool { return c.isDone() && c.err == nil })
+}
+
+// isOver reports whether another call would be pointless.
+func (r *run) isOver(ctx context.Context) bool {
+	return r.succeeded() || r.failure != nil || ctx.Err() != nil
+}
+
+// The pause before a retry. The first has none.
+const (
+	backoffStep = 10 * time.Millisecond
+	maxBackoff  = 100 * time.Millisecond
+)
+
+// retry repeats the last call, which has failed. The nodes take turns, unless the point is that one has recovered.
+func (r *run) retry(ctx context.Context, timeout time.Duration) {
+	await(ctx, nil, min(time.Duration(len(r.calls)-1)*backoffStep, maxBackoff))
+	n := r.s.first()
+	if r.caught != nil && (r.last().node == n || !r.calls[0].isDone()) {
+		n = r.s.second()
+	}
+	r.call(ctx, n, timeout)
+}
+
+// retryFor retries while a fault lasts. It may leave a call running.
+func (r *run) retryFor(ctx context.Context, limit time.Duration) {
+	end := time.Now().Add(limit)
+	for await(ctx, r.last().done, time.Until(end)) && !r.isOver(ctx) && time.Now().Before(end) {
+		r.retry(ctx, time.Until(end)+r.s.Lease+r.s.limits.patience)
+	}
+}
+
+// retryBeyond retries until the lease is over, and then at least once, and for an extra time. It leaves no call running.
+func (r *run) retryBeyond(ctx context.Context, extra time.Duration) {
+	expiry := time.Now().Add(r.s.Lease)
+	end := expiry.Add(extra)
+	for {
+		for _, c := range r.calls {
+			for !await(context.WithoutCancel(ctx), c.done, maxBackoff) {
+				r.revive(ctx) // the call may be waiting for a worker that has exited
+			}
+		}
+		r.revive(ctx)
+		if r.isOver(ctx) || r.last().began.After(expiry) && time.Now().After(end) {
+			return
+		}
+		r.retry(ctx, max(time.Until(end), r.s.limits.patience))
+	}
+}

@@ -1,0 +1,262 @@
+package sweep
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/exchange"
+	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/sys/load"
+)
+
+// A run is the life of one id: its calls, at most one fault, and the check. Its methods return the errors that end
+// the sweep; what the service does wrong goes into failure.
+type run struct {
+	s  *sweep
+	id string
+	target
+
+	calls     []*call
+	caught    *exchange.Exchange // nil if nothing was broken
+	notes     []note
+	restarted bool // some node was
+	recording *exchange.Recording
+	checkTook time.Duration
+
+	panics  chan error // has the first of a function on a node
+	failure error
+	lasting bool // the failure is that of the next run
+}
+
+// A note is something that has happened to a node during a run.
+type note struct {
+	at         time.Time
+	node, text string
+}
+
+func (s *sweep) newRun() *run {
+	// Its digit makes it no word for finding.Gist.
+	id := fmt.Sprintf("%c%d%010x", 'g'+rand.N(20), rand.N(10), rand.Uint64N(1<<40))
+	return &run{s: s, id: id, panics: make(chan error, 1)}
+}
+
+func (r *run) note(node, text string) { r.notes = append(r.notes, note{time.Now(), node, text}) }
+
+// fail keeps the first failure.
+func (r *run) fail(err error) { r.failure = cmp.Or(r.failure, err) }
+
+// once is a run without a fault or a retry.
+func (r *run) once(ctx context.Context, n *dist.Node) error {
+	return r.perform(ctx, nil, func() error {
+		c := r.call(ctx, n, r.s.limits.patience)
+		<-c.done
+		if c.err != nil {
+			r.fail(fmt.Errorf("the request to %s: %w", n.Name(), c.err))
+		}
+		return nil
+	})
+}
+
+// persistent is a run without a fault that allows for the aftermath of an earlier one.
+func (r *run) persistent(ctx context.Context) error {
+	return r.perform(ctx, nil, func() error {
+		r.call(ctx, r.s.first(), r.s.Lease+r.s.limits.patience)
+		return r.finish(ctx)
+	})
+}
+
+// broken is a run with the fault of its target, unless the selector picks nothing.
+func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
+	s := r.s
+	trap := s.tap.NewTrap(selector, r.way)
+	return r.perform(ctx, trap, func() error {
+		first := r.call(ctx, s.first(), r.faultLimit()+s.Lease+s.limits.patience)
+		select {
+		case <-trap.Sprung():
+		case <-first.done:
+			await(ctx, trap.Sprung(), 2*s.limits.linger)
+		}
+		r.caught = trap.Caught()
+		if r.caught == nil {
+			return r.finish(ctx)
+		}
+		if err := r.inject(ctx, trap, first); err != nil {
+			return err
+		}
+		err := r.finish(ctx)
+		if r.turn.Trails > 0 { // no call waits for the service to make up for it
+			await(ctx, nil, s.limits.hold)
+		}
+		return err
+	})
+}
+
+// faultLimit returns how long the run's fault may last.
+func (r *run) faultLimit() time.Duration {
+	switch r.way {
+	case exchange.Outage, exchange.ReplyOutage:
+		return r.s.limits.outage
+	case exchange.Held, exchange.Late:
+		return r.s.limits.hold
+	}
+	return 0
+}
+
+// inject breaks the caught exchange, and returns when all is healed and delivered.
+func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) error {
+	s := r.s
+	if r.way.LosesReply() {
+		trap.AwaitReply(ctx, s.limits.patience)
+	}
+	switch r.way {
+	case exchange.LostRequest, exchange.LostReply, exchange.EOF:
+		trap.End(r.way != exchange.EOF)
+	case exchange.Kill:
+		victim := s.memberAt(r.caught)
+		err := r.kill(ctx, victim)
+		trap.End(true)
+		if err != nil {
+			return err
+		}
+		r.restart(ctx, victim)
+	case exchange.Outage, exchange.ReplyOutage:
+		trap.SetOutage(true)
+		trap.End(true)
+		returned := first.done
+		if r.turn.Trails > 0 {
+			returned = nil
+		}
+		await(ctx, returned, r.faultLimit())
+		trap.SetOutage(false)
+		r.note(s.nameOf(r.caught.Link.To), "the link is back")
+	case exchange.Held, exchange.Late:
+		if r.way == exchange.Late {
+			trap.Abandon(ctx)
+		} else {
+			r.call(ctx, s.second(), r.faultLimit()+s.Lease+s.limits.patience)
+		}
+		r.retryFor(ctx, r.faultLimit())
+		if r.turn.Trails > 0 {
+			await(ctx, nil, s.limits.linger)
+		}
+		r.note(s.nameOf(r.caught.Link.To), "the "+string(r.way)+" request arrives")
+		trap.Deliver(ctx, s.limits.patience)
+	}
+	return nil
+}
+
+// maxExtensions is how often the retries go on because the machine is overloaded.
+const maxExtensions = 3
+
+var errOverloaded = finding.Finding{Kind: finding.Unknown}.Mark(errors.New("not checked: the request timed out on an overloaded machine"))
+
+// finish retries until a call has succeeded, or leases and timeouts have run out.
+func (r *run) finish(ctx context.Context) error {
+	s := r.s
+	limit := s.Lease + s.limits.patience
+	if s.AllowErrors && r.caught != nil {
+		r.retryBeyond(ctx, 0)
+		return nil
+	}
+	for range maxExtensions {
+		r.retryBeyond(ctx, s.limits.patience)
+		if r.isOver(ctx) {
+			return nil
+		}
+		if scope.Of(s.t).Load(limit) != load.Starved {
+			r.fail(&stuckError{r.last().err, limit})
+			return nil
+		}
+	}
+	return fmt.Errorf("%w: %v", errOverloaded, r.last().err)
+}
+
+// A stuckError says that no retry has succeeded.
+type stuckError struct {
+	last  error
+	after time.Duration
+}
+
+func (e *stuckError) Error() string {
+	return fmt.Sprintf("the request still fails %v after the fault: %v", e.after.Round(100*time.Millisecond), e.last)
+}
+
+// perform records the traffic of some calls, and then checks the invariant.
+func (r *run) perform(ctx context.Context, trap *exchange.Trap, calls func() error) error {
+	s := r.s
+	s.tap.Begin(r.id, trap)
+	err := calls()
+	for _, c := range r.calls {
+		<-c.done
+		err = cmp.Or(err, c.misuse)
+	}
+	await(ctx, nil, s.limits.linger)
+	r.recording = s.tap.End()
+	r.recording.Returned = r.last().ended
+	s.glossary.Learn(r.recording)
+	r.revive(ctx)
+	if err == nil && r.failure == nil && ctx.Err() == nil {
+		err = r.check(ctx)
+	}
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// check calls the invariant. It does so again if that could not reach the service: its client may still be
+// backing off.
+func (r *run) check(ctx context.Context) error {
+	s, began := r.s, time.Now()
+	var outcomes []error
+	for _, c := range r.calls {
+		outcomes = append(outcomes, c.err)
+	}
+	for {
+		c := r.start(ctx, "check", s.Lease+s.limits.patience, func(ctx context.Context) error { return s.Check(ctx, r.id, outcomes) })
+		<-c.done
+		r.checkTook = time.Since(began)
+		if c.misuse != nil || c.err == nil {
+			return c.misuse
+		}
+		disconnected := r.restarted || r.caught != nil && r.caught.OfClient()
+		starved := c.timedOut && scope.Of(s.t).Load(s.limits.patience) == load.Starved
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case starved && r.checkTook > maxExtensions*(s.Lease+s.limits.patience):
+			return fmt.Errorf("%w: %v", errOverloaded, c.err)
+		case starved, disconnected && r.checkTook < s.limits.patience && finding.SaysUnanswered(r.ownWords(c.err)):
+			await(ctx, nil, maxBackoff)
+		default:
+			r.fail(c.err)
+			return nil
+		}
+	}
+}
+
+// ownWords returns the text of an error, without the errors of the calls that it quotes.
+func (r *run) ownWords(err error) string {
+	text := err.Error()
+	for _, c := range r.calls {
+		if c.err != nil && !strings.HasSuffix(err.Error(), c.err.Error()) { // it may have failed in the same way
+			text = strings.ReplaceAll(text, c.err.Error(), "")
+		}
+	}
+	return text
+}
+
+// await reports whether done, which may be nil, is closed within limit.
+func await(ctx context.Context, done <-chan struct{}, limit time.Duration) bool {
+	select {
+	case <-done:
+		return true
+	case <-time.After(limit):
+	case <-ctx.Done():
+	}
+	return false
+}

@@ -1,0 +1,261 @@
+// Package sweep is what is behind explore.Exchanges: it records a request, runs it again for each exchange and
+// each way to break that, and reports the failures by symptom.
+package sweep
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/exchange"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/scope"
+)
+
+// A Scenario has the arguments of explore.Exchanges.
+type Scenario struct {
+	Group   *dist.Cluster
+	Request func(ctx context.Context, n *dist.Node, id string) error
+	Check   func(ctx context.Context, id string, calls []error) error
+
+	Started     func(context.Context, *dist.Node) error // may be nil
+	Ways        []exchange.Way
+	Lease       time.Duration
+	AllowErrors bool
+}
+
+// A sweep is one call of Exchanges.
+type sweep struct {
+	Scenario
+	t       testing.TB
+	number  int // among the calls in the test
+	began   time.Time
+	faults  *fault.Injector
+	proxy   fault.Proxy
+	tap     *exchange.Tap
+	members []*dist.Node // the running nodes of the group
+
+	script   *exchange.Script
+	latest   *exchange.Recording // of the last run without a fault
+	glossary exchange.Glossary
+	limits   limits
+
+	progress atomic.Pointer[string]
+	results
+}
+
+// A target is one way to break one turn.
+type target struct {
+	turn *exchange.Turn
+	way  exchange.Way
+}
+
+// sweeps numbers the calls of Exchanges in a test.
+var sweeps scope.Counter
+
+// Run does what explore.Exchanges describes, until ctx ends. It fails t for what it finds, and returns whatever has
+// kept it from a verdict.
+func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
+	t.Helper()
+	s := &sweep{Scenario: scenario, t: t, number: sweeps.Next(t), began: time.Now(), glossary: make(exchange.Glossary)}
+	chosen, err := selectionOf(s.number)
+	if err != nil {
+		return err
+	}
+	remove, err := s.install()
+	if err != nil {
+		return err
+	}
+	defer remove()
+	defer s.showProgress()()
+	defer scope.Of(t).Measure(minPatience).Stop()
+	if err := s.record(ctx); err != nil {
+		return err
+	}
+	targets, err := s.targets(chosen)
+	if err != nil {
+		return err
+	}
+	err = s.breakAll(ctx, targets, chosen)
+	s.report(len(targets))
+	return cmp.Or(err, s.lackOfEvidence(chosen))
+}
+
+// install taps the connections of the group.
+func (s *sweep) install() (remove func(), err error) {
+	// Hundreds of kills would bury the result. They are still among the recorded events.
+	s.faults = private.Get(s.Group).Logging(fault.Log{T: s.t, Logf: func(string, ...any) {}})
+	if s.proxy, err = s.faults.Proxy(); err != nil {
+		return nil, err
+	}
+	all := s.faults.Nodes()
+	var indexes []int
+	for _, n := range s.Group.Nodes() {
+		i := slices.IndexFunc(all, func(other fault.Node) bool { return other.Name == n.Name() })
+		indexes = append(indexes, i)
+		if all[i].Group != all[indexes[0]].Group {
+			return nil, errors.New("the cluster has several groups: pass the service's, as c.Group(name)")
+		}
+		if n.Running() {
+			s.members = append(s.members, n)
+		}
+	}
+	if s.members == nil {
+		return nil, errors.New("no node of the group is running: start them first")
+	}
+	s.tap = exchange.NewTap(all)
+	return s.proxy.Tap(fault.Tap{Nodes: indexes, Open: s.tap.Open})
+}
+
+// recordings is how many runs make the script.
+const recordings = 5
+
+// record warms the nodes up, and makes the script.
+func (s *sweep) record(ctx context.Context) (err error) {
+	s.limits = limits{patience: firstPatience, linger: minLinger}
+	warmUps := []*dist.Node{s.second(), s.first(), s.first()}
+	var recorded []*exchange.Recording
+	var slowest, slowestCheck time.Duration
+	for i, n := range append(warmUps, slices.Repeat([]*dist.Node{s.first()}, recordings)...) {
+		r := s.newRun()
+		if err := r.once(ctx, n); err != nil {
+			return err
+		}
+		if r.failure != nil {
+			return fmt.Errorf("the scenario fails without any fault, in run %d: %w", i+1, r.failure)
+		}
+		switch {
+		case i == len(warmUps)-1:
+			// A slow check may have waited for work in the background, which belongs in the recordings.
+			s.limits.linger = min(minLinger+2*r.checkTook, maxLinger)
+			slowestCheck = r.checkTook
+		case i >= len(warmUps):
+			recorded = append(recorded, r.recording)
+			slowest = max(slowest, r.calls[0].ended.Sub(r.calls[0].began))
+		}
+	}
+	if s.script, err = exchange.NewScript(recorded); err != nil {
+		return err
+	}
+	s.latest = recorded[0]
+	s.limits = limitsFor(slowest+slowestCheck, s.Lease, s.script.Linger)
+	if s.elsewhere, err = s.proxy.Untapped(); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(s.script.Turns, func(t *exchange.Turn) bool { return t.Regular && !t.OfClient() }) {
+		return fmt.Errorf("the group dials nothing through the links for this request, so there is nothing to break: "+
+			"run its database and stubs as nodes, have it dial their Addr, and wait in request for any background work%s", s.untappedLine())
+	}
+	return nil
+}
+
+// first gets each request, and second its retry.
+func (s *sweep) first() *dist.Node  { return s.members[0] }
+func (s *sweep) second() *dist.Node { return s.members[1%len(s.members)] }
+
+// targets returns what to break, in order.
+func (s *sweep) targets(chosen selection) (targets []target, err error) {
+	if chosen.isReplay() {
+		turn := s.script.Find(chosen.key)
+		if turn == nil || !turn.Allows(chosen.way) {
+			return nil, fmt.Errorf("the request no longer has the exchange that %s names: unset it to break all of these:\n%s", envExchange, s.table(nil))
+		}
+		return []target{{turn, chosen.way}}, nil
+	}
+	for _, regular := range []bool{true, false} { // so that the first failure is the same in each sweep
+		for _, way := range s.Ways {
+			for _, turn := range s.script.Turns {
+				if turn.Regular == regular && turn.Allows(way) {
+					targets = append(targets, target{turn, way})
+				}
+			}
+		}
+	}
+	return targets, nil
+}
+
+func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection) error {
+	for i, t := range targets {
+		if !chosen.all && s.hasEnough() {
+			s.stopped = fmt.Sprintf("%s=%s goes on after a failure", envExchange, everything)
+		}
+		if s.stopped != "" {
+			return nil
+		}
+		s.progress.Store(new(fmt.Sprintf("%d of %d runs, %d failed", i, len(targets), len(s.failures))))
+		if err := s.breakOne(ctx, t, chosen.isReplay()); err != nil {
+			return fmt.Errorf("at exchange %d (%s): %w", s.numberOf(t.turn), t.way, err)
+		}
+	}
+	return nil
+}
+
+// hasEnough reports whether the user would rather see a failure now than wait for another like it.
+func (s *sweep) hasEnough() bool {
+	return slices.ContainsFunc(s.failures, func(r *run) bool {
+		return time.Since(s.began)+r.last().ended.Sub(r.calls[0].began) > enough
+	})
+}
+
+// How many runs may miss a target.
+const (
+	regularTries   = 10
+	irregularTries = 3
+)
+
+// breakOne runs the scenario until it hits the target, and then makes sure that the service is as it was before.
+func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
+	tries := irregularTries
+	if insist || s.script.Requires(t.turn, t.way) {
+		tries = regularTries
+	}
+	later := []*exchange.Recording{s.latest}
+	for range tries {
+		r := s.newRun()
+		r.target = t
+		if err := r.broken(ctx, s.script.Select(t.turn, t.way, later...)); err != nil {
+			return err
+		}
+		if r.caught != nil {
+			return s.conclude(ctx, r)
+		}
+		if r.failure != nil {
+			return fmt.Errorf("the scenario fails in a run without a fault, after %d with one: %w", len(s.hit), r.failure)
+		}
+		later = append(later, r.recording)
+	}
+	s.missed = append(s.missed, t)
+	return nil
+}
+
+// conclude follows a broken run with one that is not. That refills the pools, so that the next run has the recorded
+// turns, and shows lasting damage while its cause is known.
+func (s *sweep) conclude(ctx context.Context, r *run) error {
+	s.hit = append(s.hit, r.target)
+	if r.failure != nil {
+		s.failures = append(s.failures, r)
+	}
+	next := s.newRun()
+	if err := next.persistent(ctx); err != nil {
+		return err
+	}
+	switch {
+	case next.failure == nil && len(next.calls) == 1:
+		s.latest = next.recording
+	case next.failure != nil:
+		s.stopped = "the scenario has since failed without a fault"
+		if r.failure == nil {
+			r.failure = fmt.Errorf("the next request, with a new id and no fault, fails: %w", next.failure)
+			r.lasting = true
+			s.failures = append(s.failures, r)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,40 @@
+package exchange
+
+// A Way is how an exchange is broken. Its values are those of explore.Only, and are part of replay commands and
+// of recorded events.
+type Way string
+
+// The ways.
+const (
+	LostReply   Way = "lost-reply"
+	EOF         Way = "eof"
+	LostRequest Way = "lost-request"
+	Kill        Way = "kill"
+	Held        Way = "held"
+	Late        Way = "late"
+	Outage      Way = "outage"
+	ReplyOutage Way = "reply-outage"
+)
+
+// Ways are in the order of a sweep: those that are quick and simple to explain come first.
+var Ways = []Way{LostReply, LostRequest, Kill, Held, EOF, Late, Outage, ReplyOutage}
+
+var explanations = map[Way]string{
+	LostReply:   "its reply is lost, and the connection is reset",
+	EOF:         "its reply is lost, and the connection is closed",
+	LostRequest: "its request is lost, and the connection is reset",
+	Kill:        "the node is killed before the reply arrives",
+	Held:        "its request is held while a second call serves the same id",
+	Late:        "the connection is reset, and the request arrives after the retry",
+	Outage:      "its request is lost, and the link stays down",
+	ReplyOutage: "its reply is lost, and the link stays down",
+}
+
+// Explain returns a clause about the exchange; "" for an unknown way.
+func (w Way) Explain() string { return explanations[w] }
+
+// LosesReply reports whether the request passes as usual, so that the server acts.
+func (w Way) LosesReply() bool { return w == LostReply || w == EOF || w == Kill || w == ReplyOutage }
+
+// IsOutage reports whether the link stays down, so that a client library's own retries fail too.
+func (w Way) IsOutage() bool { return w == Outage || w == ReplyOutage }
