@@ -1,10 +1,12 @@
-// Package expect lets the examples show what a failing workload finds, and still pass.
+// Package expect lets the examples show what a failing workload or sweep finds, and still pass.
 // A test of your own system needs none of this: there, an anomaly should fail the test.
 package expect
 
 import (
 	"fmt"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
@@ -15,8 +17,8 @@ func Anomaly(t testing.TB, name string, tries int, run func(testing.TB)) {
 	t.Helper()
 	c := &catcher{TB: t, want: regexp.MustCompile(`(?m)(\Aworkload: invalid \(.*?\): |^also found: (.*, )?)` + regexp.QuoteMeta(name) + `( \(|,|$)`)}
 	for try := 1; try <= tries && !t.Failed(); try++ {
-		if run(c); c.found != "" {
-			t.Logf("as expected, in try %d:\n%s", try, c.found)
+		if run(c); c.found != nil {
+			t.Logf("as expected, in try %d:\n%s", try, c.found[0])
 			return
 		}
 	}
@@ -32,14 +34,26 @@ var otherProblem = regexp.MustCompile(`(?m)^(liveness|convergence): `)
 type catcher struct {
 	testing.TB
 	want  *regexp.Regexp
-	found string
+	found []string
 }
 
 func (c *catcher) Errorf(format string, args ...any) {
 	c.Helper()
 	if text := fmt.Sprintf(format, args...); c.want.MatchString(text) && !otherProblem.MatchString(text) {
-		c.found = text
+		c.found = append(c.found, text)
 	} else {
 		c.TB.Errorf("%s", text)
+	}
+}
+
+// Failure calls run, which has to fail its testing.TB by a broken exchange, with a message that matches a regular
+// expression. It logs all such failures.
+func Failure(t testing.TB, pattern string, run func(testing.TB)) {
+	t.Helper()
+	c := &catcher{TB: t, want: regexp.MustCompile(`\Aexplore: exchange `)}
+	run(c)
+	t.Logf("found:\n%s", strings.Join(c.found, "\n"))
+	if !slices.ContainsFunc(c.found, regexp.MustCompile(pattern).MatchString) {
+		t.Errorf("no failure matches %#q", pattern)
 	}
 }
