@@ -15,6 +15,7 @@ import (
 type directory struct {
 	node        Node
 	preparedFor *config.Program // nil: it has to be emptied
+	wiped       bool            // its node has been replaced, and must not get its predecessor's snapshot
 }
 
 // prepare gives the directory what a program needs there. It never removes or overwrites what the
@@ -44,7 +45,7 @@ func (d *directory) prepare(ctx context.Context, spec program.Spec) (err error) 
 // wipe empties the directory, and prepares it. The server of a disk follows to the new directory,
 // with its hits and the names that it has seen.
 func (d *directory) wipe(ctx context.Context, spec program.Spec) error {
-	d.preparedFor = nil
+	d.preparedFor, d.wiped = nil, true
 	err := program.Prepare(ctx, d.node.Site.Engine, spec)
 	if err == nil {
 		d.preparedFor = spec.Program

@@ -85,7 +85,7 @@ func findSnapshot(owner snapshotOwner, recipe string) (path string, keep func(pa
 // as when init may talk to another node.
 func (d *directory) recipe(spec program.Spec) string {
 	p := spec.Program
-	if !d.node.Request.Disposable || !d.node.Site.Local() || len(p.Init) == 0 || len(p.After) > 0 {
+	if d.wiped || !d.node.Request.Disposable || !d.node.Site.Local() || len(p.Init) == 0 || len(p.After) > 0 {
 		return ""
 	}
 	x, err := p.Expand(spec.View)
