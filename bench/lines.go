@@ -155,6 +155,12 @@ var lines = slices.Concat([]line{
 		floor:   "the same on the machine's own disk",
 		measure: onDisk(suite.Job{Kind: suite.DiskSync, Nodes: 1, Size: 4 << 10, Calls: 50}),
 	},
+	{
+		name:    "lost_reply",
+		doc:     "a run of explore.Exchanges that loses a reply, and the run that follows it, for a request of 5 synced writes, mean",
+		floor:   "the failed request, its retry and the check, without links",
+		measure: one(suite.Job{Kind: suite.LostReply, Nodes: 2, Calls: 5}),
+	},
 	crashState("crash_state", "64 KiB", 64<<10), crashState("crash_state_4mib", "4 MiB", 4<<20),
 	{
 		name:  "crash_10x",

@@ -5,6 +5,7 @@
 package explore_test
 
 import (
+	"github.com/distkit/dist"
 	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
@@ -27,16 +28,24 @@ func init() {
 			{Name: "TestTimeout", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestVictim", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestTornAtCreation", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
+			{Name: "TestExchanges", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestExchangesReplay", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestExchangesLiveness", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestExchangesInBackground", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestExchangesWithoutEvidence", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestAgainstLive", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestStores", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
 	})
+	runtime.Func("github.com/distkit/dist/explore_test.boundURL", boundURL)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.breakAssertion", breakAssertion) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.create", create)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.fill", fill)                     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.remember", remember)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.runScript", runScript)           // undefined? run: go generate
+	dist.RegisterFunc(serveCounters)                                                    // undefined? run: go generate
+	dist.RegisterFunc(serveOrders)                                                      // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.verify", verify)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.wholeHeader", wholeHeader)       // undefined? run: go generate
 }

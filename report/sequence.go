@@ -104,6 +104,7 @@ func (s *sequence) draw(run []*Event) {
 			row.Reply.lose()
 		case way != "":
 			row.Request.lose()
+			row.Request.Lost = way != exchange.Held && way != exchange.Late // a remark says when it arrives
 		case e.Bytes > 0:
 			row.Reply = reply
 		}

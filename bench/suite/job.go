@@ -31,7 +31,7 @@ type Job struct {
 }
 
 // What processes of the test binary do. Start, Calls, Leases, Link, Stream,
-// Datagram, Talk, Flow, Cut, Heal, DiskWrite, DiskSync, CrashState, CrashSweep, Stops, Diagnose and Hold measure or hold a cluster, from inside the test;
+// Datagram, Talk, Flow, Cut, Heal, DiskWrite, DiskSync, CrashState, CrashSweep, LostReply, Stops, Diagnose and Hold measure or hold a cluster, from inside the test;
 // StartBare and ExitBare measure floors; the others are what these start.
 const (
 	Start      = "start"       // from package initialisation until all nodes have answered a call
@@ -49,6 +49,7 @@ const (
 	DiskSync   = "disk-sync"   // the same, synced after each write
 	CrashState = "crash-state" // a state of explore.Crashes, and a process that does Verify
 	CrashSweep = "crash-sweep" // all of explore.Crashes
+	LostReply  = "lost-reply"  // a run of explore.Exchanges, and the same without it
 	Verify     = "verify"      // read a store, and exit
 	Clocks     = "clocks"      // time.Now on a node with a clock fault, and on another
 	Stops      = "stops"       // the end of a lease, and of as many bare processes

@@ -119,7 +119,7 @@ func Init() {
 	runtime.Load(requirement.Plan{Package: "bench", Tests: []requirement.Test{{
 		Name:        Test,
 		Requirement: r,
-		Faults:      job.Faults != "" || slices.Contains([]string{Link, Stream, Datagram, Cut, Heal}, job.Kind),
+		Faults:      job.Faults != "" || slices.Contains([]string{Link, Stream, Datagram, Cut, Heal, LostReply}, job.Kind),
 		Disks:       slices.Contains([]string{DiskWrite, DiskSync, CrashState, CrashSweep}, job.Kind),
 	}}})
 }
@@ -165,6 +165,8 @@ func Run(t *testing.T) {
 		disks(t)
 	case CrashState, CrashSweep:
 		crashes(t)
+	case LostReply:
+		lostReplies(t)
 	case Clocks:
 		clocks(t)
 	case Cut, Heal:

@@ -15,9 +15,10 @@ func init() {
 		Config:  "distributed.toml",
 		OwnMain: true,
 		Tests: []requirement.Test{
+			{Name: "TestEveryExchange", Requirement: requirement.Requirement{Optional: true, Groups: []requirement.Group{{Name: "api", Nodes: 1, Program: "api"}, {Name: "db", Nodes: 1, Program: "db"}, {Name: "cache", Nodes: 1, Program: "cache"}}}, Faults: true},
 			{Name: "TestSurvivesSlowCache", Requirement: requirement.Requirement{Optional: true, Groups: []requirement.Group{{Name: "api", Nodes: 1, Program: "api"}, {Name: "db", Nodes: 1, Program: "db"}, {Name: "cache", Nodes: 1, Program: "cache"}}}, Faults: true},
 			{Name: "TestSurvivesDatabaseRestart", Requirement: requirement.Requirement{Optional: true, Groups: []requirement.Group{{Name: "api", Nodes: 1, Program: "api"}, {Name: "db", Nodes: 1, Program: "db"}, {Name: "cache", Nodes: 1, Program: "cache"}}}},
 		},
-		Digest: "47c211966cbc23fa",
+		Digest: "ece900e9518dff01",
 	})
 }

@@ -46,7 +46,7 @@ type Exchange struct {
 	replyHasID bool
 	prev       *Exchange // on the same connection, in the same run; may be nil
 
-	name []string // see Script.name; nil until then
+	name *name // see Script.name; nil until then
 }
 
 // A Recording is the traffic of one run.

@@ -8,8 +8,8 @@ import (
 
 // A Key names a turn for another process, which has recordings of its own.
 type Key struct {
-	Hash       uint32 // of the server's group and the request's gist
-	Size       int    // in bytes, if the request has no gist
+	Hash       uint32 // of the server's group and the request's command
+	Size       int    // in bytes, if the request has no command
 	Occurrence int    // among the turns with the same Hash and Size, from 1
 }
 
@@ -25,10 +25,7 @@ func ParseKey(text string) (k Key, ok bool) {
 
 // class returns the turn's key without an occurrence.
 func (t *Turn) class() Key {
-	text := gist(t.text)
-	if handle, _ := findHandle(t.text); text == "" {
-		text = handle
-	}
+	text := command(t.text)
 	k := Key{Hash: crc32.ChecksumIEEE(fmt.Appendln(nil, t.Group, t.OfClient(), t.concernsID(), text))}
 	if text == "" {
 		k.Size = t.Size
@@ -36,8 +33,8 @@ func (t *Turn) class() Key {
 	return k
 }
 
-// ByPriority returns the regular turns, and then the others. So its beginning is the same in each sweep.
-func (s *Script) ByPriority() []*Turn {
+// byPriority returns the regular turns, and then the others. So its beginning is the same in each sweep.
+func (s *Script) byPriority() []*Turn {
 	var regular, others []*Turn
 	for _, t := range s.Turns {
 		if t.Regular {
@@ -51,7 +48,7 @@ func (s *Script) ByPriority() []*Turn {
 
 // near returns the turns whose class is k, but for a few bytes.
 func (s *Script) near(k Key, slack int) []*Turn {
-	return slices.DeleteFunc(s.ByPriority(), func(t *Turn) bool {
+	return slices.DeleteFunc(s.byPriority(), func(t *Turn) bool {
 		class := t.class()
 		return class.Hash != k.Hash || abs(class.Size-k.Size) > slack
 	})

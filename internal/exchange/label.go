@@ -5,20 +5,21 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"unicode"
 
 	"github.com/distkit/dist/internal/text/plural"
 )
 
 // Labels end up in CI logs, and a password looks like any other word. So a label has only what is recognized as a
-// command, up to where its values begin. Nothing but labels and keys depends on these patterns.
+// command, up to where its values begin. A sweep also works if none of these patterns match.
 var patterns = sync.OnceValue(func() (p struct{ statement, line, command, handle, values, token *regexp.Regexp }) {
 	// After binary data, whose last byte may be printable by chance.
-	p.statement = regexp.MustCompile(`(?is)[\x00-\x08].?\s*((?:-- |(?:select|insert|update|delete|merge|with|call|create|alter|drop|truncate|lock|listen|notify|copy|savepoint|release|start)\s|(?:begin|commit|rollback)\b)[ -~\s]*)`)
-	p.line = regexp.MustCompile(`^((?:[A-Z]{3,9}|[a-z]{3,9}) [!-~]+)[ -~]*\r?\n`)
+	p.statement = regexp.MustCompile(`(?is)^.{0,7}?[\x00-\x08].?\s*((?:-- |(?:select|insert|update|delete|merge|with|call|create|alter|drop|truncate|lock|listen|notify|copy|savepoint|release|start)\s)[ -~\s]*|(?:begin|commit|rollback)(?:[\s;][ -~\s]*)?)(?:[^ -~]|$)`)
+	p.line = regexp.MustCompile(`^([A-Za-z]{3,9} [!-~]*<id>[!-~]*|[A-Z]{3,9} (?:/[!-~]*)?)[ -~]*\r?\n`)
 	p.command = regexp.MustCompile(`\*\d+\r\n\$\d+\r\n([A-Za-z._]+)\r\n(?:\$\d+\r\n([!-~]+)\r\n)?`)
 	p.handle = regexp.MustCompile(`(?s)\x00.{0,2}?(stmt[a-z]*_\w+)\x00`)
-	p.values = regexp.MustCompile(`(?i)['?{@]|[(,=] ?"|\$[a-z]*\$|\S=\S|(?:auth|pass(?:word|wd)?|secret|token|session|api.?key|identified)s?[:/ ]`)
-	p.token = regexp.MustCompile(`[A-Za-z0-9+-]{8,}`)
+	p.values = regexp.MustCompile(`(?i)['?{@]|(?:[(,=]|like) ?"|://|\$[a-z]*\$|\S=\S|(?:auth|pass(?:word|wd)?|secret|token|session|api.?key|identified)s?[:/ ]`)
+	p.token = regexp.MustCompile(`[\w+-]{3,}`)
 	return p
 })
 
@@ -86,17 +87,47 @@ func gist(text string) string {
 	return string(label)
 }
 
-// redact cuts a command off where values or credentials begin, and removes the words that look generated.
-func redact(command string) string {
-	p := patterns()
-	command = strings.Join(strings.Fields(command), " ")
-	if at := p.values.FindStringIndex(command); at != nil {
-		command = command[:max(at[0], at[1]-1)] + "…"
+// command returns what tells a request from those of other kinds, in any process; "" if nothing does.
+func command(text string) string {
+	if handle, _ := findHandle(text); handle != "" {
+		return handle
 	}
-	return p.token.ReplaceAllStringFunc(command, func(word string) string {
-		if len(word) >= 24 || strings.ContainsFunc(word, isDigit) {
+	return strings.Map(func(r rune) rune {
+		if isLetter(r) {
+			return r
+		}
+		return -1
+	}, gist(text))
+}
+
+// redact cuts a command off where values or credentials begin, and removes the words that look generated.
+func redact(text string) string {
+	p := patterns()
+	text = strings.Join(strings.Fields(text), " ")
+	if at := p.values.FindStringIndex(text); at != nil {
+		text = text[:max(at[0], at[1]-1)] + "…"
+	}
+	return p.token.ReplaceAllStringFunc(text, func(word string) string {
+		if looksGenerated(word) {
 			return "…"
 		}
 		return word
 	})
+}
+
+// looksGenerated reports whether a word has more digits or capitals than a name would, or is too long for one.
+func looksGenerated(word string) bool {
+	var digits, capitals, small int
+	for _, r := range word {
+		switch {
+		case isDigit(r):
+			digits++
+		case unicode.IsUpper(r):
+			capitals++
+		case unicode.IsLower(r):
+			small++
+		}
+	}
+	oneRun := digits+capitals+small == len(word)
+	return digits >= 3 || len(word) >= 8 && (oneRun && digits > 0 || small > 0 && 2*capitals >= small) || oneRun && len(word) >= 24
 }

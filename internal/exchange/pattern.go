@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -40,21 +41,21 @@ func (p pattern) resembles(model, e *Exchange) bool {
 	switch {
 	case model.hasID != e.hasID:
 		return false
-	case len(want) == 0:
-		return len(got) == 0 && off <= sizeSlack[p.slack]
-	case p.slack == 0: // in a binary protocol, the id may be the only word
-		return slices.Equal(want, got) && (len(want) > 1 || off <= sizeSlack[1])
-	case p.slack == 1:
-		return slices.Equal(want, got)
+	case len(want.words) == 0:
+		return len(got.words) == 0 && off <= sizeSlack[p.slack]
+	case want.text == got.text: // in a binary protocol, the id may be the only word
+		return p.slack > 0 || len(want.words) > 1 || off <= sizeSlack[1]
+	case p.slack < 2, p.script.names[got.text] == len(p.script.recordings), want.command() != got.command():
+		return false // it is another request
 	}
 	// A word may belong to the process or to the day, and two writes may be read as one.
 	missing := 0
-	for _, w := range want {
-		if _, ok := slices.BinarySearch(got, w); !ok {
+	for _, w := range want.words {
+		if _, ok := slices.BinarySearch(got.words, w); !ok {
 			missing++
 		}
 	}
-	return missing <= len(want)*(p.slack-2)/6
+	return missing <= len(want.words)*(p.slack-2)/6
 }
 
 func abs(n int) int { return max(n, -n) }
@@ -62,8 +63,9 @@ func abs(n int) int { return max(n, -n) }
 // A fit is a pattern, and what it matches in some recordings.
 type fit struct {
 	pattern
-	found       [][]*Exchange // by recording
-	least, most int           // of their lengths
+	found             [][]*Exchange // by recording
+	least, most       int           // of their lengths
+	shortest, longest int           // of their replies, in bytes
 }
 
 func (p pattern) in(recordings []*Recording) fit {
@@ -71,8 +73,12 @@ func (p pattern) in(recordings []*Recording) fit {
 	for _, r := range recordings {
 		var found []*Exchange
 		for _, e := range r.Exchanges {
-			if p.matches(e) {
-				found = append(found, e)
+			if !p.matches(e) {
+				continue
+			}
+			found = append(found, e)
+			if e.ReplySize > 0 {
+				f.shortest, f.longest = min(cmp.Or(f.shortest, e.ReplySize), e.ReplySize), max(f.longest, e.ReplySize)
 			}
 		}
 		f.found = append(f.found, found)
@@ -96,7 +102,7 @@ func (f fit) occurrence(e *Exchange) int {
 
 // bestFit returns the narrowest variant of p that is even, or else one that every recording has, or else p.
 func (p pattern) bestFit(recordings []*Recording) fit {
-	best, wordless := fit{}, len(p.script.name(p.model)) == 0
+	best, wordless := fit{}, len(p.script.name(p.model).words) == 0
 	for slack := range sizeSlack {
 		for _, anchored := range []bool{true, false} {
 			f := pattern{p.script, p.model, slack, anchored, p.minReply}.in(recordings)

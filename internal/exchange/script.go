@@ -3,6 +3,8 @@ package exchange
 import (
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 )
 
@@ -11,9 +13,12 @@ type Script struct {
 	Turns []*Turn // in order
 	// Linger is how long after the request has returned the last turn may come; 0 if none does.
 	Linger time.Duration
+	// Blurred says that encrypted exchanges were taken for noise, which they need not be.
+	Blurred bool
 
 	recordings []*Recording
 	vocabulary map[string]int // in how many recordings each word is
+	names      map[string]int // the same for the text of each name
 }
 
 // A Turn is an exchange that is worth breaking.
@@ -21,38 +26,26 @@ type Turn struct {
 	*Exchange // as first recorded
 	// Regular says that every recording has it, so a sweep is not complete without it.
 	Regular bool
-	// Trails is how long after the request has returned it has come, at most.
+	// Trails is how long after the request has returned it has ended, at most.
 	Trails time.Duration
 
 	minReply int // see pattern
 	reply    expectation
 }
 
-// maxRepeats is how many occurrences of a poll become turns.
-const maxRepeats = 3
-
 // NewScript finds the turns in some recordings of one request. It fails beyond MaxTurns and MaxExchanges.
 func NewScript(recordings []*Recording) (*Script, error) {
-	s := &Script{recordings: recordings, vocabulary: make(map[string]int)}
-	for _, r := range recordings {
-		if r.Overflow {
-			return nil, fmt.Errorf("one run has more than %d exchanges: sweep a shorter request, or poll less often", MaxExchanges)
-		}
-		seen := make(map[string]bool)
-		for _, e := range r.Exchanges {
-			for _, w := range e.words() {
-				if !seen[w] {
-					seen[w] = true
-					s.vocabulary[w]++
-				}
-			}
-		}
+	if slices.ContainsFunc(recordings, func(r *Recording) bool { return r.Overflow }) {
+		return nil, fmt.Errorf("one run has more than %d exchanges: sweep a shorter request, or poll less often", MaxExchanges)
 	}
+	s := &Script{recordings: recordings}
+	s.vocabulary = s.census((*Exchange).words)
+	s.names = s.census(func(e *Exchange) []string { return []string{s.name(e).text} })
 	if err := s.findTurns(); err != nil {
 		return nil, err
 	}
 	for _, t := range s.Turns {
-		if t.Trails > 0 && t.Regular && !s.isControl(t.Exchange) {
+		if t.Trails > 0 && (t.encrypted || !s.isControl(t.Exchange)) {
 			s.Linger = max(s.Linger, t.Trails*3/2+minSilence)
 		}
 	}
@@ -65,112 +58,41 @@ func NewScript(recordings []*Recording) (*Script, error) {
 	return s, s.findTurns()
 }
 
-// name returns those words of a request that most recordings have.
-func (s *Script) name(e *Exchange) []string {
+// census returns in how many recordings each of some texts is.
+func (s *Script) census(texts func(*Exchange) []string) map[string]int {
+	counts := make(map[string]int)
+	for _, r := range s.recordings {
+		seen := make(map[string]bool)
+		for _, e := range r.Exchanges {
+			for _, text := range texts(e) {
+				seen[text] = true
+			}
+		}
+		for text := range seen {
+			counts[text]++
+		}
+	}
+	return counts
+}
+
+// A name is what stays the same about a request.
+type name struct {
+	words   []string // those that most recordings have
+	text    string   // all of them
+	command func() string
+}
+
+func (s *Script) name(e *Exchange) *name {
 	if e.name == nil {
-		e.name = slices.DeleteFunc(e.words(), func(w string) bool { return w != idMark && 2*s.vocabulary[w] <= len(s.recordings) })
+		words := slices.DeleteFunc(e.words(), func(w string) bool { return w != idMark && 2*s.vocabulary[w] <= len(s.recordings) })
+		e.name = &name{words, strings.Join(words, " "), sync.OnceValue(func() string { return command(e.text) })}
 	}
 	return e.name
 }
 
 // isControl reports whether e may be a mere ping or acknowledgment.
 func (s *Script) isControl(e *Exchange) bool {
-	return len(s.name(e)) == 0 && e.Size <= maxControl && !e.replyHasID
-}
-
-func (s *Script) findTurns() error {
-	s.Turns = nil
-	settled := make(map[*Exchange]bool)
-	for _, r := range s.recordings {
-		for _, e := range r.Exchanges {
-			if settled[e] {
-				continue
-			}
-			if t := s.turnOf(e, settled); t != nil {
-				s.Turns = append(s.Turns, t)
-			}
-			if len(s.Turns) > MaxTurns {
-				return fmt.Errorf("the request has more than %d exchanges: sweep a part of it", MaxTurns)
-			}
-		}
-	}
-	return nil
-}
-
-// turnOf returns nil if e is noise. It adds the counterparts of e to settled.
-func (s *Script) turnOf(e *Exchange, settled map[*Exchange]bool) *Turn {
-	t := &Turn{Exchange: e, minReply: s.tellingReply(e)}
-	f := pattern{script: s, model: e, minReply: t.minReply}.bestFit(s.recordings)
-	n := f.occurrence(e)
-	if !f.even() && n >= maxRepeats {
-		for _, other := range slices.Concat(f.found...) {
-			settled[other] = settled[other] || s.repeats(e, other)
-		}
-		return nil
-	}
-	var counterparts []*Exchange
-	for i, found := range f.found {
-		if n < len(found) {
-			counterparts = append(counterparts, found[n])
-			t.Trails = max(t.Trails, found[n].At.Sub(s.recordings[i].Returned))
-			// A loose match must not hide an exchange that has a pattern of its own.
-			settled[found[n]] = settled[found[n]] || f.even() || s.repeats(e, found[n])
-		}
-	}
-	t.Regular = f.even() || n == 0 && f.least > 0 && e.concernsID()
-	t.reply = s.expect(t, counterparts)
-	noise := s.isControl(e) && t.minReply <= 1 || t.Trails > 0 || len(counterparts) == 1 && !e.encrypted
-	if noise && !t.Regular && !e.concernsID() || e.Pushed && e.OfClient() {
-		return nil
-	}
-	return t
-}
-
-// repeats reports whether other is the same as e in all that can be seen.
-func (s *Script) repeats(e, other *Exchange) bool {
-	p := pattern{script: s, slack: 1}
-	return p.resembles(e, other) && p.resembles(e.prev, other.prev) && e.replyHasID == other.replyHasID && abs(e.ReplySize-other.ReplySize) <= sizeSlack[1]
-}
-
-// tellingReply returns the minReply of a pattern for e.
-func (s *Script) tellingReply(e *Exchange) int {
-	if e.fetches() || e.Pushed {
-		return 1
-	}
-	p := pattern{script: s, model: e}
-	if e.hasID || p.bestFit(s.recordings).even() {
-		return 0
-	}
-	idle := e.ReplySize
-	for _, other := range slices.Concat(p.in(s.recordings).found...) {
-		if other.ReplySize > 0 {
-			idle = min(idle, other.ReplySize)
-		}
-	}
-	if idle == e.ReplySize {
-		return 0
-	}
-	return (idle + e.ReplySize + 1) / 2
-}
-
-// expect says what the reply of a turn is like.
-func (s *Script) expect(t *Turn, counterparts []*Exchange) expectation {
-	want := expectation{size: t.ReplySize}
-	var latency time.Duration
-	for _, e := range counterparts {
-		want.size, latency = min(want.size, e.ReplySize), max(latency, e.Latency)
-	}
-	want.certain = want.size > 0 && t.Regular && t.minReply == 0 && !s.isControl(t.Exchange)
-	// An HTTP/2 server may answer with a ping, and its real reply then follows the acknowledgment of that.
-	for _, r := range s.recordings {
-		for _, e := range r.Exchanges {
-			if e.sameRoute(t.Exchange) && !e.Pushed && (e.encrypted || s.isControl(e)) {
-				want.size, latency = 0, max(latency, e.Latency)
-			}
-		}
-	}
-	want.silence = min(latency*3/2+minSilence, maxSilence)
-	return want
+	return len(s.name(e).words) == 0 && e.Size <= maxControl && !e.replyHasID
 }
 
 // Allows reports whether a way applies to the turn, and differs there from the other ways.
@@ -184,9 +106,16 @@ func (t *Turn) Allows(w Way) bool {
 	return !t.Pushed
 }
 
-// Requires reports whether every run has the chance to break the turn in a way.
-func (s *Script) Requires(t *Turn, w Way) bool {
-	return t.Regular && !s.isControl(t.Exchange) && (w.LosesReply() || t.minReply == 0)
+// Vanished reports whether some runs that have missed a turn should have had it. That is not so for a poll or a
+// ping that the recordings had equally often by chance.
+func (s *Script) Vanished(t *Turn, w Way, missed []*Recording) bool {
+	steady := t.concernsID() || pattern{script: s, model: t.Exchange, slack: 1}.in(missed).even()
+	return t.Regular && steady && (w.LosesReply() || t.minReply == 0) && !s.isControl(t.Exchange)
+}
+
+// Dials reports whether the request makes a node talk to another.
+func (s *Script) Dials() bool {
+	return slices.ContainsFunc(s.Turns, func(t *Turn) bool { return !t.OfClient() && (t.Regular || t.concernsID()) })
 }
 
 // Select returns a selector for a turn. It also fits some later recordings without faults, since traffic drifts:

@@ -27,6 +27,7 @@ type Trap struct {
 	stream     *stream
 	holding    bool
 	withheld   []byte
+	finished   bool // the dialer has closed its half after those bytes
 	dropping   bool // replies
 	replied    int  // bytes, since the request has passed
 	serverGone bool
@@ -79,7 +80,7 @@ func (t *Trap) request(b []byte) (pass bool) {
 	}
 	if t.holding {
 		t.withheld = append(t.withheld, b...)
-		t.dropping = t.dropping || len(b) == 0 // the dialer has given up
+		t.finished = len(b) == 0 && !t.dropping
 	}
 	return !t.holding && (len(b) > 0 || t.way.LosesReply() || !t.dropping)
 }
@@ -164,7 +165,7 @@ func (t *Trap) Abandon(ctx context.Context) {
 }
 
 // Deliver passes the withheld request on, and waits as AwaitReply does. The connection then works as before, or is
-// closed if the dialer has left.
+// closed after Abandon.
 func (t *Trap) Deliver(ctx context.Context, limit time.Duration) {
 	stuck := time.AfterFunc(limit, func() { t.End(true) }) // the server may not read
 	t.tap.mu.Lock()
@@ -177,8 +178,11 @@ func (t *Trap) Deliver(ctx context.Context, limit time.Duration) {
 		t.tap.mu.Lock()
 	}
 	t.release()
-	left := t.dropping
+	left, finished := t.dropping, t.finished
 	t.tap.mu.Unlock()
+	if finished {
+		t.stream.conn.Send(nil)
+	}
 	stuck.Stop()
 	t.AwaitReply(ctx, limit)
 	if left {

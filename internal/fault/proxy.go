@@ -31,7 +31,7 @@ type Filter interface {
 
 // A Conn is a tapped connection.
 type Conn interface {
-	// Send passes on bytes that Filter.Request has withheld. That has to withhold all others meanwhile.
+	// Send passes on what Filter.Request has withheld. That has to withhold all else meanwhile.
 	Send([]byte)
 	// Abandon resets the dialer's end, and leaves the server's open until End.
 	Abandon()

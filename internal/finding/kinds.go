@@ -91,3 +91,11 @@ func dataRace(accesses []stack.Frame) (id Identity) {
 	id.Signature = "data race, in " + strings.Join(names, " and ")
 	return id
 }
+
+// LastWords returns what a node has said as it exited. A service may give up by log.Fatal or panic(err): defect
+// reports whether it was a runtime error, a fatal signal or a data race instead.
+func LastWords(d *diagnostics.Diagnosis) (words string, defect bool) {
+	origin := blame.OriginOf(d)
+	words = strings.TrimSpace(origin.Message + "\n" + origin.LastLine)
+	return words, crashlog.IsRuntimeError(words) || blame.Of(d) == blame.Crash && !strings.HasPrefix(words, "panic: ")
+}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/blame"
-	"github.com/distkit/dist/internal/crashlog"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
 )
@@ -36,16 +35,14 @@ func (x *exits) lackOf(node string) lack {
 	return earlierLack
 }
 
-// deprive decides whether a lack explains the exit. A service may give up by panic(err), but not by a bad pointer
-// or a data race. If it gives up late, or with status 0, its last words have to blame a connection.
+// deprive decides whether a lack explains the exit. If a service gives up late, or with status 0,
+// its last words have to blame a connection.
 func (e *exit) deprive(l lack) {
 	e.lack = max(e.lack, l)
 	defect, disconnected, lastLine := e.raced, false, ""
 	if d := e.diagnosis; d != nil {
-		origin := blame.OriginOf(d)
-		words := origin.Message + "\n" + origin.LastLine
-		defect = defect || crashlog.IsRuntimeError(words) || blame.Of(d) == blame.Crash && !strings.HasPrefix(words, "panic: ")
-		disconnected, lastLine = finding.IsNetworkError(words), origin.LastLine
+		words, crashed := finding.LastWords(d)
+		defect, disconnected, lastLine = defect || crashed, finding.IsNetworkError(words), blame.OriginOf(d).LastLine
 	}
 	failed := e.Cause == trial.Crashed || e.Cause == trial.NotReady
 	switch {

@@ -104,9 +104,8 @@ func (r *run) retry(ctx context.Context, timeout time.Duration) {
 	r.call(ctx, n, timeout)
 }
 
-// retryFor retries while a fault lasts. It may leave a call running.
-func (r *run) retryFor(ctx context.Context, limit time.Duration) {
-	end := time.Now().Add(limit)
+// retryUntil retries while a fault lasts. It may leave a call running.
+func (r *run) retryUntil(ctx context.Context, end time.Time) {
 	for await(ctx, r.last().done, time.Until(end)) && !r.isOver(ctx) && time.Now().Before(end) {
 		r.retry(ctx, time.Until(end)+r.s.Lease+r.s.limits.patience)
 	}

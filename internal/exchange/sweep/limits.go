@@ -1,7 +1,6 @@
 package sweep
 
 import (
-	"testing"
 	"time"
 )
 
@@ -22,23 +21,12 @@ const (
 	grace = time.Second
 	// enough is the age by which a sweep that has found something stops.
 	enough = 5 * time.Second
-)
 
-var (
 	minHold       = 200 * time.Millisecond
 	minOutage     = 1500 * time.Millisecond // outlasts the retries of common clients
 	minPatience   = 3 * time.Second
 	progressEvery = 5 * time.Second
 )
-
-// Hurry divides those times by a factor until the end of one of dist's own tests.
-func Hurry(t testing.TB, factor time.Duration) {
-	for _, d := range []*time.Duration{&minHold, &minOutage, &minPatience, &progressEvery} {
-		before := *d
-		t.Cleanup(func() { *d = before })
-		*d /= factor
-	}
-}
 
 // limitsFor returns those of a scenario that usually takes so long.
 func limitsFor(usual, lease, linger time.Duration) limits {

@@ -3,8 +3,8 @@ package sweep
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/exchange"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/text/excerpt"
 )
 
 // This file plays the service's supervisor.
@@ -61,46 +62,40 @@ func (r *run) restart(ctx context.Context, n *dist.Node) {
 	r.note(n.Name(), "restarted")
 }
 
-// revive restarts the nodes that have exited by themselves. A service may give up when it loses its database, but
-// not by a runtime error, and not without a fault.
+// revive restarts the nodes that have exited by themselves.
 func (r *run) revive(ctx context.Context) {
-	s := r.s
 	select {
 	case err := <-r.panics:
 		r.fail(err)
 	default:
 	}
-	for _, n := range s.members {
-		if why := s.faults.Exit(n.Name()); why == fault.NoExit || why == fault.ExitByOp || ctx.Err() != nil {
-			continue
+	for _, n := range r.s.members {
+		if why := r.s.faults.Exit(n.Name()); why != fault.NoExit && why != fault.ExitByOp && ctx.Err() == nil {
+			cmp.Or(r.after, r).judgeExit(ctx, n) // a retry may be quicker than the news of an exit
+			r.restart(ctx, n)
 		}
-		r.note(n.Name(), "exited")
-		status, err := n.Wait(ctx) // the verdict on the exit is now the sweep's
-		words, log := lastWords(n)
-		exit := fmt.Errorf("%s exited (%v): %s\n%s", n.Name(), status, words, log)
-		defect := status.Signal != "" || crashlog.IsRuntimeError(words) || strings.HasPrefix(words, "fatal error: ")
-		deprived := r.caught != nil && !r.caught.OfClient() && s.memberAt(r.caught).Name() == n.Name()
-		belated := len(s.hit) > 0 && finding.IsNetworkError(words)
-		if err == nil && !defect && (deprived || belated) {
-			s.excused = append(s.excused, exit)
-		} else {
-			r.fail(exit)
-		}
-		r.restart(ctx, n)
 	}
 }
 
-// tailLines is how much of a log is searched for the cause of an exit.
-const tailLines = 200
-
-// lastWords returns why a node has exited, and that part of its log.
-func lastWords(n *dist.Node) (words, log string) {
-	f, err := os.Open(n.Log())
-	if err != nil {
-		return err.Error(), ""
+// judgeExit lets a service give up when it loses its database, but not by a runtime error.
+func (r *run) judgeExit(ctx context.Context, n *dist.Node) {
+	s := r.s
+	r.note(n.Name(), "exited")
+	status, _ := n.Wait(ctx)       // the verdict on the exit is now the sweep's
+	_, err := n.WaitLog(ctx, `$.`) // no line matches, and the error explains the exit
+	var words, log string
+	defect := !status.Success()
+	if lost, ok := errors.AsType[*dist.LostError](err); ok && lost.Diagnosis != nil {
+		words, defect = finding.LastWords(lost.Diagnosis)
+		cause := crashlog.Find(lost.Log)
+		log = strings.Join(lost.Log[cause.From:cause.To], "\n")
 	}
-	defer f.Close()
-	lines := crashlog.Tail(f, tailLines)
-	cause := crashlog.Find(lines)
-	return cmp.Or(cause.Message, crashlog.LastLine(lines)), strings.Join(lines[cause.From:cause.To], "\n")
+	exit := fmt.Errorf("%s exited (%v): %s\n%s", n.Name(), status, excerpt.FirstLine(words), log)
+	deprived := r.caught != nil && r.way != exchange.Held && !r.caught.OfClient() && s.memberAt(r.caught).Name() == n.Name()
+	disconnected := (r.caught != nil || s.hit != nil) && finding.IsNetworkError(words)
+	if !defect && (deprived || disconnected) {
+		s.excused = append(s.excused, exit)
+	} else {
+		r.fail(exit)
+	}
 }

@@ -22,6 +22,7 @@ import (
 // results are what a sweep has found so far.
 type results struct {
 	hit, missed []target
+	vanished    *exchange.Turn // the first that should not have been missed; nil if there is none
 	failures    []*run
 	excused     []error          // exits
 	elsewhere   []netip.AddrPort // see fault.Proxy.Untapped
@@ -91,12 +92,12 @@ func (s *sweep) headline(r *run) string {
 // table lists the turns. It marks that of the first failure, and says in which ways each has failed.
 func (s *sweep) table(failures []*run) string {
 	var b strings.Builder
+	var failed []target
+	for _, r := range failures {
+		failed = append(failed, r.target)
+	}
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for i, t := range s.script.Turns {
-		var failed []target
-		for _, r := range failures {
-			failed = append(failed, r.target)
-		}
 		fails, mark := waysOf(t, "fails: ", failed), " "
 		if failures != nil {
 			distance := i + 1 - s.numberOf(failures[0].turn)
@@ -182,6 +183,9 @@ func (s *sweep) summary(targets int) string {
 	if s.excused != nil {
 		fmt.Fprintf(&b, "\nnote:   %s, such as: %s", excuse.Deprived.Line(len(s.excused)), excerpt.FirstLine(s.excused[0].Error()))
 	}
+	if s.script.Blurred {
+		b.WriteString("\nnote:   some encrypted exchanges look like polls or pings, and were left out: turn TLS off to be sure")
+	}
 	if s.script.LacksID() {
 		b.WriteString("\nnote:   no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested")
 	}
@@ -196,16 +200,14 @@ func (s *sweep) untappedLine() string {
 }
 
 // lackOfEvidence returns why a sweep without failures is not a pass.
-func (s *sweep) lackOfEvidence(chosen selection) error {
+func (s *sweep) lackOfEvidence() error {
 	if s.failures != nil {
 		return nil
 	}
 	unknown := finding.Finding{Kind: finding.Unknown}
-	for _, t := range s.missed {
-		if chosen.isReplay() || s.script.Requires(t.turn, t.way) {
-			return unknown.Mark(fmt.Errorf("not checked: exchange %d (%s) was recorded, and then missing from %d runs: the request has to do the same for each new id",
-				s.numberOf(t.turn), s.glossary.Label(t.turn.Exchange), regularTries))
-		}
+	if t := s.vanished; t != nil {
+		return unknown.Mark(fmt.Errorf("not checked: exchange %d (%s) was recorded, and then missing from %d runs: the request has to do the same for each new id",
+			s.numberOf(t), s.glossary.Label(t.Exchange), regularTries))
 	}
 	if s.hit == nil {
 		return unknown.Mark(fmt.Errorf("not checked: no exchange could be broken by %v", s.Ways))

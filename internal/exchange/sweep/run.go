@@ -22,6 +22,7 @@ type run struct {
 	s  *sweep
 	id string
 	target
+	after *run // the broken one that it follows; nil for any other run
 
 	calls     []*call
 	caught    *exchange.Exchange // nil if nothing was broken
@@ -91,8 +92,11 @@ func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
 			return err
 		}
 		err := r.finish(ctx)
-		if r.turn.Trails > 0 { // no call waits for the service to make up for it
+		switch {
+		case r.turn.Trails > 0: // no call waits for the service to make up for it
 			await(ctx, nil, s.limits.hold)
+		case first.err == nil: // nor may this one have, if a goroutine has always been quicker than the response
+			await(ctx, nil, minLinger)
 		}
 		return err
 	})
@@ -142,9 +146,10 @@ func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) erro
 		} else {
 			r.call(ctx, s.second(), r.faultLimit()+s.Lease+s.limits.patience)
 		}
-		r.retryFor(ctx, r.faultLimit())
-		if r.turn.Trails > 0 {
-			await(ctx, nil, s.limits.linger)
+		end := time.Now().Add(r.faultLimit())
+		r.retryUntil(ctx, end)
+		if r.turn.Trails > 0 { // the other call's work has only begun
+			await(ctx, nil, time.Until(end))
 		}
 		r.note(s.nameOf(r.caught.Link.To), "the "+string(r.way)+" request arrives")
 		trap.Deliver(ctx, s.limits.patience)
@@ -155,7 +160,7 @@ func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) erro
 // maxExtensions is how often the retries go on because the machine is overloaded.
 const maxExtensions = 3
 
-var errOverloaded = finding.Finding{Kind: finding.Unknown}.Mark(errors.New("not checked: the request timed out on an overloaded machine"))
+var errOverloaded = finding.Finding{Kind: finding.Unknown}.Mark(errors.New("not checked: a timeout on an overloaded machine"))
 
 // finish retries until a call has succeeded, or leases and timeouts have run out.
 func (r *run) finish(ctx context.Context) error {
@@ -224,14 +229,15 @@ func (r *run) check(ctx context.Context) error {
 			return c.misuse
 		}
 		disconnected := r.restarted || r.caught != nil && r.caught.OfClient()
+		unanswered := finding.SaysUnanswered(r.ownWords(c.err))
 		starved := c.timedOut && scope.Of(s.t).Load(s.limits.patience) == load.Starved
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case starved && r.checkTook > maxExtensions*(s.Lease+s.limits.patience):
-			return fmt.Errorf("%w: %v", errOverloaded, c.err)
-		case starved, disconnected && r.checkTook < s.limits.patience && finding.SaysUnanswered(r.ownWords(c.err)):
+		case starved && r.checkTook < maxExtensions*(s.Lease+s.limits.patience), unanswered && disconnected && r.checkTook < s.limits.patience:
 			await(ctx, nil, maxBackoff)
+		case starved && unanswered:
+			return fmt.Errorf("%w: check: %v", errOverloaded, c.err)
 		default:
 			r.fail(c.err)
 			return nil

@@ -84,8 +84,9 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 		return err
 	}
 	err = s.breakAll(ctx, targets, chosen)
+	err = cmp.Or(err, s.findUntapped()) // a retry may take another way
 	s.report(len(targets))
-	return cmp.Or(err, s.lackOfEvidence(chosen))
+	return cmp.Or(err, s.lackOfEvidence())
 }
 
 // install taps the connections of the group.
@@ -112,48 +113,6 @@ func (s *sweep) install() (remove func(), err error) {
 	}
 	s.tap = exchange.NewTap(all)
 	return s.proxy.Tap(fault.Tap{Nodes: indexes, Open: s.tap.Open})
-}
-
-// recordings is how many runs make the script.
-const recordings = 5
-
-// record warms the nodes up, and makes the script.
-func (s *sweep) record(ctx context.Context) (err error) {
-	s.limits = limits{patience: firstPatience, linger: minLinger}
-	warmUps := []*dist.Node{s.second(), s.first(), s.first()}
-	var recorded []*exchange.Recording
-	var slowest, slowestCheck time.Duration
-	for i, n := range append(warmUps, slices.Repeat([]*dist.Node{s.first()}, recordings)...) {
-		r := s.newRun()
-		if err := r.once(ctx, n); err != nil {
-			return err
-		}
-		if r.failure != nil {
-			return fmt.Errorf("the scenario fails without any fault, in run %d: %w", i+1, r.failure)
-		}
-		switch {
-		case i == len(warmUps)-1:
-			// A slow check may have waited for work in the background, which belongs in the recordings.
-			s.limits.linger = min(minLinger+2*r.checkTook, maxLinger)
-			slowestCheck = r.checkTook
-		case i >= len(warmUps):
-			recorded = append(recorded, r.recording)
-			slowest = max(slowest, r.calls[0].ended.Sub(r.calls[0].began))
-		}
-	}
-	if s.script, err = exchange.NewScript(recorded); err != nil {
-		return err
-	}
-	s.latest = recorded[0]
-	s.limits = limitsFor(slowest+slowestCheck, s.Lease, s.script.Linger)
-	if s.elsewhere, err = s.proxy.Untapped(); err != nil {
-		return err
-	}
-	if !slices.ContainsFunc(s.script.Turns, func(t *exchange.Turn) bool { return t.Regular && !t.OfClient() }) {
-		return fmt.Errorf("the group dials nothing through the links for this request, so there is nothing to break: "+
-			"run its database and stubs as nodes, have it dial their Addr, and wait in request for any background work%s", s.untappedLine())
-	}
-	return nil
 }
 
 // first gets each request, and second its retry.
@@ -213,7 +172,7 @@ const (
 // breakOne runs the scenario until it hits the target, and then makes sure that the service is as it was before.
 func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 	tries := irregularTries
-	if insist || s.script.Requires(t.turn, t.way) {
+	if insist || t.turn.Regular {
 		tries = regularTries
 	}
 	later := []*exchange.Recording{s.latest}
@@ -232,6 +191,9 @@ func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 		later = append(later, r.recording)
 	}
 	s.missed = append(s.missed, t)
+	if insist || s.script.Vanished(t.turn, t.way, later[1:]) {
+		s.vanished = cmp.Or(s.vanished, t.turn)
+	}
 	return nil
 }
 
@@ -239,23 +201,19 @@ func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 // turns, and shows lasting damage while its cause is known.
 func (s *sweep) conclude(ctx context.Context, r *run) error {
 	s.hit = append(s.hit, r.target)
+	next := s.newRun()
+	next.after = r
+	err := next.persistent(ctx)
+	switch {
+	case err != nil:
+	case next.failure != nil:
+		s.stopped, r.lasting = "the scenario has since failed without a fault", r.failure == nil
+		r.fail(fmt.Errorf("the next request, with a new id and no fault, fails: %w", next.failure))
+	case len(next.calls) == 1:
+		s.latest = next.recording
+	}
 	if r.failure != nil {
 		s.failures = append(s.failures, r)
 	}
-	next := s.newRun()
-	if err := next.persistent(ctx); err != nil {
-		return err
-	}
-	switch {
-	case next.failure == nil && len(next.calls) == 1:
-		s.latest = next.recording
-	case next.failure != nil:
-		s.stopped = "the scenario has since failed without a fault"
-		if r.failure == nil {
-			r.failure = fmt.Errorf("the next request, with a new id and no fault, fails: %w", next.failure)
-			r.lasting = true
-			s.failures = append(s.failures, r)
-		}
-	}
-	return nil
+	return err
 }

@@ -70,7 +70,14 @@ func (h *half) admits(p parcel) bool {
 // tapped implements fault.Conn.
 type tapped struct{ l *link }
 
-func (t tapped) Send(b []byte)  { t.l.up.pass(parcel{bytes: b}) } // an error ends the link
+func (t tapped) Send(b []byte) {
+	p := parcel{bytes: b}
+	if len(b) == 0 {
+		p.what = fin
+	}
+	t.l.up.pass(p) // an error ends the link
+}
+
 func (t tapped) End(reset bool) { t.l.end(reset) }
 
 func (t tapped) Abandon() {

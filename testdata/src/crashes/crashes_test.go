@@ -22,3 +22,8 @@ func TestByHelper(t *testing.T) { sweep(t, dist.Require(t).Node(0), fill) }
 func TestLiteral(t *testing.T) {
 	explore.Crashes(t, dist.Require(t).Node(0), fill, func(context.Context, []string) (struct{}, error) { return struct{}{}, nil }) // want `function literal given to explore.Crashes`
 }
+
+//dist:nodes=2 ports=http
+func TestExchanges(t *testing.T) {
+	explore.Exchanges(t, dist.Require(t), func(context.Context, *dist.Node, string) error { return nil }, nil)
+}

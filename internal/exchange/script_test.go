@@ -1,0 +1,113 @@
+package exchange
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+)
+
+// play shows a tap one run. Each step is "CONNECTION|REQUEST|REPLY", where ID stands for the run's id and a number
+// for as many bytes of TLS. It returns the index of the step that has sprung the trap, or -1.
+func play(tap *Tap, trap *Trap, steps []string) (r *Recording, sprung int) {
+	const id = "g0123456789a"
+	encode := func(text string) []byte {
+		if n, err := strconv.Atoi(text); err == nil {
+			return append([]byte{23, 3, 3}, make([]byte, n-3)...)
+		}
+		return []byte(strings.ReplaceAll(text, "ID", id))
+	}
+	tap.Begin(id, trap)
+	filters := make(map[string]fault.Filter)
+	sprung = slices.IndexFunc(steps, func(step string) bool {
+		parts := strings.Split(step, "|")
+		if filters[parts[0]] == nil {
+			filters[parts[0]] = tap.Open(fault.Target{From: 0, To: 1}, nil)
+		}
+		f := filters[parts[0]]
+		return parts[1] != "" && !f.Request(encode(parts[1])) || parts[2] != "" && !f.Reply(encode(parts[2]))
+	})
+	r = tap.End()
+	r.Returned = time.Now()
+	return r, sprung
+}
+
+// scriptOf makes five recordings, of the variants in turn.
+func scriptOf(variants ...string) (*Tap, *Script, error) {
+	tap := NewTap([]fault.Node{{Group: "api"}, {Group: "db"}})
+	var recordings []*Recording
+	for i := range 5 {
+		r, _ := play(tap, nil, strings.Split(variants[i%len(variants)], ", "))
+		recordings = append(recordings, r)
+	}
+	s, err := NewScript(recordings)
+	return tap, s, err
+}
+
+func TestTurnsAreRecognized(t *testing.T) {
+	const poll = "p|begin|ok, p|select jobs|none, p|commit|ok, "
+	for _, test := range []struct {
+		name     string
+		recorded []string
+		turn     int // among the exchanges of the first recording
+		later    string
+		want     int
+	}{
+		{"occurrence", []string{"a|incr ID|ok, a|incr ID|ok, a|incr ID|ok"}, 2, "a|incr ID|ok, a|incr ID|ok, a|incr ID|ok", 2},
+		{"parallel", []string{"a|get ID|ok, b|set ID|ok", "b|set ID|ok, a|get ID|ok"}, 0, "b|set ID|ok, a|get ID|ok", 1},
+		{"random words", []string{"a|set ID abc|ok", "a|set ID def|ok", "a|set ghi ID|ok"}, 0, "a|ping|ok, a|set ID xyz|ok", 1},
+		{"another process", []string{"a|set lock ID owner_a|ok"}, 0, "a|set lock ID owner_b|ok", 0},
+		{"commit beside a poller", []string{"a|insert ID|ok, a|commit|ok"}, 1, poll + "a|insert ID|ok, " + poll + "a|commit|ok", 7},
+		{"poll with the job", []string{"a|pop|none, a|pop|ID", "a|pop|ID"}, 1, "a|pop|none, a|pop|none, a|pop|ID", 2},
+		{"encrypted poll with the job", []string{"a|90|30, a|90|80", "a|90|81"}, 1, "a|90|30, a|90|30, a|90|79", 2},
+		{"push", []string{"a||ID, a|ack ID|"}, 0, "b||ping, a||ID", 1},
+		{"length drifts", []string{"a|33|40, a|120|40", "a|33|40, a|121|40"}, 1, "a|33|40, a|123|40", 1},
+		{"pings of HTTP/2", []string{"a|140|52, a|39|90", "a|52|39, a|157|140"}, 0, "a|39|, a|52|39, a|141|140", 2},
+		{"large request", []string{"a|1200|, a|2400|30, a|100|30", "a|3600|30, a|100|30"}, 1, "a|1200|, a|100|30, a|100|30", 2},
+		{"gone", []string{"a|set lock ID|ok, a|del lock ID|ok"}, 0, "a|del lock ID|ok", -1},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			tap, s, err := scriptOf(test.recorded...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			i := slices.IndexFunc(s.Turns, func(t *Turn) bool { return t.Exchange == s.recordings[0].Exchanges[test.turn] })
+			if i < 0 || !s.Turns[i].Regular {
+				t.Fatalf("the exchange is turn %d, want a regular one", i)
+			}
+			steps := strings.Split(test.later, ", ")
+			latest, _ := play(tap, nil, steps)
+			if _, got := play(tap, tap.NewTrap(s.Select(s.Turns[i], LostReply, latest), LostReply), steps); got != test.want {
+				t.Errorf("step %d is broken, want %d", got, test.want)
+			}
+			if key, ok := ParseKey(s.Key(s.Turns[i]).String()); !ok || s.Find(key) != s.Turns[i] {
+				t.Errorf("the key %v does not lead back to the turn", key)
+			}
+		})
+	}
+}
+
+// Each path that some ids take is a turn, however similar they are.
+func TestBranches(t *testing.T) {
+	_, s, err := scriptOf("a|POST /stripe/ID HTTP/1.1\r\n|ok", "a|POST /paypal/ID HTTP/1.1\r\n|ok")
+	if err != nil || len(s.Turns) != 2 || s.Turns[0].Regular || !s.Dials() {
+		t.Errorf("got %+v, %v; want two irregular turns", s, err)
+	}
+}
+
+func TestLimits(t *testing.T) {
+	repeat := func(n int) string { return strings.Repeat("a|poll|ok, ", n) + "b|set ID|ok" }
+	for want, variants := range map[string][]string{
+		"<nil>":          {repeat(MaxExchanges - 1), repeat(MaxTurns)},
+		"more than 200 ": {repeat(MaxTurns)},
+		"more than 2000": {repeat(MaxExchanges)},
+	} {
+		if _, _, err := scriptOf(variants...); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}

@@ -1,0 +1,140 @@
+package exchange
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// This file tells the turns of a request from polls, pings and other noise.
+
+const (
+	maxRepeats    = 3  // occurrences of a poll that become turns
+	maxBackground = 20 // turns that are irregular, and do not concern the id
+)
+
+// An analysis is one pass over a script's recordings.
+type analysis struct {
+	*Script
+	settled    map[*Exchange]bool // the counterparts of those that were looked at
+	fits       map[class]fit      // a poll comes thousands of times
+	background int
+}
+
+// A class has all that a pattern sees of its model.
+type class struct {
+	group             string
+	ofClient, fetches bool
+	minReply          int
+	names             [2]string // of the exchange and its predecessor
+	sizes             [2]int
+}
+
+func (s *Script) findTurns() error {
+	s.Turns, s.Blurred = nil, false
+	a := analysis{Script: s, settled: make(map[*Exchange]bool), fits: make(map[class]fit)}
+	for i, r := range s.recordings {
+		for _, e := range r.Exchanges {
+			// The first recording has all regular turns.
+			if a.settled[e] || i > 0 && a.background >= maxBackground && !e.concernsID() {
+				continue
+			}
+			if t := a.turnOf(e); t != nil {
+				s.Turns = append(s.Turns, t)
+			} else if e.encrypted && !e.OfClient() {
+				s.Blurred = true
+			}
+			if len(s.Turns) > MaxTurns {
+				return fmt.Errorf("the request has more than %d exchanges: sweep a part of it", MaxTurns)
+			}
+		}
+	}
+	return nil
+}
+
+func (a *analysis) classOf(e *Exchange, minReply int) class {
+	c := class{group: e.Group, ofClient: e.OfClient(), fetches: e.fetches(), minReply: minReply}
+	for i, x := range []*Exchange{e, e.prev} {
+		if x == nil {
+			break
+		}
+		c.names[i] = a.name(x).text
+		if len(a.name(x).words) <= 1 {
+			c.sizes[i] = x.Size
+		}
+	}
+	return c
+}
+
+func (a *analysis) fitOf(e *Exchange, minReply int) fit {
+	c := a.classOf(e, minReply)
+	if _, ok := a.fits[c]; !ok {
+		a.fits[c] = pattern{script: a.Script, model: e, minReply: minReply}.bestFit(a.recordings)
+	}
+	return a.fits[c]
+}
+
+// turnOf returns nil if e is noise.
+func (a *analysis) turnOf(e *Exchange) *Turn {
+	t := &Turn{Exchange: e, minReply: a.tellingReply(e)}
+	f := a.fitOf(e, t.minReply)
+	n := f.occurrence(e)
+	if !f.even() && n >= maxRepeats || e.Pushed && e.OfClient() {
+		return nil
+	}
+	var counterparts []*Exchange
+	for i, found := range f.found {
+		if n < len(found) {
+			other := found[n]
+			counterparts = append(counterparts, other)
+			t.Trails = max(t.Trails, other.At.Add(other.Latency).Sub(a.recordings[i].Returned))
+			// A loose match must not hide an exchange that has a pattern of its own.
+			same := a.classOf(e, t.minReply) == a.classOf(other, a.tellingReply(other))
+			a.settled[other] = a.settled[other] || f.even() || same || e.concernsID()
+		}
+	}
+	idle := t.Trails > 0 && !e.concernsID() && slices.ContainsFunc(slices.Concat(f.found...), (*Exchange).fetches)
+	t.Regular = f.even() && !idle || n == 0 && f.least > 0 && e.concernsID()
+	if !t.Regular && !e.concernsID() {
+		ping := a.isControl(e) && t.minReply <= 1 && (!e.encrypted || f.least == 0)
+		if ping || t.Trails > 0 || len(counterparts) == 1 && !e.encrypted || a.background >= maxBackground {
+			return nil
+		}
+		a.background++
+	}
+	t.reply = a.expect(t, counterparts)
+	return t
+}
+
+// tellingReply returns the minReply of a pattern for e.
+func (a *analysis) tellingReply(e *Exchange) int {
+	if e.fetches() || e.Pushed {
+		return 1
+	}
+	f := a.fitOf(e, 0)
+	middle := (f.shortest + f.longest + 1) / 2
+	if e.hasID || f.even() || f.shortest == f.longest || e.ReplySize < middle {
+		return 0
+	}
+	return middle
+}
+
+// expect says what the reply of a turn is like.
+func (s *Script) expect(t *Turn, counterparts []*Exchange) expectation {
+	want := expectation{size: t.ReplySize}
+	var latency time.Duration
+	for _, e := range counterparts {
+		want.size, latency = min(want.size, e.ReplySize), max(latency, e.Latency)
+	}
+	want.certain = want.size > 0 && t.Regular && t.minReply == 0 && !s.isControl(t.Exchange)
+	// An HTTP/2 server may answer with a ping, and its real reply then follows the acknowledgment of that.
+	for _, r := range s.recordings {
+		for _, e := range r.Exchanges {
+			if e.sameRoute(t.Exchange) && !e.Pushed && (e.encrypted || s.isControl(e)) {
+				want.size, latency = 0, max(latency, e.Latency)
+			}
+		}
+	}
+	want.silence = min(latency*3/2+minSilence, maxSilence)
+	return want
+}
