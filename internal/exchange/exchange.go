@@ -18,8 +18,10 @@ const (
 const (
 	// large is the size in bytes from which a request may take several writes. Sizes above it count as equal.
 	large = 1024
+	// recordOverhead is what TLS 1.3 adds to each write, in bytes.
+	recordOverhead = 22
 	// maxControl is the size in bytes of a TLS record with a window update and two pings of HTTP/2.
-	maxControl = 69
+	maxControl = recordOverhead + 13 + 2*17
 )
 
 // idMark replaces the run's id in texts.

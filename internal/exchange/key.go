@@ -3,6 +3,7 @@ package exchange
 import (
 	"fmt"
 	"hash/crc32"
+	"math"
 	"slices"
 )
 
@@ -61,12 +62,15 @@ func (s *Script) Key(t *Turn) Key {
 	return k
 }
 
-// Find returns the turn with a key, or nil.
-func (s *Script) Find(k Key) *Turn {
-	for _, slack := range sizeSlack[1:] {
-		if turns := s.near(k, slack); len(turns) >= k.Occurrence {
-			return turns[k.Occurrence-1]
+// Find returns the turn with a key, if any. A size may have shifted, so those that it could also mean follow.
+func (s *Script) Find(k Key) (found []*Turn) {
+	if turns := s.near(k, sizeSlack[1]); len(turns) >= k.Occurrence {
+		found = append(found, turns[k.Occurrence-1])
+	}
+	for _, t := range s.near(k, math.MaxInt) {
+		if k.Size > 0 && !slices.Contains(found, t) {
+			found = append(found, t)
 		}
 	}
-	return nil
+	return found
 }

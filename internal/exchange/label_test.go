@@ -35,6 +35,7 @@ func TestLabels(t *testing.T) {
 		"correct horse\n":                                                  "1 byte",
 		"GET /a/<id>?key=swordfish HTTP/1.1\r\nCookie: b\r\n":              "GET /a/<id>…",
 		"POST /hooks/T0K3N0FM1NE HTTP/1.1\r\n":                             "POST /hooks/…",
+		resp("evalsha", strings.Repeat("a", 40), "1", "q:{a}:pending"):     "evalsha q:{a}:pending",
 		resp("AUTH", "swordfish"):                                          "AUTH…",
 		resp("hello", "3", "auth", "me", "swordfish"):                      "hello 3",
 		resp("get", "session:swordfish"):                                   "get session…",

@@ -19,8 +19,8 @@ type pattern struct {
 }
 
 // sizeSlack is by how many bytes requests without words may differ. Numbers and compressed headers vary by a few,
-// and HTTP/2 adds frames of 13 and 17 bytes as they fall due.
-var sizeSlack = []int{0, 4, 21, 34, 64}
+// and HTTP/2 adds frames of 13 and 17 bytes as they fall due. With the last, only the position is left.
+var sizeSlack = []int{0, 4, 21, 34, 64, large}
 
 func (p pattern) matches(e *Exchange) bool {
 	switch {
@@ -42,7 +42,7 @@ func (p pattern) resembles(model, e *Exchange) bool {
 	case model.hasID != e.hasID:
 		return false
 	case len(want.words) == 0:
-		return len(got.words) == 0 && off <= sizeSlack[p.slack]
+		return len(got.words) == 0 && off <= sizeSlack[p.slack] && (p.slack <= 1 || model.Size <= maxControl || e.Size > maxControl)
 	case want.text == got.text: // in a binary protocol, the id may be the only word
 		return p.slack > 0 || len(want.words) > 1 || off <= sizeSlack[1]
 	case p.slack < 2, p.script.names[got.text] == len(p.script.recordings), want.command() != got.command():
@@ -55,7 +55,7 @@ func (p pattern) resembles(model, e *Exchange) bool {
 			missing++
 		}
 	}
-	return missing <= len(want.words)*(p.slack-2)/6
+	return missing <= len(want.words)*(p.slack-2)/9
 }
 
 func abs(n int) int { return max(n, -n) }
@@ -100,7 +100,7 @@ func (f fit) occurrence(e *Exchange) int {
 	return 0
 }
 
-// bestFit returns the narrowest variant of p that is even, or else one that every recording has, or else p.
+// bestFit returns the narrowest variant of p that is even, or else one that every recording has about as often, or else p.
 func (p pattern) bestFit(recordings []*Recording) fit {
 	best, wordless := fit{}, len(p.script.name(p.model).words) == 0
 	for slack := range sizeSlack {
@@ -109,7 +109,8 @@ func (p pattern) bestFit(recordings []*Recording) fit {
 			if f.even() {
 				return f
 			}
-			if best.least == 0 && (wordless || slack <= 1) { // other words would be another request
+			steadier := best.least == 0 || best.slack > 1 && f.least*best.most > best.least*f.most
+			if steadier && (wordless || slack <= 1) { // other words would be another request
 				best = f
 			}
 		}

@@ -26,10 +26,13 @@ type Turn struct {
 	*Exchange // as first recorded
 	// Regular says that every recording has it, so a sweep is not complete without it.
 	Regular bool
+	// Ambiguous says that a run may break a neighbor in its place, so it is worth several.
+	Ambiguous bool
 	// Trails is how long after the request has returned it has ended, at most.
 	Trails time.Duration
 
-	minReply int // see pattern
+	always   bool // every recording has it, if not equally often
+	minReply int  // see pattern
 	reply    expectation
 }
 
@@ -107,15 +110,31 @@ func (t *Turn) Allows(w Way) bool {
 }
 
 // Vanished reports whether some runs that have missed a turn should have had it. That is not so for a poll or a
-// ping that the recordings had equally often by chance.
+// ping that the recordings had equally often by chance, nor for a request that has shared a write with another.
 func (s *Script) Vanished(t *Turn, w Way, missed []*Recording) bool {
+	if s.isOpaque(t.Exchange) && slices.Max(volumes(t, missed)) > slices.Min(volumes(t, s.recordings))-(t.Size-recordOverhead)*3/4 {
+		return false
+	}
 	steady := t.concernsID() || pattern{script: s, model: t.Exchange, slack: 1}.in(missed).even()
 	return t.Regular && steady && (w.LosesReply() || t.minReply == 0) && !s.isControl(t.Exchange)
 }
 
+// volumes returns how many bytes of requests each recording has on a turn's route, not counting what may be overhead.
+func volumes(t *Turn, recordings []*Recording) []int {
+	sums := make([]int, len(recordings))
+	for i, r := range recordings {
+		for _, e := range r.Exchanges {
+			if e.sameRoute(t.Exchange) && (e.hasID || e.Size > maxControl) {
+				sums[i] += e.Size - recordOverhead
+			}
+		}
+	}
+	return sums
+}
+
 // Dials reports whether the request makes a node talk to another.
 func (s *Script) Dials() bool {
-	return slices.ContainsFunc(s.Turns, func(t *Turn) bool { return !t.OfClient() && (t.Regular || t.concernsID()) })
+	return slices.ContainsFunc(s.Turns, func(t *Turn) bool { return !t.OfClient() && (t.always || t.concernsID()) })
 }
 
 // Select returns a selector for a turn. It also fits some later recordings without faults, since traffic drifts:

@@ -67,6 +67,7 @@ func TestTurnsAreRecognized(t *testing.T) {
 		{"push", []string{"a||ID, a|ack ID|"}, 0, "b||ping, a||ID", 1},
 		{"length drifts", []string{"a|33|40, a|120|40", "a|33|40, a|121|40"}, 1, "a|33|40, a|123|40", 1},
 		{"pings of HTTP/2", []string{"a|140|52, a|39|90", "a|52|39, a|157|140"}, 0, "a|39|, a|52|39, a|141|140", 2},
+		{"any length", []string{"a|100|40, a|700|40", "a|400|40, a|200|40"}, 1, "a|690|40, a|300|40", 1},
 		{"large request", []string{"a|1200|, a|2400|30, a|100|30", "a|3600|30, a|100|30"}, 1, "a|1200|, a|100|30, a|100|30", 2},
 		{"gone", []string{"a|set lock ID|ok, a|del lock ID|ok"}, 0, "a|del lock ID|ok", -1},
 	} {
@@ -84,7 +85,7 @@ func TestTurnsAreRecognized(t *testing.T) {
 			if _, got := play(tap, tap.NewTrap(s.Select(s.Turns[i], LostReply, latest), LostReply), steps); got != test.want {
 				t.Errorf("step %d is broken, want %d", got, test.want)
 			}
-			if key, ok := ParseKey(s.Key(s.Turns[i]).String()); !ok || s.Find(key) != s.Turns[i] {
+			if key, ok := ParseKey(s.Key(s.Turns[i]).String()); !ok || s.Find(key)[0] != s.Turns[i] {
 				t.Errorf("the key %v does not lead back to the turn", key)
 			}
 		})

@@ -79,7 +79,8 @@ func (a *analysis) turnOf(e *Exchange) *Turn {
 	t := &Turn{Exchange: e, minReply: a.tellingReply(e)}
 	f := a.fitOf(e, t.minReply)
 	n := f.occurrence(e)
-	if !f.even() && n >= maxRepeats || e.Pushed && e.OfClient() {
+	positional := f.slack > 1 && !a.isControl(e) // its matches are different requests, not repeats of a poll
+	if !f.even() && n >= maxRepeats && !positional || e.Pushed && e.OfClient() {
 		return nil
 	}
 	var counterparts []*Exchange
@@ -90,19 +91,21 @@ func (a *analysis) turnOf(e *Exchange) *Turn {
 			t.Trails = max(t.Trails, other.At.Add(other.Latency).Sub(a.recordings[i].Returned))
 			// A loose match must not hide an exchange that has a pattern of its own.
 			same := a.classOf(e, t.minReply) == a.classOf(other, a.tellingReply(other))
-			a.settled[other] = a.settled[other] || f.even() || same || e.concernsID()
+			a.settled[other] = a.settled[other] || f.even() || same || positional || e.concernsID()
 		}
 	}
 	idle := t.Trails > 0 && !e.concernsID() && slices.ContainsFunc(slices.Concat(f.found...), (*Exchange).fetches)
 	t.Regular = f.even() && !idle || n == 0 && f.least > 0 && e.concernsID()
 	if !t.Regular && !e.concernsID() {
-		ping := a.isControl(e) && t.minReply <= 1 && (!e.encrypted || f.least == 0)
+		ping := a.isControl(e) && t.minReply <= 1 && (!e.encrypted || f.least == 0 || a.background >= maxBackground/4)
 		if ping || t.Trails > 0 || len(counterparts) == 1 && !e.encrypted || a.background >= maxBackground {
 			return nil
 		}
 		a.background++
 	}
 	t.reply = a.expect(t, counterparts)
+	t.always = n < f.least && (t.Regular || e.encrypted && !a.isControl(e))
+	t.Ambiguous = a.isOpaque(e) && !a.isControl(e) && (f.slack > 1 || !f.even() || pattern{script: a.Script, model: e, slack: 1}.in(a.recordings).most > 1)
 	return t
 }
 
@@ -137,4 +140,11 @@ func (s *Script) expect(t *Turn, counterparts []*Exchange) expectation {
 	}
 	want.silence = min(latency*3/2+minSilence, maxSilence)
 	return want
+}
+
+// isOpaque reports whether the protocol of e may be multiplexed, so that one write need not be one request.
+func (s *Script) isOpaque(e *Exchange) bool {
+	return s.name(e).command() == "" && slices.ContainsFunc(s.recordings, func(r *Recording) bool {
+		return slices.ContainsFunc(r.Exchanges, func(other *Exchange) bool { return other.sameRoute(e) && (other.encrypted || s.isControl(other)) })
+	})
 }

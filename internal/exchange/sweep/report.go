@@ -96,6 +96,7 @@ func (s *sweep) table(failures []*run) string {
 	for _, r := range failures {
 		failed = append(failed, r.target)
 	}
+	neverHit := slices.DeleteFunc(slices.Clone(s.missed), func(t target) bool { return slices.Contains(s.hit, t) })
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for i, t := range s.script.Turns {
 		fails, mark := waysOf(t, "fails: ", failed), " "
@@ -108,7 +109,7 @@ func (s *sweep) table(failures []*run) string {
 				continue
 			}
 		}
-		remarks := []string{fails, waysOf(t, "not hit: ", s.missed)}
+		remarks := []string{fails, waysOf(t, "not hit: ", neverHit)}
 		if !t.Regular {
 			remarks = append(remarks, "in some runs")
 		}
@@ -129,9 +130,9 @@ func (s *sweep) table(failures []*run) string {
 // waysOf lists the ways of a turn among some targets; "" if it has none.
 func waysOf(turn *exchange.Turn, prefix string, targets []target) string {
 	var ways []string
-	for _, t := range targets {
-		if t.turn == turn {
-			ways = append(ways, string(t.way))
+	for _, way := range exchange.Ways {
+		if slices.Contains(targets, target{turn, way}) {
+			ways = append(ways, string(way))
 		}
 	}
 	if ways == nil {
@@ -210,7 +211,7 @@ func (s *sweep) lackOfEvidence() error {
 			s.numberOf(t), s.glossary.Label(t.Exchange), regularTries))
 	}
 	if s.hit == nil {
-		return unknown.Mark(fmt.Errorf("not checked: no exchange could be broken by %v", s.Ways))
+		return unknown.Mark(errors.New("not checked: no exchange was broken in the ways that were asked for"))
 	}
 	return nil
 }

@@ -119,23 +119,31 @@ func (s *sweep) install() (remove func(), err error) {
 func (s *sweep) first() *dist.Node  { return s.members[0] }
 func (s *sweep) second() *dist.Node { return s.members[1%len(s.members)] }
 
+// ambiguousRuns is how often an ambiguous turn is broken in each way.
+const ambiguousRuns = 3
+
 // targets returns what to break, in order.
 func (s *sweep) targets(chosen selection) (targets []target, err error) {
+	ways, turns := s.Ways, s.script.Turns
 	if chosen.isReplay() {
-		turn := s.script.Find(chosen.key)
-		if turn == nil || !turn.Allows(chosen.way) {
-			return nil, fmt.Errorf("the request no longer has the exchange that %s names: unset it to break all of these:\n%s", envExchange, s.table(nil))
-		}
-		return []target{{turn, chosen.way}}, nil
+		ways, turns = []exchange.Way{chosen.way}, s.script.Find(chosen.key)
 	}
-	for _, regular := range []bool{true, false} { // so that the first failure is the same in each sweep
-		for _, way := range s.Ways {
-			for _, turn := range s.script.Turns {
-				if turn.Regular == regular && turn.Allows(way) {
+	add := func(such func(*exchange.Turn) bool) {
+		for _, way := range ways {
+			for _, turn := range turns {
+				if such(turn) && turn.Allows(way) {
 					targets = append(targets, target{turn, way})
 				}
 			}
 		}
+	}
+	add(func(t *exchange.Turn) bool { return t.Regular }) // so that the first failure is the same in each sweep
+	add(func(t *exchange.Turn) bool { return !t.Regular })
+	for range ambiguousRuns - 1 {
+		add(func(t *exchange.Turn) bool { return t.Ambiguous })
+	}
+	if targets == nil && chosen.isReplay() {
+		return nil, fmt.Errorf("the request no longer has the exchange that %s names: unset it to break all of these:\n%s", envExchange, s.table(nil))
 	}
 	return targets, nil
 }
@@ -145,7 +153,7 @@ func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection
 		if !chosen.all && s.hasEnough() {
 			s.stopped = fmt.Sprintf("%s=%s goes on after a failure", envExchange, everything)
 		}
-		if s.stopped != "" {
+		if s.stopped != "" || chosen.isReplay() && s.failures != nil {
 			return nil
 		}
 		s.progress.Store(new(fmt.Sprintf("%d of %d runs, %d failed", i, len(targets), len(s.failures))))
@@ -191,7 +199,7 @@ func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 		later = append(later, r.recording)
 	}
 	s.missed = append(s.missed, t)
-	if insist || s.script.Vanished(t.turn, t.way, later[1:]) {
+	if !slices.Contains(s.hit, t) && s.script.Vanished(t.turn, t.way, later[1:]) {
 		s.vanished = cmp.Or(s.vanished, t.turn)
 	}
 	return nil
