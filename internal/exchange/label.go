@@ -14,7 +14,7 @@ import (
 // command, up to where its values begin. A sweep also works if none of these patterns match.
 var patterns = sync.OnceValue(func() (p struct{ statement, line, command, handle, values, token *regexp.Regexp }) {
 	// After binary data, whose last byte may be printable by chance.
-	p.statement = regexp.MustCompile(`(?is)^.{0,7}?[\x00-\x08].?\s*(?:/\*.*?\*/\s*)?((?:-- |(?:select|insert|update|delete|merge|with|call|create|alter|drop|truncate|lock|listen|notify|copy|savepoint|release|start)\s)[ -~\s]*|(?:begin|commit|rollback)(?:[\s;][ -~\s]*)?)(?:[^ -~]|$)`)
+	p.statement = regexp.MustCompile(`(?is)^.{0,7}?[\x00-\x08].?\s*(?:/\*.*?\*/\s*)?((?:-- |(?:select|insert|update|delete|merge|with|call|create|alter|drop|truncate|lock|listen|notify|copy|savepoint|release|start|set|reset)\s)[ -~\s]*|(?:begin|commit|rollback)(?:[\s;][ -~\s]*)?)(?:[^ -~]|$)`)
 	p.line = regexp.MustCompile(`^([A-Za-z]{3,9} [!-~]*<id>[!-~]*|[A-Z]{3,9} (?:/[!-~]*)?)[ -~]*\r?\n`)
 	// A Redis command and its key, which follows the hash of a script.
 	p.command = regexp.MustCompile(`\*\d+\r\n\$\d+\r\n([A-Za-z._]+)\r\n(?:\$40\r\n[[:xdigit:]]{40}\r\n\$\d\r\n[1-9]\d*\r\n)?(?:\$\d+\r\n([!-~]+)\r\n)?`)
@@ -62,6 +62,9 @@ func (g Glossary) Label(e *Exchange) string {
 		size += " with " + idMark
 	}
 	handle, rest := findHandle(e.text)
+	if e.Pushed && e.Size > 0 {
+		return "waiting in " + cmp.Or(g[handle], gist(e.text), size)
+	}
 	if g[handle] != "" && !strings.HasPrefix(rest, "\x00") {
 		return "prepare " + g[handle]
 	}

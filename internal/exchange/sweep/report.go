@@ -22,6 +22,7 @@ import (
 // results are what a sweep has found so far.
 type results struct {
 	hit, missed []target
+	hung        []target       // whose first call has run into its deadline
 	vanished    *exchange.Turn // the first that should not have been missed; nil if there is none
 	failures    []*run
 	excused     []error          // exits
@@ -109,7 +110,7 @@ func (s *sweep) table(failures []*run) string {
 				continue
 			}
 		}
-		remarks := []string{fails, waysOf(t, "not hit: ", neverHit)}
+		remarks := []string{fails, waysOf(t, "hangs: ", s.hung), waysOf(t, "not hit: ", neverHit)}
 		if !t.Regular {
 			remarks = append(remarks, "in some runs")
 		}
@@ -207,7 +208,7 @@ func (s *sweep) lackOfEvidence() error {
 	}
 	unknown := finding.Finding{Kind: finding.Unknown}
 	if t := s.vanished; t != nil {
-		return unknown.Mark(fmt.Errorf("not checked: exchange %d (%s) was recorded, and then missing from %d runs: the request has to do the same for each new id",
+		return unknown.Mark(fmt.Errorf("not checked: exchange %d (%s) was recorded, and then missing from %d runs: the request has to do the same for each new id; if a node only backs off, pass explore.Lease",
 			s.numberOf(t), s.glossary.Label(t.Exchange), regularTries))
 	}
 	if s.hit == nil {

@@ -184,7 +184,13 @@ func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 		tries = regularTries
 	}
 	later := []*exchange.Recording{s.latest}
-	for range tries {
+	vanished := func() bool {
+		return s.vanished == nil && !slices.Contains(s.hit, t) && s.script.Vanished(t.turn, t.way, later[1:])
+	}
+	for try := range tries {
+		if try == regularTries-irregularTries && vanished() { // a worker may be backing off after an earlier fault
+			await(ctx, nil, s.Lease+s.limits.patience)
+		}
 		r := s.newRun()
 		r.target = t
 		if err := r.broken(ctx, s.script.Select(t.turn, t.way, later...)); err != nil {
@@ -199,8 +205,8 @@ func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 		later = append(later, r.recording)
 	}
 	s.missed = append(s.missed, t)
-	if !slices.Contains(s.hit, t) && s.script.Vanished(t.turn, t.way, later[1:]) {
-		s.vanished = cmp.Or(s.vanished, t.turn)
+	if vanished() {
+		s.vanished = t.turn
 	}
 	return nil
 }
@@ -209,6 +215,9 @@ func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 // turns, and shows lasting damage while its cause is known.
 func (s *sweep) conclude(ctx context.Context, r *run) error {
 	s.hit = append(s.hit, r.target)
+	if r.calls[0].timedOut {
+		s.hung = append(s.hung, r.target)
+	}
 	next := s.newRun()
 	next.after = r
 	err := next.persistent(ctx)
