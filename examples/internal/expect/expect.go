@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Anomaly calls run until a workload to which it passes its testing.TB finds the named anomaly, and
@@ -56,4 +57,12 @@ func Failure(t testing.TB, pattern string, run func(testing.TB)) {
 	if !slices.ContainsFunc(c.found, regexp.MustCompile(pattern).MatchString) {
 		t.Errorf("no failure matches %#q", pattern)
 	}
+}
+
+// Deadline lets a sweep stop before -timeout.
+func (c *catcher) Deadline() (time.Time, bool) {
+	if t, ok := c.TB.(*testing.T); ok {
+		return t.Deadline()
+	}
+	return time.Time{}, false
 }
