@@ -111,11 +111,11 @@ func (t *Turn) Allows(w Way) bool {
 
 // Vanished reports whether some runs that have missed a turn should have had it. That is not so for a poll or a
 // ping that the recordings had equally often by chance, nor for a request that has shared a write with another.
-func (s *Script) Vanished(t *Turn, w Way, missed []*Recording) bool {
+func (s *Script) Vanished(t *Turn, w Way, missed []*Recording, hitBefore bool) bool {
 	if s.isOpaque(t.Exchange) && slices.Max(volumes(t, missed)) > slices.Min(volumes(t, s.recordings))-(t.Size-recordOverhead)*3/4 {
 		return false
 	}
-	steady := t.concernsID() || pattern{script: s, model: t.Exchange, slack: 1}.in(missed).even()
+	steady := t.concernsID() || !hitBefore && pattern{script: s, model: t.Exchange, slack: 1}.in(missed).even()
 	return t.Regular && steady && (w.LosesReply() || t.minReply == 0) && !s.isControl(t.Exchange)
 }
 

@@ -49,8 +49,13 @@ func (s *Script) findTurns() error {
 			}
 		}
 	}
+	// With background traffic at the end, the other turns have the same numbers in each sweep.
+	own := slices.DeleteFunc(slices.Clone(s.Turns), (*Turn).isBackground)
+	s.Turns = append(own, slices.DeleteFunc(s.Turns, func(t *Turn) bool { return !t.isBackground() })...)
 	return nil
 }
+
+func (t *Turn) isBackground() bool { return !t.Regular && !t.concernsID() }
 
 func (a *analysis) classOf(e *Exchange, minReply int) class {
 	c := class{group: e.Group, ofClient: e.OfClient(), fetches: e.fetches(), minReply: minReply}
@@ -94,9 +99,11 @@ func (a *analysis) turnOf(e *Exchange) *Turn {
 			a.settled[other] = a.settled[other] || f.even() || same || positional || e.concernsID()
 		}
 	}
-	idle := t.Trails > 0 && !e.concernsID() && slices.ContainsFunc(slices.Concat(f.found...), (*Exchange).fetches)
+	// Workers that poll in step have equally many idle polls in each recording, until one is restarted.
+	alike := pattern{script: a.Script, model: e}.in(a.recordings).found
+	idle := !e.concernsID() && slices.ContainsFunc(slices.Concat(alike...), (*Exchange).fetches)
 	t.Regular = f.even() && !idle || n == 0 && f.least > 0 && e.concernsID()
-	if !t.Regular && !e.concernsID() {
+	if t.isBackground() {
 		ping := a.isControl(e) && t.minReply <= 1 && (!e.encrypted || f.least == 0 || a.background >= maxBackground/4)
 		if ping || t.Trails > 0 || len(counterparts) == 1 && !e.encrypted || a.background >= maxBackground {
 			return nil

@@ -79,6 +79,9 @@ func (r *run) call(ctx context.Context, n *dist.Node, timeout time.Duration) *ca
 
 func (r *run) last() *call { return r.calls[len(r.calls)-1] }
 
+// took returns the time from the first call to the end of the last.
+func (r *run) took() time.Duration { return r.last().ended.Sub(r.calls[0].began) }
+
 func (r *run) succeeded() bool {
 	return slices.ContainsFunc(r.calls, func(c *call) bool { return c.isDone() && c.err == nil })
 }

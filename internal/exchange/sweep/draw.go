@@ -25,8 +25,7 @@ func (s *sweep) draw(r *run) {
 		lease.Record(at, e)
 	}
 	// The story of the failure ends here, and not with the sweep's last run.
-	began := r.calls[0].began
-	lease.Record(began, events.Event{Kind: events.Anomaly, Dur: r.last().ended.Sub(began), What: string(r.way), Text: excerpt.FirstLine(r.failure.Error()), Outcome: events.Failed})
+	lease.Record(r.calls[0].began, events.Event{Kind: events.Anomaly, Dur: r.took(), What: string(r.way), Text: excerpt.FirstLine(r.failure.Error()), Outcome: events.Failed})
 	all := r.recording.Exchanges
 	broken := slices.Index(all, r.caught)
 	for _, x := range all[max(broken-maxDrawn, 0):min(broken+maxDrawn, len(all))] {

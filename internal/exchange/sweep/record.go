@@ -47,7 +47,7 @@ func (s *sweep) record(ctx context.Context) (err error) {
 			continue
 		}
 		recorded = append(recorded, r.recording)
-		slowest = max(slowest, r.last().ended.Sub(r.last().began))
+		slowest = max(slowest, r.took())
 	}
 
 	if s.script, err = exchange.NewScript(recorded); err != nil {

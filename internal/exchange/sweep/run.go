@@ -33,6 +33,7 @@ type run struct {
 
 	panics  chan error // has the first of a function on a node
 	failure error
+	starved bool // it is a timeout on an overloaded machine
 	lasting bool // the failure is that of the next run
 }
 
@@ -69,7 +70,8 @@ func (r *run) once(ctx context.Context, n *dist.Node) error {
 func (r *run) persistent(ctx context.Context) error {
 	return r.perform(ctx, nil, func() error {
 		r.call(ctx, r.s.first(), r.s.Lease+r.s.limits.patience)
-		return r.finish(ctx)
+		r.finish(ctx)
+		return nil
 	})
 }
 
@@ -86,19 +88,20 @@ func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
 		}
 		r.caught = trap.Caught()
 		if r.caught == nil {
-			return r.finish(ctx)
+			r.finish(ctx)
+			return nil
 		}
 		if err := r.inject(ctx, trap, first); err != nil {
 			return err
 		}
-		err := r.finish(ctx)
+		r.finish(ctx)
 		switch {
 		case r.turn.Trails > 0: // no call waits for the service to make up for it
 			await(ctx, nil, s.limits.hold)
 		case first.err == nil: // nor may this one have, if a goroutine has always been quicker than the response
 			await(ctx, nil, minLinger)
 		}
-		return err
+		return nil
 	})
 }
 
@@ -157,30 +160,28 @@ func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) erro
 	return nil
 }
 
-// maxExtensions is how often the retries go on because the machine is overloaded.
-const maxExtensions = 3
+// maxRounds is how many times its limit a wait gets on an overloaded machine.
+const maxRounds = 2
 
 var errOverloaded = finding.Finding{Kind: finding.Unknown}.Mark(errors.New("not checked: a timeout on an overloaded machine"))
 
 // finish retries until a call has succeeded, or leases and timeouts have run out.
-func (r *run) finish(ctx context.Context) error {
-	s := r.s
-	limit := s.Lease + s.limits.patience
+func (r *run) finish(ctx context.Context) {
+	s, began := r.s, time.Now()
 	if s.AllowErrors && r.caught != nil {
 		r.retryBeyond(ctx, 0)
-		return nil
+		return
 	}
-	for range maxExtensions {
+	for range maxRounds {
 		r.retryBeyond(ctx, s.limits.patience)
-		if r.isOver(ctx) {
-			return nil
-		}
-		if scope.Of(s.t).Load(limit) != load.Starved {
-			r.fail(&stuckError{r.last().err, limit})
-			return nil
+		r.starved = !r.isOver(ctx) && scope.Of(s.t).Load(s.Lease+s.limits.patience) == load.Starved
+		if !r.starved {
+			break
 		}
 	}
-	return fmt.Errorf("%w: %v", errOverloaded, r.last().err)
+	if !r.isOver(ctx) {
+		r.fail(&stuckError{r.last().err, time.Since(began)})
+	}
 }
 
 // A stuckError says that no retry has succeeded.
@@ -234,7 +235,7 @@ func (r *run) check(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case starved && r.checkTook < maxExtensions*(s.Lease+s.limits.patience), unanswered && disconnected && r.checkTook < s.limits.patience:
+		case starved && r.checkTook < maxRounds*(s.Lease+s.limits.patience), unanswered && disconnected && r.checkTook < s.limits.patience:
 			await(ctx, nil, maxBackoff)
 		case starved && unanswered:
 			return fmt.Errorf("%w: check: %v", errOverloaded, c.err)

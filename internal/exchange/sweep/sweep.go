@@ -167,7 +167,7 @@ func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection
 // hasEnough reports whether the user would rather see a failure now than wait for another like it.
 func (s *sweep) hasEnough() bool {
 	return slices.ContainsFunc(s.failures, func(r *run) bool {
-		return time.Since(s.began)+r.last().ended.Sub(r.calls[0].began) > enough
+		return time.Since(s.began)+r.took() > enough
 	})
 }
 
@@ -185,7 +185,8 @@ func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 	}
 	later := []*exchange.Recording{s.latest}
 	vanished := func() bool {
-		return s.vanished == nil && !slices.Contains(s.hit, t) && s.script.Vanished(t.turn, t.way, later[1:])
+		hitBefore := slices.ContainsFunc(s.hit, func(other target) bool { return other.turn == t.turn })
+		return s.vanished == nil && !slices.Contains(s.hit, t) && s.script.Vanished(t.turn, t.way, later[1:], hitBefore)
 	}
 	for try := range tries {
 		if try == regularTries-irregularTries && vanished() { // a worker may be backing off after an earlier fault
@@ -223,6 +224,9 @@ func (s *sweep) conclude(ctx context.Context, r *run) error {
 	err := next.persistent(ctx)
 	switch {
 	case err != nil:
+	// The load explains a stuck request only if it has slowed the next one, too.
+	case next.starved, r.starved && next.took() > s.limits.patience/4:
+		return fmt.Errorf("%w: %v", errOverloaded, cmp.Or(r.failure, next.failure))
 	case next.failure != nil:
 		s.stopped, r.lasting = "the scenario has since failed without a fault", r.failure == nil
 		r.fail(fmt.Errorf("the next request, with a new id and no fault, fails: %w", next.failure))
