@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,6 +46,7 @@ func (r *run) attach(ctx context.Context, m *made, name string, b *payload, stre
 	looked, explained := began, began // when the status was last read, and when it last said "not running yet"
 	var attempt *try                  // nil between two attempts
 	var attachErr error
+	var firstFailedPull time.Time
 	scheduled := true // as far as is known; a pod without a node cannot be attached to
 	for {
 		if attempt == nil && scheduled {
@@ -93,7 +95,10 @@ func (r *run) attach(ctx context.Context, m *made, name string, b *payload, stre
 			return &plugin.Problem{Code: diagnostics.EngineStart, Text: "somebody has deleted the pod before it ran"}
 		}
 		if statusErr == nil {
-			if problem := hopeless(p, time.Since(began), scheduleTimeout); problem != nil {
+			if firstFailedPull.IsZero() && retriesPull(p) {
+				firstFailedPull = looked
+			}
+			if problem := hopeless(p, time.Since(cmp.Or(firstFailedPull, began)), scheduleTimeout); problem != nil {
 				return problem
 			}
 			if scheduled = unscheduled(p) == nil; p.Status.Phase != v1.PodRunning {

@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -13,7 +15,8 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// hopeless says why a pod that does not run yet will not; nil if it may. waited is how long it has had.
+// hopeless says why a pod that does not run yet will not; nil if it may. waited is how long it has had
+// since its creation or, after that, its first failed pull.
 func hopeless(p *v1.Pod, waited, scheduleTimeout time.Duration) error {
 	if why := ending(p); why != "" {
 		return &plugin.Problem{Code: diagnostics.EngineStart, Text: "the pod has ended: " + why}
@@ -31,14 +34,30 @@ func hopeless(p *v1.Pod, waited, scheduleTimeout time.Duration) error {
 		}
 		switch w.Reason {
 		case "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName", "ErrImagePull":
-			if w.Reason != "ErrImagePull" || waited > 5*time.Second { // the first try may fail
-				return &plugin.Problem{Code: diagnostics.EngineImage, Text: text(w.Reason, w.Message), Details: []string{"image: " + p.Spec.Containers[0].Image}}
+			problem := &plugin.Problem{Code: diagnostics.EngineImage, Text: text(w.Reason, w.Message), Details: []string{"image: " + p.Spec.Containers[0].Image}}
+			if !retriesPull(p) || noSuchImage.MatchString(w.Message) {
+				return problem
+			}
+			if waited > scheduleTimeout {
+				problem.Details = append(problem.Details, fmt.Sprintf("the kubelet has retried for %v: schedule_timeout in [kubernetes] waits longer", scheduleTimeout))
+				return problem
 			}
 		case "CreateContainerConfigError", "CreateContainerError", "RunContainerError":
 			return &plugin.Problem{Code: diagnostics.EngineStart, Text: text(w.Reason, w.Message)}
 		}
 	}
 	return nil
+}
+
+// noSuchImage matches what containerd, CRI-O and Docker say if the registry has answered that.
+var noSuchImage = regexp.MustCompile(`code = NotFound|: not found|manifest unknown|repository does not exist`)
+
+// retriesPull reports whether a pull has failed, and the kubelet is going to try again.
+func retriesPull(p *v1.Pod) bool {
+	return slices.ContainsFunc(p.Status.ContainerStatuses, func(c v1.ContainerStatus) bool {
+		w := c.State.Waiting
+		return w != nil && (w.Reason == "ErrImagePull" || w.Reason == "ImagePullBackOff")
+	})
 }
 
 // unscheduled returns the condition that says why the scheduler has found no node for a pod, or nil.

@@ -40,7 +40,9 @@ func TestHopeless(t *testing.T) {
 	}{
 		{"about to run", waits("ContainerCreating", ""), time.Hour, "", ""},
 		{"first try to pull", waits("ErrImagePull", "timeout"), time.Second, "", ""},
-		{"image is not there", waits("ImagePullBackOff", `Back-off pulling image "x:1"`), time.Second, diagnostics.EngineImage, `Back-off pulling image "x:1"`},
+		{"pull is retried", waits("ImagePullBackOff", "pull QPS exceeded"), 20 * time.Second, "", ""},
+		{"image is not there", waits("ErrImagePull", "x:1: not found"), time.Second, diagnostics.EngineImage, "not found"},
+		{"pulls keep failing", waits("ImagePullBackOff", `Back-off pulling image "x:1"`), time.Minute, diagnostics.EngineImage, `Back-off pulling image "x:1"`},
 		{"no room yet", v1.PodStatus{Conditions: []v1.PodCondition{{Type: v1.PodScheduled, Status: v1.ConditionFalse, Message: "0/1 nodes are available"}}}, time.Second, "", ""},
 		{"no room", v1.PodStatus{Conditions: []v1.PodCondition{{Type: v1.PodScheduled, Status: v1.ConditionFalse, Message: "0/1 nodes are available: 1 Insufficient memory."}}}, time.Minute, diagnostics.EngineStart, "1 Insufficient memory"},
 		{"no shell", waits("RunContainerError", `exec: "sh": executable file not found in $PATH`), time.Second, diagnostics.EngineStart, `exec: "sh"`},
