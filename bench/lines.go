@@ -182,7 +182,7 @@ var lines = slices.Concat([]line{
 		floor:   "3 bare processes, told to exit, until they are reaped",
 		measure: one(suite.Job{Kind: suite.Stops, Nodes: 3}),
 	},
-}, trialLines, clockLines, reap, idle, checkerLines, []line{
+}, trialLines, clockLines, reap, idle, checkerLines, mergeLines, []line{
 	{
 		name:    "distgen_none",
 		doc:     "processor time of distgen ./... in a large module where no test needs a cluster",

@@ -30,6 +30,7 @@ type Disk struct {
 	hits   sync.Map                 // from the ID of a fault to an *atomic.Int64
 
 	triggers triggers
+	points   points
 	// clock orders the entries of the journal, which are changes of names and of sizes.
 	clock atomic.Int64
 

@@ -7,13 +7,16 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/runtime/volume"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/crash/point"
+	"github.com/distkit/dist/internal/sys/procfs"
+	"github.com/distkit/dist/runtime/volume"
 )
 
 // A faultSet is the faults between two calls of SetFaults.
@@ -27,10 +30,6 @@ func (s *faultSet) list() []volume.Fault {
 		return nil
 	}
 	return s.all
-}
-
-func (s *faultSet) hasTrigger() bool {
-	return slices.ContainsFunc(s.list(), func(f volume.Fault) bool { return f.At != 0 })
 }
 
 // SetFaults has the disk have these faults and no others. The new delays also apply to the
@@ -69,26 +68,32 @@ type request struct {
 	written   span     // if it writes data
 	targets   []entry  // each a name in dir, or dir itself, which may be a file then
 	names     []string // of the targets, once they were needed
+	point     string   // see connection.pass; set only for triggers
 }
 
 // selects reports whether a fault applies to a request.
 func (d *Disk) selects(f volume.Fault, r *request) bool {
-	if f.Ops != 0 && f.Ops&r.op == 0 {
+	if f.Ops != 0 && f.Ops&r.op == 0 || f.Point != "" && !slices.Contains(strings.Split(f.Point, point.Or), r.point) {
 		return false
 	}
 	if f.Files == "" {
 		return true
 	}
+	i := slices.IndexFunc(d.namesOf(r), f.Matches)
+	if i >= 0 {
+		d.see(r.names[i])
+	}
+	return i >= 0
+}
+
+// namesOf returns the paths of the targets of a request.
+func (d *Disk) namesOf(r *request) []string {
 	if r.names == nil {
 		for _, e := range r.targets {
 			r.names = append(r.names, d.path(e.dir, e.name))
 		}
 	}
-	i := slices.IndexFunc(r.names, f.Matches)
-	if i >= 0 {
-		d.see(r.names[i])
-	}
-	return i >= 0
+	return r.names
 }
 
 // inject has a request take longer, and returns the error that it is to fail with.

@@ -79,6 +79,9 @@ func (s *server) answer(r volume.Request, fds []int) (a volume.Reply, err error)
 		return a, nil
 	case volume.OpCrashes:
 		return a, nil
+	case volume.OpPoints:
+		a.Names = s.d.takePoints()
+		return a, nil
 	case volume.OpMatch:
 		a.Matched, a.Names = s.d.match(r.Pattern)
 		return a, nil

@@ -43,12 +43,13 @@ type piece struct {
 func (c *connection) count(r *request) bool {
 	d, t := c.d, &c.d.triggers
 	// Stores to mapped pages have happened already: a kill keeps them, and a rollback reports them.
-	if r.writeback || !d.faults.Load().hasTrigger() && !c.crashed.Load() {
+	if r.writeback {
 		return true
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !c.crashed.Load() && !t.continues(r) {
+		r.point = c.pass(r)
 		var selecting []volume.Fault
 		for _, f := range d.faults.Load().list() {
 			if f.At == 0 || !d.selects(f, r) {
@@ -85,7 +86,7 @@ func (c *connection) fire(f volume.Fault, r *request) {
 	d := c.d
 	d.counter(f.ID).Add(1)
 	d.triggers.fired = &firing{
-		Crash:   volume.Crash{Fault: f.ID, PID: c.pid, Time: time.Now(), Before: d.describe(r), PowerOff: f.PowerOff},
+		Crash:   volume.Crash{Fault: f.ID, PID: c.pid, Time: time.Now(), Before: d.describe(r), Point: r.point, PowerOff: f.PowerOff},
 		trigger: f, reorder: d.reordering(),
 	}
 	d.mu.Lock()
@@ -167,6 +168,13 @@ var verbs = map[uint32]string{
 	43: "allocate", 45: "rename", 51: "create a file in",
 }
 
+func (r *request) verb() string {
+	if r.header.Opcode == opSetAttr && (*fuse.SetAttrIn)(unsafe.Pointer(r.header)).Valid&fuse.FATTR_SIZE != 0 { // it begins with its header
+		return "truncate"
+	}
+	return verbs[r.header.Opcode]
+}
+
 // describe names a request: "sync wal/1", "rename a to b".
 func (d *Disk) describe(r *request) string {
 	if r.header.Opcode == opSyncfs {
@@ -178,11 +186,7 @@ func (d *Disk) describe(r *request) string {
 		}
 		return "a removed file"
 	}
-	verb := verbs[r.header.Opcode]
-	if r.header.Opcode == opSetAttr && (*fuse.SetAttrIn)(unsafe.Pointer(r.header)).Valid&fuse.FATTR_SIZE != 0 { // it begins with its header
-		verb = "truncate"
-	}
-	text := verb + " " + path(r.targets[len(r.targets)-1])
+	text := r.verb() + " " + path(r.targets[len(r.targets)-1])
 	switch {
 	case len(r.targets) > 1:
 		text += " to " + path(r.targets[0])

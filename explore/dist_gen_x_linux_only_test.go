@@ -34,6 +34,7 @@ func init() {
 			{Name: "TestExchangesInBackground", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchangesWithoutEvidence", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestAgainstLive", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestSubjectWithPoints", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"unused"}}, Faults: true, Disks: true},
 			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestStores", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
@@ -46,6 +47,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/explore_test.runScript", runScript)           // undefined? run: go generate
 	dist.RegisterFunc(serveCounters)                                                    // undefined? run: go generate
 	dist.RegisterFunc(serveOrders)                                                      // undefined? run: go generate
+	dist.RegisterFuncArg(serveSettings)                                                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.verify", verify)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.wholeHeader", wholeHeader)       // undefined? run: go generate
 }

@@ -1,29 +1,27 @@
 package explore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/inert"
-	"github.com/distkit/dist/internal/text/plural"
 )
 
 // Run searches for a trial in which body fails, shrinks it to the faults that matter, and saves it
@@ -37,6 +35,7 @@ import (
 // If they pass, the subtest "search" runs one trial with a fixed seed. With DIST_EXPLORE=5m in the
 // environment it runs trials for that long instead. It stops early at the first failure, at Ctrl-C, or
 // shortly before -timeout. DIST_SEED sets the seed, and DIST_EXPLORE_PARALLEL the number of concurrent trials.
+// DIST_EXPLORE_FAILURES=10 goes on until ten different failures. docs/reference/shards.md is about many machines.
 //
 // The plan of a failure is saved immediately. A search then shrinks it for at most DIST_EXPLORE_SHRINK
 // (by default 90 seconds, or up to 5 minutes for slow trials and races; with 0 it is neither saved nor shrunk).
@@ -60,6 +59,10 @@ func Run(t testing.TB, body func(t *T)) {
 	if interrupted.Load() {
 		t.Skip("explore: interrupted")
 	}
+	if shard.Enlist(t.Name()) {
+		t.Skip("explore: only listed")
+	}
+	e.shard.open(e)
 	plans := e.load()
 	var names []string
 	selected, skips := 0, 0
@@ -80,10 +83,11 @@ func Run(t testing.TB, body func(t *T)) {
 	for _, p := range plans {
 		sub(p.Name(), func(t testing.TB) { t.Helper(); e.replaySaved(t, p) })
 	}
-	if !e.blocked {
+	if !e.blocked && e.failures < e.settings.failures {
 		sub("search", e.search)
 	}
 	e.reviewMarks()
+	e.shard.finish()
 	// Tools such as gotestsum rerun only the subtests that have failed, and another search may well pass.
 	for _, p := range e.added {
 		sub(p.Name(), func(t testing.TB) {
@@ -126,6 +130,10 @@ type exploration struct {
 	replays map[string]*search.Tally // by the path of the plan
 	added   []*corpus.Entry          // the plans of the failures that this call has found
 	blocked bool                     // a search would only repeat what a replay has reported
+
+	reported finding.Set // the failures so far, and their symptoms
+	failures int         // how many different ones those are
+	shard    shardFile
 }
 
 func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
@@ -164,67 +172,6 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 		e.searcher.Parallel, e.searcher.Most = 1, s.parallel
 	}
 	return e, nil
-}
-
-// search is the subtest of new trials.
-func (e *exploration) search(t testing.TB) {
-	t.Helper()
-	ctx, cancel := beforeTimeout(e.test)
-	defer cancel()
-	var (
-		r     = search.NewTally(search.Goal{For: e.settings.search, MayMiss: e.settings.search == 0})
-		began = time.Now()
-		seed  = cmp.Or(e.settings.seed, 1)
-		say   = logf(t)
-	)
-	if e.settings.search > 0 {
-		var stop func()
-		ctx, stop = untilInterrupt(ctx)
-		defer stop()
-		seed, say = cmp.Or(e.settings.seed, search.NewSeed(rand.Uint64())), e.live(t)
-		say("searching for %v with DIST_SEED=%d, up to %s at once", e.settings.search, seed, plural.Of(e.settings.parallel, "trial"))
-		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < e.settings.search {
-			say("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second))
-		}
-		e.searcher.Running, stop = keepLastWords(e.command("search"))
-		defer stop()
-		e.searcher.Progress = func(stalled []trial.Phase) {
-			elapsed := time.Since(began)
-			say("elapsed: %v, %s, %.3g trials/sec%s", elapsed.Round(time.Second), r.Counts(), float64(r.Trials())/elapsed.Seconds(), activities(stalled))
-		}
-	}
-	e.searcher.Run(ctx, search.NewRandom(seed), r)
-
-	summary := fmt.Sprintf("%s in %v with DIST_SEED=%d", r.Counts(), time.Since(began).Round(100*time.Millisecond), seed)
-	switch cause := context.Cause(ctx); {
-	case r.End != nil:
-	case cause == search.ErrInterrupted:
-		summary += ", stopped by Ctrl-C"
-	case cause == errNoTime, r.Hurried:
-		summary += ", stopped just before -timeout"
-	case e.settings.search == 0:
-		summary += "; " + envExplore + "=1m searches for a minute"
-	}
-	if e.searcher.Starved() && e.searcher.Parallel < e.settings.parallel {
-		summary += fmt.Sprintf("; reduced to %s at once because of timeouts", plural.Of(e.searcher.Parallel, "trial"))
-	}
-	e.searcher.Running = nil // from here on a plan is saved
-	verdict, reason := r.Verdict()
-	if verdict != judge.Failed {
-		if e.settings.search == 0 {
-			summary += stepLines(r.Earliest.Plan.Nodes, r.Earliest.Plan.Steps, r.Earliest.Steps) + reportLine("report", r.Earliest.Artifacts)
-		}
-		conclude(t, r, verdict, reason, say, summary)
-		return
-	}
-	say("%s%s", summary, r.Details())
-	f := discovery{
-		headline: fmt.Sprintf("found a failure in %s and %v", plural.Of(r.Trials(), "trial"), time.Since(began).Round(100*time.Millisecond)),
-		failure:  *r.End, plan: r.End.Plan, first: cmp.Or(r.First, r.End).Artifacts,
-		command: fmt.Sprintf("DIST_SEED=%d %s", r.End.Plan.Seed, e.command("search")), // which runs that trial first
-	}
-	e.keep(ctx, t, &f)
-	e.report(t, f)
 }
 
 // conclude ends a subtest in which the system has not failed.

@@ -3,7 +3,6 @@ package explore
 import (
 	"cmp"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -22,10 +21,7 @@ type home struct {
 }
 
 var packageHome = sync.OnceValue(func() home {
-	var inRepository, builtIn string
-	if info, ok := debug.ReadBuildInfo(); ok {
-		inRepository = source.PackageDir(strings.TrimSuffix(info.Path, ".test"))
-	}
+	inRepository, builtIn := source.PackageDir(packagePath()), ""
 	for _, f := range stack.Callers() {
 		if strings.HasSuffix(f.File, "_test.go") && filepath.IsAbs(f.File) {
 			builtIn = filepath.Dir(f.File)

@@ -33,8 +33,9 @@ type discovery struct {
 	repeats    string   // "" if not known
 	adapted    []string // how the plan differs from the saved one
 	notes      []string
-	saved      *corpus.Entry // nil if the failure has no file
-	notSaved   string        // why the file lacks the plan, and that plan
+	saved      *corpus.Entry   // nil if the failure has no file
+	best       *faultplan.File // what was last to be saved; nil if nothing was
+	notSaved   string          // why the file lacks the plan, and that plan
 	command    string
 	first      string          // the artifacts of the first failure
 	unshrunk   bool            // shrinking has not been finished
@@ -43,6 +44,14 @@ type discovery struct {
 
 // maxSteps is how many steps of a saved plan are shown.
 const maxSteps = 12
+
+// file returns the best plan of the failure so far.
+func (f *discovery) file() faultplan.File {
+	if f.best != nil {
+		return *f.best
+	}
+	return faultplan.File{Plan: f.plan, Tries: shrink.UnmeasuredTries, Unshrunk: true, Failure: f.failure.Failure.Line(), Identity: f.failure.Failure.Identity}
+}
 
 func (f *discovery) note(format string, args ...any) {
 	f.notes = append(f.notes, fmt.Sprintf(format, args...))

@@ -54,6 +54,7 @@ func (e *exploration) load() []*corpus.Entry {
 // replaySaved is the subtest of a saved plan.
 func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 	t.Helper()
+	defer e.shard.replayed(t, p)
 	if p.Err != nil {
 		e.blocked = true // it may have a mark
 		t.Errorf("explore: %v", p.Err)
@@ -105,7 +106,8 @@ func (e *exploration) failSaved(ctx context.Context, t testing.TB, p *corpus.Ent
 	}
 	id, tries := r.End.Failure.Identity, plural.Either(r.Trials(), "try", "tries")
 	f := discovery{headline: "the saved plan fails, after " + tries, failure: *r.End, plan: r.End.Plan, adapted: r.End.Adapted, command: e.command(p.Name())}
-	e.blocked = e.blocked || !e.searcher.Known.Has(id)
+	e.shard.add(&f)
+	defer e.passOver(&f, *r.End)
 	switch {
 	case p.Known != "":
 		f.headline = "the saved plan fails in a way that is not known, after " + tries

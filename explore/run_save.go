@@ -132,7 +132,8 @@ func (e *exploration) save(f *discovery, best shrink.Result) {
 	if best.Runs > 0 {
 		file.Repeats = fmt.Sprintf("%d of %d", best.Failures, best.Runs)
 	}
-	f.plan, f.repeats, f.notSaved = best.Plan, "", ""
+	f.plan, f.best, f.repeats, f.notSaved = best.Plan, new(file), "", ""
+	e.shard.write()
 	if err := e.write(f, file); err != nil {
 		f.notSaved = fmt.Sprintf("cannot save the plan: %v; the file would contain:\n%s", err, bytes.TrimSpace(file.Format()))
 	} else {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/gotest/testflag"
+	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/source"
@@ -20,6 +21,7 @@ import (
 // The environment variables of [Run].
 const (
 	envExplore  = "DIST_EXPLORE"
+	envFailures = "DIST_EXPLORE_FAILURES"
 	envParallel = "DIST_EXPLORE_PARALLEL"
 	envShrink   = "DIST_EXPLORE_SHRINK"
 )
@@ -28,6 +30,8 @@ const (
 type settings struct {
 	search       time.Duration // 0: one trial
 	seed         uint64        // 0: not set
+	failures     int           // after so many different ones it stops
+	artifacts    config.Artifacts
 	parallel     int
 	instrumented bool          // see harness.Test
 	adaptive     bool          // parallel is only the limit
@@ -40,8 +44,8 @@ type settings struct {
 const maxParallel = 1024
 
 func readSettings() (settings, error) {
-	s := settings{shrink: -1}
-	var errs [4]error
+	s := settings{shrink: -1, failures: 1}
+	var errs [5]error
 	c, _ := config.Load(source.WorkDir) // the first trial reports an error
 	if text := os.Getenv(envExplore); text != "" {
 		if s.search, errs[0] = time.ParseDuration(text); errs[0] != nil || s.search < 0 {
@@ -59,8 +63,14 @@ func readSettings() (settings, error) {
 		errs[2] = fmt.Errorf("%s=%s is not a valid number of concurrent trials: write a number from 1 to %d", envParallel, text, maxParallel)
 	}
 	s.seed, errs[3] = network.Seed()
+	if text := os.Getenv(envFailures); text != "" {
+		if s.failures, errs[4] = strconv.Atoi(text); errs[4] != nil || s.failures < 1 || s.failures > shard.MaxFailures {
+			errs[4] = fmt.Errorf("%s=%s is not a valid number of failures: write a number from 1 to %d", envFailures, text, shard.MaxFailures)
+		}
+	}
 	s.keep = s.search == 0 && c != nil && c.Artifacts.Keep == "always"
 	if c != nil {
+		s.artifacts = c.Artifacts
 		s.instrumented = len(c.Instrument) > 0
 		for _, p := range c.Programs {
 			s.instrumented = s.instrumented || len(p.Instrument) > 0

@@ -43,7 +43,7 @@ var layers = []struct{ name, packages string }{
 	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
 		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
-	{"strategies", "internal/search internal/search/corpus internal/search/shrink internal/search/simulated"},
+	{"strategies", "internal/search internal/search/corpus internal/search/shard internal/search/shrink internal/search/simulated"},
 	{"trials as data", "internal/fault/execute internal/search/judge internal/search/trial"},
 	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/excuse internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
@@ -52,7 +52,7 @@ var layers = []struct{ name, packages string }{
 		internal/preempt internal/preempt/hook internal/preempt/toolexec
 		internal/sys/fusermount internal/sys/launch internal/sys/launcher internal/sys/lineage internal/sys/nodefiles internal/text/excerpt internal/text/inert internal/text/spelling internal/text/testify internal/source internal/stack internal/sys/stamp internal/sys/standby internal/testenv internal/gotest/rerun internal/gotest/testflag internal/unattended internal/gotest/untracked
 		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/sys/load internal/sys/procfs internal/sys/procgroup runtime/procstat`},
-	{"faults", "internal/check/oplog internal/fault internal/fault/nodeset internal/text/plural internal/private"},
+	{"faults", "internal/check/oplog internal/crash/point internal/fault internal/fault/nodeset internal/text/plural internal/private"},
 }
 
 // notLibrary are the trees of commands and test suites, which may import anything.

@@ -24,7 +24,8 @@ type Cluster struct {
 	AwaitExit func(ctx context.Context, node int) error
 	// Inventory returns what a node has that ops can select.
 	Inventory func(ctx context.Context, node int) Inventory
-	Proxy     func() (Proxy, error) // see Injector.Proxy
+	Points    func(node int) []string // see Injector.Points
+	Proxy     func() (Proxy, error)   // see Injector.Proxy
 	// Ready waits until some nodes answer, or are ready if they run a program.
 	Ready  func(ctx context.Context, nodes []int) error
 	Seed   func() (uint64, error) // of the test

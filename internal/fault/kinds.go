@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -67,7 +69,8 @@ type Args struct {
 	Writes bool          `json:"writes,omitempty"`
 	Syncs  bool          `json:"syncs,omitempty"`
 	Errno  syscall.Errno `json:"errno,omitempty"`
-	At     int64         `json:"at,omitempty"` // which of the selected file operations, from 1
+	At     int64         `json:"at,omitempty"`    // which of the selected file operations, from 1
+	Point  string        `json:"point,omitempty"` // selects the operations with this name of package point, or any of several
 
 	Offset *int64 `json:"offset,omitempty"` // of damage in its file; nil: by seed, or at the end
 	Bits   int64  `json:"bits,omitempty"`   // to flip
@@ -234,7 +237,7 @@ var Kinds = []Kind{
 	{
 		Name: DiskSlow, Methods: []string{"Disk.Slow"}, Nemesis: []string{"DiskSlow"},
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations delayed", Band: BandDisk,
-		Drawn: OnRequest,
+		Drawn: ByDefault,
 		check: func(a Args) error {
 			if a.Delay < 0 {
 				return fmt.Errorf("slower by %v: a delay must not be negative", a.Delay)
@@ -467,6 +470,10 @@ func (a Args) Selection() string {
 func (a Args) Moment() string {
 	nth := "the " + plural.Ordinal(int(a.At)) + " "
 	switch names := strings.Join(a.operations(), " or "); {
+	case strings.Contains(a.Point, point.Or):
+		return "any of " + plural.Of(strings.Count(a.Point, point.Or)+1, "crash point")
+	case a.Point != "":
+		return nth + strconv.Quote(a.Point)
 	case names == "" && a.Files == "":
 		return nth + "file operation"
 	case names == "":

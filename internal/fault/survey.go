@@ -45,3 +45,6 @@ type Inventory struct {
 func (in *Injector) Inventory(ctx context.Context, node string) Inventory {
 	return in.cluster.Inventory(ctx, in.topology().index[node])
 }
+
+// Points returns the crash points that a node has passed since the last call. Package point has their names.
+func (in *Injector) Points(node string) []string { return in.cluster.Points(in.topology().index[node]) }

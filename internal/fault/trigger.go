@@ -20,6 +20,7 @@ type Trigger interface {
 type Firing struct {
 	At     time.Time
 	PID    int
+	Point  string       // see Args.Point; "" if the operation is none
 	Detail fmt.Stringer // for the log, after the node's name
 	Err    error        // why the fault is incomplete; it fails the test
 }
@@ -49,6 +50,15 @@ func (in *Injector) Progress(id int) (seen int64, fired bool) {
 		return r.seen, r.fired != ""
 	}
 	return 0, false
+}
+
+// FiredAt returns the crash point of the trigger with an ID, which has fired.
+func (in *Injector) FiredAt(id int) string {
+	in.mu.Lock()
+	trigger := in.records[id].trigger
+	in.mu.Unlock()
+	f, _ := trigger.Fired()
+	return f.Point
 }
 
 // Announce notes that the test has selected a moment for a trigger. Unless it calls arming, it has

@@ -100,6 +100,7 @@ func (t *Trial) awaitRecovery(x *execute.Executor) {
 func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 	x.AwaitClients()
 	space, refused := x.Survey(o.Kinds)
+	space.Saturated = t.spec.Saturated
 	if !t.instrumented && !slices.Contains(o.Named, fault.Preempt) { // it is a default only where the configuration asks for it
 		delete(refused, fault.Preempt)
 	}
@@ -204,7 +205,7 @@ func (f *faults) report(r *trial.Result, replay bool) {
 	}
 	done := f.executor.Report()
 	r.Space, r.Exposed, r.Steps, r.Outage = f.space, f.exposed, done.Results, done.Outage
-	r.Adapted = append(r.Adapted, f.adapted...)
+	r.Points, r.Adapted = done.Points, append(r.Adapted, f.adapted...)
 	r.LeftOut = slices.Concat(f.leftOut, done.LeftOut)
 	r.Excuses = append(r.Excuses, done.Excuses...)
 	if r.Hits == nil {

@@ -71,7 +71,7 @@ func diskFault(op fault.Op, dir string) volume.Fault {
 	case fault.DiskReorder:
 		f.Reorder = true
 	case fault.KillAt, fault.PowerOffAt:
-		f.At, f.Ops = a.At, cmp.Or(f.Ops, volume.Write|volume.Sync)
+		f.At, f.Point, f.Ops = a.At, a.Point, cmp.Or(f.Ops, volume.Write|volume.Sync)
 		f.PowerOff, f.Seed = op.Kind == fault.PowerOffAt, op.Seed
 	}
 	return f

@@ -43,3 +43,9 @@ func (l Lease) Inventory(ctx context.Context, node int) fault.Inventory {
 
 // maxFiles keeps an inventory quick where a store has a file for each key.
 const maxFiles = 1000
+
+// Points is that of a fault.Cluster.
+func (l Lease) Points(node int) []string {
+	r, _ := l.onDisk(lease.Op{Kind: lease.DiskPoints, Node: node}) // a node without a disk has none
+	return r.Names
+}

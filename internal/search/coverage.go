@@ -3,45 +3,34 @@ package search
 import (
 	"maps"
 	"slices"
-	"time"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
 // coverage sums up what trials have tested.
 type coverage struct {
-	operations int
-	exposed    int               // operations during Faults
-	outage     time.Duration     // the longest
-	hits       map[string]int64  // by kind or action, of those that were planned or injected
-	uncounted  flags             // kinds that were injected where hits cannot be counted
-	planned    flags             // kinds and actions of steps
-	offered    flags             // actions of the test
-	failed     map[string]string // by action: the error of the last step in which it did not succeed
-	idle       map[int]int       // by index: in how many trials that step did not hit
-	adapted    flags
-	leftOut    flags
-	limits     flags
-	sometimes  flags
-	reached    flags // by node
+	Totals
+	exposed int               // operations during Faults
+	planned flags             // kinds and actions of steps
+	offered flags             // actions of the test
+	failed  map[string]string // by action: the error of the last step in which it did not succeed
+	idle    map[int]int       // by index: in how many trials that step did not hit
+	adapted flags
 }
 
 func newCoverage() coverage {
-	return coverage{
-		hits: map[string]int64{}, failed: map[string]string{}, idle: map[int]int{},
-		uncounted: flags{}, planned: flags{}, offered: flags{}, adapted: flags{}, leftOut: flags{}, limits: flags{}, sometimes: flags{}, reached: flags{},
-	}
+	return coverage{Totals: NewTotals(), failed: map[string]string{}, idle: map[int]int{}, planned: flags{}, offered: flags{}, adapted: flags{}}
 }
 
 func (c *coverage) cover(r trial.Result) {
-	c.operations += r.Operations
-	c.outage = max(c.outage, r.Outage)
+	c.Add(Totals{Operations: r.Operations, Outage: r.Outage, Hits: r.Hits, Points: r.Points[point.Anywhere], Sometimes: r.Sometimes, Reached: r.Reached})
 	c.exposed += r.Exposed
 	for _, action := range r.Space.Actions {
 		c.offered.set(action)
 	}
 	for _, step := range r.Plan.Steps {
-		c.hits[step.Name()] += 0 // also if its trigger never fired
+		c.Hits[step.Name()] += 0 // also if its trigger never fired
 		c.planned.set(step.Name())
 	}
 	for i, step := range r.Steps {
@@ -53,33 +42,30 @@ func (c *coverage) cover(r trial.Result) {
 		}
 	}
 	for kind, n := range r.Hits {
-		c.hits[kind] += max(n, 0)
 		if n < 0 {
-			c.uncounted.set(kind)
+			c.Uncounted.set(kind)
 		}
 	}
 	c.adapted.set(r.Adapted...)
-	c.leftOut.set(r.LeftOut...)
-	c.limits.set(r.Limits...)
-	c.sometimes.merge(r.Sometimes)
-	c.reached.merge(r.Reached)
+	c.LeftOut.set(r.LeftOut...)
+	c.Limits.set(r.Limits...)
 }
 
 // missedAll reports whether there were faults, and none has hit. If there were steps, only they count:
 // the test's own faults may be a mere setting, such as a faster clock.
 func (c *coverage) missedAll() bool {
-	for kind, n := range c.hits {
-		if (n > 0 || c.uncounted[kind]) && (c.planned[kind] || len(c.planned) == 0) {
+	for kind, n := range c.Hits {
+		if (n > 0 || c.Uncounted[kind]) && (c.planned[kind] || len(c.planned) == 0) {
 			return false
 		}
 	}
-	return len(c.hits) > 0
+	return len(c.Hits) > 0
 }
 
 // brokenAction returns an action that has been called and has never succeeded; "" if there is none.
 func (c *coverage) brokenAction() string {
 	for _, action := range slices.Sorted(maps.Keys(c.failed)) {
-		if c.hits[action] == 0 {
+		if c.Hits[action] == 0 {
 			return action
 		}
 	}

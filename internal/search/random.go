@@ -5,11 +5,13 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// Random is the Strategy whose trials draw their own plans, each from a new seed.
+// Random is the Strategy whose trials draw their own plans, each from a new seed. It tells them what the earlier
+// ones have tried.
 type Random struct {
 	seed  uint64 // of the next trial
 	seeds *rand.Rand
@@ -17,7 +19,12 @@ type Random struct {
 	// Stores have many files that they write only once, at their start. Steps wait for those in vain.
 	fileMisses map[string]int
 	proven     []string
+	points     point.Table // replaced and never changed, since running trials have it
+	stale      int         // trials since one has hit a new point
 }
+
+// saturation is the number of trials without a new crash point after which the search turns to other faults.
+const saturation = 20
 
 // maxPatterns bounds the memory of a search whose file patterns never recur.
 const maxPatterns = 1000
@@ -33,12 +40,19 @@ func NewSeed(bits uint64) uint64 { return bits>>16 + 1 }
 // Next implements [Strategy].
 func (r *Random) Next() (trial.Spec, bool) {
 	s := trial.Spec{Plan: faultplan.Plan{Seed: r.seed}, FileMisses: maps.Clone(r.fileMisses), Proven: slices.Clone(r.proven)}
+	s.Points, s.Saturated = r.points, r.stale >= saturation
 	r.seed = NewSeed(r.seeds.Uint64())
 	return s, true
 }
 
 // Observe implements [Strategy].
 func (r *Random) Observe(_ trial.Spec, o Outcome) {
+	covered := r.points.Covered()
+	r.points = point.Sum(r.points, o.Points)
+	r.stale++
+	if r.points.Covered() > covered {
+		r.stale = 0
+	}
 	for _, action := range o.Space.Actions {
 		if o.Hits[action] > 0 && !slices.Contains(r.proven, action) {
 			r.proven = append(r.proven, action)

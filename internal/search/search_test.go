@@ -61,7 +61,7 @@ func TestSearchUsesItsTime(t *testing.T) {
 	for seed := uint64(1); seed <= 2; seed++ {
 		m := simulated.System{Behave: simulated.Always(trial.Result{Operations: 10})}
 		r, _, took := find(t, &m, seed, time.Minute)
-		if r.End != nil || doubt(r) != "" || r.Trials() < 80 || r.operations != 10*r.Trials() || m.Most != 6 {
+		if r.End != nil || doubt(r) != "" || r.Trials() < 80 || r.Operations != 10*r.Trials() || m.Most != 6 {
 			t.Errorf("%s, %d at once; ended by %v, doubt %q", r.Counts(), m.Most, r.End, doubt(r))
 		}
 		if took < time.Minute || took > time.Minute+2*simulated.TrialTime {
@@ -154,7 +154,7 @@ func TestRerunThatIsCutOffDecidesNothing(t *testing.T) {
 			}
 			return run(ctx, sp, enter)
 		}
-		if r := searchFor(ctx, s, 1, time.Second); r.verdicts[judge.Passed] == 0 || !strings.Contains(doubt(r), "its rerun was cut off") {
+		if r := searchFor(ctx, s, 1, time.Second); r.With(judge.Passed) == 0 || !strings.Contains(doubt(r), "its rerun was cut off") {
 			t.Errorf("%s, with the doubt %q", r.Counts(), doubt(r))
 		}
 	})
@@ -192,8 +192,8 @@ func TestSearchKeepsFewArtifacts(t *testing.T) {
 		return o
 	}}
 	r, _, _ := find(t, &m, 1, 10*time.Minute)
-	if kept, _ := os.ReadDir(dir); r.excuses[excuse.Unrepeated.Name].count < 10 || len(kept) != 1 || !strings.Contains(r.Details(), kept[0].Name()) {
-		t.Errorf("%d timeouts left %d directories, want the one that the summary names:%s", r.excuses[excuse.Unrepeated.Name].count, len(kept), r.Details())
+	if kept, _ := os.ReadDir(dir); r.Excused[excuse.Unrepeated.Name] < 10 || len(kept) != 1 || !strings.Contains(r.Details(), kept[0].Name()) {
+		t.Errorf("%d timeouts left %d directories, want the one that the summary names:%s", r.Excused[excuse.Unrepeated.Name], len(kept), r.Details())
 	}
 }
 
@@ -244,7 +244,7 @@ func TestSearchEndsBeforeItsDeadline(t *testing.T) {
 		}}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if r := searchFor(ctx, s, 1, time.Hour); r.Trials() != 18 || r.excuses[excuse.CutOff.Name].count != 0 {
+		if r := searchFor(ctx, s, 1, time.Hour); r.Trials() != 18 || r.Excused[excuse.CutOff.Name] != 0 {
 			t.Errorf("want six rounds of three trials, and none cut off: %s%s", r.Counts(), r.Details())
 		}
 	})

@@ -49,10 +49,11 @@ type series struct {
 	neighbors int // of a saved plan, that have been tried
 }
 
-// Run runs the trials of a strategy, and adds them to an empty tally, until one fails or is unusable, the
-// tally's goal is reached, or ctx ends.
+// Run runs the trials of a strategy, and adds them to a tally, until one fails or is unusable, the tally's goal is
+// reached, or ctx ends. Another call goes on after a failure, for the time that is left.
 func (s *Searcher) Run(ctx context.Context, strategy Strategy, t *Tally) {
-	r := series{searcher: s, strategy: strategy, tally: t, began: time.Now()}
+	r := series{searcher: s, strategy: strategy, tally: t, began: time.Now().Add(-t.Elapsed), started: t.Trials()}
+	t.End, t.First = nil, nil
 	for t.End == nil && t.unresolved == nil {
 		suspects := r.untilSuspect(ctx)
 		if len(suspects) == 0 {
@@ -63,6 +64,7 @@ func (s *Searcher) Run(ctx context.Context, strategy Strategy, t *Tally) {
 			s.starved, s.Parallel = true, half
 		}
 	}
+	t.Elapsed = time.Since(r.began)
 	t.served, t.interrupted = s.served, context.Cause(ctx) == ErrInterrupted
 }
 
@@ -76,7 +78,7 @@ func (r *series) wantsMore(ctx context.Context) bool {
 		return r.started < t.goal.Tries
 	case time.Since(r.began) >= t.goal.For+t.Earliest.Setup:
 		return false
-	case t.Trials() >= giveUpAfter && t.verdicts[judge.Passed]+t.verdicts[judge.Known] == 0:
+	case t.Trials() >= giveUpAfter && t.With(judge.Passed)+t.With(judge.Known) == 0:
 		return false
 	}
 	// A trial that is cut off has no verdict, and one that has lost data is the likeliest to be.

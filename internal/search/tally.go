@@ -9,14 +9,14 @@ import (
 
 // A Tally is what came of a series of trials. Its size does not depend on their number.
 type Tally struct {
-	Earliest Outcome  // that has ended
-	End      *Outcome // the trial that ended the series, or nil
-	First    *Outcome // if End is a timeout that repeated alone: the trial that it repeated
-	Hurried  bool     // the series has started no more trials, because its deadline was near
-	Untried  int      // combinations of new choices that a replay has no tries for
+	Earliest Outcome       // that has ended
+	End      *Outcome      // the trial that ended the series, or nil
+	First    *Outcome      // if End is a timeout that repeated alone: the trial that it repeated
+	Hurried  bool          // the series has started no more trials, because its deadline was near
+	Elapsed  time.Duration // in the calls of Searcher.Run that have returned
+	Untried  int           // combinations of new choices that a replay has no tries for
 
 	goal        Goal
-	verdicts    [judge.Canceled]int
 	unresolved  *Outcome      // a timeout whose rerun was cut off, or nil
 	stuck       *Outcome      // the longest of the trials that were cut off, and not starved
 	slowest     time.Duration // of the trials that passed
@@ -30,7 +30,6 @@ type Tally struct {
 
 // excused is what one excuse has forgiven.
 type excused struct {
-	count    int
 	first    Outcome           // of an excuse for a whole trial
 	examples map[string]string // by subject: the last
 }
@@ -42,14 +41,6 @@ func NewTally(goal Goal) *Tally {
 		t.excuses[e.Name] = &excused{examples: make(map[string]string)}
 	}
 	return t
-}
-
-// Trials returns the number of those that have run to their end.
-func (t *Tally) Trials() (n int) {
-	for _, count := range t.verdicts {
-		n += count
-	}
-	return n
 }
 
 // Tries returns how many a saved plan gets.
@@ -68,13 +59,12 @@ func (t *Tally) add(o Outcome) {
 	if t.Trials() == 0 {
 		t.Earliest = o
 	}
-	t.verdicts[o.Verdict]++
+	t.Verdicts[o.Verdict.String()]++
 	t.cover(o.Result)
 	for _, use := range o.Forgiven {
-		e := t.excuses[use.Name]
-		e.count += use.Count
+		t.Excused[use.Name] += use.Count
 		if use.Example != "" {
-			e.examples[use.Subject] = use.Example
+			t.excuses[use.Name].examples[use.Subject] = use.Example
 		}
 	}
 	switch {
@@ -83,19 +73,18 @@ func (t *Tally) add(o Outcome) {
 	case o.Verdict == judge.Skipped && t.skipped == "":
 		t.skipped = o.Skipped
 	case o.Excuse != nil:
-		e := t.excuses[o.Excuse.Name]
-		if e.count == 0 {
-			e.first = o
+		if t.Excused[o.Excuse.Name] == 0 {
+			t.excuses[o.Excuse.Name].first = o
 		} else {
 			o.Discard() // only the first keeps its artifacts
 		}
-		e.count++
+		t.Excused[o.Excuse.Name]++
 	}
 }
 
 // addCutOff counts a trial that has not run to its end.
 func (t *Tally) addCutOff(o Outcome) {
-	t.excuses[excuse.CutOff.Name].count++
+	t.Excused[excuse.CutOff.Name]++
 	if !o.Starved && (t.stuck == nil || o.Took > t.stuck.Took) {
 		t.stuck = &o
 	}

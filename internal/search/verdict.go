@@ -28,18 +28,18 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 		return judge.Unknown, fmt.Sprintf("incomplete: -timeout left time for only %d of %s: raise it", t.Trials(), plural.Either(t.goal.Tries, "try", "tries"))
 	case !t.interrupted && t.stuck != nil && t.stuck.Took > t.longest():
 		others := "and no trial has passed"
-		if t.verdicts[judge.Passed] > 0 {
+		if t.With(judge.Passed) > 0 {
 			others = fmt.Sprint("but the slowest trial that passed took ", t.slowest.Round(time.Millisecond))
 		}
 		return judge.Unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d may be hung: -timeout cut it off after %v, %s\n%s",
 			t.stuck.Plan.Seed, t.stuck.Took.Round(time.Second), others, t.stuck.Stack)
-	case t.Trials() > 0 && t.verdicts[judge.Skipped] == t.Trials():
+	case t.Trials() > 0 && t.With(judge.Skipped) == t.Trials():
 		return judge.Skipped, t.skipped
-	case t.verdicts[judge.Passed] == 0 && t.verdicts[judge.Known] > t.verdicts[judge.Unknown]:
-		return judge.Skipped, "explore: no trial passed: " + excuse.Known.Line(t.verdicts[judge.Known])
-	case t.verdicts[judge.Passed] == 0:
+	case t.With(judge.Passed) == 0 && t.With(judge.Known) > t.With(judge.Unknown):
+		return judge.Skipped, "explore: no trial passed: " + excuse.Known.Line(t.With(judge.Known))
+	case t.With(judge.Passed) == 0:
 		return judge.Unknown, "no trial reached a verdict"
-	case t.verdicts[judge.Unknown] > t.verdicts[judge.Passed]+t.verdicts[judge.Known]:
+	case t.With(judge.Unknown) > t.With(judge.Passed)+t.With(judge.Known):
 		return judge.Unknown, "most verdicts are unknown"
 	case t.goal.MayMiss:
 	case t.goal.Tries == 0 && t.brokenAction() != "":
@@ -50,7 +50,7 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 		reason = "no step of the plan hit anything: correct its files or nodes, or delete it and search again"
 	case t.missedAll():
 		reason = "no fault hit anything: run a workload during Faults, or allow other kinds of faults"
-	case len(t.planned) > 0 && t.operations > 0 && t.exposed == 0:
+	case len(t.planned) > 0 && t.Operations > 0 && t.exposed == 0:
 		reason = "no operation ran during the faults: start the workload before Faults, and call Check after it"
 	}
 	if reason != "" {

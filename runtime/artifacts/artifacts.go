@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -242,10 +243,14 @@ func Runs(base string) ([]Run, error) {
 // What is not named as a run's is left alone, and so is what is recent.
 func Prune(base string) {
 	runs, _ := Runs(base)
+	spared := recent
+	if slices.ContainsFunc(runs, func(r Run) bool { return strings.HasPrefix(filepath.Base(r.Dir)[len(stamp):], "-search-") }) {
+		spared = 24 * time.Hour // the results of a night's searches are merged only when the last has ended
+	}
 	var size int64
 	for i, r := range runs {
 		size += r.Size
-		if (i >= MaxRuns-1 || size > MaxBytes) && time.Since(r.At) > recent {
+		if (i >= MaxRuns-1 || size > MaxBytes) && time.Since(r.At) > spared {
 			os.RemoveAll(r.Dir)
 		}
 	}

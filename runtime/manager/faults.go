@@ -36,6 +36,7 @@ func (l *Lease) prepareFaults(info lease.Info) {
 		Allow:     l.allowFault,
 		Probe:     l.target().Probe,
 		Inventory: l.target().Inventory,
+		Points:    l.target().Points,
 		Proxy:     l.target().Proxy,
 		Running:   func(node int) bool { return l.Nodes[node].Running() },
 		Serves:    l.held.Calls.Serves,

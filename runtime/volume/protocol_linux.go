@@ -26,6 +26,7 @@ const (
 	OpFaults   = "faults"
 	OpHits     = "hits"
 	OpMatch    = "match"
+	OpPoints   = "points"
 	OpCrashes  = "crashes" // nothing but what every reply has
 	OpClose    = "close"
 )
@@ -35,7 +36,7 @@ type Reply struct {
 	Lost    Lost
 	Hits    int64    `json:",omitempty"`
 	Matched bool     `json:",omitempty"` // OpMatch
-	Names   []string `json:",omitempty"` // OpMatch
+	Names   []string `json:",omitempty"` // OpMatch, OpPoints
 	Crashes []Crash  `json:",omitempty"` // since the last reply
 	Failed
 }

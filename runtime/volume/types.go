@@ -38,6 +38,8 @@ type Fault struct {
 	Seed     uint64 `json:",omitempty"` // with this seed
 
 	Reorder bool `json:",omitempty"` // a power failure keeps some of what was not synced
+
+	Point string `json:",omitempty"` // the crash points that a trigger selects, separated by NUL; "": all
 }
 
 // A Crash is the end of a node by a trigger.
@@ -49,6 +51,7 @@ type Crash struct {
 	PowerOff bool
 	Lost     Lost
 	Err      string `json:",omitempty"` // why the rollback has failed
+	Point    string `json:",omitempty"` // that operation as a crash point; "" if it is none
 }
 
 // Reason says why the node is gone.

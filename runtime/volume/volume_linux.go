@@ -194,6 +194,17 @@ func (v *Volume) Hits(id int) (int64, error) {
 	return a.Hits, err
 }
 
+// Points returns the crash points that the node has passed since the last call.
+func (v *Volume) Points() ([]string, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.server == nil {
+		return nil, v.lost
+	}
+	a, err := v.askLocked(Request{Op: OpPoints})
+	return a.Names, err
+}
+
 // Match reports whether a pattern as in [Fault.Files] selects a file that is on the disk or has
 // been since the server started. If not, it returns some of the names that have, for a message.
 // It fails if the server has died.

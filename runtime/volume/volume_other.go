@@ -46,4 +46,5 @@ func (*Volume) Hits(int) (int64, error)              { return 0, errNone }
 func (*Volume) Close() error                         { return nil }
 func (*Volume) Match(string) (bool, []string, error) { return false, nil, errNone }
 func (*Volume) Crashes() []Crash                     { return nil }
+func (*Volume) Points() ([]string, error)            { return nil, nil }
 func (*Volume) ForgetCrashes()                       {}

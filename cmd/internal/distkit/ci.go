@@ -141,14 +141,16 @@ func plainText(text string, limit int) string {
 }
 
 // stepSummary adds the summary to the file that the service names, if it does.
-func (s *summary) stepSummary() error {
+func (s *summary) stepSummary() error { return addStepSummary(s.markdown()) }
+
+func addStepSummary(markdown string) error {
 	name := os.Getenv("GITHUB_STEP_SUMMARY")
 	if name == "" {
 		return nil
 	}
 	f, err := os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
 	if err == nil {
-		_, err = f.WriteString(s.markdown())
+		_, err = f.WriteString(markdown)
 		if closeErr := f.Close(); err == nil {
 			err = closeErr
 		}

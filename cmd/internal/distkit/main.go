@@ -103,6 +103,8 @@ var commands []*command
 func init() {
 	commands = []*command{
 		{"test", "run go test and manage the tests' clusters", testHelp, nil, true, setupTest},
+		{"search", "run the searches of some packages for a given time", searchHelp, nil, false, setupSearch},
+		{"merge", "add up the results of searches on several machines", mergeHelp, nil, false, setupMerge},
 		{"plan", "show which tests need clusters, and what dist would do", planHelp, nil, false, setupPlan},
 		{"up", "start a cluster of a program and keep it running", upHelp, programNames, false, setupUp},
 		{"down", "stop clusters started by distkit up", downHelp, clusterWords, false, setupDown},

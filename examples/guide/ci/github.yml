@@ -36,20 +36,42 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
     timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: go test -v -p=1 -timeout=45m -run='^TestExplore' ./...
-        env:
-          DIST_EXPLORE: 30m
+      - run: go tool distkit search -for=45m -o /tmp/shard ./...
       - uses: actions/upload-artifact@v6
-        if: failure()
+        if: always()
         with:
-          name: search-artifacts
-          path: /tmp/dist-artifacts
-          if-no-files-found: ignore
+          name: shard-${{ matrix.shard }}
+          path: /tmp/shard
+
+  merge:
+    needs: search
+    if: always() && needs.search.result != 'skipped'
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - uses: actions/download-artifact@v6
+        with:
+          pattern: shard-*
+          path: /tmp/shards
+      - run: go tool distkit merge -o /tmp/pages /tmp/shards/shard-{1,2,3,4}
+      - uses: actions/upload-artifact@v6
+        if: always()
+        with:
+          name: pages
+          path: /tmp/pages
       - uses: actions/upload-artifact@v6
         if: failure()
         with:

@@ -53,6 +53,7 @@ var handlers = map[lease.Kind]handler{
 	lease.CheckDisk:      {"", onDisk(func(*operation) error { return nil })},
 	lease.DiskHits:       {"", onDisk(diskHits)},
 	lease.DiskMatch:      {"", onDisk(diskMatch)},
+	lease.DiskPoints:     {"", onDisk(diskPoints)},
 	lease.DiskCrash:      {"", onDisk(diskCrash)},
 	lease.AwaitDebugger:  {"", command(awaitDebugger)},
 }
@@ -302,6 +303,11 @@ func diskHits(o *operation) (err error) {
 
 func diskMatch(o *operation) (err error) {
 	o.reply.Found, o.reply.Names, err = o.node.Disk.Match(o.Name)
+	return err
+}
+
+func diskPoints(o *operation) (err error) {
+	o.reply.Names, err = o.node.Disk.Points()
 	return err
 }
 

@@ -39,20 +39,21 @@ const (
 
 // Operations that any lease may do.
 const (
-	Look           Kind = "look at"                // → State, Exit; it also works inside a synctest bubble
-	Wait           Kind = "wait for the end of"    // its current process → Exit
-	Probe          Kind = "check the health of"    // once; the error says what is wrong
-	Exec           Kind = "run a command on"       // Op.Argv → Output
-	ReadFile       Kind = "read a file of"         // Op.Name → Data
-	WriteFile      Kind = "write a file of"        // Op.Name, Op.Data, Op.Perm
-	FailpointHits  Kind = "count a failpoint of"   // Op.Name → Hits; a lower bound if it has ended the process
-	FailpointNames Kind = "list the failpoints of" // → Names; none if it cannot be asked now
-	CheckPreempt   Kind = "check the sites of"     // fails unless it can serve Op.Preempt
-	CheckDisk      Kind = "check the disk of"      // fails unless it can have faults
-	DiskHits       Kind = "count a disk fault of"  // Op.Fault → Hits
-	DiskMatch      Kind = "match the files of"     // the pattern Op.Name → Found, or else some Names
-	DiskCrash      Kind = "look for a crash of"    // by the trigger Op.Fault → Found, Crash
-	AwaitDebugger  Kind = "debug"                  // returns when it has continued under a debugger
+	Look           Kind = "look at"                  // → State, Exit; it also works inside a synctest bubble
+	Wait           Kind = "wait for the end of"      // its current process → Exit
+	Probe          Kind = "check the health of"      // once; the error says what is wrong
+	Exec           Kind = "run a command on"         // Op.Argv → Output
+	ReadFile       Kind = "read a file of"           // Op.Name → Data
+	WriteFile      Kind = "write a file of"          // Op.Name, Op.Data, Op.Perm
+	FailpointHits  Kind = "count a failpoint of"     // Op.Name → Hits; a lower bound if it has ended the process
+	FailpointNames Kind = "list the failpoints of"   // → Names; none if it cannot be asked now
+	CheckPreempt   Kind = "check the sites of"       // fails unless it can serve Op.Preempt
+	CheckDisk      Kind = "check the disk of"        // fails unless it can have faults
+	DiskHits       Kind = "count a disk fault of"    // Op.Fault → Hits
+	DiskMatch      Kind = "match the files of"       // the pattern Op.Name → Found, or else some Names
+	DiskPoints     Kind = "list the crash points of" // those passed since the last time → Names
+	DiskCrash      Kind = "look for a crash of"      // by the trigger Op.Fault → Found, Crash
+	AwaitDebugger  Kind = "debug"                    // returns when it has continued under a debugger
 )
 
 // The two steps of [Lease.Release]. They concern no node.

@@ -259,6 +259,9 @@ func (r *run) ownWords(err error) string {
 
 // await reports whether done, which may be nil, is closed within limit.
 func await(ctx context.Context, done <-chan struct{}, limit time.Duration) bool {
+	if limit <= 0 {
+		return false
+	}
 	select {
 	case <-done:
 		return true

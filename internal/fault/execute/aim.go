@@ -21,6 +21,9 @@ func (x *Executor) aim(s *step) {
 	case kind.Layer == fault.Network && x.traffic != nil:
 		s.Step = x.aimAtTraffic(s.Step)
 	}
+	if s.Aim != "" && fault.LifeOf(s.Kind).Armed {
+		x.aimAtPoints(s)
+	}
 	if s.Args.Files == faultplan.AnyFile {
 		s.Args.Files = x.pattern(s)
 	}

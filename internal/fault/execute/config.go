@@ -9,6 +9,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
@@ -20,6 +21,7 @@ type Config struct {
 	Targets    []string // the nodes that steps may act on, all of which are running
 	Seed       uint64
 	FileMisses map[string]int // see trial.Spec
+	Points     point.Table    // likewise
 	Replies    bool           // to the test's clients may be lost
 	Lease      time.Duration  // see faultplan.Space
 

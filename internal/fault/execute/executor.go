@@ -18,12 +18,13 @@ import (
 // An Executor carries out the steps of one trial. Report and Calls are safe for concurrent use.
 type Executor struct {
 	Config
-	created time.Time
-	cluster faultplan.Cluster
-	members map[string]*member
-	roles   map[string]*role
-	able    map[string][]string // by kind: the nodes that steps may apply it to
-	drawn   bool                // the steps are, so they may be aimed elsewhere
+	created           time.Time
+	cluster           faultplan.Cluster
+	members           map[string]*member
+	roles             map[string]*role
+	able              map[string][]string // by kind: the nodes that steps may apply it to
+	drawn             bool                // the steps are, so they may be aimed elsewhere
+	failpoints, early []string            // see beginPoints
 
 	grouped     bool           // the cluster has several groups
 	traffic     *fault.Traffic // nil unless it has, or replies may be lost
@@ -78,6 +79,7 @@ func New(ctx context.Context, c Config) (*Executor, error) {
 func (x *Executor) Explore(space faultplan.Space, steps []faultplan.Step, proven []string) {
 	x.able, x.drawn, x.Replies = space.Kinds, true, space.Replies
 	defer x.begin()()
+	defer x.beginPoints(space.Failpoints)()
 	x.run(steps)
 	// An action may hit any node, so none meets the loss of data.
 	if slices.ContainsFunc(steps, func(s faultplan.Step) bool { return faultplan.Harms(s.Kind) }) {

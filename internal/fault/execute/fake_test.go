@@ -66,6 +66,7 @@ func inWorld(t *testing.T, test func(*world)) {
 				return ctx.Err()
 			},
 			Inventory: w.inventory,
+			Points:    func(int) []string { return nil },
 			Seed:      func() (uint64, error) { return 1, nil },
 			Record:    func(fault.Event) {},
 		}

@@ -44,8 +44,10 @@ func (x *Executor) inject(s *step, op fault.Op) (undo func(), ok bool) {
 	case life.Armed && life.Fate == fault.Down:
 		op, _ = x.apply(x.lasting, op)
 		unlock() // it may fire in a process that has yet to start
-		x.journal.update(func(r *Report) { r.Results[s.index].Armed = true })
-		return x.awaitFiring(m, op)
+		x.journal.update(func(r *Report) { r.Results[s.index].Armed = op.Args.Point == "" })
+		undo, ok = x.awaitFiring(m, op)
+		x.noteArmed(s, op, ok)
+		return undo, ok
 
 	case life.Armed:
 		if _, ok := x.try(m, op); !ok {
@@ -54,8 +56,10 @@ func (x *Executor) inject(s *step, op fault.Op) (undo func(), ok bool) {
 		m.holds++
 		unlock()
 		x.armed(func(ctx context.Context) { x.Lenient.AwaitExit(ctx, m.name) })
+		ok = !x.Nodes.Running(m.name)
+		x.noteArmed(s, op, ok)
 		// Only a restart is sure to end it: the exit may be under way.
-		return func() { x.release(m, true) }, !x.Nodes.Running(m.name)
+		return func() { x.release(m, true) }, ok
 
 	case life.Fate == fault.Restarted:
 		if m.holds > 0 { // it would start before its time, or on a failing disk

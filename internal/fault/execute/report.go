@@ -3,9 +3,11 @@ package execute
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/preempt"
@@ -18,6 +20,7 @@ type Report struct {
 	Results []trial.Step     // of each
 	Reached int              // the steps after so many did not even wait for their triggers
 	Hits    map[string]int64 // by action that had a step: the calls that succeeded
+	Points  point.Table      // that drawn steps have passed and hit
 	Outage  time.Duration    // the longest
 	Excuses []excuse.Use
 	LeftOut []string // what the faults could not test, each with the reason
@@ -30,9 +33,13 @@ func (x *Executor) Report() Report {
 	r := x.journal.report
 	r.Steps, r.Results, r.Hits = slices.Clone(r.Steps), slices.Clone(r.Results), maps.Clone(r.Hits)
 	r.Excuses, r.LeftOut = slices.Clone(r.Excuses), slices.Clone(r.LeftOut)
+	r.Points = point.Sum(r.Points)
 	for i := range r.Steps {
-		if args := &r.Steps[i].Args; args.Files == faultplan.AnyFile { // it has not chosen its files
-			args.Files = ""
+		s := &r.Steps[i]
+		s.Aim = ""
+		s.Args.Point, _, _ = strings.Cut(s.Args.Point, point.Or) // it was skipped, or is still armed
+		if s.Args.Files == faultplan.AnyFile {                   // it has not chosen its files
+			s.Args.Files = ""
 		}
 	}
 	return r

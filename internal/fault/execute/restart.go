@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
@@ -60,7 +61,9 @@ func (x *Executor) start(m *member, op fault.Op) {
 	}
 	m.stale, m.unstarted = false, false
 	began, alone := time.Now(), x.active.Load() <= 1
+	x.notePassed(point.Anywhere, m.name)
 	_, err := x.Strict.Quiet().Apply(ctx, op)
+	x.notePassed(point.Starting, m.name)
 	ok := err == nil
 	switch {
 	case fault.UnlessExcused(err) == nil:

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
 )
@@ -123,7 +124,7 @@ func (x *Executor) inventory() (all fault.Inventory) {
 	for _, node := range x.Targets {
 		own := x.Lenient.Inventory(x.lasting, node)
 		for path, size := range own.Files {
-			all.Files[faultplan.Pattern(path)] += size
+			all.Files[point.Pattern(path)] += size
 		}
 		all.Failpoints = append(all.Failpoints, own.Failpoints...)
 	}

@@ -29,10 +29,13 @@ func (x *Executor) answers() int {
 	return answers
 }
 
+// answersPerRound is for how many answers a step gets another faultplan.Patience.
+const answersPerRound = 400
+
 // awaitAnswers waits until the clients have had n answers in all. It is more patient while they keep a
 // pace that will soon get there, so that a step means the same on a busy machine.
 func (x *Executor) awaitAnswers(n int) {
-	for rounds := 2; rounds >= 0; rounds-- {
+	for rounds := 2 + (n-x.answers())/answersPerRound; rounds >= 0; rounds-- {
 		before := x.answers()
 		if x.answered(n-before, x.paced(faultplan.Patience)) {
 			return

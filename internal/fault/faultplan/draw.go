@@ -2,10 +2,7 @@ package faultplan
 
 import (
 	"math/rand/v2"
-	"regexp"
 	"slices"
-	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -25,9 +22,11 @@ type Space struct {
 	Groups  bool          // the cluster has several, so that nodes may have Dependencies
 	Replies bool          // to the Client may be lost
 	Lease   time.Duration // that some outages have to outlast; 0: none
+
+	Saturated bool // more crashes are unlikely to hit a new point
 }
 
-// AnyFile is the Args.Files of a drawn step that is to get the [Pattern] of one of their files when it is
+// AnyFile is the Args.Files of a drawn step that is to get the [point.Pattern] of one of their files when it is
 // triggered. Which files a system has is known only once it has worked for a while.
 const AnyFile = "<any>"
 
@@ -58,6 +57,10 @@ func Draw(seed uint64, space Space) []Step {
 		return d.steps
 	}
 	d.services()
+	if !d.Saturated && d.armed() != "" && d.chance(tourShare) {
+		d.tour()
+		return d.steps
+	}
 	if d.harmless != nil && d.chance(freeShare) {
 		d.episode((*drawer).free)
 		return d.steps
@@ -279,36 +282,6 @@ func (d *drawer) anyNode() []Target {
 		return d.holder()
 	}
 	return []Target{Target(oneOf(d, d.Nodes...))}
-}
-
-var (
-	counter = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9a-fA-F]*[0-9][0-9a-fA-F]*`) })
-	// randomHex matches a UUID, in which a group may have no digit, and a long hexadecimal number.
-	randomHex = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`[[:xdigit:]]{8}([-_][[:xdigit:]]{4}){3}[-_][[:xdigit:]]{12}|[[:xdigit:]]{8,}`)
-	})
-	word = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[[:alnum:]]+`) })
-	// randomName matches a word with a capital after its beginning, and a small letter.
-	randomName = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`[[:alnum:]]*([a-z][[:alnum:]]*[A-Z]|[[:alnum:]][A-Z][[:alnum:]]*[a-z])[[:alnum:]]*`)
-	})
-)
-
-// Pattern returns the pattern of a path. Numbers and random names become *, so that all segments of a
-// log have one pattern, which also fits another node and another run.
-func Pattern(path string) string {
-	path = strings.NewReplacer("*", "?", "[", "?", `\`, "?").Replace(path)
-	path = word().ReplaceAllStringFunc(randomName().ReplaceAllString(randomHex().ReplaceAllString(path, "*"), "*"), func(w string) string {
-		// "segment12" and "sha256sum" are names, but ULIDs and other encodings are long, or have digits all over.
-		if runs := len(counter().FindAllString(w, 2)); runs > 1 || runs == 1 && len(w) >= 16 {
-			return "*"
-		}
-		return counter().ReplaceAllString(w, "*")
-	})
-	for strings.Contains(path, "**") {
-		path = strings.ReplaceAll(path, "**", "*")
-	}
-	return path
 }
 
 // Example returns arguments that a step of a kind could be drawn with, to probe a cluster.

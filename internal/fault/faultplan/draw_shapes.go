@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
 )
 
@@ -23,6 +24,8 @@ var shapes = []struct {
 	{2, 1, (*drawer).crashLoop},
 	{2, 2, (*drawer).flap},
 	{1, 2, (*drawer).crawl},
+	{2, 2, (*drawer).echo},
+	{3, 1, (*drawer).stall},
 	{2, 1, (*drawer).mixed},
 }
 
@@ -82,8 +85,12 @@ func (d *drawer) outlast(usual Duration) Duration {
 // may crash while it does.
 func (d *drawer) lag() {
 	s := Step{Kind: oneOf(d, d.crash(), d.outage()), Nodes: d.other(), Until: Event{Answers: oneOf(d, 25, 50, 150, 200)}, For: d.ms(10, 20)}
-	if d.add(s); s.Kind != "" && d.chance(0.4) {
-		d.add(Step{On: s.Until, Kind: d.armed(), Nodes: s.Nodes, For: d.ms(0, 50)})
+	if d.Saturated && d.Clients && d.chance(0.1) { // it costs several trials; etcd keeps 5,000 entries for a slow follower
+		s.Until.Answers = oneOf(d, 1200, 6000)
+	}
+	d.add(s)
+	if s.Kind != "" && d.chance(0.4) {
+		d.add(Step{On: s.Until, Kind: d.armed(), Aim: point.CatchingUp, Nodes: s.Nodes, For: d.ms(0, 50)})
 	}
 }
 
@@ -169,33 +176,39 @@ func (d *drawer) blackout() {
 	d.add(Step{With: true, Kind: kind, Nodes: []Target{"not " + last[0]}, For: d.ms(0, 50)})
 }
 
-// crashPoints crashes nodes or fails their disks, each at another file operation or failpoint: of their
-// ordinary work, or of an election, a recovery or a state transfer.
-func (d *drawer) crashPoints() {
-	if d.armed() == "" && d.Kinds[fault.DiskFail] == nil {
+// stall stops a disk, or one file on it, while its node goes on. Whatever the node has promised meanwhile has to
+// survive a crash.
+func (d *drawer) stall() {
+	if d.Kinds[fault.DiskSlow] == nil {
 		return
 	}
-	nodes, on := []Target{d.center, d.center + "+1", d.center + "+2"}[:min(len(d.Nodes), 3)], Event{}
-	switch d.IntN(6) {
-	case 0, 1:
-		if len(nodes) > 1 {
-			d.add(Step{Kind: d.outage(), Nodes: d.holder(), Until: d.handover(0)})
-			nodes = nodes[1:]
-		}
-	case 2:
-		if len(nodes) > 1 {
-			nodes, on = nodes[1:2], Event{Answers: 15 << d.IntN(3)}
-			d.add(Step{Kind: d.outage(), Nodes: nodes, Until: on, For: d.ms(10, 20)})
-		}
+	s := Step{Kind: fault.DiskSlow, Nodes: oneOf(d, d.holder(), d.holder(), d.other(), d.others(), []Target{All}), For: d.ms(200, 700)}
+	s.Args = fault.Args{Delay: time.Minute, Syncs: d.chance(0.6), Files: oneOf(d, "", AnyFile)}
+	if s.Args.Files != "" { // it may take a while until the node gets to that file
+		s.Until.Answers = 20 << d.IntN(3)
 	}
-	for i, node := range nodes {
-		s := Step{With: i > 0, On: on, Kind: d.armed(), Nodes: []Target{node}, For: d.ms(0, 50)}
-		if failure := d.kind(fault.DiskFail); failure != "" && d.chance(0.3) {
-			s.Kind, s.Args, s.Until = failure, d.args(failure), Event{Answers: 30}
-			s.Args.Files = AnyFile
-		}
-		d.add(s)
+	d.add(s)
+	next := Step{On: s.Until, After: s.For - d.ms(30, 100), Kind: d.kind(fault.PowerOff, fault.PowerOff, fault.Kill), Nodes: oneOf(d, s.Nodes, []Target{All}), For: d.ms(100, 150)}
+	if d.chance(0.3) {
+		next = Step{After: d.ms(0, 150), Kind: d.outage(), Nodes: d.holder(), Until: d.handover(4)}
 	}
+	d.add(next)
+}
+
+// echo holds a node's messages back in one direction during an election, and delivers them after the others have moved on.
+func (d *drawer) echo() {
+	if d.Kinds[fault.Cut] == nil {
+		return
+	}
+	from, to := []Target{All}, []Target{Target(oneOf(d, d.Nodes...))} // a role would move
+	if d.chance(0.4) {
+		from, to = to, from
+	}
+	election, held := d.ms(200, 500), d.ms(1100, 1600)
+	d.add(Step{Kind: fault.Cut, Nodes: from, Peers: to, For: held})
+	d.add(Step{With: true, Kind: d.outage(), Nodes: d.holder(), For: election})
+	// Or the node would keep disturbing the others, or learn that it is out of date.
+	d.add(Step{After: election, Kind: d.kind(fault.Sever, fault.Cut), Nodes: to, Peers: from, For: held - election + d.ms(0, 200)})
 }
 
 // crashLoop crashes busy nodes again and again: a recovery may go wrong only once in many times.

@@ -44,8 +44,8 @@ func TestDrawnStepsAreValid(t *testing.T) {
 		drawn := make(map[string]bool)
 		for seed := range uint64(24*len(space.Kinds) + len(space.Actions)) {
 			steps := Draw(seed, space)
-			if len(steps) == 0 || len(steps) > 20 || !reflect.DeepEqual(steps, Draw(seed, space)) {
-				t.Fatalf("seed %d: got %v, want the same 1 to 20 steps each time", seed, steps)
+			if len(steps) == 0 || len(steps) > 30 || !reflect.DeepEqual(steps, Draw(seed, space)) {
+				t.Fatalf("seed %d: got %v, want the same 1 to 30 steps each time", seed, steps)
 			}
 			for _, s := range steps {
 				drawn[s.Kind], drawn[fault.DiskReorder] = true, drawn[fault.DiskReorder] || s.Reorder
@@ -148,19 +148,6 @@ func TestBadSteps(t *testing.T) {
 		}
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", text, err, want)
-		}
-	}
-}
-
-func TestPattern(t *testing.T) {
-	for path, want := range map[string]string{
-		"wal/0000000a-00000001.wal": "wal/*-*.wal", "db": "db", "Data": "Data", "MANIFEST-000004": "MANIFEST-*", "a[x]": "a?x]",
-		"index-0f8fad5b-d9cb-469f-aacc-70867728950e.db": "index-*.db", "tmp/deadbeefcafe": "tmp/*", "01ARZ3NDEKTSV4RRFFQ69G5FAV/chunks": "*/chunks",
-		"x7k2pqzw.tmp": "*.tmp", "log1": "log*",
-		"S-KfELDcz7/tav.idx": "S-*/tav.idx", "S-bL8hh3kb/tav.idx": "S-*/tav.idx",
-	} {
-		if got := Pattern(path); got != want {
-			t.Errorf("%s has the pattern %s, want %s", path, got, want)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -337,6 +338,13 @@ func (f File) Sum() string {
 	f.Known, f.Checksum = "", ""
 	sum := sha256.Sum256(f.Format())
 	return hex.EncodeToString(sum[:4])
+}
+
+// IsRare reports whether the plan has repeated its failure so seldom that a replay which passes says little.
+func (f File) IsRare() bool {
+	var failures, runs float64
+	_, err := fmt.Sscanf(f.Repeats, "%g of %g", &failures, &runs)
+	return err == nil && math.Pow(1-failures/runs, float64(f.Tries)) > 0.05
 }
 
 // Key is equal for equal plans.

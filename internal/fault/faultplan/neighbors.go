@@ -3,6 +3,8 @@ package faultplan
 import (
 	"slices"
 
+	"github.com/distkit/dist/internal/crash/point"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -32,6 +34,7 @@ func (p Plan) Neighbors() (all []Neighbor) {
 	}
 	for by := 1; by <= maxShifts; by++ {
 		operations := "crashed " + plural.Of(by, "file operation")
+		add("crashed at the "+plural.Ordinal(by)+" operation on the crash point's file", func(s *Step) { s.unname(by) })
 		add(operations+" later", func(s *Step) { s.shift(by) })
 		add(operations+" earlier", func(s *Step) { s.shift(-by) })
 	}
@@ -41,9 +44,16 @@ func (p Plan) Neighbors() (all []Neighbor) {
 	return all
 }
 
-// shift moves the file operation that the step waits for, if it has one.
+// unname replaces the step's crash point, which a fix may remove or rename, with a position.
+func (s *Step) unname(at int) {
+	if s.Args.Point != "" {
+		s.Args = fault.Args{Files: point.File(s.Args.Point), At: int64(at)}
+	}
+}
+
+// shift moves the file operation that the step waits for, if it counts them.
 func (s *Step) shift(by int) {
-	if s.Args.At > 0 {
+	if s.Args.At > 0 && s.Args.Point == "" {
 		s.Args.At = max(s.Args.At+int64(by), 1)
 	}
 }

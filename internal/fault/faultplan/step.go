@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
 )
 
@@ -35,6 +36,10 @@ type Step struct {
 	// Rounds repeats an action, or a preemption at each of its sites in turn. For is then the limit of its wait for Until.
 	// It also repeats a reset, For apart.
 	Rounds int `json:"rounds,omitempty"`
+
+	// Aim makes a drawn step wait for the points that have been tried least in this situation. The plan gets the one
+	// that it has hit instead, and a replay ignores this.
+	Aim point.Situation `json:"aim,omitempty"`
 
 	// The step is undone after these three, one after the other. A node that it has ended restarts then.
 	Across bool     `json:"across,omitempty"` // the next step is being undone; only for a preemption

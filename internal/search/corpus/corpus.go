@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -71,13 +70,6 @@ func (e *Entry) Name() string {
 
 // Edited reports whether a user may have written more of the file than "known".
 func (e *Entry) Edited() bool { return e.Checksum != e.Sum() }
-
-// IsRare reports whether the plan has repeated its failure so seldom that a replay which passes says little.
-func (e *Entry) IsRare() bool {
-	var failures, runs float64
-	_, err := fmt.Sscanf(e.Repeats, "%g of %g", &failures, &runs)
-	return err == nil && math.Pow(1-failures/runs, float64(e.Tries)) > 0.05
-}
 
 // List reads all plans. Any file counts, so that a renamed plan is not silently dropped, except hidden files,
 // backups and notes in Markdown.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
@@ -28,6 +29,7 @@ type Result struct {
 	Adapted    []string         // how a replay has differed from its saved plan
 	Steps      []Step           // by index in the plan; none if Faults has not begun them
 	Hits       map[string]int64 // by kind or action, the test's own faults included; negative: cannot be counted
+	Points     point.Table      // crash points and failpoints; empty in a replay
 	Limits     []string         // how its faults differ from real ones
 	Operations int              // of the clients of workloads and histories
 	Exposed    int              // those of them that ran during Faults
@@ -64,7 +66,7 @@ type Step struct {
 	Nodes  []string         // that its targets stood for
 	Missed string           // why it had no effect; "" if it had one, or has Failed
 	Failed string           // the last error of an action none of whose calls has succeeded
-	Armed  bool             // it has waited for a file operation
+	Armed  bool             // it has waited for an operation on some files
 	Parked []preempt.Parked // the last goroutine at each site
 }
 

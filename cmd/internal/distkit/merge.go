@@ -1,0 +1,234 @@
+package distkit
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/shard"
+	"github.com/distkit/dist/internal/source"
+	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/report/kept"
+	"github.com/distkit/dist/runtime/artifacts"
+	"github.com/distkit/dist/runtime/events"
+)
+
+const mergeHelp = `usage: go tool distkit merge [-o dir] DIR...
+
+Adds up the searches whose artifacts are in or below the directories. Run it in
+the module, at the commit that was searched.
+
+It saves the best plan of each new failure in its package's testdata/dist, and
+lists the failures that are new, known, or no longer there. It writes one page
+with a report of each failure and, under GitHub Actions, a job summary. A shard
+that was cut short, is damaged or is from other code is named.
+
+  -o dir   write the pages to this directory, instead of among the artifacts
+
+Examples:
+
+  go tool distkit merge shards/*
+  go tool distkit merge -o /tmp/merged shard-1 shard-2
+
+Exit status: 0 if the searches passed with evidence, 1 if one has a failure that
+is not known, 2 if a result is missing or cannot be trusted, and for usage.
+`
+
+func setupMerge(flags *flag.FlagSet) action {
+	out := flags.String("o", "", "")
+	return func(_ context.Context, args []string, s streams) error {
+		if len(args) == 0 {
+			return errors.New("no directory: name the artifact directories of the shards (go tool distkit help merge)")
+		}
+		return mergeShards(args, *out, nil, s)
+	}
+}
+
+// A merger makes a digest of some shards. It writes only to out, and to the plans of this repository's packages.
+type merger struct {
+	digest
+	out          string
+	dirs         map[string]string // by package; "" if it has no tests here
+	fingerprints map[string]string // by the directory of a module
+	failed       bool
+}
+
+// mergeShards is the command. problems are those that the caller has had with the shards.
+func mergeShards(dirs []string, out string, problems []string, s streams) error {
+	results, damaged, err := shard.Load(dirs...)
+	if err != nil {
+		return err
+	}
+	m := &merger{dirs: make(map[string]string), fingerprints: make(map[string]string)}
+	m.Problems = append(problems, damaged...)
+	if m.out, err = outputDir(out, "merged"); err != nil {
+		return err
+	}
+	searches := shard.Merge(results, m.fingerprint)
+	for _, search := range searches {
+		m.add(search)
+	}
+	if !m.failed && !slices.ContainsFunc(searches, (*shard.Search).HasEvidence) {
+		m.Problems = append(m.Problems, "nothing was tested: no search has passed")
+	}
+
+	status := exitOK
+	switch {
+	case m.failed:
+		status, m.Verdict = exitFailed, "failed"
+	case m.Problems != nil:
+		status, m.Verdict = exitTrouble, "not checked"
+	default:
+		m.Verdict = "passed"
+	}
+	m.Verdict += ": " + plural.Either(len(searches), "search", "searches") + ", " + plural.Of(len(results), "shard")
+	page := filepath.Join(m.out, "index.html")
+	fmt.Fprint(s.out, m.text())
+	if err := errors.Join(m.writePage(page), addStepSummary(m.markdown())); err != nil {
+		return err
+	}
+	fmt.Fprintln(s.out, "page:", page)
+	return failed(status)
+}
+
+// outputDir makes dir or, if that is "", a new directory with a name among the artifacts.
+func outputDir(dir, name string) (string, error) {
+	if dir != "" {
+		return dir, os.MkdirAll(dir, 0o777)
+	}
+	cfg, err := config.Load(".")
+	if err != nil {
+		return "", err
+	}
+	base, err := artifacts.Base(cfg.Artifacts.Dir)
+	if err != nil {
+		return "", err
+	}
+	var store artifacts.Store
+	store.Of(base, name)
+	return store.Dir()
+}
+
+func (m *merger) dirOf(pkg string) string {
+	dir, ok := m.dirs[pkg]
+	if !ok {
+		dir = source.PackageDir(pkg)
+		if tests, _ := fs.Glob(os.DirFS(dir), "*_test.go"); tests == nil {
+			dir = ""
+		}
+		m.dirs[pkg] = dir
+	}
+	return dir
+}
+
+func (m *merger) fingerprint(pkg string) string {
+	if m.dirOf(pkg) == "" {
+		return ""
+	}
+	module := shard.ModuleOf(m.dirOf(pkg))
+	if _, ok := m.fingerprints[module]; !ok {
+		m.fingerprints[module] = shard.Fingerprint(module)
+	}
+	return m.fingerprints[module]
+}
+
+func (m *merger) add(s *shard.Search) {
+	name := s.Package + " " + s.Test
+	m.Searches = append(m.Searches, digestSearch{name, s.Totals.Counts() + " on " + plural.Of(s.Shards, "shard"), s.Totals.Coverage() + s.Totals.Excuses()})
+	m.Notes = append(m.Notes, s.Notes...)
+	for _, problem := range s.Problems {
+		m.Problems = append(m.Problems, s.Test+": "+problem)
+	}
+	dir, err := filepath.Rel(source.WorkDir, m.dirOf(s.Package))
+	if err != nil {
+		m.Problems = append(m.Problems, fmt.Sprintf("package %s has no tests here, so no plan was saved for it: merge in its module", s.Package))
+	}
+	plans := corpus.Corpus{Base: source.WorkDir, Dir: filepath.Join(dir, corpus.Dir(s.Test))}
+	for _, f := range s.Findings {
+		row := digestRow{State: stateNew, Test: s.Test, Text: f.Failure, Found: plural.Of(f.Count, "time"), Report: m.writeReport(f)}
+		for i, step := range f.Steps {
+			row.Steps = append(row.Steps, step.Text(i))
+		}
+		if err == nil {
+			row.State, row.Plan = m.save(plans, s, f)
+		}
+		m.failed = m.failed || row.State != stateKnown
+		m.Rows = append(m.Rows, row)
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Replays)) {
+		r := s.Replays[name]
+		row := digestRow{State: stateKnown, Test: s.Test, Text: r.Known, Plan: filepath.Join(plans.Dir, name)}
+		if r.Is(judge.Passed) && !r.Unsure {
+			row.State, row.Text = stateGone, r.Known+` (its "known" can go)`
+		}
+		if r.Known != "" {
+			m.Rows = append(m.Rows, row)
+		}
+	}
+}
+
+// save adds the plan of a finding, unless a saved one has that failure. One that has passed on the shards does not: it
+// is the test of an earlier bug with the same symptom.
+func (m *merger) save(plans corpus.Corpus, s *shard.Search, f *shard.Finding) (state, path string) {
+	saved, _ := plans.List() // Add reports the error
+	state = stateNew
+	for _, p := range saved {
+		switch replay := s.Replays[filepath.Base(p.Path)]; {
+		case replay.Is(judge.Failed) && p.Known == "" && (f.IsLike(p.File) || p.Seed == f.Seed):
+			return stateFailing, p.Path
+		case p.Known != "" && p.Identity.Covers(f.Identity):
+			state, path = stateKnown, p.Path
+		case path == "" && p.Known == "" && f.IsLike(p.File) && (!replay.Is(judge.Passed) || replay.Unsure):
+			path = p.Path
+		}
+	}
+	if path != "" {
+		return state, path
+	}
+	p, err := plans.Add(f.File)
+	if err != nil {
+		m.Problems = append(m.Problems, fmt.Sprintf("cannot save a plan of %s: %v", s.Test, err))
+		return state, ""
+	}
+	if warning := plans.Ignored(p); warning != "" {
+		m.Notes = append(m.Notes, warning)
+	}
+	return state, p.Path
+}
+
+// writeReport renders the run of a finding, and returns the name of its page; "" if it has none.
+func (m *merger) writeReport(f *shard.Finding) string {
+	if f.Artifacts == "" {
+		return ""
+	}
+	name := fmt.Sprintf("failure-%d.html", len(m.Rows)+1)
+	if err := renderForeign(f.Artifacts, filepath.Join(m.out, name)); err != nil {
+		m.Notes = append(m.Notes, fmt.Sprintf("a failure has no report: %v", err))
+		return ""
+	}
+	return name
+}
+
+// renderForeign renders a run from another machine, whose links must not lead to this one's files.
+func renderForeign(dir, page string) error {
+	file := filepath.Join(dir, events.FileName)
+	for path, want := range map[string]fs.FileMode{dir: fs.ModeDir, file: 0} {
+		if info, err := os.Lstat(path); err != nil || info.Mode().Type() != want {
+			return fmt.Errorf("%s is missing, or is a special file", path)
+		}
+	}
+	run, err := readRun(&kept.Run{Events: file})
+	if err != nil {
+		return err
+	}
+	return writePage(page, run, dir)
+}

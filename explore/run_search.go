@@ -1,0 +1,133 @@
+package explore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/text/plural"
+)
+
+// This file runs new trials.
+
+// search is the subtest of new trials.
+func (e *exploration) search(t testing.TB) {
+	t.Helper()
+	ctx, cancel := beforeTimeout(e.test)
+	defer cancel()
+	var (
+		r    = search.NewTally(search.Goal{For: e.settings.search, MayMiss: e.settings.search == 0})
+		seed = cmp.Or(e.settings.seed, 1)
+		say  = logf(t)
+	)
+	if e.settings.search > 0 {
+		var stop func()
+		ctx, stop = untilInterrupt(ctx)
+		defer stop()
+		seed, say = cmp.Or(e.settings.seed, search.NewSeed(rand.Uint64())), e.live(t)
+		say("searching for %v with DIST_SEED=%d, up to %s at once", e.settings.search, seed, plural.Of(e.settings.parallel, "trial"))
+		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < e.settings.search {
+			say("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second))
+		}
+	}
+	e.shard.begin(seed, r)
+	defer func() { e.shard.cutShort = ctx.Err() != nil || r.Hurried }()
+
+	strategy, marked := search.NewRandom(seed), e.searcher.Known
+	for {
+		e.searcher.Known = slices.Concat(marked, e.reported)
+		stop := e.watch(r, say)
+		e.searcher.Run(ctx, strategy, r)
+		stop()
+		verdict, reason := r.Verdict()
+		summary := e.summarize(ctx, r, seed)
+		switch {
+		case verdict == judge.Failed:
+		case verdict != judge.Unusable && e.failures > 0: // the test has failed, whatever the rest has shown
+			say("%s%s", summary, r.Details())
+			return
+		default:
+			if e.settings.search == 0 {
+				summary += stepLines(r.Earliest.Plan.Nodes, r.Earliest.Plan.Steps, r.Earliest.Steps) + reportLine("report", r.Earliest.Artifacts)
+			}
+			conclude(t, r, verdict, reason, say, summary)
+			return
+		}
+
+		last := e.failures+1 >= e.settings.failures
+		if last { // now, since shrinking takes a while
+			say("%s%s", summary, r.Details())
+		}
+		f := &discovery{
+			headline: fmt.Sprintf("found a failure in %s and %v", plural.Of(r.Trials(), "trial"), r.Elapsed.Round(100*time.Millisecond)),
+			failure:  *r.End, plan: r.End.Plan, first: cmp.Or(r.First, r.End).Artifacts,
+			command: fmt.Sprintf("DIST_SEED=%d %s", r.End.Plan.Seed, e.command("search")), // which runs that trial first
+		}
+		e.shard.add(f)
+		e.keep(ctx, t, f)
+		e.report(t, *f)
+		e.passOver(f, *r.End)
+		if last {
+			return
+		}
+	}
+}
+
+// passOver counts a failure that has been reported, so that a search which goes on treats it as known. first is the
+// trial that had it before shrinking.
+func (e *exploration) passOver(f *discovery, first search.Outcome) {
+	if !slices.Concat(e.searcher.Known, e.reported).Has(first.Failure.Identity) {
+		e.failures++
+	}
+	e.reported = append(e.reported, first.Failure.Identity, f.file().Identity)
+	for _, also := range slices.Concat(first.Failure.Also, f.failure.Failure.Also) { // one bug often shows as several anomalies
+		e.reported = append(e.reported, also.Identity)
+	}
+}
+
+// watch shows the progress of a search, and keeps its result current, until stop is called.
+func (e *exploration) watch(r *search.Tally, say func(string, ...any)) (stop func()) {
+	if e.settings.search == 0 {
+		return func() {}
+	}
+	began := time.Now().Add(-r.Elapsed)
+	running, dismiss := keepLastWords(e.command("search"))
+	e.searcher.Running = func(seeds []uint64) {
+		running(seeds)
+		e.shard.writeSoon()
+	}
+	e.searcher.Progress = func(stalled []trial.Phase) {
+		e.shard.write()
+		elapsed := time.Since(began)
+		say("elapsed: %v, %s, %.3g trials/sec%s", elapsed.Round(time.Second), r.Counts(), float64(r.Trials())/elapsed.Seconds(), activities(stalled))
+	}
+	return func() {
+		e.searcher.Running = nil // from here on a plan is saved
+		dismiss()
+	}
+}
+
+// summarize returns the first line of a search's summary.
+func (e *exploration) summarize(ctx context.Context, r *search.Tally, seed uint64) string {
+	summary := fmt.Sprintf("%s in %v with DIST_SEED=%d", r.Counts(), r.Elapsed.Round(100*time.Millisecond), seed)
+	switch cause := context.Cause(ctx); {
+	case r.End != nil:
+	case cause == search.ErrInterrupted:
+		summary += ", stopped by Ctrl-C"
+	case cause == errNoTime, r.Hurried:
+		summary += ", stopped just before -timeout"
+	case e.settings.search == 0:
+		summary += "; " + envExplore + "=1m searches for a minute"
+	}
+	if e.searcher.Starved() && e.searcher.Parallel < e.settings.parallel {
+		summary += fmt.Sprintf("; reduced to %s at once because of timeouts", plural.Of(e.searcher.Parallel, "trial"))
+	}
+	return summary
+}

@@ -1,0 +1,153 @@
+package explore
+
+import (
+	"crypto/rand"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/shard"
+	"github.com/distkit/dist/internal/source"
+	"github.com/distkit/dist/runtime/artifacts"
+)
+
+// A shardFile keeps the result of an exploration on disk, for distkit merge. It is always current to within seconds,
+// so it needs no last word when the process is killed.
+type shardFile struct {
+	e      *exploration // nil if there is no file
+	store  artifacts.Store
+	result shard.Result
+
+	tally       *search.Tally // nil before the search
+	discoveries []*discovery
+	cutShort    bool
+
+	began, written time.Time
+	warn           sync.Once
+}
+
+// packagePath returns the import path of the package under test; "" if the binary does not tell.
+func packagePath() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		return strings.TrimSuffix(info.Path, ".test")
+	}
+	return ""
+}
+
+var fingerprint = sync.OnceValue(func() string {
+	if dir := source.PackageDir(packagePath()); dir != "" {
+		return shard.Fingerprint(shard.ModuleOf(dir))
+	}
+	return ""
+})
+
+// open writes the first result, unless the exploration has only its one trial.
+func (s *shardFile) open(e *exploration) {
+	if e.settings.search == 0 || e.settings.artifacts.Keep == "never" {
+		return
+	}
+	if base, err := artifacts.Base(e.settings.artifacts.Dir); err != nil {
+		s.store.Nowhere(err)
+	} else {
+		s.store.Of(base, "search-"+e.test.Name())
+	}
+	s.e, s.began = e, time.Now()
+	s.result = shard.Result{
+		ID: rand.Text(), Package: packagePath(), Test: e.test.Name(), Code: fingerprint(),
+		Verdict: judge.Unknown.String(), Reason: "its search has not begun",
+	}
+	s.write()
+}
+
+func (s *shardFile) begin(seed uint64, t *search.Tally) { s.result.Seed, s.tally = seed, t }
+
+// add includes a failure, with whatever is its best plan at each write.
+func (s *shardFile) add(f *discovery) {
+	if len(s.discoveries) < shard.MaxFailures {
+		s.discoveries = append(s.discoveries, f)
+	}
+	s.write()
+}
+
+// replayed records the verdict on a saved plan, at the end of its subtest.
+func (s *shardFile) replayed(t testing.TB, p *corpus.Entry) {
+	if s.e == nil {
+		return
+	}
+	verdict, r := judge.Unusable, s.e.replays[p.Path]
+	if r != nil {
+		verdict, _ = r.Verdict()
+	}
+	switch {
+	case !t.Skipped():
+	case verdict == judge.Failed: // see skipKnown
+		verdict = judge.Known
+	case verdict == judge.Unusable:
+		verdict = judge.Skipped
+	}
+	s.result.Replays = append(s.result.Replays, shard.Replay{
+		Name: filepath.Base(p.Path), Known: p.Known, Verdict: verdict.String(), Unsure: p.IsRare() || r != nil && r.Untried > 0,
+	})
+	s.write()
+}
+
+func (s *shardFile) finish() {
+	s.result.Finished = !s.cutShort
+	s.write()
+	s.store.Nowhere(nil)
+}
+
+// writeSoon is write for trials, which may take only microseconds.
+func (s *shardFile) writeSoon() {
+	if time.Since(s.written) > time.Second {
+		s.write()
+	}
+}
+
+func (s *shardFile) write() {
+	if s.e == nil {
+		return
+	}
+	s.update()
+	dir, err := s.store.Dir()
+	if err == nil {
+		err = s.result.Write(dir)
+	}
+	if err != nil {
+		s.warn.Do(func() { s.e.live(s.e.test)("cannot write the result for distkit merge: %v", err) })
+	}
+}
+
+func (s *shardFile) update() {
+	r := &s.result
+	s.written, r.Elapsed = time.Now(), time.Since(s.began)
+	if s.tally != nil {
+		verdict, reason := s.tally.Verdict()
+		if verdict == judge.Unusable {
+			reason += ": " + s.tally.End.Failure.Line()
+		}
+		r.Totals, r.Verdict, r.Reason = s.tally.Totals, verdict.String(), reason
+	}
+	for _, m := range s.e.marks {
+		_, struck := s.e.struck.Load(m)
+		i := slices.IndexFunc(r.Replays, func(replay shard.Replay) bool { return replay.Name == filepath.Base(m.Path) })
+		if struck && i >= 0 && r.Replays[i].Is(judge.Passed) {
+			r.Replays[i].Verdict = judge.Known.String()
+		}
+	}
+	r.Failures = nil
+	for _, f := range s.discoveries {
+		failure := shard.Failure{Plan: f.file().Format()}
+		if dir := f.failure.Artifacts; dir != "" {
+			failure.Artifacts = filepath.Base(dir)
+		}
+		r.Failures = append(r.Failures, failure)
+	}
+}

@@ -1,0 +1,59 @@
+// Package point names the places at which a node can be crashed, and keeps count of those that a search has tried.
+// They are few, so a search enumerates them, and draws only the rest of a trial.
+package point
+
+import (
+	"path"
+	"strings"
+)
+
+// Max bounds the points and the files that anybody remembers, for a store whose names fit no pattern.
+const Max = 1000
+
+// Or separates the points of a trigger that fires at any of them. No path has it.
+const Or = "\x00"
+
+const after = ", after "
+
+// A Namer names the file operations of one process: "rename wal.tmp, after sync". Saved plans have these names.
+//
+// An operation's place in a sequence is given by the previous one on the same file, since threads interleave the
+// others. For a directory, that is the last change of its entries. The zero Namer is ready.
+type Namer struct {
+	patterns map[string]string // by path
+	last     map[string]string // by path
+}
+
+// Name returns the point just before an operation. to is the new path of a rename or a link, and otherwise "".
+func (n *Namer) Name(verb, file, to string) string {
+	if n.last == nil || len(n.last) > Max {
+		n.patterns, n.last = make(map[string]string), make(map[string]string)
+	}
+	name := verb + " " + n.pattern(file)
+	changesEntry := verb == "create" || verb == "remove"
+	if last := n.last[file]; last != "" && !changesEntry {
+		name += after + last
+	}
+	n.last[file] = verb
+	switch {
+	case to != "":
+		n.last[to], n.last[path.Dir(to)] = verb, verb+" "+n.pattern(to)
+	case changesEntry:
+		n.last[path.Dir(file)] = name
+	}
+	return name
+}
+
+func (n *Namer) pattern(file string) string {
+	if n.patterns[file] == "" {
+		n.patterns[file] = strings.ToValidUTF8(Pattern(file), "*")
+	}
+	return n.patterns[file]
+}
+
+// File returns the pattern of a point's file.
+func File(point string) string {
+	operation, _, _ := strings.Cut(point, after)
+	_, file, _ := strings.Cut(operation, " ")
+	return file
+}

@@ -1,0 +1,126 @@
+package point
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+)
+
+// A Situation is what a node is doing. The same operation has other invariants around it in each.
+type Situation string
+
+// The situations.
+const (
+	Anywhere   Situation = "anywhere"
+	Starting   Situation = "starting" // only for Pass: it tells which points to expect when Recovering
+	Working    Situation = "working"
+	Electing   Situation = "electing"
+	Recovering Situation = "recovering"
+	CatchingUp Situation = "catching up"
+)
+
+// Hits counts crashes, by kind of fault and by point. A point that has only been passed has 0.
+type Hits map[string]map[string]int
+
+func (h Hits) add(kind, point string, n int) {
+	if h[kind] == nil {
+		h[kind] = make(map[string]int)
+	}
+	if _, known := h[kind][point]; known || len(h[kind]) < Max {
+		h[kind][point] += n
+	}
+}
+
+// Add adds other to h.
+func (h Hits) Add(other Hits) {
+	for kind, points := range other {
+		for point, n := range points {
+			h.add(kind, point, n)
+		}
+	}
+}
+
+// A Table has the crashes at each point under Anywhere. Under any other situation it has the steps that were spent on
+// the point there: they have hit it, or have waited for it in vain.
+type Table map[Situation]Hits
+
+func (t Table) in(s Situation) Hits {
+	if t[s] == nil {
+		t[s] = make(Hits)
+	}
+	return t[s]
+}
+
+// Pass notes points at which a kind of fault could have crashed a node.
+func (t Table) Pass(s Situation, kind string, points ...string) {
+	for _, point := range points {
+		t.in(s).add(kind, point, 0)
+		t.in(Anywhere).add(kind, point, 0)
+	}
+}
+
+// Count adds one to some points.
+func (t Table) Count(s Situation, kind string, points ...string) {
+	for _, point := range points {
+		t.in(s).add(kind, point, 1)
+	}
+}
+
+// Sum returns a new Table with the counts of some others.
+func Sum(tables ...Table) Table {
+	sum := make(Table)
+	for _, t := range tables {
+		for s, hits := range t {
+			sum.in(s).Add(hits)
+		}
+	}
+	return sum
+}
+
+// Covered returns how many combinations of situation, kind and point have been tried.
+func (t Table) Covered() (n int) {
+	for _, hits := range t {
+		for _, points := range hits {
+			for _, count := range points {
+				n += min(count, 1)
+			}
+		}
+	}
+	return n
+}
+
+// Pick returns the least tried points, for a trigger that fires at whichever comes first. Some are among the expected
+// ones. It adds those that have never been hit, which may need a rare state.
+func (t Table) Pick(r *rand.Rand, s Situation, kind string, expected []string) []string {
+	if len(expected) == 0 {
+		return nil
+	}
+	tries := make(map[string]int)
+	for _, p := range expected {
+		tries[p] = t[s][kind][p] // twice: any kind finds most bugs, but not all
+		for _, points := range t[s] {
+			tries[p] += points[p]
+		}
+	}
+	least := slices.Min(slices.Collect(maps.Values(tries)))
+	picked := slices.DeleteFunc(slices.Sorted(maps.Keys(tries)), func(p string) bool { return tries[p] > least })
+	// With all of them, concurrent steps would each hit the first of a sequence.
+	r.Shuffle(len(picked), func(i, j int) { picked[i], picked[j] = picked[j], picked[i] })
+	picked = picked[:max(min(len(picked), few), len(picked)/2)]
+	for _, p := range slices.Sorted(maps.Keys(t[Anywhere][kind])) {
+		if _, isExpected := tries[p]; t[Anywhere][kind][p] == 0 && (least > 0 || !isExpected) && !slices.Contains(picked, p) {
+			picked = append(picked, p)
+		}
+	}
+	return picked
+}
+
+// few is how many points a trigger gets at least, if there are as many.
+const few = 8
+
+// PickOne returns one of the least tried of some points, of which there must be one.
+func (t Table) PickOne(r *rand.Rand, s Situation, kind string, points []string) string {
+	points = slices.Clone(points)
+	r.Shuffle(len(points), func(i, j int) { points[i], points[j] = points[j], points[i] })
+	return slices.MinFunc(points, func(a, b string) int { return t[s][kind][a] - t[s][kind][b] })
+}

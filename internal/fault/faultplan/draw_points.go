@@ -1,0 +1,85 @@
+package faultplan
+
+import (
+	"cmp"
+
+	"github.com/distkit/dist/internal/crash/point"
+	"github.com/distkit/dist/internal/fault"
+)
+
+// This file has the episodes that bring about a situation, and leave it to the executor at which point to crash in it.
+
+// tourShare is the share of trials that do nothing else, until the search is Saturated.
+const tourShare = 0.4
+
+var situations = []point.Situation{point.Working, point.Recovering, point.Electing, point.CatchingUp}
+
+// tour makes such a trial.
+func (d *drawer) tour() {
+	for _, i := range d.Perm(len(situations)) {
+		d.episode(func(d *drawer) { d.crashDuring(situations[i]) })
+	}
+	// What a crash has left behind may show only at the next start or election.
+	d.episode(func(d *drawer) { d.add(Step{Kind: d.crash(), Nodes: oneOf(d, d.others(), []Target{All})}) })
+}
+
+// crashPoints crashes nodes at a file operation or a failpoint, or fails their disks: during their ordinary work, an
+// election, a recovery or a state transfer.
+func (d *drawer) crashPoints() { d.crashDuring(oneOf(d, situations...)) }
+
+func (d *drawer) crashDuring(situation point.Situation) {
+	if d.armed() == "" && d.Kinds[fault.DiskFail] == nil {
+		return
+	}
+	switch {
+	case situation == point.Recovering:
+		// Replicas would make up for what only one of them loses.
+		nodes := []Target{All}
+		first := Step{Kind: d.crash(), Nodes: nodes, For: d.ms(20, 40)}
+		if d.Kinds[fault.PowerOffAt] != nil && d.chance(0.5) { // which may leave a torn write to recover from
+			d.add(Step{Kind: fault.PowerOffAt, Nodes: d.others(), Args: fault.Args{Syncs: true, At: 1}, For: first.For})
+			first.After = d.ms(5, 10)
+		}
+		d.add(first)
+		for range 2 + d.IntN(3) {
+			d.add(d.crashAt(situation, nodes))
+		}
+	case situation == point.Working || len(d.Nodes) == 1:
+		d.crashEach(point.Working, []Target{All}, []Target{d.center, d.center + "+1", d.center + "+2"}[:min(len(d.Nodes), 3)])
+	case situation == point.Electing:
+		d.add(Step{Kind: d.outage(), Nodes: d.holder(), Until: d.handover(0)})
+		d.crashEach(situation, d.others(), []Target{d.center + "+1", d.center + "+2"}[:min(len(d.Nodes)-1, 2)])
+		d.add(d.crashAt(situation, d.others())) // the election goes on, with what those crashes have left
+	default:
+		// Unlike a restart, a sever adds no points of its own, and unlike a cut it delivers nothing afterwards.
+		lag := Step{Healed: true, Kind: cmp.Or(d.kind(fault.Sever), d.outage()), Nodes: d.other(), For: d.ms(20, 40)}
+		lag.Until.Answers = oneOf(d, 20, 20, 70)
+		for range 1 + 40/lag.Until.Answers {
+			d.add(lag)
+			s := d.crashAt(situation, lag.Nodes)
+			s.On = lag.Until
+			d.add(s)
+		}
+	}
+}
+
+// crashEach crashes some nodes: all at one point, or each at its own.
+func (d *drawer) crashEach(situation point.Situation, all, each []Target) {
+	if d.chance(0.3) {
+		each = all
+	}
+	for i, node := range each {
+		s := d.crashAt(situation, []Target{node})
+		s.With = i > 0
+		if d.Kinds[fault.DiskFail] != nil && (s.Kind == "" || d.chance(0.2)) {
+			s.Kind, s.Aim, s.Args, s.Until = fault.DiskFail, "", d.args(fault.DiskFail), Event{Answers: 30}
+			s.Args.Files = AnyFile
+		}
+		d.add(s)
+	}
+}
+
+// crashAt keeps the nodes down for long enough that another step can be armed for their recovery.
+func (d *drawer) crashAt(situation point.Situation, nodes []Target) Step {
+	return Step{Kind: d.kind(fault.KillAt, fault.PowerOffAt, fault.Failpoint), Aim: situation, Nodes: nodes, For: d.ms(20, 50)}
+}

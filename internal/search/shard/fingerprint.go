@@ -1,0 +1,57 @@
+package shard
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+// ModuleOf returns the directory of the module around an absolute one; "" if there is none.
+func ModuleOf(dir string) string {
+	for !isModule(dir) {
+		if dir == filepath.Dir(dir) {
+			return ""
+		}
+		dir = filepath.Dir(dir)
+	}
+	return dir
+}
+
+func isModule(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "go.mod"))
+	return err == nil
+}
+
+// Fingerprint returns a hash of a module's Go files, requirements and configuration. Unlike that of a binary, it is
+// the same in every checkout, and saved plans do not change it. It is "" if they cannot be read.
+func Fingerprint(module string) string {
+	if module == "" {
+		return ""
+	}
+	sum, files := sha256.New(), os.DirFS(module)
+	err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
+		base := path.Base(name)
+		switch {
+		case name == ".":
+			return err
+		case d.IsDir():
+			if err != nil || strings.ContainsAny(base[:1], "._") || base == "vendor" || base == "node_modules" || isModule(filepath.Join(module, name)) {
+				return fs.SkipDir
+			}
+		case d.Type().IsRegular() && (path.Ext(base) == ".go" || base == "go.mod" || base == "distributed.toml"):
+			text, err := fs.ReadFile(files, name)
+			fmt.Fprintf(sum, "%q %x\n", name, sha256.Sum256(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))))
+			return err
+		}
+		return nil
+	})
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%.8x", sum.Sum(nil))
+}

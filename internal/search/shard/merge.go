@@ -1,0 +1,163 @@
+package shard
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/plural"
+)
+
+// A Search is the sum of the shards of one test.
+type Search struct {
+	Package, Test string
+	Shards        int // that count: those of other code give only their failures
+	Totals        search.Totals
+	Findings      []*Finding        // the best first
+	Replays       map[string]Replay // by name; each with the gravest verdict of any shard
+
+	Notes    []string // what a reader should know
+	Problems []string // why it does not pass, even without findings
+
+	passed, unproven int // shards
+}
+
+// A Finding is the best plan of the failures with one identity.
+type Finding struct {
+	faultplan.File
+	Artifacts string // the directory; "" if the shard has kept none
+	Count     int    // of those failures
+}
+
+// Merge adds up the results of Load, by test. code returns the Fingerprint that a package has here, or "".
+func Merge(results []*Result, code func(pkg string) string) []*Search {
+	byName := make(map[[2]string]*Search)
+	for _, r := range results {
+		name := [2]string{r.Package, r.Test}
+		if byName[name] == nil {
+			byName[name] = &Search{Package: r.Package, Test: r.Test, Totals: search.NewTotals(), Replays: make(map[string]Replay)}
+		}
+		byName[name].add(r, code(r.Package))
+	}
+	all := slices.SortedFunc(maps.Values(byName), func(a, b *Search) int {
+		return cmp.Or(strings.Compare(a.Package, b.Package), strings.Compare(a.Test, b.Test))
+	})
+	for _, s := range all {
+		s.group()
+		s.judge()
+	}
+	return all
+}
+
+func (s *Search) add(r *Result, code string) {
+	for _, f := range r.Failures {
+		found := &Finding{File: f.file, Count: 1}
+		if f.Artifacts != "" {
+			found.Artifacts = filepath.Join(filepath.Dir(r.Path), "..", f.Artifacts)
+		}
+		s.Findings = append(s.Findings, found)
+	}
+	switch r.Code {
+	case "":
+		s.Notes = append(s.Notes, r.Path+" had no sources, so it may be from other code")
+	case code:
+	default:
+		s.Problems = append(s.Problems, r.Path+" is from other code, so only its failures count: merge at the commit that was searched")
+		return
+	}
+
+	s.Shards++
+	s.Totals.Add(r.Totals)
+	for _, replay := range r.Replays {
+		if old, ok := s.Replays[replay.Name]; !ok || gravity(replay) > gravity(old) {
+			s.Replays[replay.Name] = replay
+		}
+	}
+	if !r.Finished {
+		s.Notes = append(s.Notes, fmt.Sprintf("%s was cut short after %v and %s", r.Path, r.Elapsed.Round(time.Second), plural.Of(r.Totals.Trials(), "trial")))
+	}
+	verdict := fmt.Sprintf("%s is %s: %s", r.Path, r.Verdict, excerpt.FirstLine(r.Reason))
+	switch {
+	case r.Failures != nil:
+	case r.Verdict == judge.Passed.String() && r.Totals.With(judge.Passed) > 0 && r.Totals.With(judge.Failed) == 0:
+		s.passed++
+	case r.Verdict == judge.Skipped.String():
+		s.Notes = append(s.Notes, verdict)
+	case r.Verdict == judge.Unknown.String():
+		s.Notes = append(s.Notes, verdict)
+		s.unproven++
+	default:
+		s.Problems = append(s.Problems, verdict)
+	}
+}
+
+// gravity orders the verdicts on a saved plan. A shard that could not run it knows least.
+func gravity(r Replay) int {
+	return slices.IndexFunc([]judge.Verdict{judge.Skipped, judge.Unknown, judge.Passed, judge.Known, judge.Unusable, judge.Failed}, r.Is)
+}
+
+// Is reports whether the replay has a verdict.
+func (r Replay) Is(v judge.Verdict) bool { return r.Verdict == v.String() }
+
+// group keeps the best finding of each identity, and at most MaxFailures.
+func (s *Search) group() {
+	all := s.Findings
+	slices.SortStableFunc(all, func(a, b *Finding) int { return slices.Compare(a.rank(), b.rank()) })
+	s.Findings = nil
+	dropped := 0
+	for _, f := range all {
+		switch i := slices.IndexFunc(s.Findings, func(other *Finding) bool { return f.IsLike(other.File) }); {
+		case i >= 0:
+			s.Findings[i].Count++
+		case len(s.Findings) < MaxFailures:
+			s.Findings = append(s.Findings, f)
+		default:
+			dropped++
+		}
+	}
+	if dropped > 0 {
+		s.Problems = append(s.Problems, fmt.Sprintf("%d failures are left out: a test can have %d different ones", dropped, MaxFailures))
+	}
+}
+
+// rank is lowest for a plan that repeats its failure, has been shrunk, and is short and quick to replay.
+func (f *Finding) rank() []int {
+	flaws := 0
+	if f.Unshrunk {
+		flaws++
+	}
+	if f.Repeats == "" || f.IsRare() {
+		flaws += 2
+	}
+	return []int{flaws, len(f.Steps), f.Tries}
+}
+
+// IsLike reports whether another plan is for the same failure.
+func (f *Finding) IsLike(other faultplan.File) bool {
+	if f.Identity.Signature == "" {
+		return f.Key() == other.Key()
+	}
+	return f.Identity.Covers(other.Identity) || other.Identity.Covers(f.Identity)
+}
+
+func (s *Search) judge() {
+	for _, name := range slices.Sorted(maps.Keys(s.Replays)) {
+		if r := s.Replays[name]; r.Is(judge.Unusable) || r.Is(judge.Unknown) {
+			s.Problems = append(s.Problems, fmt.Sprintf("the saved plan %s could not be replayed: go test says why", name))
+		}
+	}
+	if s.Findings == nil && s.unproven > s.passed {
+		s.Problems = append(s.Problems, fmt.Sprintf("only %d of %s passed with evidence", s.passed, plural.Of(s.Shards, "shard")))
+	}
+}
+
+// HasEvidence reports whether some shard has earned a pass.
+func (s *Search) HasEvidence() bool { return s.passed > 0 }

@@ -1,0 +1,82 @@
+package shard
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// version1 is a stored format.
+const version1 = `{"version":1,"id":"A","sequence":1,"package":"m/kv","test":"TestX","code":"c1","seed":"7","elapsed":1000000000,"finished":true,"verdict":"passed",
+"totals":{"verdicts":{"passed":2},"operations":10,"hits":{"kill":3},"points":{"kill-at":{"sync wal":0,"write wal":1}},"sometimes":{"compacts":false}},"failures":null}`
+
+// shardWith returns a directory with version1, after some replacements.
+func shardWith(t *testing.T, edits ...string) string {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, FileName), []byte(strings.NewReplacer(edits...).Replace(version1)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func failure(signature, repeats string, steps int) string {
+	list, _ := json.Marshal(slices.Repeat([]json.RawMessage{[]byte(`{"kind":"kill","nodes":["all"]}`)}, steps))
+	return fmt.Sprintf(`[{"plan":{"version":3,"seed":1,"tries":5,"known":"trust me","signature":%q,"repeats":%q,"steps":%s}}]`, signature, repeats, list)
+}
+
+func merge(t *testing.T, dirs ...string) (s *Search, problems string) {
+	results, damaged, err := Load(dirs...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s = cmp.Or(append(Merge(results, func(string) string { return "c1" }), new(Search))...)
+	return s, strings.Join(append(damaged, s.Problems...), "\n")
+}
+
+func TestMerge(t *testing.T) {
+	dirs := []string{
+		shardWith(t),
+		shardWith(t, `"sequence":1`, `"sequence":2`, `"passed":2`, `"passed":4`),
+		shardWith(t, `"A"`, `"B"`, `wal":0`, `wal":1`, "null", failure("lost", "0 of 20", 1)),
+		shardWith(t, `"A"`, `"C"`, `"compacts":false`, `"compacts":true`, "null", failure("lost", "5 of 5", 3)),
+		shardWith(t, `"A"`, `"D"`, "null", failure("lost", "5 of 5", 2)),
+		shardWith(t, `"A"`, `"E"`, `"c1"`, `"c2"`, "null", failure("stale", "", 1)),
+	}
+	s, _ := merge(t, dirs...)
+	const want = "10 trials, 40 operations\nhits: kill 12\ncrash points: 2 of 2 hit\nSometimes assertions: 1 of 1 held"
+	if got := s.Totals.Counts() + s.Totals.Coverage(); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if best := s.Findings[0]; len(s.Findings) != 2 || best.Count != 3 || len(best.Steps) != 2 || best.Known != "" {
+		t.Errorf("%d findings, and the best is %+v", len(s.Findings), best)
+	}
+	slices.Reverse(dirs)
+	if again, _ := merge(t, append(dirs, dirs...)...); !reflect.DeepEqual(s, again) {
+		t.Errorf("in another order, and twice:\n%+v, want\n%+v", again, s)
+	}
+}
+
+func TestNoEvidence(t *testing.T) {
+	for want, edits := range map[string][]string{
+		"unexpected end":         {"null}", ""},
+		"has version 2":          {`"version":1`, `"version":2`, `"7"`, "[]"},
+		"lacks a valid":          {"m/kv", "m/../../etc"},
+		"larger than 8 MiB":      {"null", "null" + strings.Repeat(" ", MaxSize)},
+		"artifacts elsewhere":    {"null", strings.Replace(failure("lost", "", 1), "{", `{"artifacts":"..",`, 1)},
+		`"seed" is missing`:      {"null", `[{"plan":{"version":3}}]`},
+		"other code":             {`"c1"`, `"c2"`},
+		"only 0 of 1 shard":      {`"verdict":"passed"`, `"verdict":"unknown"`},
+		"is unusable":            {`"verdict":"passed"`, `"verdict":"unusable"`},
+		"search.json is passed:": {`"passed":2`, `"passed":-2`},
+	} {
+		if s, problems := merge(t, shardWith(t, edits...)); s.HasEvidence() || !strings.Contains(problems, want) {
+			t.Errorf("got evidence %v and the problems %q, want %q", s.HasEvidence(), problems, want)
+		}
+	}
+}
