@@ -43,7 +43,7 @@ type piece struct {
 func (c *connection) count(r *request) bool {
 	d, t := c.d, &c.d.triggers
 	// Stores to mapped pages have happened already: a kill keeps them, and a rollback reports them.
-	if r.writeback {
+	if r.writeback || r.op == volume.Read && d.faults.Load() == nil && !c.crashed.Load() {
 		return true
 	}
 	t.mu.Lock()

@@ -2,6 +2,7 @@ package explore
 
 import (
 	"crypto/rand"
+	"os"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
@@ -64,6 +65,19 @@ func (s *shardFile) open(e *exploration) {
 		Verdict: judge.Unknown.String(), Reason: "its search has not begun",
 	}
 	s.write()
+	s.catchCrash()
+}
+
+// catchCrash lets a merge tell a panic of this process from an eviction. write has reported why it may not work.
+func (s *shardFile) catchCrash() {
+	dir, err := s.store.Dir()
+	if err != nil {
+		return
+	}
+	if f, err := os.Create(filepath.Join(dir, shard.ProblemName)); err == nil {
+		debug.SetCrashOutput(f, debug.CrashOptions{})
+		f.Close()
+	}
 }
 
 func (s *shardFile) begin(seed uint64, t *search.Tally) { s.result.Seed, s.tally = seed, t }
@@ -133,7 +147,7 @@ func (s *shardFile) update() {
 		if verdict == judge.Unusable {
 			reason += ": " + s.tally.End.Failure.Line()
 		}
-		r.Totals, r.Verdict, r.Reason = s.tally.Totals, verdict.String(), reason
+		r.Totals, r.Verdict, r.Reason, r.Hung = s.tally.Totals, verdict.String(), reason, s.tally.MayHang()
 	}
 	for _, m := range s.e.marks {
 		_, struck := s.e.struck.Load(m)

@@ -111,6 +111,7 @@ func (t *Turn) Allows(w Way) bool {
 
 // Vanished reports whether some runs that have missed a turn should have had it. That is not so for a poll or a
 // ping that the recordings had equally often by chance, nor for a request that has shared a write with another.
+// hitBefore says that the turn has been broken in some other way.
 func (s *Script) Vanished(t *Turn, w Way, missed []*Recording, hitBefore bool) bool {
 	if s.isOpaque(t.Exchange) && slices.Max(volumes(t, missed)) > slices.Min(volumes(t, s.recordings))-(t.Size-recordOverhead)*3/4 {
 		return false

@@ -470,7 +470,7 @@ func (a Args) Selection() string {
 func (a Args) Moment() string {
 	nth := "the " + plural.Ordinal(int(a.At)) + " "
 	switch names := strings.Join(a.operations(), " or "); {
-	case strings.Contains(a.Point, point.Or):
+	case strings.Count(a.Point, point.Or) > 2:
 		return "any of " + plural.Of(strings.Count(a.Point, point.Or)+1, "crash point")
 	case a.Point != "":
 		return nth + strconv.Quote(a.Point)

@@ -100,7 +100,6 @@ func (t *Trial) awaitRecovery(x *execute.Executor) {
 func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 	x.AwaitClients()
 	space, refused := x.Survey(o.Kinds)
-	space.Saturated = t.spec.Saturated
 	if !t.instrumented && !slices.Contains(o.Named, fault.Preempt) { // it is a default only where the configuration asks for it
 		delete(refused, fault.Preempt)
 	}

@@ -40,8 +40,15 @@ func NewSeed(bits uint64) uint64 { return bits>>16 + 1 }
 // Next implements [Strategy].
 func (r *Random) Next() (trial.Spec, bool) {
 	s := trial.Spec{Plan: faultplan.Plan{Seed: r.seed}, FileMisses: maps.Clone(r.fileMisses), Proven: slices.Clone(r.proven)}
-	s.Points, s.Saturated = r.points, r.stale >= saturation
+	s.Points = r.points
+	unwanted := faultplan.LongLag
+	if r.stale >= saturation {
+		unwanted = faultplan.Tour
+	}
 	r.seed = NewSeed(r.seeds.Uint64())
+	for faultplan.ThemeOf(r.seed) == unwanted {
+		r.seed = NewSeed(r.seeds.Uint64())
+	}
 	return s, true
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
@@ -312,5 +313,33 @@ func TestRandomRemembers(t *testing.T) {
 	}
 	if len(earlier.FileMisses) > 0 {
 		t.Errorf("the spec of a running trial has changed: %v", earlier.FileMisses)
+	}
+}
+
+func TestToursEndWhenNothingIsNew(t *testing.T) {
+	r := NewRandom(1)
+	themes := func(isNew bool) map[faultplan.Theme]int {
+		counts := make(map[faultplan.Theme]int)
+		for i := range 300 {
+			s, _ := r.Next()
+			if i > saturation {
+				counts[faultplan.ThemeOf(s.Plan.Seed)]++
+			}
+			o := Outcome{Result: trial.Result{Points: make(point.Table)}}
+			if isNew {
+				o.Points.Count(point.Anywhere, "kill-at", fmt.Sprint(i))
+			}
+			r.Observe(s, o)
+		}
+		return counts
+	}
+	if n := themes(true); n[faultplan.Tour] < 80 || n[faultplan.LongLag] > 0 {
+		t.Errorf("while points are new, the themes are %v", n)
+	}
+	if n := themes(false); n[faultplan.Tour] > 0 || n[faultplan.LongLag] == 0 {
+		t.Errorf("afterwards they are %v", n)
+	}
+	if theme := faultplan.ThemeOf(1); theme != faultplan.Ordinary {
+		t.Errorf("the one trial of a plain go test has the theme %d, and so few kinds of fault", theme)
 	}
 }

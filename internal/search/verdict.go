@@ -26,7 +26,7 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 		return judge.Unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d timed out, and its rerun was cut off: raise -timeout\n%s", t.unresolved.Plan.Seed, excerpt.FirstLine(t.unresolved.Failure.Text))
 	case t.Trials() < t.goal.Tries:
 		return judge.Unknown, fmt.Sprintf("incomplete: -timeout left time for only %d of %s: raise it", t.Trials(), plural.Either(t.goal.Tries, "try", "tries"))
-	case !t.interrupted && t.stuck != nil && t.stuck.Took > t.longest():
+	case t.MayHang():
 		others := "and no trial has passed"
 		if t.With(judge.Passed) > 0 {
 			others = fmt.Sprint("but the slowest trial that passed took ", t.slowest.Round(time.Millisecond))
@@ -57,6 +57,11 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 		return judge.Unknown, "nothing was tested, because " + reason
 	}
 	return judge.Passed, ""
+}
+
+// MayHang reports whether -timeout has cut off a trial that took suspiciously long, or the rerun of one that timed out.
+func (t *Tally) MayHang() bool {
+	return t.unresolved != nil || !t.interrupted && t.stuck != nil && t.stuck.Took > t.longest()
 }
 
 // longest returns how long a trial may take before it seems to hang.

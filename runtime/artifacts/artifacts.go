@@ -243,9 +243,13 @@ func Runs(base string) ([]Run, error) {
 // What is not named as a run's is left alone, and so is what is recent.
 func Prune(base string) {
 	runs, _ := Runs(base)
+	// The results of a night's searches, and the runs that they name, are merged only when the last has ended.
+	const day = 24 * time.Hour
 	spared := recent
-	if slices.ContainsFunc(runs, func(r Run) bool { return strings.HasPrefix(filepath.Base(r.Dir)[len(stamp):], "-search-") }) {
-		spared = 24 * time.Hour // the results of a night's searches are merged only when the last has ended
+	for _, r := range runs {
+		if strings.HasPrefix(filepath.Base(r.Dir)[len(stamp):], "-search-") && time.Since(r.At) < day {
+			spared = day
+		}
 	}
 	var size int64
 	for i, r := range runs {

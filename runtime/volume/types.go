@@ -39,7 +39,7 @@ type Fault struct {
 
 	Reorder bool `json:",omitempty"` // a power failure keeps some of what was not synced
 
-	Point string `json:",omitempty"` // the crash points that a trigger selects, separated by NUL; "": all
+	Point string `json:",omitempty"` // the crash points that a trigger selects, separated by " | "; "": all
 }
 
 // A Crash is the end of a node by a trigger.

@@ -49,7 +49,7 @@ func setupMerge(flags *flag.FlagSet) action {
 		if len(args) == 0 {
 			return errors.New("no directory: name the artifact directories of the shards (go tool distkit help merge)")
 		}
-		return mergeShards(args, *out, nil, s)
+		return mergeShards(args, *out, s)
 	}
 }
 
@@ -62,14 +62,14 @@ type merger struct {
 	failed       bool
 }
 
-// mergeShards is the command. problems are those that the caller has had with the shards.
-func mergeShards(dirs []string, out string, problems []string, s streams) error {
+// mergeShards is the command.
+func mergeShards(dirs []string, out string, s streams) error {
 	results, damaged, err := shard.Load(dirs...)
 	if err != nil {
 		return err
 	}
 	m := &merger{dirs: make(map[string]string), fingerprints: make(map[string]string)}
-	m.Problems = append(problems, damaged...)
+	m.Problems = damaged
 	if m.out, err = outputDir(out, "merged"); err != nil {
 		return err
 	}
@@ -230,5 +230,6 @@ func renderForeign(dir, page string) error {
 	if err != nil {
 		return err
 	}
+	os.Remove(page) // -o may name a shard's directory, and writePage follows links
 	return writePage(page, run, dir)
 }

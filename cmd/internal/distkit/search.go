@@ -59,20 +59,28 @@ func setupSearch(flags *flag.FlagSet) action {
 		share := max(*budget/time.Duration(total), time.Millisecond).Round(time.Millisecond)
 		fmt.Fprintf(s.err, "distkit search: %s in %s, %v each\n", plural.Either(total, "search", "searches"), plural.Of(len(packages), "package"), share)
 		env := append(os.Environ(), "DIST_EXPLORE="+share.String(), "DIST_EXPLORE_FAILURES="+strconv.Itoa(*failures))
-		var results, problems []string
-		for _, p := range packages {
-			if ctx.Err() != nil {
-				problems = append(problems, p.dir+" was not searched before the interrupt")
-				continue
+		// If this process is killed, a later merge still knows what is missing.
+		results := make([]string, len(packages))
+		for i, p := range packages {
+			if results[i], err = os.MkdirTemp(dir, filepath.Base(p.dir)+"-"); err != nil {
+				return err
 			}
-			result, err := p.search(dir, env, s)
-			results = append(results, result)
-			if err != nil {
-				problems = append(problems, err.Error())
+			if err := setProblem(results[i], p.dir+" has not been searched"); err != nil {
+				return err
 			}
 		}
-		return mergeShards(results, dir, problems, s)
+		for i := 0; i < len(packages) && ctx.Err() == nil; i++ {
+			if err := packages[i].search(ctx, results[i], env, s); err != nil {
+				return err
+			}
+		}
+		return mergeShards(results, dir, s)
 	}
+}
+
+// setProblem replaces the shard.ProblemName of a directory.
+func setProblem(dir, text string) error {
+	return os.WriteFile(filepath.Join(dir, shard.ProblemName), []byte(text), 0o600)
 }
 
 // A searchedPackage is one with tests that call explore.Run.
@@ -112,22 +120,22 @@ func listSearches(ctx context.Context, patterns []string) (packages []searchedPa
 	return packages, total, nil
 }
 
-// search runs the package's searches, and returns the new directory below out that has their artifacts. An error
-// says that the test has failed in a way that the results do not show, as by a panic.
-func (p searchedPackage) search(out string, env []string, s streams) (dir string, err error) {
-	if dir, err = os.MkdirTemp(out, filepath.Base(p.dir)+"-"); err == nil {
-		dir, err = filepath.Abs(dir)
-	}
+// search runs the package's searches, with their artifacts in dir.
+func (p searchedPackage) search(ctx context.Context, dir string, env []string, s streams) error {
+	dir, err := filepath.Abs(dir)
 	if err != nil {
-		return dir, err
+		return err
+	}
+	if err := setProblem(dir, ""); err != nil {
+		return err
 	}
 	status, err := runGo(s, append(env, "DIST_ARTIFACTS_DIR="+dir), p.arguments("0"))
-	if err != nil || status == exitOK {
-		return dir, err
+	if err != nil || status == exitOK || ctx.Err() != nil {
+		return err
 	}
 	results, _, _ := shard.Load(dir) // merging reports its problems
-	if slices.ContainsFunc(results, func(r *shard.Result) bool { return r.Failures != nil }) {
-		return dir, nil
+	if slices.ContainsFunc(results, func(r *shard.Result) bool { return len(r.Failures) > 0 }) {
+		return nil
 	}
-	return dir, fmt.Errorf("go test has failed in %s, or was interrupted: see its output above", p.dir)
+	return setProblem(dir, "go test has failed in "+p.dir+", though no trial has: see its output")
 }

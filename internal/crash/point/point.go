@@ -10,8 +10,8 @@ import (
 // Max bounds the points and the files that anybody remembers, for a store whose names fit no pattern.
 const Max = 1000
 
-// Or separates the points of a trigger that fires at any of them. No path has it.
-const Or = "\x00"
+// Or separates the points of a trigger that fires at any of them.
+const Or = " | "
 
 const after = ", after "
 
@@ -27,7 +27,7 @@ type Namer struct {
 // Name returns the point just before an operation. to is the new path of a rename or a link, and otherwise "".
 func (n *Namer) Name(verb, file, to string) string {
 	if n.last == nil || len(n.last) > Max {
-		n.patterns, n.last = make(map[string]string), make(map[string]string)
+		n.last = make(map[string]string)
 	}
 	name := verb + " " + n.pattern(file)
 	changesEntry := verb == "create" || verb == "remove"
@@ -35,6 +35,9 @@ func (n *Namer) Name(verb, file, to string) string {
 		name += after + last
 	}
 	n.last[file] = verb
+	if verb == "remove" || verb == "rename" {
+		delete(n.last, file)
+	}
 	switch {
 	case to != "":
 		n.last[to], n.last[path.Dir(to)] = verb, verb+" "+n.pattern(to)
@@ -45,15 +48,19 @@ func (n *Namer) Name(verb, file, to string) string {
 }
 
 func (n *Namer) pattern(file string) string {
+	if n.patterns == nil || len(n.patterns) > Max {
+		n.patterns = make(map[string]string)
+	}
 	if n.patterns[file] == "" {
-		n.patterns[file] = strings.ToValidUTF8(Pattern(file), "*")
+		n.patterns[file] = strings.NewReplacer("|", "?", ",", "?").Replace(strings.ToValidUTF8(Pattern(file), "*"))
 	}
 	return n.patterns[file]
 }
 
-// File returns the pattern of a point's file.
+// File returns the pattern of a point's file, or of the first one's.
 func File(point string) string {
-	operation, _, _ := strings.Cut(point, after)
+	first, _, _ := strings.Cut(point, Or)
+	operation, _, _ := strings.Cut(first, after)
 	_, file, _ := strings.Cut(operation, " ")
 	return file
 }

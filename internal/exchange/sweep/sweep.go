@@ -150,7 +150,7 @@ func (s *sweep) targets(chosen selection) (targets []target, err error) {
 
 func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection) error {
 	for i, t := range targets {
-		if !chosen.all && s.hasEnough() {
+		if s.stopped == "" && !chosen.all && s.hasEnough() {
 			s.stopped = fmt.Sprintf("%s=%s goes on after a failure", envExchange, everything)
 		}
 		if s.stopped != "" || chosen.isReplay() && s.failures != nil {
@@ -225,7 +225,7 @@ func (s *sweep) conclude(ctx context.Context, r *run) error {
 	switch {
 	case err != nil:
 	// The load explains a stuck request only if it has slowed the next one, too.
-	case next.starved, r.starved && next.took() > s.limits.patience/4:
+	case next.starved && r.failure == nil, r.starved && next.took() > s.limits.patience/4:
 		return fmt.Errorf("%w: %v", errOverloaded, cmp.Or(r.failure, next.failure))
 	case next.failure != nil:
 		s.stopped, r.lasting = "the scenario has since failed without a fault", r.failure == nil

@@ -78,10 +78,13 @@ func (x *Executor) noteArmed(s *step, op fault.Op, fired bool) {
 		if fired && at != "" {
 			r.Points.Count(point.Anywhere, op.Kind, at)
 		}
-		// Of a step's nodes the first counts, which is one that has crashed, if any has.
-		if planned := &r.Steps[s.index]; planned.Aim != "" && op.Args.Point != "" {
+		switch planned := &r.Steps[s.index]; {
+		case op.Args.Point == "":
+		case planned.Aim != "": // the first of the step's nodes, which is one that has crashed, if any has
 			r.Points.Count(s.Aim, op.Kind, spent...)
 			planned.Aim, planned.Args.Point = "", spent[0]
+		case fired && !slices.Contains(strings.Split(planned.Args.Point, point.Or), at):
+			planned.Args.Point += point.Or + at
 		}
 	})
 }

@@ -36,9 +36,11 @@ func (x *Executor) Report() Report {
 	r.Points = point.Sum(r.Points)
 	for i := range r.Steps {
 		s := &r.Steps[i]
-		s.Aim = ""
-		s.Args.Point, _, _ = strings.Cut(s.Args.Point, point.Or) // it was skipped, or is still armed
-		if s.Args.Files == faultplan.AnyFile {                   // it has not chosen its files
+		if s.Aim != "" { // it was skipped, or is still armed
+			s.Aim = ""
+			s.Args.Point, _, _ = strings.Cut(s.Args.Point, point.Or)
+		}
+		if s.Args.Files == faultplan.AnyFile { // it has not chosen its files
 			s.Args.Files = ""
 		}
 	}

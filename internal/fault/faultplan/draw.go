@@ -1,6 +1,7 @@
 package faultplan
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"syscall"
@@ -22,8 +23,6 @@ type Space struct {
 	Groups  bool          // the cluster has several, so that nodes may have Dependencies
 	Replies bool          // to the Client may be lost
 	Lease   time.Duration // that some outages have to outlast; 0: none
-
-	Saturated bool // more crashes are unlikely to hit a new point
 }
 
 // AnyFile is the Args.Files of a drawn step that is to get the [point.Pattern] of one of their files when it is
@@ -32,6 +31,28 @@ const AnyFile = "<any>"
 
 // span is about how long the steps of a trial take.
 const span = 1500 * time.Millisecond
+
+// A Theme is what a seed is for, where the space allows that. A strategy steers by its choice of seeds, so that a seed
+// alone draws the same steps again.
+type Theme int
+
+// The themes.
+const (
+	Ordinary Theme = iota
+	Tour           // of crash points
+	LongLag        // which costs as much as several other trials
+)
+
+// ThemeOf returns that of a seed.
+func ThemeOf(seed uint64) Theme {
+	switch n := rand.New(rand.NewPCG(seed, math.MaxUint64)).IntN(100); {
+	case n < 40:
+		return Tour
+	case n < 42:
+		return LongLag
+	}
+	return Ordinary
+}
 
 // Draw returns the steps of a trial. They depend only on the arguments. There is none if no kind of the
 // space makes a step.
@@ -57,8 +78,14 @@ func Draw(seed uint64, space Space) []Step {
 		return d.steps
 	}
 	d.services()
-	if !d.Saturated && d.armed() != "" && d.chance(tourShare) {
+	if ThemeOf(seed) == Tour && d.armed() != "" {
 		d.tour()
+		return d.steps
+	}
+	if ThemeOf(seed) == LongLag && d.Clients && len(d.Nodes) > 1 && d.crash() != "" {
+		d.episode(func(d *drawer) { d.lagBy(oneOf(d, 1200, 6000)) }) // etcd keeps 5,000 entries for a slow follower
+	}
+	if ThemeOf(seed) == LongLag && d.steps != nil {
 		return d.steps
 	}
 	if d.harmless != nil && d.chance(freeShare) {

@@ -9,12 +9,9 @@ import (
 
 // This file has the episodes that bring about a situation, and leave it to the executor at which point to crash in it.
 
-// tourShare is the share of trials that do nothing else, until the search is Saturated.
-const tourShare = 0.4
-
 var situations = []point.Situation{point.Working, point.Recovering, point.Electing, point.CatchingUp}
 
-// tour makes such a trial.
+// tour makes a trial of nothing else.
 func (d *drawer) tour() {
 	for _, i := range d.Perm(len(situations)) {
 		d.episode(func(d *drawer) { d.crashDuring(situations[i]) })
@@ -63,7 +60,7 @@ func (d *drawer) crashDuring(situation point.Situation) {
 	}
 }
 
-// crashEach crashes some nodes: all at one point, or each at its own.
+// crashEach crashes some nodes: in one step, and so mostly at one point, or each in its own.
 func (d *drawer) crashEach(situation point.Situation, all, each []Target) {
 	if d.chance(0.3) {
 		each = all

@@ -83,11 +83,10 @@ func (d *drawer) outlast(usual Duration) Duration {
 
 // lag has a replica miss a little or a lot, so that it catches up from the log or from a snapshot. It
 // may crash while it does.
-func (d *drawer) lag() {
-	s := Step{Kind: oneOf(d, d.crash(), d.outage()), Nodes: d.other(), Until: Event{Answers: oneOf(d, 25, 50, 150, 200)}, For: d.ms(10, 20)}
-	if d.Saturated && d.Clients && d.chance(0.1) { // it costs several trials; etcd keeps 5,000 entries for a slow follower
-		s.Until.Answers = oneOf(d, 1200, 6000)
-	}
+func (d *drawer) lag() { d.lagBy(oneOf(d, 25, 50, 150, 200)) }
+
+func (d *drawer) lagBy(answers int) {
+	s := Step{Kind: oneOf(d, d.crash(), d.outage()), Nodes: d.other(), Until: Event{Answers: answers}, For: d.ms(10, 20)}
 	d.add(s)
 	if s.Kind != "" && d.chance(0.4) {
 		d.add(Step{On: s.Until, Kind: d.armed(), Aim: point.CatchingUp, Nodes: s.Nodes, For: d.ms(0, 50)})

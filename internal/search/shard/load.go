@@ -59,6 +59,11 @@ func (l *loader) visit(path string, d fs.DirEntry, err error) error {
 			return fs.SkipDir
 		}
 		return nil
+	case d.Name() == ProblemName:
+		if info, err := d.Info(); err != nil || info.Size() > 0 {
+			l.problems = append(l.problems, "a search has crashed, or has not run: see "+path)
+		}
+		return nil
 	case d.Name() != FileName:
 		return nil
 	}

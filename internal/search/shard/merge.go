@@ -86,12 +86,12 @@ func (s *Search) add(r *Result, code string) {
 	}
 	verdict := fmt.Sprintf("%s is %s: %s", r.Path, r.Verdict, excerpt.FirstLine(r.Reason))
 	switch {
-	case r.Failures != nil:
+	case len(r.Failures) > 0:
 	case r.Verdict == judge.Passed.String() && r.Totals.With(judge.Passed) > 0 && r.Totals.With(judge.Failed) == 0:
 		s.passed++
 	case r.Verdict == judge.Skipped.String():
 		s.Notes = append(s.Notes, verdict)
-	case r.Verdict == judge.Unknown.String():
+	case r.Verdict == judge.Unknown.String() && !r.Hung: // a rare deadlock is always in the minority
 		s.Notes = append(s.Notes, verdict)
 		s.unproven++
 	default:
@@ -150,7 +150,7 @@ func (f *Finding) IsLike(other faultplan.File) bool {
 
 func (s *Search) judge() {
 	for _, name := range slices.Sorted(maps.Keys(s.Replays)) {
-		if r := s.Replays[name]; r.Is(judge.Unusable) || r.Is(judge.Unknown) {
+		if r := s.Replays[name]; r.Is(judge.Unusable) || r.Is(judge.Unknown) || r.Is(judge.Failed) && s.Findings == nil {
 			s.Problems = append(s.Problems, fmt.Sprintf("the saved plan %s could not be replayed: go test says why", name))
 		}
 	}

@@ -21,6 +21,10 @@ import (
 // FileName is that of a result, in a directory of its own among the artifacts.
 const FileName = "search.json"
 
+// ProblemName is that of a file with what a result cannot say, such as the panic that has ended its process. Unless it is
+// empty, the shards do not pass.
+const ProblemName = "search-problem.txt"
+
 // Version is the version of the format that this release writes, and the newest that it reads.
 const Version = 1
 
@@ -45,6 +49,7 @@ type Result struct {
 	Finished bool          `json:"finished"`         // it has had all its time, or enough failures
 	Verdict  string        `json:"verdict"`          // the name of the judge.Verdict of its search, were that to end now
 	Reason   string        `json:"reason,omitempty"` // for one that is no pass and no failure
+	Hung     bool          `json:"hung,omitempty"`   // see search.Tally.MayHang
 	Totals   search.Totals `json:"totals"`
 
 	Replays  []Replay  `json:"replays,omitempty"`

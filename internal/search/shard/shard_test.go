@@ -72,6 +72,7 @@ func TestNoEvidence(t *testing.T) {
 		`"seed" is missing`:      {"null", `[{"plan":{"version":3}}]`},
 		"other code":             {`"c1"`, `"c2"`},
 		"only 0 of 1 shard":      {`"verdict":"passed"`, `"verdict":"unknown"`},
+		"is unknown":             {`"verdict":"passed"`, `"verdict":"unknown","hung":true`},
 		"is unusable":            {`"verdict":"passed"`, `"verdict":"unusable"`},
 		"search.json is passed:": {`"passed":2`, `"passed":-2`},
 	} {

@@ -33,7 +33,6 @@ type Spec struct {
 	// What earlier trials have shown. A replay ignores it.
 	FileMisses map[string]int // by file pattern: how often steps have waited for it in vain; 0 once one has hit it
 	Points     point.Table    // what they have passed and hit
-	Saturated  bool           // they have long hit no new point
 	Proven     []string       // the actions that have succeeded; any other is tried on the healed cluster
 }
 
