@@ -24,7 +24,7 @@ import (
 
 // protocol is the version of what passes between a Client and a Server, which may be of different
 // releases. Any change to the types that cross makes a new one; TestProtocol notices.
-const protocol = 14
+const protocol = 15
 
 // Before the wire.Conn begins, each side sends one message; see wire.Greet.
 type (
