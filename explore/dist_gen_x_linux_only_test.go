@@ -41,6 +41,7 @@ func init() {
 	})
 	runtime.Func("github.com/distkit/dist/explore_test.boundURL", boundURL)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.breakAssertion", breakAssertion) // undefined? run: go generate
+	dist.RegisterFunc(change)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.create", create)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.fill", fill)                     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.remember", remember)             // undefined? run: go generate

@@ -143,7 +143,14 @@ func TestExchangesWithoutEvidence(t *testing.T) {
 		handler, want string
 		change        func(*shop)
 	}{
-		{"changes", `not checked: exchange 2 \(POST /get/<id>\)`, func(*shop) {}},
+		{"changes", `not checked: exchange 2 \(POST /get/<id>\)`, func(s *shop) {
+			s.check = func(ctx context.Context, _ string, calls []error) error {
+				if len(calls) == 1 { // nothing has been broken
+					return nil
+				}
+				return s.group.Do(ctx, change)
+			}
+		}},
 		{"idle", `fails without any fault, in run 1: [a-z][a-z0-9]{11} counts 0`, func(*shop) {}},
 		{"idle", `dials nothing`, func(s *shop) { s.check = anything }},
 		{"blind", `dials nothing.*also dials \[` + stub.Listener.Addr().String(), func(s *shop) { s.check, s.counters = anything, stub.URL }},

@@ -77,10 +77,12 @@ func (o *order) twice(op string) (ok bool) {
 	return ok
 }
 
-var (
-	poisoned atomic.Bool
-	served   atomic.Int64
-)
+var poisoned, changed atomic.Bool
+
+func change(context.Context) error {
+	changed.Store(true)
+	return nil
+}
 
 var handlers = map[string]func(o *order){
 	"idempotent": func(o *order) { o.do("set", "") },
@@ -136,7 +138,7 @@ var handlers = map[string]func(o *order){
 		poisoned.Store(o.err != nil)
 	},
 	"changes": func(o *order) {
-		if served.Add(1) <= 7 {
+		if !changed.Load() {
 			o.do("get", "")
 		}
 		o.do("set", "")

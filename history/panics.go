@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/gotest/protect"
 )
 
 // panics keeps those of clients, and of functions on nodes, until Stop fails the test with them. The other
@@ -47,7 +47,7 @@ func (h *History[In, Out]) leave() {
 		if h.rec.Answers > 0 {
 			evidence = "operations had worked before"
 		}
-		err := clients.Panicked("a client", v, evidence)
+		err := protect.Panicked("a client", v, evidence)
 		h.panics.add(err)
 		if h.panics.firstOwn == nil {
 			h.panics.firstOwn = err

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/gotest/protect"
 )
 
 // A CustomClient is the adapter for a [Spec].
@@ -114,7 +115,7 @@ func (g *custom[In, Out]) Next(turn clients.Turn) []oplog.Step {
 
 func (g *custom[In, Out]) generate(r *rand.Rand, f oplog.Func) []oplog.Step {
 	req := new(request[In, Out])
-	req.err = <-clients.Protect("Spec.Next", func() { req.in = g.spec.Next(r, f == oplog.Write) })
+	req.err = <-protect.Go("Spec.Next", func() { req.in = g.spec.Next(r, f == oplog.Write) })
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.requests = append(g.requests, req)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/gotest/protect"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -24,7 +24,7 @@ func (g *custom[In, Out]) Check(ctx context.Context, l *oplog.Log) check.Conclus
 	var found []Anomaly
 	var err error
 	select {
-	case err = <-clients.Protect("Spec.Check", func() { found = g.spec.Check(ops) }):
+	case err = <-protect.Go("Spec.Check", func() { found = g.spec.Check(ops) }):
 	case <-ctx.Done():
 		return check.Conclusion{Checked: c.Checked, Reason: "Spec.Check did not return in time: it has a minute, or less if -timeout is near"}
 	}

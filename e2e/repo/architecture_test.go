@@ -39,7 +39,7 @@ var layers = []struct{ name, packages string }{
 	{"lease", "internal/core/lease"},
 	{"supervisor", "internal/core internal/core/supervisor internal/core/dump internal/core/failure"},
 	{"node side", "internal/node"},
-	{"both sides", "internal/gotest/capture internal/gotest/eventually internal/node/functions internal/node/profile"},
+	{"both sides", "internal/gotest/capture internal/gotest/eventually internal/gotest/protect internal/node/functions internal/node/profile"},
 	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
 		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
@@ -129,5 +129,14 @@ func TestSearchKnowsNoTest(t *testing.T) {
 		if slices.Contains(deps, forbidden) {
 			t.Errorf("the search or the executor depends on %s: pass what it needs as data", forbidden)
 		}
+	}
+}
+
+// A module that imports only explore need not have the checkers' dependencies in its go.sum.
+func TestExploreNeedsNoChecker(t *testing.T) {
+	list := exec.Command("go", "list", "-deps", "./explore")
+	list.Dir = root
+	if out, err := list.Output(); err != nil || strings.Contains(string(out), "porcupine") {
+		t.Errorf("go list: %v; want no porcupine in:\n%s", err, out)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/gotest/protect"
 )
 
 // This file calls the test's code.
@@ -104,7 +105,7 @@ func guard[T any](d *Driver, k callKind, ctx, giveUp context.Context, f func(con
 		r, returned := result{err: errors.New("the adapter has not returned")}, false
 		defer func() {
 			if v := recover(); v != nil {
-				d.rec.Break(Panicked("the adapter", v, d.evidence(k)))
+				d.rec.Break(protect.Panicked("the adapter", v, d.evidence(k)))
 			} else if !returned {
 				d.rec.Break(errors.New("the adapter exited its goroutine, as t.Fatal does: return an error instead"))
 			} else if r.err == nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/gotest/protect"
 	"github.com/distkit/dist/internal/unattended"
 )
 
@@ -40,7 +40,7 @@ func (r *run) start(ctx context.Context, name string, timeout time.Duration, f f
 	c := &call{began: time.Now(), done: make(chan struct{})}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	var err error
-	returned := clients.Protect(name, func() {
+	returned := protect.Go(name, func() {
 		unattended.Do(ctx, r.nodePanicked, func(ctx context.Context) { err = f(ctx) })
 	})
 	go func() {

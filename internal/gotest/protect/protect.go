@@ -1,4 +1,5 @@
-package clients
+// Package protect turns a panic or a t.Fatal in a function of the test into an error.
+package protect
 
 import (
 	"fmt"
@@ -11,8 +12,8 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// Protect calls the test's code on a goroutine of its own. The result is an error if it does not return normally.
-func Protect(name string, f func()) <-chan error {
+// Go calls the test's code on a goroutine of its own. The result is an error if it does not return normally.
+func Go(name string, f func()) <-chan error {
 	result := make(chan error, 1)
 	go func() {
 		returned := false
