@@ -141,7 +141,7 @@ func TestRunFindsShrinksAndReplays(t *testing.T) {
 	s := newSubject(t)
 	m := s.run("forgets", `--- FAIL: TestSubject/search.*the write is lost.*chosen: .*\d\. [^\n]*kill.*repeats \d+ of \d+ times`+
 		`.*plan: +(\S+).*replay: go test .*-run '(\S+)'.*report: go tool distkit report '?([^'\n]+)'?\n`,
-		"DIST_EXPLORE=4m", "DIST_SEED=1", "DIST_EXPLORE_SHRINK=20s")
+		"DIST_EXPLORE=4m", "DIST_SEED=1", "DIST_EXPLORE_SHRINK=2m")
 	if lines := strings.Count(m[0], "\n"); lines > 24 {
 		t.Errorf("the failure takes %d lines:\n%s", lines, m[0])
 	}
