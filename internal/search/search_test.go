@@ -333,7 +333,7 @@ func TestToursEndWhenNothingIsNew(t *testing.T) {
 		}
 		return counts
 	}
-	if n := themes(true); n[faultplan.Tour] < 80 || n[faultplan.LongLag] > 0 {
+	if n := themes(true); n[faultplan.Tour] < 40 || n[faultplan.LongLag] > 0 {
 		t.Errorf("while points are new, the themes are %v", n)
 	}
 	if n := themes(false); n[faultplan.Tour] > 0 || n[faultplan.LongLag] == 0 {

@@ -46,9 +46,9 @@ const (
 // ThemeOf returns that of a seed.
 func ThemeOf(seed uint64) Theme {
 	switch n := rand.New(rand.NewPCG(seed, math.MaxUint64)).IntN(100); {
-	case n < 40:
+	case n < 20: // with 40, the zoo's bugs of other kinds took twice as long to find
 		return Tour
-	case n < 42:
+	case n < 22:
 		return LongLag
 	}
 	return Ordinary
