@@ -50,7 +50,7 @@ func (f *discovery) file() faultplan.File {
 	if f.best != nil {
 		return *f.best
 	}
-	return faultplan.File{Plan: f.plan, Tries: shrink.UnmeasuredTries, Unshrunk: true, Failure: f.failure.Failure.Line(), Identity: f.failure.Failure.Identity}
+	return f.fileOf(shrink.Result{Plan: f.plan, Tries: shrink.UnmeasuredTries})
 }
 
 func (f *discovery) note(format string, args ...any) {

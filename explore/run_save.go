@@ -122,8 +122,8 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 	e.save(f, best)
 }
 
-// save writes the plan of a discovery, in place of the one that it had.
-func (e *exploration) save(f *discovery, best shrink.Result) {
+// fileOf returns a plan of the failure as it is saved.
+func (f *discovery) fileOf(best shrink.Result) faultplan.File {
 	failure := f.failure.Failure
 	file := faultplan.File{Plan: best.Plan, Tries: best.Tries, Unshrunk: !best.Finished, Failure: failure.Line(), Identity: failure.Identity}
 	if best.Broad {
@@ -132,6 +132,12 @@ func (e *exploration) save(f *discovery, best shrink.Result) {
 	if best.Runs > 0 {
 		file.Repeats = fmt.Sprintf("%d of %d", best.Failures, best.Runs)
 	}
+	return file
+}
+
+// save writes the plan of a discovery, in place of the one that it had.
+func (e *exploration) save(f *discovery, best shrink.Result) {
+	file := f.fileOf(best)
 	f.plan, f.best, f.repeats, f.notSaved = best.Plan, new(file), "", ""
 	e.shard.write()
 	if err := e.write(f, file); err != nil {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/gotest/goflags"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
@@ -44,7 +45,7 @@ func packagePath() string {
 
 var fingerprint = sync.OnceValue(func() string {
 	if dir := source.PackageDir(packagePath()); dir != "" {
-		return shard.Fingerprint(shard.ModuleOf(dir))
+		return shard.Fingerprint(goflags.Root(dir))
 	}
 	return ""
 })

@@ -34,22 +34,11 @@ func (t *Turn) class() Key {
 	return k
 }
 
-// byPriority returns the regular turns, and then the others. So its beginning is the same in each sweep.
-func (s *Script) byPriority() []*Turn {
-	var regular, others []*Turn
-	for _, t := range s.Turns {
-		if t.Regular {
-			regular = append(regular, t)
-		} else {
-			others = append(others, t)
-		}
-	}
-	return append(regular, others...)
-}
-
-// near returns the turns whose class is k, but for a few bytes.
+// near returns the turns whose class is k, but for a few bytes. The regular ones come first, and so have the same
+// places in each sweep.
 func (s *Script) near(k Key, slack int) []*Turn {
-	return slices.DeleteFunc(s.byPriority(), func(t *Turn) bool {
+	ordered := movedToEnd(s.Turns, func(t *Turn) bool { return !t.Regular })
+	return slices.DeleteFunc(ordered, func(t *Turn) bool {
 		class := t.class()
 		return class.Hash != k.Hash || abs(class.Size-k.Size) > slack
 	})

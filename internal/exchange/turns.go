@@ -50,9 +50,21 @@ func (s *Script) findTurns() error {
 		}
 	}
 	// With background traffic at the end, the other turns have the same numbers in each sweep.
-	own := slices.DeleteFunc(slices.Clone(s.Turns), (*Turn).isBackground)
-	s.Turns = append(own, slices.DeleteFunc(s.Turns, func(t *Turn) bool { return !t.isBackground() })...)
+	s.Turns = movedToEnd(s.Turns, (*Turn).isBackground)
 	return nil
+}
+
+// movedToEnd returns a copy of turns in which some come last. Otherwise their order is kept.
+func movedToEnd(turns []*Turn, such func(*Turn) bool) []*Turn {
+	var first, last []*Turn
+	for _, t := range turns {
+		if such(t) {
+			last = append(last, t)
+		} else {
+			first = append(first, t)
+		}
+	}
+	return append(first, last...)
 }
 
 func (t *Turn) isBackground() bool { return !t.Regular && !t.concernsID() }

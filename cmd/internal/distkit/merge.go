@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/gotest/goflags"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shard"
@@ -134,7 +135,7 @@ func (m *merger) fingerprint(pkg string) string {
 	if m.dirOf(pkg) == "" {
 		return ""
 	}
-	module := shard.ModuleOf(m.dirOf(pkg))
+	module := goflags.Root(m.dirOf(pkg))
 	if _, ok := m.fingerprints[module]; !ok {
 		m.fingerprints[module] = shard.Fingerprint(module)
 	}

@@ -30,6 +30,11 @@ func (x *Executor) aim(s *step) {
 	x.journal.update(func(r *Report) { r.Steps[s.index] = s.Step })
 }
 
+// chance returns the random numbers with which a step is aimed. Stream 1 is that of the draw.
+func (x *Executor) chance(s *step) *rand.Rand {
+	return rand.New(rand.NewPCG(x.Seed, uint64(2+s.index)))
+}
+
 // aimAtFiles makes a kill of a disk fault whose nodes have never had a file.
 func (x *Executor) aimAtFiles(s *step) {
 	nodes := x.resolve(s.Nodes)
@@ -50,7 +55,7 @@ func (x *Executor) hasFiles(node string) bool {
 // pattern draws the files of a step from those that the nodes have had so far. Each pattern is as likely as
 // any other, however rarely it is written, unless steps have only waited for it in vain.
 func (x *Executor) pattern(s *step) (chosen string) {
-	r, sizes := rand.New(rand.NewPCG(x.Seed, uint64(2+s.index))), x.inventory().Files
+	r, sizes := x.chance(s), x.inventory().Files
 	sum := 0.0
 	for _, p := range slices.Sorted(maps.Keys(sizes)) {
 		weight := 1 / float64(1+x.FileMisses[p])

@@ -2,7 +2,6 @@ package execute
 
 import (
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -45,7 +44,7 @@ func (x *Executor) notePassed(s point.Situation, nodes ...string) {
 // aimAtPoints chooses what an armed step waits for.
 func (x *Executor) aimAtPoints(s *step) {
 	x.notePassed(point.Anywhere, x.resolve(s.Nodes)...)
-	chance := rand.New(rand.NewPCG(x.Seed, uint64(2+s.index)))
+	chance := x.chance(s)
 	x.journal.update(func(r *Report) {
 		tried := point.Sum(x.Points, r.Points)
 		if s.Kind == fault.Failpoint {

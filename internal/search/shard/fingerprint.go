@@ -11,17 +11,6 @@ import (
 	"strings"
 )
 
-// ModuleOf returns the directory of the module around an absolute one; "" if there is none.
-func ModuleOf(dir string) string {
-	for !isModule(dir) {
-		if dir == filepath.Dir(dir) {
-			return ""
-		}
-		dir = filepath.Dir(dir)
-	}
-	return dir
-}
-
 func isModule(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, "go.mod"))
 	return err == nil
