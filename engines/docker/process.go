@@ -51,6 +51,7 @@ func (r *run) start(ctx context.Context, n *directory, id string, c plugin.Comma
 	detach := context.AfterFunc(ctx, stopWaiting)
 	end := r.client.ContainerWait(waiting, id, client.ContainerWaitOptions{Condition: container.WaitConditionNextExit})
 	detach()
+	asked := time.Now()
 	if _, err := r.client.ContainerStart(ctx, id, client.ContainerStartOptions{}); err != nil {
 		stopWaiting()
 		output.Close()
@@ -63,7 +64,9 @@ func (r *run) start(ctx context.Context, n *directory, id string, c plugin.Comma
 	}
 	p := &process{client: r.client, id: id, besides: &n.besides, done: make(chan struct{})}
 	if c.Memory > 0 {
-		p.blind = eventTime // Docker begins to watch when the process already runs
+		// Docker begins to watch when the process already runs. Its StartedAt is from before it creates
+		// that process, which takes seconds on a busy machine.
+		p.blind = time.Since(asked) + eventTime
 		if r.podman {
 			p.blind = math.MaxInt64
 		}
