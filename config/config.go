@@ -88,6 +88,9 @@ type Kubernetes struct {
 	// PassEnv has the names of the variables that are sent to pods; a name that ends in * is a
 	// prefix. If it is nil, all are sent. It is a pointer so that the struct stays comparable.
 	PassEnv *[]string `toml:"pass_env"`
+
+	// Patch is a strategic merge patch for each pod, in YAML or JSON.
+	Patch string `toml:"patch" json:",omitempty"`
 }
 
 // Artifacts is the [artifacts] section.

@@ -88,6 +88,8 @@ func (c *Config) fields() []field {
 			"How long a pod may be unschedulable before the test fails. An autoscaler needs several minutes."},
 		{"kubernetes.pass_env", passEnvValue{&c.Kubernetes.PassEnv},
 			"The [environment variables that are sent to pods](pods.md#environment-variables). A name that ends in `*` is a prefix. By default all are sent, and the log names those that look like secrets."},
+		{"kubernetes.patch", textValue{&c.Kubernetes.Patch, "YAML or JSON", checkText},
+			"A [strategic merge patch](pods.md#patching-pods) for each pod: tolerations, annotations, privileges."},
 
 		{"artifacts.dir", textValue{&c.Artifacts.Dir, "a directory", checkText},
 			"Where logs and other artifacts are kept. In the file, a relative path is relative to the file; in the environment it must be absolute; `~/` is the home directory. If empty, the user's cache directory. A directory inside the module prevents Go from caching test results."},

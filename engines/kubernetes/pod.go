@@ -46,6 +46,9 @@ func (r *run) Pod(ctx context.Context, q plugin.PodRequest, stream net.Conn) (pl
 	if err != nil {
 		return plugin.Pod{}, err
 	}
+	if spec, err = patched(spec, q.Patch); err != nil {
+		return plugin.Pod{}, &plugin.Problem{Code: diagnostics.ConfigInvalid, Text: "cannot apply kubernetes.patch: " + err.Error()}
+	}
 	name, m, err := r.make(ctx, spec, q.Namespace)
 	if err != nil {
 		return plugin.Pod{}, err

@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -14,15 +15,18 @@ import (
 // alwaysPassed are sent to pods whatever pass_env says: dist's own variables, and the Go runtime's.
 var alwaysPassed = []string{"DIST_*", "GODEBUG", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GORACE", "GOTRACEBACK"}
 
-// environment returns the part of env that is sent to pods. Without pass_env, it logs each variable
+// loggedSecrets has the names of the secret-looking variables that have been logged.
+var loggedSecrets sync.Map
+
+// PodEnvironment returns the part of env that is sent to pods. Without pass_env, it logs each variable
 // that looks like a secret the first time that it is sent.
-func (p *pods) environment(env []string, settings config.Kubernetes) []string {
+func PodEnvironment(env []string, settings config.Kubernetes) []string {
 	env = engine.Elsewhere(env)
 	if settings.PassEnv != nil {
 		return passed(env, slices.Concat(alwaysPassed, *settings.PassEnv))
 	}
 	names := slices.DeleteFunc(secretNames(env), func(name string) bool {
-		_, logged := p.logged.LoadOrStore(name, true)
+		_, logged := loggedSecrets.LoadOrStore(name, true)
 		return logged
 	})
 	if len(names) > 0 {

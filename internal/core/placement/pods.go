@@ -2,7 +2,6 @@ package placement
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,7 +18,6 @@ type pods struct {
 	plugin   *plugin.Engine
 	engine   *away.Engine
 	settings atomic.Pointer[config.Kubernetes] // of the latest cluster
-	logged   sync.Map                          // the names of the secret-looking variables that have been logged
 }
 
 func newPods(root func() (string, error)) *pods {
@@ -30,10 +28,14 @@ func newPods(root func() (string, error)) *pods {
 }
 
 func (p *pods) request() plugin.PodRequest {
-	s := p.settings.Load()
+	return PodRequest(*p.settings.Load(), podDeadline(time.Now(), testflag.Value))
+}
+
+// PodRequest asks for a pod that has to end at a deadline.
+func PodRequest(s config.Kubernetes, deadline time.Time) plugin.PodRequest {
 	return plugin.PodRequest{
-		Image: s.Image, Namespace: s.Namespace, CPU: s.CPU, Memory: s.Memory, Deadline: podDeadline(time.Now(), testflag.Value).Unix(),
-		CPURequest: s.CPURequest, MemoryRequest: s.MemoryRequest, ScheduleTimeout: s.ScheduleTimeout,
+		Image: s.Image, Namespace: s.Namespace, CPU: s.CPU, Memory: s.Memory, Deadline: deadline.Unix(),
+		CPURequest: s.CPURequest, MemoryRequest: s.MemoryRequest, ScheduleTimeout: s.ScheduleTimeout, Patch: s.Patch,
 	}
 }
 

@@ -33,11 +33,11 @@ func TestPassEnv(t *testing.T) {
 		{[]string{"APP", "HOME"}, []string{"APP=2", "DIST_SEED=4", "GORACE=5"}},
 		{[]string{"APP_*"}, []string{"APP_A=1", "DIST_SEED=4", "GORACE=5"}},
 	} {
-		if got := new(pods).environment(env, config.Kubernetes{PassEnv: &test.list}); !slices.Equal(got, test.want) {
+		if got := PodEnvironment(env, config.Kubernetes{PassEnv: &test.list}); !slices.Equal(got, test.want) {
 			t.Errorf("%q passes %q, want %q", test.list, got, test.want)
 		}
 	}
-	if new(pods).environment(nil, config.Kubernetes{PassEnv: &[]string{}}) == nil {
+	if PodEnvironment(nil, config.Kubernetes{PassEnv: &[]string{}}) == nil {
 		t.Error("no variables are passed as nil, which gives a program all of them")
 	}
 }

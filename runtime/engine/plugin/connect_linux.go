@@ -104,7 +104,8 @@ func (e *Engine) connect(ctx context.Context, s Source) (*connection, error) {
 		return nil, failed(op, mismatch(filepath.Base(path), w.Protocol, w.Module))
 	}
 	stream.SetDeadline(time.Time{})
-	c.conn, c.log, c.services, c.scheduling = wire.New(stream, c.handle), log.Name(), w.Services, w.Scheduling
+	c.conn, c.log = wire.New(stream, c.handle), log.Name()
+	c.services, c.scheduling, c.patching = w.Services, w.Scheduling, w.Patching
 	go c.conn.Serve()
 	return c, nil
 }

@@ -21,7 +21,7 @@ type connection struct {
 
 	log string // the file with the program's standard error
 
-	services, scheduling bool // see welcome
+	services, scheduling, patching bool // see welcome
 
 	mu        sync.Mutex
 	processes map[uint64]*node

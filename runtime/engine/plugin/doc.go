@@ -32,7 +32,8 @@
 // and its containers have to reach this machine at the Gateway of their network.
 //
 // An engine of pods that adds "scheduling": true heeds the resource requests and the timeout of a
-// [PodRequest]. Without it, a configuration that changes any of them is refused.
+// [PodRequest]. Without it, a configuration that changes any of them is refused. The same goes for
+// "patching": true and the request's patch.
 //
 // Descriptor 3 is a second socket. Over this the engine passes the streams of pods and connections
 // to containers, by SCM_RIGHTS, each with a message: four bytes of length (native endian)

@@ -15,12 +15,15 @@ import (
 // A PodMaker makes pods in which this binary runs. It implements away.Provider.
 type PodMaker struct {
 	*Engine
-	Settings func() PodRequest // what of a request concerns the pod as such
+	Settings func() PodRequest // what of a request concerns the pod as such; a Path replaces this binary
 }
 
 // A scheduler is an engine of pods that heeds CPURequest, MemoryRequest and ScheduleTimeout. It has
 // to say so itself: the source of an older engine may be built with this version of the package.
 type scheduler interface{ HeedsScheduling() }
+
+// A patcher is an engine of pods that applies Patch.
+type patcher interface{ AppliesPatch() }
 
 // What engines use that are no scheduler.
 const (
@@ -51,16 +54,17 @@ func (m PodMaker) Pod(ctx context.Context, dir string) (away.Pod, error) {
 		return away.Pod{}, err
 	}
 	r := m.Settings().withDefaults()
-	if r.needsScheduler() && !c.scheduling {
-		return away.Pod{}, failed(op, &Problem{
-			Code:    diagnostics.EngineVersion,
-			Text:    "the engine " + m.name + " is too old for cpu_request, memory_request and schedule_timeout in [kubernetes]",
-			Details: []string{"it comes from the module github.com/distkit/dist/engines/kubernetes, or from DIST_ENGINE_KUBERNETES"},
-		})
+	switch {
+	case r.needsScheduler() && !c.scheduling:
+		return away.Pod{}, failed(op, m.tooOldFor("cpu_request, memory_request and schedule_timeout"))
+	case r.Patch != "" && !c.patching:
+		return away.Pod{}, failed(op, m.tooOldFor("patch"))
 	}
 	r.Dir, r.Env = dir, []string{away.EnvAgent + "=" + dir}
-	if r.Path, err = binary(); err != nil {
-		return away.Pod{}, failed(op, problem(err))
+	if r.Path == "" {
+		if r.Path, err = binary(); err != nil {
+			return away.Pod{}, failed(op, problem(err))
+		}
 	}
 	limited, cancel := context.WithTimeout(ctx, podTime+r.ScheduleTimeout)
 	defer cancel()
@@ -82,6 +86,14 @@ func (m PodMaker) Pod(ctx context.Context, dir string) (away.Pod, error) {
 		return away.Pod{}, err
 	}
 	return away.Pod{Name: made.Name, Stream: stream, Lost: func() string { return m.why(made.Name) }}, nil
+}
+
+func (m PodMaker) tooOldFor(keys string) *Problem {
+	return &Problem{
+		Code:    diagnostics.EngineVersion,
+		Text:    "the engine " + m.name + " is too old for " + keys + " in [kubernetes]",
+		Details: []string{"it comes from the module github.com/distkit/dist/engines/kubernetes, or from DIST_ENGINE_KUBERNETES"},
+	}
 }
 
 // whyTime is how long it may take to learn what has become of a pod.

@@ -27,6 +27,7 @@ type (
 		Services bool     `json:"services,omitempty"` // it answers the requests of services.go, and heeds the fields there
 
 		Scheduling bool `json:"scheduling,omitempty"` // it heeds the requests and the timeout of a PodRequest
+		Patching   bool `json:"patching,omitempty"`   // it applies the Patch of a PodRequest
 	}
 )
 
@@ -127,6 +128,8 @@ type (
 		CPURequest      string        // what the scheduler reserves for the pod: "20m"
 		MemoryRequest   string        // "32Mi"
 		ScheduleTimeout time.Duration // how long the pod may be unschedulable: 30 s
+
+		Patch string // a strategic merge patch for the pod, in YAML or JSON; only for an engine that says "patching"
 	}
 	// A Pod is one that has begun to run the executable.
 	Pod struct {

@@ -93,6 +93,7 @@ func serve(stream net.Conn, name string, open func(context.Context, string) (Bac
 		s.backend = b
 		_, w.Services = b.(services)
 		_, w.Scheduling = b.(scheduler)
+		_, w.Patching = b.(patcher)
 	}
 	if err := wire.Greet(stream, w); err != nil || w.Refused != nil {
 		if s.backend != nil {
