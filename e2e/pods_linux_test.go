@@ -1,14 +1,21 @@
 package e2e
 
 import (
+	"bytes"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/podstory"
 	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/runtime/program"
 )
 
 // inPods has the nodes of a run be in pods.
@@ -135,9 +142,37 @@ func TestPodsEnvironment(t *testing.T) {
 	})
 }
 
-// TestPodsOldEngine checks that an engine that would ignore a setting is refused. Like the engines of
-// earlier releases, localpods does not say that it heeds them.
+// TestPodsOldEngine checks that an engine that would ignore a setting is refused.
 func TestPodsOldEngine(t *testing.T) {
 	t.Parallel()
-	inPods(t, NewRun(t, Suite, "DIST_KUBERNETES_SCHEDULE_TIMEOUT=5m", "-test.run=^TestTwo$")).Check(t, 1, `DIST-ENGINE-VERSION`, `too old for .*schedule_timeout`)
+	inPods(t, NewRun(t, Suite, "LOCALPODS_OLD=1 DIST_KUBERNETES_SCHEDULE_TIMEOUT=5m", "-test.run=^TestTwo$")).Check(t, 1, `DIST-ENGINE-VERSION`, `too old for .*schedule_timeout`)
+	inPods(t, NewRun(t, Suite, "DIST_KUBERNETES_PATCH={}", "-test.run=^TestTwo$")).Check(t, 1, `too old for patch`)
+}
+
+func TestSearchInPods(t *testing.T) {
+	t.Parallel()
+	// With the setting of these tests, nothing has to be compiled again.
+	cgo := "CGO_ENABLED=0"
+	if slices.Contains(program.OwnFlags("").Env, "CGO_ENABLED=1") {
+		cgo = "CGO_ENABLED=1"
+	}
+	r := inPods(t, NewRun(t, Distkit, cgo))
+	podstory.Run(t, r.Cmd.Path, root(), filepath.Join(testenv.StableDir(t, "search-in-pods"), "a project"), podstory.Cluster{
+		Env: append(r.Cmd.Env, "DIST_CLUSTER_ENGINE=process"),
+		Pods: func() (agents []string) {
+			processes, _ := os.ReadDir("/proc")
+			for _, p := range processes {
+				if env, _ := os.ReadFile("/proc/" + p.Name() + "/environ"); bytes.Contains(env, []byte("DIST_AGENT="+r.Tmp)) {
+					agents = append(agents, p.Name())
+				}
+			}
+			return agents
+		},
+		Delete: func(agent string) {
+			if pid, err := strconv.Atoi(agent); err == nil {
+				syscall.Kill(pid, syscall.SIGKILL)
+			}
+		},
+	})
+	r.Clean(t)
 }

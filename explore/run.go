@@ -60,6 +60,9 @@ func Run(t testing.TB, body func(t *T)) {
 		t.Skip("explore: interrupted")
 	}
 	if shard.Enlist(t.Name()) {
+		if err := prebuild(t); err != nil {
+			t.Fatalf("explore.Run: %v", err)
+		}
 		t.Skip("explore: only listed")
 	}
 	e.shard.open(e)

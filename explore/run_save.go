@@ -125,7 +125,7 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 // fileOf returns a plan of the failure as it is saved.
 func (f *discovery) fileOf(best shrink.Result) faultplan.File {
 	failure := f.failure.Failure
-	file := faultplan.File{Plan: best.Plan, Tries: best.Tries, Unshrunk: !best.Finished, Failure: failure.Line(), Identity: failure.Identity}
+	file := faultplan.File{Plan: best.Plan, Tries: best.Tries, Unshrunk: !best.Finished, Failure: oneLine(failure), Identity: failure.Identity}
 	if best.Broad {
 		file.Identity = failure.Broad()
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/prebuilt"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
@@ -44,6 +45,9 @@ func packagePath() string {
 }
 
 var fingerprint = sync.OnceValue(func() string {
+	if prebuilt.InUse() {
+		return prebuilt.Code()
+	}
 	if dir := source.PackageDir(packagePath()); dir != "" {
 		return shard.Fingerprint(goflags.Root(dir))
 	}

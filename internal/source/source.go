@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/gotest/untracked"
+	"github.com/distkit/dist/internal/prebuilt"
 )
 
 var files sync.Map // of []string, by the name in the trace
@@ -19,8 +20,8 @@ func Lines(file string) []string {
 	if lines, ok := files.Load(file); ok {
 		return lines.([]string)
 	}
-	var lines []string
-	if path := here().find(file); path != "" && !isEdited(path) {
+	lines := prebuilt.Source(file)
+	if path := here().find(file); lines == nil && path != "" && !isEdited(path) {
 		lines = strings.Split(string(untracked.ReadFile(path)), "\n")
 	}
 	files.Store(file, lines)

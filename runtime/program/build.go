@@ -142,12 +142,17 @@ func executable(ctx context.Context, p *config.Program, o Options) (*Executable,
 		return ok && !fits(file, o.Dir)
 	})
 	b := &build{p: p, o: &o}
+	return b.orPrebuilt(ctx, b.fromSource)
+}
+
+// fromSource builds the package with the go command.
+func (b *build) fromSource(ctx context.Context) (*Executable, error) {
 	var err error
-	if b.gob, err = lookPath("go", o.Dir, o.env()); err != nil {
+	if b.gob, err = lookPath("go", b.o.Dir, b.o.env()); err != nil {
 		return &Executable{}, b.buildError([]string{"the go command is not in PATH"}, err)
 	}
 	run := b.run
-	if _, version := p.Source(); version != "" {
+	if _, version := b.p.Source(); version != "" {
 		run = b.runVersion
 	}
 	x, err := run(ctx)

@@ -35,7 +35,20 @@ func BuildProbe(ctx context.Context, r *config.Ready, root func() (string, error
 }
 
 // httpsProbe returns the executable of httpsprobe.go. It is built once, and needs no modules.
-func httpsProbe(ctx context.Context, root func() (string, error)) (path string, err error) {
+func httpsProbe(ctx context.Context, root func() (string, error)) (string, error) {
+	b := &build{
+		p: &config.Program{Name: "https-probe", Package: fmt.Sprintf("%x", sha256.Sum256(probeSource))},
+		// The tests' flags do not apply. An empty GOFLAGS would leave those of go env -w.
+		o: &Options{Env: append(os.Environ(), "GOWORK=off", "GOFLAGS=-buildvcs=false"), Root: root},
+	}
+	x, err := b.orPrebuilt(ctx, func(ctx context.Context) (*Executable, error) {
+		path, err := b.compileProbe(ctx)
+		return &Executable{Path: path}, err
+	})
+	return x.Path, err
+}
+
+func (b *build) compileProbe(ctx context.Context) (path string, err error) {
 	fail := func(err error, details ...string) (string, error) {
 		if ctx.Err() != nil {
 			return "", ctx.Err()
@@ -43,11 +56,6 @@ func httpsProbe(ctx context.Context, root func() (string, error)) (path string, 
 		return "", &engine.Error{Failure: diagnostics.Failure{
 			Phase: diagnostics.PhasePrepare, Code: diagnostics.ProgramProbe, Op: "build the HTTPS probe", Err: err, Details: details,
 		}}
-	}
-	b := &build{
-		p: &config.Program{Name: "https-probe", Package: fmt.Sprintf("%x", sha256.Sum256(probeSource))},
-		// The tests' flags do not apply. An empty GOFLAGS would leave those of go env -w.
-		o: &Options{Env: append(os.Environ(), "GOWORK=off", "GOFLAGS=-buildvcs=false"), Root: root},
 	}
 	if b.gob, err = lookPath("go", "", b.o.Env); err != nil {
 		return fail(errors.New("the go command is not in PATH"))

@@ -10,10 +10,6 @@ import (
 
 // Command returns the command that runs only the named test or subtest of this binary.
 func Command(test string) string {
-	parts := strings.Split(test, "/")
-	for i, part := range parts {
-		parts[i] = "^" + regexp.QuoteMeta(part) + "$"
-	}
 	command, pkg := "go test -v", "."
 	if info, ok := debug.ReadBuildInfo(); ok {
 		pkg = cmp.Or(strings.TrimSuffix(info.Path, ".test"), pkg)
@@ -23,7 +19,16 @@ func Command(test string) string {
 			}
 		}
 	}
-	return command + " -run " + Quote(strings.Join(parts, "/")) + " " + pkg
+	return command + " -run " + Quote(Pattern(test)) + " " + pkg
+}
+
+// Pattern returns the value of -run that selects only the named test or subtest.
+func Pattern(test string) string {
+	parts := strings.Split(test, "/")
+	for i, part := range parts {
+		parts[i] = "^" + regexp.QuoteMeta(part) + "$"
+	}
+	return strings.Join(parts, "/")
 }
 
 // Quote makes one word of s for a POSIX shell.

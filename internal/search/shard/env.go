@@ -3,8 +3,19 @@ package shard
 import (
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
+	"time"
 )
+
+// Environment returns the variables with which each search of a test binary runs for a budget, or until so many
+// different failures, and keeps its result below dir.
+func Environment(budget time.Duration, failures int, dir string) []string {
+	return []string{
+		"DIST_EXPLORE=" + budget.String(), "DIST_EXPLORE_FAILURES=" + strconv.Itoa(failures),
+		"DIST_ARTIFACTS_DIR=" + dir, "DIST_ARTIFACTS_KEEP=failed",
+	}
+}
 
 // EnvList makes each call of explore.Run only print its name. distkit search counts them in this way, since one
 // test may have a search in each of its subtests.
@@ -21,5 +32,12 @@ func Enlist(test string) bool {
 	return true
 }
 
-// CountListed returns how many names Enlist has printed.
-func CountListed(output string) int { return strings.Count(output, "\n"+listed) }
+// Listed returns the names that Enlist has printed.
+func Listed(output string) (tests []string) {
+	for line := range strings.Lines(output) {
+		if test, ok := strings.CutPrefix(line, listed); ok {
+			tests = append(tests, strings.TrimSpace(test))
+		}
+	}
+	return tests
+}

@@ -94,5 +94,5 @@ func (l *loader) open(path string, d fs.DirEntry) (*Result, error) {
 		return nil, err
 	}
 	defer f.Close()
-	return read(f)
+	return Read(f)
 }

@@ -152,6 +152,8 @@ func (s *Search) judge() {
 	for _, name := range slices.Sorted(maps.Keys(s.Replays)) {
 		if r := s.Replays[name]; r.Is(judge.Unusable) || r.Is(judge.Unknown) || r.Is(judge.Failed) && s.Findings == nil {
 			s.Problems = append(s.Problems, fmt.Sprintf("the saved plan %s could not be replayed: go test says why", name))
+		} else if r.Is(judge.Skipped) {
+			s.Notes = append(s.Notes, fmt.Sprintf("every shard of %s skipped the saved plan %s: their output says why", s.Test, name))
 		}
 	}
 	if s.Findings == nil && s.unproven > s.passed {

@@ -10,11 +10,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 )
 
@@ -24,6 +26,11 @@ const FileName = "search.json"
 // ProblemName is that of a file with what a result cannot say, such as the panic that has ended its process. Unless it is
 // empty, the shards do not pass.
 const ProblemName = "search-problem.txt"
+
+// SetProblem replaces the ProblemName of a directory.
+func SetProblem(dir, text string) error {
+	return os.WriteFile(filepath.Join(dir, ProblemName), []byte(text), 0o600)
+}
 
 // Version is the version of the format that this release writes, and the newest that it reads.
 const Version = 1
@@ -74,6 +81,14 @@ type Failure struct {
 	file faultplan.File
 }
 
+// Text returns the first line of a failure that has been read.
+func (f Failure) Text() string { return f.file.Failure }
+
+// FailsTest reports whether the result explains why its test has failed.
+func (r *Result) FailsTest() bool {
+	return len(r.Failures) > 0 || r.Finished && r.Verdict != judge.Passed.String() && r.Verdict != judge.Skipped.String()
+}
+
 // Write replaces the file in dir. A process that is killed meanwhile leaves the old contents or the new.
 func (r *Result) Write(dir string) error {
 	r.Version = Version
@@ -85,8 +100,8 @@ func (r *Result) Write(dir string) error {
 	return nodefiles.Write(filepath.Join(dir, FileName), data, 0o600, -1, -1)
 }
 
-// read returns a valid result. Its texts are those of another machine, and still have to be escaped.
-func read(f io.Reader) (*Result, error) {
+// Read returns a valid result. Its texts are those of another machine, and still have to be escaped.
+func Read(f io.Reader) (*Result, error) {
 	data, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
 	if err != nil {
 		return nil, err

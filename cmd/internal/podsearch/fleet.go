@@ -1,0 +1,116 @@
+// Package podsearch runs whole shards of a search in pods, and keeps a copy of their results on this machine.
+//
+// The pods are those of package away, whose agent is here a test binary. They end with their streams, and the engine
+// deletes them when this process is gone, however it has ended.
+package podsearch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/runtime/engine/away"
+	"github.com/distkit/dist/runtime/engine/plugin"
+	"github.com/distkit/dist/runtime/engine/process"
+)
+
+// MaxPods limits a Job. This process has a stream to each pod.
+const MaxPods = 1000
+
+// A Fleet has the bundles and the pods of one command.
+type Fleet struct {
+	local *process.Engine
+	root  string  // the run's directory, here and in each pod
+	first *Bundle // its settings apply, and its binary is the agent
+}
+
+// Open returns a Fleet without pods. Its files are removed by Close, or when this process is killed.
+func Open() (*Fleet, error) {
+	if runtime.GOOS != "linux" {
+		return nil, errors.New("-pods needs Linux, since the pods run what this machine builds: run it in CI or in a container")
+	}
+	local := process.New()
+	root, err := local.Root()
+	if err != nil {
+		return nil, err
+	}
+	local.Guard()
+	return &Fleet{local: local, root: root}, nil
+}
+
+// Close removes the bundles.
+func (f *Fleet) Close() error { return f.local.Close() }
+
+// A Search is one call of explore.Run.
+type Search struct {
+	Bundle  *Bundle
+	Test    string // or subtest
+	Results string // the directory that gets one more for each shard; the first result clears its problem
+}
+
+// A Job has each of its pods run all searches, one after the other.
+type Job struct {
+	Searches []Search
+	Pods     int
+	Share    time.Duration // of each search in each pod
+	Failures int           // after which a shard stops
+	Env      []string      // of the tests, before pass_env is applied
+	Log      *log.Logger
+}
+
+// timeout is that of a test binary. It is generous with replaying and shrinking, and only there to end one that hangs.
+func (j Job) timeout() time.Duration {
+	return j.Share + time.Hour + time.Duration(j.Failures)*10*time.Minute
+}
+
+// Run returns when all pods have finished, or soon after ctx has ended, and deletes them. What keeps a pod from
+// finishing is a problem among the results. It is also the error if no pod has begun.
+func (f *Fleet) Run(ctx context.Context, j Job) error {
+	maker := plugin.PodMaker{Engine: plugin.New("kubernetes", f.local.Root), Settings: func() plugin.PodRequest { return f.request(j) }}
+	maker.From(plugin.Source{Dir: f.first.pkg})
+	pods := away.New(maker, f.local.Root)
+	j.Env = placement.PodEnvironment(j.Env, f.first.config.Kubernetes)
+
+	p := newProgress(j.Log)
+	errs := make([]error, j.Pods)
+	var wg sync.WaitGroup
+	for i := range j.Pods {
+		w := &worker{Job: j, name: fmt.Sprint("pod-", i+1), engine: pods, root: f.root, progress: p}
+		// If the command is stopped early, every search has had some pods.
+		first := i % len(j.Searches)
+		w.Searches = slices.Concat(j.Searches[first:], j.Searches[:first])
+		wg.Go(func() { errs[i] = w.run(ctx) })
+	}
+	wg.Wait()
+	if err := pods.Close(); err != nil {
+		j.Log.Printf("cannot delete the pods, which have the label dist.run=%s: %v", filepath.Base(f.root), err)
+	}
+	if !p.hasResults() {
+		return cmp.Or(errs...)
+	}
+	return nil
+}
+
+// request reserves as much as a pod may use, unless the user has chosen otherwise. The default requests are for idle
+// nodes, and would put all shards on one machine.
+func (f *Fleet) request(j Job) plugin.PodRequest {
+	s, defaults := f.first.config.Kubernetes, config.Default().Kubernetes
+	if s.CPURequest == defaults.CPURequest {
+		s.CPURequest = s.CPU
+	}
+	if s.MemoryRequest == defaults.MemoryRequest {
+		s.MemoryRequest = s.Memory
+	}
+	r := placement.PodRequest(s, time.Now().Add(s.ScheduleTimeout+time.Duration(len(j.Searches))*j.timeout()+time.Hour))
+	r.Path = f.first.binary()
+	return r
+}

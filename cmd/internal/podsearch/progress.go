@@ -1,0 +1,66 @@
+package podsearch
+
+import (
+	"log"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/shard"
+	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/runtime/engine"
+)
+
+const progressEvery = 30 * time.Second
+
+// progress logs each failure as it arrives, and now and then the trials of all pods. It is safe for concurrent use.
+type progress struct {
+	log    *log.Logger
+	quoted sync.Once
+
+	mu            sync.Mutex
+	shards        map[string]*shard.Result // the latest, by ID
+	began, logged time.Time
+}
+
+func newProgress(l *log.Logger) *progress {
+	return &progress{log: l, shards: make(map[string]*shard.Result), began: time.Now(), logged: time.Now()}
+}
+
+func (p *progress) observe(pod string, r *shard.Result) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, f := range r.Failures {
+		if before := p.shards[r.ID]; before == nil || i >= len(before.Failures) {
+			p.log.Printf("%s has found a failure: %s", pod, oneLine(r.Test+": "+f.Text()))
+		}
+	}
+	p.shards[r.ID] = r
+	if time.Since(p.logged) < progressEvery {
+		return
+	}
+	sum := search.NewTotals()
+	for _, r := range p.shards {
+		sum.Add(r.Totals)
+	}
+	p.log.Printf("elapsed: %v, %s", time.Since(p.began).Round(time.Second), sum.Counts())
+	p.logged = time.Now()
+}
+
+// quoteOnce logs the end of the first output that it is given. A mistake is usually the same in every pod.
+func (p *progress) quoteOnce(output string) {
+	p.quoted.Do(func() {
+		p.log.Printf("%s ends with:\n    %s", output, inert.Text(strings.Join(engine.Tail(output, 20), "\n    ")))
+	})
+}
+
+func (p *progress) hasResults() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.shards) > 0
+}
+
+// oneLine makes another machine's text safe to print.
+func oneLine(text string) string { return inert.Text(excerpt.FirstLine(text)) }

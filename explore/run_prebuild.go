@@ -1,0 +1,44 @@
+package explore
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/prebuilt"
+	"github.com/distkit/dist/internal/source"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/program"
+)
+
+// prebuild builds what trials may run, if distkit search is going to ship it. That is every package of the
+// configuration, because a trial may choose a program, or upgrade to it.
+func prebuild(t testing.TB) error {
+	if !prebuilt.Filling() {
+		return nil
+	}
+	c, err := config.Load(source.WorkDir)
+	if err != nil {
+		return err
+	}
+	r := &lease.Request{Dir: source.WorkDir, Flags: program.TestFlags(testing.CoverMode()), Groups: []lease.Group{{}}}
+	if c.File != "" {
+		r.Dir = filepath.Dir(c.File)
+	}
+	r.Package, r.Preemptible, r.Binary = packagePath(), true, &lease.Binary{Instrument: c.Instrument}
+	builder := placement.Builder{Root: func() (string, error) { return t.TempDir(), nil }}
+	for _, p := range c.Programs {
+		if p.Package != "" {
+			r.Groups = append(r.Groups, lease.Group{Program: p})
+		} else if err := program.BuildProbe(t.Context(), &p.Ready, builder.Root); err != nil {
+			return err
+		}
+	}
+	if _, err := builder.BuildAll(t.Context(), r); err != nil {
+		return failure.Diagnose(failure.Of(err, diagnostics.Failure{Phase: diagnostics.PhasePrepare, Op: "build programs for the pods"}))
+	}
+	return nil
+}

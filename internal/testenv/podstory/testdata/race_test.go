@@ -1,0 +1,20 @@
+package m
+
+import (
+	"os"
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+)
+
+//dist:nodes=1 program=server
+func TestRace(t *testing.T) {
+	if _, err := os.Stat("fixture.txt"); err != nil {
+		t.Fatal(err)
+	}
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		t.Faults(c, explore.Only("preempt"))
+	})
+}
