@@ -44,6 +44,8 @@ func late(timeout *eventually.Timeout, step string, err error) error {
 		detail := cmp.Or(timeout.Detail, f.Detail)
 		f = timeout.Finding
 		f.Detail = detail
+	} else if f.Kind == finding.Assertion { // a node has exited during the wait, which a known crash explains
+		f.Unanswered = finding.Since(finding.Now())
 	}
 	if f.Diagnosis == nil {
 		f.Signature = cmp.Or(f.Signature, "liveness: "+step)

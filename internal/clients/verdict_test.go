@@ -1,11 +1,13 @@
 package clients
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/finding"
 )
 
 func TestBudget(t *testing.T) {
@@ -35,5 +37,12 @@ func TestSummarize(t *testing.T) {
 	l.Ops = l.Ops[:1]
 	if got := summarize(l); !strings.Contains(got, "no operation ran during a fault") {
 		t.Error(got)
+	}
+}
+
+func TestExitWhileWaitingIsUnanswered(t *testing.T) {
+	err := late(nil, "not ready", errors.New("node-1 is down"))
+	if f := finding.Classify(finding.Assertion, err); f.Unanswered == (finding.Span{}) {
+		t.Errorf("no crash can explain %+v", f)
 	}
 }
