@@ -20,11 +20,15 @@ type Random struct {
 	fileMisses map[string]int
 	proven     []string
 	points     point.Table // replaced and never changed, since running trials have it
-	stale      int         // trials since one has hit a new point
+	trials     int
+	stale      int // trials since one has hit a new point
 }
 
 // saturation is the number of trials without a new crash point after which the search turns to other faults.
 const saturation = 20
+
+// cheapTrials come before the first long lag, since most bugs do not need one.
+const cheapTrials = 50
 
 // maxPatterns bounds the memory of a search whose file patterns never recur.
 const maxPatterns = 1000
@@ -41,21 +45,28 @@ func NewSeed(bits uint64) uint64 { return bits>>16 + 1 }
 func (r *Random) Next() (trial.Spec, bool) {
 	s := trial.Spec{Plan: faultplan.Plan{Seed: r.seed}, FileMisses: maps.Clone(r.fileMisses), Proven: slices.Clone(r.proven)}
 	s.Points = r.points
-	unwanted := faultplan.LongLag
-	if r.stale >= saturation {
-		unwanted = faultplan.Tour
-	}
 	r.seed = NewSeed(r.seeds.Uint64())
-	for faultplan.ThemeOf(r.seed) == unwanted {
+	for !r.wants(faultplan.ThemeOf(r.seed)) {
 		r.seed = NewSeed(r.seeds.Uint64())
 	}
 	return s, true
+}
+
+func (r *Random) wants(theme faultplan.Theme) bool {
+	switch theme {
+	case faultplan.Tour:
+		return r.stale < saturation
+	case faultplan.LongLag:
+		return r.trials >= cheapTrials
+	}
+	return true
 }
 
 // Observe implements [Strategy].
 func (r *Random) Observe(_ trial.Spec, o Outcome) {
 	covered := r.points.Covered()
 	r.points = point.Sum(r.points, o.Points)
+	r.trials++
 	r.stale++
 	if r.points.Covered() > covered {
 		r.stale = 0

@@ -322,6 +322,9 @@ func TestToursEndWhenNothingIsNew(t *testing.T) {
 		counts := make(map[faultplan.Theme]int)
 		for i := range 300 {
 			s, _ := r.Next()
+			if r.trials < cheapTrials && faultplan.ThemeOf(s.Plan.Seed) == faultplan.LongLag {
+				t.Errorf("trial %d already has a long lag", i)
+			}
 			if i > saturation {
 				counts[faultplan.ThemeOf(s.Plan.Seed)]++
 			}
@@ -333,7 +336,7 @@ func TestToursEndWhenNothingIsNew(t *testing.T) {
 		}
 		return counts
 	}
-	if n := themes(true); n[faultplan.Tour] < 40 || n[faultplan.LongLag] > 0 {
+	if n := themes(true); n[faultplan.Tour] < 40 {
 		t.Errorf("while points are new, the themes are %v", n)
 	}
 	if n := themes(false); n[faultplan.Tour] > 0 || n[faultplan.LongLag] == 0 {

@@ -11,12 +11,13 @@ type Situation string
 
 // The situations.
 const (
-	Anywhere   Situation = "anywhere"
-	Starting   Situation = "starting" // only for Pass: it tells which points to expect when Recovering
-	Working    Situation = "working"
-	Electing   Situation = "electing"
-	Recovering Situation = "recovering"
-	CatchingUp Situation = "catching up"
+	Anywhere    Situation = "anywhere"
+	Starting    Situation = "starting" // only for Pass: it tells which points to expect when Recovering
+	Working     Situation = "working"
+	Electing    Situation = "electing"
+	Recovering  Situation = "recovering"
+	CatchingUp  Situation = "catching up"
+	Maintaining Situation = "maintaining" // in an action of the test
 )
 
 // Hits counts crashes, by kind of fault and by point. A point that has only been passed has 0.
@@ -89,6 +90,12 @@ func (t Table) Covered() (n int) {
 	return n
 }
 
+// Unhit returns, in order, the points that have been passed, and at which a kind of fault has never crashed a node.
+func (t Table) Unhit(kind string) []string {
+	hits := t[Anywhere][kind]
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(hits)), func(p string) bool { return hits[p] > 0 })
+}
+
 // Pick returns the least tried points, for a trigger that fires at whichever comes first. Some are among the expected
 // ones. It adds those that have never been hit, which may need a rare state.
 func (t Table) Pick(r *rand.Rand, s Situation, kind string, expected []string) []string {
@@ -107,8 +114,8 @@ func (t Table) Pick(r *rand.Rand, s Situation, kind string, expected []string) [
 	// With all of them, concurrent steps would each hit the first of a sequence.
 	r.Shuffle(len(picked), func(i, j int) { picked[i], picked[j] = picked[j], picked[i] })
 	picked = picked[:max(min(len(picked), few), len(picked)/2)]
-	for _, p := range slices.Sorted(maps.Keys(t[Anywhere][kind])) {
-		if _, isExpected := tries[p]; t[Anywhere][kind][p] == 0 && (least > 0 || !isExpected) && !slices.Contains(picked, p) {
+	for _, p := range t.Unhit(kind) {
+		if _, isExpected := tries[p]; (least > 0 || !isExpected) && !slices.Contains(picked, p) {
 			picked = append(picked, p)
 		}
 	}

@@ -57,6 +57,9 @@ func (x *Executor) aimAtPoints(s *step) {
 		if starting := tried[point.Starting][s.Kind]; s.Aim == point.Recovering && len(starting) > 0 {
 			expected = slices.Collect(maps.Keys(starting))
 		}
+		if unhit := tried.Unhit(s.Kind); s.Aim == point.Maintaining && len(unhit) > 0 { // those of ordinary work would come first
+			expected = unhit
+		}
 		if picked := tried.Pick(chance, s.Aim, s.Kind, expected); picked != nil {
 			s.Args = fault.Args{Point: strings.Join(picked, point.Or), At: 1}
 		}

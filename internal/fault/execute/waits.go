@@ -30,7 +30,7 @@ func (x *Executor) answers() int {
 }
 
 // answersPerRound is for how many answers a step gets another faultplan.Patience.
-const answersPerRound = 400
+const answersPerRound = 200
 
 // awaitAnswers waits until the clients have had n answers in all. It is more patient while they keep a
 // pace that will soon get there, so that a step means the same on a busy machine.

@@ -32,6 +32,9 @@ const AnyFile = "<any>"
 // span is about how long the steps of a trial take.
 const span = 1500 * time.Millisecond
 
+// aftermathShare is the share of trials that end with a restart. In the others, what is wrong in memory gets checked.
+const aftermathShare = 0.35
+
 // A Theme is what a seed is for, where the space allows that. A strategy steers by its choice of seeds, so that a seed
 // alone draws the same steps again.
 type Theme int
@@ -48,7 +51,7 @@ func ThemeOf(seed uint64) Theme {
 	switch n := rand.New(rand.NewPCG(seed, math.MaxUint64)).IntN(100); {
 	case n < 20: // with 40, the zoo's bugs of other kinds took twice as long to find
 		return Tour
-	case n < 22:
+	case n < 25:
 		return LongLag
 	}
 	return Ordinary
@@ -83,13 +86,20 @@ func Draw(seed uint64, space Space) []Step {
 		return d.steps
 	}
 	if ThemeOf(seed) == LongLag && d.Clients && len(d.Nodes) > 1 && d.crash() != "" {
-		d.episode(func(d *drawer) { d.lagBy(oneOf(d, 1200, 6000)) }) // etcd keeps 5,000 entries for a slow follower
+		d.episode((*drawer).longLag)
 	}
 	if ThemeOf(seed) == LongLag && d.steps != nil {
 		return d.steps
 	}
+	if d.Actions != nil && len(d.Nodes) > 1 && d.cutOff() != "" && d.chance(0.2) {
+		d.episode((*drawer).obstruct)
+		return d.steps
+	}
 	if d.harmless != nil && d.chance(freeShare) {
 		d.episode((*drawer).free)
+		if d.chance(aftermathShare) {
+			d.episode((*drawer).aftermath)
+		}
 		return d.steps
 	}
 	for d.harmless != nil && d.took < span {
@@ -100,6 +110,9 @@ func Draw(seed uint64, space Space) []Step {
 	}
 	if len(d.Nodes) > 1 && d.chance(0.35) { // any later election or state transfer would repair a catch-up that has gone wrong
 		d.episode((*drawer).lag)
+	}
+	if d.chance(aftermathShare) {
+		d.episode((*drawer).aftermath)
 	}
 	return d.steps
 }
@@ -153,7 +166,7 @@ func (d *drawer) episode(shape func(*drawer)) {
 		return
 	}
 	// An action may hit any node, so none meets the loss of data.
-	if d.Actions != nil && d.expendable == nil && d.steps[d.first].Kind != fault.Action && !d.steps[d.first].Across && d.chance(0.6) {
+	if d.Actions != nil && d.expendable == nil && !slices.ContainsFunc(d.steps[d.first:], isAction) && !d.steps[d.first].Across && d.chance(0.6) {
 		d.meddle()
 	}
 	s := &d.steps[d.first]
@@ -169,6 +182,8 @@ func (d *drawer) episode(shape func(*drawer)) {
 	}
 	d.took += longest/2 + 200*time.Millisecond
 }
+
+func isAction(s Step) bool { return s.Kind == fault.Action }
 
 // estimate is about how long the step lasts.
 func (s Step) estimate() time.Duration {
@@ -261,7 +276,7 @@ func (d *drawer) args(kind string) (a fault.Args) {
 	case fault.DiskSlow:
 		a.Delay, a.Files = time.Duration(d.ms(5, 100)), oneOf(d, "", AnyFile)
 	case fault.FlipBits:
-		a.Bits, a.Files = 1, oneOf(d, "", AnyFile)
+		a.Bits, a.Files = 1, oneOf(d, "", AnyFile, AnyFile)
 	case fault.Truncate:
 		a.Bytes = 1 << d.IntN(13)
 	case fault.ClockStep:

@@ -34,6 +34,19 @@ func (d *drawer) action() Step {
 // maintain is an action by itself.
 func (d *drawer) maintain() { d.add(d.action()) }
 
+// obstruct repeats an action while a node is away, as an operator would who sees it fail. The role may then move, before
+// the node is back.
+func (d *drawer) obstruct() {
+	away := Step{Kind: d.kind(fault.Cut, fault.Pause, fault.Sever, fault.Kill), Nodes: d.other(), For: d.ms(800, 2500)}
+	d.add(away)
+	s := d.action()
+	s.On.Answers, s.Nodes, s.Rounds, s.For = 4, oneOf(d, away.Nodes, away.Nodes, d.holder()), 2+d.IntN(3), d.ms(10, 50)
+	d.add(s)
+	if d.chance(0.7) {
+		d.add(Step{After: away.For - d.ms(100, 600), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(4)})
+	}
+}
+
 // meddle has an action meet the episode that has just been drawn: it begins just before the first fault, or
 // soon after the last.
 func (d *drawer) meddle() {

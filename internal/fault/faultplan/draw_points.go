@@ -13,11 +13,13 @@ var situations = []point.Situation{point.Working, point.Recovering, point.Electi
 
 // tour makes a trial of nothing else.
 func (d *drawer) tour() {
+	for _, i := range d.Perm(len(d.Actions))[:min(len(d.Actions), 3)] {
+		d.episode(func(d *drawer) { d.crashDuringAction(d.Actions[i]) })
+	}
 	for _, i := range d.Perm(len(situations)) {
 		d.episode(func(d *drawer) { d.crashDuring(situations[i]) })
 	}
-	// What a crash has left behind may show only at the next start or election.
-	d.episode(func(d *drawer) { d.add(Step{Kind: d.crash(), Nodes: oneOf(d, d.others(), []Target{All})}) })
+	d.episode((*drawer).aftermath)
 }
 
 // crashPoints crashes nodes at a file operation or a failpoint, or fails their disks: during their ordinary work, an
@@ -58,6 +60,14 @@ func (d *drawer) crashDuring(situation point.Situation) {
 			d.add(s)
 		}
 	}
+}
+
+// crashDuringAction gets to the points that only an action passes, such as those of a compaction.
+func (d *drawer) crashDuringAction(name string) {
+	action := d.action()
+	action.Action, action.With, action.After, action.Rounds = name, true, d.ms(20, 40), 0
+	d.add(d.crashAt(point.Maintaining, action.Nodes))
+	d.add(action)
 }
 
 // crashEach crashes some nodes: in one step, and so mostly at one point, or each in its own.

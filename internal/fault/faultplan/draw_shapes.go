@@ -25,6 +25,7 @@ var shapes = []struct {
 	{2, 2, (*drawer).flap},
 	{1, 2, (*drawer).crawl},
 	{2, 2, (*drawer).echo},
+	{3, 2, (*drawer).relapse},
 	{3, 1, (*drawer).stall},
 	{2, 1, (*drawer).mixed},
 }
@@ -83,10 +84,16 @@ func (d *drawer) outlast(usual Duration) Duration {
 
 // lag has a replica miss a little or a lot, so that it catches up from the log or from a snapshot. It
 // may crash while it does.
-func (d *drawer) lag() { d.lagBy(oneOf(d, 25, 50, 150, 200)) }
+func (d *drawer) lag() { d.lagBy(oneOf(d, d.crash(), d.outage()), oneOf(d, 25, 50, 150, 200)) }
 
-func (d *drawer) lagBy(answers int) {
-	s := Step{Kind: oneOf(d, d.crash(), d.outage()), Nodes: d.other(), Until: Event{Answers: answers}, For: d.ms(10, 20)}
+// longLag outlasts a log whose length the test cannot configure: etcd keeps 5,000 entries for a slow follower. After a
+// sever, the snapshot meets a process that has clients and caches.
+func (d *drawer) longLag() {
+	d.lagBy(cmp.Or(d.kind(fault.Sever, fault.Sever, fault.Kill), d.crash()), oneOf(d, 1200, 6000, 6000))
+}
+
+func (d *drawer) lagBy(kind string, answers int) {
+	s := Step{Kind: kind, Nodes: d.other(), Until: Event{Answers: answers}, For: d.ms(10, 20)}
 	d.add(s)
 	if s.Kind != "" && d.chance(0.4) {
 		d.add(Step{On: s.Until, Kind: d.armed(), Aim: point.CatchingUp, Nodes: s.Nodes, For: d.ms(0, 50)})
@@ -194,27 +201,54 @@ func (d *drawer) stall() {
 	d.add(next)
 }
 
-// echo holds a node's messages back in one direction during an election, and delivers them after the others have moved on.
+// echo delays the messages to or from a node during an election, until the others have moved on. Unlike a cut, a delay
+// keeps them apart, so that each can do its harm before the next corrects it.
 func (d *drawer) echo() {
-	if d.Kinds[fault.Cut] == nil {
+	if d.Kinds[fault.Delay] == nil {
 		return
 	}
-	from, to := []Target{All}, []Target{Target(oneOf(d, d.Nodes...))} // a role would move
-	if d.chance(0.4) {
+	node, election, late := d.other(), d.ms(400, 700), d.ms(1300, 1800)
+	from, to := []Target{All}, node
+	if d.chance(0.3) {
 		from, to = to, from
 	}
-	election, held := d.ms(200, 500), d.ms(1100, 1600)
-	d.add(Step{Kind: fault.Cut, Nodes: from, Peers: to, For: held})
-	d.add(Step{With: true, Kind: d.outage(), Nodes: d.holder(), For: election})
+	end := late + election + d.ms(0, 300)
+	d.add(Step{Kind: d.outage(), Nodes: d.holder(), For: election}) // first, or the node would be too far behind to count
+	d.add(Step{Kind: d.kind(fault.Sever), Nodes: d.holder(), Peers: node, Both: true, For: end})
+	d.add(Step{With: true, Kind: fault.Delay, Nodes: from, Peers: to, Args: fault.Args{Delay: time.Duration(late)}, For: end})
 	// Or the node would keep disturbing the others, or learn that it is out of date.
-	d.add(Step{After: election, Kind: d.kind(fault.Sever, fault.Cut), Nodes: to, Peers: from, For: held - election + d.ms(0, 200)})
+	d.add(Step{After: election - d.ms(20, 80), Kind: d.kind(fault.Cut), Nodes: to, Peers: from, For: end - election})
+}
+
+// relapse interrupts a replica that is catching up: it falls behind again, or its source changes, or both. A slow link
+// or disk keeps the transfer going until then.
+func (d *drawer) relapse() {
+	node := []Target{Target(oneOf(d, d.Nodes...))} // a role would move
+	behind := Step{Kind: cmp.Or(d.kind(fault.Sever), d.outage()), Nodes: node, Until: Event{Answers: oneOf(d, 20, 70, 120)}, For: d.ms(20, 40)}
+	d.add(behind)
+	transfer := d.ms(80, 300)
+	slow := Step{On: behind.Until, Kind: d.kind(fault.Delay, fault.DiskSlow), Nodes: node, For: transfer + d.ms(30, 60)}
+	slow.Args.Delay = time.Duration(d.ms(20, 70))
+	d.add(slow)
+	if d.chance(0.4) {
+		d.add(Step{After: transfer, Kind: d.outage(), Nodes: d.holder(), Until: d.handover(oneOf(d, 0, 4, 20))})
+		if transfer = 0; d.chance(0.5) {
+			return
+		}
+	}
+	d.add(Step{After: transfer, Kind: d.kind(fault.Sever, fault.Kill, fault.PowerOff), Nodes: node, Until: Event{Answers: oneOf(d, 0, 0, 20)}, For: d.ms(10, 60)})
+}
+
+// aftermath restarts nodes once more. What the faults have done to their files may show only then.
+func (d *drawer) aftermath() {
+	d.add(Step{Kind: d.crash(), Nodes: oneOf(d, d.others(), []Target{All}, []Target{All})})
 }
 
 // crashLoop crashes busy nodes again and again: a recovery may go wrong only once in many times.
 func (d *drawer) crashLoop() {
 	s := Step{Healed: true, Kind: d.crash(), Nodes: oneOf(d, d.others(), []Target{All})}
 	if torn := d.kind(fault.PowerOffAt); torn != "" && d.chance(0.5) { // between a write and its sync
-		s.Kind, s.Nodes, s.Args = torn, d.others(), fault.Args{Syncs: true, At: 1 + d.Int64N(3)}
+		s.Kind, s.Args = torn, fault.Args{Syncs: true, At: 1 + d.Int64N(3)}
 	}
 	for range 2 + d.IntN(3) {
 		s.On.Answers = 4 << d.IntN(4)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
 )
 
@@ -177,5 +178,31 @@ func TestOutagesOutlastTheLease(t *testing.T) {
 	}
 	if long < 35 || long > 65 {
 		t.Errorf("%d of 100 trials outlast the lease, want about half", long)
+	}
+}
+
+func TestRareSituationsAreDrawn(t *testing.T) {
+	space := spaceOf("node-1 node-2 node-3", "leader", fault.Kill, fault.KillAt, fault.Sever, fault.Cut, fault.Delay, fault.DiskSlow)
+	space.Actions = []string{"compact"}
+	var steps []Step
+	for seed := range uint64(300) {
+		steps = append(steps, Draw(seed, space)...)
+	}
+	for name, is := range map[string]func(s, next Step) bool{
+		"a stalled disk":       func(s, _ Step) bool { return s.Kind == fault.DiskSlow && s.Args.Delay > time.Duration(s.For) },
+		"a long lag":           func(s, _ Step) bool { return s.Until.Answers > 5000 },
+		"a very late message":  func(s, _ Step) bool { return s.Kind == fault.Delay && s.Args.Delay > time.Second },
+		"a crash in an action": func(s, next Step) bool { return s.Aim == point.Maintaining && isAction(next) && next.With },
+		"an action that retries": func(s, next Step) bool {
+			return s.Kind == fault.Cut && next.Rounds == 3 && slices.Equal(s.Nodes, next.Nodes)
+		},
+	} {
+		drawn := false
+		for i := range steps[1:] {
+			drawn = drawn || is(steps[i], steps[i+1])
+		}
+		if !drawn {
+			t.Errorf("%s is never drawn", name)
+		}
 	}
 }
