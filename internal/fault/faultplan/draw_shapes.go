@@ -27,6 +27,8 @@ var shapes = []struct {
 	{2, 2, (*drawer).echo},
 	{3, 2, (*drawer).relapse},
 	{3, 1, (*drawer).stall},
+	{4, 3, (*drawer).bareQuorum},
+	{2, 2, (*drawer).straggler},
 	{2, 1, (*drawer).mixed},
 }
 
@@ -237,6 +239,48 @@ func (d *drawer) relapse() {
 		}
 	}
 	d.add(Step{After: transfer, Kind: d.kind(fault.Sever, fault.Kill, fault.PowerOff), Nodes: node, Until: Event{Answers: oneOf(d, 0, 0, 20)}, For: d.ms(10, 60)})
+}
+
+// bareQuorum makes what one node forgets matter. A replica is away while the others commit. One of those crashes,
+// and then has to form a quorum with that replica, because the other is gone.
+func (d *drawer) bareQuorum() {
+	crasher, witness := d.holder(), []Target{d.center + "+1"}
+	if d.chance(0.6) {
+		crasher, witness = witness, crasher
+	}
+	away := Step{Kind: d.kind(fault.Sever, fault.Sever, fault.Kill), Nodes: []Target{d.center + "+2"}, Until: Event{Answers: oneOf(d, 4, 8, 20)}, For: d.ms(200, 300)}
+	d.add(away)
+	crash := Step{Kind: d.kind(fault.PowerOff, fault.PowerOff, fault.Kill), Nodes: crasher, For: d.ms(20, 50)}
+	switch disk := d.kind(fault.DiskSlow, fault.DiskSlow, fault.DiskFail); {
+	case d.armed() != "" && d.chance(0.4):
+		crash = d.crashAt(point.Working, crasher)
+		crash.On = away.Until
+	case disk != "" && d.chance(0.5):
+		crash.After = d.ms(40, 150)
+		d.add(Step{On: away.Until, Kind: disk, Nodes: crasher, For: crash.After + d.ms(10, 30)})
+	default:
+		crash.On = away.Until
+	}
+	d.add(crash)
+	d.add(Step{Kind: d.outage(), Nodes: witness, Until: d.handover(4), For: d.ms(20, 50)})
+}
+
+// straggler has one link of the holder deliver late, or its connections out of order, all through a failover.
+func (d *drawer) straggler() {
+	late := d.ms(200, 1000)
+	s := Step{Kind: d.kind(fault.Delay), Nodes: d.other(), Peers: d.holder(), For: 2*late + d.ms(300, 600)}
+	s.Args = oneOf(d, fault.Args{Delay: time.Duration(late)}, fault.Args{Delay: time.Millisecond, Jitter: time.Duration(late)})
+	if d.chance(0.4) {
+		s.Nodes, s.Peers = s.Peers, s.Nodes
+	}
+	d.add(s)
+	// A sever or a crash would discard what is under way.
+	next := Step{On: Event{Answers: oneOf(d, 4, 20)}, After: oneOf(d, 0, late), Nodes: d.holder(), For: d.ms(20, 300)}
+	for range 1 + d.IntN(2) {
+		next.Kind, next.Peers, next.Until = d.kind(fault.Cut, fault.Cut, fault.Pause), []Target{All}, d.handover(oneOf(d, 1, 8))
+		d.add(next)
+		next.On, next.After = next.Until, next.For+d.ms(20, 100)
+	}
 }
 
 // aftermath restarts nodes once more. What the faults have done to their files may show only then.
