@@ -30,6 +30,10 @@ func prebuild(t testing.TB) error {
 	}
 	r.Package, r.Preemptible, r.Binary = packagePath(), true, &lease.Binary{Instrument: c.Instrument}
 	builder := placement.Builder{Root: func() (string, error) { return t.TempDir(), nil }}
+	// Patterns for a whole module may match nothing in a package whose nodes are all programs.
+	// If a trial does need the instrumented test binary, it says that this is missing.
+	builder.BuildAll(t.Context(), r)
+	r.Groups = nil
 	for _, p := range c.Programs {
 		if p.Package != "" {
 			r.Groups = append(r.Groups, lease.Group{Program: p})

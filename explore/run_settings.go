@@ -10,7 +10,6 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/gotest/testflag"
-	"github.com/distkit/dist/internal/prebuilt"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
@@ -79,9 +78,6 @@ func readSettings() (settings, error) {
 		if policy, source := c.Unavailable(); policy == "skip" {
 			s.skipBy = source
 		}
-	}
-	if prebuilt.InUse() { // the plan is replayed by go test, and must not keep every pod from searching
-		s.skipBy = "-pods"
 	}
 	return s, errors.Join(errs[:]...)
 }

@@ -92,7 +92,7 @@ func (r *run) attach(ctx context.Context, m *made, name string, b *payload, stre
 		p, statusErr := r.status(ctx, m.namespace, name)
 		looked = time.Now()
 		if apierrors.IsNotFound(statusErr) {
-			return &plugin.Problem{Code: diagnostics.EngineStart, Text: "somebody has deleted the pod before it ran"}
+			return &plugin.Problem{Code: diagnostics.NodePodGone, Text: "somebody has deleted the pod before it ran"}
 		}
 		if statusErr == nil {
 			if firstFailedPull.IsZero() && retriesPull(p) {

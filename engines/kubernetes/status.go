@@ -19,7 +19,11 @@ import (
 // since its creation or, after that, its first failed pull.
 func hopeless(p *v1.Pod, waited, scheduleTimeout time.Duration) error {
 	if why := ending(p); why != "" {
-		return &plugin.Problem{Code: diagnostics.EngineStart, Text: "the pod has ended: " + why}
+		problem := &plugin.Problem{Code: diagnostics.EngineStart, Text: "the pod has ended: " + why}
+		if p.DeletionTimestamp != nil || p.Status.Reason == "Evicted" { // another one may well run
+			problem.Code = diagnostics.NodePodGone
+		}
+		return problem
 	}
 	if c := unscheduled(p); c != nil && waited > scheduleTimeout {
 		return &plugin.Problem{Code: diagnostics.EngineStart, Text: fmt.Sprintf("the pod has not been scheduled in %v: %s", scheduleTimeout, c.Message), Details: []string{

@@ -48,7 +48,7 @@ func TestHopeless(t *testing.T) {
 		{"no shell", waits("RunContainerError", `exec: "sh": executable file not found in $PATH`), time.Second, diagnostics.EngineStart, `exec: "sh"`},
 		{"loader is missing", ended(v1.ContainerStateTerminated{Reason: "Error", Message: "the image has no /lib64/ld-linux-x86-64.so.2\n", ExitCode: 126}), time.Second, diagnostics.EngineStart, "no /lib64/ld-linux-x86-64.so.2: exit status 126"},
 		{"last words between frames", ended(v1.ContainerStateTerminated{Reason: "Error", Message: "\x02\x00\x01abc\nout of disk\n", ExitCode: 1}), time.Second, diagnostics.EngineStart, "the pod has ended: Error: out of disk: exit status 1"},
-		{"evicted", v1.PodStatus{Phase: v1.PodFailed, Reason: "Evicted", Message: "The node was low on resource: memory."}, time.Second, diagnostics.EngineStart, "Evicted: The node was low on resource: memory."},
+		{"evicted", v1.PodStatus{Phase: v1.PodFailed, Reason: "Evicted", Message: "The node was low on resource: memory."}, time.Second, diagnostics.NodePodGone, "Evicted: The node was low on resource: memory."},
 	} {
 		p := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Image: "x:1"}}}, Status: test.status}
 		err := hopeless(p, test.waited, 30*time.Second)

@@ -55,7 +55,7 @@ func AddProgram(name, pkg, executable string) error {
 func Program(name, pkg string) (string, error) {
 	path := programPath(use, name, pkg)
 	if _, err := os.Stat(path); err != nil {
-		return "", fmt.Errorf("%s was not built before the search began, and pods build nothing: name it in distributed.toml", pkg)
+		return "", fmt.Errorf("%s was not built before the search began, and pods build nothing: check that distributed.toml names it, and that a search without -pods builds it", pkg)
 	}
 	return path, nil
 }

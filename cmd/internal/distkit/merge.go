@@ -65,12 +65,16 @@ type merger struct {
 
 // mergeShards is the command.
 func mergeShards(dirs []string, out string, s streams) error {
-	results, damaged, err := shard.Load(dirs...)
+	results, problems, err := shard.Load(dirs...)
 	if err != nil {
 		return err
 	}
+	return mergeResults(results, problems, out, s)
+}
+
+func mergeResults(results []*shard.Result, problems []string, out string, s streams) (err error) {
 	m := &merger{dirs: make(map[string]string), fingerprints: make(map[string]string)}
-	m.Problems = damaged
+	m.Problems = problems
 	if m.out, err = outputDir(out, "merged"); err != nil {
 		return err
 	}

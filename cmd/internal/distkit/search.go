@@ -2,6 +2,7 @@ package distkit
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -100,15 +101,10 @@ func (c *searchCommand) run(ctx context.Context, patterns []string, s streams) (
 	}
 	share := max(c.budget/time.Duration(total), time.Millisecond).Round(time.Millisecond)
 	fmt.Fprintf(s.err, "distkit search: %s in %s, %v each\n", plural.Either(total, "search", "searches"), plural.Of(len(packages), "package"), share)
-	search := c.searchHere
 	if c.fleet != nil {
-		search = c.searchInPods
+		return c.searchInPods(ctx, packages, share, s)
 	}
-	results, err := search(ctx, packages, share, s)
-	if err != nil {
-		return err
-	}
-	return mergeShards(results, c.out, s)
+	return c.searchHere(ctx, packages, share, s)
 }
 
 // resultDir makes a directory for results of a package. It has a problem until its search begins, so that a later merge
@@ -121,40 +117,49 @@ func (c *searchCommand) resultDir(p searchedPackage, what string) (string, error
 	return dir, shard.SetProblem(dir, what+" has not been searched")
 }
 
-// searchHere runs go test for one package after the other, and returns the directories of the results.
-func (c *searchCommand) searchHere(ctx context.Context, packages []searchedPackage, share time.Duration, s streams) (results []string, err error) {
-	results = make([]string, len(packages))
+// searchHere runs go test for one package after the other, and merges the results.
+func (c *searchCommand) searchHere(ctx context.Context, packages []searchedPackage, share time.Duration, s streams) (err error) {
+	results := make([]string, len(packages))
 	for i, p := range packages {
 		if results[i], err = c.resultDir(p, p.dir); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	for i := 0; i < len(packages) && ctx.Err() == nil; i++ {
 		if err := c.goTest(ctx, packages[i], results[i], share, s); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return results, nil
+	return mergeShards(results, c.out, s)
 }
 
 // searchInPods is searchHere for -pods.
-func (c *searchCommand) searchInPods(ctx context.Context, packages []searchedPackage, share time.Duration, s streams) (results []string, err error) {
+func (c *searchCommand) searchInPods(ctx context.Context, packages []searchedPackage, share time.Duration, s streams) error {
+	var dirs []string
 	job := podsearch.Job{Pods: c.pods, Share: share, Failures: c.failures, Env: os.Environ(), Log: log.New(s.err, "distkit search: ", 0)}
 	for _, p := range packages {
 		if err := p.bundle.Complete(ctx, c.copies); err != nil {
-			return nil, err
+			return err
 		}
 		for _, test := range p.searches {
 			dir, err := c.resultDir(p, test+" of "+p.dir)
 			if err != nil {
-				return nil, err
+				return err
 			}
-			results = append(results, dir)
+			dirs = append(dirs, dir)
 			job.Searches = append(job.Searches, podsearch.Search{Bundle: p.bundle, Test: test, Results: dir})
 		}
 	}
 	job.Log.Printf("starting %s; results and output arrive in %s", plural.Of(c.pods, "pod"), c.out)
-	return results, c.fleet.Run(ctx, job)
+	results, gaveUp := c.fleet.Run(ctx, job)
+	if gaveUp != nil && results == nil {
+		return gaveUp
+	}
+	_, problems, err := shard.Load(dirs...)
+	if err = cmp.Or(err, gaveUp); err != nil && problems == nil { // on a full disk, no file says so
+		problems = []string{err.Error()}
+	}
+	return mergeResults(results, problems, c.out, s)
 }
 
 // A searchedPackage is one with tests that call explore.Run.

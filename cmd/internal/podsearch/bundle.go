@@ -81,11 +81,7 @@ func (b *Bundle) Complete(ctx context.Context, further []string) error {
 }
 
 func (b *Bundle) addFiles(ctx context.Context, further []string) error {
-	sources := make(map[string]string)
-	for _, path := range append(b.inputs(), further...) {
-		sources[path] = path
-	}
-	entries, err := nodefiles.List(sources)
+	entries, err := b.list(append(b.inputs(), further...))
 	if err != nil {
 		return err
 	}
@@ -102,6 +98,29 @@ func (b *Bundle) addFiles(ctx context.Context, further []string) error {
 		return err
 	}
 	return nodefiles.Copy(ctx, b.copyOf(""), entries)
+}
+
+// list returns all that is at or below some paths. It adds the targets of symbolic links, and points the links at their copies.
+func (b *Bundle) list(paths []string) (entries []nodefiles.Entry, err error) {
+	sources := make(map[string]string)
+	for _, path := range paths {
+		sources[path] = path
+	}
+	for listed := 0; listed < len(sources); {
+		listed = len(sources)
+		if entries, err = nodefiles.List(sources); err != nil {
+			return nil, err
+		}
+		for i, e := range entries {
+			if e.Link == "" {
+				continue
+			}
+			if target, err := filepath.EvalSymlinks(e.Source); err == nil {
+				sources[target], entries[i].Link = target, b.copyOf(target)
+			}
+		}
+	}
+	return entries, nil
 }
 
 // inputs returns the package's testdata, its configuration and the files that this names, as far as they exist.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/runtime/engine/away"
 	"github.com/distkit/dist/runtime/engine/plugin"
 	"github.com/distkit/dist/runtime/engine/process"
@@ -72,13 +73,18 @@ func (j Job) timeout() time.Duration {
 	return j.Share + time.Hour + time.Duration(j.Failures)*10*time.Minute
 }
 
-// Run returns when all pods have finished, or soon after ctx has ended, and deletes them. What keeps a pod from
-// finishing is a problem among the results. It is also the error if no pod has begun.
-func (f *Fleet) Run(ctx context.Context, j Job) error {
+// Run returns when all pods have finished, or soon after ctx has ended, and deletes them. It returns the last result of
+// each shard, even if the disk had no room for it. The error is that of the first pod which has given up.
+func (f *Fleet) Run(ctx context.Context, j Job) ([]*shard.Result, error) {
 	maker := plugin.PodMaker{Engine: plugin.New("kubernetes", f.local.Root), Settings: func() plugin.PodRequest { return f.request(j) }}
 	maker.From(plugin.Source{Dir: f.first.pkg})
 	pods := away.New(maker, f.local.Root)
 	j.Env = placement.PodEnvironment(j.Env, f.first.config.Kubernetes)
+
+	if f.first.config.Kubernetes.Patch == "" {
+		j.Log.Print("the pods have no FUSE, so no power failures or disk faults: patch in [kubernetes] allows them (docs/reference/pods.md)")
+	}
+	defer context.AfterFunc(ctx, func() { j.Log.Print("fetching the last results, and deleting the pods") })()
 
 	p := newProgress(j.Log)
 	errs := make([]error, j.Pods)
@@ -94,10 +100,7 @@ func (f *Fleet) Run(ctx context.Context, j Job) error {
 	if err := pods.Close(); err != nil {
 		j.Log.Printf("cannot delete the pods, which have the label dist.run=%s: %v", filepath.Base(f.root), err)
 	}
-	if !p.hasResults() {
-		return cmp.Or(errs...)
-	}
-	return nil
+	return p.results(), cmp.Or(errs...)
 }
 
 // request reserves as much as a pod may use, unless the user has chosen otherwise. The default requests are for idle

@@ -70,7 +70,7 @@ func (m *mirror) copyResult(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("the pod's %s is damaged: %w", shard.FileName, err)
 	}
-	m.result = result
+	m.result, result.Path = result, filepath.Join(m.to, name)
 	return m.write(name, data)
 }
 

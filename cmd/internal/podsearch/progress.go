@@ -2,6 +2,8 @@ package podsearch
 
 import (
 	"log"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -56,10 +58,10 @@ func (p *progress) quoteOnce(output string) {
 	})
 }
 
-func (p *progress) hasResults() bool {
+func (p *progress) results() []*shard.Result {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.shards) > 0
+	return slices.SortedFunc(maps.Values(p.shards), func(a, b *shard.Result) int { return strings.Compare(a.ID, b.ID) })
 }
 
 // oneLine makes another machine's text safe to print.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -27,14 +29,14 @@ var errTooMuch = fmt.Errorf("more than %d results or %d MiB of them: merge fewer
 func Load(dirs ...string) (results []*Result, problems []string, err error) {
 	l := loader{byID: make(map[string]*Result)}
 	for _, dir := range dirs {
-		before := l.files
+		before := l.files + len(l.problems)
 		err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 			return l.visit(filepath.Join(dir, name), d, err)
 		})
 		if err != nil {
 			return nil, nil, err
 		}
-		if l.files == before {
+		if l.files+len(l.problems) == before {
 			l.problems = append(l.problems, fmt.Sprintf("%s has no %s: did its search start, with DIST_EXPLORE and DIST_ARTIFACTS_DIR set?", dir, FileName))
 		}
 	}
@@ -61,7 +63,7 @@ func (l *loader) visit(path string, d fs.DirEntry, err error) error {
 		return nil
 	case d.Name() == ProblemName:
 		if info, err := d.Info(); err != nil || info.Size() > 0 {
-			l.problems = append(l.problems, "a search has crashed, or has not run: see "+path)
+			l.problems = append(l.problems, fmt.Sprintf("a search has crashed, or has not run: %s (see %s)", firstLine(path, d), path))
 		}
 		return nil
 	case d.Name() != FileName:
@@ -78,6 +80,20 @@ func (l *loader) visit(path string, d fs.DirEntry, err error) error {
 		r.Path, l.byID[r.ID] = path, r
 	}
 	return nil
+}
+
+// firstLine returns "" for anything but a regular file.
+func firstLine(path string, d fs.DirEntry) string {
+	if !d.Type().IsRegular() {
+		return ""
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	text, _ := io.ReadAll(io.LimitReader(f, 1<<10))
+	return excerpt.FirstLine(string(text))
 }
 
 func (l *loader) open(path string, d fs.DirEntry) (*Result, error) {

@@ -107,6 +107,8 @@ func gravity(r Replay) int {
 // Is reports whether the replay has a verdict.
 func (r Replay) Is(v judge.Verdict) bool { return r.Verdict == v.String() }
 
+func (r Replay) isInconclusive() bool { return r.Is(judge.Unusable) || r.Is(judge.Unknown) }
+
 // group keeps the best finding of each identity, and at most MaxFailures.
 func (s *Search) group() {
 	all := s.Findings
@@ -150,8 +152,8 @@ func (f *Finding) IsLike(other faultplan.File) bool {
 
 func (s *Search) judge() {
 	for _, name := range slices.Sorted(maps.Keys(s.Replays)) {
-		if r := s.Replays[name]; r.Is(judge.Unusable) || r.Is(judge.Unknown) || r.Is(judge.Failed) && s.Findings == nil {
-			s.Problems = append(s.Problems, fmt.Sprintf("the saved plan %s could not be replayed: go test says why", name))
+		if r := s.Replays[name]; r.isInconclusive() || r.Is(judge.Failed) && s.Findings == nil {
+			s.Problems = append(s.Problems, fmt.Sprintf("the saved plan %s could not be replayed: the shards' output says why", name))
 		} else if r.Is(judge.Skipped) {
 			s.Notes = append(s.Notes, fmt.Sprintf("every shard of %s skipped the saved plan %s: their output says why", s.Test, name))
 		}

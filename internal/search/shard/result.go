@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
@@ -86,7 +87,8 @@ func (f Failure) Text() string { return f.file.Failure }
 
 // FailsTest reports whether the result explains why its test has failed.
 func (r *Result) FailsTest() bool {
-	return len(r.Failures) > 0 || r.Finished && r.Verdict != judge.Passed.String() && r.Verdict != judge.Skipped.String()
+	return len(r.Failures) > 0 || slices.ContainsFunc(r.Replays, Replay.isInconclusive) ||
+		r.Finished && r.Verdict != judge.Passed.String() && r.Verdict != judge.Skipped.String()
 }
 
 // Write replaces the file in dir. A process that is killed meanwhile leaves the old contents or the new.

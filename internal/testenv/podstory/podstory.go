@@ -41,6 +41,8 @@ func Run(t *testing.T, distkit, repository, dir string, c Cluster) {
 	for name, data := range map[string][]byte{"go.mod": gomod, "go.sum": gosum, "mode.txt": nil, "fixture.txt": nil} {
 		must(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
 	}
+	must(t, os.Mkdir(filepath.Join(dir, "testdata"), 0o700))
+	must(t, os.Symlink("../go.sum", filepath.Join(dir, "testdata/link")))
 	if out, err := s.command("go", "tool", "distgen", ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

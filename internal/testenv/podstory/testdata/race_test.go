@@ -10,8 +10,10 @@ import (
 
 //dist:nodes=1 program=server
 func TestRace(t *testing.T) {
-	if _, err := os.Stat("fixture.txt"); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"testdata/link", "fixture.txt"} {
+		if _, err := os.Stat(name); err != nil {
+			t.Fatal(err)
+		}
 	}
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
