@@ -27,8 +27,11 @@ type Random struct {
 // saturation is the number of trials without a new crash point after which the search turns to other faults.
 const saturation = 20
 
-// cheapTrials come before the first long lag, since most bugs do not need one.
-const cheapTrials = 50
+// Most bugs show within a few ordinary trials, so other themes wait until so many trials have ended.
+const (
+	ordinaryTrials = 10
+	cheapTrials    = 50 // before the first long lag
+)
 
 // maxPatterns bounds the memory of a search whose file patterns never recur.
 const maxPatterns = 1000
@@ -53,10 +56,12 @@ func (r *Random) Next() (trial.Spec, bool) {
 }
 
 func (r *Random) wants(theme faultplan.Theme) bool {
-	switch theme {
-	case faultplan.Tour:
+	switch {
+	case r.trials < ordinaryTrials:
+		return theme == faultplan.Ordinary
+	case theme == faultplan.Tour:
 		return r.stale < saturation
-	case faultplan.LongLag:
+	case theme == faultplan.LongLag:
 		return r.trials >= cheapTrials
 	}
 	return true

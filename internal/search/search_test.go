@@ -322,8 +322,8 @@ func TestToursEndWhenNothingIsNew(t *testing.T) {
 		counts := make(map[faultplan.Theme]int)
 		for i := range 300 {
 			s, _ := r.Next()
-			if r.trials < cheapTrials && faultplan.ThemeOf(s.Plan.Seed) == faultplan.LongLag {
-				t.Errorf("trial %d already has a long lag", i)
+			if theme := faultplan.ThemeOf(s.Plan.Seed); r.trials < ordinaryTrials && theme != faultplan.Ordinary || r.trials < cheapTrials && theme == faultplan.LongLag {
+				t.Errorf("trial %d already has the theme %d", i, theme)
 			}
 			if i > saturation {
 				counts[faultplan.ThemeOf(s.Plan.Seed)]++

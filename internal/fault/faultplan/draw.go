@@ -32,18 +32,16 @@ const AnyFile = "<any>"
 // span is about how long the steps of a trial take.
 const span = 1500 * time.Millisecond
 
-// aftermathShare is the share of trials that end with a restart. In the others, what is wrong in memory gets checked.
-const aftermathShare = 0.35
-
 // A Theme is what a seed is for, where the space allows that. A strategy steers by its choice of seeds, so that a seed
 // alone draws the same steps again.
 type Theme int
 
 // The themes.
 const (
-	Ordinary Theme = iota
-	Tour           // of crash points
-	LongLag        // which costs as much as several other trials
+	Ordinary  Theme = iota
+	Tour            // of crash points
+	LongLag         // which costs as much as several other trials
+	Intricate       // episodes, for the bugs that ordinary ones leave
 )
 
 // ThemeOf returns that of a seed.
@@ -53,6 +51,8 @@ func ThemeOf(seed uint64) Theme {
 		return Tour
 	case n < 25:
 		return LongLag
+	case n < 55:
+		return Intricate
 	}
 	return Ordinary
 }
@@ -63,7 +63,7 @@ func ThemeOf(seed uint64) Theme {
 // A trial is a few episodes, most of which begin when the one before has healed. If it destroys data,
 // all its steps spare the same majority of each group.
 func Draw(seed uint64, space Space) []Step {
-	d := &drawer{Space: space, Rand: rand.New(rand.NewPCG(seed, 1))}
+	d := &drawer{Space: space, Rand: rand.New(rand.NewPCG(seed, 1)), shapes: ordinaryShapes}
 	for _, kind := range Kinds() {
 		switch {
 		case space.Kinds[kind] == nil, kind == fault.Preempt, kind == fault.Action:
@@ -91,15 +91,16 @@ func Draw(seed uint64, space Space) []Step {
 	if ThemeOf(seed) == LongLag && d.steps != nil {
 		return d.steps
 	}
-	if d.Actions != nil && len(d.Nodes) > 1 && d.cutOff() != "" && d.chance(0.2) {
+	intricate := ThemeOf(seed) == Intricate
+	if intricate {
+		d.shapes = slices.Concat(ordinaryShapes, intricateShapes)
+	}
+	if intricate && d.Actions != nil && len(d.Nodes) > 1 && d.cutOff() != "" && d.chance(0.6) {
 		d.episode((*drawer).obstruct)
 		return d.steps
 	}
-	if d.harmless != nil && d.chance(freeShare) {
+	if !intricate && d.harmless != nil && d.chance(freeShare) {
 		d.episode((*drawer).free)
-		if d.chance(aftermathShare) {
-			d.episode((*drawer).aftermath)
-		}
 		return d.steps
 	}
 	for d.harmless != nil && d.took < span {
@@ -111,7 +112,7 @@ func Draw(seed uint64, space Space) []Step {
 	if len(d.Nodes) > 1 && d.chance(0.35) { // any later election or state transfer would repair a catch-up that has gone wrong
 		d.episode((*drawer).lag)
 	}
-	if d.chance(aftermathShare) {
+	if intricate && d.chance(0.5) { // in the others, what is wrong in memory gets checked
 		d.episode((*drawer).aftermath)
 	}
 	return d.steps
@@ -125,9 +126,10 @@ type drawer struct {
 	*rand.Rand
 	harmless, harmful []string // the kinds of the space
 
-	deck  []int // the shapes that are yet to be dealt
-	steps []Step
-	took  time.Duration // an estimate
+	shapes []shape
+	deck   []int // the shapes that are yet to be dealt
+	steps  []Step
+	took   time.Duration // an estimate
 
 	first      int      // step of this episode
 	role       string   // that this episode is about; "" if none

@@ -6,7 +6,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// freeShare is the share of trials that have no shape. Shapes favor the bugs that their author has thought of.
+// freeShare is the share of ordinary trials that have no shape. Shapes favor the bugs that their author has thought of.
 const freeShare = 0.3
 
 // free is a whole trial without a shape.

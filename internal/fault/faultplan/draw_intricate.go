@@ -1,0 +1,122 @@
+package faultplan
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/distkit/dist/internal/crash/point"
+	"github.com/distkit/dist/internal/fault"
+)
+
+// intricateShapes take longer than the ordinary ones, and suit fewer bugs. Their weights put them first in a deck of both.
+var intricateShapes = []shape{
+	{16, 3, (*drawer).bareQuorum},
+	{12, 2, (*drawer).relapse},
+	{12, 1, (*drawer).stall},
+	{10, 2, (*drawer).straggler},
+	{8, 2, (*drawer).echo},
+}
+
+// stall stops a disk, or one file on it, while its node goes on. Whatever the node has promised meanwhile has to
+// survive a crash.
+func (d *drawer) stall() {
+	if d.Kinds[fault.DiskSlow] == nil {
+		return
+	}
+	s := Step{Kind: fault.DiskSlow, Nodes: oneOf(d, d.holder(), d.holder(), d.other(), d.others(), []Target{All}), For: d.ms(200, 700)}
+	s.Args = fault.Args{Delay: time.Minute, Syncs: d.chance(0.6), Files: oneOf(d, "", AnyFile)}
+	if s.Args.Files != "" { // it may take a while until the node gets to that file
+		s.Until.Answers = 20 << d.IntN(3)
+	}
+	d.add(s)
+	next := Step{On: s.Until, After: s.For - d.ms(30, 100), Kind: d.kind(fault.PowerOff, fault.PowerOff, fault.Kill), Nodes: oneOf(d, s.Nodes, []Target{All}), For: d.ms(100, 150)}
+	if d.chance(0.3) {
+		next = Step{After: d.ms(0, 150), Kind: d.outage(), Nodes: d.holder(), Until: d.handover(4)}
+	}
+	d.add(next)
+}
+
+// echo delays the messages to or from a node during an election, until the others have moved on. Unlike a cut, a delay
+// keeps them apart, so that each can do its harm before the next corrects it.
+func (d *drawer) echo() {
+	if d.Kinds[fault.Delay] == nil {
+		return
+	}
+	node, election, late := d.other(), d.ms(400, 700), d.ms(1300, 1800)
+	from, to := []Target{All}, node
+	if d.chance(0.3) {
+		from, to = to, from
+	}
+	end := late + election + d.ms(0, 300)
+	d.add(Step{Kind: d.outage(), Nodes: d.holder(), For: election}) // first, or the node would be too far behind to count
+	d.add(Step{Kind: d.kind(fault.Sever), Nodes: d.holder(), Peers: node, Both: true, For: end})
+	d.add(Step{With: true, Kind: fault.Delay, Nodes: from, Peers: to, Args: fault.Args{Delay: time.Duration(late)}, For: end})
+	// Or the node would keep disturbing the others, or learn that it is out of date.
+	d.add(Step{After: election - d.ms(20, 80), Kind: d.kind(fault.Cut), Nodes: to, Peers: from, For: end - election})
+}
+
+// relapse interrupts a replica that is catching up: it falls behind again, or its source changes, or both. A slow link
+// or disk keeps the transfer going until then.
+func (d *drawer) relapse() {
+	node := []Target{Target(oneOf(d, d.Nodes...))} // a role would move
+	behind := Step{Kind: cmp.Or(d.kind(fault.Sever), d.outage()), Nodes: node, Until: Event{Answers: oneOf(d, 20, 70, 120)}, For: d.ms(20, 40)}
+	d.add(behind)
+	transfer := d.ms(80, 300)
+	slow := Step{On: behind.Until, Kind: d.kind(fault.Delay, fault.DiskSlow), Nodes: node, For: transfer + d.ms(30, 60)}
+	slow.Args.Delay = time.Duration(d.ms(20, 70))
+	d.add(slow)
+	if d.chance(0.4) {
+		d.add(Step{After: transfer, Kind: d.outage(), Nodes: d.holder(), Until: d.handover(oneOf(d, 0, 4, 20))})
+		if transfer = 0; d.chance(0.5) {
+			return
+		}
+	}
+	d.add(Step{After: transfer, Kind: d.kind(fault.Sever, fault.Kill, fault.PowerOff), Nodes: node, Until: Event{Answers: oneOf(d, 0, 0, 20)}, For: d.ms(10, 60)})
+}
+
+// bareQuorum makes what one node forgets matter. A replica is away while the others commit. One of those crashes,
+// and then has to form a quorum with that replica, because the other is gone.
+func (d *drawer) bareQuorum() {
+	crasher, witness := d.holder(), []Target{d.center + "+1"}
+	if d.chance(0.6) {
+		crasher, witness = witness, crasher
+	}
+	away := Step{Kind: d.kind(fault.Sever, fault.Sever, fault.Kill), Nodes: []Target{d.center + "+2"}, Until: Event{Answers: oneOf(d, 4, 8, 20)}, For: d.ms(200, 300)}
+	d.add(away)
+	crash := Step{Kind: d.kind(fault.PowerOff, fault.PowerOff, fault.Kill), Nodes: crasher, For: d.ms(20, 50)}
+	switch disk := d.kind(fault.DiskSlow, fault.DiskSlow, fault.DiskFail); {
+	case d.armed() != "" && d.chance(0.4):
+		crash = d.crashAt(point.Working, crasher)
+		crash.On = away.Until
+	case disk != "" && d.chance(0.5):
+		crash.After = d.ms(40, 150)
+		d.add(Step{On: away.Until, Kind: disk, Nodes: crasher, For: crash.After + d.ms(10, 30)})
+	default:
+		crash.On = away.Until
+	}
+	d.add(crash)
+	d.add(Step{Kind: d.outage(), Nodes: witness, Until: d.handover(4), For: d.ms(20, 50)})
+}
+
+// straggler has one link of the holder deliver late, or its connections out of order, all through a failover.
+func (d *drawer) straggler() {
+	late := d.ms(200, 1000)
+	s := Step{Kind: d.kind(fault.Delay), Nodes: d.other(), Peers: d.holder(), For: 2*late + d.ms(300, 600)}
+	s.Args = oneOf(d, fault.Args{Delay: time.Duration(late)}, fault.Args{Delay: time.Millisecond, Jitter: time.Duration(late)})
+	if d.chance(0.4) {
+		s.Nodes, s.Peers = s.Peers, s.Nodes
+	}
+	d.add(s)
+	// A sever or a crash would discard what is under way.
+	next := Step{On: Event{Answers: oneOf(d, 4, 20)}, After: oneOf(d, 0, late), Nodes: d.holder(), For: d.ms(20, 300)}
+	for range 1 + d.IntN(2) {
+		next.Kind, next.Peers, next.Until = d.kind(fault.Cut, fault.Cut, fault.Pause), []Target{All}, d.handover(oneOf(d, 1, 8))
+		d.add(next)
+		next.On, next.After = next.Until, next.For+d.ms(20, 100)
+	}
+}
+
+// aftermath restarts nodes once more. What the faults have done to their files may show only then.
+func (d *drawer) aftermath() {
+	d.add(Step{Kind: d.crash(), Nodes: oneOf(d, d.others(), []Target{All}, []Target{All})})
+}
