@@ -66,6 +66,7 @@ func another(t *testing.T, f field) string {
 		"kubernetes.cpu_request":    "1",
 		"kubernetes.memory_request": "1Gi",
 		"kubernetes.pass_env":       "[]",
+		"kubernetes.patch":          "{}",
 		"init":                      `[["other"]]`,
 		"nodes":                     `[{ a = "other:1", b = "other:2" }]`,
 	} {

@@ -19,7 +19,7 @@ const root = "../.."
 // layers has every library package, from top to bottom. A package may import from its own layer
 // and from those below. See docs/reference/architecture.md.
 var layers = []struct{ name, packages string }{
-	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample"},
+	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample internal/testenv/podstory"},
 	{"searches", "explore internal/harness internal/crash/sweep internal/crash/verifier internal/exchange/sweep"},
 	{"schedules and workloads", "nemesis workload"},
 	{"checkers", "history internal/clients internal/check internal/check/historyfile internal/check/isolation internal/check/simulated internal/check/jepsen internal/check/verdict"},
@@ -48,7 +48,7 @@ var layers = []struct{ name, packages string }{
 	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/excuse internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/node/protobuf internal/crashlog internal/inject/damage internal/gotest/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
-		internal/blame internal/clock internal/clock/realtime internal/clock/vdso
+		internal/blame internal/prebuilt internal/clock internal/clock/realtime internal/clock/vdso
 		internal/preempt internal/preempt/hook internal/preempt/toolexec
 		internal/sys/fusermount internal/sys/launch internal/sys/launcher internal/sys/lineage internal/sys/nodefiles internal/text/excerpt internal/text/inert internal/text/spelling internal/text/testify internal/source internal/stack internal/sys/stamp internal/sys/standby internal/testenv internal/gotest/rerun internal/gotest/testflag internal/unattended internal/gotest/untracked
 		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/sys/load internal/sys/procfs internal/sys/procgroup runtime/procstat`},

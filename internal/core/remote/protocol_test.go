@@ -37,7 +37,7 @@ var protocols = map[int]string{
 	12: "6f2cb3fa4d33938c", // the signature of a diagnosis
 	13: "edd339d70f645d34", // preemptions
 	14: "049c74b7f11d407f", // at rare sites
-	15: "d63da362bcccbac0", // crash points
+	15: "c5e8eb5775f888ec", // crash points, the patch of pods
 }
 
 func TestProtocol(t *testing.T) {
