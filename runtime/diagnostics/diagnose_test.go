@@ -196,6 +196,7 @@ func TestDiagnose(t *testing.T) {
 		{ProgramBuild, Failure{Code: ProgramBuild, Phase: PhasePrepare, Path: "./cmd/kv", Err: errors.New("cmd/kv/main.go:7:2: undefined: x"), Details: []string{"# example.com/kv", "cmd/kv/main.go:7:2: undefined: x"}}, "cmd/kv/main.go:7:2: undefined: x"},
 		{ProgramVersion, Failure{Code: ProgramVersion, Phase: PhasePrepare, Path: "x.io/kv@v1.2.3", Err: errors.New("go: x.io/kv@v1.2.3: unknown revision")}, "go: x.io/kv@v1.2.3: unknown revision"},
 		{FaultIneffective, Failure{Code: FaultIneffective, Phase: PhaseStop, Err: errors.New("no file matches")}, "no file matches"},
+		{ProgramInstrument, Failure{Code: ProgramInstrument, Phase: PhasePrepare, Path: "./cmd/kv", Err: errors.New("matches no package")}, "matches no package"},
 		{ProgramFailpoints, Failure{Code: ProgramFailpoints, Phase: PhasePrepare, Path: "./cmd/kv", Err: errors.New("no package has a comment")}, "no package has a comment"},
 		{NodePodGone, Failure{Code: NodeExitUnnoticed, Phase: PhaseStop, Exit: killed, Log: []string{PodGone + "pod a-7: Evicted"}}, "pod a-7: Evicted"},
 		{ProgramNotReady, Failure{Code: ProgramNotReady, Phase: PhaseHandshake, Node: "node-1", Limit: time.Second, Err: errors.New("GET http://127.0.0.1:1/: connection refused")}, "it is running but not ready: GET http://127.0.0.1:1/: connection refused"},

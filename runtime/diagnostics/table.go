@@ -90,6 +90,7 @@ const (
 	ProgramBuild      Code = "DIST-PROGRAM-BUILD"
 	ProgramVersion    Code = "DIST-PROGRAM-VERSION"
 	ProgramFailpoints Code = "DIST-PROGRAM-FAILPOINTS"
+	ProgramInstrument Code = "DIST-PROGRAM-INSTRUMENT"
 	ProgramNotReady   Code = "DIST-PROGRAM-NOT-READY"
 	ProgramProbe      Code = "DIST-PROGRAM-PROBE"
 	ProgramUnhealthy  Code = "DIST-PROGRAM-UNHEALTHY"
@@ -1041,6 +1042,14 @@ var table = sync.OnceValue(func() []*row {
 				"if this machine is offline, run the test once with network access: later runs work offline",
 				"if no test calls Node.Failpoint, remove failpoints = true from [program.NAME] of distributed.toml",
 			),
+		}, {
+			code:     ProgramInstrument,
+			title:    "a pattern of `instrument` selects nothing",
+			problem:  "`instrument` has a pattern that selects nothing in {path}",
+			causes:   []string{"{err}", "the pattern is misspelt, or names code that the program does not use"},
+			explain:  "Each pattern of `instrument` must match a package that the program is linked from, and that has locks, atomics, channels or go statements. Otherwise a search would look for races in less code than you meant.",
+			evidence: "the pattern, and a similar one that would match",
+			remedies: always("correct or remove the pattern in distributed.toml", "list the packages of the program: go list -deps {path}{if-not-version}"),
 		}, {
 			code:    ProgramNotReady,
 			title:   "a program's node was not ready in time",

@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/gotest/goflags"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/program"
@@ -138,7 +139,7 @@ type finding struct {
 // withoutCoverage returns the flags for a cluster that is up, which should be used even if it was
 // not built for coverage.
 func withoutCoverage(f program.Flags) program.Flags {
-	f.Args = slices.DeleteFunc(slices.Clone(f.Args), func(arg string) bool { return arg == "-cover" || strings.HasPrefix(arg, "-covermode=") })
+	f.Args = goflags.Without(f.Args, goflags.Coverage...)
 	return f
 }
 

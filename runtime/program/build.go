@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -22,58 +21,11 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/gotest/goflags"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/forkexec"
 )
-
-// Flags are the flags for go build, so that a program is built like the tests.
-type Flags struct {
-	Args []string `json:"args,omitempty"` // "-race", "-tags=integration"
-	Env  []string `json:"env,omitempty"`  // "CGO_ENABLED=0"
-}
-
-// TestFlags returns the flags to build programs with, as this test binary was built.
-// Its cover mode is testing.CoverMode(). Those that say where modules come from take
-// a while to find.
-func TestFlags(coverMode string) Flags {
-	f := OwnFlags(coverMode)
-	f.Args = append(f.Args, moduleFlags()...)
-	return f
-}
-
-// OwnFlags returns the flags that are noted in this test binary: all but those that say
-// where modules come from.
-func OwnFlags(coverMode string) Flags {
-	var settings []debug.BuildSetting
-	if info, ok := debug.ReadBuildInfo(); ok {
-		settings = info.Settings
-	}
-	return flagsOf(settings, coverMode)
-}
-
-// Has reports whether a boolean flag is on: "-race", "-cover".
-func (f Flags) Has(name string) bool {
-	return slices.Contains(f.Args, name) || slices.Contains(f.Args, name+"=true")
-}
-
-func flagsOf(settings []debug.BuildSetting, coverMode string) Flags {
-	var f Flags
-	for _, s := range settings {
-		switch {
-		case s.Key == "-compiler" || s.Key == "-cover" || s.Key == "-covermode" || s.Key == "-pgo":
-		case s.Key == "-buildmode" && s.Value == "exe":
-		case strings.HasPrefix(s.Key, "-"):
-			f.Args = append(f.Args, s.Key+"="+s.Value)
-		case s.Key == "CGO_ENABLED" || strings.HasPrefix(s.Key, "CGO_") || strings.HasPrefix(s.Key, "GO"):
-			f.Env = append(f.Env, s.Key+"="+s.Value)
-		}
-	}
-	if coverMode != "" {
-		f.Args = append(f.Args, "-cover", "-covermode="+coverMode)
-	}
-	return f
-}
 
 // Options are the other arguments of Build.
 type Options struct {
@@ -137,10 +89,6 @@ func executable(ctx context.Context, p *config.Program, o Options) (*Executable,
 	if p.Package == "" {
 		return find(p, &o)
 	}
-	o.Flags.Args = slices.DeleteFunc(slices.Clone(o.Flags.Args), func(arg string) bool {
-		file, ok := strings.CutPrefix(arg, "-modfile=")
-		return ok && !fits(file, o.Dir)
-	})
 	b := &build{p: p, o: &o}
 	return b.orPrebuilt(ctx, b.fromSource)
 }
@@ -155,7 +103,13 @@ func (b *build) fromSource(ctx context.Context) (*Executable, error) {
 	if _, version := b.p.Source(); version != "" {
 		run = b.runVersion
 	}
-	x, err := run(ctx)
+	x := &Executable{}
+	if err = b.resolveFlags(ctx); err == nil {
+		x, err = run(ctx)
+	}
+	if x != nil {
+		x.Inputs = slices.Concat(x.Inputs, b.flagInputs())
+	}
 	if err != nil && ctx.Err() != nil {
 		return x, ctx.Err()
 	}
@@ -256,6 +210,8 @@ type build struct {
 	p   *config.Program
 	o   *Options
 	gob string // the go command
+
+	overlay goflags.Overlay // the user's
 }
 
 func (b *build) fail(op string, err error) error {
@@ -272,6 +228,7 @@ func (b *build) run(ctx context.Context) (*Executable, error) {
 	if err != nil {
 		return &Executable{}, b.buildError(said(err), err)
 	}
+	env.text += b.flagState()
 	// For a program of a thousand packages, the go command takes a second to find out
 	// that there is nothing to do.
 	if s := readSources(dir); s.Env == env.text && s.Seen.Unchanged() {
@@ -299,6 +256,13 @@ func (b *build) run(ctx context.Context) (*Executable, error) {
 // compile builds the program and lists its sources, which it returns as far as they are
 // known even if there is an error.
 func (b *build) compile(ctx context.Context, env *goEnv, output string) (*sources, error) {
+	if len(b.overlay) > 0 {
+		file := filepath.Join(filepath.Dir(output), "overlay.json")
+		if err := b.overlay.Write(file); err != nil {
+			return nil, b.fail("write the overlay of program "+b.p.Name, err)
+		}
+		b.o.Flags.Args = append(b.o.Flags.Args, "-overlay="+file)
+	}
 	type listing struct {
 		*sources
 		err error
@@ -312,7 +276,10 @@ func (b *build) compile(ctx context.Context, env *goEnv, output string) (*source
 	if b.isTestBinary() {
 		args = []string{"test", "-c", "-vet=off"}
 	}
-	args = slices.Concat(args, []string{"-o", output, "-buildvcs=false"}, b.o.Flags.Args)
+	args = slices.Concat(args, []string{"-o", output}, b.o.Flags.Args)
+	if patterns := goflags.Value(args, "coverpkg"); patterns != "" && b.coversProgram() {
+		args = append(args, "-coverpkg="+patterns+","+b.p.Package) // only a covered main package writes the counters
+	}
 	var l listing
 	var selected instrumentation
 	rewrites := b.p.Failpoints || len(b.p.Instrument) > 0
@@ -347,9 +314,9 @@ func (b *build) compile(ctx context.Context, env *goEnv, output string) (*source
 	case l.Name != "main" && !b.isTestBinary():
 		return l.sources, b.buildError([]string{fmt.Sprintf("%s is package %s, not main: name the package of a command", b.p.Package, l.Name)}, errors.New("not a command"))
 	case selected != nil:
-		return l.sources, b.checkSites(selected, output)
+		err = b.checkSites(selected, output)
 	}
-	return l.sources, nil
+	return l.sources, cmp.Or(err, b.checkOverlay(l.packages))
 }
 
 // rewrite returns the flags that add failpoints and sites to a program. What they name is below dir.

@@ -6,17 +6,13 @@
 // # Building
 //
 // [Build] runs go build in the directory of distributed.toml, with the flags
-// that the test binary was built with: -race, -cover, -tags, -ldflags,
-// -gcflags, -trimpath, and the same system. A few things follow from that:
+// that the test binary was built with: see [TestFlags]. A few things follow from that:
 //
 //   - A package of another module has to be required by go.mod, unless it names a version.
 //     "go get -tool" does that. Without -tool, the next go mod tidy removes the requirement,
 //     because no package imports the program.
-//   - A test binary that was built with -trimpath does not know its -ldflags.
-//     Flags in GOFLAGS hold for the tests and for the program.
-//   - -mod and -modfile are those of go test, on Linux. Elsewhere they have to be in
-//     GOFLAGS. A -modfile for another module than that of distributed.toml is left out.
-//   - Programs are not stamped with the state of version control.
+//   - A -modfile for another module than that of distributed.toml is left out.
+//   - Programs are stamped with the state of version control only if -buildvcs is given.
 //
 // Builds are kept in dist/build in the user's cache directory, one for each
 // combination of package, flags and environment. If that directory cannot be

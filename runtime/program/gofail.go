@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -35,9 +36,9 @@ const gofailDir = "dist_gofail"
 type gofailBuild struct {
 	*build
 	env     *goEnv
-	source  string            // of gofail: its directory in the module cache
-	dir     string            // for all that is written
-	overlay map[string]string // from the files that the go command is to see to those that it reads
+	source  string          // of gofail: its directory in the module cache
+	dir     string          // for all that is written
+	overlay goflags.Overlay // the user's, and the rewritten files
 }
 
 // switchOn has gofail rewrite the packages that a program is linked of. It returns flags for
@@ -47,7 +48,7 @@ func (b *build) switchOn(ctx context.Context, packages []listed, dir string) (fl
 	if err != nil {
 		return nil, b.failpointsError(said(err), err)
 	}
-	g := &gofailBuild{build: b, env: env, dir: dir, overlay: make(map[string]string)}
+	g := &gofailBuild{build: b, env: env, dir: dir, overlay: maps.Clone(b.overlay)}
 	all, err := g.rewrite(ctx, packages)
 	if err != nil {
 		return nil, err
@@ -62,9 +63,7 @@ func (b *build) switchOn(ctx context.Context, packages []listed, dir string) (fl
 	}
 	file := filepath.Join(dir, "overlay.json")
 	if err == nil {
-		var text []byte
-		text, err = json.Marshal(map[string]any{"Replace": g.overlay})
-		err = errors.Join(err, os.WriteFile(file, text, 0o600))
+		err = g.overlay.Write(file)
 	}
 	if err != nil {
 		return nil, b.fail("write the failpoints of program "+b.p.Name, err)
@@ -87,7 +86,7 @@ func (g *gofailBuild) rewrite(ctx context.Context, packages []listed) (all []*ma
 	for i := range packages {
 		// gofail takes the name of the directory for that of the package.
 		m := &marked{listed: &packages[i], dir: filepath.Join(g.dir, "files", strconv.Itoa(i), packages[i].Name)}
-		copied, err := m.copyMarked()
+		copied, err := m.copyMarked(g.overlay)
 		if err != nil {
 			return nil, g.fail("copy the sources of program "+g.p.Name, err)
 		}
@@ -131,12 +130,12 @@ func (g *gofailBuild) enable(ctx context.Context, dirs []string) error {
 }
 
 // copyMarked copies the files that have gofail comments.
-func (m *marked) copyMarked() (copied bool, err error) {
+func (m *marked) copyMarked(overlay goflags.Overlay) (copied bool, err error) {
 	for _, name := range slices.Concat(m.GoFiles, m.CgoFiles) {
 		if !filepath.IsAbs(name) {
 			name = filepath.Join(m.Dir, name)
 		}
-		text, err := os.ReadFile(name)
+		text, err := os.ReadFile(overlay.Actual(name))
 		if err != nil || !hasComment(text) {
 			continue // the go command says what is wrong with the file
 		}
@@ -295,7 +294,7 @@ func (g *gofailBuild) replace(ctx context.Context, all []*marked) error {
 	if filepath.IsAbs(g.env.work) {
 		kind, file = "work", g.env.work
 	}
-	text, err := g.command(ctx, slices.Concat([]string{kind, "edit", "-print"}, edits, []string{file})...).Output()
+	text, err := g.command(ctx, slices.Concat([]string{kind, "edit", "-print"}, edits, []string{g.overlay.Actual(file)})...).Output()
 	if err != nil {
 		return errors.Join(err, errors.New(strings.Join(said(err), "\n")))
 	}

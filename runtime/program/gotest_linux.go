@@ -4,23 +4,36 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
+	"strings"
 
 	"github.com/distkit/dist/runtime/host"
 )
 
-// goTest returns the arguments and the working directory of the go test that runs this
-// process, by way of an -exec if there is one; nothing if nobody runs it so.
+// goTest returns the arguments that follow "go test", and the working directory, of the command that
+// has built this binary and runs it, possibly by way of -exec. It returns nothing for a binary of go test -c.
 func goTest() (args []string, dir string) {
-	above := host.Ancestors()
-	for _, pid := range above[:min(len(above), 4)] {
+	self, _ := os.Executable()
+	if inWorkDir, _ := filepath.Match("go-build[0-9]*", filepath.Base(filepath.Dir(filepath.Dir(self)))); !inWorkDir {
+		return nil, ""
+	}
+	for _, pid := range host.Ancestors() {
 		args := host.Arguments(pid)
-		if slices.Contains(args, "test") && filepath.Base(args[0]) == "go" {
-			if dir, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)); err == nil {
-				return args[1:], dir
+		verb := 1
+		if len(args) > 1 && strings.HasPrefix(args[1], "-") { // go -C DIR test
+			if verb++; !strings.Contains(args[1], "=") {
+				verb++
 			}
-			break
 		}
+		if len(args) <= verb || args[verb] != "test" || !strings.HasPrefix(filepath.Base(args[0]), "go") {
+			continue
+		}
+		dir, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid))
+		// The go command keeps the symbolic links of PWD, and compares paths as text.
+		pwd, _ := host.Variable(pid, "PWD")
+		if target, err := filepath.EvalSymlinks(pwd); err == nil && target == dir {
+			dir = pwd
+		}
+		return args[verb+1:], dir
 	}
 	return nil, ""
 }

@@ -3,7 +3,6 @@
 package program
 
 import (
-	"flag"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -12,30 +11,6 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/testenv"
 )
-
-func TestModuleFlags(t *testing.T) {
-	dir := t.TempDir()
-	abs := filepath.Join(dir, "x.mod")
-	for _, test := range []struct{ args, env, want []string }{
-		{nil, nil, nil},
-		{[]string{"test", "-race", "./..."}, []string{"-trimpath"}, nil},
-		{[]string{"test", "-modfile=x.mod", "-mod", "mod", "."}, nil, []string{"-mod=mod", "-modfile=" + abs}},
-		{[]string{"test", "--modfile", abs, "."}, nil, []string{"-modfile=" + abs}},
-		{[]string{"test", "."}, []string{"-modfile=x.mod"}, []string{"-modfile=" + abs}},
-		{[]string{"test", "-modfile=x.mod"}, []string{"-modfile=y.mod", "-mod=vendor"}, []string{"-mod=vendor", "-modfile=" + abs}},
-		{[]string{"test", "mod", ".", "-args", "-modfile=x.mod"}, nil, nil},
-	} {
-		if got := moduleFlagsOf(test.args, test.env, dir); !slices.Equal(got, test.want) {
-			t.Errorf("%q and GOFLAGS %q: %q, want %q", test.args, test.env, got, test.want)
-		}
-	}
-	// go test says by a flag that it runs this.
-	if f := flag.Lookup("test.paniconexit0"); f.Value.String() == "true" {
-		if args, dir := goTest(); !slices.Contains(args, "test") || !filepath.IsAbs(dir) {
-			t.Errorf("the go test that runs this has the arguments %q in %q", args, dir)
-		}
-	}
-}
 
 // TestBuildModfile has a program that only the file of -modfile has the module for.
 func TestBuildModfile(t *testing.T) {

@@ -135,6 +135,7 @@ func (b *build) environment(ctx context.Context, but ...string) (*goEnv, error) 
 	}
 	modCache := vars["GOMODCACHE"]
 	delete(vars, "GOGCCFLAGS") // derived from the others, and names a temporary directory
+	delete(vars, "GOFLAGS")    // see resolveFlags
 	for _, name := range but {
 		delete(vars, name)
 	}
@@ -207,6 +208,7 @@ func (b *build) list(ctx context.Context, env *goEnv) (*sources, error) {
 			continue
 		}
 		add(p.files()...)
+		add(existing(p.Dir, "default.pgo"))
 		if m := p.Module; m != nil {
 			gomod, dir := m.GoMod, m.Dir
 			if m.Replace != nil {
@@ -240,7 +242,7 @@ func listArgs(args []string) []string {
 	for _, arg := range args {
 		name, _, _ := strings.Cut(arg, "=")
 		switch name {
-		case "-race", "-msan", "-asan", "-tags", "-mod", "-modfile":
+		case "-race", "-msan", "-asan", "-tags", "-mod", "-modfile", "-overlay", "-compiler":
 			list = append(list, arg)
 		}
 	}

@@ -8,12 +8,17 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/gotest/goflags"
 	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/text/spelling"
+	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/runtime/engine"
 )
 
 // instrumentKey changes with the code that instruments programs.
@@ -44,10 +49,38 @@ func (b *build) selectPackages(packages []listed) (instrumentation, error) {
 			}
 		}
 		if selected[pattern] == nil {
-			return nil, b.instrumentError(fmt.Sprintf("%q matches no package that the program is linked from, apart from dist and the standard library: see go list -deps", pattern))
+			return nil, b.instrumentError(fmt.Sprintf("%q matches no package that the program is linked from, apart from dist and the standard library%s", pattern, suggest(pattern, base, packages)))
 		}
 	}
 	return selected, nil
+}
+
+// suggest returns a clause with the pattern that a misspelt one probably means, or "".
+func suggest(pattern, base string, packages []listed) string {
+	stem, recursive := strings.CutSuffix(pattern, "/...")
+	var candidates []string
+	for _, p := range packages {
+		rel, err := filepath.Rel(base, p.Dir)
+		if err != nil || p.isDist() {
+			continue
+		}
+		for _, name := range []string{"./" + filepath.ToSlash(rel), p.path(), p.Dir} {
+			candidates = append(candidates, name)
+			for i, r := range name {
+				if recursive && r == '/' && i > 1 {
+					candidates = append(candidates, name[:i])
+				}
+			}
+		}
+	}
+	meant := spelling.Nearest(stem, candidates)
+	if slices.Contains(candidates, "./"+stem) {
+		meant = "./" + stem
+	}
+	if meant == "" || meant == stem {
+		return ""
+	}
+	return fmt.Sprintf("; did you mean %q?", meant+pattern[len(stem):])
 }
 
 // path returns the import path, without the name of a test binary that the package is compiled for.
@@ -70,7 +103,10 @@ func (p *listed) isDist() bool {
 }
 
 func (b *build) instrumentError(problem string) error {
-	return b.buildError([]string{"instrument: " + problem}, errors.New(problem))
+	return &engine.Error{Failure: diagnostics.Failure{
+		Phase: diagnostics.PhasePrepare, Code: diagnostics.ProgramInstrument, Op: "instrument program " + b.p.Name,
+		Name: b.p.Name, Path: b.p.Package, Dir: b.o.Dir, Err: blame.BuildError{Err: errors.New("the pattern " + problem)},
+	}}
 }
 
 // checkSites returns an error if a pattern has added no site to an executable.
@@ -85,7 +121,7 @@ func (b *build) checkSites(selected instrumentation, executable string) error {
 	}
 	for _, pattern := range b.p.Instrument {
 		if !slices.ContainsFunc(selected[pattern], func(p *listed) bool { return has[p.path()] || p.Name == "main" && has["main"] }) {
-			return b.instrumentError(fmt.Sprintf("%q matches no code with locks, atomics, channels or go statements that the program uses: name other packages", pattern))
+			return b.instrumentError(fmt.Sprintf("%q matches no code with locks, atomics, channels or go statements that the program uses", pattern))
 		}
 	}
 	return nil
@@ -94,6 +130,9 @@ func (b *build) checkSites(selected instrumentation, executable string) error {
 // instrument returns the flags with which the go command adds sites to the selected packages. What they
 // name is in dir, or in the cache.
 func (b *build) instrument(ctx context.Context, env *goEnv, selected instrumentation, dir string) (flags []string, err error) {
+	if goflags.Value(b.o.Flags.Args, "compiler") == "gccgo" || goflags.IsOn(b.o.Flags.Args, "linkshared") {
+		return nil, b.refuse("instrument works with neither -compiler=gccgo nor -linkshared: remove the flag or the setting")
+	}
 	tools, toolexec, err := b.buildToolexec(ctx, env)
 	if err != nil {
 		return nil, err
@@ -109,27 +148,21 @@ func (b *build) instrument(ctx context.Context, env *goEnv, selected instrumenta
 	if err := os.WriteFile(importcfg, archives, 0o600); err != nil {
 		return nil, b.fail("instrument program "+b.p.Name, err)
 	}
-	// A profile would compile the standard library differently for the program.
-	flags = []string{"-pgo=off", "-toolexec=" + quoteField(toolexec) + " " + quoteField(importcfg)}
-	// The name of an archive in the build cache is a hash of its contents. Of several -gcflags, the last that matches counts.
-	marker := "-dist-instrument=" + instrumentKey() + filepath.Base(strings.TrimSpace(string(archives)))
-	if own, ok := strings.CutPrefix(goflags.Value(b.o.Flags.Args, "gcflags"), "all="); ok {
-		marker = own + " " + marker
+	if !filepath.IsAbs(goflags.Value(b.o.Flags.Args, "pgo")) {
+		flags = append(flags, "-pgo=off") // default.pgo would apply to the program's standard library, but not to the hook's
 	}
+	own := goflags.Split(goflags.Value(b.o.Flags.Args, "toolexec"))
+	flags = append(flags, "-toolexec="+goflags.Join(append([]string{toolexec, importcfg, strconv.Itoa(len(own))}, own...)))
+	// The name of an archive in the build cache is a hash of its contents.
+	marker := "-dist-instrument=" + instrumentKey() + filepath.Base(strings.TrimSpace(string(archives)))
 	for _, pattern := range b.p.Instrument {
 		for _, p := range selected[pattern] {
-			flags = append(flags, "-gcflags="+p.path()+"="+marker)
+			// Of several -gcflags, only the last that matches counts.
+			own := goflags.ForPackage(b.o.Flags.Args, "gcflags", func(pattern string) bool { return b.matches(pattern, p) })
+			flags = append(flags, "-gcflags="+p.path()+"="+own+" "+marker)
 		}
 	}
 	return flags, nil
-}
-
-// quoteField quotes a path for a flag whose value the go command splits into fields.
-func quoteField(path string) string {
-	if strings.Contains(path, "'") {
-		return `"` + path + `"`
-	}
-	return "'" + path + "'"
 }
 
 // buildToolexec writes the module of package preempt to the cache, and builds its command, once for each
@@ -155,9 +188,7 @@ func (b *build) buildToolexec(ctx context.Context, env *goEnv) (tools *build, to
 			return nil, "", b.fail("instrument program "+b.p.Name, err)
 		}
 	}
-	cmd := tools.command(ctx, "build", "-ldflags=-s", "-o", outputOf(dir), "./toolexec")
-	cmd.Env = append(cmd.Env, "GOFLAGS=-buildvcs=false") // an empty one would leave the flags of go env -w
-	if out, err := cmd.CombinedOutput(); err != nil {
+	if out, err := tools.command(ctx, "build", "-ldflags=-s", "-o", outputOf(dir), "./toolexec").CombinedOutput(); err != nil {
 		return nil, "", b.buildError(lines(out), err)
 	}
 	if toolexec, _, err = tools.keep(dir); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/preempt"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 var allModes = flag.Bool("all-modes", false, "also instrument with -race, -cover, -trimpath, failpoints and cgo")
@@ -131,10 +132,26 @@ func TestInstrument(t *testing.T) {
 			}
 		})
 	}
-	for pattern, want := range map[string]string{"./other/...": "matches no package", "sync": "matches no package", "./plain": "matches no code with locks"} {
+	for pattern, want := range map[string]string{
+		"./plian/...": `did you mean "./plain/..."?`, "plain": `did you mean "./plain"?`, "example.com/conter": `did you mean "example.com/counter"?`,
+		"sync": `"sync" matches no package`, "./plain": `"./plain" matches no code with locks`,
+	} {
 		_, err := Build(t.Context(), &config.Program{Name: "kv", Package: ".", Instrument: []string{".", pattern}}, Options{Dir: module(t, counting())})
-		if err == nil || !strings.Contains(explain(err), `"`+pattern+`" `+want) {
-			t.Errorf("instrument %s: %v, want %q", pattern, err, want)
-		}
+		wantError(t, err, diagnostics.ProgramInstrument, want)
 	}
+
+	t.Run("with the user's flags", func(t *testing.T) {
+		files := counting()
+		files["tool"] = `for arg; do shift; case $arg in */main.go) arg=${0%/*}/testdata/main.go;; esac; set -- "$@" "$arg"; done; exec "$@"`
+		files["testdata/main.go"] = strings.ReplaceAll(files["main.go"], "send", "rewritten")
+		p, o := &config.Program{Name: "kv", Package: ".", Instrument: []string{".", "example.com/counter"}}, Options{Dir: module(t, files)}
+		o.Flags.Args = []string{"-toolexec=sh '" + o.Dir + "/tool'"}
+		parkAt(t, mustBuild(t, p, o), "main.rewritten: before c <- v")
+
+		for flag, want := range map[string]string{"-gcflags=./third=-d=nonsense": "nonsense", "-linkshared": "nor -linkshared"} {
+			o.Flags.Args = []string{flag}
+			_, err := Build(t.Context(), p, o)
+			wantError(t, err, diagnostics.ProgramBuild, want)
+		}
+	})
 }

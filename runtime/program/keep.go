@@ -38,7 +38,7 @@ func (b *build) dir() (string, error) {
 	h := sha256.New()
 	for _, part := range slices.Concat(
 		[]string{gob, b.o.Dir, b.p.Package, "args"}, b.o.Flags.Args, []string{"env"}, b.o.Flags.Env,
-		[]string{value(b.o.env(), "GOFLAGS"), value(b.o.env(), "GOOS"), value(b.o.env(), "GOARCH"), value(b.o.env(), "GOWORK")}, with,
+		[]string{value(b.o.env(), "GOOS"), value(b.o.env(), "GOARCH"), value(b.o.env(), "GOWORK")}, with,
 	) {
 		fmt.Fprintf(h, "%q\n", part)
 	}

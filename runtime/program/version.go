@@ -3,12 +3,14 @@ package program
 import (
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/gotest/goflags"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -49,11 +51,14 @@ func (b *build) runVersion(ctx context.Context) (*Executable, error) {
 		return x, err
 	}
 	defer unlock()
-	env, err := b.in(dir, "", "off", "").environment(ctx, fetchEnv...)
+	pinned := b.in(dir, "", "off", "")
+	env, err := pinned.environment(ctx, fetchEnv...)
 	if err != nil {
 		return x, b.buildError(said(err), err)
 	}
-	made := sources{Env: env.text + v.id}
+	// Of the files that an overlay can replace, a version has only the standard library.
+	maps.DeleteFunc(b.overlay, func(seen, _ string) bool { return !within(env.root, seen) })
+	made := sources{Env: env.text + v.id + pinned.flagState()}
 	if readSources(dir).Env == made.Env {
 		if path, key, ok := b.kept(dir); ok {
 			x.Path, x.Key = path, key
@@ -110,8 +115,8 @@ func (b *build) in(dir, path, work, mod string) *build {
 	p, o := *b.p, *b.o
 	p.Package, o.Dir = path, dir
 	o.Env = append(b.o.env(), "GOWORK="+work)
-	o.Flags.Args = append(slices.Clone(o.Flags.Args), "-mod="+mod, "-modfile=", "-cover=false")
-	return &build{p: &p, o: &o, gob: b.gob}
+	o.Flags.Args = append(goflags.Without(o.Flags.Args, "a", "buildvcs"), "-mod="+mod, "-modfile=", "-cover=false")
+	return &build{p: &p, o: &o, gob: b.gob, overlay: b.overlay}
 }
 
 // getModule makes a module that requires the program's and nothing else, and has its replace and

@@ -211,7 +211,11 @@ func TestVersionTogether(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, err := (&build{p: p, o: &o, gob: gob}).dir()
+	b := &build{p: p, o: new(o), gob: gob}
+	if err := b.resolveFlags(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	dir, err := b.dir()
 	if err != nil || !strings.HasPrefix(dir, builds) {
 		t.Fatal(dir, err)
 	}

@@ -4,6 +4,8 @@ import (
 	"flag"
 	"fmt"
 	"strings"
+
+	"github.com/distkit/dist/internal/gotest/goflags"
 )
 
 // A testLine is the command line of dist test: what is for dist, and what is
@@ -24,27 +26,6 @@ type goFlag struct {
 	name  string // without dashes and the prefix "test."
 	value string // "true" for a boolean one that is just named
 	raw   []string
-}
-
-// goTestFlags are the flags of go test; true for those that take no separate value.
-// TestGoTestFlags holds the table against the go command.
-var goTestFlags = map[string]bool{
-	"a": true, "n": true, "x": true, "work": true, "p": false,
-	"debug-actiongraph": false, "debug-runtime-trace": false, "debug-trace": false,
-
-	"asan": true, "msan": true, "race": true,
-	"linkshared": true, "modcacherw": true, "trimpath": true, "buildvcs": true,
-	"asmflags": false, "buildmode": false, "compiler": false, "gcflags": false, "gccgoflags": false,
-	"installsuffix": false, "ldflags": false, "mod": false, "modfile": false, "overlay": false,
-	"pgo": false, "pkgdir": false, "tags": false, "toolexec": false,
-
-	"artifacts": true, "benchmem": true, "c": true, "cover": true, "failfast": true,
-	"fullpath": true, "json": true, "short": true, "v": true,
-	"bench": false, "benchtime": false, "blockprofile": false, "blockprofilerate": false, "count": false, "covermode": false,
-	"coverpkg": false, "coverprofile": false, "cpu": false, "cpuprofile": false, "exec": false, "fuzz": false,
-	"fuzzminimizetime": false, "fuzztime": false, "list": false, "memprofile": false, "memprofilerate": false,
-	"mutexprofile": false, "mutexprofilefraction": false, "o": false, "outputdir": false, "parallel": false, "run": false,
-	"shuffle": false, "skip": false, "timeout": false, "trace": false, "vet": false,
 }
 
 // parseTestLine splits a command line. The flags in own are dist's wherever
@@ -111,7 +92,7 @@ func parseTestLine(args []string, own *flag.FlagSet) (*testLine, error) {
 		if ours && (name == "h" || name == "help") {
 			return nil, flag.ErrHelp
 		}
-		alone, ok := goTestFlags[strings.TrimPrefix(name, "test.")]
+		alone, ok := goflags.Lookup(strings.TrimPrefix(name, "test."))
 		if !ok {
 			listed = true
 			line.rest = append(line.rest, arg)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/gotest/goflags"
 )
 
 func TestParseTestLine(t *testing.T) {
@@ -114,7 +116,8 @@ func TestRunsTests(t *testing.T) {
 func TestGoTestFlags(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	for name, alone := range goTestFlags {
+	for name := range goflags.Names() {
+		alone, _ := goflags.Lookup(name)
 		cmd := exec.CommandContext(t.Context(), "go", "test", "-"+name)
 		cmd.Dir = dir
 		out, err := cmd.CombinedOutput()
@@ -138,7 +141,7 @@ func TestGoTestFlags(t *testing.T) {
 				continue
 			}
 			name := l[:strings.IndexAny(l+" ", " =,\n")]
-			if _, ok := goTestFlags[name]; !ok && !slices.Contains([]string{"C", "args"}, name) {
+			if _, ok := goflags.Lookup(name); !ok && !slices.Contains([]string{"C", "args"}, name) {
 				t.Errorf("go help %s lists -%s, which the table lacks", topic, name)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/check/verdict"
+	"github.com/distkit/dist/internal/gotest/goflags"
 )
 
 const completionHelp = `usage: go tool distkit completion bash|zsh|fish
@@ -160,7 +161,7 @@ func candidates(before []string, cur string) []string {
 		var names []string
 		flags.VisitAll(func(f *flag.Flag) { names = append(names, "-"+f.Name) })
 		if c.raw {
-			for name := range goTestFlags {
+			for name := range goflags.Names() {
 				if flags.Lookup(name) == nil {
 					names = append(names, "-"+name)
 				}
@@ -181,6 +182,6 @@ func takesValue(c *command, flags *flag.FlagSet, name string) bool {
 		b, ok := f.Value.(interface{ IsBoolFlag() bool })
 		return !ok || !b.IsBoolFlag()
 	}
-	alone, known := goTestFlags[name]
+	alone, known := goflags.Lookup(name)
 	return c.raw && known && !alone
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/gotest/goflags"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/inspect"
@@ -251,17 +252,7 @@ func (r *testRun) loadingEnv(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range flags {
-		if strings.ContainsAny(f, " \t") {
-			quote := "'"
-			if strings.Contains(f, quote) {
-				quote = `"`
-			}
-			f = quote + f + quote
-		}
-		value += " " + f
-	}
-	return append(os.Environ(), "GOFLAGS="+strings.TrimSpace(value)), nil
+	return append(os.Environ(), "GOFLAGS="+strings.TrimSpace(value+" "+goflags.Join(flags))), nil
 }
 
 // goFlags returns GOFLAGS, which may be set in a file of the go command's own.
@@ -401,7 +392,7 @@ func (r *testRun) test(ctx context.Context) error {
 // tellMistyped offers a flag of ours, or of go test, for one that neither knows. Such a
 // flag is the test binaries', and they may have it.
 func (r *testRun) tellMistyped() {
-	names := slices.Concat(flagNames(r.own), slices.Sorted(maps.Keys(goTestFlags)))
+	names := slices.Concat(flagNames(r.own), slices.Sorted(goflags.Names()))
 	for _, word := range r.line.rest {
 		name, _, _, isFlag := splitFlag(word)
 		if !isFlag || name == "args" || word == "--" {

@@ -112,7 +112,7 @@ func Without(env []string, name string) []string {
 // keyOf returns a string that is equal for requests that the same cluster can serve.
 func keyOf(r *lease.Request) string {
 	env := warm.Fingerprint(Without(r.Env, "GOCOVERDIR")) // which the go command sets for each package
-	key, err := json.Marshal([]any{r.Shape(), r.Pods, r.Faults, r.Disks, r.Network, r.Dir, r.Flags.Args, r.Flags.Env, env})
+	key, err := json.Marshal([]any{r.Shape(), r.Pods, r.Faults, r.Disks, r.Network, r.Dir, r.Flags, env})
 	if err != nil {
 		panic(err) // strings, numbers and lists of them
 	}

@@ -37,7 +37,7 @@ var protocols = map[int]string{
 	12: "6f2cb3fa4d33938c", // the signature of a diagnosis
 	13: "edd339d70f645d34", // preemptions
 	14: "049c74b7f11d407f", // at rare sites
-	15: "c5e8eb5775f888ec", // crash points, the patch of pods
+	15: "25f95e5e592fa95c", // crash points, the patch of pods, the directory of flags
 }
 
 func TestProtocol(t *testing.T) {

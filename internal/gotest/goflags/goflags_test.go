@@ -57,3 +57,29 @@ func TestLoadable(t *testing.T) {
 		}
 	}
 }
+
+func TestOfCommandLine(t *testing.T) {
+	for line, want := range map[string]string{
+		"-v -count 1 ./...":                     "",
+		"-C dir --modfile x.mod . -race":        "-modfile=x.mod -race=true",
+		"-run -race -test.skip -a":              "",
+		". -args -mod=mod":                      "",
+		". -- -mod=mod":                         "",
+		". -own value -mod=mod":                 "-mod=mod",
+		". -own=value positional -mod=mod":      "",
+		"-gcflags -l -ldflags=-s ./a ./b/...":   "-gcflags=-l -gcflags=./a=-l -gcflags=./b/...=-l -ldflags=-s",
+		"-gcflags=all=-N -gcflags=a.com/b=-l .": "-gcflags=all=-N -gcflags=a.com/b=-l",
+	} {
+		if got := Join(OfCommandLine(Split(line))); got != want {
+			t.Errorf("go test %s: %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestLastFlagCounts(t *testing.T) {
+	dir := t.TempDir()
+	got := Join(Rebase(Split("-race -gcflags=a=-N -tags=a -gcflags=b=-l --race=false -gcflags=a=-N -pgo=off"), dir, dir))
+	if want := "-tags=a -gcflags=b=-l -race=false -gcflags=a=-N -pgo=off"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

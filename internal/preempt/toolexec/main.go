@@ -2,51 +2,87 @@
 
 // Toolexec runs between the go command and its tools, and adds sites to the packages that it compiles:
 //
-//	go build -toolexec='toolexec IMPORTCFG' -gcflags=PACKAGE=-dist-instrument=KEY
+//	go build -toolexec='toolexec IMPORTCFG N [WORD ...]' -gcflags=PACKAGE=-dist-instrument=KEY
 //
 // The flag selects a package, and puts KEY into its key in the build cache. So only such packages and
 // their importers are compiled again, and no source file is written to, not even an overlay, which the
 // go command refuses for the module cache. IMPORTCFG lists the archives of package hook, in its last
 // line, and of that package's dependencies.
 //
+// The N words are the user's own -toolexec. That tool has to see the original files, and the code that it
+// adds needs sites, too. So it runs first, and is given this program as its compiler.
+//
 // dist embeds this program, and builds it with the toolchain of the build, whose syntax and export
 // data it has to read. It may import only the standard library.
 package main
 
 import (
+	"errors"
 	"fmt"
 	"go/version"
 	"log"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
+)
+
+// These variables tell the stand-in for the compiler the real one, and IMPORTCFG.
+const (
+	compilerVariable  = "DISTKIT_COMPILER"
+	importcfgVariable = "DISTKIT_IMPORTCFG"
 )
 
 func main() {
 	log.SetFlags(0)
 	log.SetPrefix("dist: instrument: ")
-	if len(os.Args) < 3 {
-		log.Fatal("usage: toolexec IMPORTCFG TOOL [ARGUMENT ...]")
+	prepare := asToolexec
+	if filepath.Base(os.Args[0]) == "compile" {
+		prepare = asCompiler
 	}
-	command := os.Args[2:]
-	marker := slices.IndexFunc(command, func(arg string) bool { return strings.HasPrefix(arg, "-dist-instrument=") })
-	var err error
-	switch {
-	case marker >= 0:
-		command = slices.Delete(command, marker, marker+1)
-		err = compile(command, os.Args[1])
-	case filepath.Base(command[0]) == "link" && slices.Contains(command, "-importcfg"):
-		_, _, err = addHook(command, os.Args[1])
-	}
+	command, err := prepare(os.Args[1:])
 	if err != nil {
 		log.Fatal(err)
 	}
-	if !filepath.IsAbs(command[0]) { // cgo's C compiler
+	if !filepath.IsAbs(command[0]) { // cgo's C compiler, or the user's tool
 		command = append([]string{"/usr/bin/env"}, command...)
 	}
 	log.Fatalf("run %s: %v", command[0], syscall.Exec(command[0], command, os.Environ()))
+}
+
+// asToolexec returns the command to run for the go command.
+func asToolexec(args []string) ([]string, error) {
+	usage := errors.New("usage: toolexec IMPORTCFG N [WORD ...] TOOL [ARGUMENT ...]")
+	if len(args) < 3 {
+		return nil, usage
+	}
+	n, err := strconv.Atoi(args[1])
+	if err != nil || n < 0 || n > len(args)-3 {
+		return nil, usage
+	}
+	importcfg, wrapper, command := args[0], args[2:2+n], args[2+n:]
+	marker := slices.IndexFunc(command, func(arg string) bool { return strings.HasPrefix(arg, "-dist-instrument=") })
+	switch {
+	case marker >= 0:
+		command = slices.Delete(command, marker, marker+1)
+		standIn := filepath.Join(filepath.Dir(*value(command, "-importcfg")), "compile")
+		err = errors.Join(os.Symlink(os.Args[0], standIn), os.Setenv(compilerVariable, command[0]), os.Setenv(importcfgVariable, importcfg))
+		command[0] = standIn
+	case filepath.Base(command[0]) == "link" && slices.Contains(command, "-importcfg"):
+		_, _, err = addHook(command, importcfg)
+	}
+	return append(slices.Clone(wrapper), command...), err
+}
+
+// asCompiler returns the command that compiles a selected package.
+func asCompiler(args []string) ([]string, error) {
+	command := append([]string{os.Getenv(compilerVariable)}, args...)
+	if !slices.Contains(command, "-importcfg") { // the user's tool asks for the version
+		return command, nil
+	}
+	return command, compile(command, os.Getenv(importcfgVariable))
 }
 
 // value returns the argument that follows a flag, for the caller to read or replace.

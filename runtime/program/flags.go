@@ -1,0 +1,199 @@
+package program
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/preempt"
+)
+
+// Flags are the flags for go build, so that a program is built like the tests. They follow those of GOFLAGS.
+type Flags struct {
+	Args []string `json:"args,omitempty"` // "-race", "-tags=integration"
+	Env  []string `json:"env,omitempty"`  // "CGO_ENABLED=0"
+	Dir  string   `json:"dir,omitempty"`  // what paths and patterns in Args and GOFLAGS are relative to; "": Options.Dir
+}
+
+// TestFlags returns the flags to build programs with, as this test binary was built. Its cover
+// mode is testing.CoverMode(). To [OwnFlags] it adds those on the command line of go test, which
+// take a while to find, and are only found on Linux.
+func TestFlags(coverMode string) Flags {
+	os.Getenv("GOFLAGS") // for Go's test cache, which does not see what the go command reads
+	args, dir := commandLine()
+	f := OwnFlags(coverMode)
+	f.Dir = cmp.Or(dir, TestedModule())
+	f.Args = goflags.Rebase(append(goflags.OfCommandLine(args), f.Args...), f.Dir, f.Dir)
+	return f
+}
+
+var commandLine = sync.OnceValues(goTest)
+
+// OwnFlags returns the flags that Go has recorded in this test binary.
+func OwnFlags(coverMode string) Flags {
+	var settings []debug.BuildSetting
+	if info, ok := debug.ReadBuildInfo(); ok {
+		settings = info.Settings
+	}
+	return flagsOf(settings, coverMode)
+}
+
+// Has reports whether a boolean flag is on: "-race", "-cover".
+func (f Flags) Has(name string) bool {
+	return slices.Contains(f.Args, name) || slices.Contains(f.Args, name+"=true")
+}
+
+func flagsOf(settings []debug.BuildSetting, coverMode string) Flags {
+	var f Flags
+	for _, s := range settings {
+		switch {
+		case s.Key == "-compiler" || s.Key == "-cover" || s.Key == "-covermode" || s.Key == "-pgo":
+		case s.Key == "-buildmode" && s.Value == "exe":
+		case strings.HasPrefix(s.Key, "-"):
+			f.Args = append(f.Args, s.Key+"="+s.Value)
+		case s.Key == "CGO_ENABLED" || strings.HasPrefix(s.Key, "CGO_") || strings.HasPrefix(s.Key, "GO"):
+			f.Env = append(f.Env, s.Key+"="+s.Value)
+		}
+	}
+	if coverMode != "" {
+		f.Args = append(f.Args, "-cover", "-covermode="+coverMode)
+	}
+	return f
+}
+
+// resolveFlags gathers all that changes the executable in o.Flags.Args and overlay. GOFLAGS keeps only the
+// rest, because the go command would take its paths to be relative to another directory.
+func (b *build) resolveFlags(ctx context.Context) (err error) {
+	variable := value(append(b.o.env(), b.o.Flags.Env...), "GOFLAGS")
+	if variable == "" { // go env -w may have set it
+		cmd := b.command(ctx, "env", "GOFLAGS")
+		cmd.Env = append(cmd.Env, "GOTOOLCHAIN=local")
+		out, err := cmd.Output()
+		if err != nil {
+			return b.buildError(said(err), err)
+		}
+		variable = string(out)
+	}
+	args, others := goflags.Partition(goflags.Split(variable))
+	b.o.Env = append(b.o.env(), "GOFLAGS="+goflags.Join(append(others, "-buildvcs=false"))) // not empty, or go env -w would count
+
+	from := cmp.Or(b.o.Flags.Dir, b.o.Dir)
+	args = goflags.Rebase(append(args, b.o.Flags.Args...), from, b.o.Dir)
+	if file := goflags.Value(args, "modfile"); file != "" && !fits(file, b.o.Dir) {
+		args = goflags.Without(args, "modfile")
+	}
+	if b.overlay, err = goflags.ReadOverlay(goflags.Value(args, "overlay"), from); err != nil {
+		return b.refuse(err.Error())
+	}
+	if !b.isTestBinary() {
+		maps.DeleteFunc(b.overlay, func(seen, _ string) bool { return strings.HasSuffix(seen, "_test.go") })
+	}
+	b.o.Flags.Args = goflags.Without(args, "overlay") // its name often differs in each run, and is no part of the key
+	return nil
+}
+
+// refuse returns the error for flags that cannot be honoured. No machine could, so it never skips a test.
+func (b *build) refuse(problem string) error {
+	return b.compileError([]string{problem}, errors.New(problem))
+}
+
+// flagFiles returns the files that the flags add to the sources.
+func (b *build) flagFiles() []string {
+	files := append(slices.Sorted(maps.Values(b.overlay)), goflags.Value(b.o.Flags.Args, "pgo"))
+	return slices.DeleteFunc(files, func(name string) bool { return !filepath.IsAbs(name) })
+}
+
+// isOpaque reports whether only the go command can tell that the executable is up to date.
+func (b *build) isOpaque() bool {
+	args := b.o.Flags.Args
+	return goflags.IsOn(args, "a") || goflags.IsOn(args, "toolexec") || goflags.IsOn(args, "buildvcs")
+}
+
+// flagState returns a text that changes with what the flags refer to. An opaque build runs once in each process.
+func (b *build) flagState() string {
+	state := fmt.Sprint(b.overlay)
+	for _, name := range b.flagFiles() {
+		text, _ := os.ReadFile(name) // the go command reports a file that it needs and cannot read
+		state += fmt.Sprintf(" %x", sha256.Sum256(text))
+	}
+	if b.isOpaque() {
+		state += thisProcess()
+	}
+	return state
+}
+
+var thisProcess = sync.OnceValue(rand.Text)
+
+// flagInputs returns the inputs that keep Go's test cache from answering for a run with other flags.
+func (b *build) flagInputs() []string {
+	if len(b.overlay) > 0 || b.isOpaque() {
+		return append(b.flagFiles(), Uncached)
+	}
+	return b.flagFiles()
+}
+
+// matches reports whether a pattern in a flag matches a package, which is not of the standard library.
+func (b *build) matches(pattern string, p *listed) bool {
+	switch pattern {
+	case "":
+		return !p.DepOnly
+	case "work":
+		return p.Module != nil && p.Module.Main
+	}
+	return preempt.Matches(pattern, b.o.Dir, p.path(), p.Dir)
+}
+
+// coversProgram reports whether the build is that of a program with coverage.
+func (b *build) coversProgram() bool {
+	return goflags.IsOn(b.o.Flags.Args, goflags.Coverage...) && !b.isTestBinary() && !b.p.Failpoints
+}
+
+// checkOverlay returns an error if coverage has undone the overlay: the cover tool reads the original files.
+func (b *build) checkOverlay(packages []listed) error {
+	if !b.coversProgram() {
+		return nil
+	}
+	patterns := strings.Split(cmp.Or(goflags.Value(b.o.Flags.Args, "coverpkg"), "work"), ",")
+	for _, p := range packages {
+		for _, name := range slices.Concat(p.GoFiles, p.CgoFiles) {
+			path := filepath.Join(p.Dir, name)
+			if b.overlay[path] != "" && (!p.DepOnly || slices.ContainsFunc(patterns, func(pattern string) bool { return b.matches(pattern, &p) })) {
+				return b.refuse(fmt.Sprintf("-overlay replaces %s, but with -cover the go command compiles the original: run without one of the two flags", path))
+			}
+		}
+	}
+	return nil
+}
+
+// fits reports whether a -modfile is for the module that dir is in: distributed.toml
+// may be in another one than the tests.
+func fits(file, dir string) bool {
+	root := goflags.Root(dir)
+	return root != "" && modulePath(file) == modulePath(filepath.Join(root, "go.mod"))
+}
+
+// modulePath returns the module line of a go.mod.
+func modulePath(file string) string {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return ""
+	}
+	for line := range bytes.Lines(text) {
+		if fields := strings.Fields(string(line)); len(fields) > 1 && fields[0] == "module" {
+			return strings.Trim(fields[1], "\"`")
+		}
+	}
+	return ""
+}
