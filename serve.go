@@ -32,9 +32,10 @@ import (
 // start_timeout. Calls block during a restart, and then run concurrently with fn, so shared state
 // needs a lock.
 //
-// ctx bounds only the wait. fn's context is canceled when its node is stopped, or after the test
-// and its cleanups finish. fn then has half of stop_timeout to return, or half a second at the end
-// of the test, and its error is ignored. An earlier error or a panic counts as an exit of the node:
+// ctx bounds only the wait. When the node is stopped, or after the test and its cleanups finish, fn
+// gets SIGTERM if it has called signal.Notify, and then its context is canceled. It has half of
+// stop_timeout to return, or half a second at the end of the test, and its error is ignored.
+// An earlier error or a panic counts as an exit of the node:
 // it fails the test, unless a fault explains it or [Node.Wait] expects it.
 //
 // A node can serve several functions. They start in order, and the first must bind all ports.

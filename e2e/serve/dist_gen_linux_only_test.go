@@ -30,6 +30,7 @@ func init() {
 			{Name: "TestArgument", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 			{Name: "TestShutdown", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}},
 			{Name: "TestCallsWaitForRestart", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
+			{Name: "TestStopSignals", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
 		},
 	})
 	dist.RegisterFunc(beat)                                          // undefined? run: go generate
@@ -41,6 +42,7 @@ func init() {
 	dist.RegisterFunc(follows)                                       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/serve.get", get)       // undefined? run: go generate
 	dist.RegisterFuncArg(graceful)                                   // undefined? run: go generate
+	dist.RegisterFuncArg(handles)                                    // undefined? run: go generate
 	dist.RegisterFuncArg(hasBeats)                                   // undefined? run: go generate
 	dist.RegisterFunc(isOpen)                                        // undefined? run: go generate
 	dist.RegisterFuncArg(listens)                                    // undefined? run: go generate

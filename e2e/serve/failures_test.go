@@ -112,6 +112,10 @@ func TestSubject(t *testing.T) {
 		dist.Serve(ctx, n, misbehaves, how)
 		n.Restart(ctx)
 		t.Log("running:", n.Running())
+	case "Stop":
+		dist.Serve(ctx, n, listens, how)
+		n.Stop(ctx)
+		t.Fail()
 	case "dial":
 		dist.Call(ctx, n, called, how)
 		if how != "ends with its call" {
@@ -166,6 +170,7 @@ func TestFailures(t *testing.T) {
 		"Serve: never stops":           `misbehaves has not returned within 500ms after its context ended:.*failures_test.go:\d+`,
 		"Restart: fails to restart":    `cannot restart node-1.*DIST-NODE-SERVE.*torn log.*running: false`,
 		"Restart: hangs in a restart":  `cannot restart node-1.*DIST-NODE-NOT-LISTENING.*serve.misbehaves has returned nil.*running: false`,
+		"Stop: by itself":              `node-1: serve.listens was cut off`,
 		"dial: fails to restart":       `node-1 serves nothing on port http: it was restarted.*Serve`,
 		"dial: ends with its call":     `node-1 serves nothing on port http: a server that a call starts`,
 		"search: binds Addr":           `a trial could not run.*bind ListenAddr`,

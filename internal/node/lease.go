@@ -122,9 +122,9 @@ func (l *Lease) running() int {
 }
 
 // end ends the lease on this node: the context first, then the cleanups. It
-// returns what the cleanups panicked with. Services have grace to return.
-func (l *Lease) end(grace time.Duration) (errs []string) {
-	l.shutDown(grace, l.cancel, func() { errs = l.cleanUp() })
+// returns what the cleanups panicked with.
+func (l *Lease) end(e ending) (errs []string) {
+	l.shutDown(e, l.cancel, func() { errs = l.cleanUp() })
 	return errs
 }
 

@@ -103,20 +103,29 @@ func (l *Lease) started() []*service {
 	return l.services
 }
 
-// trace returns the stack of the function; "" if it has returned.
-func (s *service) trace() string {
+func (s *service) hasReturned() bool {
 	select {
 	case <-s.returned:
-		return ""
+		return true
 	default:
-		return stack.Of(s.goroutine)
+		return false
 	}
+}
+
+// trace returns the stack of the function; "" if it has returned.
+func (s *service) trace() string {
+	if s.hasReturned() {
+		return ""
+	}
+	return stack.Of(s.goroutine)
 }
 
 func (s *service) isBusy() bool { return isBusy(s.trace()) }
 
-func isBusy(trace string) bool {
-	return slices.ContainsFunc([]string{"runn", "syscall", "preempted", "GC assist"}, func(busy string) bool { return strings.HasPrefix(stateOf(trace), busy) })
+func isBusy(trace string) bool { return hasState(trace, "runn", "syscall", "preempted", "GC assist") }
+
+func hasState(trace string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(stateOf(trace), prefix) })
 }
 
 // stateOf returns a goroutine's trace from its state on.

@@ -120,7 +120,7 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 		}
 		return nil, nil
 	case nodeproto.MethodReset:
-		report := n.end(discardGrace)
+		report := n.end(ending{grace: discardGrace})
 		n.mu.Lock()
 		base := n.base
 		n.mu.Unlock()
@@ -148,7 +148,7 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 		grace, _ := time.ParseDuration(string(body))
 		n.stopped.Store(true)
 		n.conn.Finish()
-		return wire.Marshal(n.end(cmp.Or(grace, discardGrace)))
+		return wire.Marshal(n.end(ending{grace: cmp.Or(grace, discardGrace), exits: true, keepsData: grace != 0}))
 	}
 	return nil, fmt.Errorf("a node does not know the request %q", method)
 }
@@ -249,7 +249,7 @@ func (c *callContext) Value(key any) any {
 }
 
 // end ends the lease, waiting a little for calls that have been cancelled.
-func (n *nodeSide) end(grace time.Duration) nodeproto.EndReport {
+func (n *nodeSide) end(e ending) nodeproto.EndReport {
 	n.mu.Lock()
 	l, profiler := n.local, n.profile
 	n.profile = nil
@@ -258,7 +258,7 @@ func (n *nodeSide) end(grace time.Duration) nodeproto.EndReport {
 		return nodeproto.EndReport{} // a spare that nobody used
 	}
 	defer profiler.Finish()
-	report := nodeproto.EndReport{Errors: l.end(grace)}
+	report := nodeproto.EndReport{Errors: l.end(e)}
 	for pause := 10 * time.Microsecond; l.running() > 0 && pause < 50*time.Millisecond; pause *= 2 {
 		time.Sleep(realtime.Local(pause))
 	}

@@ -46,7 +46,7 @@ func TestAssignedTwice(t *testing.T) {
 	n := &nodeSide{}
 	n.assign(nodeproto.Identity{Name: "node-1", Test: "TestX"})
 	n.assign(nodeproto.Identity{Name: "node-2", Test: "TestX"})
-	n.end(discardGrace)
+	n.end(ending{grace: discardGrace})
 	files, err := os.ReadDir(dir)
 	if err != nil || len(files) != 1 || !strings.Contains(files[0].Name(), "node-2") {
 		t.Fatalf("profiles: %v, %v", files, err)

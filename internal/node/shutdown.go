@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -12,8 +13,8 @@ import (
 )
 
 // This file ends services. A program is told by a signal, and the kernel knows whether it has a handler. A
-// function may watch its context, or only end when its listener is closed, or never: so the node looks at
-// what its goroutines do.
+// function may handle SIGTERM, watch its context, only end when its listener is closed, or never: so the node
+// looks at what its goroutines do.
 
 // A serviceContext notes whether a function has ever looked out for its end.
 type serviceContext struct {
@@ -34,36 +35,59 @@ func (l *Lease) retire() {
 	l.retired.Store(true)
 }
 
-// shutDown calls cancel, and then cleanUp, which closes the listeners. Services get up to grace to return,
-// if they can: before cleanUp, since a server takes a listener that is closed under it for a failure.
-func (l *Lease) shutDown(grace time.Duration, cancel, cleanUp func()) {
+// An ending says why a lease ends on a node.
+type ending struct {
+	grace     time.Duration // how long services may take to return
+	exits     bool          // the process is not kept, so a service may end it
+	keepsData bool          // the test goes on, and may look at what the services have left
+}
+
+// shutDown signals the services if the process exits, calls cancel, and then cleanUp, which closes the listeners.
+// Services get time to return, if they can: before cleanUp, since a server takes a listener that is closed
+// under it for a failure.
+func (l *Lease) shutDown(e ending, cancel, cleanUp func()) {
 	l.retire()
-	all, deadline, overdue := l.started(), time.Now().Add(realtime.Local(grace)), false
-	after := func(step func(), told func() bool) {
-		if len(all) == 0 || overdue || !told() {
+	all, deadline, overdue := l.started(), time.Now().Add(realtime.Local(e.grace)), false
+	if e.exits {
+		l.terminate(e.grace)
+	}
+	after := func(step func(), told bool) {
+		if len(all) == 0 || overdue || !told {
 			step()
 			return
 		}
-		before := busyGoroutines()
-		step()
-		poll(maxBusy, func() bool { // until what the step has woken has reacted
-			return !slices.ContainsFunc(busyGoroutines(), func(id string) bool { return !slices.Contains(before, id) })
-		})
+		settleAfter(step)
 		poll(realtime.Until(deadline), func() bool { return !slices.ContainsFunc(all, (*service).mayReturn) })
 		if overdue = time.Now().After(deadline); overdue {
-			l.tellOverdue(grace)
+			l.tellOverdue(e.grace)
 		}
 	}
-	after(cancel, l.watched.Load)
-	after(cleanUp, func() bool { return l.watched.Load() || l.hasCleanups() })
+	after(cancel, l.watched.Load())
+	after(cleanUp, l.watched.Load() || l.hasCleanups())
+	for _, s := range all {
+		if e.keepsData && !s.hasReturned() && !(overdue && s.mayReturn()) {
+			fmt.Fprintf(l.log(), "%s was cut off: it has returned neither on SIGTERM nor at the end of its context\n", stack.ShortName(s.function.Name))
+		}
+	}
 }
+
+// settleAfter calls step, and waits until the goroutines that it has woken have reacted.
+func settleAfter(step func()) {
+	before := busyGoroutines()
+	step()
+	poll(maxBusy, func() bool {
+		return !slices.ContainsFunc(busyGoroutines(), func(id string) bool { return !slices.Contains(before, id) })
+	})
+}
+
+// log returns a writer to the test's log.
+func (l *Lease) log() io.Writer { return (&nodeT{ctx: l.ctx, l: l}).Output() }
 
 // tellOverdue puts the services that are still shutting down into the test's log.
 func (l *Lease) tellOverdue(grace time.Duration) {
-	log := (&nodeT{ctx: l.ctx, l: l}).Output()
 	for _, s := range l.started() {
 		if s.mayReturn() {
-			fmt.Fprintf(log, "%s has not returned within %v after its context ended:\n%s", stack.ShortName(s.function.Name), grace, stack.Trim(s.trace()))
+			fmt.Fprintf(l.log(), "%s has not returned within %v after its context ended:\n%s", stack.ShortName(s.function.Name), grace, stack.Trim(s.trace()))
 		}
 	}
 }
@@ -80,11 +104,15 @@ func (s *service) mayReturn() bool {
 func busyGoroutines() (ids []string) {
 	for trace := range strings.SplitSeq(string(stack.All()), "\n\n") {
 		if isBusy(trace) {
-			id, _, _ := strings.Cut(strings.TrimPrefix(trace, "goroutine "), " ")
-			ids = append(ids, id)
+			ids = append(ids, idOf(trace))
 		}
 	}
 	return ids
+}
+
+func idOf(trace string) string {
+	id, _, _ := strings.Cut(strings.TrimPrefix(trace, "goroutine "), " ")
+	return id
 }
 
 // poll returns when done does, or after limit of the machine's time.

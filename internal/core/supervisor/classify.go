@@ -3,6 +3,7 @@ package supervisor
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -105,14 +106,23 @@ func (e *Evidence) ofStoppedBinary() Verdict {
 	switch {
 	case e.Shutdown.Forced:
 		return Overdue
-	case e.Shutdown.Served && e.Shutdown.Unanswered && e.Status.Code == 1:
-		return Requested // log.Fatal(http.Serve(…)), on the listener that dist has closed
+	case e.Shutdown.Served && e.Shutdown.Unanswered && e.endedLikeMain():
+		return Requested
 	case e.Status.Code > 0:
 		return CrashedStopping
 	case e.Status.Signal != "", e.Shutdown.Unanswered:
 		return Crashed
 	}
 	return Requested
+}
+
+// endedLikeMain reports whether the status is one of a SIGTERM handler that exits or raises the signal again,
+// or that of log.Fatal(http.Serve(…)) on the listener that dist has closed.
+func (e *Evidence) endedLikeMain() bool {
+	if e.Status.Signal != "" {
+		return e.Status.Signal == syscall.SIGTERM.String()
+	}
+	return slices.Contains([]int{0, 1, 128 + int(syscall.SIGINT), 128 + int(syscall.SIGTERM)}, e.Status.Code)
 }
 
 // ofStoppedProgram does not judge by the exit status alone: many correct servers exit with 1 or 143.
