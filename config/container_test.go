@@ -124,6 +124,8 @@ func TestWrongContainerKeys(t *testing.T) {
 		image + `context = "."`:                                `program.x.context is given without dockerfile`,
 		image + `dockerfile = "go.mod"`:                        `program.x.dockerfile is given besides`,
 		image + "ports = ['a']\nready = {http='a', https='a'}": `ready.https is given besides http`,
+		image + `ready.cert = "a"`:                             `ready.cert is given without https or grpc`,
+		image + `ready.key = "a"`:                              `ready.key is given without cert`,
 		image + `ready.https = "a"`:                            `names the port "a", which is not declared`,
 		`dockerfile = "no"`:                                    `:2:14: program.x.dockerfile is "no", which cannot be read`,
 		`dockerfile = "."`:                                     `which is not a file`,

@@ -62,11 +62,15 @@ func (l *loader) replace(prefix, key string, fields []field) {
 		}
 		others := group
 		switch key {
-		case "ready.http", "ready.https", "dockerfile":
+		case "ready.https", "dockerfile":
+		case "ready.http":
+			others = append(slices.Clone(group), "ready.cert", "ready.key")
+		case "ready.grpc":
+			others = append(slices.Clone(group), "ready.path")
 		case "package", "command", "image":
 			others = slices.Concat(group, buildKeys)
 		default:
-			others = append(slices.Clone(group), "ready.path") // goes with http
+			others = append(slices.Clone(group), "ready.path", "ready.cert", "ready.key")
 		}
 		for _, f := range fields {
 			s, set := l.config.sources[prefix+f.key]

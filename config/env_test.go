@@ -44,6 +44,8 @@ func another(t *testing.T, f field) string {
 		"ready.tcp":                 "a",
 		"ready.log":                 "other",
 		"ready.exec":                "other",
+		"ready.cert":                "/other",
+		"ready.key":                 "/other",
 		"ready.grpc":                "a",
 		"reset":                     "none",
 		"user":                      "other",
@@ -81,7 +83,7 @@ func another(t *testing.T, f field) string {
 // TestEveryKeyHasAVariable sets the variable of each key to another value than
 // the file's, and expects it in the configuration.
 func TestEveryKeyHasAVariable(t *testing.T) {
-	const file = "[program.x]\npackage = './x'\nports = ['a', 'b']\nready = { http = 'a' }\n[attach.y-z]\nnodes = [{ a = 'h:1', b = 'h:2' }]\nready = { http = 'a' }"
+	const file = "[program.x]\npackage = './x'\nports = ['a', 'b']\nready = { https = 'b', cert = 'c' }\n[attach.y-z]\nnodes = [{ a = 'h:1', b = 'h:2' }]\nready = { https = 'b', cert = 'c' }"
 	base := mustLoad(t, file)
 	type key struct {
 		prefix string

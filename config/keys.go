@@ -104,7 +104,7 @@ func (c *Config) fields() []field {
 func (p *Program) fields() []field {
 	return append([]field{
 		{"package", textValue{&p.Package, "an import path of a main package", checkPackage},
-			"The main package to build with `go build`, with the tests' `-race` and `-cover`; `./…` is relative to the file. A suffix such as `@v1.2.3` selects [an exact version](programs.md#versions). Excludes `command`, `image` and `dockerfile`."},
+			"The main package to build with `go build`, with the tests' [flags](programs.md#build-flags); `./…` is relative to the file. A suffix such as `@v1.2.3` selects [an exact version](programs.md#versions). Excludes `command`, `image` and `dockerfile`."},
 		{"command", listValue{&p.Command, "a command as a list of strings", false, checkCommand},
 			"The executable to run, and the arguments before `args`. A name is looked up in `PATH`; a path is relative to the file, and absolute in the environment. Excludes `package`, `image` and `dockerfile`."},
 		{"image", textValue{&p.Image, "an image", checkImage},
@@ -177,7 +177,11 @@ func (r *Ready) fields(log bool) []field {
 		{"ready.exec", listValue{&r.Exec, "a command as a list of strings", false, checkCommand},
 			"A node is ready when this command exits with status 0; Go templates."},
 		{"ready.grpc", textValue{&r.GRPC, "the name of a port", checkName},
-			"A node is ready when `grpc.health.v1` on this port reports SERVING."},
+			"A node is ready when `grpc.health.v1` on this port reports SERVING, with or without TLS."},
+		{"ready.cert", textValue{&r.Cert, "a file", checkFileName},
+			"A PEM file with the client certificate that `ready.https` or `ready.grpc` presents, relative to this file."},
+		{"ready.key", textValue{&r.Key, "a file", checkFileName},
+			"A PEM file with the key of `ready.cert`, if that file does not include it."},
 		{"ready.timeout", durationValue{&r.Timeout, time.Millisecond, 24 * time.Hour},
 			"How long a node may take to become ready; defaults to the effective start timeout."},
 	}

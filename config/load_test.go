@@ -491,7 +491,7 @@ func TestWrongFile(t *testing.T) {
 			`distributed.toml:2:25: attach.s.nodes has the port a in element 1 and not in element 2; name the same ports for every node`,
 			`distributed.toml:2:27: attach.s.nodes has the port b in element 2 and not in element 1; name the same ports for every node`}},
 		{"ready of an attached cluster", "[attach.s]\nnodes = [{ a = 'h:1' }]\nready = { log = 'x' }\n[attach.t]\nnodes = [{ a = 'h:1' }]\nready = { tcp = 'b' }", nil, []string{
-			`distributed.toml:3:11: unknown key "log" in [attach.s.ready]; known are http, https, path, tcp, exec, grpc, timeout`,
+			`distributed.toml:3:11: unknown key "log" in [attach.s.ready]; known are http, https, path, tcp, exec, grpc, cert, key, timeout`,
 			`distributed.toml:6:17: attach.t.ready.tcp names the port "b", which is not declared; *`}},
 
 		{"syntax", "[cluster]\nmax_nodes 3", nil, []string{`distributed.toml:2:11: expected '=' after key`}},

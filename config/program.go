@@ -71,6 +71,8 @@ type Ready struct {
 	Timeout time.Duration `toml:"timeout"` // 0: the start timeout in force
 
 	HTTPS string `toml:"https" json:",omitempty"` // as HTTP, over TLS
+	Cert  string `toml:"cert" json:",omitempty"`  // PEM file with the client certificate for HTTPS or GRPC; absolute
+	Key   string `toml:"key" json:",omitempty"`   // PEM file with its key; absolute; "": Cert has it
 }
 
 // Stop says how a node is asked to end, and how long it may take.

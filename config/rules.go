@@ -258,6 +258,18 @@ func (l *loader) checkReady(r *Ready, prefix string, section pos, ports []string
 	if r.Path != "" && r.HTTP == "" && r.HTTPS == "" {
 		l.failKey(prefix+"ready.path", section, "is given without http", `add http = "PORT", or remove path`)
 	}
+	if r.Cert != "" { // the files need not exist yet: a test may write them
+		r.Cert = l.absolute(prefix+"ready.cert", r.Cert)
+		if r.HTTPS == "" && r.GRPC == "" {
+			l.failKey(prefix+"ready.cert", section, "is given without https or grpc", `add https = "PORT", or remove cert`)
+		}
+	}
+	if r.Key != "" {
+		r.Key = l.absolute(prefix+"ready.key", r.Key)
+		if r.Cert == "" {
+			l.failKey(prefix+"ready.key", section, "is given without cert", `add cert = "FILE", or remove key`)
+		}
+	}
 	if (r.HTTP != "" || r.HTTPS != "") && r.Path == "" {
 		r.Path = "/"
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/distkit/dist/internal/crashlog"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/call"
@@ -35,6 +36,9 @@ func (h *Held) release() {
 		}
 		for _, note := range call.Idle(ctx, h.Nodes, said) {
 			t.Logf("dist: %s", note)
+		}
+		if call.RejectedCertificate(h.Nodes, said) {
+			t.Logf("dist: %s", crashlog.CertificateRemedy)
 		}
 	}
 	for _, m := range theSession.Release(ctx, h.tenant, failed, t.Failed) {

@@ -52,4 +52,5 @@ func init() {
 	dist.RegisterFunc(provoke)                                       // undefined? run: go generate
 	dist.RegisterFunc(receives)                                      // undefined? run: go generate
 	dist.RegisterFunc(serve)                                         // undefined? run: go generate
+	dist.RegisterFunc(serveTLS)                                      // undefined? run: go generate
 }

@@ -9,6 +9,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"regexp"
@@ -116,6 +117,12 @@ func TestSubject(t *testing.T) {
 		dist.Serve(ctx, n, listens, how)
 		n.Stop(ctx)
 		t.Fail()
+	case "TLS":
+		n.Serve(ctx, serveTLS)
+		trusted := httptest.NewTLSServer(nil)
+		defer trusted.Close()
+		_, err := trusted.Client().Get("https://" + n.Addr("http"))
+		t.Error(err)
 	case "dial":
 		dist.Call(ctx, n, called, how)
 		if how != "ends with its call" {
@@ -136,6 +143,15 @@ func TestSubject(t *testing.T) {
 		go n.Try().Do(ctx, serve)
 		os.Stdin.Read(make([]byte, 1))
 	}
+}
+
+// serveTLS has a certificate for 127.0.0.1.
+func serveTLS(ctx context.Context) error {
+	ln, err := dist.Self(ctx).Listen("http")
+	if err == nil {
+		(&httptest.Server{Listener: ln, Config: new(http.Server)}).StartTLS()
+	}
+	return err
 }
 
 func called(ctx context.Context, how string) (struct{}, error) {
@@ -171,6 +187,7 @@ func TestFailures(t *testing.T) {
 		"Restart: fails to restart":    `cannot restart node-1.*DIST-NODE-SERVE.*torn log.*running: false`,
 		"Restart: hangs in a restart":  `cannot restart node-1.*DIST-NODE-NOT-LISTENING.*serve.misbehaves has returned nil.*running: false`,
 		"Stop: by itself":              `node-1: serve.listens was cut off`,
+		"TLS: ":                        `x509: .*set addresses = "ports"`,
 		"dial: fails to restart":       `node-1 serves nothing on port http: it was restarted.*Serve`,
 		"dial: ends with its call":     `node-1 serves nothing on port http: a server that a call starts`,
 		"search: binds Addr":           `a trial could not run.*bind ListenAddr`,

@@ -2,29 +2,43 @@ package readiness
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/program"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/runtime/engine/process"
+	"github.com/distkit/dist/runtime/program"
 )
 
 // ask asks the server at an address once, as for a node of an attached cluster.
-func ask(t *testing.T, addr string) error {
+func ask(t *testing.T, addr string) error { return askWith(t, addr, config.Ready{GRPC: "rpc"}) }
+
+func askWith(t *testing.T, addr string, ready config.Ready) error {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	v := config.View{Nodes: []config.NodeView{{Name: "node-1", Addr: map[string]string{"rpc": addr}}}}
-	return program.Attached(ctx, process.New(), &config.Attach{Name: "kv", Ready: config.Ready{GRPC: "rpc"}}, v)
+	e := process.New()
+	if err := program.BuildProbe(t.Context(), &ready, e.Root); err != nil {
+		return err
+	}
+	return program.Attached(ctx, e, &config.Attach{Name: "kv", Ready: ready}, v)
 }
 
 func listen(t *testing.T) net.Listener {
@@ -127,4 +141,29 @@ func TestOthers(t *testing.T) {
 	}
 	rude.Close()
 	want(t, ask(t, rude.Addr().String()), "connection refused")
+}
+
+func TestTLS(t *testing.T) {
+	source := httptest.NewTLSServer(nil)
+	source.Close()
+	cert, h := source.TLS.Certificates[0], health.NewServer()
+	secure := func(auth tls.ClientAuthType) string {
+		creds := credentials.NewTLS(&tls.Config{Certificates: []tls.Certificate{cert}, ClientAuth: auth})
+		return serve(t, func(s *grpc.Server) { healthpb.RegisterHealthServer(s, h) }, grpc.Creds(creds))
+	}
+	open, mutual := secure(tls.NoClientCert), secure(tls.RequireAnyClientCert)
+	want(t, ask(t, open), "")
+	want(t, ask(t, mutual), "TLS failed")
+
+	ready := config.Ready{GRPC: "rpc", Cert: filepath.Join(t.TempDir(), "cert"), Key: filepath.Join(t.TempDir(), "key")}
+	want(t, askWith(t, mutual, ready), "read ready.cert")
+	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
+	want(t, err, "")
+	want(t, os.WriteFile(ready.Cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]}), 0o600), "")
+	want(t, os.WriteFile(ready.Key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), 0o600), "")
+	want(t, askWith(t, mutual, ready), "")
+
+	h.Shutdown()
+	want(t, ask(t, open), "NOT_SERVING")
+	want(t, askWith(t, mutual, ready), "NOT_SERVING")
 }

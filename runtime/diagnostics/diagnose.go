@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/crashlog"
 )
 
 // Diagnose says what f means. It reads nothing but f: call Gather before, if
@@ -81,6 +82,9 @@ func Diagnose(f Failure) *Diagnosis {
 	// A lucky retry would hide a crash. But a port or a limit may have been freed before it was measured.
 	if suspected, _ := machineCause(&f, r.code, log); d.blame == blame.Crash && !suspected {
 		d.Retry, d.RetryAfter = false, 0
+	}
+	if slices.ContainsFunc(f.Log, crashlog.RejectsAddress) || f.Err != nil && crashlog.RejectsAddress(f.Err.Error()) {
+		d.Remedies = append(d.Remedies, crashlog.CertificateRemedy)
 	}
 	typed := commandWords(known)
 	for _, rem := range r.remedies {

@@ -317,7 +317,7 @@ func TestFirstRemedy(t *testing.T) {
 		{unready("127.1.1.1:80"), "check its response and its log for what the program needs"},
 		{answers("HTTP 404 Not Found"), "correct `path` in `ready`"},
 		{answers("HTTP 404 from a server that does not speak gRPC"), "check its response"},
-		{answers("127.1.1.1:80: TLS failed: first record does not look like a TLS handshake"), "if the port does not use TLS"},
+		{answers("127.1.1.1:80: TLS failed: first record does not look like a TLS handshake"), "if the port requires a client certificate"},
 		{unready(), "if the program is just slow"},
 		{size("the limit of 12 open files (ulimit -n)"), "raise the limit of open files: ulimit -n"},
 		{size("the limit of 12 processes (ulimit -u)"), "raise the limit of processes: ulimit -u"},
@@ -488,5 +488,20 @@ func TestCodeInRemedyIsIndented(t *testing.T) {
 	d := &Diagnosis{Remedies: []string{"write:\nfunc f() {}", "or not"}}
 	if want := "remedy:   write:\n                  func f() {}\n              or not"; !strings.Contains(d.Error(), want) {
 		t.Errorf("got\n%s\nwant\n%s", d.Error(), want)
+	}
+}
+
+func TestCertificateForAnotherAddress(t *testing.T) {
+	for line, want := range map[string]bool{
+		"x509: certificate is valid for 127.0.0.1, ::1, not 127.44.0.2":                             true,
+		"x509: cannot validate certificate for 127.44.0.2 because it doesn't contain any IP SANs":   true,
+		"certificate verify failed: IP address mismatch, certificate is not valid for '127.44.0.2'": true,
+		"x509: certificate is valid for a.example, not b.example":                                   false,
+		"x509: certificate signed by unknown authority":                                             false,
+	} {
+		d := Diagnose(Failure{Code: ProgramNotReady, Log: []string{line}})
+		if got := strings.Contains(d.Remedies[0], `addresses = "ports"`); got != want {
+			t.Errorf("%s: the remedies are %q", line, d.Remedies)
+		}
 	}
 }

@@ -1065,7 +1065,7 @@ var table = sync.OnceValue(func() []*row {
 				"make the program listen on {address}, which dist probes: {{.Listen \"PORT\"}} in its `args` is the address to bind{if-elsewhere}",
 				"if the program always listens on the same port, say which: ports = { NAME = NUMBER } in [program.{name}]{if-elsewhere}{if-container}",
 				"correct `path` in `ready` of distributed.toml: the program answers, but has no such page{if-wrong-path}",
-				"if the port does not use TLS, probe it with `http` instead of `https`; if it requires a client certificate, use `tcp`, `log` or `exec`{if-tls}",
+				"if the port requires a client certificate, add `cert` and `key` to `ready`; if it serves HTTP without TLS, probe it with `http`{if-tls}",
 				"check its response and its log for what the program needs; if `ready` probes the wrong thing, change it: ready = { http = \"PORT\", path = \"/…\" }{if-answers}",
 				"check the log for what the program is waiting on, or whether it reports readiness in different words{if-spoke}",
 				"if the program is just slow, allow more time: timeout={longer} in the test's directive, or dist.Timeout{if-hurried}",
@@ -1077,9 +1077,9 @@ var table = sync.OnceValue(func() []*row {
 		}, {
 			code:     ProgramProbe,
 			title:    "the HTTPS probe cannot be built",
-			problem:  "`ready.https` needs a helper program, which cannot be built",
+			problem:  "a readiness check over TLS needs a helper program, which cannot be built",
 			causes:   []string{"{err}", "see the output of the go command in the evidence"},
-			explain:  "To keep crypto/tls out of test binaries, dist checks `ready.https` with a small program that the go command builds once. The build needs no network and no modules.",
+			explain:  "To keep crypto/tls out of test binaries, dist speaks TLS for `ready.https` and `ready.grpc` with a small program that the go command builds once. The build needs no network and no modules.",
 			evidence: "the output of the go command",
 			remedies: always("put the go command into PATH{if-not-go}", "use a different readiness probe: tcp, log or exec"),
 		}, {

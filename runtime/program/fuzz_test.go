@@ -80,7 +80,7 @@ func FuzzGRPC(f *testing.F) {
 			there.Write(b)
 			there.Close()
 		}()
-		a, err := readAnswer(here)
+		a, err := readAnswer(here, here)
 		here.Close()
 		if err != nil {
 			if !printable(err) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/url"
 	"strconv"
 
@@ -44,19 +43,37 @@ const (
 	grpcUnimplemented = "12"
 )
 
-// askGRPC calls grpc.health.v1.Health/Check for the server as a whole, without TLS. It
-// returns nil for SERVING. It does not use the gRPC library, which would be linked into every
-// test binary.
+// askGRPC calls grpc.health.v1.Health/Check for the server as a whole. It returns nil for SERVING.
+// It does not use the gRPC library, which would be linked into every test binary.
+//
+// It tries TLS if the server accepts the connection but gives no answer in plain text.
 func (c *check) askGRPC(ctx context.Context, addr, port string) error {
-	conn, err := c.dial(ctx, addr)
-	if err != nil {
-		return err
+	var plainErr error
+	if c.ready.Cert == "" {
+		conn, err := c.dial(ctx, addr)
+		if err != nil {
+			return err
+		}
+		conn.Write(healthRequest("http", addr)) // if it fails, so does the read
+		a, err := readAnswer(conn, conn)
+		conn.Close()
+		if plainErr = judgeHealth(a, err, addr, port); err == nil || ctx.Err() != nil {
+			return plainErr
+		}
 	}
-	defer conn.Close()
-	if _, err := conn.Write(healthRequest(addr)); err != nil {
-		return fmt.Errorf("%s: %w", addr, plain(err))
+	err := c.overTLS(ctx, addr, "h2", healthRequest("https", addr), func(response io.Reader) error {
+		plainErr = nil
+		a, err := readAnswer(response, io.Discard) // servers answer without waiting for acknowledgements
+		return judgeHealth(a, err, addr, port)
+	})
+	if plainErr != nil {
+		return fmt.Errorf("%w; then %v", plainErr, err) // a helper that cannot be built is no reason to give up
 	}
-	a, err := readAnswer(conn)
+	return err
+}
+
+// judgeHealth returns nil if the results of readAnswer say SERVING.
+func judgeHealth(a *answer, err error, addr, port string) error {
 	switch {
 	case errors.Is(err, errHTTP1):
 		return hopeless{fmt.Errorf("%s speaks HTTP/1, not gRPC; if it is an HTTP server, say ready = { http = %q }", addr, port)}
@@ -100,11 +117,11 @@ func statusText(code string) string {
 
 // healthRequest returns everything that the client sends before the answer. It asks for the
 // service "", which is the server as a whole.
-func healthRequest(authority string) []byte {
+func healthRequest(scheme, authority string) []byte {
 	var block bytes.Buffer
 	enc := hpack.NewEncoder(&block)
 	for _, f := range []hpack.HeaderField{
-		{Name: ":method", Value: "POST"}, {Name: ":scheme", Value: "http"}, {Name: ":path", Value: "/grpc.health.v1.Health/Check"},
+		{Name: ":method", Value: "POST"}, {Name: ":scheme", Value: scheme}, {Name: ":path", Value: "/grpc.health.v1.Health/Check"},
 		{Name: ":authority", Value: authority}, {Name: "content-type", Value: "application/grpc"}, {Name: "te", Value: "trailers"},
 		{Name: "user-agent", Value: "dist"},
 	} {
@@ -132,7 +149,7 @@ type answer struct {
 var errHTTP1 = errors.New("HTTP/1")
 
 // readAnswer reads frames until the stream of the call has ended.
-func readAnswer(conn net.Conn) (*answer, error) {
+func readAnswer(conn io.Reader, acks io.Writer) (*answer, error) {
 	a := &answer{header: make(map[string]string)}
 	dec := hpack.NewDecoder(4096, func(f hpack.HeaderField) { a.header[f.Name] = f.Value })
 	dec.SetMaxStringLength(maxAnswer)
@@ -169,7 +186,7 @@ func readAnswer(conn net.Conn) (*answer, error) {
 				if kind == frameSettings {
 					reply = nil
 				}
-				if _, err := conn.Write(appendFrame(nil, kind, flagAck, 0, reply)); err != nil {
+				if _, err := acks.Write(appendFrame(nil, kind, flagAck, 0, reply)); err != nil {
 					return nil, plain(err)
 				}
 			}

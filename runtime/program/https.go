@@ -2,11 +2,14 @@ package program
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	_ "embed"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -27,10 +30,13 @@ var probeSource []byte
 // count against the time to become ready. [Build] does this for a program. root is as in
 // [Options]. The error is an *engine.Error, unless ctx ended.
 func BuildProbe(ctx context.Context, r *config.Ready, root func() (string, error)) error {
-	if r.HTTPS == "" {
+	if r.HTTPS == "" && r.GRPC == "" {
 		return nil
 	}
 	_, err := httpsProbe(ctx, root)
+	if r.HTTPS == "" && r.Cert == "" { // the server may not use TLS
+		return ctx.Err()
+	}
 	return err
 }
 
@@ -90,9 +96,15 @@ func (b *build) compileProbe(ctx context.Context) (path string, err error) {
 	return path, nil
 }
 
-// askHTTPS is askHTTP over TLS, without verifying the certificate. The connection is relayed
-// through pipes, because one into a pod is not a socket that the probe could inherit.
+// askHTTPS is askHTTP over TLS.
 func (c *check) askHTTPS(ctx context.Context, addr, path string) error {
+	return c.overTLS(ctx, addr, "", []byte(httpRequest(addr, path)), func(response io.Reader) error { return readHTTP(response, addr) })
+}
+
+// overTLS sends a request without verifying the server's certificate, and returns the error of read.
+// protocol is offered by ALPN unless it is empty. The connection is relayed through pipes, because one
+// into a pod is not a socket that the probe could inherit.
+func (c *check) overTLS(ctx context.Context, addr, protocol string, request []byte, read func(response io.Reader) error) error {
 	conn, err := c.dial(ctx, addr)
 	if err != nil {
 		return err
@@ -106,7 +118,7 @@ func (c *check) askHTTPS(ctx context.Context, addr, path string) error {
 	var cmd *exec.Cmd
 	var response *bufio.Reader
 	for {
-		cmd = exec.CommandContext(ctx, probe, host, httpRequest(addr, path))
+		cmd = exec.CommandContext(ctx, probe, host, protocol, c.ready.Cert, cmp.Or(c.ready.Key, c.ready.Cert), hex.EncodeToString(request))
 		cmd.Stdin, cmd.Stdout = conn, conn
 		pipe, err := cmd.StderrPipe()
 		if err == nil {
@@ -128,7 +140,7 @@ func (c *check) askHTTPS(ctx context.Context, addr, path string) error {
 	failure, err := response.ReadString('\n')
 	switch {
 	case failure == "\n":
-		return readHTTP(response, addr)
+		return read(response)
 	case err != nil || ctx.Err() != nil:
 		return fmt.Errorf("%s: %w", addr, errNoAnswer)
 	}

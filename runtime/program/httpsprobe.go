@@ -3,7 +3,8 @@
 // This program speaks TLS for a readiness check, so that test binaries need not link crypto/tls.
 // See https.go, which embeds it. It may import only the standard library.
 //
-// Its arguments are the server's name and the request. Standard input and output are the
+// Its arguments are the server's name, the protocol for ALPN, the files of the client's certificate
+// and key, and the request in hexadecimal. Standard input and output are the
 // connection to the server. On standard error it writes one line, which is empty or says why TLS
 // failed, and then the response.
 package main
@@ -11,10 +12,12 @@ package main
 import (
 	"bufio"
 	"crypto/tls"
+	"encoding/hex"
 	"fmt"
 	"io"
 	"net"
 	"os"
+	"strings"
 )
 
 // stdio has the only methods of a net.Conn that a client calls before Close.
@@ -24,17 +27,31 @@ func (stdio) Read(b []byte) (int, error)  { return os.Stdin.Read(b) }
 func (stdio) Write(b []byte) (int, error) { return os.Stdout.Write(b) }
 
 func main() {
-	// Test servers have self-signed certificates, and the request has no secret.
-	conn := tls.Client(stdio{}, &tls.Config{ServerName: os.Args[1], InsecureSkipVerify: true})
-	response := bufio.NewReader(conn)
-	_, err := io.WriteString(conn, os.Args[2])
-	if err == nil {
-		_, err = response.Peek(1) // TLS 1.3 refuses a client only after the handshake
-	}
+	response, err := send(os.Args[1], os.Args[2], os.Args[3], os.Args[4], os.Args[5])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return
 	}
 	fmt.Fprintln(os.Stderr)
 	io.Copy(os.Stderr, response)
+}
+
+func send(server, protocol, certFile, keyFile, request string) (io.Reader, error) {
+	// Test servers have self-signed certificates, and the request has no secret.
+	config := &tls.Config{ServerName: server, InsecureSkipVerify: true, NextProtos: strings.Fields(protocol)}
+	if certFile != "" {
+		cert, err := tls.LoadX509KeyPair(certFile, keyFile)
+		if err != nil {
+			return nil, fmt.Errorf("read ready.cert and ready.key: %w", err)
+		}
+		// Certificates would withhold one of an issuer that the server does not list, and hide that cause.
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &cert, nil }
+	}
+	conn := tls.Client(stdio{}, config)
+	if _, err := io.Copy(conn, hex.NewDecoder(strings.NewReader(request))); err != nil {
+		return nil, err
+	}
+	response := bufio.NewReader(conn)
+	_, err := response.Peek(1) // TLS 1.3 refuses a client only after the handshake
+	return response, err
 }

@@ -37,7 +37,7 @@ var protocols = map[int]string{
 	12: "6f2cb3fa4d33938c", // the signature of a diagnosis
 	13: "edd339d70f645d34", // preemptions
 	14: "049c74b7f11d407f", // at rare sites
-	15: "25f95e5e592fa95c", // crash points, the patch of pods, the directory of flags
+	15: "dc46e6eb2002bb18", // crash points, the patch of pods, the directory of flags, client certificates
 }
 
 func TestProtocol(t *testing.T) {

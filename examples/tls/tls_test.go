@@ -1,0 +1,87 @@
+package tls
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/distkit/dist"
+)
+
+//dist:nodes=3 program=etcd
+func TestPartition(t *testing.T) {
+	file, roots := certificate(t)
+	c := dist.Require(t, dist.Args(
+		"--cert-file="+file, "--key-file="+file,
+		"--peer-cert-file="+file, "--peer-key-file="+file, "--peer-trusted-ca-file="+file+".crt",
+	))
+	client := &http.Client{Timeout: time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
+	defer client.CloseIdleConnections()
+	post := func(addr, path string) error {
+		r, err := client.Post("https://"+addr+path, "application/json", strings.NewReader(`{"key": "aw=="}`))
+		if err != nil {
+			return err
+		}
+		defer r.Body.Close()
+		if r.StatusCode != http.StatusOK {
+			return errors.New(r.Status)
+		}
+		return nil
+	}
+	put := func(n *dist.Node) error { return post(n.Addr("client"), "/v3/kv/put") }
+	writes := func(n *dist.Node) {
+		dist.Eventually(t, time.Minute, func(t testing.TB) { require.NoError(t, put(n)) })
+	}
+
+	n := c.Node(0)
+	writes(n)
+	dist.Eventually(t, time.Minute, func(t testing.TB) { // a reset may overtake the alert
+		require.ErrorContains(t, post(n.Addr("peer"), "/version"), "certificate required")
+	})
+	c.Isolate(n)
+	require.Error(t, put(n), "a minority has acknowledged a write")
+	writes(c.Node(1))
+	c.Heal()
+	writes(n)
+}
+
+// certificate writes a self-signed certificate for 127.0.0.1 and its key to file, and the certificate alone to file.crt.
+func certificate(t *testing.T) (file string, roots *x509.CertPool) {
+	public, private, err := ed25519.GenerateKey(nil)
+	require.NoError(t, err)
+	self := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "etcd"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().Add(24 * time.Hour),
+	}
+	der, err := x509.CreateCertificate(rand.Reader, self, self, public, private)
+	require.NoError(t, err)
+	key, err := x509.MarshalPKCS8PrivateKey(private)
+	require.NoError(t, err)
+
+	file, roots = filepath.Join(t.TempDir(), "etcd"), x509.NewCertPool()
+	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+	roots.AppendCertsFromPEM(cert)
+	require.NoError(t, os.WriteFile(file+".crt", cert, 0o600))
+	require.NoError(t, os.WriteFile(file, append(cert, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...), 0o600))
+	return file, roots
+}
+
+func TestManual(t *testing.T) {
+	page, err := os.ReadFile("../../docs/reference/tls.md")
+	require.NoError(t, err)
+	config, err := os.ReadFile("distributed.toml")
+	require.NoError(t, err)
+	require.Contains(t, string(page), string(config))
+}

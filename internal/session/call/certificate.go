@@ -1,0 +1,19 @@
+package call
+
+import (
+	"slices"
+
+	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/runtime/manager"
+)
+
+// RejectedCertificate reports whether a test or the end of a node's log complains of a certificate for
+// another address.
+func RejectedCertificate(nodes []*manager.Node, said []events.Event) bool {
+	return slices.ContainsFunc(said, func(e events.Event) bool { return crashlog.RejectsAddress(e.Text) }) ||
+		slices.ContainsFunc(nodes, func(n *manager.Node) bool {
+			return slices.ContainsFunc(engine.Tail(n.Log(), 200), crashlog.RejectsAddress)
+		})
+}
