@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/distkit/dist/internal/text/platform"
 )
 
 // The codes. The word after DIST says which part of the world is concerned:
@@ -1126,7 +1128,7 @@ var table = sync.OnceValue(func() []*row {
 			causes:   []string{"{err}", "{name} does not work on {platform}", "{platform} lacks a required feature"},
 			explain:  "To start the nodes, or to inject the fault that the test asks for, dist needs a feature that this operating system does not have.",
 			evidence: "operating system and processor, and what is missing",
-			remedies: always("run the tests on Linux, where everything works, for example in a container or a virtual machine", "exclude the test on this system with a build constraint: //go:build linux"),
+			remedies: always(platform.Remedy, "exclude the test on this system with a build constraint: //go:build linux"),
 		}, {
 			code:     EngineUnavailable,
 			title:    "Docker, Podman or Kubernetes is not reachable",

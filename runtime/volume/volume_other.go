@@ -7,9 +7,11 @@ import (
 	"os/exec"
 	"runtime"
 	"syscall"
+
+	"github.com/distkit/dist/internal/text/platform"
 )
 
-var errNone error = &Unsupported{Op: "mount a file system", Err: errors.New("not on " + runtime.GOOS), Remedy: "run the tests on Linux"}
+var errNone error = &Unsupported{Op: "mount a file system", Err: errors.New("not on " + runtime.GOOS), Remedy: platform.Remedy}
 
 // Link has this binary be able to serve disks, which it cannot here.
 func Link(func(requests int)) {}

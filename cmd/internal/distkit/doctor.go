@@ -15,6 +15,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/text/platform"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -121,6 +122,11 @@ func examine(ctx context.Context, fix bool) *examination {
 	}
 	cfg, cfgErr := config.Load("")
 	add("go", func(c *check) *check { return checkGo(ctx, c) })
+	if runtime.GOOS != "linux" {
+		add("system", func(c *check) *check {
+			return c.warn("%s has no network, disk or clock faults; %s", runtime.GOOS, platform.Remedy)
+		})
+	}
 	add("configuration", func(c *check) *check { return checkConfig(c, cfg, cfgErr) })
 	if cfg == nil {
 		cfg = config.Default()

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/distkit/dist/internal/text/platform"
 )
 
 // hooked are the functions that tell the time, in the order of the stub's entry points.
@@ -31,7 +33,7 @@ type Write struct {
 // Supported returns an error unless there is a stub for this system.
 func Supported() error {
 	if native == nil {
-		return fmt.Errorf("clocks need Linux on amd64 or arm64, and this is %s/%s", runtime.GOOS, runtime.GOARCH)
+		return fmt.Errorf("clocks need Linux on amd64 or arm64, and this is %s/%s; %s", runtime.GOOS, runtime.GOARCH, platform.Remedy)
 	}
 	return nil
 }

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 
+	"github.com/distkit/dist/internal/text/platform"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/wire"
 )
 
-var errUnsupported = errors.New("nodes of the test binary need Unix sockets and process groups, which this engine does not have on Windows; run the tests under WSL, or on Linux or macOS")
+var errUnsupported = errors.New("nodes of the test binary need Unix sockets and process groups, which this engine does not have on Windows; use WSL, or " + platform.Remedy)
 
 // Start implements engine.Engine.
 func (e *Engine) Start(context.Context, engine.Spec) (engine.Node, error) {

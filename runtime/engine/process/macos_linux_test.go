@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/text/platform"
 )
 
 var macOS = flag.Bool("macos", false, "run TestMacOSFeatures, which compiles the whole library again")
@@ -137,13 +139,13 @@ func TestMacOSFeatures(t *testing.T) {
 		{name: "Nodes", passes: true},
 		{name: "Serve", passes: true},
 		{name: "ProgramAndDamage", passes: true},
-		{name: "Explore", passes: true, says: "Linux"},
-		{name: "ExploreOnlyPartitions", says: "Linux"},
-		{name: "Partition", says: "Linux"},
-		{name: "PowerOff", says: "run the tests on Linux"},
-		{name: "DiskFull", says: "run the tests on Linux"},
-		{name: "Crashes", says: "run the tests on Linux"},
-		{name: "Clock", says: "clocks need Linux"},
+		{name: "Explore", passes: true, says: platform.Page},
+		{name: "ExploreOnlyPartitions", says: platform.Page},
+		{name: "Partition", says: platform.Page},
+		{name: "PowerOff", says: platform.Page},
+		{name: "DiskFull", says: platform.Page},
+		{name: "Crashes", says: platform.Page},
+		{name: "Clock", says: platform.Page},
 		{name: "Container", says: "run these tests on Linux"},
 		{name: "Nodes", env: "DIST_CLUSTER_ENGINE=kubernetes", says: "run these tests on Linux"},
 	} {

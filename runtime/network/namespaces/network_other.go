@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"runtime"
 
+	"github.com/distkit/dist/internal/text/platform"
 	"github.com/distkit/dist/runtime/network"
 )
 
@@ -19,7 +20,7 @@ type Network struct{ network.Faults }
 // A Host is what a node has for a network.
 type Host struct{}
 
-var errNone = errors.New("those need Linux, not " + runtime.GOOS)
+var errNone = errors.New("those need Linux, not " + runtime.GOOS + "; " + platform.Remedy)
 
 // Between makes a network for each node. It cannot here.
 func Between(nodes int, ports []string, addr func(node int, port string) string, hostPorts ...int) (*Network, error) {
