@@ -13,7 +13,22 @@
 // Each node is another process running the test binary, so it can run package-level functions.
 // [Cluster.Serve] starts a server, and starts it again after every restart. [Cluster.Do] runs a
 // function to completion, and [Call] also returns its result. On the node, [Self] tells the
-// function which node it is on, where to listen and where to keep data.
+// function which node it is on, where to listen and where to keep data. Nodes can also run any
+// server binary or container image: see [Program].
+//
+// # Packages
+//
+// Tests import this package and four others:
+//
+//   - [github.com/distkit/dist/explore] searches for faults that break a system. Start with Exchanges
+//     for a service, Run for a replicated system, and Crashes for a storage engine.
+//   - [github.com/distkit/dist/workload] runs clients and checks linearizability, durability,
+//     transaction isolation, message delivery or locks.
+//   - [github.com/distkit/dist/history] checks a history against a model of your own.
+//   - [github.com/distkit/dist/nemesis] injects faults on a seeded schedule.
+//
+// The module's remaining packages implement these and the commands; you can ignore them. Paths such
+// as docs/tutorial.md name pages of the manual, which is in the module's repository.
 //
 // # Getting started
 //
@@ -22,15 +37,6 @@
 // tool distgen" in one of the package's files, then run go generate and go test. Run go generate
 // again after changing a directive or a node function. docs/tutorial.md walks through this. The vet
 // tool [github.com/distkit/dist/cmd/distvet] finds common mistakes.
-//
-// Nodes can also run any server binary or container image: see [Program]. Other packages build on
-// this one:
-//
-//   - [github.com/distkit/dist/workload] runs clients and checks linearizability, durability,
-//     transaction isolation or message delivery.
-//   - [github.com/distkit/dist/history] checks a history against a model of your own.
-//   - [github.com/distkit/dist/nemesis] injects faults on a seeded schedule.
-//   - [github.com/distkit/dist/explore] searches for faults that break a system, and shrinks them.
 //
 // # Errors
 //
