@@ -96,7 +96,9 @@ func Draw(seed uint64, space Space) []Step {
 		d.shapes = slices.Concat(ordinaryShapes, intricateShapes)
 	}
 	if intricate && d.Actions != nil && len(d.Nodes) > 1 && d.cutOff() != "" && d.chance(0.6) {
-		d.episode((*drawer).obstruct)
+		for _, i := range d.Perm(len(d.Actions))[:min(len(d.Actions), maxObstructed)] {
+			d.episode(func(d *drawer) { d.obstruct(d.Actions[i]) })
+		}
 		return d.steps
 	}
 	if !intricate && d.harmless != nil && d.chance(freeShare) {

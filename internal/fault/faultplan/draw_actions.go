@@ -34,14 +34,18 @@ func (d *drawer) action() Step {
 // maintain is an action by itself.
 func (d *drawer) maintain() { d.add(d.action()) }
 
+// maxObstructed is how many different actions a trial obstructs, one after the other.
+const maxObstructed = 3
+
 // obstruct repeats an action while a node is away, as an operator would who sees it fail. The role may then move, before
 // the node is back.
-func (d *drawer) obstruct() {
+func (d *drawer) obstruct(action string) {
 	away := Step{Kind: d.kind(fault.Cut, fault.Pause, fault.Sever, fault.Kill), Nodes: d.other(), For: d.ms(800, 2500)}
 	d.add(away)
-	s := d.action()
-	s.On.Answers, s.Nodes, s.Rounds, s.For = 4, oneOf(d, away.Nodes, away.Nodes, d.holder()), 2+d.IntN(3), d.ms(10, 50)
-	d.add(s)
+	d.add(Step{
+		On: Event{Answers: 4}, Kind: fault.Action, Action: action, Nodes: oneOf(d, away.Nodes, away.Nodes, d.holder()),
+		Rounds: 2 + d.IntN(3), For: d.ms(10, 50),
+	})
 	if d.chance(0.7) {
 		d.add(Step{After: away.For - d.ms(100, 600), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(4)})
 	}
