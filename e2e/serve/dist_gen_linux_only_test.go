@@ -31,11 +31,13 @@ func init() {
 			{Name: "TestShutdown", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}},
 			{Name: "TestCallsWaitForRestart", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 			{Name: "TestStopSignals", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
+			{Name: "TestOlderHandler", Requirement: requirement.Requirement{Nodes: 1}},
 		},
 	})
 	dist.RegisterFunc(beat)                                          // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/serve.called", called) // undefined? run: go generate
 	dist.RegisterFuncArg(configured)                                 // undefined? run: go generate
+	dist.RegisterFunc(exitOnSignal)                                  // undefined? run: go generate
 	dist.RegisterFunc(fails)                                         // undefined? run: go generate
 	dist.RegisterFunc(fatal)                                         // undefined? run: go generate
 	dist.RegisterFunc(flushes)                                       // undefined? run: go generate

@@ -53,6 +53,19 @@ func handles(ctx context.Context, how string) error {
 			<-signals
 			os.Exit(3)
 		}()
+	case "closes its server":
+		srv := &http.Server{Addr: "127.0.0.1:0"}
+		go func() {
+			<-signals
+			srv.Close()
+		}()
+		srv.ListenAndServe()
+	case "leaves it to a new goroutine":
+		go func() {
+			<-signals
+			go flush(ctx)
+		}()
+		return nil
 	case "raises it again":
 		<-signals
 		flush(ctx)
@@ -67,7 +80,10 @@ func handles(ctx context.Context, how string) error {
 
 func TestStopSignals(t *testing.T) {
 	t.Parallel()
-	for _, how := range []string{"returns", "only reloads", "exits in the background", "gives up at a second signal", "raises it again"} {
+	for _, how := range []string{
+		"returns", "only reloads", "exits in the background", "gives up at a second signal", "raises it again",
+		"closes its server", "leaves it to a new goroutine",
+	} {
 		t.Run(how, func(t *testing.T) {
 			n, ctx := dist.Require(t, dist.Nodes(1), dist.Reuse()).Node(0), t.Context()
 			dist.Serve(ctx, n, handles, how)
@@ -76,5 +92,28 @@ func TestStopSignals(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// exitOnSignal stands for a TestMain that cleans up after Ctrl-C.
+func exitOnSignal(context.Context) error {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGTERM)
+	go func() {
+		<-signals
+		os.Exit(1)
+	}()
+	return nil
+}
+
+//dist:nodes=1
+func TestOlderHandler(t *testing.T) {
+	t.Parallel()
+	n, ctx := dist.Require(t).Node(0), t.Context()
+	n.Do(ctx, exitOnSignal)
+	n.Serve(ctx, flushes)
+	n.Stop(ctx)
+	if _, err := n.ReadFile(ctx, "flushed"); err != nil {
+		t.Error(err)
 	}
 }

@@ -28,6 +28,8 @@ type service struct {
 	goroutine string
 	failed    atomic.Bool
 	returned  chan struct{}
+
+	afterNotify bool // the process had a signal handler before the function began
 }
 
 // serve starts a function, unless it has been started.
@@ -40,7 +42,7 @@ func (l *Lease) serve(f *functions.Function, argument []byte) error {
 		}
 		return nil
 	}
-	s := &service{function: f, argument: string(argument), returned: make(chan struct{})}
+	s := &service{function: f, argument: string(argument), returned: make(chan struct{}), afterNotify: isNotified()}
 	id := make(chan string)
 	go func() {
 		id <- stack.ID()

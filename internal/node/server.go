@@ -120,6 +120,9 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 		}
 		return nil, nil
 	case nodeproto.MethodReset:
+		if l := n.lease(); l != nil && l.wantsSignal() { // the node is stopped instead
+			return nil, errors.New("a handler of SIGTERM may exit")
+		}
 		report := n.end(ending{grace: discardGrace})
 		n.mu.Lock()
 		base := n.base
@@ -148,7 +151,7 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 		grace, _ := time.ParseDuration(string(body))
 		n.stopped.Store(true)
 		n.conn.Finish()
-		return wire.Marshal(n.end(ending{grace: cmp.Or(grace, discardGrace), exits: true, keepsData: grace != 0}))
+		return wire.Marshal(n.end(ending{grace: cmp.Or(grace, discardGrace), keepsData: grace != 0}))
 	}
 	return nil, fmt.Errorf("a node does not know the request %q", method)
 }

@@ -38,18 +38,18 @@ func (l *Lease) retire() {
 // An ending says why a lease ends on a node.
 type ending struct {
 	grace     time.Duration // how long services may take to return
-	exits     bool          // the process is not kept, so a service may end it
 	keepsData bool          // the test goes on, and may look at what the services have left
 }
 
-// shutDown signals the services if the process exits, calls cancel, and then cleanUp, which closes the listeners.
+// shutDown signals the services, calls cancel, and then cleanUp, which closes the listeners.
 // Services get time to return, if they can: before cleanUp, since a server takes a listener that is closed
 // under it for a failure.
 func (l *Lease) shutDown(e ending, cancel, cleanUp func()) {
 	l.retire()
 	all, deadline, overdue := l.started(), time.Now().Add(realtime.Local(e.grace)), false
-	if e.exits {
-		l.terminate(e.grace)
+	handling := func() bool { return false }
+	if l.wantsSignal() {
+		handling = l.terminate(e.grace)
 	}
 	after := func(step func(), told bool) {
 		if len(all) == 0 || overdue || !told {
@@ -65,8 +65,13 @@ func (l *Lease) shutDown(e ending, cancel, cleanUp func()) {
 	after(cancel, l.watched.Load())
 	after(cleanUp, l.watched.Load() || l.hasCleanups())
 	for _, s := range all {
-		if e.keepsData && !s.hasReturned() && !(overdue && s.mayReturn()) {
-			fmt.Fprintf(l.log(), "%s was cut off: it has returned neither on SIGTERM nor at the end of its context\n", stack.ShortName(s.function.Name))
+		name := stack.ShortName(s.function.Name)
+		switch {
+		case !e.keepsData, overdue && s.mayReturn():
+		case !s.hasReturned():
+			fmt.Fprintf(l.log(), "%s was cut off: to shut down, return on SIGTERM or at the end of the context, within %v\n", name, e.grace.Round(time.Millisecond))
+		case handling():
+			fmt.Fprintf(l.log(), "%s was cut off: it has returned, but a goroutine was still handling SIGTERM\n", name)
 		}
 	}
 }

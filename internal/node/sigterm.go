@@ -13,33 +13,49 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
+// isNotified reports whether anything in this process has ever called signal.Notify.
+func isNotified() bool { return bytes.Contains(stack.All(), []byte("\ncreated by os/signal.Notify")) }
+
+// wantsSignal reports whether the services may be waiting for SIGTERM. A handler that is older than they are may be
+// TestMain's, which would exit before they have stopped. Then the signal is sent only if nothing else can reach them.
+func (l *Lease) wantsSignal() bool {
+	all := l.started()
+	if len(all) > 0 && all[0].afterNotify {
+		return !l.watched.Load() && slices.ContainsFunc(all, (*service).mayReturn)
+	}
+	return len(all) > 0 && isNotified()
+}
+
 // terminate sends SIGTERM to the services, as an init system would to main, and waits up to grace while they
-// handle it.
+// handle it. It returns a function that reports whether they still do.
 //
 // Their context outlives the signal, since a handler often passes it to Shutdown or Flush. Package signal
 // does not say who listens for what, so a handler is recognized by leaving the place where it has waited.
-func (l *Lease) terminate(grace time.Duration) {
-	all := l.started()
-	if len(all) == 0 || !bytes.Contains(stack.All(), []byte("\ncreated by os/signal.Notify")) {
-		return
+func (l *Lease) terminate(grace time.Duration) (handling func() bool) {
+	all, before := l.started(), places()
+	inBackground := slices.ContainsFunc(all, (*service).hasReturned)
+	handling = func() bool {
+		if !inBackground && !slices.ContainsFunc(all, func(s *service) bool { return !s.hasReturned() }) {
+			return false // as when main returns
+		}
+		now := places()
+		for id, p := range now {
+			if _, existed := before[id]; !existed {
+				id = p.creator
+			}
+			isService := slices.ContainsFunc(all, func(s *service) bool { return s.goroutine == id })
+			if (before[id].waits || isService) && now[id] != before[id] {
+				return true
+			}
+		}
+		return false
 	}
-	running := slices.DeleteFunc(slices.Clone(all), (*service).hasReturned)
-	before := places()
 	settleAfter(raise)
 	if l.watched.Load() {
 		grace /= 2 // the handler may wait for a worker that waits for the context
 	}
-	poll(grace, func() bool {
-		if len(running) > 0 && !slices.ContainsFunc(running, func(s *service) bool { return !s.hasReturned() }) {
-			return true
-		}
-		for id, now := range places() {
-			if was := before[id]; was.waits && now != was {
-				return false
-			}
-		}
-		return true
-	})
+	poll(grace, func() bool { return !handling() })
+	return handling
 }
 
 // raise delivers SIGTERM to the channels that are registered for it. If there is none, the process survives.
@@ -59,8 +75,9 @@ func raise() {
 
 // A place is where a goroutine is.
 type place struct {
-	waits bool   // for a channel or a WaitGroup
-	lines string // the files and lines of its stack
+	waits   bool   // for a channel or a WaitGroup
+	lines   string // the files and lines of its stack
+	creator string // the ID of the goroutine that has started it
 }
 
 // places returns the place of each goroutine, by its ID.
@@ -73,7 +90,9 @@ func places() map[string]place {
 				lines.WriteString(line)
 			}
 		}
-		all[idOf(trace)] = place{hasState(trace, "chan receive", "select", "sync.WaitGroup"), lines.String()}
+		_, creator, _ := strings.Cut(trace, " in goroutine ")
+		creator, _, _ = strings.Cut(creator, "\n")
+		all[idOf(trace)] = place{hasState(trace, "chan receive", "select", "sync.WaitGroup"), lines.String(), creator}
 	}
 	return all
 }

@@ -106,7 +106,7 @@ func (e *Evidence) ofStoppedBinary() Verdict {
 	switch {
 	case e.Shutdown.Forced:
 		return Overdue
-	case e.Shutdown.Served && e.Shutdown.Unanswered && e.endedLikeMain():
+	case e.Shutdown.Served && e.endedLikeMain():
 		return Requested
 	case e.Status.Code > 0:
 		return CrashedStopping
@@ -122,7 +122,10 @@ func (e *Evidence) endedLikeMain() bool {
 	if e.Status.Signal != "" {
 		return e.Status.Signal == syscall.SIGTERM.String()
 	}
-	return slices.Contains([]int{0, 1, 128 + int(syscall.SIGINT), 128 + int(syscall.SIGTERM)}, e.Status.Code)
+	if e.Status.Code == 1 { // after an answer, that is a failure of dist.T
+		return e.Shutdown.Unanswered
+	}
+	return slices.Contains([]int{0, 128 + int(syscall.SIGINT), 128 + int(syscall.SIGTERM)}, e.Status.Code)
 }
 
 // ofStoppedProgram does not judge by the exit status alone: many correct servers exit with 1 or 143.
