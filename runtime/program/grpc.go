@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"golang.org/x/net/http2/hpack"
 )
@@ -66,10 +67,13 @@ func (c *check) askGRPC(ctx context.Context, addr, port string) error {
 		a, err := readAnswer(response, io.Discard) // servers answer without waiting for acknowledgements
 		return judgeHealth(a, err, addr, port)
 	})
-	if plainErr != nil {
-		return fmt.Errorf("%w; then %v", plainErr, err) // a helper that cannot be built is no reason to give up
+	switch {
+	case plainErr == nil:
+		return err
+	case errors.As(err, new(hopeless)), strings.Contains(err.Error(), "does not look like a TLS handshake"):
+		return fmt.Errorf("%w; then %v", plainErr, err) // there is no TLS to try, so plain text decides
 	}
-	return err
+	return fmt.Errorf("%w; without TLS: %v", err, plainErr)
 }
 
 // judgeHealth returns nil if the results of readAnswer say SERVING.
