@@ -229,6 +229,7 @@ func (b *build) run(ctx context.Context) (*Executable, error) {
 		return &Executable{}, b.buildError(said(err), err)
 	}
 	env.text += b.flagState()
+	b.expire(dir)
 	// For a program of a thousand packages, the go command takes a second to find out
 	// that there is nothing to do.
 	if s := readSources(dir); s.Env == env.text && s.Seen.Unchanged() {
@@ -276,10 +277,7 @@ func (b *build) compile(ctx context.Context, env *goEnv, output string) (*source
 	if b.isTestBinary() {
 		args = []string{"test", "-c", "-vet=off"}
 	}
-	args = slices.Concat(args, []string{"-o", output}, b.o.Flags.Args)
-	if patterns := goflags.Value(args, "coverpkg"); patterns != "" && b.coversProgram() {
-		args = append(args, "-coverpkg="+patterns+","+b.p.Package) // only a covered main package writes the counters
-	}
+	args = slices.Concat(args, []string{"-o", output}, b.o.Flags.Args, b.coverFlags())
 	var l listing
 	var selected instrumentation
 	rewrites := b.p.Failpoints || len(b.p.Instrument) > 0

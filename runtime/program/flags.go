@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -31,11 +30,11 @@ type Flags struct {
 // mode is testing.CoverMode(). To [OwnFlags] it adds those on the command line of go test, which
 // take a while to find, and are only found on Linux.
 func TestFlags(coverMode string) Flags {
-	os.Getenv("GOFLAGS") // for Go's test cache, which does not see what the go command reads
+	variable, _ := goflags.Partition(goflags.Split(os.Getenv("GOFLAGS"))) // Go's test cache notes this read
 	args, dir := commandLine()
 	f := OwnFlags(coverMode)
 	f.Dir = cmp.Or(dir, TestedModule())
-	f.Args = goflags.Rebase(append(goflags.OfCommandLine(args), f.Args...), f.Dir, f.Dir)
+	f.Args = goflags.Rebase(append(goflags.OfCommandLine(append(variable, args...)), f.Args...), f.Dir, f.Dir)
 	return f
 }
 
@@ -94,13 +93,20 @@ func (b *build) resolveFlags(ctx context.Context) (err error) {
 	if file := goflags.Value(args, "modfile"); file != "" && !fits(file, b.o.Dir) {
 		args = goflags.Without(args, "modfile")
 	}
+	// Versions, and the hook of instrument, are built in modules that lack the user's tools.
+	if words := goflags.Split(goflags.Value(args, "toolexec")); len(words) > 2 && words[0] == "go" && words[1] == "tool" {
+		if path, err := b.command(ctx, "-C", from, "tool", "-n", words[2]).Output(); err == nil {
+			words[2] = strings.TrimSpace(string(path))
+			args = append(goflags.Without(args, "toolexec"), "-toolexec="+goflags.Join(words[2:]))
+		}
+	}
 	if b.overlay, err = goflags.ReadOverlay(goflags.Value(args, "overlay"), from); err != nil {
 		return b.refuse(err.Error())
 	}
 	if !b.isTestBinary() {
 		maps.DeleteFunc(b.overlay, func(seen, _ string) bool { return strings.HasSuffix(seen, "_test.go") })
 	}
-	b.o.Flags.Args = goflags.Without(args, "overlay") // its name often differs in each run, and is no part of the key
+	b.o.Flags.Args = goflags.Without(args, "overlay") // its name often differs in each run, so it is not part of the key
 	return nil
 }
 
@@ -121,20 +127,30 @@ func (b *build) isOpaque() bool {
 	return goflags.IsOn(args, "a") || goflags.IsOn(args, "toolexec") || goflags.IsOn(args, "buildvcs")
 }
 
-// flagState returns a text that changes with what the flags refer to. An opaque build runs once in each process.
+// flagState returns a text that changes with what the flags refer to.
 func (b *build) flagState() string {
 	state := fmt.Sprint(b.overlay)
 	for _, name := range b.flagFiles() {
 		text, _ := os.ReadFile(name) // the go command reports a file that it needs and cannot read
 		state += fmt.Sprintf(" %x", sha256.Sum256(text))
 	}
-	if b.isOpaque() {
-		state += thisProcess()
-	}
 	return state
 }
 
-var thisProcess = sync.OnceValue(rand.Text)
+// expired has the directories of the opaque builds that this process has asked for.
+var expired sync.Map
+
+// expire makes an opaque build run once in each process. The caller has locked dir.
+func (b *build) expire(dir string) {
+	if !b.isOpaque() {
+		return
+	}
+	if _, again := expired.LoadOrStore(dir, true); again {
+		b.o.Flags.Args = goflags.Without(b.o.Flags.Args, "a")
+	} else {
+		forget(dir)
+	}
+}
 
 // flagInputs returns the inputs that keep Go's test cache from answering for a run with other flags.
 func (b *build) flagInputs() []string {
@@ -155,14 +171,27 @@ func (b *build) matches(pattern string, p *listed) bool {
 	return preempt.Matches(pattern, b.o.Dir, p.path(), p.Dir)
 }
 
-// coversProgram reports whether the build is that of a program with coverage.
-func (b *build) coversProgram() bool {
-	return goflags.IsOn(b.o.Flags.Args, goflags.Coverage...) && !b.isTestBinary() && !b.p.Failpoints
+// coverFlags returns the flag, if any, that adapts -coverpkg to this build.
+func (b *build) coverFlags() []string {
+	list := goflags.Value(b.o.Flags.Args, "coverpkg")
+	if list == "" || !goflags.IsOn(b.o.Flags.Args, goflags.Coverage...) {
+		return nil
+	}
+	patterns := strings.Split(list, ",")
+	for i, pattern := range patterns {
+		if len(b.p.Instrument) > 0 && slices.Contains([]string{"all", "std", "..."}, pattern) {
+			patterns[i] = "work" // the hook does not link with a covered standard library
+		}
+	}
+	if !b.isTestBinary() {
+		patterns = append(patterns, b.p.Package) // only a covered main package writes the counters
+	}
+	return []string{"-coverpkg=" + strings.Join(patterns, ",")}
 }
 
 // checkOverlay returns an error if coverage has undone the overlay: the cover tool reads the original files.
 func (b *build) checkOverlay(packages []listed) error {
-	if !b.coversProgram() {
+	if !goflags.IsOn(b.o.Flags.Args, goflags.Coverage...) || b.isTestBinary() || b.p.Failpoints {
 		return nil
 	}
 	patterns := strings.Split(cmp.Or(goflags.Value(b.o.Flags.Args, "coverpkg"), "work"), ",")

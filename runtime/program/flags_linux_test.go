@@ -24,7 +24,7 @@ func TestEveryFlag(t *testing.T) {
 	irrelevant := strings.Fields("C json modcacherw n p v work x coverprofile") // the last one arrives as the cover mode
 	// From a value that is given in sub to the one that means the same in root.
 	honoured := map[string][2]string{
-		"asmflags": {".=-S", "./sub=-S"}, "gccgoflags": {"-O2", "-O2"}, "gcflags": {"../...=-N -l", "./...=-N -l"}, "ldflags": {"-X a.b=./c", "-X a.b=./c"},
+		"asmflags": {".=-S", "./sub=-S"}, "gccgoflags": {"all=-O2", "all=-O2"}, "gcflags": {"../...=-N -l", "./...=-N -l"}, "ldflags": {"-X a.b=./c", "-X a.b=./c"},
 		"coverpkg": {"./...,a.com/b", "./sub/...,a.com/b"}, "covermode": {"count", "count"},
 		"buildmode": {"pie", "pie"}, "compiler": {"gccgo", "gccgo"}, "installsuffix": {"x", "x"}, "mod": {"vendor", "vendor"}, "tags": {"a,b", "a,b"},
 		"modfile": {"x.mod", sub + "/x.mod"}, "pgo": {"cpu.out", sub + "/cpu.out"}, "pkgdir": {"../pkg", root + "/pkg"},
@@ -111,19 +111,29 @@ func TestOverlay(t *testing.T) {
 	if err := (goflags.Overlay{dir + "/store/store.go": dir + "/other/mutant"}).Write(overlay); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("go", "-C", "..", "test", "-v", "-vet=off", "./program", "-run", "^TestOverlay$", "-overlay", overlay)
-	cmd.Env = append(cmd.Environ(), variable+"="+dir)
-	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "hello again") {
-		t.Errorf("go test -overlay: %v\n%s", err, out)
+	for range 2 { // the second time, go test runs the file of -o
+		cmd := exec.Command("go", "-C", "..", "test", "-o", dir+"/test", "-count=1", "-v", "-vet=off", "./program", "-run", "^TestOverlay$", "-overlay", overlay)
+		cmd.Env = append(cmd.Environ(), variable+"="+dir)
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "hello again") {
+			t.Errorf("go test -overlay: %v\n%s", err, out)
+		}
 	}
 }
 
 // A tool tells the go command that it has changed by its answer to -V=full, so dist has to let it ask.
-func TestOpaqueFlagsBuildInEachProcess(t *testing.T) {
-	for flag, want := range map[string]bool{"-toolexec=tool": true, "-toolexec=": false, "-a": true, "-buildvcs=auto": true, "-buildvcs=false": false, "-race": false} {
-		b := &build{o: &Options{Flags: Flags{Args: []string{flag}}}}
-		if got := strings.Contains(b.flagState(), thisProcess()); got != want {
-			t.Errorf("%s: %v, want %v", flag, got, want)
+func TestToolexecRunsOnceInEachProcess(t *testing.T) {
+	testenv.NeedExtended(t)
+	ownCache(t)
+	dir, mark := module(t, files()), filepath.Join(t.TempDir(), "ran")
+	old(t, dir)
+	o := Options{Dir: dir, Flags: Flags{Args: []string{"-toolexec=" + goflags.Join([]string{"sh", "-c", `: >"$0"; exec "$@"`, mark})}}}
+	for i, isNewProcess := range []bool{true, false, true} {
+		if isNewProcess {
+			expired.Clear()
+		}
+		mustBuild(t, &config.Program{Name: "kv", Package: "./cmd/kv"}, o)
+		if ran := os.Remove(mark) == nil; ran != isNewProcess {
+			t.Errorf("build %d: the tool has run: %v", i, ran)
 		}
 	}
 }

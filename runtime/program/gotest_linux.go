@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/distkit/dist/runtime/host"
@@ -13,7 +14,8 @@ import (
 // has built this binary and runs it, possibly by way of -exec. It returns nothing for a binary of go test -c.
 func goTest() (args []string, dir string) {
 	self, _ := os.Executable()
-	if inWorkDir, _ := filepath.Match("go-build[0-9]*", filepath.Base(filepath.Dir(filepath.Dir(self)))); !inWorkDir {
+	inWorkDir, _ := filepath.Match("go-build[0-9]*", filepath.Base(filepath.Dir(filepath.Dir(self))))
+	if !inWorkDir && !slices.Contains(os.Args, "-test.paniconexit0") { // go test runs the file of -o if that is up to date
 		return nil, ""
 	}
 	for _, pid := range host.Ancestors() {

@@ -95,7 +95,7 @@ func parkAt(t *testing.T, x *Executable, site string) string {
 func TestInstrument(t *testing.T) {
 	testenv.NeedExtended(t)
 	ownCache(t)
-	for _, mode := range []string{"plain", "vendor", "-race", "-cover -covermode=atomic -coverpkg=example.com/...", "-trimpath", "-gcflags=all=-N", "failpoints", "cgo"} {
+	for _, mode := range []string{"plain", "vendor", "-race", "-cover -covermode=atomic -coverpkg=example.com/...", "-coverpkg=all", "-trimpath", "-gcflags=all=-N", "failpoints", "cgo"} {
 		if !*allModes && mode != "plain" && mode != "vendor" {
 			continue
 		}

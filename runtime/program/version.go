@@ -59,6 +59,7 @@ func (b *build) runVersion(ctx context.Context) (*Executable, error) {
 	// Of the files that an overlay can replace, a version has only the standard library.
 	maps.DeleteFunc(b.overlay, func(seen, _ string) bool { return !within(env.root, seen) })
 	made := sources{Env: env.text + v.id + pinned.flagState()}
+	pinned.expire(dir)
 	if readSources(dir).Env == made.Env {
 		if path, key, ok := b.kept(dir); ok {
 			x.Path, x.Key = path, key

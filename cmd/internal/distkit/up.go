@@ -180,8 +180,9 @@ func (u *upping) names() string {
 
 // ask is what the cluster is to be: shared, since nobody in particular wants it.
 func (u *upping) ask(cfg *config.Config) (lease.Request, error) {
+	wd, _ := os.Getwd()
 	a := lease.Request{
-		Who: "distkit up", Dir: filepath.Dir(cfg.File), Flags: program.Flags{Args: u.build}, Shared: true, Network: cfg.Network,
+		Who: "distkit up", Dir: filepath.Dir(cfg.File), Flags: program.Flags{Args: u.build, Dir: wd}, Shared: true, Network: cfg.Network,
 	}
 	if n := cfg.Resources.MaxNodesOnMachine; n > 0 {
 		a.Quota, a.QuotaSource = n, manager.AtOnce(cfg).Source

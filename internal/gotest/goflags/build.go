@@ -49,6 +49,9 @@ func OfCommandLine(args []string) (flags []string) {
 			flags = append(flags, "-"+name+"="+value)
 		}
 	}
+	if packages == nil {
+		packages = []string{"."}
+	}
 	return applyTo(packages, flags)
 }
 

@@ -63,6 +63,7 @@ func TestOfCommandLine(t *testing.T) {
 		"-v -count 1 ./...":                     "",
 		"-C dir --modfile x.mod . -race":        "-modfile=x.mod -race=true",
 		"-run -race -test.skip -a":              "",
+		"-asmflags=-S":                          "-asmflags=-S -asmflags=.=-S",
 		". -args -mod=mod":                      "",
 		". -- -mod=mod":                         "",
 		". -own value -mod=mod":                 "-mod=mod",

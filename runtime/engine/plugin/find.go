@@ -74,7 +74,7 @@ func (s Source) build(ctx context.Context, name string, root func() (string, err
 	pkg := module + "/engines/" + name
 	// The executable is static whatever GOFLAGS says, because an engine may run it in containers.
 	o := program.Options{Dir: s.Dir, Env: s.Env, Root: root, Flags: program.Flags{
-		Args: []string{"-buildmode=exe", "-race=false", "-msan=false", "-asan=false", "-cover=false"},
+		Args: []string{"-buildmode=exe", "-race=false", "-msan=false", "-asan=false", "-cover=false", "-overlay=", "-toolexec=", "-pgo=off"},
 		Env:  []string{"CGO_ENABLED=0"},
 	}}
 	build := func(pkg string) (*program.Executable, error) {
