@@ -33,7 +33,7 @@ func TestExits(t *testing.T) {
 		"ExpectExit":     {fails, expected, expected, expected, inAction},
 		"Wait in action": {fails, expected, expected, expected, inAction},
 		"restart":        {fails, fails, fails, fails, fails},
-		"stop":           {fails, unclean, fails, fails, fails},
+		"stop":           {fails, unclean, clean, fails, fails},
 		"check":          {fails, fails, fails, fails, fails},
 		"Wait":           {fails, expected, expected, expected, expected},
 	}
@@ -48,8 +48,7 @@ func TestExits(t *testing.T) {
 		cells[cell{Moment: "start", Way: way, Program: asProgram}] = excuse.RetriedStart.Line(1)
 	}
 	maps.Copy(cells, map[cell]string{
-		{Moment: "stop", Way: "status 0", Program: asProgram}: clean, // as it was asked to
-		{Moment: "action", Way: "return"}:                     clean, // the process lives on
+		{Moment: "action", Way: "return"}: clean, // the process lives on
 
 		{Moment: "ExpectExit", Way: "recovered", Program: asProgram}: expected,
 
