@@ -1,8 +1,7 @@
-package repo
+package repo_test
 
 import (
 	"encoding/json"
-	"os"
 	"strings"
 	"testing"
 
@@ -11,19 +10,16 @@ import (
 
 // .ci/devcontainer tests the manual's line, so the dev container has to be the same.
 func TestDevContainer(t *testing.T) {
-	text, err := os.ReadFile("../../.devcontainer/devcontainer.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	t.Chdir(root)
 	var container struct {
 		Image   string
 		RunArgs []string
 	}
-	if err := json.Unmarshal(text, &container); err != nil {
+	if err := json.Unmarshal([]byte(readFile(t, ".devcontainer/devcontainer.json")), &container); err != nil {
 		t.Fatal(err)
 	}
 	line := "docker run --rm -it " + strings.Join(container.RunArgs, " ") + ` -v "${PWD}:/src" -w /src ` + container.Image + "\n"
-	if page, err := os.ReadFile("../../" + platform.Page); err != nil || !strings.Contains(string(page), line) {
-		t.Errorf("%s lacks the line %q: %v", platform.Page, line, err)
+	if !strings.Contains(readFile(t, platform.Page), line) {
+		t.Errorf("%s lacks the line %q", platform.Page, line)
 	}
 }

@@ -109,15 +109,11 @@ func (s *service) mayReturn() bool {
 func busyGoroutines() (ids []string) {
 	for trace := range strings.SplitSeq(string(stack.All()), "\n\n") {
 		if isBusy(trace) {
-			ids = append(ids, idOf(trace))
+			id, _ := stack.IDs(trace)
+			ids = append(ids, id)
 		}
 	}
 	return ids
-}
-
-func idOf(trace string) string {
-	id, _, _ := strings.Cut(strings.TrimPrefix(trace, "goroutine "), " ")
-	return id
 }
 
 // poll returns when done does, or after limit of the machine's time.

@@ -90,9 +90,8 @@ func places() map[string]place {
 				lines.WriteString(line)
 			}
 		}
-		_, creator, _ := strings.Cut(trace, " in goroutine ")
-		creator, _, _ = strings.Cut(creator, "\n")
-		all[idOf(trace)] = place{hasState(trace, "chan receive", "select", "sync.WaitGroup"), lines.String(), creator}
+		id, creator := stack.IDs(trace)
+		all[id] = place{hasState(trace, "chan receive", "select", "sync.WaitGroup"), lines.String(), creator}
 	}
 	return all
 }

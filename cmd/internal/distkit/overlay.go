@@ -1,20 +1,21 @@
 package distkit
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+
+	"github.com/distkit/dist/internal/gotest/goflags"
 )
 
 // writeOverlay writes contents into dir, and a file that tells the go command
 // to take them for those of the files that are their keys; a key without
 // content is a file that shall not be. It returns the name of that file.
 func writeOverlay(dir string, contents map[string][]byte) (string, error) {
-	replace := make(map[string]string, len(contents))
+	replace := make(goflags.Overlay, len(contents))
 	for i, path := range slices.Sorted(maps.Keys(contents)) {
 		if contents[path] == nil {
 			replace[path] = ""
@@ -31,12 +32,8 @@ func writeOverlay(dir string, contents map[string][]byte) (string, error) {
 		}
 		replace[path] = file
 	}
-	data, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return "", fmt.Errorf("write the overlay: %w", err)
-	}
 	name := filepath.Join(dir, "overlay.json")
-	if err := os.WriteFile(name, data, 0o600); err != nil {
+	if err := replace.Write(name); err != nil {
 		return "", fmt.Errorf("write the overlay: %w", err)
 	}
 	return name, nil
