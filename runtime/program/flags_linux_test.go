@@ -47,6 +47,9 @@ func TestEveryFlag(t *testing.T) {
 		return b, key + b.flagState()
 	}
 	_, plain := resolve("")
+	if b, _ := resolve("-tags=variable", "-tags=line"); !slices.Equal(b.o.Flags.Args, []string{"-tags=line"}) {
+		t.Errorf("the command line does not override GOFLAGS: %q", b.o.Flags.Args)
+	}
 
 	for topic, pattern := range map[string]string{"build": `(?m)^\t-(\w+)`, "testflag": `(?m)^\t-(cover\w*)`} {
 		help, err := exec.Command("go", "help", topic).Output()

@@ -142,8 +142,8 @@ func TestInstrument(t *testing.T) {
 
 	t.Run("with the user's flags", func(t *testing.T) {
 		files := counting()
-		files["tool"] = `for arg; do shift; case $arg in */main.go) arg=${0%/*}/testdata/main.go;; esac; set -- "$@" "$arg"; done; exec "$@"`
-		files["testdata/main.go"] = strings.ReplaceAll(files["main.go"], "send", "rewritten")
+		files["tool"] = `for arg; do shift; case $arg in */main.go) arg=${0%/*}/testdata/main.txt;; esac; set -- "$@" "$arg"; done; exec "$@"`
+		files["testdata/main.txt"] = strings.ReplaceAll(files["main.go"], "send", "rewritten")
 		p, o := &config.Program{Name: "kv", Package: ".", Instrument: []string{".", "example.com/counter"}}, Options{Dir: module(t, files)}
 		o.Flags.Args = []string{"-toolexec=sh '" + o.Dir + "/tool'"}
 		parkAt(t, mustBuild(t, p, o), "main.rewritten: before c <- v")

@@ -129,6 +129,18 @@ func addHook(command []string, extra string) (archives map[string]string, hook s
 	return archives, hook, os.WriteFile(*name, []byte(merged.String()), 0o600)
 }
 
+// sourceFiles returns the end of a command of the compiler, after its flags. An overlay may give a source any name.
+func sourceFiles(command []string) []string {
+	first := len(command)
+	for first > 1 && !strings.HasPrefix(command[first-1], "-") {
+		first--
+	}
+	if slices.Contains([]string{"-importcfg", "-embedcfg", "-asmhdr"}, command[first-1]) {
+		first++
+	}
+	return command[first:]
+}
+
 // compile changes a command of the compiler to read instrumented copies of its files. They are in the
 // go command's work directory.
 func compile(command []string, extra string) error {
@@ -136,11 +148,7 @@ func compile(command []string, extra string) error {
 	if err != nil {
 		return err
 	}
-	first := len(command)
-	for first > 0 && strings.HasSuffix(command[first-1], ".go") {
-		first--
-	}
-	files := command[first:]
+	files := sourceFiles(command)
 	rewritten, err := instrument(*value(command, "-p"), files, archives, hook)
 	if err != nil {
 		return err
