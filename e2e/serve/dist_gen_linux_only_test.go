@@ -48,6 +48,7 @@ func init() {
 	dist.RegisterFuncArg(hasBeats)                                   // undefined? run: go generate
 	dist.RegisterFunc(isOpen)                                        // undefined? run: go generate
 	dist.RegisterFuncArg(listens)                                    // undefined? run: go generate
+	dist.RegisterFuncArg(listensAndHandles)                          // undefined? run: go generate
 	dist.RegisterFuncArg(misbehaves)                                 // undefined? run: go generate
 	dist.RegisterFunc(nothing)                                       // undefined? run: go generate
 	dist.RegisterFunc(opensSlowly)                                   // undefined? run: go generate

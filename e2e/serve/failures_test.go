@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
@@ -117,6 +118,12 @@ func TestSubject(t *testing.T) {
 		dist.Serve(ctx, n, listens, how)
 		n.Stop(ctx)
 		t.Fail()
+	case "SIGTERM":
+		dist.Serve(ctx, n, listensAndHandles, how)
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		n.Stop(ctx)
+		t.Fail()
 	case "TLS":
 		n.Serve(ctx, serveTLS)
 		trusted := httptest.NewTLSServer(nil)
@@ -143,6 +150,11 @@ func TestSubject(t *testing.T) {
 		go n.Try().Do(ctx, serve)
 		os.Stdin.Read(make([]byte, 1))
 	}
+}
+
+func listensAndHandles(ctx context.Context, how string) error {
+	dist.Self(ctx).Listen("http")
+	return handles(ctx, how)
 }
 
 // serveTLS has a certificate for 127.0.0.1.
@@ -187,6 +199,9 @@ func TestFailures(t *testing.T) {
 		"Restart: fails to restart":    `cannot restart node-1.*DIST-NODE-SERVE.*torn log.*running: false`,
 		"Restart: hangs in a restart":  `cannot restart node-1.*DIST-NODE-NOT-LISTENING.*serve.misbehaves has returned nil.*running: false`,
 		"Stop: by itself":              `node-1: serve.listens was cut off`,
+		"SIGTERM: hangs":               `node-1: serve.listensAndHandles has not returned.*signal_test.go:\d+`,
+		"SIGTERM: returns early":       `listensAndHandles was cut off: it has returned, but a goroutine`,
+		"SIGTERM: fails":               `listensAndHandles has stopped with an error: flush failed`,
 		"TLS: ":                        `x509: .*set addresses = "ports"`,
 		"dial: fails to restart":       `node-1 serves nothing on port http: it was restarted.*Serve`,
 		"dial: ends with its call":     `node-1 serves nothing on port http: a server that a call starts`,

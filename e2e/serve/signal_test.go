@@ -4,6 +4,7 @@ package serve
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -66,6 +67,21 @@ func handles(ctx context.Context, how string) error {
 			go flush(ctx)
 		}()
 		return nil
+	case "hangs":
+		<-signals
+		<-crash
+	case "returns early": // as ListenAndServe does, while Shutdown is still at work
+		closed := make(chan struct{})
+		go func() {
+			<-signals
+			close(closed)
+			<-crash
+		}()
+		<-closed
+		return nil
+	case "fails":
+		<-signals
+		return errors.New("flush failed")
 	case "raises it again":
 		<-signals
 		flush(ctx)

@@ -28,6 +28,7 @@ type service struct {
 	goroutine string
 	failed    atomic.Bool
 	returned  chan struct{}
+	err       error // once it has returned
 
 	afterNotify bool // the process had a signal handler before the function began
 }
@@ -72,6 +73,7 @@ func (l *Lease) run(s *service, argument []byte) {
 		}
 	}()
 	_, err = functions.Run(&callContext{Context: serviceContext{l.ctx, l}, l: l}, s.function, argument)
+	s.err = err
 }
 
 // maxBusy is how long the node waits for goroutines to finish what they are computing.

@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -72,6 +74,8 @@ func (l *Lease) shutDown(e ending, cancel, cleanUp func()) {
 			fmt.Fprintf(l.log(), "%s was cut off: to shut down, return on SIGTERM or at the end of the context, within %v\n", name, e.grace.Round(time.Millisecond))
 		case handling():
 			fmt.Fprintf(l.log(), "%s was cut off: it has returned, but a goroutine was still handling SIGTERM\n", name)
+		case s.err != nil && !errors.Is(s.err, context.Canceled) && !errors.Is(s.err, net.ErrClosed):
+			fmt.Fprintf(l.log(), "%s has stopped with an error: %v\n", name, s.err)
 		}
 	}
 }

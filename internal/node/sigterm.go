@@ -35,9 +35,6 @@ func (l *Lease) terminate(grace time.Duration) (handling func() bool) {
 	all, before := l.started(), places()
 	inBackground := slices.ContainsFunc(all, (*service).hasReturned)
 	handling = func() bool {
-		if !inBackground && !slices.ContainsFunc(all, func(s *service) bool { return !s.hasReturned() }) {
-			return false // as when main returns
-		}
 		now := places()
 		for id, p := range now {
 			if _, existed := before[id]; !existed {
@@ -54,7 +51,10 @@ func (l *Lease) terminate(grace time.Duration) (handling func() bool) {
 	if l.watched.Load() {
 		grace /= 2 // the handler may wait for a worker that waits for the context
 	}
-	poll(grace, func() bool { return !handling() })
+	poll(grace, func() bool {
+		mainReturned := !inBackground && !slices.ContainsFunc(all, func(s *service) bool { return !s.hasReturned() })
+		return mainReturned || !handling()
+	})
 	return handling
 }
 
