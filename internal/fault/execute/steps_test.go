@@ -159,3 +159,23 @@ func TestOnlyGoroutinesThatClientsOvertakeStayParked(t *testing.T) {
 		t.Errorf("got %v, want %v", events, want)
 	}
 }
+
+// A trial that waited for all these answers would be taken for hung.
+func TestLongLagOfSlowSystem(t *testing.T) {
+	for perSecond, want := range map[int]string{15: "kill restart@20s", 150: "kill restart@40s"} {
+		inWorld(t, func(w *world) {
+			steps := w.prepare(`{"kind": "kill", "nodes": ["a1"], "until": {"answers": 6000}}`)
+			w.x.able[fault.Kill] = w.x.Targets
+			w.x.Observe(10 * time.Second)
+			go func() {
+				for w.x.sleep(time.Second); w.x.ctx.Err() == nil; w.x.sleep(time.Second) {
+					for range perSecond {
+						w.Operation(true)
+					}
+				}
+			}()
+			w.x.Replay(steps)
+			w.wantOps(want)
+		})
+	}
+}

@@ -32,12 +32,16 @@ func (x *Executor) answers() int {
 // answersPerRound is for how many answers a step gets another faultplan.Patience.
 const answersPerRound = 200
 
+// maxAnswerWait keeps a long lag of a slow system well within the limit of a trial.
+const maxAnswerWait = time.Minute
+
 // awaitAnswers waits until the clients have had n answers in all. It is more patient while they keep a
 // pace that will soon get there, so that a step means the same on a busy machine.
 func (x *Executor) awaitAnswers(n int) {
-	for rounds := 2 + (n-x.answers())/answersPerRound; rounds >= 0; rounds-- {
+	round := x.paced(faultplan.Patience)
+	for rounds := min(2+(n-x.answers())/answersPerRound, int(maxAnswerWait/round)-1); rounds >= 0; rounds-- {
 		before := x.answers()
-		if x.answered(n-before, x.paced(faultplan.Patience)) {
+		if x.answered(n-before, round) {
 			return
 		}
 		if now := x.answers(); now+rounds*(now-before) < n {
