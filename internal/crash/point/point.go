@@ -18,31 +18,39 @@ const after = ", after "
 // A Namer names the file operations of one process: "rename wal.tmp, after sync". Saved plans have these names.
 //
 // An operation's place in a sequence is given by the previous one on the same file, since threads interleave the
-// others. For a directory, that is the last change of its entries. The zero Namer is ready.
+// others. For a directory, that is its last unsynced rename, or else the last change of its entries: what other
+// threads do in between would make points that are hardly ever passed again. The zero Namer is ready.
 type Namer struct {
 	patterns map[string]string // by path
 	last     map[string]string // by path
+	renamed  map[string]bool   // by directory whose entries have changed: whether a rename awaits its sync
 }
 
 // Name returns the point just before an operation. to is the new path of a rename or a link, and otherwise "".
 func (n *Namer) Name(verb, file, to string) string {
 	if n.last == nil || len(n.last) > Max {
-		n.last = make(map[string]string)
+		n.last, n.renamed = make(map[string]string), make(map[string]bool)
 	}
 	name := verb + " " + n.pattern(file)
 	changesEntry := verb == "create" || verb == "remove"
 	if last := n.last[file]; last != "" && !changesEntry {
 		name += after + last
 	}
-	n.last[file] = verb
+	if _, isDir := n.renamed[file]; isDir {
+		n.renamed[file] = false
+	} else {
+		n.last[file] = verb
+	}
 	if verb == "remove" || verb == "rename" {
 		delete(n.last, file)
+		delete(n.renamed, file)
 	}
 	switch {
 	case to != "":
 		n.last[to], n.last[path.Dir(to)] = verb, verb+" "+n.pattern(to)
-	case changesEntry:
-		n.last[path.Dir(file)] = name
+		n.renamed[path.Dir(to)] = true
+	case changesEntry && !n.renamed[path.Dir(file)]:
+		n.last[path.Dir(file)], n.renamed[path.Dir(file)] = name, false
 	}
 	return name
 }

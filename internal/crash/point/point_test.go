@@ -29,9 +29,11 @@ func TestNames(t *testing.T) {
 		{"write", "snap/7.tmp", "", "write snap/*.tmp, after create"},
 		{"write", "wal", "", "write wal, after write"},
 		{"rename", "snap/7.tmp", "snap/7", "rename snap/*.tmp, after write"},
-		{"sync", "snap", "", "sync snap, after rename snap/*"},
 		{"create", "snap/8.tmp", "", "create snap/*.tmp"},
+		{"sync", "snap", "", "sync snap, after rename snap/*"},
+		{"sync", "snap", "", "sync snap, after rename snap/*"},
 		{"remove", "snap/7", "", "remove snap/*"},
+		{"sync", "snap", "", "sync snap, after remove snap/*"},
 	} {
 		got := n.Name(test[0], test[1], test[2])
 		if got != test[3] || File(got) != Pattern(test[1]) {
