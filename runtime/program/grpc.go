@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/distkit/dist/runtime/engine"
 )
 
 // These are the parts of HTTP/2 that one call of a health service needs (RFC 9113).
@@ -70,8 +72,8 @@ func (c *check) askGRPC(ctx context.Context, addr, port string) error {
 	switch {
 	case plainErr == nil:
 		return err
-	case errors.As(err, new(hopeless)), strings.Contains(err.Error(), "does not look like a TLS handshake"):
-		return fmt.Errorf("%w; then %v", plainErr, err) // there is no TLS to try, so plain text decides
+	case errors.As(err, new(*engine.Error)), strings.Contains(err.Error(), "does not look like a TLS handshake"):
+		return fmt.Errorf("%w; then %v", plainErr, err) // the probe cannot be built, or there is no TLS, so plain text decides
 	}
 	return fmt.Errorf("%w; without TLS: %v", err, plainErr)
 }

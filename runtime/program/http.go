@@ -63,6 +63,9 @@ func readHTTP(conn io.Reader, addr string) error {
 				text += fmt.Sprintf(": %.200q", said)
 			}
 		}
+		if code == 400 && strings.Contains(text, "HTTP request to an HTTPS server") { // as Go's servers answer plain text
+			return hopeless{fmt.Errorf("%s: use ready.https in place of ready.http", text)}
+		}
 		return fmt.Errorf("%s", strings.TrimSpace(text))
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -143,6 +144,8 @@ func (c *check) overTLS(ctx context.Context, addr, protocol string, request []by
 		return read(response)
 	case err != nil || ctx.Err() != nil:
 		return fmt.Errorf("%s: %w", addr, errNoAnswer)
+	case strings.Contains(failure, "tls: certificate required"):
+		return hopeless{fmt.Errorf("%s: TLS failed: %s: set ready.cert and ready.key", addr, terse(failure))}
 	}
 	return fmt.Errorf("%s: TLS failed: %s", addr, terse(failure))
 }

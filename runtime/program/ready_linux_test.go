@@ -71,7 +71,10 @@ func TestHTTPS(t *testing.T) {
 		t.Error(explain(err))
 	}
 	wantError(t, attached(t.Context(), secure, "/"), diagnostics.ClusterUnreachable, "asked: GET https://", `HTTP 503 Service Unavailable: "no leader yet"`)
-	wantError(t, attached(t.Context(), mutual, "/"), diagnostics.ClusterUnreachable, "TLS failed", "certificate required")
+	wantError(t, attached(t.Context(), mutual, "/"), diagnostics.ClusterUnreachable, "TLS failed", "certificate required: set ready.cert")
+	if err := (&check{}).askHTTP(t.Context(), secure.Listener.Addr().String(), "/"); !errors.As(err, new(hopeless)) {
+		t.Errorf("plain HTTP to a server with TLS: %v, want an error that ends the wait", err)
+	}
 	wantError(t, attached(t.Context(), clear, "/"), diagnostics.ClusterUnreachable, "TLS failed", "does not look like a TLS handshake")
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
