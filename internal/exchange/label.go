@@ -58,6 +58,8 @@ func (g Glossary) Label(e *Exchange) string {
 		size = "a message from the server"
 	case e.encrypted:
 		size += " of TLS"
+	case bindsUnnamed(e.text):
+		return "execute the unnamed statement"
 	case e.hasID:
 		size += " with " + idMark
 	}
@@ -69,6 +71,12 @@ func (g Glossary) Label(e *Exchange) string {
 		return "prepare " + g[handle]
 	}
 	return cmp.Or(g[handle], gist(e.text), size)
+}
+
+// bindsUnnamed reports whether a request is PostgreSQL's Bind of the statement that its connection has just sent,
+// as lib/pq does for each query with arguments.
+func bindsUnnamed(text string) bool {
+	return len(text) > 7 && text[:2] == "B\x00" && text[5:7] == "\x00\x00"
 }
 
 // gist returns the command in a request; "" if it has none.

@@ -31,7 +31,7 @@ func TestLabels(t *testing.T) {
 		"GET http://me:swordfish@host/<id> HTTP/1.1\r\n":                   "GET http:/…",
 		"GET /a/kQzXbW_nRtYuPaLm/CreateOrder HTTP/1.1\r\n":                 "GET /a/…/CreateOrder",
 		"\x03update t set pin = 4821":                                      "update t set pin = …",
-		"B\x00\x00\x00a\x00\x00\x00\x00\x00\x01\x00\x00\x00\x0alock horse": "1 byte",
+		"B\x00\x00\x00a\x00\x00\x00\x00\x00\x01\x00\x00\x00\x0alock horse": "execute the unnamed statement",
 		"correct horse\n":                                                  "1 byte",
 		"GET /a/<id>?key=swordfish HTTP/1.1\r\nCookie: b\r\n":              "GET /a/<id>…",
 		"POST /hooks/T0K3N0FM1NE HTTP/1.1\r\n":                             "POST /hooks/…",
