@@ -30,7 +30,7 @@ const saturation = 20
 // Most bugs show within a few ordinary trials, so other themes wait until so many trials have ended.
 const (
 	ordinaryTrials = 10
-	cheapTrials    = 50 // before the first long lag
+	cheapTrials    = 150 // before the first long lag: in the zoo, one costs as much as six other trials
 )
 
 // maxPatterns bounds the memory of a search whose file patterns never recur.
