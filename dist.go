@@ -577,7 +577,7 @@ func (n *Node) Resume() error {
 // does not understand, are errors.
 //
 // If a panic that the test has asked for ends the process, that does not fail the test: [Node.Wait]
-// waits for it, and Restart starts the node again. Any other end is a crash as ever. A failpoint
+// waits for it, and Restart starts the node again. Any other exit is still a crash. A failpoint
 // lasts until the process ends, so that a restarted node has none, or until the test ends.
 func (n *Node) Failpoint(ctx context.Context, name, terms string) error {
 	n.held.T().Helper()

@@ -149,7 +149,7 @@ func (l *Link) Bandwidth(bytesPerSecond int64) error {
 	return l.apply(fault.Bandwidth, fault.Args{Rate: bytesPerSecond})
 }
 
-// Loss loses a part of the packets at random: 0.3 is 30 %, and 0 is none.
+// Loss drops a fraction of the packets at random: 0.3 is 30 %, and 0 is none.
 //
 // With the backend "links" the packets are datagrams, and connections lose
 // nothing: a connection would only get slower, which [Link.Delay] does. While

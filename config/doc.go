@@ -1,4 +1,4 @@
-// Package config is the room for distributed.toml: its schema and defaults,
+// Package config defines distributed.toml: its schema and defaults,
 // the strict reading of it, the environment variables that override it, and
 // the detection of CI services.
 //
