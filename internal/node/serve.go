@@ -126,7 +126,10 @@ func (s *service) trace() string {
 
 func (s *service) isBusy() bool { return isBusy(s.trace()) }
 
-func isBusy(trace string) bool { return hasState(trace, "runn", "syscall", "preempted", "GC assist") }
+func isBusy(trace string) bool {
+	// Notify waits for a thread of the runtime.
+	return hasState(trace, "runn", "syscall", "preempted", "GC assist") || strings.Contains(trace, "\nos/signal.Notify(")
+}
 
 func hasState(trace string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(stateOf(trace), prefix) })

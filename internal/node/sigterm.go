@@ -32,6 +32,7 @@ func (l *Lease) wantsSignal() bool {
 // Their context outlives the signal, since a handler often passes it to Shutdown or Flush. Package signal
 // does not say who listens for what, so a handler is recognized by leaving the place where it has waited.
 func (l *Lease) terminate(grace time.Duration) (handling func() bool) {
+	poll(maxBusy, runsAlone) // a new handler may not have got to that place yet
 	all, before := l.started(), places()
 	inBackground := slices.ContainsFunc(all, (*service).hasReturned)
 	handling = func() bool {
@@ -57,6 +58,9 @@ func (l *Lease) terminate(grace time.Duration) (handling func() bool) {
 	})
 	return handling
 }
+
+// runsAlone reports whether no other goroutine is running, or ready to.
+func runsAlone() bool { return bytes.Count(stack.All(), []byte(" [runn")) == 1 }
 
 // raise delivers SIGTERM to the channels that are registered for it. If there is none, the process survives.
 func raise() {
