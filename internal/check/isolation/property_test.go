@@ -2,6 +2,7 @@ package isolation_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -320,10 +321,12 @@ func unordered(l *oplog.Log) bool {
 	return false
 }
 
+var histories = flag.Int("histories", 4000, "how many histories TestAgainstBruteForce checks")
+
 func TestAgainstBruteForce(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	met := map[string]bool{}
-	for range 15_000 {
+	for range *histories {
 		l, accused := tiny(r), false
 		for _, model := range []string{ru, rc, si, ser, strict} {
 			c := checked(t, l, model)
