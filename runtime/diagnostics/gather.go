@@ -212,7 +212,7 @@ func probes(f *Failure) []probe {
 		})
 	}
 	switch code {
-	case NodeHandshakeTimeout, NodeHung:
+	case NodeHandshakeTimeout, NodeHung, ProgramNotReady:
 		add("the load", func(context.Context) (func(*Facts), error) {
 			load, err := loadAverage()
 			return func(facts *Facts) { facts.Load = load }, err

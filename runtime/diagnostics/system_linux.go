@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/runtime/host"
 )
 
@@ -172,10 +173,26 @@ func inspectProcess(pid int) (*Process, error) {
 	if word := processStates[state]; word != "" {
 		state = word
 	}
+	if waits := waitChannels(pid); len(waits) > 0 && (p.State == "S" || p.State == "D") {
+		state += " (in " + strings.Join(waits, ", ") + ")"
+	}
 	return &Process{
 		PID: pid, State: state, Stopped: p.State == "T" || p.State == "t",
 		Threads: p.Threads, CPU: p.CPU,
 	}, nil
+}
+
+// waitChannels returns the kernel functions in which the threads of a process sleep. They tell a program that
+// waits for a lock or a disk from one that waits for the network, even if it logs nothing.
+func waitChannels(pid int) []string {
+	var names []string
+	for _, tid := range procfs.Threads(pid) {
+		if name, _ := host.Read(procfs.ThreadFile(pid, tid, "wchan")); name != "" && name != "0" {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func loadAverage() (string, error) {

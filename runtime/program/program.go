@@ -310,6 +310,9 @@ func (st *start) await(ctx context.Context, n engine.Node) error {
 			return st.timedOut(ctx.Err(), overdue(fmt.Sprintf("the daemon was slow: it took %v to start %s, which left too little time to become ready", st.spawn.Round(time.Millisecond), f.Node)), f.Log...)
 		}
 	}
+	if st.Away == nil {
+		diagnostics.Gather(ctx, &f) // while the process is there
+	}
 	f.Facts.Listening = listeners(n.PID())
 	if listens := f.Facts.Listening; len(listens) > 0 {
 		f.Details = append(f.Details, "it listens on "+strings.Join(listens, ", "))
