@@ -80,6 +80,10 @@ func handles(ctx context.Context, how string) error {
 		<-closed
 		return nil
 	case "fails":
+		go func() { // a worker is no handler, although it also wakes
+			<-ctx.Done()
+			<-crash
+		}()
 		<-signals
 		return errors.New("flush failed")
 	case "raises it again":

@@ -53,6 +53,7 @@ func (l *Lease) shutDown(e ending, cancel, cleanUp func()) {
 	if l.wantsSignal() {
 		handling = l.terminate(e.grace)
 	}
+	unfinished := handling() // before the context wakes workers, which would pass for handlers
 	after := func(step func(), told bool) {
 		if len(all) == 0 || overdue || !told {
 			step()
@@ -72,7 +73,7 @@ func (l *Lease) shutDown(e ending, cancel, cleanUp func()) {
 		case !e.keepsData, overdue && s.mayReturn():
 		case !s.hasReturned():
 			fmt.Fprintf(l.log(), "%s was cut off: to shut down, return on SIGTERM or at the end of the context, within %v\n", name, e.grace.Round(time.Millisecond))
-		case handling():
+		case unfinished && handling():
 			fmt.Fprintf(l.log(), "%s was cut off: it has returned, but a goroutine was still handling SIGTERM\n", name)
 		case s.err != nil && !errors.Is(s.err, context.Canceled) && !errors.Is(s.err, net.ErrClosed):
 			fmt.Fprintf(l.log(), "%s has stopped with an error: %v\n", name, s.err)

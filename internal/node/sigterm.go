@@ -32,8 +32,7 @@ func (l *Lease) wantsSignal() bool {
 // Their context outlives the signal, since a handler often passes it to Shutdown or Flush. Package signal
 // does not say who listens for what, so a handler is recognized by leaving the place where it has waited.
 func (l *Lease) terminate(grace time.Duration) (handling func() bool) {
-	poll(maxBusy, runsAlone) // a new handler may not have got to that place yet
-	all, before := l.started(), places()
+	all, before := l.started(), settledPlaces()
 	inBackground := slices.ContainsFunc(all, (*service).hasReturned)
 	handling = func() bool {
 		now := places()
@@ -59,9 +58,6 @@ func (l *Lease) terminate(grace time.Duration) (handling func() bool) {
 	return handling
 }
 
-// runsAlone reports whether no other goroutine is running, or ready to.
-func runsAlone() bool { return bytes.Count(stack.All(), []byte(" [runn")) == 1 }
-
 // raise delivers SIGTERM to the channels that are registered for it. If there is none, the process survives.
 func raise() {
 	guard := make(chan os.Signal, 1)
@@ -80,6 +76,7 @@ func raise() {
 // A place is where a goroutine is.
 type place struct {
 	waits   bool   // for a channel or a WaitGroup
+	runs    bool   // or is ready to
 	lines   string // the files and lines of its stack
 	creator string // the ID of the goroutine that has started it
 }
@@ -95,7 +92,29 @@ func places() map[string]place {
 			}
 		}
 		id, creator := stack.IDs(trace)
-		all[id] = place{hasState(trace, "chan receive", "select", "sync.WaitGroup"), lines.String(), creator}
+		all[id] = place{
+			waits:   hasState(trace, "chan receive", "select", "sync.WaitGroup"),
+			runs:    isBusy(trace) && !hasState(trace, "syscall"), // package signal is always in one
+			lines:   lines.String(),
+			creator: creator,
+		}
 	}
+	return all
+}
+
+// settledPlaces returns the places once each other goroutine has been seen at rest, since a new handler may not
+// have got to its wait yet. On a busy server they are never all at rest at once.
+func settledPlaces() (all map[string]place) {
+	rested := make(map[string]bool)
+	poll(maxBusy, func() bool {
+		all = places()
+		restless := 0
+		for id, p := range all {
+			if rested[id] = rested[id] || !p.runs; !rested[id] {
+				restless++
+			}
+		}
+		return restless <= 1 // the caller
+	})
 	return all
 }
