@@ -51,7 +51,7 @@ func OwnFlags(coverMode string) Flags {
 
 // Has reports whether a boolean flag is on: "-race", "-cover".
 func (f Flags) Has(name string) bool {
-	return slices.Contains(f.Args, name) || slices.Contains(f.Args, name+"=true")
+	return goflags.IsOn(f.Args, strings.TrimPrefix(name, "-"))
 }
 
 func flagsOf(settings []debug.BuildSetting, coverMode string) Flags {
