@@ -52,25 +52,26 @@ func findHandle(text string) (handle, rest string) {
 
 // Label describes a request in one short line of printable text.
 func (g Glossary) Label(e *Exchange) string {
-	size := plural.Of(e.Size, "byte")
+	fallback := plural.Of(e.Size, "byte")
+	if bindsUnnamed(e.text) {
+		fallback = "execute the unnamed statement"
+	}
 	switch {
 	case e.Size == 0:
-		size = "a message from the server"
+		fallback = "a message from the server"
 	case e.encrypted:
-		size += " of TLS"
-	case bindsUnnamed(e.text):
-		return "execute the unnamed statement"
+		fallback += " of TLS"
 	case e.hasID:
-		size += " with " + idMark
+		fallback += " with " + idMark
 	}
 	handle, rest := findHandle(e.text)
 	if e.Pushed && e.Size > 0 {
-		return "waiting in " + cmp.Or(g[handle], gist(e.text), size)
+		return "waiting in " + cmp.Or(g[handle], gist(e.text), fallback)
 	}
 	if g[handle] != "" && !strings.HasPrefix(rest, "\x00") {
 		return "prepare " + g[handle]
 	}
-	return cmp.Or(g[handle], gist(e.text), size)
+	return cmp.Or(g[handle], gist(e.text), fallback)
 }
 
 // bindsUnnamed reports whether a request is PostgreSQL's Bind of the statement that its connection has just sent,
