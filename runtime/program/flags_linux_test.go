@@ -155,3 +155,10 @@ func TestCoverpkg(t *testing.T) {
 		t.Errorf("the coverage data is %q", got)
 	}
 }
+
+func TestHasTakesLastFlag(t *testing.T) {
+	f := Flags{Args: []string{"-race", "-cover=false", "-race=false", "-cover"}}
+	if f.Has("-race") || !f.Has("-cover") {
+		t.Errorf("%v: -race is %v, and -cover %v", f.Args, f.Has("-race"), f.Has("-cover"))
+	}
+}
