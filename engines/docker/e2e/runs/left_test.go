@@ -215,7 +215,13 @@ func TestKilledAtAnyTime(t *testing.T) {
 		what string
 		kill func(r *e2e.Run)
 	}{
-		{"both", func(r *e2e.Run) { killBoth(r); nextRun(t) }},
+		{"both", func(r *e2e.Run) {
+			killBoth(r)
+			nextRun(t)
+			if len(made(t, r)) > 0 { // a busy daemon finishes the dead run's last request after that sweep
+				nextRun(t)
+			}
+		}},
 		{"the test binary", func(r *e2e.Run) { r.Cmd.Process.Kill() }},
 		{"the engine", func(r *e2e.Run) { killEngines(r); r.Cmd.Wait() }}, // the tests go on, or fail
 	}
