@@ -77,6 +77,9 @@ func (c *cell) run(t *testing.T) (out string, passed bool) {
 	switch c.Condition {
 	case "near -timeout":
 		argv, env = append(argv, "-test.timeout=20s"), append(env, "DIST_EXPLORE=1h")
+		if c.Load != 0 { // a cell of TestExcuses needs whole trials, and one may restart its node a dozen times
+			argv = append(argv, "-test.timeout=90s")
+		}
 	case "failing action":
 		env = append(env, "DIST_EXPLORE=1ms")
 	case "starved":
@@ -141,6 +144,8 @@ func TestGauntlet(t *testing.T) {
 				t.Errorf("a system that has done nothing wrong is accused:\n%s", out)
 			case fair && c.Bug == "" && !passed:
 				t.Errorf("a correct system fails:\n%s", out)
+			case c.Condition == "standby" && c.Search && c.Plan == "" && c.Bug != "" && !exists(filepath.Join(c.Dir, "restarted")):
+				t.Skip("this short search has only killed the standby")
 			case fair && c.Bug != "" && !struck && passed:
 				t.Errorf("the bug has not struck:\n%s", out)
 			}
@@ -202,7 +207,7 @@ func TestExcuses(t *testing.T) {
 				if c.Search = true; c.Condition != "near -timeout" {
 					c.Plan = cmp.Or(c.Plan, kill)
 				} else if !*whole {
-					t.Skip("it takes 20 s: pass -whole")
+					t.Skip("it takes 90 s: pass -whole")
 				}
 				out, passed := c.run(t)
 				if name == "needed" && (!passed || !strings.Contains(out, e.Outcome)) || name == "refused" && (passed || !strings.Contains(out, "--- FAIL: "+c.subject()+"/")) {

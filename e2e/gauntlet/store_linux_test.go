@@ -50,6 +50,7 @@ func start(ctx context.Context, c cell) (struct{}, error) {
 	if err != nil {
 		s.since = time.Now()
 	} else if marker := filepath.Join(self.Dir(), "buggy"); c.Bug != "" && !s.standby {
+		c.first("restarted")
 		s.buggy = exists(marker) || (!c.Rare || c.first("bug")) && os.Mkdir(marker, 0o700) == nil
 	}
 	for line := range strings.Lines(string(old)) {

@@ -143,7 +143,10 @@ func (c cell) begin(t testing.TB) (*dist.Cluster, clients) {
 		w = workload.Set(t, cluster, dial, opts...)
 	}
 	if c.Condition == "full disk" { // another job uses it up
-		os.WriteFile(filepath.Join(os.TempDir(), "filler"), make([]byte, smallDisk), 0o600)
+		if f, err := os.CreateTemp("", "filler"); err == nil { // truncating an earlier one would free its space
+			f.Write(make([]byte, smallDisk))
+			f.Close()
+		}
 	}
 	return cluster, w
 }
