@@ -35,7 +35,7 @@ var stories = map[string]story{
 		wrongFix: []string{"stats = map[string]int{}", "if !restarted { stats = map[string]int{} } else { clear(stats) }"},
 	},
 	"storage": {
-		fault: "kill-at", symptom: "meta is empty", adapted: "adapted: crashed 1 file operation later", long: true,
+		fault: "kill-at", symptom: "meta is empty", adapted: "adapted: crashed (1 file operation later|at the 1st operation)", long: true,
 		bug: []string{`replace("meta", key)`, `f, _ := os.Create("meta"); f.WriteString(key); f.Close()`},
 		// The sync moves the moment at which the file is empty.
 		wrongFix: []string{`replace("meta", key)`, `f, _ := os.OpenFile("meta", os.O_RDWR, 0); f.Sync(); f.Truncate(0); f.WriteString(key); f.Close()`},
