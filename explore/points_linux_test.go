@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -44,13 +45,20 @@ func TestSubjectWithPoints(t *testing.T) {
 	})
 }
 
-func TestCrashPoints(t *testing.T) {
+func TestSearchVisitsCrashPoints(t *testing.T) {
+	testenv.NeedExtended(t) // it takes ten trials or more
 	if err := volume.Try(); err != nil {
 		t.Skip(err)
 	}
 	s, only := newSubject(t), "-test.run=^TestSubjectWithPoints$"
 	s.run("in place", `crash points: \d of 5 hit.*the settings are empty`, only, "DIST_EXPLORE=3m", "DIST_EXPLORE_SHRINK=0")
+}
 
+func TestReplayOfCrashPoint(t *testing.T) {
+	if err := volume.Try(); err != nil {
+		t.Skip(err)
+	}
+	s, only := newSubject(t), "-test.run=^TestSubjectWithPoints$"
 	dir := filepath.Join(s.dir, "testdata/dist/TestSubjectWithPoints")
 	const plan = `{"version": 3, "seed": 1, "tries": 3, "steps": [
 		{"kind": "kill", "nodes": ["all"], "for": "300ms"},
