@@ -102,18 +102,20 @@ func places() map[string]place {
 	return all
 }
 
-// settledPlaces returns the places once each other goroutine has been seen at rest, since a new handler may not
-// have got to its wait yet. On a busy server they are never all at rest at once.
+// settledPlaces returns the place at which each other goroutine was last seen at rest. It waits for that, since a
+// new handler may not have got to its wait yet. On a busy server they are never all at rest at once.
 func settledPlaces() (all map[string]place) {
-	rested := make(map[string]bool)
 	poll(maxBusy, func() bool {
-		all = places()
-		restless := 0
-		for id, p := range all {
-			if rested[id] = rested[id] || !p.runs; !rested[id] {
+		now, restless := places(), 0
+		for id, p := range now {
+			if earlier, ok := all[id]; ok && p.runs {
+				now[id] = earlier
+			}
+			if now[id].runs {
 				restless++
 			}
 		}
+		all = now
 		return restless <= 1 // the caller
 	})
 	return all
