@@ -107,6 +107,7 @@ type Process struct {
 	Stopped bool   // by SIGSTOP or a debugger
 	Threads int
 	CPU     time.Duration // processor time used since its start
+	WaitsIn string        // the kernel functions in which its threads sleep; "" if unknown
 }
 
 // bytesText is n in the largest unit that keeps it readable.
@@ -202,5 +203,9 @@ func (d *Directory) String() string {
 }
 
 func (p *Process) String() string {
-	return fmt.Sprintf("pid %d: %s, %d threads, %s of CPU time used", p.PID, p.State, p.Threads, durationText(p.CPU))
+	s := fmt.Sprintf("pid %d: %s, %d threads, %s of CPU time used", p.PID, p.State, p.Threads, durationText(p.CPU))
+	if p.WaitsIn != "" {
+		s += "; waiting in " + p.WaitsIn
+	}
+	return s
 }

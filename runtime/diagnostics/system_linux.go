@@ -173,12 +173,9 @@ func inspectProcess(pid int) (*Process, error) {
 	if word := processStates[state]; word != "" {
 		state = word
 	}
-	if waits := waitChannels(pid); len(waits) > 0 && (p.State == "S" || p.State == "D") {
-		state += " (in " + strings.Join(waits, ", ") + ")"
-	}
 	return &Process{
 		PID: pid, State: state, Stopped: p.State == "T" || p.State == "t",
-		Threads: p.Threads, CPU: p.CPU,
+		Threads: p.Threads, CPU: p.CPU, WaitsIn: strings.Join(waitChannels(pid), ", "),
 	}, nil
 }
 

@@ -344,7 +344,7 @@ func TestNotReady(t *testing.T) {
 		texts      []string
 	}{
 		{"hangs", "silent", func(p *config.Program) { p.Ready.TCP = "client" },
-			[]string{"node-1 was not ready within 300ms", "connection refused", "asked: a connection to 127.0.0.1:", "it listens on no port", ": sleeping (in ", "| waiting for peers"}},
+			[]string{"node-1 was not ready within 300ms", "connection refused", "asked: a connection to 127.0.0.1:", "it listens on no port", "CPU time used; waiting in ", "| waiting for peers"}},
 		{"wrong port", "listen", func(p *config.Program) {
 			p.Args, p.Ready.HTTP, p.Ready.Path = []string{`-client={{.Listen "peer"}}`}, "client", "/health"
 		}, []string{"asked: GET http://127.0.0.1:", "connection refused", "it listens on 127.0.0.1:"}},
