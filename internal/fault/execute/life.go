@@ -142,6 +142,8 @@ func (x *Executor) awaitFiring(m *member, op fault.Op) (undo func(), fired bool)
 			return !x.Lenient.IsActive(op.ID) || ctx.Err() != nil
 		})
 	})
+	// A start that is under way may yet get there: on a busy machine it outlasts the wait above.
+	x.poll(maxSlowness*faultplan.ArmedFor, slowPoll, func() bool { return !m.taken() || !x.Lenient.IsActive(op.ID) })
 	x.undo(op)
 	// This waits if another step has noticed the crash, and is recording it.
 	if _, fired := x.Lenient.Progress(op.ID); !fired {

@@ -58,6 +58,21 @@ func TestStepsOverlap(t *testing.T) {
 	})
 }
 
+func TestTriggerOutlastsSlowStart(t *testing.T) {
+	for took, disarmed := range map[time.Duration]string{3 * time.Second: "3.12s", 20 * time.Second: "11.04s"} {
+		inWorld(t, func(w *world) {
+			w.Started = func(context.Context, string) error {
+				time.Sleep(took)
+				return nil
+			}
+			w.replay(`
+				{"kind":"kill","nodes":["a1"],"for":"100ms"},
+				{"then":true,"kind":"kill-at","nodes":["a1"],"args":{"at":1,"files":"idle"}}`)
+			w.wantOps("kill kill-at restart@100ms disk-heal@" + disarmed)
+		})
+	}
+}
+
 func TestStepsFollowRoles(t *testing.T) {
 	inWorld(t, func(w *world) {
 		var hung atomic.Bool
