@@ -177,7 +177,7 @@ func TestOnlyGoroutinesThatClientsOvertakeStayParked(t *testing.T) {
 
 // A trial that waited for all these answers would be taken for hung.
 func TestLongLagOfSlowSystem(t *testing.T) {
-	for perSecond, want := range map[int]string{15: "kill restart@20s", 150: "kill restart@40s"} {
+	for perSecond, want := range map[int]string{15: "kill restart@20s", 160: "kill restart@38s"} {
 		inWorld(t, func(w *world) {
 			steps := w.prepare(`{"kind": "kill", "nodes": ["a1"], "until": {"answers": 6000}}`)
 			w.x.able[fault.Kill] = w.x.Targets
