@@ -100,7 +100,7 @@ func (x *Executor) endanger(m *member, op fault.Op) (undo func(), ok bool) {
 		x.undo(op)
 		hit := slices.ContainsFunc(x.Lenient.Applied(), func(a fault.Applied) bool { return a.Op.ID == op.ID && a.Hits != 0 })
 		if hit && x.Nodes.Running(m.name) { // if it has swallowed the error, it now builds on what is missing
-			x.answered(aftermathAnswers, x.paced(aftermath))
+			x.answered(x.answers()+aftermathAnswers, x.paced(aftermath))
 		}
 		x.release(m, hit) // some programs exit only much later
 	}, ok

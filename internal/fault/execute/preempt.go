@@ -81,7 +81,7 @@ func (x *Executor) takeTurns(s faultplan.Step, op fault.Op, park func(fault.Op) 
 			x.sleep(limit)
 			return true
 		}
-		return x.answered(s.Until.Answers, limit)
+		return x.answered(x.answers()+s.Until.Answers, limit)
 	}
 	// A goroutine may hold a lock that all operations need. How long they take without it tells.
 	var pace time.Duration

@@ -41,7 +41,7 @@ func (x *Executor) awaitAnswers(n int) {
 	round := x.paced(faultplan.Patience)
 	for rounds := min(2+(n-x.answers())/answersPerRound, int(maxAnswerWait/round)-1); rounds >= 0; rounds-- {
 		before := x.answers()
-		if x.answered(n-before, round) {
+		if x.answered(n, round) {
 			return
 		}
 		if now := x.answers(); now+rounds*(now-before) < n {
@@ -50,13 +50,13 @@ func (x *Executor) awaitAnswers(n int) {
 	}
 }
 
-// answered lets the clients run at full speed until they have had n more answers, and reports whether
+// answered lets the clients run at full speed until they have had n answers in all, and reports whether
 // that was within a limit.
 func (x *Executor) answered(n int, limit time.Duration) bool {
 	defer x.Clients.Hurry()()
 	ctx, cancel := context.WithTimeout(x.ctx, limit)
 	defer cancel()
-	return x.Clients.AwaitAnswers(ctx, x.answers()+n) == nil
+	return x.Clients.AwaitAnswers(ctx, n) == nil
 }
 
 // maxSlowness limits how much longer steps wait for a slow system.
