@@ -78,7 +78,7 @@ func within(t *testing.T, r *e2e.Run, left func() []string) {
 		if time.Since(began) > removedWithin {
 			t.Fatalf("left after %v: %q\n%s", removedWithin, all, r.Out.String())
 		}
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(100 * time.Millisecond) // each look costs the daemon three listings
 	}
 }
 
@@ -104,7 +104,7 @@ func begin(t *testing.T, env string, args ...string) *e2e.Run {
 
 // hasContainers waits until a test has its containers, or its process has ended.
 func hasContainers(r *e2e.Run) bool {
-	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		if _, err := os.Stat(r.PIDs); err == nil {
 			return true
 		}
