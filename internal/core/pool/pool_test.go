@@ -282,3 +282,25 @@ func TestUpRefusesSingleUse(t *testing.T) {
 		})
 	}
 }
+
+// A silentContext ends without telling anybody, as if its AfterFuncs had not been scheduled yet.
+type silentContext struct{ context.Context }
+
+func (silentContext) Done() <-chan struct{} { return nil }
+
+// A forced Down may come between a request's turn and its start. Nobody would stop those nodes.
+func TestRetiredSlotStartsNothing(t *testing.T) {
+	p, e := newPool(t)
+	o := &order{Request: new(request(t, 1))}
+	o.Sinks = &p.Sinks
+	c, err := p.table.enqueue(o, func() (*slot, error) { return p.newSlot(o) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.slot.retired = silentContext{c.slot.retired}
+	p.Down(t.Context(), ByID(nil), true)
+	_, err = (&preparation{pool: p, claim: c}).run(bounded(t))
+	if _, peak := e.count(); err != errRetired || peak > 0 {
+		t.Errorf("%d nodes were started; error: %v", peak, err)
+	}
+}

@@ -35,6 +35,9 @@ func (p *preparation) run(ctx context.Context) (*lease.Lease, error) {
 		return nil, err
 	}
 	defer o.unlock()
+	if s.isRetired() { // ctx ends only later, and the slot may have been vacated already
+		return nil, errRetired
+	}
 	if c := o.cluster.Load(); c != nil {
 		if !c.Damaged() {
 			if replace, err := p.reuse(ctx, c); err == nil {
