@@ -77,7 +77,10 @@ func (o *order) twice(op string) (ok bool) {
 	return ok
 }
 
-var poisoned, changed atomic.Bool
+var (
+	poisoned, changed atomic.Bool
+	accepted          sync.Map // ids
+)
 
 func change(context.Context) error {
 	changed.Store(true)
@@ -114,6 +117,9 @@ var handlers = map[string]func(o *order){
 		}
 	},
 	"background": func(o *order) {
+		if _, retry := accepted.LoadOrStore(o.id, true); retry {
+			return
+		}
 		later := *o
 		time.AfterFunc(50*time.Millisecond, func() { later.twice("add") })
 	},

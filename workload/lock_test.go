@@ -73,7 +73,7 @@ func (l *locker) Renew(_ context.Context, name, owner string) (bool, error) {
 	holder := l.holder(name)
 	held := holder == owner || l.quirk == "grants all" || l.quirk == "renews free locks" && holder == ""
 	defer l.mu.Unlock()
-	if held && holder != owner {
+	if held && l.leases[name].owner != owner { // no client can tell unless another has had the lock since
 		l.strikes.Add(1)
 	}
 	if owner != l.owner {
@@ -152,18 +152,24 @@ func TestLock(t *testing.T) {
 // These bugs take a holder that wakes up too late, which is left to chance.
 func TestLateHolders(t *testing.T) {
 	t.Parallel()
-	for quirk, want := range map[string]string{"releases for anyone": "overlapping leases", "renews free locks": "two holders"} {
+	for quirk, test := range map[string]struct {
+		strikes int64
+		want    string
+	}{
+		"releases for anyone": {6, "overlapping leases"}, // one shows only if a third client takes the lock in time
+		"renews free locks":   {1, "two holders"},
+	} {
 		t.Run(quirk, func(t *testing.T) {
 			t.Parallel()
 			c, j, s := dist.Require(t, dist.Nodes(1)), &judge{TB: t}, &lockServer{quirk: quirk, leases: make(map[string]lease)}
 			w := workload.Lock(j, c, workload.Leased, ttl, func(*dist.Node) (workload.LockClient, error) { return &locker{lockServer: s}, nil })
 			dist.Eventually(t, time.Minute, func(t testing.TB) {
-				if n := s.strikes.Load(); n < 6 {
+				if n := s.strikes.Load(); n < test.strikes {
 					t.Errorf("the bug has struck only %d times", n)
 				}
 			})
 			w.Check()
-			j.want(want)
+			j.want(test.want)
 		})
 	}
 }

@@ -159,7 +159,7 @@ func TestExcuses(t *testing.T) {
 	const (
 		failingDisk = `{"kind": "disk-fail", "nodes": ["node-1"], "args": {"errno": 5, "writes": true}, "for": "200ms"}`
 		damage      = `{"kind": "flip-bits", "nodes": ["node-1"], "args": {"bits": 64, "files": "log"}, "on": {"answers": 10}}`
-		overlap     = `{"kind": "disk-slow", "nodes": ["node-1"], "args": {"delay": 1000000}, "for": "1s"}, {"then": true, "kind": "kill", "nodes": ["node-1"]}`
+		overlap     = `{"kind": "action", "action": "linger", "nodes": ["node-1"]}, {"then": true, "on": {"answers": 10}, "kind": "kill", "nodes": ["node-1"]}`
 		lateKill    = `{"kind": "kill", "nodes": ["node-1"], "on": {"answers": 20}}`
 		clockStep   = `{"kind": "clock-step", "nodes": ["node-1"], "args": {"step": 3600000000000}, "on": {"answers": 5}, "until": {"answers": 10}}`
 		noTarget    = `{"kind": "kill", "nodes": ["not node-1"]}`

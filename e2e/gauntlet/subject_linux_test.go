@@ -6,7 +6,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -84,14 +83,25 @@ func TestSubject(t *testing.T) {
 	}
 	explore.Run(t, func(t *explore.T) {
 		cluster, w := c.begin(t)
-		var starts atomic.Int32
+		restarted, noteRestart := context.WithCancel(t.Context())
+		defer noteRestart()
 		options := []explore.Option{explore.Only("kill"), explore.Started(func(ctx context.Context, n *dist.Node) error {
-			if c.Condition == "never starts" || c.Condition == "fails to start once" && starts.Add(1) == 1 {
+			defer noteRestart()
+			if c.Condition == "never starts" || c.Condition == "fails to start once" && restarted.Err() == nil {
 				return errors.New("no quorum")
 			}
 			return c.started(ctx, n)
 		})}
-		if c.Condition == "failing action" {
+		switch c.Condition {
+		case "fails to start once": // a step that overlaps the restart, however slow that is
+			options = append(options, explore.Action("linger", func(ctx context.Context, _ *dist.Node) error {
+				select {
+				case <-restarted.Done():
+				case <-ctx.Done():
+				}
+				return ctx.Err()
+			}))
+		case "failing action":
 			options = append(options, explore.Action("compact", func(context.Context, *dist.Node) error { return errors.New("busy") }))
 		}
 		t.Faults(cluster, options...)
