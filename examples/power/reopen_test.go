@@ -20,7 +20,15 @@ import (
 
 // openDefaultBadger opens a Badger that maps sparse files of 2 GiB, and truncates them when it recovers.
 func openDefaultBadger(ctx context.Context, _ struct{}) (struct{}, error) {
-	db, err := badger.Open(badger.DefaultOptions(dist.Self(ctx).Dir()))
+	dir := dist.Self(ctx).Dir()
+	// A power failure may leave an empty value log, which fails Open: https://github.com/dgraph-io/badger/issues/2207.
+	logs, _ := fs.Glob(os.DirFS(dir), "*.vlog")
+	for _, name := range logs {
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Size() == 0 {
+			os.Remove(filepath.Join(dir, name))
+		}
+	}
+	db, err := badger.Open(badger.DefaultOptions(dir))
 	there = badgerStore{db}
 	return struct{}{}, err
 }
