@@ -16,8 +16,8 @@ failed=()
 while IFS= read -r dir; do
 	for target in $(grep -hoE '^func Fuzz[A-Za-z0-9_]*' "$dir"/*_test.go 2>/dev/null | cut -c6-); do
 		name="${dir#"$PWD"/} $target"
-		# By default go test shortens each new input for up to a minute.
-		if out=$(go test -run='^$' -fuzz="^$target\$" -fuzztime="$time" -fuzzminimizetime=10s "$dir" 2>&1); then
+		# By default go test shortens each new input for up to a minute, which may be all of TIME.
+		if out=$(go test -run='^$' -fuzz="^$target\$" -fuzztime="$time" -fuzzminimizetime=100x "$dir" 2>&1); then
 			printf '%s: %s\n' "$name" "$(grep elapsed <<<"$out" | tail -n 1)"
 		else
 			printf '%s\n%s\n' "$name" "$out"
