@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/distkit/dist"
@@ -57,6 +58,27 @@ func TestEventually(t *testing.T) {
 		t.Errorf("%d tries, want 3", tries)
 	}
 }
+
+func TestEventuallyReportsLastAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tries, r := 0, &fatalRecorder{TB: t}
+		dist.Eventually(r, time.Second, func(t testing.TB) {
+			tries++
+			t.Errorf("try %d failed", tries)
+		})
+		if tries < 2 || !strings.Contains(r.message, fmt.Sprintf("try %d failed", tries)) || strings.Contains(r.message, "try 1 ") {
+			t.Errorf("after %d tries: %q", tries, r.message)
+		}
+	})
+}
+
+// A fatalRecorder keeps the message of Fatalf, and lets the test go on.
+type fatalRecorder struct {
+	testing.TB
+	message string
+}
+
+func (r *fatalRecorder) Fatalf(format string, args ...any) { r.message = fmt.Sprintf(format, args...) }
 
 var errNotToday = errors.New("not today")
 

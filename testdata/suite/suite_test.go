@@ -252,10 +252,8 @@ func TestEventuallyOnNode(t *testing.T) {
 }
 
 func never(ctx context.Context, _ struct{}) (struct{}, error) {
-	tries := 0
 	dist.Eventually(dist.T(ctx), 20*time.Millisecond, func(t testing.TB) {
-		tries++
-		t.Errorf("%d is not enough", min(tries, 2))
+		t.Error("not enough")
 	})
 	return struct{}{}, nil
 }
