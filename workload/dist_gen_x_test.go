@@ -26,6 +26,7 @@ func init() {
 			{Name: "TestCheckHeals", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "kv"}, {Name: "other", Nodes: 1, Program: "kv"}, {Name: "spare", Nodes: 1, Program: "kv", Late: true}}}, Faults: true},
 			{Name: "TestQueueDoubts", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestStandbysExcuseNoBacklog", Requirement: requirement.Requirement{Nodes: 3}},
+			{Name: "TestDrainMakesNoExcuses", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestReceiveSignature", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestEnding", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestStream", Requirement: requirement.Requirement{Nodes: 1}},
@@ -46,7 +47,7 @@ func init() {
 			{Name: "TestSavedHistory", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestOutageExcusesFewMessages", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "386bb0a33b6b8f0e",
+		Digest: "95c8d85519501586",
 	})
 	runtime.Func("github.com/distkit/dist/workload_test.serve", serve) // undefined? run: go generate
 }

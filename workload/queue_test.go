@@ -50,6 +50,9 @@ func (c *consumer) Dequeue(context.Context) (message string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.ready) == 0 {
+		if c.acts("fails when empty") {
+			return "", errors.New("busy")
+		}
 		return "", nil
 	}
 	message, c.ready = c.ready[0], c.ready[1:]
@@ -210,6 +213,24 @@ func TestStandbysExcuseNoBacklog(t *testing.T) {
 	b.mu.Unlock()
 	w.Check()
 	j.want("message") // lost, or missing and not checked
+}
+
+//dist:nodes=1
+func TestDrainMakesNoExcuses(t *testing.T) {
+	t.Parallel()
+	c, j, b := dist.Require(t), &classifier{judge: &judge{TB: t}}, &broker{calls: make(map[string]int)}
+	dial := func(*dist.Node) (workload.QueueClient, error) { return &consumer{broker: b}, nil }
+	w := workload.Queue(j, c, workload.AtLeastOnce, dial, workload.Clients(1), short)
+	w.Await(600)(t.Context())
+	b.mu.Lock()
+	b.ready, b.quirk = b.ready[1:], "fails when empty"
+	clear(b.calls)
+	b.mu.Unlock()
+	w.Check()
+	j.want("message") // missing and not checked, or lost if a slow drain has met no error
+	if j.Kind < finding.Unusable {
+		t.Errorf("the failure is of kind %d, which a search forgives", j.Kind)
+	}
 }
 
 type otherReceive struct{ adapter }

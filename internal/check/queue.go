@@ -34,7 +34,8 @@ var Guarantees = []string{
 //
 // An indeterminate Dequeue may have taken one message at any time after its call, but from an ordered
 // queue only the first. That explains one message that is missing or was overtaken. If only those of
-// the final drain can explain a loss, the verdict is Unknown. An indeterminate Receive explains no loss.
+// the final drain can explain a loss, the verdict is Unknown, and a Mistake if it takes those that were
+// called after the queue had run dry. An indeterminate Receive explains no loss.
 // A message that was received is missing until an Ack is attempted, and may come again unless that succeeds.
 func Queue(ctx context.Context, l *oplog.Log) Conclusion {
 	guarantee, ordered := strings.CutSuffix(cmp.Or(l.Model, Guarantees[0]), "-ordered")
@@ -51,8 +52,11 @@ func Queue(ctx context.Context, l *oplog.Log) Conclusion {
 			q.checkOrder()
 		}
 		if guarantee != "at-most-once" {
-			n, reason := q.checkLoss(steps[0].Key)
-			c.Excused, c.Reason = c.Excused+n, cmp.Or(c.Reason, reason)
+			loss := q.checkLoss(steps[0].Key)
+			c.Excused += loss.Excused
+			if c.Reason == "" {
+				c.Reason, c.Mistake = loss.Reason, loss.Mistake
+			}
 		}
 		for _, m := range q.messages {
 			acked, delivered = acked+len(m.acks), delivered+m.deliveries
@@ -99,6 +103,7 @@ type queue struct {
 	hasLost   bool
 	empty     access // the last final dequeue that found nothing
 	nonEmpty  access // the last final dequeue that found something
+	dry       access // the first after that one that found nothing
 
 	// Indeterminate operations: dequeues before the final drain, those of the drain, and receives.
 	dequeues, finalDequeues, receives unanswered
@@ -221,18 +226,18 @@ func (q *queue) replay(steps []access, once bool) {
 			}
 		case a.Value != oplog.Nil:
 			if deliver(a, a.Value); a.Final {
-				q.nonEmpty = a
+				q.nonEmpty, q.dry = a, access{}
 			}
 		case a.Final:
-			q.empty = a
+			q.empty, q.dry = a, cmp.Or(q.dry, a)
 		}
 	}
 }
 
 // checkLoss returns how many missing messages are excused, or why loss cannot be decided.
-func (q *queue) checkLoss(key oplog.Value) (excused int, reason string) {
+func (q *queue) checkLoss(key oplog.Value) Conclusion {
 	if q.empty.Op == nil || q.nonEmpty.Op != nil && q.empty.Return < q.nonEmpty.Call {
-		return 0, fmt.Sprintf("the final drain%s did not end with an empty queue, so data loss would go undetected", ofKey(q.l, key))
+		return Conclusion{Reason: fmt.Sprintf("the final drain%s did not end with an empty queue, so data loss would go undetected", ofKey(q.l, key))}
 	}
 	var missing, lost []*message // a message once for each copy
 	for _, m := range q.messages {
@@ -249,6 +254,13 @@ func (q *queue) checkLoss(key oplog.Value) (excused int, reason string) {
 	slices.SortStableFunc(missing, byDeadline)
 	q.dequeues.rewind()
 	q.finalDequeues.rewind()
+	// The drain polls a dry queue for as long as messages are missing, so an adapter that keeps returning
+	// errors would come to explain any loss, in every trial that has one.
+	beforeDry := len(q.finalDequeues.ahead)
+	if q.dry.Op != nil {
+		beforeDry, _ = slices.BinarySearch(q.finalDequeues.ahead, q.dry.Return)
+	}
+	excused := 0
 	for _, m := range missing {
 		if q.dequeues.take(m.deadline()) {
 			excused++
@@ -258,15 +270,18 @@ func (q *queue) checkLoss(key oplog.Value) (excused int, reason string) {
 	}
 	switch rest := plural.Of(len(missing)-excused, "missing message"); {
 	case excused == len(missing):
-		return excused, ""
+		return Conclusion{Excused: excused}
 	case q.hasLost:
-		return 0, fmt.Sprintf("a drain%s got no response, and may have taken the %s", ofKey(q.l, key), rest)
+		return Conclusion{Reason: fmt.Sprintf("a drain%s got no response, and may have taken the %s", ofKey(q.l, key), rest)}
 	case lost == nil:
-		return 0, fmt.Sprintf("only errors of the final drain%s can explain %s: give the adapter a Receive method, or wrap history.ErrNotDone where the system refuses a dequeue", ofKey(q.l, key), rest)
+		return Conclusion{
+			Reason:  fmt.Sprintf("only errors of the final drain%s can explain %s: give the adapter a Receive method, or wrap history.ErrNotDone where the system refuses a dequeue", ofKey(q.l, key), rest),
+			Mistake: len(missing)-excused > beforeDry,
+		}
 	}
 	q.found.add(lostMessage, func() oplog.Anomaly { return q.proveLoss(lost, len(missing)) })
 	q.found[lostMessage].Count += len(lost) - 1
-	return 0, ""
+	return Conclusion{}
 }
 
 // proveLoss explains one of the lost messages, which are those of the missing ones that nothing excuses.

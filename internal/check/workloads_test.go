@@ -223,6 +223,23 @@ func TestQueue(t *testing.T) {
 	}
 }
 
+// A search forgives a trial without a verdict, unless that is a mistake.
+func TestQueueErrorsOfDrain(t *testing.T) {
+	for drain, mistake := range map[string]bool{
+		"?$deq; ?$deq; $deq 1; $deq":              false,
+		"$deq 1; ?$deq; ?$deq; $deq; ?$deq; $deq": false,
+		"$deq; ?$deq; ?$deq; $deq 1; $deq":        false,
+		"$deq 1; ?$deq; $deq; &?$deq; $deq":       false,
+		"?deq; $deq 1; ?$deq; $deq; ?$deq; $deq":  false,
+		"$deq 1; ?$deq; $deq; ?$deq; $deq":        true,
+		"deq 1; $deq; ?$deq; $deq; ?$deq":         true,
+	} {
+		if c := Queue(t.Context(), logOf("", "enq 1; enq 2; enq 3; "+drain)); c.Verdict != Unknown || c.Mistake != mistake {
+			t.Errorf("%s: got %+v, want no verdict, and Mistake: %t", drain, c, mistake)
+		}
+	}
+}
+
 func TestQueueCountsExcuses(t *testing.T) {
 	c := Queue(t.Context(), logOf("", "enq 1; enq 2; enq 3; ?deq; ?deq; ?deq; deq 3; $deq"))
 	if c.Verdict != Valid || c.Excused != 2 || !strings.Contains(c.Checked, "2 missing messages excused") || !strings.Contains(c.Checked, "Receive") {
