@@ -21,6 +21,7 @@ import (
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/history"
 	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"
 )
 
@@ -276,9 +277,12 @@ func (s *failing) Put(_ context.Context, key, value string) error {
 }
 
 func serveThen(t *explore.T, then func() error) {
-	s := &failing{then: then}
+	s, liveness := &failing{then: then}, patience
+	if testenv.Extended() { // the nodes must also be ready in that time, and torture/flakes.sh freezes them for up to 2 s
+		liveness = 5 * time.Second
+	}
 	w := workload.Register(t, dist.Require(t), func(*dist.Node) (workload.RegisterClient, error) { return s, nil },
-		workload.Clients(1), workload.Timeout(patience), workload.Liveness(patience))
+		workload.Clients(1), workload.Timeout(patience), workload.Liveness(liveness))
 	dist.Eventually(t, time.Minute, func(t testing.TB) { expect(t, s.puts.Load() > 3) })
 	w.Check()
 }
