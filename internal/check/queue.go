@@ -34,8 +34,8 @@ var Guarantees = []string{
 //
 // An indeterminate Dequeue may have taken one message at any time after its call, but from an ordered
 // queue only the first. That explains one message that is missing or was overtaken. If only those of
-// the final drain can explain a loss, the verdict is Unknown, and a Mistake if it takes those that were
-// called after the queue had run dry. An indeterminate Receive explains no loss.
+// the final drain can explain a loss, the verdict is Unknown, and a Mistake if they go on after the
+// queue has run dry. An indeterminate Receive explains no loss.
 // A message that was received is missing until an Ack is attempted, and may come again unless that succeeds.
 func Queue(ctx context.Context, l *oplog.Log) Conclusion {
 	guarantee, ordered := strings.CutSuffix(cmp.Or(l.Model, Guarantees[0]), "-ordered")
@@ -254,12 +254,9 @@ func (q *queue) checkLoss(key oplog.Value) Conclusion {
 	slices.SortStableFunc(missing, byDeadline)
 	q.dequeues.rewind()
 	q.finalDequeues.rewind()
-	// The drain polls a dry queue for as long as messages are missing, so an adapter that keeps returning
-	// errors would come to explain any loss, in every trial that has one.
-	beforeDry := len(q.finalDequeues.ahead)
-	if q.dry.Op != nil {
-		beforeDry, _ = slices.BinarySearch(q.finalDequeues.ahead, q.dry.Return)
-	}
+	// The drain polls for as long as messages are missing, so errors that persist would come to explain
+	// any loss, in every trial that has one.
+	persistent := q.dry.Op != nil && slices.ContainsFunc(q.finalDequeues.ahead, func(call time.Duration) bool { return call > q.dry.Return })
 	excused := 0
 	for _, m := range missing {
 		if q.dequeues.take(m.deadline()) {
@@ -276,7 +273,7 @@ func (q *queue) checkLoss(key oplog.Value) Conclusion {
 	case lost == nil:
 		return Conclusion{
 			Reason:  fmt.Sprintf("only errors of the final drain%s can explain %s: give the adapter a Receive method, or wrap history.ErrNotDone where the system refuses a dequeue", ofKey(q.l, key), rest),
-			Mistake: len(missing)-excused > beforeDry,
+			Mistake: persistent,
 		}
 	}
 	q.found.add(lostMessage, func() oplog.Anomaly { return q.proveLoss(lost, len(missing)) })

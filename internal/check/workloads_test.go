@@ -227,10 +227,9 @@ func TestQueue(t *testing.T) {
 func TestQueueErrorsOfDrain(t *testing.T) {
 	for drain, mistake := range map[string]bool{
 		"?$deq; ?$deq; $deq 1; $deq":              false,
-		"$deq 1; ?$deq; ?$deq; $deq; ?$deq; $deq": false,
+		"$deq 1; ?$deq; ?$deq; $deq; ?$deq; $deq": true,
 		"$deq; ?$deq; ?$deq; $deq 1; $deq":        false,
 		"$deq 1; ?$deq; $deq; &?$deq; $deq":       false,
-		"?deq; $deq 1; ?$deq; $deq; ?$deq; $deq":  false,
 		"$deq 1; ?$deq; $deq; ?$deq; $deq":        true,
 		"deq 1; $deq; ?$deq; $deq; ?$deq":         true,
 	} {
