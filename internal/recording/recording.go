@@ -44,8 +44,8 @@ type Recording struct {
 	dir     string // since then; "": there is none, and err says why
 	err     error
 
-	describing sync.Once // writes facts.json
-	describes  sync.WaitGroup
+	describing sync.Once                     // writes facts.json
+	facts      atomic.Pointer[config.Config] // of the first test whose artifacts are kept
 }
 
 // New begins one, if anything can be kept by a configuration.
@@ -263,15 +263,17 @@ func (r *Recording) Ended(h *tenant.Tenant, outcome string, panicking bool) (kep
 	}
 	saveHistories(h)
 	r.keep.Store(true)
-	r.describes.Go(func() { r.describe(h.Config) })
+	if r.facts.CompareAndSwap(nil, h.Config) {
+		go r.describe(h.Config)
+	}
 	if panicking {
-		r.describes.Wait()
+		r.describe(h.Config)
 		r.merge()
 	}
 	return !r.own
 }
 
-// describe writes facts.json, of the first test that has failed.
+// describe writes facts.json, of the first test that has failed. Later calls wait until it is written.
 func (r *Recording) describe(c *config.Config) {
 	r.describing.Do(func() { describeMachine(c, r.store) })
 }
@@ -305,7 +307,9 @@ func (r *Recording) Close(code int) string {
 	if code != 0 {
 		outcome = events.Failed
 	}
-	r.describes.Wait()
+	if c := r.facts.Load(); c != nil {
+		r.describe(c)
+	}
 	r.logs.Close()
 	r.events.Add(events.Event{Kind: events.Run, Outcome: outcome})
 	r.events.Close()
