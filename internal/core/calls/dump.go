@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/core/dump"
@@ -28,7 +29,7 @@ func (e *endpoint) dump(ctx context.Context, quit time.Duration) dump.Dump {
 }
 
 // Inspect asks a process of the test binary for its stacks. If there is no answer before ctx ends,
-// and quit is positive, the process gets SIGQUIT and that long to print them and exit.
+// and quit is positive, the process gets SIGQUIT and that long to print them.
 func Inspect(ctx context.Context, node string, p *supervisor.Process, quit time.Duration) dump.Dump {
 	d := dump.Dump{Node: node, PID: p.Node.PID()}
 	if p.Paused() {
@@ -58,10 +59,11 @@ func Inspect(ctx context.Context, node string, p *supervisor.Process, quit time.
 	}
 	select {
 	case <-p.Node.Done():
-		if d.Stacks = readFrom(p.Node.LogFile(), before); d.Stacks != "" {
-			d.Silent += "; dist got its stacks by SIGQUIT"
-		}
-	case <-time.After(quit):
+	case <-time.After(quit): // on a busy machine, the exit may come long after the stacks
+	}
+	if printed := readFrom(p.Node.LogFile(), before); strings.Contains(printed, "goroutine ") {
+		d.Stacks = printed
+		d.Silent += "; dist got its stacks by SIGQUIT"
 	}
 	return d
 }
