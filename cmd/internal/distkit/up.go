@@ -291,6 +291,7 @@ func (u *upping) own(ctx context.Context, cfg *config.Config, a lease.Request, r
 		return u.trouble(err)
 	}
 	k := pool.New(e)
+	k.SetBusy(true) // -idle counts from when the cluster is up
 	room := allowance.New("distkit up", allowance.Place, nil)
 	defer room.Close()
 	k.Quota = legacy.Quota(manager.RoomFor(room))
@@ -322,6 +323,7 @@ func (u *upping) own(ctx context.Context, cfg *config.Config, a lease.Request, r
 		<-served
 		return err
 	}
+	k.SetBusy(false)
 	reason := <-served
 	if reason != "" {
 		fmt.Fprintf(u.err, "distkit up: %s has ended: %s\n", c.ID, reason)

@@ -84,6 +84,9 @@ func (p *Pool) describe(s *slot) (info lease.Info) {
 // IdleFor returns how long nobody has had a lease, or waited for one.
 func (p *Pool) IdleFor() time.Duration { return p.table.idleFor() }
 
+// SetBusy says whether the pool's owner is working with it. IdleFor counts that like a lease.
+func (p *Pool) SetBusy(busy bool) { p.table.setBusy(busy) }
+
 // Empty reports whether the pool has no cluster, not even one that is being stopped.
 func (p *Pool) Empty() bool { return p.table.empty() }
 

@@ -30,6 +30,7 @@ type table struct {
 	leaving  map[*slot]bool // retired, and not stopped yet
 	starters []*claim       // that wait to start their clusters, in order
 	lastUsed time.Time
+	busy     bool // see Pool.SetBusy
 	closed   bool
 }
 
@@ -244,10 +245,16 @@ func (t *table) empty() bool {
 func (t *table) idleFor() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if slices.ContainsFunc(t.slots, func(s *slot) bool { return !s.queue.idle() }) {
+	if t.busy || slices.ContainsFunc(t.slots, func(s *slot) bool { return !s.queue.idle() }) {
 		return 0
 	}
 	return time.Since(t.lastUsed)
+}
+
+func (t *table) setBusy(busy bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.busy, t.lastUsed = busy, time.Now()
 }
 
 // holders returns how many claims a slot has admitted.
