@@ -82,7 +82,9 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	// Tie the lease to the test. Nodes may write to t.TempDir until they exit, so its removal,
 	// which the first call registers, has to be registered before the release.
 	if s.UsesTempDir() && scope.IsStandard(t) { // ginkgo has a new one for each call
-		t.Cleanup(s.AdoptTempDir(leased, filepath.Dir(t.TempDir())))
+		disown := func() {}
+		t.Cleanup(func() { disown() }) // after the removal, during which the process may be killed
+		disown = s.AdoptTempDir(leased, filepath.Dir(t.TempDir()))
 	}
 	t.Cleanup(func() {
 		t.Helper()
