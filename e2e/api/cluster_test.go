@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -379,18 +380,27 @@ func TestOutcomes(t *testing.T) {
 //dist:nodes=1
 func TestContextEndsOnTheNode(t *testing.T) {
 	n := dist.Require(t).Node(0)
-	for _, want := range []error{context.DeadlineExceeded, context.Canceled} {
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	interrupt := func(want error, after time.Duration) (how string, err error) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
 		if want == context.Canceled {
-			ctx, cancel = context.WithCancel(t.Context())
-			cancelled := cancel
-			time.AfterFunc(20*time.Millisecond, cancelled)
+			time.AfterFunc(after, cancel)
+		} else {
+			ctx, cancel = context.WithTimeout(ctx, after)
+			defer cancel()
 		}
 		if _, err := dist.Call(ctx, n, block, struct{}{}); !errors.Is(err, want) {
 			t.Errorf("got %v, want %v", err, want)
 		}
-		cancel()
-		how, err := dist.Call(t.Context(), n, howBlockEnded, struct{}{})
+		ctx, stop := context.WithTimeout(t.Context(), 30*time.Second)
+		defer stop()
+		return dist.Call(ctx, n, howBlockEnded, struct{}{})
+	}
+	for _, want := range []error{context.DeadlineExceeded, context.Canceled} {
+		how, err := interrupt(want, 20*time.Millisecond)
+		if errors.Is(err, context.DeadlineExceeded) { // the context ended before the call was sent
+			how, err = interrupt(want, 5*time.Second)
+		}
 		if err != nil || how != want.Error() && how != context.Canceled.Error() {
 			t.Errorf("on the node: %q, %v; want %v", how, err, want)
 		}
@@ -620,8 +630,7 @@ func TestReuse(t *testing.T) {
 		return p
 	}
 	var before []int
-	cover := testing.CoverMode() != ""
-	for i, what := range []string{"nothing", "dead orphan", "goroutine", "listener", "child", "orphan", "daemon", "nothing"} {
+	use := func(what string) (reused bool) {
 		t.Run(what, func(t *testing.T) {
 			c := dist.Require(t)
 			if _, err := dist.Call(t.Context(), c.Node(0), read, struct{}{}); err == nil {
@@ -633,20 +642,32 @@ func TestReuse(t *testing.T) {
 			if _, err := dist.CallAll(t.Context(), c, leak, what); err != nil {
 				t.Error(err)
 			}
-			// The first finds none, and dirty ones are not used again.
-			want := (i == 1 || i == 2) && !cover
-			if c.Reused() != want {
-				t.Errorf("Reused() = %v, want %v; processes %v, before %v", c.Reused(), want, pids(c), before)
-			}
-			for _, p := range pids(c) {
-				for _, q := range before {
-					if (p == q) != want && p == q {
-						t.Errorf("process %d serves again", p)
-					}
-				}
+			reused = c.Reused()
+			if !reused && slices.ContainsFunc(pids(c), func(pid int) bool { return slices.Contains(before, pid) }) {
+				t.Errorf("Reused() = false; processes %v, before %v", pids(c), before)
 			}
 			before = pids(c)
 		})
+		return reused
+	}
+	for _, what := range []string{"nothing", "dead orphan"} {
+		use(what)
+		reused, want := use(what), testing.CoverMode() == ""
+		// Idle nodes are given up whenever another test binary waits for room.
+		for try := 0; want && !reused && try < 50; try++ {
+			reused = use(what)
+		}
+		if reused != want {
+			t.Errorf("after leaking %s, Reused() = %v, want %v", what, reused, want)
+		}
+	}
+	leaked := "goroutine"
+	use(leaked)
+	for _, what := range []string{"listener", "child", "orphan", "daemon", "nothing"} {
+		if use(what) {
+			t.Errorf("nodes were reused after this leak: %s", leaked)
+		}
+		leaked = what
 	}
 }
 

@@ -162,20 +162,24 @@ func newEngine(t testing.TB) *process.Engine {
 	return e
 }
 
-// freeAddr is an address that nobody listens on.
-func freeAddr(t testing.TB) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+// freeAddrs returns a distinct address for each port name. Nobody listens on them.
+func freeAddrs(t testing.TB, names ...string) map[string]string {
+	addrs := make(map[string]string)
+	for _, name := range names {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer l.Close() // only at the end, or the kernel may pick the port again
+		addrs[name] = l.Addr().String()
 	}
-	defer l.Close()
-	return l.Addr().String()
+	return addrs
 }
 
 // spec is a node of a program that plays a role.
 func spec(t testing.TB, role string, change func(p *config.Program)) Spec {
 	dir := filepath.Join(t.TempDir(), "a node")
-	addrs := map[string]string{"client": freeAddr(t), "peer": freeAddr(t)}
+	addrs := freeAddrs(t, "client", "peer")
 	p := &config.Program{
 		Name: "kv", Command: []string{os.Args[0]}, Args: []string{`-client={{.Listen "client"}}`, `-peer={{.Listen "peer"}}`}, Ports: []string{"client", "peer"},
 		Env: map[string]string{"PROGRAM_TEST_ROLE": role}, Stop: config.Stop{Signal: "SIGTERM"}, Reset: config.Reset{Mode: "restart"},
@@ -306,7 +310,8 @@ func TestListensEverywhere(t *testing.T) {
 	defer other.Close()
 	_, port, _ := net.SplitHostPort(other.Addr().String())
 	for i, host := range []string{"127.0.0.1", "127.0.0.2"} {
-		addrs := map[string]string{"client": net.JoinHostPort(host, port), "peer": freeAddr(t)}
+		addrs := freeAddrs(t, "peer")
+		addrs["client"] = net.JoinHostPort(host, port)
 		s.View.Nodes = append(s.View.Nodes[:i], config.NodeView{Name: fmt.Sprintf("node-%d", i+1), Dir: t.TempDir(), Listen: addrs, Addr: addrs})
 	}
 	_, err = Start(t.Context(), newEngine(t), s)
