@@ -25,6 +25,7 @@ func init() {
 			{Name: "TestContextBoundsOnlyTheWait", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http", "gossip"}}},
 			{Name: "TestLifetime", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "early", Nodes: 1}, {Name: "spare", Nodes: 1, Late: true}}}},
 			{Name: "TestEndIsNoFailure", Requirement: requirement.Requirement{Nodes: 8, Ports: []string{"http"}}},
+			{Name: "TestEndAtBarrier", Requirement: requirement.Requirement{Nodes: 8}},
 			{Name: "TestTry", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}}, Faults: true},
 			{Name: "TestReuse", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}, Reuse: true}},
 			{Name: "TestArgument", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
@@ -56,4 +57,5 @@ func init() {
 	dist.RegisterFunc(receives)                                      // undefined? run: go generate
 	dist.RegisterFunc(serve)                                         // undefined? run: go generate
 	dist.RegisterFunc(serveTLS)                                      // undefined? run: go generate
+	dist.RegisterFunc(waitsForLast)                                  // undefined? run: go generate
 }

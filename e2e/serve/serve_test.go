@@ -314,6 +314,21 @@ func TestEndIsNoFailure(t *testing.T) {
 	dist.Require(t).Serve(t.Context(), follows)
 }
 
+// waitsForLast waits at a barrier that the last node never reaches.
+func waitsForLast(ctx context.Context) error {
+	if self := dist.Self(ctx); self.Index() < self.Size()-1 {
+		return self.Barrier(ctx, "never")
+	}
+	<-ctx.Done()
+	return nil
+}
+
+//dist:nodes=8
+func TestEndAtBarrier(t *testing.T) {
+	t.Parallel()
+	dist.Require(t).Serve(t.Context(), waitsForLast)
+}
+
 func fails(ctx context.Context) error {
 	return fmt.Errorf("open the log of %s: %w", dist.Self(ctx).Name(), os.ErrPermission)
 }

@@ -31,20 +31,16 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 		return r
 	}
 	c := t.cluster
+	retired := make(map[*supervisor.Process]bool)
 	if t.cancel(); c.hub != nil {
+		c.retire(ctx, retired) // first: Close fails the barriers at which served functions wait
 		c.hub.Close()
 	}
 	t.active.Wait()
 
 	ends := make([]lease.Report, len(c.nodes))
 	if c.hub != nil {
-		var retiring sync.WaitGroup
-		for i := range c.nodes {
-			if c.hub.Serves(i) {
-				retiring.Go(func() { c.hub.Retire(ctx, i) })
-			}
-		}
-		retiring.Wait()
+		c.retire(ctx, retired) // those that an operation has started or resumed since
 		each(c.nodes, func(i int) error {
 			ends[i] = c.nodes[i].runner.EndLease(ctx, c.nodes[i].supervisor, keep)
 			return nil
@@ -73,6 +69,19 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 		r.Problems = append(r.Problems, t.witness.Review()...)
 	}
 	return r
+}
+
+// retire tells the processes that are not yet in told that the errors of their served functions no
+// longer count, and adds them.
+func (c *Cluster) retire(ctx context.Context, told map[*supervisor.Process]bool) {
+	var wg sync.WaitGroup
+	for i, n := range c.nodes {
+		if p := n.supervisor.Current(); c.hub.Serves(i) && !p.Paused() && !told[p] {
+			told[p] = true
+			wg.Go(func() { c.hub.Retire(ctx, i) })
+		}
+	}
+	wg.Wait()
 }
 
 // review adds to a report the exits and races of a node since a mark. t.mu is held.
