@@ -88,12 +88,16 @@ func TestTorture(t *testing.T) {
 		} else {
 			owner = nil
 			<-c.Done()
-			if records, notes, err := remote.Records(); len(records)+len(notes) > 0 || err != nil {
-				t.Errorf("Records() = %+v, %q, %v", records, notes, err)
-			}
-			if left := isEmpty(dir)(); left != "" {
-				t.Error(left)
-			}
+			coretest.Eventually(t, func() string { // a child that it has just forked shares its lock until exec
+				records, notes, err := remote.Records()
+				if len(notes) > 0 || err != nil {
+					t.Fatalf("Records(): %q, %v", notes, err)
+				}
+				if len(records) > 0 {
+					return fmt.Sprintf("Records() = %+v", records)
+				}
+				return isEmpty(dir)()
+			})
 			coretest.Eventually(t, noneLeft(mark))
 		}
 		if t.Failed() {
