@@ -50,6 +50,11 @@ func (p *fakeProcess) exit(s diagnostics.Exit, truth Verdict, delay time.Duratio
 		truth = Tolerated
 	}
 	p.status, p.truth = s, truth
+	if delay == 0 {
+		// In a synctest bubble of Go 1.26, a timer that is already due can crash the race detector.
+		go close(p.done)
+		return
+	}
 	time.AfterFunc(delay, func() { close(p.done) })
 }
 
