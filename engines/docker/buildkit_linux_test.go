@@ -15,6 +15,7 @@ import (
 
 	"github.com/docker/cli/cli/config"
 	"github.com/moby/moby/client"
+	"github.com/moby/moby/client/pkg/versions"
 
 	"github.com/distkit/dist/engines/docker/e2e/images"
 	"github.com/distkit/dist/runtime/engine/plugin"
@@ -52,8 +53,10 @@ func TestSameImageAsDockerBuild(t *testing.T) {
 	if _, err := exec.LookPath("docker-buildx"); err == nil {
 		buildx = []string{"docker-buildx"}
 	}
-	if r.podman || exec.Command(buildx[0], append(buildx[1:], "version")...).Run() != nil {
-		t.Skip("needs Docker with buildx, as from .ci/docker current")
+	// A new buildx also talks to Docker 20, which cannot parse a here-document.
+	old := versions.LessThan(r.client.ClientVersion(), "1.42")
+	if r.podman || old || exec.Command(buildx[0], append(buildx[1:], "version")...).Run() != nil {
+		t.Skip("needs Docker 23 or later with buildx, as from .ci/docker current")
 	}
 	const base = "FROM localhost/dist-tests:two\n"
 	root := filepath.Join(t.TempDir(), "with space")
