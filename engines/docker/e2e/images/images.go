@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	_ "embed"
 	"encoding/json"
 	"errors"
@@ -134,13 +135,23 @@ func archive(files fstest.MapFS) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// build has the daemon make the image of one stage of the recipe.
+// labelSource is the label that holds the digest of an image's build context.
+const labelSource = "source-digest"
+
+// build has the daemon make the image of one stage of the recipe, unless it is up to date. That is not
+// left to the classic builder's cache, whose lookup fails if another package's test removes an image.
 func build(ctx context.Context, daemon *client.Client, target string, files []byte) error {
 	context, err := archive(fstest.MapFS{"Dockerfile": {Data: recipe, Mode: 0o644}, "root.tar": {Data: files, Mode: 0o644}})
 	if err != nil {
 		return err
 	}
-	build, err := daemon.ImageBuild(ctx, bytes.NewReader(context), client.ImageBuildOptions{Target: target, Tags: []string{"localhost/dist-tests:" + target}, Remove: true})
+	name, source := "localhost/dist-tests:"+target, fmt.Sprintf("%x", sha256.Sum256(context))
+	if image, err := daemon.ImageInspect(ctx, name); err == nil && image.Config != nil && image.Config.Labels[labelSource] == source {
+		return nil
+	}
+	build, err := daemon.ImageBuild(ctx, bytes.NewReader(context), client.ImageBuildOptions{
+		Target: target, Tags: []string{name}, Labels: map[string]string{labelSource: source}, Remove: true,
+	})
 	if err != nil {
 		return err
 	}
