@@ -23,8 +23,8 @@ import (
 )
 
 // removedWithin is how soon a run's containers, volumes and networks are gone when it has ended.
-// That takes a second or two, and longer on a machine with hundreds of other things to do.
-const removedWithin = 30 * time.Second
+// That usually takes a second or two. A busy Podman needs much longer, so this is the engine's own limit.
+const removedWithin = time.Minute
 
 // made is what the daemon has of a run: "container 4f2a…", "volume …", "network …".
 func made(t *testing.T, r *e2e.Run) (all []string) {
