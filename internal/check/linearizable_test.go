@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -167,13 +168,16 @@ func TestLongHistories(t *testing.T) {
 			}
 			old := ops[slices.IndexFunc(ops, func(o op) bool { return o.Known && o.Write && o.Out != "no" && o.Client > test.n/2 })]
 			stale := op{In: input{kind: "get"}, Out: old.In.value, Known: true, Call: old.Return + 100, Return: old.Return + 101}
-			r := Linearizable(t.Context(), History[input, string]{Ops: append(ops, stale)}, store, 1<<30)
-			if r.Verdict != Invalid {
-				t.Fatalf("stale read: %+v", r)
-			}
-			if w := r.Witnesses[0]; !w.Minimal || len(w.Ops) > 3 || !slices.Contains(w.Ops, stale) {
-				t.Errorf("witness %+v, want the stale read and two operations at most", w)
-			}
+			// On fake time, so that a busy machine does not use up shrinkTime.
+			synctest.Test(t, func(t *testing.T) {
+				r := Linearizable(t.Context(), History[input, string]{Ops: append(ops, stale)}, store, 1<<30)
+				if r.Verdict != Invalid {
+					t.Fatalf("stale read: %+v", r)
+				}
+				if w := r.Witnesses[0]; !w.Minimal || len(w.Ops) > 3 || !slices.Contains(w.Ops, stale) {
+					t.Errorf("witness %+v, want the stale read and two operations at most", w)
+				}
+			})
 		})
 	}
 }
