@@ -11,13 +11,13 @@ import (
 // An ID identifies a test to code that has no access to its testing.TB.
 type ID struct {
 	Name      string // t.Name(), for messages
-	Path      string // "TestX/sub", the key of its lease; differs from Name only for a foreign TB
+	Path      string // "TestX/sub", the key of its lease; differs from Name only for a spec
 	Top       string // the top-level test; "" if unknown
 	FuzzInput bool   // it runs inside f.Fuzz
 	Scope     *Scope // by Path
 }
 
-// Identify returns the ID of t. For a foreign TB that costs a dump of all goroutines.
+// Identify returns the ID of t. For a spec of Ginkgo or the like, that costs a dump of all goroutines.
 func Identify(t testing.TB) ID {
 	path, top := nameOf(t)
 	_, isT := t.(*testing.T)
@@ -31,9 +31,11 @@ func Identify(t testing.TB) ID {
 // counts as a subtest of the test that runs it: it has the cluster of that test, if there
 // is one. Without a name, as in BeforeSuite, it counts as that test itself. top is "" if
 // several tests run at once, so that nobody can tell.
+//
+// A TB that only wraps a test, such as a struct that embeds *testing.T, is that test.
 func nameOf(t testing.TB) (name, top string) {
 	name = t.Name()
-	if !IsForeign(t) {
+	if !IsForeign(t) || isTestName(name) {
 		top, _, _ = strings.Cut(name, "/")
 		return name, top
 	}
@@ -43,6 +45,12 @@ func nameOf(t testing.TB) (name, top string) {
 	}
 	spec := strings.ReplaceAll(strings.Join(strings.Fields(name), "_"), "/", "_")
 	return strings.TrimSuffix(tests[0]+"/"+spec, "/"), tests[0]
+}
+
+// isTestName reports whether package testing could have made the name. It replaces all spaces.
+func isTestName(name string) bool {
+	hasPrefix := func(kind string) bool { return strings.HasPrefix(name, kind) }
+	return !strings.Contains(name, " ") && slices.ContainsFunc([]string{"Test", "Benchmark", "Fuzz"}, hasPrefix)
 }
 
 // IsForeign reports whether t is neither of package testing nor a trial. The Errorf of such a t may

@@ -7,6 +7,23 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
+func TestIdentify(t *testing.T) {
+	for _, test := range []struct{ name, path, top string }{
+		// Wrappers do not depend on which tests are running.
+		{"TestOther", "TestOther", "TestOther"},
+		{"TestOther/a_case/#01", "TestOther/a_case/#01", "TestOther"},
+		{"BenchmarkOther/small", "BenchmarkOther/small", "BenchmarkOther"},
+		// Specs belong to the test that runs them.
+		{"a total grows", "TestIdentify/a_total_grows", "TestIdentify"},
+		{"TestServer reads a/b", "TestIdentify/TestServer_reads_a_b", "TestIdentify"},
+		{"", "TestIdentify", "TestIdentify"},
+	} {
+		if id := Identify(named{t, test.name}); id.Path != test.path || id.Top != test.top {
+			t.Errorf("%q has path %q and top %q, want %q and %q", test.name, id.Path, id.Top, test.path, test.top)
+		}
+	}
+}
+
 func TestRunningTests(t *testing.T) {
 	paused := make(chan bool)
 	t.Run("a subtest", func(t *testing.T) {
