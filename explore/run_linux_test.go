@@ -202,7 +202,7 @@ func TestRunShowsItsOneTrial(t *testing.T) {
 func TestRunRefusesFaultsWithoutClients(t *testing.T) {
 	s := newSubject(t)
 	s.save("kill.json", strings.Replace(planOfLarge, `[]`, `[{"kind": "kill", "nodes": ["node-1"]}]`, 1))
-	s.run("checks too early", `no operation ran during the faults.*\nFAIL\n`)
+	s.run("checks too early", `no operation ran during the faults.*\nFAIL\n`, "-test.run=^TestSubject$/kill")
 }
 
 func TestRunRefusesPlanForOtherNodes(t *testing.T) {
@@ -229,8 +229,8 @@ func TestRunReplays(t *testing.T) {
 	s.save("README.md", "notes")
 	s.run("passes", `large.json: 3 trials.*small.json: 3 trials.*search.*1 trial, .*DIST_SEED=1;.*\nPASS\n`, "-test.v")
 	s.run("large fails", `FAIL: TestSubject/large.*too large.*PASS: TestSubject/small [^\n]*\nFAIL\n|too large.*FAIL: TestSubject/large.*PASS: TestSubject/small [^\n]*\nFAIL\n`, "-test.v")
-	s.run("large fails", `^PASS\n`, "-test.run=TestSubject/small")
-	s.run("passes", `nothing was tested.*large, small, search.*FAIL\n`, "-test.run=TestSubject/gone")
+	s.run("large fails", `^PASS\n`, "-test.run=^TestSubject$/small")
+	s.run("passes", `nothing was tested.*large, small, search.*FAIL\n`, "-test.run=^TestSubject$/gone")
 	s.run("skips", `not today.*--- SKIP: TestSubject `, "-test.v")
 	s.run("hangs", `-timeout left time for only 0 of 3 tries.*\nFAIL\n`, "-test.timeout=2s")
 
@@ -326,7 +326,7 @@ func TestRunGoesPastKnownFailures(t *testing.T) {
 		write(path, []byte(plan))
 		s.run("large fails", `is a known failure: issue 7.*\(\d+ known\).*excused: \d+ trials? hit a known failure.*--- PASS: TestSubject/search`, "-test.v", "DIST_EXPLORE=300ms")
 	}
-	s.run("large fails twice", `found a failure.*another bug.*\nFAIL\n`, "-test.run=TestSubject/search", "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")
+	s.run("large fails twice", `found a failure.*another bug.*\nFAIL\n`, "-test.run=^TestSubject$/search", "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")
 	s.run("passes", `no longer fails \(\d+ tries passed.*remove "known".*\nPASS\n`)
 	s.run("large fails twice", `in a way that is not known.*another bug.*plan: .*\nFAIL\n`)
 	s.run("large fails twice", `no plan was saved, because \S+ has the same failure`)
@@ -334,7 +334,7 @@ func TestRunGoesPastKnownFailures(t *testing.T) {
 		t.Errorf("want the marked plan as it was, and one more: %q", plans)
 	}
 	s.save("second cause.json", found)
-	s.run("large fails", `the saved plan fails.*too large.*mark this plan too.*\nFAIL\n`, "-test.run=TestSubject/second")
+	s.run("large fails", `the saved plan fails.*too large.*mark this plan too.*\nFAIL\n`, "-test.run=^TestSubject$/second")
 }
 
 func TestRunRenewsReleasedSignatures(t *testing.T) {
@@ -354,13 +354,13 @@ func TestRunRenewsReleasedSignatures(t *testing.T) {
 func TestRunSavesBrokenEditWithoutSteps(t *testing.T) {
 	s := newSubject(t)
 	name := s.run("broken edit", `0 steps, shrunk from \d+.*up to 3 times.*--- FAIL: TestSubject/(\w+)`)[1]
-	s.run("broken edit", `the saved plan fails.*0 steps`, "-test.run=TestSubject/"+name) // as gotestsum --rerun-fails would
+	s.run("broken edit", `the saved plan fails.*0 steps`, "-test.run=^TestSubject$/"+name) // as gotestsum --rerun-fails would
 }
 
 func TestRunSavesOnePlanForEachFailure(t *testing.T) {
 	s := newSubject(t)
-	s.run("another bug", `plan: `, "-test.run=TestSubject/search")
-	s.run("another bug", `no plan was saved`, "-test.run=TestSubject/search", "DIST_SEED=2")
+	s.run("another bug", `plan: `, "-test.run=^TestSubject$/search")
+	s.run("another bug", `no plan was saved`, "-test.run=^TestSubject$/search", "DIST_SEED=2")
 	if plans := s.plans(); len(plans) != 1 {
 		t.Errorf("saved %q", plans)
 	}
