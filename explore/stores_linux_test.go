@@ -395,6 +395,7 @@ func verify(ctx context.Context, acked []string) (struct{}, error) {
 
 //dist:nodes=1
 func TestStores(t *testing.T) {
+	t.Parallel()
 	for _, s := range stores {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()

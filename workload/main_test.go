@@ -6,6 +6,6 @@ import (
 )
 
 func init() {
-	testenv.SetParallel(4) // clients mostly wait for their timeouts
+	testenv.SetParallel(8) // clients mostly wait for their timeouts
 	sysload.Assumed = sysload.Calm
 }

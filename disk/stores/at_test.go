@@ -75,6 +75,7 @@ func everyKind(ctx context.Context, _ struct{}) (struct{}, error) {
 
 //dist:nodes=1
 func TestKillAtEachOperation(t *testing.T) {
+	t.Parallel()
 	c := require(t)
 	n := c.Node(0)
 	var got []string
@@ -168,6 +169,7 @@ func TestPowerOffAt(t *testing.T) {
 //
 //dist:nodes=1 program=recovering
 func TestCrashOfRecovery(t *testing.T) {
+	t.Parallel()
 	for range 2 {
 		t.Run("", func(t *testing.T) {
 			c, ctx := require(t), t.Context()
@@ -236,6 +238,7 @@ func TestAtAndMappedPages(t *testing.T) {
 //
 //dist:nodes=1
 func TestReorderAndAt(t *testing.T) {
+	t.Parallel()
 	n := require(t).Node(0)
 	attempt := func() string {
 		os.Remove(filepath.Join(n.Dir(), "new"))
@@ -307,6 +310,7 @@ func TestReplayAt(t *testing.T) {
 
 //dist:nodes=1
 func TestScheduleOfTriggers(t *testing.T) {
+	t.Parallel()
 	c := require(t)
 	n, next := c.Node(0), 1
 	nemesis.Run(t, c, nemesis.Options{Seed: 1, Rounds: 6,
@@ -409,6 +413,7 @@ func TestMisusedTriggers(t *testing.T) {
 }
 
 func TestTriggersThatFailTheTest(t *testing.T) {
+	t.Parallel()
 	needDisks(t)
 	cmd := exec.Command(os.Args[0], "-test.run=^TestMisusedTriggers$", "-test.v")
 	cmd.Env = append(os.Environ(), envVictim+"=yes", "GORACE=atexit_sleep_ms=0", "TMPDIR="+t.TempDir())

@@ -9,6 +9,8 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
+func init() { testenv.SetParallel(4) } // a store and its disk take turns, and wait for syncs
+
 var discardArtifacts = testenv.TempArtifacts()
 
 func TestMain(m *testing.M) { os.Exit(discardArtifacts(dist.Main(m))) }

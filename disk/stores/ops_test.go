@@ -49,6 +49,7 @@ func TestFaultsOverlap(t *testing.T) {
 //
 //dist:nodes=3
 func TestSeedOfTornWrites(t *testing.T) {
+	t.Parallel()
 	c, ctx := require(t), t.Context()
 	survivors := func(seed uint64) (sizes [3]int64) {
 		name := fmt.Sprint("file-", len(c.Faults()))

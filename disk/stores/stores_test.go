@@ -138,6 +138,7 @@ func failures(t *testing.T, n *dist.Node, s store, rounds int) error {
 
 //dist:nodes=1
 func TestStoreThatSyncs(t *testing.T) {
+	t.Parallel()
 	if err := failures(t, require(t).Node(0), store{}, 20); err != nil {
 		t.Error(err)
 	}
@@ -145,6 +146,7 @@ func TestStoreThatSyncs(t *testing.T) {
 
 //dist:nodes=3
 func TestStoresThatForget(t *testing.T) {
+	t.Parallel()
 	c := require(t)
 	for i, wrong := range []string{"does not sync", "renames before it syncs", "syncs the wrong file"} {
 		// More time in which the power can fail: on a busy machine, a short delay is over before the
@@ -165,6 +167,7 @@ func TestStoresThatForget(t *testing.T) {
 //
 //dist:nodes=2
 func TestFailedSync(t *testing.T) {
+	t.Parallel()
 	c, ctx := require(t), t.Context()
 	for i, s := range []store{{}, {"ignores that a sync fails"}} {
 		n := c.Node(i)
@@ -209,6 +212,7 @@ func TestFullDisk(t *testing.T) {
 //
 //dist:nodes=3
 func TestSchedule(t *testing.T) {
+	t.Parallel()
 	c := require(t)
 	last := make([]int, c.Size())
 	err := nemesis.Run(t, c, nemesis.Options{
@@ -268,6 +272,7 @@ func saveOrEnd(ctx context.Context, j job) (struct{}, error) {
 //
 //dist:nodes=2 ports=any
 func TestPartitionWithoutPower(t *testing.T) {
+	t.Parallel()
 	c, ctx := require(t), t.Context()
 	if err := c.Isolate(c.Node(0)); err != nil {
 		t.Fatal(err)

@@ -101,6 +101,7 @@ func wantNoArrival(t *testing.T, n *dist.Node, texts ...string) {
 //
 //dist:nodes=1 ports=tcp group=client
 func TestClientLosesReplies(t *testing.T) {
+	t.Parallel()
 	c := dist.Require(t)
 	n := c.Node(0)
 	call(t, n, startMesh, struct{}{})
@@ -129,6 +130,7 @@ func TestClientLosesReplies(t *testing.T) {
 
 //dist:nodes=1 ports=tcp
 func TestClientLink(t *testing.T) {
+	t.Parallel()
 	c := dist.Require(t)
 	n := c.Node(0)
 	call(t, n, startMesh, struct{}{})
@@ -174,6 +176,7 @@ func TestClientLink(t *testing.T) {
 //
 //dist:nodes=1 ports=tcp
 func TestClientResetAtOnce(t *testing.T) {
+	t.Parallel()
 	c := dist.Require(t)
 	n := c.Node(0)
 	call(t, n, startMesh, struct{}{})
@@ -217,6 +220,7 @@ func fireAndForget(_ context.Context, addrAndText [2]string) (struct{}, error) {
 
 //dist:nodes=2 ports=udp
 func TestClientDatagrams(t *testing.T) {
+	t.Parallel()
 	c := dist.Require(t)
 	n := c.Node(0)
 	call(t, n, echoDatagrams, struct{}{})
@@ -261,6 +265,7 @@ func askOnce(_ context.Context, addr string) (string, error) {
 //
 //dist:nodes=2 ports=tcp
 func TestClientClosesAtOnce(t *testing.T) {
+	t.Parallel()
 	c := dist.Require(t)
 	n := c.Node(0)
 	call(t, n, startMesh, struct{}{})
@@ -276,6 +281,7 @@ func TestClientClosesAtOnce(t *testing.T) {
 
 //dist:nodes=1 ports=tcp
 func TestClientIdleLosesNoReply(t *testing.T) {
+	t.Parallel()
 	c := dist.Require(t)
 	n := c.Node(0)
 	call(t, n, startMesh, struct{}{})
@@ -290,6 +296,7 @@ func TestClientIdleLosesNoReply(t *testing.T) {
 //
 //dist:nodes=3 ports=tcp
 func TestClientAndPartition(t *testing.T) {
+	t.Parallel()
 	n := newNetwork(t)
 	a, b := n.Node(0), n.Node(1)
 	toA, toB := open(t, "tcp", a.Addr("tcp")).echoes("a"), open(t, "tcp", b.Addr("tcp")).echoes("b")
@@ -311,6 +318,7 @@ func TestClientAndPartition(t *testing.T) {
 //
 //dist:nodes=1 ports=tcp
 func TestClientCommands(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip(err)
 	}
@@ -336,6 +344,7 @@ func TestClientCommands(t *testing.T) {
 //
 //dist:nodes=1 ports=tcp
 func TestClientReplay(t *testing.T) {
+	t.Parallel()
 	var saved []byte
 	t.Run("first", func(t *testing.T) {
 		c := dist.Require(t)

@@ -426,6 +426,7 @@ func TestKillDuringCall(t *testing.T) {
 
 //dist:nodes=1
 func TestLargeAndMany(t *testing.T) {
+	t.Parallel()
 	n := dist.Require(t).Node(0)
 	var wg sync.WaitGroup
 	for i := range 20 {

@@ -334,6 +334,7 @@ func TestSever(t *testing.T) {
 
 //dist:nodes=3 ports=tcp
 func TestShapedLink(t *testing.T) {
+	t.Parallel()
 	if os.Getenv("DIST_NETWORK_FAULTS") == "namespaces" {
 		if err := namespaces.TryShaping(); err != nil {
 			t.Skip(err)
@@ -397,6 +398,7 @@ func TestPartitionAndProcesses(t *testing.T) {
 //
 //dist:nodes=2 ports=tcp reuse
 func TestPartitionEndsWithTheLease(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("network faults between nodes need Linux")
 	}

@@ -118,6 +118,7 @@ func TestRefused(t *testing.T) {
 }
 
 func TestExcuse(t *testing.T) {
+	t.Parallel()
 	damage := func(t testing.TB, n *dist.Node) {
 		add(t, n, "value")
 		n.Kill()
@@ -213,6 +214,7 @@ func TestNextLease(t *testing.T) {
 //dist:nodes=1 program=store group=late late
 //dist:nodes=1 group=binary
 func TestReplace(t *testing.T) {
+	t.Parallel()
 	c, ctx := dist.Require(t), t.Context()
 	for _, n := range c.Nodes() {
 		for _, before := range []func() error{func() error { return nil }, n.Pause, n.Kill} {

@@ -19,6 +19,7 @@ import (
 //
 //dist:nodes=1 program=store
 func TestWithDisk(t *testing.T) {
+	t.Parallel()
 	if err := volume.Try(); err != nil {
 		t.Skip(err)
 	}

@@ -25,6 +25,7 @@ var brief = [2]time.Duration{1, 1}
 //
 //dist:nodes=3
 func TestWorkload(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		nodes             int
 		reaction, failure string
@@ -61,6 +62,7 @@ func TestWorkload(t *testing.T) {
 //
 //dist:nodes=3 program=store
 func TestLivenessWithDamage(t *testing.T) {
+	t.Parallel()
 	j := judged(t, "liveness: no client completed")
 	c := dist.Require(j)
 	w := workload.Set(j, c, func(*dist.Node) (workload.SetClient, error) { return quorum{c.Node(0)}, nil }, workload.Liveness(500*time.Millisecond))
@@ -81,6 +83,7 @@ type replica struct {
 func (r replica) State(context.Context) (uint64, string, error) { return r.applied, r.hash, r.err }
 
 func TestConvergenceWithDamage(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		damaged replica
 		failure string
@@ -111,6 +114,7 @@ func TestConvergenceWithDamage(t *testing.T) {
 //
 //dist:nodes=5 ports=tcp
 func TestMinority(t *testing.T) {
+	t.Parallel()
 	c := dist.Require(t)
 	fill := func(ctx context.Context, n *dist.Node) error {
 		return n.WriteFile(ctx, "db", []byte("some data"), 0o600)
@@ -148,6 +152,7 @@ func TestMinority(t *testing.T) {
 
 //dist:nodes=5
 func TestScheduleWithDeadNode(t *testing.T) {
+	t.Parallel()
 	o := nemesis.Options{Rounds: 3, Lasting: brief}
 	for nodes, failure := range map[int]string{3: "no kill fault was injected into a live node", 5: ""} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {

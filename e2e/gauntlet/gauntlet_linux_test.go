@@ -61,11 +61,11 @@ func (c *cell) run(t *testing.T) (out string, passed bool) {
 		add("go.mod", "module example.com/mortal")
 		add("broken/main.go", "package main; func main() { missing() }")
 		env = append(env, "DIST_CONFIG="+filepath.Join(c.Dir, "distributed.toml"), "GOWORK=off")
-		env = append(env, "GOMAXPROCS=1") // these cells do little but start processes, which is then cheaper
 	}
 	if c.Plan != "" {
 		add("testdata/dist/"+c.subject()+"/plan.json", `{"version": 2, "signature": "its own", "seed": 1, "tries": %d, "steps": [%s]}`, tries, c.Plan)
 		argv = append(argv, "-test.skip=/search")
+		env = append(env, "GOMAXPROCS=1") // a replay does little but start processes, which is then cheaper
 	}
 	if c.Condition == "known failure" {
 		add("testdata/dist/TestSubject/known.json", `{"version": 2, "known": "why", "signature": "accepted", "seed": 1, "steps": []}`)

@@ -118,6 +118,7 @@ func TestFailedStartIsTriedAgain(t *testing.T) {
 }
 
 func TestTriesEnd(t *testing.T) {
+	t.Parallel()
 	m, _ := open(t, func(int) bool { return true })
 	r := request(t, requirement.Requirement{Nodes: 2})
 	_, err := m.Acquire(t.Context(), r)
@@ -137,6 +138,7 @@ func TestTriesEnd(t *testing.T) {
 }
 
 func TestFewerNodesWhereTheTestBearsThem(t *testing.T) {
+	t.Parallel()
 	leaves := func(start int) bool { return start > 2 }
 	m, _ := open(t, leaves)
 	l, err := m.Acquire(t.Context(), request(t, requirement.Requirement{Nodes: 4, Min: 2}))
@@ -224,6 +226,7 @@ func TestCancelledWait(t *testing.T) {
 // A program has its grace also where that is more than a cluster has to stop: when
 // it ends with the lease, and with the run.
 func TestGraceIsTheProgramsOwn(t *testing.T) {
+	t.Parallel()
 	for _, reuse := range []string{"auto", "never"} {
 		t.Run(reuse, func(t *testing.T) {
 			m := manager.New(process.New(), os.Environ)

@@ -106,6 +106,7 @@ func (w *world) until(what string, holds func() bool) {
 // Nodes that send from what they bind see each other's addresses, and nothing of
 // what is in between.
 func TestDatagramsBetweenNodes(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 3)
 	a, b, c := w.bind(0), w.bind(1), w.bind(2)
 	large := strings.Repeat("x", 60_000)

@@ -344,6 +344,7 @@ func TestCutHoldsNewConnections(t *testing.T) {
 
 // A stream is cut and healed again and again, and arrives whole.
 func TestStreamSurvivesCuts(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 2)
 	var wg sync.WaitGroup
 	stop := make(chan bool)
@@ -413,6 +414,7 @@ func (w *world) check(round int) {
 
 // The reader does not read: the writer has to wait, cut or not.
 func TestBackpressure(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, 2)
 	for _, c := range []network.Condition{{}, {Delay: time.Millisecond}} {
 		w.set(map[network.Pair]network.Condition{there: c})
