@@ -10,7 +10,7 @@ import (
 )
 
 func init() {
-	testenv.SetParallel(6) // trials mostly wait for their faults to end
+	testenv.SetParallel(8) // trials mostly wait for their faults to end
 	load.Assumed = load.Calm
 }
 

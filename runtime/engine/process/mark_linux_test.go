@@ -19,6 +19,7 @@ import (
 // TestDaemonAtOnce: a program that puts itself into the background before anybody
 // could look at it, and leaves nothing in its environment, is found all the same.
 func TestDaemonAtOnce(t *testing.T) {
+	t.Parallel()
 	setsid, err := exec.LookPath("setsid")
 	if err != nil {
 		t.Skip(err)
