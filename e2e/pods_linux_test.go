@@ -150,6 +150,7 @@ func TestPodsOldEngine(t *testing.T) {
 }
 
 func TestSearchInPods(t *testing.T) {
+	testenv.NeedExtended(t) // each scenario instruments and links the tests again
 	t.Parallel()
 	// With the setting of these tests, nothing has to be compiled again.
 	cgo := "CGO_ENABLED=0"

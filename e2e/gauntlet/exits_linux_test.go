@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // What the output of a cell says, besides the excuses.
@@ -38,10 +40,16 @@ func TestExits(t *testing.T) {
 		"Wait":           {fails, expected, expected, expected, expected},
 	}
 	cells := make(map[cell]string)
-	for moment, row := range moments {
-		for i, way := range ways {
-			cells[cell{Moment: moment, Way: way}] = row[i]
-			cells[cell{Moment: moment, Way: way, Program: asProgram}] = row[i]
+	for m, moment := range slices.Sorted(maps.Keys(moments)) {
+		for w, way := range ways {
+			programs := []string{"", asProgram}
+			if !*whole && !testenv.Extended() {
+				// Served functions and programs take turns, so both meet each moment and each way.
+				programs = []string{programs[(m+w)%2]}
+			}
+			for _, program := range programs {
+				cells[cell{Moment: moment, Way: way, Program: program}] = moments[moment][w]
+			}
 		}
 	}
 	for _, way := range ways[1:] { // Require retries a program that has not panicked

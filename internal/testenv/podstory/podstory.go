@@ -48,15 +48,12 @@ func Run(t *testing.T, distkit, repository, dir string, c Cluster) {
 	}
 
 	t.Run("a correct server passes", func(t *testing.T) {
-		testenv.NeedExtended(t) // each of these links the tests again
 		s.start(t, "-for=1s", "-copy=fixture.txt").end(t, 0, `passed: 1 search, 2 shards`, `preempt`)
 	})
 	t.Run("a test that lacks a file does not", func(t *testing.T) {
-		testenv.NeedExtended(t)
 		s.start(t, "-for=1h").end(t, 2, `stat fixture.txt: no such file`, `not checked`)
 	})
 	t.Run("kill -9 leaves no pod", func(t *testing.T) {
-		testenv.NeedExtended(t)
 		r := s.start(t, "-for=1h", "-copy=fixture.txt")
 		r.await(t, `(?s) searches .* searches `)
 		must(t, r.cmd.Process.Kill())
