@@ -12,7 +12,10 @@ import (
 	"github.com/distkit/dist/workload"
 )
 
-const ttl = 50 * time.Millisecond
+const (
+	ttl     = 50 * time.Millisecond
+	longTTL = 10 * ttl // even on a busy machine, others ask for a released lock before it expires
+)
 
 // A lockServer is in the test's memory.
 type lockServer struct {
@@ -46,8 +49,11 @@ func (s *lockServer) holder(name string) string {
 
 func (s *lockServer) extend(name, owner string) {
 	length := ttl
-	if s.quirk == "expires early" {
+	switch s.quirk {
+	case "expires early":
 		length /= 3
+	case "releases nothing":
+		length = longTTL
 	}
 	s.leases[name] = lease{owner, time.Now().Add(length)}
 }
@@ -133,7 +139,7 @@ func TestLock(t *testing.T) {
 		{"renews for ever", workload.Leased, ttl, 1, []string{"): stuck lock"}},
 		{"stops renewing", workload.Leased, ttl, 1, []string{"the final read made no progress", "no such script"}},
 		{"refuses by an error", workload.Leased, ttl, 1, []string{"not checked: Acquire never returned false"}},
-		{"releases nothing", workload.Leased, ttl, 600, []string{"Release never freed a lock"}},
+		{"releases nothing", workload.Leased, longTTL, 600, []string{"Release never freed a lock"}},
 		{"cannot release", workload.Leased, ttl, 1000, []string{"calls of Release returned an error"}},
 		{"none", workload.Leased, 5, 1, []string{"the TTL is 5ns"}},
 	} {
