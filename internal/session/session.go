@@ -6,7 +6,6 @@ import (
 	"hash/maphash"
 	"os"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -106,17 +105,12 @@ func (s *Session) prepare(short bool) {
 		if os.Getenv(EnvDebug) != "" {
 			c = patient(c)
 		}
-		if mayKeepIdle() && slices.ContainsFunc(s.forecast.Tests(), func(t requirement.Test) bool { return manager.Needs(t, c, short) }) {
-			s.manager.WarmFirst(c)
-		}
 		if s.shared.recording = recording.New(s.plans.Package(), c, &s.shared.artifacts, s.shared.report); s.shared.recording != nil {
 			s.shared.recording.Attach(s.manager)
 			s.shared.place(c.Artifacts.Dir, s.plans.Package())
 		}
 		if s.warm(c, short, s.manager.Warm) {
 			s.manager.Root() // before a test can change TMPDIR; Require reports an error
-		} else {
-			s.manager.GiveUp()
 		}
 	}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
@@ -129,8 +130,8 @@ func (p *Spares) configured() *warm.Pool {
 // IsChanged reports whether the environment has changed since NewSpares.
 func (p *Spares) IsChanged() bool { return p.core.EnvChanged() }
 
-// WarmFirst starts one spare without asking for room. Warm or GiveUp has to follow.
-func (p *Spares) WarmFirst(timeout time.Duration) { p.configured().StartFirst(timeout) }
+// WarmFirst starts one spare, however many nodes run on this machine, unless somebody waits for room.
+func (p *Spares) WarmFirst(timeout time.Duration) { p.Warm(1, math.MaxInt, timeout, false) }
 
 // Warm starts spares until n are ready or starting, if no more than total nodes run on this machine
 // then. With soon it waits a moment, or until WarmNow.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -104,22 +103,12 @@ func (r *Request) apart() bool {
 // Spares is how many nodes of the test binary that have been started ahead of
 // time a test may take.
 func Spares(t requirement.Test, c *config.Config, short bool) int {
-	return spares(t, c, short, machine())
-}
-
-// Needs reports whether that is any. It does not look at the machine, which takes a while: one node
-// runs on any.
-func Needs(t requirement.Test, c *config.Config, short bool) bool {
-	return spares(t, c, short, Limit{Nodes: math.MaxInt32}) > 0
-}
-
-func spares(t requirement.Test, c *config.Config, short bool, machine Limit) int {
 	r := Request{Requirement: t.Requirement, Faults: t.Faults, Disks: t.Disks, Config: c}
 	if t.Requirement.RunsPrograms() || r.apart() {
 		return 0
 	}
 	n := 0
-	groups, sizes := groupsOf(t.Requirement, Decide(Situation{Requirement: t.Requirement, Config: c, Short: short, Machine: machine}).Nodes)
+	groups, sizes := groupsOf(t.Requirement, Decide(Situation{Requirement: t.Requirement, Config: c, Short: short, Machine: machine()}).Nodes)
 	for i, g := range groups {
 		if g.Program == "" {
 			n += sizes[i]
@@ -127,6 +116,11 @@ func spares(t requirement.Test, c *config.Config, short bool, machine Limit) int
 	}
 	return n
 }
+
+// Needs reports whether a test may take any spare node.
+//
+// Deprecated: Use [Spares].
+func Needs(t requirement.Test, c *config.Config, short bool) bool { return Spares(t, c, short) > 0 }
 
 // Acquire leases a cluster, or returns an *Unavailable. ctx bounds the wait,
 // and so does the requirement's timeout. Without one, the configuration's begins when it is the

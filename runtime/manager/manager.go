@@ -96,9 +96,10 @@ func (m *Manager) Waits() []time.Duration {
 // Warm starts spare nodes in the background, until there are n.
 func (m *Manager) Warm(n int, c *config.Config) { m.warm(n, c, false) }
 
-// WarmFirst starts the first of the nodes that a test is going to need. Warm has to follow, or
-// GiveUp.
-func (m *Manager) WarmFirst(c *config.Config) { m.spares.StartFirst(c.StartTimeout()) }
+// WarmFirst starts one spare node, if the machine's quota has room for it.
+//
+// Deprecated: Use [Manager.Warm].
+func (m *Manager) WarmFirst(c *config.Config) { m.Warm(1, c) }
 
 // GiveUp ends the spare nodes.
 func (m *Manager) GiveUp() { m.spares.Clear() }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -49,24 +48,13 @@ type flaky struct {
 	engine.Engine
 	starts atomic.Int32
 	leaves func(start int) bool
-	nodes  sync.WaitGroup // that have not ended
 }
 
 func (f *flaky) Start(ctx context.Context, s engine.Spec) (engine.Node, error) {
 	if n := int(f.starts.Add(1)); f.leaves != nil && f.leaves(n) {
 		s.Env = append(s.Env, leave+"=1")
 	}
-	f.nodes.Add(1)
-	n, err := f.Engine.Start(ctx, s)
-	if err != nil {
-		f.nodes.Done()
-		return nil, err
-	}
-	go func() {
-		<-n.Done()
-		f.nodes.Done()
-	}()
-	return n, nil
+	return f.Engine.Start(ctx, s)
 }
 
 func open(t *testing.T, leaves func(start int) bool) (*manager.Manager, *flaky) {
@@ -172,7 +160,7 @@ func TestSparesAreReadyBeforeTheyAreAskedFor(t *testing.T) {
 	}
 }
 
-// The first spare starts before there is room for it. Where there is none, it ends again.
+// Not even the first spare of a test binary starts on a machine that is full.
 func TestFirstSpare(t *testing.T) {
 	m, e := open(t, nil)
 	r := request(t, requirement.Requirement{Nodes: 3})
@@ -188,14 +176,13 @@ func TestFirstSpare(t *testing.T) {
 	}
 	other, e := open(t, nil)
 	other.WarmFirst(r.Config)
+	other.Warm(3, r.Config)
 	if err := other.AwaitSpares(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	other.Warm(3, r.Config)
-	if n := e.starts.Load(); n != 1 {
+	if n := e.starts.Load(); n != 0 {
 		t.Errorf("%d starts on a machine that is full", n)
 	}
-	e.nodes.Wait()
 	release(t, m, l)
 }
 

@@ -236,8 +236,8 @@ func TestWarmPool(t *testing.T) {
 			t.Errorf("%s: %d fresh, %d clean, %d usable; want %d fresh, %d clean", when, f, c, all, fresh, clean)
 		}
 	}
-	w.StartFirst(coretest.Patience)
-	want("StartFirst", 1, 0)
+	w.Refill(1, 9, coretest.Patience, false)
+	want("Refill", 1, 0)
 	w.Refill(2, 9, coretest.Patience, true)
 	w.Flush()
 	want("Flush", 2, 0)

@@ -29,13 +29,12 @@ type Pool struct {
 	assertions *antithesis.Collector
 	background sync.WaitGroup // starts and kills
 
-	mu        sync.Mutex
-	fresh     []*Process // the oldest first
-	clean     []*Process
-	dying     int
-	uncounted int     // how many of the first fresh ones have no quota yet; see StartFirst
-	due       *refill // nil if there is none
-	closed    bool
+	mu     sync.Mutex
+	fresh  []*Process // the oldest first
+	clean  []*Process
+	dying  int
+	due    *refill // nil if there is none
+	closed bool
 }
 
 // A refill is a number of fresh processes to have.
@@ -101,15 +100,6 @@ func (p *Pool) start(proc *Process, e engine.Engine, s engine.Spec, timeout time
 	return proc
 }
 
-// StartFirst starts one process without asking for quota, which takes as long as a part of the
-// start. Refill or Clear has to follow.
-func (p *Pool) StartFirst(timeout time.Duration) {
-	env := p.env()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.fresh, p.uncounted = append(p.fresh, p.startFresh(env, timeout)), 1
-}
-
 // refillDelay lets the first calls of a test have the processors to themselves.
 const refillDelay = 5 * time.Millisecond
 
@@ -136,13 +126,8 @@ func (p *Pool) Flush() {
 		return
 	}
 	p.prune(r.env)
-	missing, uncounted := r.want-len(p.fresh), min(p.uncounted, len(p.fresh))
-	if p.uncounted = 0; missing+uncounted <= 0 {
-		return
-	}
-	if p.Quota != nil && !p.Quota.Reserve(missing+uncounted, r.quota, p.Fit) {
-		p.discard(p.fresh[:uncounted]...)
-		p.fresh = p.fresh[uncounted:]
+	missing := r.want - len(p.fresh)
+	if missing <= 0 || p.Quota != nil && !p.Quota.Reserve(missing, r.quota, p.Fit) {
 		return
 	}
 	for range missing {
@@ -284,7 +269,7 @@ func (p *Pool) Clear() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.discard(slices.Concat(p.fresh, p.clean)...)
-	p.fresh, p.clean, p.uncounted = nil, nil, 0
+	p.fresh, p.clean = nil, nil
 }
 
 // Close kills the fresh processes, and has stop end each used one, which may have cleanups to run.
