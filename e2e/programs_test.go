@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -174,13 +173,7 @@ func TestAttach(t *testing.T) {
 	}
 	var nodes []string
 	for i := range 2 {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		addr := ln.Addr().String()
-		ln.Close()
-		server := exec.Command(bin, fmt.Sprintf("-name=node-%d", i+1), "-dir="+t.TempDir(), "-listen="+addr)
+		server := exec.Command(bin, fmt.Sprintf("-name=node-%d", i+1), "-dir="+t.TempDir(), "-listen=127.0.0.1:0")
 		stderr, err := server.StderrPipe()
 		if err == nil {
 			err = server.Start()
@@ -190,7 +183,9 @@ func TestAttach(t *testing.T) {
 		}
 		defer server.Wait()
 		defer server.Process.Kill()
-		if line, err := bufio.NewReader(stderr).ReadString('\n'); !strings.Contains(line, "serves") {
+		line, err := bufio.NewReader(stderr).ReadString('\n')
+		_, addr, ok := strings.Cut(strings.TrimSpace(line), " serves on ")
+		if !ok {
 			t.Fatalf("the server says %q, %v", line, err)
 		}
 		nodes = append(nodes, fmt.Sprintf(`{kv=%q}`, addr))

@@ -44,7 +44,7 @@ func main() {
 	}
 	store := &programs.Store{Name: *name, Dir: *dir, Peers: *peers}
 	talk := &dialogue{conns: make(map[string]net.Conn), answers: make(map[string]string)}
-	log.Printf("%s serves on %s", *name, *listen)
+	log.Printf("%s serves on %s", *name, ln.Addr())
 	end := make(chan os.Signal, 1)
 	signal.Notify(end, syscall.SIGTERM)
 	go func() {
