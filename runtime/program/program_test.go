@@ -162,7 +162,9 @@ func newEngine(t testing.TB) *process.Engine {
 	return e
 }
 
-// freeAddrs returns a distinct address for each port name. Nobody listens on them.
+// freeAddrs returns a distinct address for each port name. Nobody listens on them. Each is left
+// in TIME_WAIT, so Linux gives it to no other test for a minute, while a listener that names it
+// still gets it. The idea is from Yelp's ephemeral-port-reserve.
 func freeAddrs(t testing.TB, names ...string) map[string]string {
 	addrs := make(map[string]string)
 	for _, name := range names {
@@ -172,6 +174,16 @@ func freeAddrs(t testing.TB, names ...string) map[string]string {
 		}
 		defer l.Close() // only at the end, or the kernel may pick the port again
 		addrs[name] = l.Addr().String()
+		client, err := net.Dial("tcp", addrs[name])
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		server, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		server.Close() // the side that closes first gets the TIME_WAIT
 	}
 	return addrs
 }
