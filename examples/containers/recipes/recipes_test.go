@@ -41,20 +41,30 @@ func TestPageShowsWhatIsRun(t *testing.T) {
 // twice runs two subtests on one cluster, which is reset between them. No client in this file
 // retries, so each first query also tests the recipe's readiness.
 func twice(t *testing.T, first, second func(*testing.T, *dist.Cluster)) {
-	var id string
-	t.Run("first", func(t *testing.T) {
-		c := dist.Require(t)
-		first(t, c)
-		id = c.ID()
-	})
-	if id == "" {
-		t.SkipNow() // a failure of the first one stays
+	const attempts = 5 // an idle cluster is evicted if another package is waiting for capacity
+	for range attempts {
+		var id string
+		t.Run("first", func(t *testing.T) {
+			c := dist.Require(t)
+			first(t, c)
+			id = c.ID()
+		})
+		if id == "" {
+			t.SkipNow() // a failure of the first one stays
+		}
+		replaced := false
+		t.Run("after reset", func(t *testing.T) {
+			c := dist.Require(t)
+			if replaced = c.ID() != id; replaced {
+				t.Skipf("cluster %s was replaced", id)
+			}
+			second(t, c)
+		})
+		if !replaced {
+			return
+		}
 	}
-	t.Run("after reset", func(t *testing.T) {
-		c := dist.Require(t)
-		require.Equal(t, id, c.ID())
-		second(t, c)
-	})
+	t.Fatalf("the cluster was replaced instead of reset, %d times in a row", attempts)
 }
 
 func open(t *testing.T, driver, source string) *sql.DB {
