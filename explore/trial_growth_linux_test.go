@@ -188,7 +188,7 @@ ready = { log = "ready" }`), 0o600)); err != nil {
 		if found == "" {
 			break
 		}
-		if n >= 128 {
+		if n >= 128 && n > *trialCount { // one round shows no growth, however long it is
 			t.Fatalf("%d trials have left %s", n, found)
 		}
 		t.Logf("after %d trials, perhaps not for good: %s", n, found)
