@@ -11,7 +11,7 @@ const (
 	MaxClockRate = 1000
 )
 
-// CheckClockRate refuses a rate beyond the limits.
+// CheckClockRate returns an error if factor is outside the limits.
 func CheckClockRate(factor float64) error {
 	if !(factor >= MinClockRate && factor <= MaxClockRate) {
 		return fmt.Errorf("the rate must be from %v to %v, and is %v", MinClockRate, MaxClockRate, factor)
@@ -19,7 +19,7 @@ func CheckClockRate(factor float64) error {
 	return nil
 }
 
-// signed writes a step with its direction.
+// signed formats a clock step with its sign.
 func signed(d time.Duration) string {
 	if d > 0 {
 		return "+" + d.String()

@@ -7,32 +7,32 @@ import (
 	"time"
 )
 
-// A Cluster is what an [Injector] needs of the cluster that it acts on.
+// A Cluster gives an [Injector] access to the cluster that it acts on.
 type Cluster struct {
-	Test      string // that has the lease
+	Test      string // the name of the test that holds the lease
 	Nodes     []Node
 	Executors map[Layer]Executor
-	// Allow returns why the cluster takes no op now. do names the op, and begins the error.
+	// Allow returns an error if the cluster accepts no ops now. do describes the op, and begins the error's text.
 	Allow func(do string) error
-	// Probe returns why the cluster lacks something that an op needs, for Check.
+	// Probe returns an error if the cluster lacks something that an op needs. Injector.Check calls it.
 	Probe   func(context.Context, Entry) error
 	Running func(node int) bool
 	// Serves reports whether a node of the test binary has a function that runs again after a restart.
 	Serves func(node int) bool
-	// Exit returns why a node is down, and AwaitExit waits until it is. Neither tells the test.
+	// Exit returns why a node is down, and AwaitExit waits until it is down. Neither marks the exit as seen by the test.
 	Exit      func(node int) Exit
 	AwaitExit func(ctx context.Context, node int) error
-	// Inventory returns what a node has that ops can select.
+	// Inventory returns the files and failpoints of a node, from which ops can select.
 	Inventory func(ctx context.Context, node int) Inventory
 	Points    func(node int) []string // see Injector.Points
 	Proxy     func() (Proxy, error)   // see Injector.Proxy
-	// Ready waits until some nodes answer, or are ready if they run a program.
+	// Ready waits until the nodes answer or, if they run a program, until the program is ready.
 	Ready  func(ctx context.Context, nodes []int) error
-	Seed   func() (uint64, error) // of the test
+	Seed   func() (uint64, error) // returns the test's seed
 	Record func(Event)
 }
 
-// A Node is one of a Cluster.
+// A Node is one node of a Cluster.
 type Node struct {
 	Name    string
 	Program string // "" for the test binary
@@ -41,8 +41,8 @@ type Node struct {
 	After   []string // the groups that its program waits for
 }
 
-// An Executor carries out the ops of one layer. It gets one op of the network at a time, and
-// one of each node's process or disk.
+// An Executor carries out the ops of one layer. The network's executor gets one op at a time. The other executors get one op at a
+// time for each node.
 type Executor interface {
 	// Execute returns when the op has taken effect. Its error begins with c.Do, or is a diagnosis.
 	Execute(ctx context.Context, c Change) (Result, error)
@@ -51,15 +51,15 @@ type Executor interface {
 	Close() error
 }
 
-// ErrIneffective marks the error of a fault that cannot have done what the test asked for,
-// because nodes have bypassed it or because it selects nothing.
+// ErrIneffective marks the error of a fault that cannot have done what the test asked for, because nodes bypassed it or because
+// it selects nothing.
 var ErrIneffective = errors.New("the fault was ineffective")
 
 // Ineffective marks an error as ErrIneffective, and keeps its text.
 func Ineffective(err error) error { return marked{err, ErrIneffective} }
 
-// ErrMissed marks those errors of ErrIneffective that chance may explain: a fault has selected no file, or
-// its trigger has never fired. They do not fail a trial of explore.Run, which counts the hits.
+// ErrMissed marks the ErrIneffective errors that chance may explain: a fault selected no file, or its trigger never fired. Such
+// errors do not fail a trial of explore.Run, which counts the hits instead.
 var ErrMissed = errors.New("the fault has missed")
 
 // Missed marks an error as ErrMissed and as ErrIneffective, and keeps its text.
@@ -72,30 +72,30 @@ type marked struct {
 
 func (e marked) Unwrap() []error { return []error{e.error, e.mark} }
 
-// A Change is an op that has been checked.
+// A Change is a validated op, with the ledger before and after it.
 type Change struct {
 	Entry
 	Do            string // names the op in errors: "kill node-1"
 	Before, After Ledger
-	Damaged       bool // the files of its node are
+	Damaged       bool // the files of the op's node are damaged
 }
 
 // Node returns the index of the node of a process or disk op.
 func (c Change) Node() int { return c.Targets[0].From }
 
-// Unknown is the number of hits where nobody can count them.
+// Unknown is the number of hits of an op whose hits cannot be counted.
 const Unknown = -1
 
-// A Result is what an executor says of an op.
+// A Result is an executor's report on an op.
 type Result struct {
 	Hits    int64        // of an op that has all its hits at once
-	Count   func() int64 // returns the hits so far of any other op
-	Witness func() bool  // reports a hit that Count has missed, even after the op; may be nil
-	Trigger Trigger      // of an op that waits for one; nil otherwise
-	Detail  fmt.Stringer // what came of it, for the log; may be nil
+	Count   func() int64 // for any other op, returns the hits so far
+	Witness func() bool  // reports whether there was a hit that Count missed, even after the op has ended; may be nil
+	Trigger Trigger      // set if the op waits for a trigger; nil otherwise
+	Detail  fmt.Stringer // the op's outcome, for the log; may be nil
 	Limits  []string     // how the fault differs from a real one; each is logged once for a cluster
 	PID     int          // of the node's process afterwards, for the log; 0 if there is none
-	Anyway  bool         // it has taken effect in spite of the error
+	Anyway  bool         // the op took effect despite the error
 }
 
 // An Applied is an op that has taken effect.
@@ -103,9 +103,9 @@ type Applied struct {
 	Op     Op
 	Text   string       // "cut node-1 → node-2"
 	Hits   int64        // so far, or Unknown; 0 for a repair
-	Detail fmt.Stringer // of its Result
-	Limits []string     // of its Result
-	Over   time.Time    // when it was over, in the results of Injector.Applied; zero while it lasts
+	Detail fmt.Stringer // from the op's Result
+	Limits []string     // from the op's Result
+	Over   time.Time    // when the op ended, in the results of Injector.Applied; zero while it is active
 }
 
 // An Event says that an op was applied, has failed, or has ended.
@@ -113,11 +113,11 @@ type Event struct {
 	Applied
 	Began  time.Time
 	Err    error
-	Ended  bool   // an op that lasted is over, and its hits are final
-	Active Ledger // from now on; not set with Ended
+	Ended  bool   // an active op has ended, and its hits are final
+	Active Ledger // the active ops after this event; not set with Ended
 }
 
-// A Log is where a test hears of its ops.
+// A Log reports ops and their errors to a test.
 type Log struct {
 	T    interface{ Helper() }
 	Logf func(format string, args ...any)

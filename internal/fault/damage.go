@@ -7,17 +7,17 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// MaxBits is the most bits that one op flips.
+// MaxBits is the maximum number of bits that one op flips.
 const MaxBits = 1 << 20
 
-// ErrExcused marks the error of an op whose node has damaged files, and has refused to start or has
-// exited; or of a start that a trigger has cut short. The error does not fail the test.
+// ErrExcused marks the error of an op whose node has damaged files and refused to start or exited, and the error of a start that
+// a trigger interrupted. Such an error does not fail the test.
 var ErrExcused = errors.New("a fault accounts for the error")
 
 // Excused marks an error as ErrExcused, and keeps its text.
 func Excused(err error) error { return marked{err, ErrExcused} }
 
-// UnlessExcused returns nil for an error that is ErrExcused, and any other as it is.
+// UnlessExcused returns nil for an error that is ErrExcused, and any other error unchanged.
 func UnlessExcused(err error) error {
 	if errors.Is(err, ErrExcused) {
 		return nil
@@ -34,7 +34,7 @@ func brief(err error) string {
 	return err.Error()
 }
 
-// A Harm is what faults have done to a node's data for good.
+// A Harm is the permanent damage that faults have done to a node's data.
 type Harm int
 
 // The harms.
@@ -44,7 +44,7 @@ const (
 	Replaced      // the node has lost its data
 )
 
-// Harm returns what has last happened to the data of a node.
+// Harm returns the most recent harm to a node's data.
 func (in *Injector) Harm(node string) Harm {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -54,7 +54,7 @@ func (in *Injector) Harm(node string) Harm {
 // HasFaults reports whether a node, by its index, has active ops in a layer.
 func (in *Injector) HasFaults(layer Layer, node int) bool { return in.active().On(layer, node) != nil }
 
-// noteHarm follows an op that has taken effect. in.mu is held.
+// noteHarm records the harm of an op that has taken effect. in.mu is held.
 func (in *Injector) noteHarm(op Op) {
 	if harm := LifeOf(op.Kind).Harm; harm != Unharmed {
 		in.harms[op.Nodes[0]] = harm

@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// Test returns the name of the test that has the cluster.
+// Test returns the name of the test that holds the cluster.
 func (in *Injector) Test() string { return in.cluster.Test }
 
-// KeepSpeedUp makes a setting of the clock rate of some nodes, if they all have the same one: time passes
-// faster for the whole system, which is no fault of it. Heal and Spans leave it out from then on.
+// KeepSpeedUp treats the clock rate of the named nodes as a setting instead of a fault, provided that all have the same rate:
+// time then passes faster for the whole system. From then on, Heal and Spans ignore that rate.
 func (in *Injector) KeepSpeedUp(nodes []string) {
 	var ids []int
 	rates := make(map[float64]bool)
@@ -31,8 +31,8 @@ func (in *Injector) isSetting(op Op) bool {
 	return ok
 }
 
-// Heal ends all active faults of the cluster. It applies only the repairs that are needed, so it
-// works without links and disks, too. Errors have been logged as those of Apply are.
+// Heal ends all active faults of the cluster. It applies only the repairs that are needed, so it works without links and disks,
+// too. The returned errors have already been logged, as by Apply.
 func (in *Injector) Heal(ctx context.Context) error {
 	in.log.T.Helper()
 	in.insist()
@@ -58,7 +58,8 @@ func (in *Injector) Heal(ctx context.Context) error {
 			errs = append(errs, UnlessExcused(err))
 		}
 	}
-	// A paused node cannot be told of failpoints, and one may be ending its process right now.
+	// Errors are only logged here: a paused node cannot clear a failpoint, and a failpoint may be terminating its process right
+	// now.
 	lenient := in.Logging(Log{T: in.log.T, Logf: in.log.Logf})
 	for _, e := range in.active() {
 		if off := (Op{Kind: Failpoint, Nodes: e.Op.Nodes, Args: Args{Name: e.Op.Args.Name}}); e.Op.Kind == Failpoint && in.obstacle(off) == "" {
@@ -68,7 +69,7 @@ func (in *Injector) Heal(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Ready waits until those of the named nodes that are running are ready.
+// Ready waits until the named nodes are ready, skipping nodes that are not running.
 func (in *Injector) Ready(ctx context.Context, names []string) error {
 	return in.Healthy(ctx, slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !in.cluster.Running(in.topology().index[name]) }))
 }

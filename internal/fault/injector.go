@@ -15,14 +15,14 @@ import (
 type Injector struct {
 	*state
 	log   Log
-	seeds *Seeds // nil: those of the current schedule, or of the test
+	seeds *Seeds // nil: use the seeds of the current schedule, or of the test
 	group bool
 }
 
 // state is shared by all Injectors of a cluster.
 type state struct {
-	settings sync.Map // the IDs of ops that are no faults, see KeepSpeedUp
-	limits   sync.Map // those of Results that have been logged
+	settings sync.Map // the IDs of ops that are not faults, see KeepSpeedUp
+	limits   sync.Map // the Result.Limits that have been logged
 
 	cluster  Cluster
 	topology func() *topology // most tests never need it
@@ -30,15 +30,15 @@ type state struct {
 	mu      sync.Mutex
 	lanes   map[lane]*sync.Mutex
 	ledger  Ledger
-	records map[int]*record // by ID; nil for an op that is under way or has failed
-	order   []*record       // as they took effect
+	records map[int]*record // by ID; nil for an op that is in progress or has failed
+	order   []*record       // in the order in which the ops took effect
 	lastID  int
 	closed  bool
 	harms   map[string]Harm // by node
 
 	settling sync.Mutex // taken before mu
-	untold   []string   // what triggers have done, for the log
-	failures []error    // of triggers, for the end of the test
+	untold   []string   // lines about triggers that have yet to be logged
+	failures []error    // errors of triggers, reported at the end of the test
 	unarmed  []*Op      // see Announce
 
 	relays sync.Map // *relay by node
@@ -48,8 +48,8 @@ type state struct {
 	schedules []*Seeds
 }
 
-// A lane is what takes one op at a time. Ops in different lanes end none of each other, and
-// must not wait for each other: a restart may need a heal to become ready.
+// A lane executes one op at a time. Ops in different lanes never end each other, and must not wait for each other: a restarting
+// node may need a heal to become ready.
 type lane struct {
 	layer Layer
 	node  int // 0 for the network
@@ -62,13 +62,13 @@ type record struct {
 
 	trigger  Trigger
 	required bool   // the trigger fails the test unless it fires
-	fired    string // what it has done
-	seen     int64  // how many operations it has counted, if it has ended without firing
-	missed   error  // the same in words
+	fired    string // describes the firing; "" if the trigger has not fired
+	seen     int64  // how many operations the trigger counted, if it ended without firing
+	missed   error  // describes those operations
 	testSeed uint64
 
 	began, done time.Time // of Apply
-	ended       time.Time // zero unless it has lasted, and is over
+	ended       time.Time // when an active op ended; otherwise zero
 }
 
 // New returns an Injector that logs nothing.
@@ -84,13 +84,13 @@ func New(c Cluster) *Injector {
 	return &Injector{state: s, log: Log{T: noTest{}, Logf: func(string, ...any) {}}}
 }
 
-// Logging returns an Injector for the same cluster that tells a test of its ops.
+// Logging returns an Injector for the same cluster that reports its ops to log.
 func (in *Injector) Logging(log Log) *Injector { return &Injector{in.state, log, in.seeds, in.group} }
 
-// ForGroup returns the Injector of a dist.Cluster that the test has asked for as a group, even if that has all nodes.
+// ForGroup returns the Injector of a dist.Cluster that the test has asked for as a group, even if the group contains all nodes.
 func (in *Injector) ForGroup() *Injector { return &Injector{in.state, in.log, in.seeds, true} }
 
-// IsForGroup reports whether ForGroup has made it.
+// IsForGroup reports whether the Injector came from ForGroup.
 func (in *Injector) IsForGroup() bool { return in.group }
 
 // Apply checks an op, executes it, records it and logs it. It returns when the op has taken
@@ -125,13 +125,13 @@ func (in *Injector) Apply(ctx context.Context, op Op) (Applied, error) {
 	return a.Applied, a.Err
 }
 
-// An attempt is an op on its way through Apply.
+// An attempt holds the state of one call of Apply.
 type attempt struct {
 	Event
 	words
 	kind     *Kind
 	reach    reach
-	testSeed uint64 // 0 unless the op's seed follows from it
+	testSeed uint64 // 0 unless the op's seed is derived from the test's
 	pid      int
 }
 
@@ -142,18 +142,18 @@ func (a *attempt) lane() lane {
 	return lane{a.kind.Layer, a.reach.targets[0].From}
 }
 
-// Check returns why an op cannot work on the cluster, as far as that is known without applying
-// it. It records and logs nothing.
+// Check returns an error if an op cannot work on the cluster, as far as that is known without applying the op. It records and
+// logs nothing.
 func (in *Injector) Check(ctx context.Context, op Op) error {
 	var a attempt
 	a.Op = op
 	return in.check(&a, func(a *attempt) error {
-		defer in.lock(a.lane())() // another schedule may be killing the node that is asked
+		defer in.lock(a.lane())() // another schedule may be killing the node that is probed
 		return in.cluster.Probe(ctx, Entry{a.Op, a.kind, a.reach.targets})
 	})
 }
 
-// check refuses an op that cannot be applied, and passes any other on to next.
+// check returns an error if an op cannot be applied, and otherwise calls next.
 func (in *Injector) check(a *attempt, next func(*attempt) error) (err error) {
 	k := Lookup(a.Op.Kind)
 	if k == nil {
@@ -228,7 +228,7 @@ func (in *Injector) execute(ctx context.Context, a *attempt) {
 	}
 	c.Before = in.active()
 	c.After, _ = c.Before.with(a.kind, a.Op, a.reach)
-	// A process counts for itself, and cannot be asked once it is paused or gone.
+	// A process counts its own hits, and cannot be queried once it is paused or has exited.
 	countsFirst := at.layer == Process
 	if countsFirst {
 		in.count(c.Before.On(Process, at.node))
@@ -279,7 +279,7 @@ func (in *Injector) active() Ledger {
 	return in.ledger
 }
 
-// IsActive reports whether the op with an ID holds anywhere.
+// IsActive reports whether the op with this ID is active on any target.
 func (in *Injector) IsActive(id int) bool {
 	return slices.ContainsFunc(in.active(), func(e Entry) bool { return e.Op.ID == id })
 }
@@ -294,9 +294,9 @@ func (in *Injector) count(ops []Op) {
 		if count == nil {
 			continue
 		}
-		hits := count() // may ask another process
+		hits := count() // may query another process
 		in.mu.Lock()
-		if r.count != nil && (hits > r.Hits || r.Hits <= 0) { // what was counted is never forgotten
+		if r.count != nil && (hits > r.Hits || r.Hits <= 0) { // the count never decreases
 			r.Hits = hits
 		}
 		in.mu.Unlock()
@@ -345,7 +345,7 @@ func (in *Injector) Applied() []Applied {
 	return all
 }
 
-// obstacle returns the state of its node that keeps an op from working; "" if there is none.
+// obstacle returns the state of the op's node that keeps the op from working, such as "paused"; "" if there is none.
 func (in *Injector) obstacle(op Op) string {
 	k := Lookup(op.Kind)
 	if k == nil || k.Needs&(NeedRunning|NeedDown) == 0 {
@@ -353,7 +353,7 @@ func (in *Injector) obstacle(op Op) string {
 	}
 	r, err := in.topology().resolve(k, &op)
 	if err != nil {
-		return "" // Apply says it
+		return "" // Apply reports the error
 	}
 	node := r.targets[0].From
 	switch running := in.cluster.Running(node); {
@@ -367,14 +367,14 @@ func (in *Injector) obstacle(op Op) string {
 	return ""
 }
 
-// Close ends the active ops, and returns what has gone wrong with that, and what the log still
-// lacks. An error that is ErrIneffective fails the test. Cluster.Allow must refuse ops by then.
+// Close ends the active ops. It returns the errors from ending them and, also as errors, the lines that have yet to be logged. An
+// error that is ErrIneffective fails the test. Cluster.Allow must already refuse ops when Close is called.
 func (in *Injector) Close() (errs []error) {
 	in.mu.Lock()
 	lanes := slices.Collect(maps.Keys(in.lanes))
 	in.mu.Unlock()
 	for _, at := range lanes {
-		if at.layer != Process { // which may be waiting for the others to be healed
+		if at.layer != Process { // a process op may be waiting for the other layers to be healed
 			in.lock(at)()
 		}
 	}

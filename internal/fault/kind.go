@@ -8,43 +8,43 @@ import (
 // A Kind is a row of the table [Kinds].
 type Kind struct {
 	Name    string
-	Methods []string // of package dist that make it: "Link.Cut"
-	Nemesis []string // the functions of package nemesis that make it
+	Methods []string // the methods of package dist that create such an op: "Link.Cut"
+	Nemesis []string // the functions of package nemesis that create such an op
 	Layer   Layer
 	Needs   Need
 	Places  Place  // where the nodes may run
 	Hits    string // what its hits count; "" for a repair
-	Band    Band   // how the report draws it while it lasts; "" if it is over at once
+	Band    Band   // how the report draws it while it is active; "" if it is instantaneous
 	Effect  Effect // on traffic, for a network fault
 	Drawn   Drawn
 	Life    Life
 
-	cover  func(*Op, *topology) (reach, error) // finds its targets; nil: its one node
-	ends   func(op, active Op) bool            // within its scope; nil: only what it is the Repair of
-	check  func(Args) error                    // nil: it takes no arguments
-	off    func(Args) bool                     // these arguments only end earlier ops
-	random func(Args) bool                     // with these arguments it needs a seed
+	cover  func(*Op, *topology) (reach, error) // finds the op's targets; nil: its one node
+	ends   func(op, active Op) bool            // whether op ends active, within its scope; nil: it ends only the kinds whose Repair it is
+	check  func(Args) error                    // validates the arguments; nil: the kind takes none
+	off    func(Args) bool                     // whether an op with these arguments only ends earlier ops
+	random func(Args) bool                     // whether an op with these arguments needs a seed
 	say    func(Op) words
 }
 
-// words are what is said of an op.
+// words holds the phrases that describe an op.
 type words struct {
 	do     string // for errors, and the events of the network: "delay node-1 → node-2"
 	done   string // for the log, after the subject: "delayed by 5ms to 7ms"
 	amount string // for the events of the network, after do: "5ms to 7ms"
 }
 
-// Drawn says when a search draws a kind.
+// Drawn says when a search includes a kind in the faults that it draws at random.
 type Drawn int
 
 // The values of Drawn.
 const (
 	Never     Drawn = iota
-	OnRequest       // an option of the test asks for it
+	OnRequest       // only if an option of the test asks for it
 	ByDefault       // any replicated store should survive it
 )
 
-// A Layer is what an op acts on. Each has an [Executor].
+// A Layer is the part of a cluster that an op acts on. Each layer has an [Executor].
 type Layer int
 
 // The layers.
@@ -62,10 +62,10 @@ type Need uint8
 const (
 	NeedNetwork    Need = 1 << iota
 	NeedShaping         // a network that can delay, throttle and drop
-	NeedDisk            // a file system of the node's own
-	NeedFailpoints      // a program that was built with them
+	NeedDisk            // the node has its own file system
+	NeedFailpoints      // a program that was built with failpoints
 	NeedRunning         // the node's process exists
-	NeedDown            // it does not
+	NeedDown            // the node has no process
 	NeedClock           // the permission to trace the node
 	NeedSites           // a node that is instrumented
 )
@@ -104,7 +104,7 @@ type Band string
 const (
 	BandCut   Band = "cut"
 	BandPause Band = "pause"
-	BandSlow  Band = "slow" // the node works on, impaired
+	BandSlow  Band = "slow" // the node keeps working, but is impaired
 	BandDisk  Band = "disk"
 	BandClock Band = "clock"
 )
@@ -145,7 +145,7 @@ func NeedsOf(function string) (need Need) {
 	return need
 }
 
-// verb is the say of a kind without arguments.
+// verb returns the say function of a kind that has no arguments.
 func verb(do, done string) func(Op) words {
 	return func(op Op) words { return words{do: do + " " + op.Subject(), done: done} }
 }

@@ -69,8 +69,8 @@ type Args struct {
 	Writes bool          `json:"writes,omitempty"`
 	Syncs  bool          `json:"syncs,omitempty"`
 	Errno  syscall.Errno `json:"errno,omitempty"`
-	At     int64         `json:"at,omitempty"`    // which of the selected file operations, from 1
-	Point  string        `json:"point,omitempty"` // selects the operations with this name of package point, or any of several
+	At     int64         `json:"at,omitempty"`    // the trigger fires at the nth selected file operation, from 1
+	Point  string        `json:"point,omitempty"` // selects operations by their name in package point; may list several names
 
 	Offset *int64 `json:"offset,omitempty"` // of damage in its file; nil: by seed, or at the end
 	Bits   int64  `json:"bits,omitempty"`   // to flip
@@ -84,9 +84,9 @@ type Args struct {
 	Rate     int64         `json:"rate,omitempty"`     // bytes per second
 	Fraction float64       `json:"fraction,omitempty"` // of the packets, or of the sites; 0 to 1
 
-	Window     time.Duration `json:"window,omitempty"`     // for which sites wait for a goroutine
-	Goroutines int           `json:"goroutines,omitempty"` // to park at most; 0: as many as arrive
-	Rare       bool          `json:"rare,omitempty"`       // only at sites outside of the node's ordinary work
+	Window     time.Duration `json:"window,omitempty"`     // how long the sites wait for a goroutine
+	Goroutines int           `json:"goroutines,omitempty"` // the maximum number to park; 0: as many as arrive
+	Rare       bool          `json:"rare,omitempty"`       // only at sites that the node's ordinary work does not reach
 }
 
 // MaxDelay is the longest delay of a link, and the longest jitter.
@@ -224,7 +224,7 @@ var Kinds = []Kind{
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations failed", Band: BandDisk,
 		Drawn: OnRequest, Life: Life{Fate: Tainted},
 		check: func(a Args) error {
-			const kernelOnly = 512 // FUSE refuses a reply with such a number, and the node would hang
+			const kernelOnly = 512 // FUSE rejects a reply with an errno this high, and the node would hang
 			if a.Errno == 0 || a.Errno >= kernelOnly {
 				return fmt.Errorf("%d is not an error number: pass one such as syscall.EIO", a.Errno)
 			}
@@ -408,10 +408,10 @@ var Kinds = []Kind{
 	},
 }
 
-// all ends every op of the same layer.
+// all is a Kind.ends function that ends every op of the same layer.
 func all(_, _ Op) bool { return true }
 
-// only ends the ops of some kinds.
+// only returns a Kind.ends function that ends the ops of the given kinds.
 func only(kinds ...string) func(_, active Op) bool {
 	return func(_, active Op) bool { return slices.Contains(kinds, active.Kind) }
 }
@@ -452,7 +452,7 @@ func (a Args) operations() (names []string) {
 	return names
 }
 
-// Selection returns "writes and syncs of wal/*" or "files wal/*"; "" if everything is selected.
+// Selection describes the selected file operations: "writes and syncs of wal/*" or "files wal/*"; "" if all are selected.
 func (a Args) Selection() string {
 	switch names := a.operations(); {
 	case names == nil && a.Files == "":

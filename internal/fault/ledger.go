@@ -10,7 +10,7 @@ type Ledger []Entry
 type Entry struct {
 	Op   Op
 	Kind *Kind
-	// Targets are where it still holds. A later op may have ended it on some links only.
+	// Targets are the targets on which the op is still active. A later op may have ended it on some links only.
 	Targets []Target
 }
 
@@ -18,7 +18,7 @@ type Entry struct {
 func (l Ledger) with(k *Kind, op Op, r reach) (next Ledger, ended []Op) {
 	for _, e := range l {
 		if op.Ends(e.Op) {
-			// A link that stays cut stays severed.
+			// A severed link stays severed if the new op cuts it again.
 			stays := make(map[Target]bool)
 			if e.Kind.Effect&Broken != 0 && k.Effect&Held != 0 {
 				for _, t := range r.targets {

@@ -1,8 +1,8 @@
 package fault
 
-// A Life is the life cycle of a kind of fault: when it takes effect, what becomes of its node, and what
-// undoing it takes. Schedules and searches both follow it. A fault with the zero Life takes effect at
-// once, leaves its node running, and is undone by the repair of its layer.
+// A Life is the life cycle of a kind of fault: when the fault takes effect, what happens to its node, and how it is undone.
+// Schedules and searches both follow it. A fault with the zero Life takes effect at once, leaves its node running, and is undone
+// by the repair of its layer.
 type Life struct {
 	// Armed says that the fault takes effect only when the node reaches a file operation or a failpoint.
 	Armed bool
@@ -14,7 +14,7 @@ type Life struct {
 
 	Harm       Harm
 	Reversible bool // the same op with the same seed undoes the harm
-	LosesPower bool // unsynced writes are lost, as DiskReorder allows
+	LosesPower bool // unsynced writes are lost, in the ways that DiskReorder allows
 }
 
 // A Fate is what a fault does to the process of its node.
@@ -23,9 +23,9 @@ type Fate int
 // The fates.
 const (
 	Survives  Fate = iota
-	MayExit        // it may give up, even long after the fault has been undone
-	Tainted        // like MayExit, and it cannot be trusted to recover: undoing the fault restarts it
-	Down           // it is ended, and undoing the fault restarts it
+	MayExit        // the process may exit, even long after the fault has been undone
+	Tainted        // like MayExit, and the process cannot be trusted to recover: undoing the fault restarts it
+	Down           // the process is terminated, and undoing the fault restarts it
 	Restarted      // the fault itself starts a new process, and there is nothing to undo
 )
 

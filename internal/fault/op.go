@@ -13,26 +13,26 @@ type Op struct {
 	// ID is unique in a cluster, from 1. Apply chooses one if it is 0.
 	ID   int    `json:"id"`
 	Kind string `json:"kind"`
-	// Nodes has the one node of a process or disk op, or the senders of a link op. For a
-	// partition, and a heal without Peers, it has the nodes whose links are concerned; empty
-	// means all. In a link op, ClientName stands for the test, here and in Peers.
+	// Nodes has the one node of a process or disk op, or the senders of a link op. For a partition, and a heal without Peers, it
+	// has the nodes whose links are affected; empty means all. In a link op, ClientName stands for the test, here and in Peers.
 	Nodes []string `json:"nodes,omitempty"`
-	// Peers are the receivers of a link op, or the nodes that an isolated node loses; there
-	// empty means all.
+	// Peers are the receivers of a link op. For an isolation they are the nodes that the isolated node is cut off from, and empty
+	// means all.
 	Peers []string   `json:"peers,omitempty"`
 	Both  bool       `json:"both,omitempty"`  // the links from Peers to Nodes, too
 	Sides [][]string `json:"sides,omitempty"` // of a partition
 	Sites []string   `json:"sites,omitempty"` // of a preemption; empty means any
 	Args  Args       `json:"args,omitzero"`
-	// Seed decides all that the op leaves to chance. Apply chooses one if it is 0. It is a
-	// string in JSON, where many tools round numbers above 2⁵³.
+	// Seed determines the op's random choices. Apply chooses one if it is 0. It is a string in JSON, where many tools round
+	// numbers above 2⁵³.
 	Seed uint64 `json:"seed,omitempty,string"`
-	// Overlay adds the op to those that it would otherwise replace.
+	// Overlay adds the op to the active ops that it would otherwise replace.
 	Overlay bool `json:"overlay,omitempty"`
-	// Busy limits the resets that end a sever of replies to the client: they hit only connections that have lost one.
+	// Busy applies to a sever of the replies to the client. The resets that end the sever then hit only the connections that have
+	// lost a reply.
 	Busy bool `json:"busy,omitempty"`
-	// Undoes limits a repair to the op with this ID. If that op is not active, the repair
-	// does nothing, so a list of ops stays valid when one is deleted.
+	// Undoes limits a repair to the op with this ID. If that op is not active, the repair does nothing, so a list of ops stays
+	// valid when any op is deleted from it.
 	Undoes int `json:"undoes,omitempty"`
 }
 
@@ -61,7 +61,7 @@ func (op Op) Lasts() bool {
 	return k != nil && k.Band != "" && !op.IsRepair()
 }
 
-// Ends reports whether the op ends an active one, as far as its scope reaches.
+// Ends reports whether the op ends the active op, on the targets within its scope.
 func (op Op) Ends(active Op) bool {
 	k := Lookup(op.Kind)
 	if k == nil || op.Overlay || op.Undoes != 0 && op.Undoes != active.ID {
@@ -86,7 +86,7 @@ func (op Op) Named() (names []string) {
 	return names
 }
 
-// Subject is what the op is done to: "node-1", "node-1 → node-2" or "network".
+// Subject names the op's target: "node-1", "node-1 → node-2" or "network".
 func (op Op) Subject() string {
 	nodes := list(op.Nodes, ", ")
 	switch {

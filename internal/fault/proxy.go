@@ -2,27 +2,27 @@ package fault
 
 import "net/netip"
 
-// A Proxy is what a network of links offers this module, beyond its released methods.
+// A Proxy gives the packages of this module access to a network of links, beyond the network's released methods.
 type Proxy struct {
 	*Meter
 	// Identify finds out where the open connections come from.
 	Identify func()
-	// Tap installs a tap until remove is called. It fails if there is one already.
+	// Tap installs a tap until remove is called. It fails if a tap is already installed.
 	Tap func(Tap) (remove func(), err error)
-	// Untapped returns the addresses outside the cluster that the tap's nodes have dialed. The error says that they
-	// have dialed a node past the links.
+	// Untapped returns the addresses outside the cluster that the tap's nodes have dialed. It returns an error if they have
+	// dialed a node directly, bypassing the links.
 	Untapped func() ([]netip.AddrPort, error)
 }
 
-// A Tap sees the TCP connections that some nodes dial, and those of the client to them.
+// A Tap observes the TCP connections that Nodes dial, and the client's connections to Nodes.
 type Tap struct {
 	Nodes []int
-	// Open is called for each, including those that are open already. It must not use the network. A From below
-	// Client stands for a node that has closed its socket before it could be identified.
+	// Open is called for each connection, including those that are already open. It must not use the network. A From below Client
+	// stands for a node that has closed its socket before it could be identified.
 	Open func(Target, Conn) Filter
 }
 
-// A Filter decides what passes a tapped connection. Each method gets the result of one read, which it must not keep,
+// A Filter decides which bytes pass through a tapped connection. Each method gets the result of one read, which it must not keep,
 // or no bytes when that side has closed. The two directions run concurrently.
 type Filter interface {
 	Request([]byte) (pass bool)
@@ -31,13 +31,13 @@ type Filter interface {
 
 // A Conn is a tapped connection.
 type Conn interface {
-	// Send passes on what Filter.Request has withheld. That has to withhold all else meanwhile.
+	// Send forwards bytes that Filter.Request has withheld. Request has to withhold all other bytes meanwhile.
 	Send([]byte)
-	// Abandon resets the dialer's end, and leaves the server's open until End.
+	// Abandon resets the dialer's end, and leaves the server's end open until End.
 	Abandon()
-	// End closes both ends, with a reset or in order.
+	// End closes both ends, with a reset or gracefully.
 	End(reset bool)
 }
 
-// Proxy returns that of the cluster, or why its nodes do not talk through one.
+// Proxy returns the cluster's proxy, or an error that says why its nodes do not use a proxy.
 func (in *Injector) Proxy() (Proxy, error) { return in.cluster.Proxy() }

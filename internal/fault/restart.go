@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// This file has the one policy by which schedules, searches and workloads restart nodes.
+// This file has the restart policy that schedules, searches and workloads share.
 
 // An Exit says why a node is down.
 type Exit int
@@ -16,17 +16,17 @@ type Exit int
 const (
 	NoExit       Exit = iota // it is running, or has never been started
 	ExitByOp                 // an op has killed or stopped it
-	ExitByFault              // a trigger or a failpoint has ended it, or it gave up on a faulty disk
+	ExitByFault              // a trigger or a failpoint terminated it, or it exited because of a faulty disk
 	ExitByCrash              // it has crashed, which is going to fail the test
-	ExitOfItsOwn             // it has finished, or the test has seen it crash, and may have meant that
+	ExitOfItsOwn             // it has finished, or it crashed and the test saw the crash, which the test may have intended
 )
 
 // Exit returns why a node is down.
 func (in *Injector) Exit(name string) Exit { return in.cluster.Exit(in.topology().index[name]) }
 
-// NeedsRestart reports whether a node is down, and should run again once the faults are over. That
-// includes one that has crashed, so that the test fails for the crash, and not after a long wait for
-// the node. One that the test has let go stays down, unless a fault may be behind that.
+// NeedsRestart reports whether a node is down, and should run again once the faults are over. That includes a crashed node, so
+// that the test fails because of the crash, and not after a long wait for the node. A node with ExitOfItsOwn stays down, unless a
+// fault may have caused the exit.
 func (in *Injector) NeedsRestart(name string) bool {
 	switch in.Exit(name) {
 	case NoExit:
@@ -50,8 +50,8 @@ func (in *Injector) AwaitExit(ctx context.Context, name string) bool {
 	return in.cluster.AwaitExit(ctx, in.topology().index[name]) == nil
 }
 
-// Servers returns the names of the nodes that run a program, or serve a function. Any other would do
-// nothing after a restart.
+// Servers returns the names of the nodes that run a program, or serve a function. Any other node would do nothing after a
+// restart.
 func (in *Injector) Servers() (names []string) {
 	for i, n := range in.cluster.Nodes {
 		if n.Program != "" || in.cluster.Serves(i) {
@@ -66,7 +66,7 @@ func (in *Injector) Quiet() *Injector {
 	return in.Logging(Log{T: noTest{}, Logf: in.log.Logf, Fail: func(error) {}})
 }
 
-// Restart restarts a node, on any goroutine. It logs no error, and returns none that is excused.
+// Restart restarts a node, on any goroutine. It logs no error, and returns nil instead of an excused error.
 func (in *Injector) Restart(ctx context.Context, name string) error {
 	_, err := in.Quiet().Apply(ctx, Op{Kind: Restart, Nodes: []string{name}})
 	return UnlessExcused(err)
@@ -79,8 +79,8 @@ func (in *Injector) Fail(err error) {
 	}
 }
 
-// Revive calls restart for those of the named nodes that need it, all at once: none may become ready
-// without the others.
+// Revive calls restart concurrently for each named node that needs a restart: a node may be unable to become ready without the
+// others.
 func (in *Injector) Revive(names []string, restart func(name string) error) error {
 	in.log.T.Helper()
 	down := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !in.NeedsRestart(name) })
@@ -89,9 +89,9 @@ func (in *Injector) Revive(names []string, restart func(name string) error) erro
 	return errors.Join(errs...)
 }
 
-// KeepUp is Revive for the next exit of each node, until ctx ends or stop is called: a fault may
-// take its toll long after it has been undone. What an op ends is left to whoever applied that. stop
-// waits for the restarts, and returns their errors.
+// KeepUp is like Revive, but waits for the next exit of each node, until ctx ends or stop is called: a fault may make a node exit
+// long after it has been undone. A node that an op has killed or stopped is left to the code that applied the op. stop waits for
+// the restarts, and returns their errors.
 func (in *Injector) KeepUp(ctx context.Context, names []string, restart func(name string) error) (stop func() error) {
 	ctx, cancel := context.WithCancel(ctx)
 	errs := make([]error, len(names))

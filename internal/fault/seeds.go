@@ -36,8 +36,8 @@ func (s *Seeds) next(op Op) uint64 {
 // is nil.
 func (in *Injector) Seeded(s *Seeds) *Injector { return &Injector{in.state, in.log, s, in.group} }
 
-// SeedAll makes s the source for all ops of the cluster that have no other, until release is
-// called. It lets a schedule seed the faults that the test's own code injects in a round.
+// SeedAll makes s the source for all ops of the cluster that have no other source of seeds, until release is called. It lets a
+// schedule seed the faults that the test's own code injects in a round.
 func (in *Injector) SeedAll(s *Seeds) (release func()) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -49,8 +49,8 @@ func (in *Injector) SeedAll(s *Seeds) (release func()) {
 	}
 }
 
-// seed gives an op a seed if it needs one. It returns the seed of the test if that has decided,
-// and otherwise 0. in.mu is held.
+// seed gives an op a seed if it needs one. It returns the test's seed if the op's seed was derived from it, and otherwise 0.
+// in.mu is held.
 func (in *Injector) seed(k *Kind, op *Op) (uint64, error) {
 	switch {
 	case op.Seed != 0 || k.random == nil || !k.random(op.Args):
@@ -67,7 +67,7 @@ func (in *Injector) seed(k *Kind, op *Op) (uint64, error) {
 			in.test = NewSeeds(seed, 0)
 		}
 		op.Seed = in.test.next(*op)
-		if op.Kind == Loss || op.Kind == PowerOff { // a released DIST_SEED loses what it always has
+		if op.Kind == Loss || op.Kind == PowerOff { // a DIST_SEED from an earlier release must still lose the same data
 			in.numbered++
 			op.Seed = in.test.seed + in.numbered
 		}

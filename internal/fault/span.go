@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// A Span is the time in which a fault held.
+// A Span is the period during which a fault was in effect.
 type Span struct {
 	Text     string
-	From, To time.Time // To is zero if it still holds
+	From, To time.Time // To is zero if the fault is still in effect
 }
 
-// Spans returns those of all faults so far, in order of From. A kill, a stop and a power failure
-// hold until their node has been restarted.
+// Spans returns the spans of all faults so far, sorted by From. A kill, a stop and a power failure are in effect until their node
+// has been restarted.
 func (in *Injector) Spans() (spans []Span) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -30,13 +30,13 @@ func (in *Injector) Spans() (spans []Span) {
 			s.To, down[op.Nodes[0]] = time.Time{}, append(down[op.Nodes[0]], len(spans))
 		case life.Fate == Restarted && len(down[op.Nodes[0]]) > 0:
 			down[op.Nodes[0]] = slices.DeleteFunc(down[op.Nodes[0]], func(i int) bool {
-				if spans[i].From.After(r.began) { // a trigger that has fired later
+				if spans[i].From.After(r.began) { // a trigger that fired after the restart began
 					return false
 				}
 				spans[i].To = r.done
 				return true
 			})
-			if life.Harm == Unharmed { // otherwise it is a fault itself
+			if life.Harm == Unharmed { // otherwise the restart is itself a fault
 				continue
 			}
 		}

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// This file has what package explore asks before it chooses an op.
+// This file has the queries that package explore makes before it chooses an op.
 
-// CheckArgs returns what is wrong with the arguments of an op of a known kind, on any cluster.
+// CheckArgs returns an error if the op's arguments are invalid on any cluster. The op's kind must be known.
 func (op Op) CheckArgs() error {
 	if check := Lookup(op.Kind).check; check != nil {
 		return check(op.Args)
@@ -22,7 +22,7 @@ var ErrUnprepared = errors.New("the cluster was not prepared for the fault")
 // Unprepared marks an error as ErrUnprepared, and keeps its text.
 func Unprepared(err error) error { return marked{err, ErrUnprepared} }
 
-// ErrUnavailable marks the error of an op that this machine lacks the means for, such as FUSE or ptrace.
+// ErrUnavailable marks the error of an op that this machine cannot inject, for lack of FUSE or ptrace, for example.
 var ErrUnavailable = errors.New("the machine cannot inject the fault")
 
 // Unavailable marks an error as ErrUnavailable, and keeps its text. It returns nil and errors that are
@@ -34,14 +34,15 @@ func Unavailable(err error) error {
 	return marked{err, ErrUnavailable}
 }
 
-// An Inventory is what a node has that ops can select. It lacks what cannot be found out now.
+// An Inventory lists the files and failpoints of a node, from which ops can select. It omits whatever cannot be determined right
+// now.
 type Inventory struct {
-	Files      map[string]int64 // sizes in bytes, by path; also 0 for some that its disk has had
+	Files      map[string]int64 // sizes in bytes, by path; some files that no longer exist are included, with size 0
 	Modified   time.Time        // the last change of its directory, or of anything in it
 	Failpoints []string
 }
 
-// Inventory returns that of a node.
+// Inventory returns the inventory of a node.
 func (in *Injector) Inventory(ctx context.Context, node string) Inventory {
 	return in.cluster.Inventory(ctx, in.topology().index[node])
 }

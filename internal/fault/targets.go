@@ -6,12 +6,11 @@ import (
 	"slices"
 )
 
-// A Target is a directed link, by the indexes of its nodes in the cluster. A node itself is
-// the Target from it to it.
+// A Target is a directed link, by the indexes of its nodes in the cluster. A node itself is a Target whose From and To are equal.
 type Target struct{ From, To int }
 
-// The test is one more end of links: Client in a Target, ClientName in an Op. No node has that
-// name, not even in a group "client": the names of nodes end in a number.
+// The test can also be an end of a link: Client in a Target, ClientName in an Op. No node has that name, not even in a group
+// "client": the names of nodes end in a number.
 const (
 	Client     = -1
 	ClientName = "client"
@@ -20,9 +19,9 @@ const (
 // OfClient reports whether the test is at one end of the link.
 func (t Target) OfClient() bool { return t.From == Client || t.To == Client }
 
-// A reach is where an op acts.
+// A reach is the set of targets that an op acts on.
 type reach struct {
-	targets []Target          // that it is applied to
+	targets []Target          // where the op is applied
 	scope   func(Target) bool // where it ends other ops
 }
 
@@ -41,7 +40,7 @@ func newTopology(names []string) *topology {
 	return t
 }
 
-// resolve checks the nodes of an op, finds where it acts, and writes it in its normal form.
+// resolve validates the nodes of an op, finds its targets, and normalizes the op in place.
 func (t *topology) resolve(k *Kind, op *Op) (reach, error) {
 	onLinks := k.Layer == Network && len(op.Peers) > 0 && op.Kind != Isolate && op.Kind != Partition
 	for _, name := range slices.Concat(op.Nodes, op.Peers, slices.Concat(op.Sides...)) {
@@ -63,8 +62,8 @@ func (t *topology) indexes(names []string) []int {
 	return indexes
 }
 
-// among reports of a link whether both its ends are among some nodes. No names stand for all
-// nodes, and a list of all is emptied. The client is among any nodes, or never.
+// among returns a function that reports whether both ends of a link are among the named nodes. An empty list stands for all
+// nodes, and a list that names all nodes is set to nil. client says whether the client counts as one of the nodes.
 func (t *topology) among(names *[]string, client bool) func(Target) bool {
 	in := make([]bool, len(t.names))
 	for _, i := range t.indexes(*names) {
@@ -86,7 +85,7 @@ func oneNode(op *Op, t *topology) (reach, error) {
 	return reach{[]Target{node}, func(other Target) bool { return other == node }}, nil
 }
 
-// links leaves out those from a node to itself: a node may be at both ends.
+// links returns the links from the op's Nodes to its Peers. A node may be in both lists, but has no link to itself.
 func links(op *Op, t *topology) (reach, error) {
 	if len(op.Nodes) == 0 || len(op.Peers) == 0 {
 		return reach{}, ErrEmptyLink
@@ -115,7 +114,7 @@ func links(op *Op, t *topology) (reach, error) {
 	return r, nil
 }
 
-// without removes a node from one end of a link if it is alone at the other.
+// without returns end without the node that is the only member of other, if there is such a node.
 func without(end, other []string) []string {
 	return slices.DeleteFunc(slices.Clone(end), func(name string) bool { return len(other) == 1 && name == other[0] })
 }
@@ -137,7 +136,8 @@ func aroundNode(op *Op, t *topology) (reach, error) {
 	return t.across([][]string{op.Nodes}, t.among(&op.Peers, false))
 }
 
-// betweenSides adds the nodes that are on no side to the op, as one more.
+// betweenSides returns the links between the sides of a partition. It adds the nodes that are on no side to the op, as one more
+// side.
 func betweenSides(op *Op, t *topology) (reach, error) {
 	r, err := t.across(op.Sides, t.among(&op.Nodes, false))
 	if err != nil {
@@ -172,8 +172,8 @@ func (t *topology) across(sides [][]string, scope func(Target) bool) (reach, err
 	return reach{targets, scope}, nil
 }
 
-// Across returns the links between groups of n nodes, in both directions. Nodes
-// that are in no group form one more. Errors call nodes by name.
+// Across returns the links between groups of n nodes, in both directions. Nodes that are in no group form one more group. Errors
+// use name to refer to nodes.
 func Across(n int, groups [][]int, name func(node int) string) ([]Target, error) {
 	const none = -1
 	of := make([]int, n)

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// term matches the first of the terms of go.etcd.io/gofail: conditions, an action, a value.
+// term matches the first term of a failpoint, in the syntax of go.etcd.io/gofail: conditions, an action, a value.
 var term = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`^((?:\d+\*|\d+(?:\.\d*)?%)*)(off|return|sleep|panic|break|print)(?:\(("[^"\\]*"|-?\d+|true|false|)\))?(->|$)`)
 })
 
-// Terms returns the terms of a failpoint as gofail wants them. It refuses those that gofail would
-// accept and then ignore, or crash on.
+// Terms returns the terms of a failpoint in the form that gofail expects. It rejects terms that gofail would accept and then
+// ignore, or crash on.
 func Terms(terms string) (string, error) {
 	var parsed []string
 	for rest, more := strings.TrimSpace(terms), true; more; {
@@ -32,7 +32,7 @@ func Terms(terms string) (string, error) {
 		}
 		var text strings.Builder
 		for part := range strings.SplitAfterSeq(conditions, "%") {
-			if strings.HasSuffix(part, "%") && !strings.Contains(part, ".") { // gofail takes an integer for a count
+			if strings.HasSuffix(part, "%") && !strings.Contains(part, ".") { // gofail reads an integer as a count
 				part = strings.TrimSuffix(part, "%") + ".0%"
 			}
 			text.WriteString(part)
@@ -54,8 +54,8 @@ func isDuration(value string) bool {
 	return err == nil && d >= 0
 }
 
-// ReachedMark begins the line that a program prints when it first evaluates the terms of a
-// failpoint, whose name follows. Unlike gofail's counter, the line outlasts the process.
+// ReachedMark begins the line that a program prints when it first evaluates the terms of a failpoint. The failpoint's name
+// follows. Unlike gofail's counter, the line outlasts the process.
 const ReachedMark = "dist: reached failpoint "
 
 // SameFailpoint reports whether two names mean the same failpoint. A name may have the path of

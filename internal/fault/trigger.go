@@ -7,26 +7,25 @@ import (
 	"time"
 )
 
-// A Trigger is an op that waits for something, ends its node then, and is over.
+// A Trigger is an op that waits for an event, then terminates its node, and ends.
 type Trigger interface {
 	// Fired returns what has happened, once the node is down; false while the op waits.
 	Fired() (Firing, bool)
-	// Missed says how many operations the op has counted and what it has seen, if it has ended
-	// without firing.
+	// Missed returns how many operations the op counted, and an error that describes them, if the op ended without firing.
 	Missed() (int64, error)
 }
 
-// A Firing is the end of a node by a Trigger.
+// A Firing describes how a Trigger terminated a node.
 type Firing struct {
 	At     time.Time
 	PID    int
-	Point  string       // see Args.Point; "" if the operation is none
+	Point  string       // see Args.Point; "" if the operation is not a crash point
 	Detail fmt.Stringer // for the log, after the node's name
 	Err    error        // why the fault is incomplete; it fails the test
 }
 
-// Settle ends the triggers that have fired, and logs what they have done. Nothing tells the
-// injector of a firing, so whoever has seen a node end calls it.
+// Settle ends the triggers that have fired, and logs what they have done. The injector is not notified of a firing, so code that
+// sees a node exit calls Settle.
 func (in *Injector) Settle() {
 	in.log.T.Helper()
 	in.settleFor("")
@@ -61,8 +60,8 @@ func (in *Injector) FiredAt(id int) string {
 	return f.Point
 }
 
-// Announce notes that the test has selected a moment for a trigger. Unless it calls arming, it has
-// forgotten to say what happens then.
+// Announce records that the test has selected a moment for a trigger. The caller calls arming when the trigger is armed. If it
+// never does, the test has forgotten to say what happens at that moment.
 func (in *Injector) Announce(op Op) (arming func()) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -74,7 +73,7 @@ func (in *Injector) Announce(op Op) (arming func()) {
 	}
 }
 
-// judgeTriggers fails a test that has had triggers of its own, all of which are over, if none has fired.
+// judgeTriggers fails the test if it had triggers of its own and none of them fired. All triggers have ended by now.
 func (in *Injector) judgeTriggers() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -100,7 +99,7 @@ func (in *Injector) judgeTriggers() {
 
 // settle returns the lines that have not been logged yet.
 func (in *Injector) settle() (lines []string) {
-	in.settling.Lock() // nobody goes on before a firing that another has noticed is recorded
+	in.settling.Lock() // other callers wait until a firing that this caller has noticed is recorded
 	defer in.settling.Unlock()
 	for _, r := range in.triggers() {
 		if _, fired := r.trigger.Fired(); !fired {
@@ -133,8 +132,8 @@ func (in *Injector) triggers() (active []*record) {
 	return active
 }
 
-// insist has the active triggers fail the test unless they fire. It precedes the heals that the test
-// has not aimed at them. A schedule judges its own, which are overlays.
+// insist makes the active triggers fail the test unless they fire. It is called before the heals that the test did not aim at
+// those triggers. A schedule judges its own triggers, which are overlays.
 func (in *Injector) insist() {
 	for _, r := range in.triggers() {
 		in.mu.Lock()
@@ -172,8 +171,8 @@ func (in *Injector) conclude(r *record) {
 	}
 }
 
-// LastDetail returns the Detail of the op of some kinds that has struck a node last; nil if none has.
-// A trigger strikes when it fires, which may be long after later ops.
+// LastDetail returns the Detail of the last op of the given kinds that took effect on a node; nil if there is none. A trigger
+// takes effect when it fires, which may be long after later ops.
 func (in *Injector) LastDetail(node string, kinds ...string) (detail fmt.Stringer) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -190,7 +189,7 @@ func (in *Injector) LastDetail(node string, kinds ...string) (detail fmt.Stringe
 	return detail
 }
 
-// excuse says what accounts for an error that is ErrExcused.
+// excuse returns the reason why an ErrExcused error of op is tolerated.
 func (in *Injector) excuse(op Op) string {
 	if in.Harm(op.Nodes[0]) == Damaged {
 		return "its files are damaged"

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// describe finds the words of an op, and the text of its event.
+// describe sets the words of an attempt, and the text of its event.
 func (in *Injector) describe(a *attempt) {
 	a.words = a.kind.say(a.Op)
 	if id := a.Op.Undoes; id != 0 {
@@ -32,7 +32,7 @@ func (in *Injector) describe(a *attempt) {
 	}
 }
 
-// line is what the test's log says of an op that has succeeded.
+// line returns the log line for an op that has succeeded.
 func (a *attempt) line() string {
 	line := a.Op.Subject() + " " + a.done
 	if a.Detail != nil {
@@ -41,7 +41,7 @@ func (a *attempt) line() string {
 	if a.testSeed != 0 && !a.Op.IsRepair() {
 		line += fmt.Sprintf(", with DIST_SEED=%d,", a.testSeed)
 	}
-	if a.Op.Kind == KillAt || a.Op.Kind == PowerOffAt { // or the time would read as that of the crash
+	if a.Op.Kind == KillAt || a.Op.Kind == PowerOffAt { // otherwise the duration would read as the time until the crash
 		line = strings.TrimSuffix(line, ",") + "; armed"
 	}
 	line += " in " + time.Since(a.Began).Round(10*time.Microsecond).String()
@@ -51,8 +51,8 @@ func (a *attempt) line() string {
 	return line
 }
 
-// Idle says in a line which faults have had no hits; "" if there is none. That is no failure:
-// a test may cut an idle link on purpose.
+// Idle returns a line that lists the faults without hits; "" if there are none. Such a fault is not a failure: a test may cut an
+// idle link on purpose.
 func Idle(applied []Applied) string {
 	var idle []string
 	faults := 0
@@ -61,7 +61,7 @@ func Idle(applied []Applied) string {
 			continue
 		}
 		faults++
-		if a.Hits == 0 && a.Op.Kind != PowerOff { // which has killed its node, if nothing else
+		if a.Hits == 0 && a.Op.Kind != PowerOff { // a power failure has killed its node even if it lost no bytes
 			idle = append(idle, a.Text)
 		}
 	}

@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// actionTimeout limits a call of an action or of its undo. Other faults may keep it from ever ending.
+	// actionTimeout limits a call of an action or of its undo. Other faults may keep it from ever returning.
 	actionTimeout = 10 * time.Second
-	// undoTimeout is how long an undo is tried again, once all faults have healed.
+	// undoTimeout is how long an undo is retried, once all faults have healed.
 	undoTimeout = 30 * time.Second
 	// recoveryAnswers is how many answers show that a healed cluster serves again.
 	recoveryAnswers = 8
@@ -27,22 +27,22 @@ const (
 
 // An operator runs one action at a time.
 type operator struct {
-	turn                // held during the step of an action
-	pending *actionCall // whose undo has failed
+	turn                // held while an action's step runs
+	pending *actionCall // the call whose undo has failed, if any
 }
 
 // An actionCall is one call of an action, until it has been undone.
 type actionCall struct {
 	x    *Executor
 	name string
-	up   []string // the targets that were running before
+	up   []string // the targets that were running before the call
 
 	mu       sync.Mutex
 	undos    []func(context.Context) error
 	expected []expectedExit
 }
 
-// An expectedExit is that of one process.
+// An expectedExit is the exit of one process that an action expects.
 type expectedExit struct {
 	member *member
 	pid    int
@@ -84,8 +84,8 @@ func ExpectExit(ctx context.Context, node string) error {
 	return nil
 }
 
-// prove tries an action on one node after the other, until it has succeeded. Each try becomes a step of the
-// plan, so that a failure that it causes can be replayed.
+// prove tries an action on one node after another, until it succeeds. Each attempt becomes a step of the plan, so that a failure
+// that it causes can be replayed.
 func (x *Executor) prove(action string, clients bool) {
 	for _, node := range x.Targets {
 		if x.Report().Hits[action] > 0 || x.decided() {
@@ -107,7 +107,7 @@ func (x *Executor) act(s *step, nodes []string) {
 	}
 	defer x.operator.unlock()
 	defer x.Clients.Refill()
-	s.inject() // the next step is to overlap it
+	s.inject() // let the next step overlap the action
 	until := x.expect(s.Until, slowPoll)
 	var hits int64
 	var failure error
@@ -168,8 +168,8 @@ func (c *actionCall) do(node string) error {
 	return err
 }
 
-// failedStart returns an error if the action could not start a node. It has then not succeeded, even if it has
-// ignored that error, as the code of an ordinary test may. before counts each node's earlier Unbegun restarts.
+// failedStart returns an error if the action could not start a node. The action then counts as failed even if it ignored that
+// error, as the code of an ordinary test may. before has the number of each node's Unbegun restarts before the action.
 func (c *actionCall) failedStart(before map[string]int) error {
 	for _, node := range c.up {
 		if e := c.x.Nodes.Exit(node); e.Start {
@@ -216,7 +216,8 @@ func (c *actionCall) undo() error {
 	return nil
 }
 
-// reclaim has a node restart that an action has seen exit. Anywhere else, the test would have let it go.
+// reclaim marks a node for a restart if an action has seen it exit. Outside an action, a node whose exit the test has seen would
+// stay down.
 func (x *Executor) reclaim(m *member) {
 	m.lock()
 	defer m.unlock()
@@ -230,14 +231,14 @@ func (x *Executor) stopExpecting(e expectedExit) {
 	m := e.member
 	m.lock()
 	defer m.unlock()
-	if x.Nodes.Running(m.name) && x.Nodes.PID(m.name) == e.pid { // its exit may yet come
+	if x.Nodes.Running(m.name) && x.Nodes.PID(m.name) == e.pid { // the expected exit might still happen later
 		x.apply(x.lasting, fault.Op{Kind: fault.Kill, Nodes: []string{m.name}})
 	}
 	m.holds--
 	m.stale = m.stale || !x.Nodes.Running(m.name)
 }
 
-// retryUndo undoes the last action, if that has failed before.
+// retryUndo retries the undo of the last action, if that undo has failed.
 func (x *Executor) retryUndo() error {
 	if x.operator.pending == nil {
 		return nil
@@ -250,7 +251,7 @@ func (x *Executor) retryUndo() error {
 	return nil
 }
 
-// finishActions insists on that undo, once all faults have healed.
+// finishActions retries a failed undo once all faults have healed, and fails the trial if the undo does not succeed in time.
 func (x *Executor) finishActions() {
 	c := x.operator.pending
 	if c == nil {

@@ -7,13 +7,13 @@ import (
 	"github.com/distkit/dist/internal/preempt"
 )
 
-// anyFraction is the share of all sites that a step arms once its own are gone. With all of them, the first
+// anyFraction is the fraction of all sites that a step arms when its own sites no longer exist. If it armed all sites, the first
 // site of each request would always win.
 const anyFraction = 0.25
 
-// Adapt returns a step of a saved plan with sites that the program has now, and says what it has changed. The
-// usual fix of a race moves a lock to the caller, so that takes the place of a function which has no sites left.
-// If nothing is left, any site does.
+// Adapt updates the sites of a saved step to sites that the program has now, and describes the changes. The usual fix for a race
+// moves a lock to the caller, so the caller replaces a function that has no sites left. If no site is left at all, the step
+// preempts at any site.
 func (x *Executor) Adapt(s faultplan.Step) (_ faultplan.Step, changes []string) {
 	if len(s.Sites) == 0 {
 		return s, nil
@@ -32,7 +32,7 @@ func (x *Executor) Adapt(s faultplan.Step) (_ faultplan.Step, changes []string) 
 		case caller != "" && exists(caller):
 			sites = append(sites, caller)
 			changes = append(changes, fmt.Sprintf("preempted in %s, because %s has no sites now", preempt.Brief(caller), preempt.Function(preempt.Brief(site))))
-		case site != preempt.Function(site): // not a caller that a neighbor has added
+		case site != preempt.Function(site): // not a caller that Plan.Neighbors has added
 			changes = append(changes, preempt.Function(preempt.Brief(site))+" has no sites now")
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/distkit/dist/internal/fault/nodeset"
 )
 
-// aim completes a drawn step when it is triggered. Which files and links a system uses is known only once it has
-// worked for a while. The plan gets the result, so that a replay does the same.
+// aim completes a drawn step when it is triggered. Which files and links a system uses is known only once it has worked for a
+// while. The result is stored in the plan, so that a replay does the same.
 func (x *Executor) aim(s *step) {
 	switch kind := fault.Lookup(s.Kind); {
 	case s.Kind == fault.Action:
@@ -30,12 +30,12 @@ func (x *Executor) aim(s *step) {
 	x.journal.update(func(r *Report) { r.Steps[s.index] = s.Step })
 }
 
-// chance returns the random numbers with which a step is aimed. Stream 1 is that of the draw.
+// chance returns the random source for aiming a step. Stream 1 of the seed is reserved for drawing the plan.
 func (x *Executor) chance(s *step) *rand.Rand {
 	return rand.New(rand.NewPCG(x.Seed, uint64(2+s.index)))
 }
 
-// aimAtFiles makes a kill of a disk fault whose nodes have never had a file.
+// aimAtFiles turns a disk fault into a kill if its nodes have never had a file.
 func (x *Executor) aimAtFiles(s *step) {
 	nodes := x.resolve(s.Nodes)
 	if x.able[fault.Kill] != nil && len(nodes) > 0 && !slices.ContainsFunc(nodes, x.hasFiles) {
@@ -52,14 +52,14 @@ func (x *Executor) hasFiles(node string) bool {
 	return m.hasFiles.Load()
 }
 
-// pattern draws the files of a step from those that the nodes have had so far. Each pattern is as likely as
-// any other, however rarely it is written, unless steps have only waited for it in vain.
+// pattern draws a step's file pattern from the files that the nodes have had so far. All patterns are equally likely, however
+// rarely their files are written, except that a pattern loses weight if steps have only waited for it without a hit.
 func (x *Executor) pattern(s *step) (chosen string) {
 	r, sizes := x.chance(s), x.inventory().Files
 	sum := 0.0
 	for _, p := range slices.Sorted(maps.Keys(sizes)) {
 		weight := 1 / float64(1+x.FileMisses[p])
-		if faultplan.Harms(s.Kind) { // any byte is as likely to rot as any other
+		if faultplan.Harms(s.Kind) { // every byte is equally likely to be corrupted
 			weight = float64(sizes[p])
 		}
 		sum += weight
@@ -70,17 +70,18 @@ func (x *Executor) pattern(s *step) (chosen string) {
 	return chosen
 }
 
-// aimAtTraffic extends a network fault to the dependencies outside the targets, and moves it to other links of its
-// nodes if its own are unused. If all are, it stays, so that traffic which bypasses the links is still noticed.
+// aimAtTraffic extends a network fault to the dependencies outside the targets. If the fault's own links are unused, it moves the
+// fault to other links of the same nodes. If those are unused too, the fault stays, so that traffic which bypasses the links is
+// still noticed.
 func (x *Executor) aimAtTraffic(s faultplan.Step) faultplan.Step {
 	all, everybody := []faultplan.Target{faultplan.All}, []faultplan.Target{faultplan.All}
 	if slices.ContainsFunc(x.dependencies(), func(node string) bool { return x.members[node] == nil }) {
 		everybody = append(everybody, faultplan.Dependencies)
 	}
-	own := s.Nodes // the end that the step is about
+	own := s.Nodes // the end of the links that the step is about
 	switch {
 	case !faultplan.OnLinks(s.Kind):
-		if len(everybody) > 1 && (s.Kind == fault.Isolate || !x.meetsTraffic(faultplan.Step{Nodes: all, Peers: all})) { // isolations and partitions end at the targets
+		if len(everybody) > 1 && (s.Kind == fault.Isolate || !x.meetsTraffic(faultplan.Step{Nodes: all, Peers: all})) { // isolations and partitions affect only links among the targets
 			s.Kind, s.Peers, s.Both = fault.Cut, everybody, true
 		}
 		return s
@@ -115,10 +116,10 @@ func (x *Executor) meetsTraffic(s faultplan.Step) bool {
 	})
 }
 
-// firstDial is how long the targets get to show a dependency, in case their connections are short.
+// firstDial is how long to wait for the targets to dial a dependency, in case their connections are short-lived.
 const firstDial = time.Second
 
-// dependencies returns those of the targets, as far as they are known by now.
+// dependencies returns the dependencies of the targets, as far as they are known by now.
 func (x *Executor) dependencies() []string {
 	if !x.grouped {
 		return nil
@@ -128,7 +129,7 @@ func (x *Executor) dependencies() []string {
 	return x.traffic.Dependencies(x.Targets...)
 }
 
-// noteUnusedLinks names the nodes that the targets may have reached past the links.
+// noteUnusedLinks reports the nodes that the targets may have reached without going through the links.
 func (x *Executor) noteUnusedLinks() {
 	if !x.grouped || !slices.ContainsFunc(slices.Collect(maps.Keys(x.able)), faultplan.OnLinks) {
 		return

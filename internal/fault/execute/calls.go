@@ -18,7 +18,7 @@ type Call struct {
 	Goroutine string // see stack.ID
 }
 
-// Calls returns those that have not returned.
+// Calls returns the calls that have not returned.
 func (x *Executor) Calls() (calls []Call) {
 	for c := range x.calls.Range {
 		calls = append(calls, c.(Call))
@@ -27,9 +27,9 @@ func (x *Executor) Calls() (calls []Call) {
 	return calls
 }
 
-// call is guard for a function that is waited for, however long it takes.
+// call is like guard, for a function that the executor waits for however long it takes.
 func (x *Executor) call(what string, f func() error) error {
-	for !x.own.enter(calling) { // the step that is in the way ends, even if the trial has failed
+	for !x.own.enter(calling) { // the step that blocks the call always ends, even if the trial has failed
 		time.Sleep(fastPoll)
 	}
 	defer x.own.leave(calling)
@@ -39,8 +39,8 @@ func (x *Executor) call(what string, f func() error) error {
 	return x.guard(what, f)
 }
 
-// ownConnections keeps the functions of the test apart from the steps that lose replies, since nobody can tell
-// their connections from those of clients.
+// ownConnections keeps the test's functions from running during steps that lose replies, because their connections cannot be
+// distinguished from the clients' connections.
 type ownConnections struct {
 	mu    sync.Mutex
 	users [2]int // by use
@@ -53,7 +53,7 @@ const (
 	losingReplies
 )
 
-// enter begins a use, unless there is one of the other kind.
+// enter begins a use and returns true, unless a use of the other kind is in progress.
 func (o *ownConnections) enter(u use) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -73,7 +73,7 @@ func (o *ownConnections) leave(u use) {
 // errPanicked stands for the result of a function of the test whose panic has been reported.
 var errPanicked = errors.New("it panicked")
 
-// guard calls a function of the test, and makes a failure of its panic.
+// guard calls a function of the test, and turns a panic in it into a failure.
 func (x *Executor) guard(what string, f func() error) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -84,8 +84,8 @@ func (x *Executor) guard(what string, f func() error) (err error) {
 	return f()
 }
 
-// nodePanicked is the unattended.Reporter of actions and roles. Their errors fail nothing, so a panic on a
-// node must not pass for one.
+// nodePanicked is the unattended.Reporter of actions and roles. Their errors do not fail the trial, so a panic on a node must not
+// be treated as such an error.
 func (x *Executor) nodePanicked(err error) {
 	x.Test.Fail(finding.Classify(finding.Violation, err), err.Error())
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// A Config is what an [Executor] works with.
+// A Config holds the inputs of an [Executor].
 type Config struct {
 	Functions
 	Targets    []string // the nodes that steps may act on, all of which are running
 	Seed       uint64
 	FileMisses map[string]int // see trial.Spec
-	Points     point.Table    // likewise
-	Replies    bool           // to the test's clients may be lost
+	Points     point.Table    // see trial.Spec
+	Replies    bool           // replies to the test's clients may be lost
 	Lease      time.Duration  // see faultplan.Space
 
 	Strict  *fault.Injector // its errors fail the trial
@@ -32,7 +32,7 @@ type Config struct {
 	Test    Test
 }
 
-// Functions are those that the test has passed to Faults.
+// Functions holds the functions that the test has passed to Faults.
 type Functions struct {
 	Started NodeFunc // may be nil
 	Actions map[string]NodeFunc
@@ -42,50 +42,50 @@ type Functions struct {
 // A NodeFunc does something to the named node.
 type NodeFunc func(ctx context.Context, node string) error
 
-// A Role is one that steps can target.
+// A Role is a role, such as the leader, whose holder steps can target.
 type Role struct {
 	Name string
 	Find func(context.Context) (holder string, err error)
 }
 
-// Nodes are the processes of a cluster, by the names of their nodes.
+// Nodes gives access to the processes of a cluster, by node name.
 type Nodes interface {
 	Running(node string) bool
 	PID(node string) int
-	// Exit returns that of the latest process; the zero Exit while that runs.
+	// Exit returns the exit of the node's latest process; the zero Exit while that process runs.
 	Exit(node string) trial.Exit
-	// Unbegun returns the restarts that have failed before they could end the latest process, as in a build.
+	// Unbegun returns the restarts that failed before they could terminate the latest process, for example during a build.
 	Unbegun(node string) []trial.Exit
-	// Expect says that the exit of the current process is expected, if it comes before done.
+	// Expect marks the exit of the current process as expected, if it happens before done is called.
 	Expect(node string) (done func())
 	// DownWithin reports whether the node has been down or starting, during the faults, in the last d.
 	DownWithin(node string, d time.Duration) bool
 	// Crashed reports whether the node is down after an exit that decides the trial, unless the test
 	// goes on to expect it.
 	Crashed(node string) bool
-	// Confirm says that it is too late to expect that exit.
+	// Confirm makes the node's crash final: the test can no longer expect it.
 	Confirm(node string)
 }
 
-// Clients are those of a trial's workloads and histories.
+// Clients controls the clients of a trial's workloads and histories.
 type Clients interface {
 	// Counts returns how many operations have ended so far, and how many of them count as answers.
 	Counts() (operations, answers int)
 	// AwaitAnswers returns nil once there are n answers in all, or else ctx's error.
 	AwaitAnswers(ctx context.Context, n int) error
 
-	// These set their pace: see scope.Pace.
+	// These methods set the clients' pace: see scope.Pace.
 	Limit() (end func())
 	Hurry() (end func())
 	Halt() (end func())
 	Refill()
 }
 
-// A Test is told what happens, from any goroutine.
+// A Test receives log lines and failures. Its methods may be called from any goroutine.
 type Test interface {
 	Logf(format string, args ...any)
 	Fail(f finding.Finding, text string)
-	// Patiently calls wait with a context that expires after the limit, and again if the machine was
-	// overloaded. Unless wait returns true, the error is marked as a timeout, and completes "not within".
+	// Patiently calls wait with a context that expires after the limit, and again if the machine was overloaded. Unless wait
+	// returns true, Patiently returns an error that is marked as a timeout, and whose text reads well after "not within".
 	Patiently(limit time.Duration, wait func(context.Context) bool) error
 }

@@ -23,18 +23,18 @@ type Executor struct {
 	members           map[string]*member
 	roles             map[string]*role
 	able              map[string][]string // by kind: the nodes that steps may apply it to
-	drawn             bool                // the steps are, so they may be aimed elsewhere
+	drawn             bool                // the steps were drawn, not replayed, so they may be aimed at other targets
 	failpoints, early []string            // see beginPoints
 
 	grouped     bool           // the cluster has several groups
-	traffic     *fault.Traffic // nil unless it has, or replies may be lost
+	traffic     *fault.Traffic // nil unless the cluster is grouped or replies may be lost
 	outages     outages
 	servers     []string // of a grouped cluster: see fault.Injector.Servers
 	supervising atomic.Bool
 	own         ownConnections
 
 	lasting context.Context // ends with the trial
-	ctx     context.Context // ends the waits of all steps, once the trial has failed
+	ctx     context.Context // canceled when the trial fails, which ends the waits of all steps
 	stop    context.CancelFunc
 
 	operator operator
@@ -46,7 +46,7 @@ type Executor struct {
 	begun   atomic.Int64 // steps that have been triggered
 }
 
-// New returns an Executor that works until ctx ends. The error says what is wrong with the name of a role.
+// New returns an Executor that works until ctx ends. The error reports an invalid role name.
 func New(ctx context.Context, c Config) (*Executor, error) {
 	x := &Executor{
 		Config: c, cluster: faultplan.Cluster{Nodes: c.Targets}, lasting: ctx, created: time.Now(), operator: operator{turn: newTurn()},
@@ -74,14 +74,14 @@ func New(ctx context.Context, c Config) (*Executor, error) {
 	return x, nil
 }
 
-// Explore executes steps that were drawn from a space of [Executor.Survey]. Then it tries each action that
-// has not succeeded, and is not proven, on the healed cluster.
+// Explore executes steps that were drawn from a space of [Executor.Survey]. Then it tries each action that has not succeeded on
+// the healed cluster. proven names the actions that need no such attempt.
 func (x *Executor) Explore(space faultplan.Space, steps []faultplan.Step, proven []string) {
 	x.able, x.drawn, x.Replies = space.Kinds, true, space.Replies
 	defer x.begin()()
 	defer x.beginPoints(space.Failpoints)()
 	x.run(steps)
-	// An action may hit any node, so none meets the loss of data.
+	// An action may hit any node, so no action runs in a trial that destroys data.
 	if slices.ContainsFunc(steps, func(s faultplan.Step) bool { return faultplan.Harms(s.Kind) }) {
 		return
 	}
@@ -98,12 +98,12 @@ func (x *Executor) Replay(steps []faultplan.Step) {
 	x.run(steps)
 }
 
-// begin prepares for the first step. end follows the last.
+// begin prepares for the first step. Call end after the last step.
 func (x *Executor) begin() (end func()) {
 	began, unlimit := time.Now(), x.Clients.Limit()
 	var watcher sync.WaitGroup
 	watcher.Go(x.watchCrashes)
-	for _, name := range x.cluster.Roles { // a step may first ask when there is no holder
+	for _, name := range x.cluster.Roles { // find the holder now: a step may first ask at a time when there is none
 		x.holders(name)
 	}
 	return func() {
@@ -134,12 +134,13 @@ func (x *Executor) decided() bool {
 	return x.ctx.Err() != nil || slices.ContainsFunc(x.Targets, x.Nodes.Crashed)
 }
 
-// crashPoll is the time between two looks for crashes. A goroutine of the test that has made a node exit
-// has at least that long to expect it.
+// crashPoll is the interval between checks for crashes. A goroutine of the test that has made a node exit has at least that long
+// to mark the exit as expected.
 const crashPoll = 500 * time.Millisecond
 
-// watchCrashes confirms the crashes of the targets, so that nobody waits for the remaining steps. An action
-// may expect an exit until it has been undone. After the steps it is too late, since some have been skipped.
+// watchCrashes confirms the crashes of the targets, so that the trial does not wait for the remaining steps. An action may expect
+// an exit until the action has been undone. After the last step it is too late to expect a crash, since steps have been skipped
+// because of it.
 func (x *Executor) watchCrashes() {
 	seen := make(map[string]bool)
 	for ; x.ctx.Err() == nil; x.sleep(crashPoll) {

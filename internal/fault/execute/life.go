@@ -13,9 +13,9 @@ import (
 // This file takes one op through the life cycle of its kind.
 
 const (
-	// turnTimeout is how long a step waits for a node that is restarting, before it spares that node.
+	// turnTimeout is how long a step waits for a node that is restarting, before it skips that node.
 	turnTimeout = 500 * time.Millisecond
-	// A node that has survived a disk error restarts after so many answers, or this long.
+	// A node that has survived a disk error is restarted after aftermathAnswers more answers, or after aftermath at the latest.
 	aftermathAnswers = 8
 	aftermath        = 200 * time.Millisecond
 )
@@ -58,11 +58,11 @@ func (x *Executor) inject(s *step, op fault.Op) (undo func(), ok bool) {
 		x.armed(func(ctx context.Context) { x.Lenient.AwaitExit(ctx, m.name) })
 		ok = !x.Nodes.Running(m.name)
 		x.noteArmed(s, op, ok)
-		// Only a restart is sure to end it: the exit may be under way.
+		// Only a restart is sure to end the fault: the process may already be exiting.
 		return func() { x.release(m, true) }, ok
 
 	case life.Fate == fault.Restarted:
-		if m.holds > 0 { // it would start before its time, or on a failing disk
+		if m.holds > 0 { // the node would start while another step keeps it down, or on a failing disk
 			return nothing, false
 		}
 		x.start(m, op)
@@ -92,14 +92,14 @@ func (x *Executor) impair(op fault.Op) (undo func(), ok bool) {
 	return func() { x.undo(op) }, ok
 }
 
-// endanger applies an op that may make a node exit, also as that starts. m is locked.
+// endanger applies an op that may make a node exit, even while the node starts. m is locked.
 func (x *Executor) endanger(m *member, op fault.Op) (undo func(), ok bool) {
 	m.holds++
 	op, ok = x.apply(x.lasting, op)
 	return func() {
 		x.undo(op)
 		hit := slices.ContainsFunc(x.Lenient.Applied(), func(a fault.Applied) bool { return a.Op.ID == op.ID && a.Hits != 0 })
-		if hit && x.Nodes.Running(m.name) { // if it has swallowed the error, it now builds on what is missing
+		if hit && x.Nodes.Running(m.name) { // if the node has swallowed the error, let it build on the missing data
 			x.answered(x.answers()+aftermathAnswers, x.paced(aftermath))
 		}
 		x.release(m, hit) // some programs exit only much later
@@ -108,7 +108,7 @@ func (x *Executor) endanger(m *member, op fault.Op) (undo func(), ok bool) {
 
 // damage kills a node, and applies an op to its files. m is locked.
 func (x *Executor) damage(m *member, op fault.Op, reversible bool) (undo func()) {
-	// If the others went on, they would send the node a snapshot, and the damage would be gone unseen.
+	// If the other nodes kept making progress, they would send the node a snapshot, which would repair the damage unnoticed.
 	resume := x.Clients.Halt()
 	m.holds++
 	x.apply(x.lasting, fault.Op{Kind: fault.Kill, Nodes: op.Nodes})
@@ -123,8 +123,8 @@ func (x *Executor) damage(m *member, op fault.Op, reversible bool) (undo func())
 	}
 }
 
-// reverse gives a node that has refused its damaged files another chance, so that a later step can try
-// other damage. That works unless the failed start has changed the files.
+// reverse undoes the damage and restarts a node that has refused its damaged files, so that a later step can try other damage.
+// This works unless the failed start has changed the files.
 func (x *Executor) reverse(m *member, op fault.Op) {
 	m.lock()
 	defer m.unlock()
@@ -134,7 +134,7 @@ func (x *Executor) reverse(m *member, op fault.Op) {
 	}
 }
 
-// awaitFiring waits for an armed op to end its node, or else disarms it.
+// awaitFiring waits for an armed op to terminate its node, or else disarms it.
 func (x *Executor) awaitFiring(m *member, op fault.Op) (undo func(), fired bool) {
 	x.armed(func(ctx context.Context) {
 		x.poll(x.paced(faultplan.ArmedFor), slowPoll, func() bool {
@@ -142,7 +142,7 @@ func (x *Executor) awaitFiring(m *member, op fault.Op) (undo func(), fired bool)
 			return !x.Lenient.IsActive(op.ID) || ctx.Err() != nil
 		})
 	})
-	// A start that is under way may yet get there: on a busy machine it outlasts the wait above.
+	// A start in progress may still reach the trigger: on a busy machine it outlasts the wait above.
 	x.poll(maxSlowness*faultplan.ArmedFor, slowPoll, func() bool { return !m.taken() || !x.Lenient.IsActive(op.ID) })
 	x.undo(op)
 	// This waits if another step has noticed the crash, and is recording it.
@@ -155,8 +155,8 @@ func (x *Executor) awaitFiring(m *member, op fault.Op) (undo func(), fired bool)
 	return func() { x.release(m, false) }, true
 }
 
-// armed keeps the clients busy while await waits for a fault to fire. Its context ends when the fault
-// is given up.
+// armed keeps the clients busy while await waits for a fault to fire. The context of await ends when the executor stops waiting
+// for the fault.
 func (x *Executor) armed(await func(context.Context)) {
 	defer x.Clients.Hurry()()
 	ctx, cancel := context.WithTimeout(x.ctx, x.paced(faultplan.ArmedFor))
@@ -169,8 +169,8 @@ func (x *Executor) armed(await func(context.Context)) {
 	await(ctx)
 }
 
-// apply applies an op that has to work, and reports whether it has. Unless the error is excused, it has
-// given the trial its verdict.
+// apply applies an op that must succeed, and reports whether it did. An error that is not excused has already decided the trial's
+// verdict.
 func (x *Executor) apply(ctx context.Context, op fault.Op) (fault.Op, bool) {
 	a, err := x.Strict.Apply(ctx, op)
 	if fault.UnlessExcused(err) != nil {
@@ -179,8 +179,8 @@ func (x *Executor) apply(ctx context.Context, op fault.Op) (fault.Op, bool) {
 	return a.Op, err == nil
 }
 
-// try applies an op that needs a running node. Another step may end the node at any moment, and the
-// runtime reports any other exit.
+// try applies an op that needs a running node. Another step may kill the node at any moment, and the runtime reports any other
+// exit.
 func (x *Executor) try(m *member, op fault.Op) (fault.Op, bool) {
 	if !x.Nodes.Running(m.name) {
 		return op, false

@@ -9,11 +9,11 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// This file aims drawn steps at the crash points and failpoints that the search has tried least, and reports those
-// that the nodes pass.
+// This file aims drawn steps at the crash points and failpoints that the search has tried least, and reports the points that the
+// nodes pass.
 
-// beginPoints forgets what the nodes have passed before the faults, as in their very first start, where no step can
-// reach them. end reports what they have passed since.
+// beginPoints discards the points that the nodes passed before the faults began, such as during their very first start, where no
+// step can reach them. end reports the points that they have passed since.
 func (x *Executor) beginPoints(failpoints []string) (end func()) {
 	x.failpoints = failpoints
 	x.journal.update(func(r *Report) {
@@ -26,7 +26,7 @@ func (x *Executor) beginPoints(failpoints []string) (end func()) {
 	return func() { x.notePassed(point.Anywhere, x.Targets...) }
 }
 
-// notePassed reports the points that some nodes have passed lately.
+// notePassed reports the points that the nodes have passed since they were last queried.
 func (x *Executor) notePassed(s point.Situation, nodes ...string) {
 	if !x.drawn {
 		return
@@ -52,12 +52,12 @@ func (x *Executor) aimAtPoints(s *step) {
 			r.Points.Count(s.Aim, s.Kind, s.Args.Name)
 			return
 		}
-		// What this trial has passed shows what its configuration has.
+		// The points that this trial has passed show which points its configuration has.
 		expected := slices.AppendSeq(slices.Clone(x.early), maps.Keys(r.Points[point.Anywhere][s.Kind]))
 		if starting := tried[point.Starting][s.Kind]; s.Aim == point.Recovering && len(starting) > 0 {
 			expected = slices.Collect(maps.Keys(starting))
 		}
-		if unhit := tried.Unhit(s.Kind); s.Aim == point.Maintaining && len(unhit) > 0 { // those of ordinary work would come first
+		if unhit := tried.Unhit(s.Kind); s.Aim == point.Maintaining && len(unhit) > 0 { // otherwise the points of ordinary work would fire first
 			expected = unhit
 		}
 		if picked := tried.Pick(chance, s.Aim, s.Kind, expected); picked != nil {
@@ -66,7 +66,7 @@ func (x *Executor) aimAtPoints(s *step) {
 	})
 }
 
-// noteArmed records what has come of an armed op.
+// noteArmed records the outcome of an armed op.
 func (x *Executor) noteArmed(s *step, op fault.Op, fired bool) {
 	if !x.drawn {
 		return
@@ -82,7 +82,7 @@ func (x *Executor) noteArmed(s *step, op fault.Op, fired bool) {
 		}
 		switch planned := &r.Steps[s.index]; {
 		case op.Args.Point == "":
-		case planned.Aim != "": // the first of the step's nodes, which is one that has crashed, if any has
+		case planned.Aim != "": // the first of the step's nodes to get here, which is a crashed node if any has crashed
 			r.Points.Count(s.Aim, op.Kind, spent...)
 			planned.Aim, planned.Args.Point = "", spent[0]
 		case fired && !slices.Contains(strings.Split(planned.Args.Point, point.Or), at):

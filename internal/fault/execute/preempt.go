@@ -12,7 +12,7 @@ import (
 // maxAcross limits how long goroutines stay parked across the next step. It covers a failover.
 const maxAcross = 3 * faultplan.Patience
 
-// maxPace limits what a round of a preemption is given for the slowness of the clients.
+// maxPace limits the extra time that a round of a preemption gets because the clients are slow.
 const maxPace = 200 * time.Millisecond
 
 // preempt executes a step that parks goroutines.
@@ -20,7 +20,7 @@ func (x *Executor) preempt(s *step, ops []fault.Op) {
 	var parked []preempt.Parked
 	var mu sync.Mutex
 	park := func(op fault.Op) (release func(), ok bool) {
-		defer x.Clients.Hurry()() // goroutines arrive while they have work
+		defer x.Clients.Hurry()() // goroutines reach the sites only while there is work
 		op, goroutines := x.tryPreempt(op)
 		mu.Lock()
 		defer mu.Unlock()
@@ -43,7 +43,7 @@ func (x *Executor) preempt(s *step, ops []fault.Op) {
 				return
 			}
 			if s.across != nil {
-				select { // an action may be waiting for the very goroutine
+				select { // an action may be waiting for the parked goroutine
 				case <-s.across.undoing.Done():
 				case <-time.After(x.paced(maxAcross)):
 				}
@@ -72,8 +72,8 @@ func (x *Executor) tryPreempt(op fault.Op) (_ fault.Op, parked preempt.Goroutine
 	return a.Op, parked
 }
 
-// takeTurns parks one goroutine after the other. One that the clients can do without stays parked during
-// the next rounds, so the same operations overtake several.
+// takeTurns parks one goroutine after another. If the clients make progress without a goroutine, it stays parked during the next
+// rounds, so that the same operations overtake several goroutines.
 func (x *Executor) takeTurns(s faultplan.Step, op fault.Op, park func(fault.Op) (release func(), ok bool)) {
 	defer x.Clients.Hurry()()
 	overtaken := func(limit time.Duration) bool {
@@ -83,7 +83,8 @@ func (x *Executor) takeTurns(s faultplan.Step, op fault.Op, park func(fault.Op) 
 		}
 		return x.answered(x.answers()+s.Until.Answers, limit)
 	}
-	// A goroutine may hold a lock that all operations need. How long they take without it tells.
+	// A parked goroutine may hold a lock that all operations need. To detect that, first measure how long operations take while
+	// none is parked.
 	var pace time.Duration
 	if began := time.Now(); s.Until.Answers > 0 {
 		overtaken(maxPace)

@@ -14,19 +14,19 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// A Report is what an Executor has done so far.
+// A Report describes what an Executor has done so far.
 type Report struct {
-	Steps   []faultplan.Step // as they are to be replayed: with the file patterns and the sites that they got
-	Results []trial.Step     // of each
-	Reached int              // the steps after so many did not even wait for their triggers
-	Hits    map[string]int64 // by action that had a step: the calls that succeeded
-	Points  point.Table      // that drawn steps have passed and hit
-	Outage  time.Duration    // the longest
+	Steps   []faultplan.Step // ready for a replay: with the file patterns and the sites that were chosen for them
+	Results []trial.Step     // one for each step
+	Reached int              // how many steps were reached; later steps did not even wait for their triggers
+	Hits    map[string]int64 // for each action that had a step: the number of calls that succeeded
+	Points  point.Table      // the points that drawn steps have passed and hit
+	Outage  time.Duration    // the longest outage
 	Excuses []excuse.Use
 	LeftOut []string // what the faults could not test, each with the reason
 }
 
-// Report can also be called while steps are running, in case they never end.
+// Report returns what has been done so far. It can be called while steps are running, in case they never end.
 func (x *Executor) Report() Report {
 	x.journal.mu.Lock()
 	defer x.journal.mu.Unlock()
@@ -86,8 +86,8 @@ func (j *journal) leaveOut(what string) {
 	j.update(func(r *Report) { r.LeftOut = append(r.LeftOut, what) })
 }
 
-// park records the goroutines that a step has parked. A step without sites gets theirs, so that a replay parks
-// goroutines there again.
+// park records the goroutines that a step has parked. A step without sites gets the sites of those goroutines, so that a replay
+// parks goroutines there again.
 func (j *journal) park(step int, all []preempt.Parked) {
 	var last []preempt.Parked
 	var sites []string

@@ -14,27 +14,27 @@ import (
 )
 
 const (
-	// startedTimeout limits a call of the function of Started.
+	// startedTimeout limits a call of the Started function.
 	startedTimeout = 30 * time.Second
 	// damagedTimeout limits the start of a node with damaged files, which may never become ready.
 	damagedTimeout = 5 * time.Second
 )
 
-// A member is a node that steps act on. Steps overlap, so a node restarts only when the last one that
-// keeps it down has been undone.
+// A member is a node that steps act on. Steps overlap, so a node restarts only when the last step that keeps it down has been
+// undone.
 type member struct {
 	name     string
 	hasFiles atomic.Bool
 
 	turn // guards the node's process, and the fields below
 
-	pid       int  // of the last process that the test or the function of Started has set up
-	holds     int  // steps that keep it from restarting
-	stale     bool // it has to restart even if it runs
-	unstarted bool // the function of Started has failed, which other faults may explain
+	pid       int  // of the last process that the test or the Started function has set up
+	holds     int  // the number of steps that keep the node from restarting
+	stale     bool // the node has to restart even if it is running
+	unstarted bool // the Started function has failed, which other faults may explain
 }
 
-// release ends one hold on a node. With stale, that restarts even if it runs.
+// release ends one hold on a node. If stale is set, the node restarts even if it is running.
 func (x *Executor) release(m *member, stale bool) {
 	m.lock()
 	defer m.unlock()
@@ -50,7 +50,7 @@ func (x *Executor) restart(m *member) {
 	}
 }
 
-// start restarts or replaces a node, and then what ran on it. m is locked.
+// start restarts or replaces a node, and then calls the Started function for it. m is locked.
 func (x *Executor) start(m *member, op fault.Op) {
 	ctx := x.lasting
 	damaged := op.Kind == fault.Restart && x.Lenient.Harm(m.name) == fault.Damaged
@@ -81,7 +81,7 @@ func (x *Executor) start(m *member, op fault.Op) {
 	}
 }
 
-// startWhatRan calls the function of Started for a node's new process. m is locked.
+// startWhatRan calls the Started function for a node's new process. m is locked.
 func (x *Executor) startWhatRan(ctx context.Context, m *member, damaged bool) {
 	m.pid = x.Nodes.PID(m.name)
 	ctx, cancel := context.WithTimeout(ctx, startedTimeout)
@@ -107,8 +107,8 @@ func (x *Executor) startWhatRan(ctx context.Context, m *member, damaged bool) {
 	}
 }
 
-// revive restarts the nodes that are still down when all steps have been undone, all at once: none may
-// become ready without the others. A damaged node has had its try.
+// revive concurrently restarts the nodes that are still down after all steps have been undone: a node may be unable to become
+// ready without the others. A damaged node has already had its one attempt.
 func (x *Executor) revive() {
 	var wg sync.WaitGroup
 	for _, m := range x.members {
@@ -124,7 +124,7 @@ func (x *Executor) revive() {
 	wg.Wait()
 }
 
-// settle restarts the nodes that an action has left down, and starts again what ran on those that it has
+// settle restarts the nodes that an action has left down, and calls the Started function for the nodes that the action has
 // restarted itself.
 func (x *Executor) settle() {
 	var wg sync.WaitGroup

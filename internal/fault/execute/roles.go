@@ -15,13 +15,13 @@ import (
 const (
 	// roleTimeout limits a call of a role's function, which may be asking a paused node.
 	roleTimeout = 250 * time.Millisecond
-	// fastPoll is the time between two looks at a role that triggers a step. A new leader's first round
-	// trips take hardly longer. All else can wait for slowPoll, and a look costs as much as three operations.
+	// fastPoll is the interval between checks of a role that triggers a step. A new leader's first round trips take hardly
+	// longer. All other checks use slowPoll, because a check costs as much as three operations.
 	fastPoll = 10 * time.Millisecond
 	slowPoll = 30 * time.Millisecond
 )
 
-// A role follows who holds it. It looks only when a step asks.
+// A role tracks which node holds a Role. It calls Find only when a step asks.
 type role struct {
 	Role
 	turn   // held during a call of Find
@@ -29,7 +29,7 @@ type role struct {
 	looked time.Time
 }
 
-// holders is what has been seen of a role.
+// holders is the observed history of a role.
 type holders struct {
 	last, former string // "" before the first holder
 	handovers    int    // a holder after a vacancy counts, even if it is the same node
@@ -62,7 +62,7 @@ func (x *Executor) resolve(targets []faultplan.Target) []string {
 	return nodes
 }
 
-// holders is look, but waits for the role's first holder.
+// holders is like look, but waits for the role's first holder.
 func (x *Executor) holders(role string) (h holders) {
 	x.poll(x.paced(faultplan.Patience), slowPoll, func() bool {
 		h = x.look(role)
@@ -71,7 +71,7 @@ func (x *Executor) holders(role string) (h holders) {
 	return h
 }
 
-// look returns what is known of a role, no older than fastPoll.
+// look returns the state of a role, which it refreshes if the state is older than fastPoll.
 func (x *Executor) look(role string) holders {
 	r := x.roles[role]
 	r.lock()
@@ -93,7 +93,7 @@ func (x *Executor) look(role string) holders {
 	return *h
 }
 
-// ask calls a role's function, and leaves x.own when that returns.
+// ask calls a role's function, and leaves x.own when the function returns.
 func (x *Executor) ask(r Role) (string, error) {
 	ctx, cancel := context.WithTimeout(x.ctx, roleTimeout)
 	defer cancel()

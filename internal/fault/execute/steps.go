@@ -11,13 +11,13 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 )
 
-// A step is one of the plan that is being executed.
+// A step is a step of the plan that is being executed.
 type step struct {
 	faultplan.Step
 	index  int   // in the plan
-	across *step // that it lasts across; may be nil
+	across *step // the step that this one lasts across; may be nil
 
-	// These tell other steps how far it is.
+	// These contexts are canceled as the step progresses, so that other steps can wait for it.
 	triggered, injected, undoing, healed context.Context
 	trigger, inject, undo, heal          context.CancelFunc
 }
@@ -33,7 +33,7 @@ func (x *Executor) run(planned []faultplan.Step) {
 		s.undoing, s.undo = context.WithCancel(s.healed)
 		s.injected, s.inject = context.WithCancel(s.undoing)
 		s.triggered, s.trigger = context.WithCancel(s.injected)
-		if s.Across && i+1 < len(steps) && !planned[i+1].Healed { // which would wait for this one
+		if s.Across && i+1 < len(steps) && !planned[i+1].Healed { // a Healed step would wait for this step
 			s.across = &steps[i+1]
 		}
 	}
@@ -57,7 +57,7 @@ func (x *Executor) run(planned []faultplan.Step) {
 	dismiss()
 }
 
-// awaitTrigger reports whether the trial is still undecided when a step's time has come.
+// awaitTrigger waits for a step's trigger, and reports whether the trial is still undecided then.
 func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
 	if s.With && len(earlier) > 0 {
 		<-earlier[len(earlier)-1].triggered.Done()
@@ -73,7 +73,7 @@ func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
 	if x.decided() {
 		return false
 	}
-	// Already now: the operations that it waits for may be what causes a crash.
+	// The step counts as reached before it waits: the operations that it waits for may be what causes a crash.
 	x.journal.update(func(r *Report) { r.Reached = max(r.Reached, s.index+1) })
 	x.expect(s.On, fastPoll)()
 	x.sleep(time.Duration(s.After))
@@ -83,7 +83,7 @@ func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
 
 // execute injects the fault of a step that has been triggered, and undoes it.
 func (x *Executor) execute(s *step) {
-	x.Clients.Refill() // the fault is to meet operations
+	x.Clients.Refill() // operations should be in flight during the fault
 	if x.drawn {
 		x.aim(s)
 	}
@@ -120,7 +120,7 @@ func (x *Executor) execute(s *step) {
 	}
 }
 
-// loseReplies is injectAll for the test's own connections.
+// loseReplies is like injectAll, for the test's own connections.
 func (x *Executor) loseReplies(s *step, ops []fault.Op) {
 	entered := false
 	x.poll(x.paced(faultplan.Patience), time.Millisecond, func() bool {
@@ -152,7 +152,7 @@ func (x *Executor) injectAll(s *step, ops []fault.Op) {
 			defer x.Clients.Refill()
 			defer undo()
 			last := injected.Add(1) == int64(len(ops))
-			if last || ok && armed { // of armed faults, the first that fires lets the next step go
+			if last || ok && armed { // for armed faults, the first that fires releases the next step
 				s.inject()
 			}
 			if ok {
@@ -163,7 +163,7 @@ func (x *Executor) injectAll(s *step, ops []fault.Op) {
 				if faultplan.TakesAway(s.Kind) && !s.LosesReplies() {
 					x.journal.update(func(r *Report) { r.Outage = max(r.Outage, time.Since(began)) })
 				}
-				s.undo() // not later: a restart may need a goroutine that is parked across it
+				s.undo() // before the deferred undo: a restart may need a goroutine that is parked across this step
 			}
 		})
 	}
@@ -177,7 +177,7 @@ func (x *Executor) injectAll(s *step, ops []fault.Op) {
 	}
 }
 
-// ops returns what a step amounts to on some nodes; nil if it is nothing.
+// ops returns the ops that carry out a step on the given nodes; nil if there is nothing to do.
 func (x *Executor) ops(s faultplan.Step, nodes, peers []string) (ops []fault.Op) {
 	op := fault.Op{Kind: s.Kind, Args: s.Args, Sites: s.Sites, Overlay: fault.Lookup(s.Kind).Layer != fault.Process}
 	switch {

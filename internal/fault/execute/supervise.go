@@ -9,12 +9,12 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// This file does for services what their supervisor does in production: many exit when their database is away.
+// This file restarts services as their supervisor would in production: many services exit when their database is unreachable.
 
-// lingering is how long after an outage a service may still run into it, as by a dead connection in its pool.
+// lingering is how long after an outage a service may still be affected by it, for example through a dead connection in its pool.
 const lingering = time.Second
 
-// outages are the ops that may have kept one node from another.
+// outages holds the ops that may have cut a node off from another node.
 type outages struct {
 	mu  sync.Mutex
 	all []*outage
@@ -39,7 +39,7 @@ func (o *outages) begin(op fault.Op) (end func(tookEffect bool)) {
 	}
 }
 
-// between reports whether an op has come between a node and its dependency in the last d.
+// between reports whether an op has cut a node off from its dependency in the last d.
 func (o *outages) between(node, dependency string, d time.Duration) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -48,7 +48,7 @@ func (o *outages) between(node, dependency string, d time.Duration) bool {
 	})
 }
 
-// minTimeout is the least delay that a service may take for an outage.
+// minTimeout is the shortest delay that a service may treat as an outage.
 const minTimeout = 100 * time.Millisecond
 
 func separates(op fault.Op, node, dependency string) bool {
@@ -64,8 +64,8 @@ func separates(op fault.Op, node, dependency string) bool {
 	return from(node, dependency) || from(dependency, node)
 }
 
-// Deprived reports whether the steps keep a node from another that it needs, or have done so just now or in
-// the last d. If it exits now, the Executor restarts it. It is safe for concurrent use.
+// Deprived reports whether the steps are cutting a node off from a dependency that it needs, or have done so within lingering or
+// within the last d. If such a node exits, the Executor restarts it. Deprived is safe for concurrent use.
 func (x *Executor) Deprived(node string, d time.Duration) bool {
 	restartable := x.members[node] != nil || slices.Contains(x.servers, node)
 	return x.supervising.Load() && restartable && x.deprivedWithin(node, max(d, x.paced(lingering)))
@@ -77,8 +77,8 @@ func (x *Executor) deprivedWithin(node string, d time.Duration) bool {
 	})
 }
 
-// supervise restarts the nodes of any group that have exited while they were Deprived, once their dependencies
-// are back. dismiss waits until the outages no longer linger. Those that are down then have to start.
+// supervise restarts the nodes of any group that have exited while they were Deprived, once their dependencies are back. dismiss
+// waits until the outages no longer linger. Nodes that are still down then have to start.
 func (x *Executor) supervise() (dismiss func()) {
 	if !x.grouped {
 		return nothing

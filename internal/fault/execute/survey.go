@@ -26,8 +26,8 @@ func (x *Executor) hasClients() bool {
 	return operations > 0
 }
 
-// Survey returns the space of the test's actions and of some kinds of fault, and why each kind that it lacks
-// cannot be injected.
+// Survey returns the space of steps for the test's actions and the given kinds of fault. refused says why each kind that the
+// space lacks cannot be injected.
 func (x *Executor) Survey(kinds []string) (s faultplan.Space, refused map[string]error) {
 	s = faultplan.Space{Cluster: x.cluster, Kinds: make(map[string][]string), Actions: slices.Sorted(maps.Keys(x.Actions)), Clients: x.hasClients()}
 	s.Groups, s.Lease = x.grouped, x.Lease
@@ -58,7 +58,7 @@ func (x *Executor) Survey(kinds []string) (s faultplan.Space, refused map[string
 	return s, refused
 }
 
-// Admit returns why a step of a saved plan cannot be executed.
+// Admit returns an error if a step of a saved plan cannot be executed.
 func (x *Executor) Admit(s faultplan.Step) error {
 	if err := cmp.Or(s.Validate(), x.cluster.Fits(s)); err != nil {
 		return err
@@ -97,7 +97,7 @@ func (x *Executor) probe(s faultplan.Step) (able []string, err error) {
 	return able, nil
 }
 
-// check returns why a step's fault does not work on a node.
+// check returns an error if a step's fault does not work on a node.
 func (x *Executor) check(s faultplan.Step, node string) error {
 	peers := x.Targets
 	switch {

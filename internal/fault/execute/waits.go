@@ -29,14 +29,14 @@ func (x *Executor) answers() int {
 	return answers
 }
 
-// answersPerRound is for how many answers a step gets another faultplan.Patience.
+// A step waits one more faultplan.Patience for every answersPerRound answers that it needs.
 const answersPerRound = 200
 
-// maxAnswerWait keeps a long lag of a slow system well within the limit of a trial.
+// maxAnswerWait keeps a step that waits for many answers from a slow system well within the trial's timeout.
 const maxAnswerWait = time.Minute
 
-// awaitAnswers waits until the clients have had n answers in all. It is more patient while they keep a
-// pace that will soon get there, so that a step means the same on a busy machine.
+// awaitAnswers waits until the clients have had n answers in all. It waits longer as long as their pace will soon get them there,
+// so that a step means the same on a busy machine.
 func (x *Executor) awaitAnswers(n int) {
 	round := x.paced(faultplan.Patience)
 	for rounds := min(2+(n-x.answers())/answersPerRound, int(maxAnswerWait/round)-1); rounds >= 0; rounds-- {
@@ -50,8 +50,7 @@ func (x *Executor) awaitAnswers(n int) {
 	}
 }
 
-// answered lets the clients run at full speed until they have had n answers in all, and reports whether
-// that was within a limit.
+// answered lets the clients run at full speed until they have had n answers in all, and reports whether they did so within limit.
 func (x *Executor) answered(n int, limit time.Duration) bool {
 	defer x.Clients.Hurry()()
 	ctx, cancel := context.WithTimeout(x.ctx, limit)
@@ -62,20 +61,20 @@ func (x *Executor) answered(n int, limit time.Duration) bool {
 // maxSlowness limits how much longer steps wait for a slow system.
 const maxSlowness = 10
 
-// Observe notes how long the system has taken to serve its first write, or to restart a node. Steps wait
-// longer for a slow one.
+// Observe notes how long the system has taken to serve its first write, or to restart a node. Steps wait longer for a slow
+// system.
 func (x *Executor) Observe(took time.Duration) {
 	for slowest := x.slowest.Load(); int64(took) > slowest && !x.slowest.CompareAndSwap(slowest, int64(took)); {
 		slowest = x.slowest.Load()
 	}
 }
 
-// paced stretches a limit that suits a system which recovers within a second to the pace of this one.
+// paced scales a timeout that suits a system which recovers within a second to the observed speed of the system under test.
 func (x *Executor) paced(limit time.Duration) time.Duration {
 	return time.Duration(float64(limit) * min(max(time.Duration(x.slowest.Load()).Seconds(), 1), maxSlowness))
 }
 
-// poll waits until a condition holds, for at most some time.
+// poll waits until a condition holds, or until limit has passed.
 func (x *Executor) poll(limit, every time.Duration, holds func() bool) {
 	for began := time.Now(); x.ctx.Err() == nil && !holds() && time.Since(began) < limit; {
 		x.sleep(every)
@@ -91,7 +90,7 @@ func (x *Executor) sleep(d time.Duration) {
 	}
 }
 
-// A turn is a lock that can be given up on. Unlike a mutex, it lets fake time pass while it is waited for.
+// A turn is a lock whose acquisition can time out. Unlike a mutex, it lets fake time advance while a goroutine waits for it.
 type turn chan struct{}
 
 func newTurn() turn { return make(turn, 1) }
@@ -100,7 +99,7 @@ func (t turn) lock()       { t <- struct{}{} }
 func (t turn) unlock()     { <-t }
 func (t turn) taken() bool { return len(t) > 0 }
 
-// lockWithin reports whether it has got the lock in time.
+// lockWithin reports whether it acquired the lock within limit.
 func (t turn) lockWithin(limit time.Duration) bool {
 	select {
 	case t <- struct{}{}:

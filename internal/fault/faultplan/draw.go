@@ -10,41 +10,41 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// A Space is what steps are drawn from.
+// A Space holds the nodes, faults and actions from which steps are drawn.
 type Space struct {
 	Cluster
 	// Kinds has the faults to draw, each with the nodes that it works on. The key [fault.DiskReorder]
 	// allows power failures that reorder.
 	Kinds      map[string][]string
 	Failpoints []string
-	Actions    []string // the names of the test's
-	Clients    bool     // their answers can be counted
+	Actions    []string // the names of the test's actions
+	Clients    bool     // the trial has clients whose answers can be counted
 
-	Groups  bool          // the cluster has several, so that nodes may have Dependencies
-	Replies bool          // to the Client may be lost
-	Lease   time.Duration // that some outages have to outlast; 0: none
+	Groups  bool          // the cluster has several groups, so nodes may have Dependencies
+	Replies bool          // replies to the Client may be lost
+	Lease   time.Duration // the expiry of the system's leases, which some outages have to outlast; 0: none
 }
 
-// AnyFile is the Args.Files of a drawn step that is to get the [point.Pattern] of one of their files when it is
-// triggered. Which files a system has is known only once it has worked for a while.
+// AnyFile is the Args.Files of a drawn step whose files are chosen when it is triggered, as the [point.Pattern] of one of its
+// nodes' files. Which files a system has is known only once it has worked for a while.
 const AnyFile = "<any>"
 
 // span is about how long the steps of a trial take.
 const span = 1500 * time.Millisecond
 
-// A Theme is what a seed is for, where the space allows that. A strategy steers by its choice of seeds, so that a seed
-// alone draws the same steps again.
+// A Theme is the style of trial that a seed selects, if the space allows that style. A strategy steers only through its choice of
+// seeds, so that a seed alone is enough to draw the same steps again.
 type Theme int
 
 // The themes.
 const (
 	Ordinary  Theme = iota
-	Tour            // of crash points
-	LongLag         // which costs as much as several other trials
-	Intricate       // episodes, for the bugs that ordinary ones leave
+	Tour            // crashes nodes at crash points, in each situation in turn
+	LongLag         // lets a replica fall far behind, which costs as much as several other trials
+	Intricate       // adds the intricateShapes, for the bugs that ordinary episodes miss
 )
 
-// ThemeOf returns that of a seed.
+// ThemeOf returns the theme that a seed selects.
 func ThemeOf(seed uint64) Theme {
 	switch n := rand.New(rand.NewPCG(seed, math.MaxUint64)).IntN(100); {
 	case n < 20: // with 40, the zoo's bugs of other kinds took twice as long to find
@@ -57,11 +57,10 @@ func ThemeOf(seed uint64) Theme {
 	return Ordinary
 }
 
-// Draw returns the steps of a trial. They depend only on the arguments. There is none if no kind of the
-// space makes a step.
+// Draw returns the steps of a trial. They depend only on the arguments. There are no steps if no kind in the space yields one.
 //
-// A trial is a few episodes, most of which begin when the one before has healed. If it destroys data,
-// all its steps spare the same majority of each group.
+// A trial consists of a few episodes, which are short sequences of related steps. Most episodes begin when the previous one has
+// healed. If a trial destroys data, all its steps spare the same majority of each group.
 func Draw(seed uint64, space Space) []Step {
 	d := &drawer{Space: space, Rand: rand.New(rand.NewPCG(seed, 1)), shapes: ordinaryShapes}
 	for _, kind := range Kinds() {
@@ -114,28 +113,28 @@ func Draw(seed uint64, space Space) []Step {
 	if len(d.Nodes) > 1 && d.chance(0.35) { // any later election or state transfer would repair a catch-up that has gone wrong
 		d.episode((*drawer).lag)
 	}
-	if intricate && d.chance(0.5) { // in the others, what is wrong in memory gets checked
+	if intricate && d.chance(0.5) { // the other trials check for wrong state in memory, which a restart would discard
 		d.episode((*drawer).aftermath)
 	}
 	return d.steps
 }
 
-// Minority returns how many of a node's group may lose their data.
+// Minority returns how many nodes of a node's group may lose their data.
 func (c Cluster) Minority(node string) int { return (len(c.group(node)) - 1) / 2 }
 
 type drawer struct {
 	Space
 	*rand.Rand
-	harmless, harmful []string // the kinds of the space
+	harmless, harmful []string // the space's kinds that keep data, and those that destroy it
 
 	shapes []shape
 	deck   []int // the shapes that are yet to be dealt
 	steps  []Step
-	took   time.Duration // an estimate
+	took   time.Duration // the estimated duration of the steps so far
 
-	first      int      // step of this episode
-	role       string   // that this episode is about; "" if none
-	center     Target   // the holder of role, or a node
+	first      int      // the index of this episode's first step
+	role       string   // the role that this episode is about; "" if none
+	center     Target   // the episode's main target: the holder of role, or a node
 	expendable []string // if not nil, no other node is a target
 }
 
@@ -143,13 +142,13 @@ func (d *drawer) chance(p float64) bool { return d.Float64() < p }
 
 func oneOf[T any](d *drawer, values ...T) T { return values[d.IntN(len(values))] }
 
-// ms returns a time between two numbers of milliseconds.
+// ms returns a random duration between from and to milliseconds, inclusive.
 func (d *drawer) ms(from, to int) Duration {
 	return Duration(from+d.IntN(to-from+1)) * Duration(time.Millisecond)
 }
 
-// kind returns one of some kinds that the space has; "" if it has none. add drops such a step, so a
-// shape does what it can with the kinds at hand.
+// kind picks one of the given kinds that the space has; "" if it has none. add drops a step without a kind, so a shape makes do
+// with the available kinds.
 func (d *drawer) kind(kinds ...string) string {
 	kinds = slices.DeleteFunc(slices.Clone(kinds), func(kind string) bool { return d.Kinds[kind] == nil })
 	if len(kinds) == 0 {
@@ -158,7 +157,7 @@ func (d *drawer) kind(kinds ...string) string {
 	return oneOf(d, kinds...)
 }
 
-// episode adds the steps of a shape, and makes the first wait for the earlier episodes.
+// episode adds the steps of a shape, and makes the first of them wait for the earlier episodes.
 func (d *drawer) episode(shape func(*drawer)) {
 	d.first, d.role, d.center = len(d.steps), "", Target(oneOf(d, d.Nodes...))
 	if len(d.Roles) > 0 {
@@ -169,13 +168,13 @@ func (d *drawer) episode(shape func(*drawer)) {
 	if len(d.steps) == d.first {
 		return
 	}
-	// An action may hit any node, so none meets the loss of data.
+	// An action may hit any node, so no action runs in a trial that destroys data.
 	if d.Actions != nil && d.expendable == nil && !slices.ContainsFunc(d.steps[d.first:], isAction) && !d.steps[d.first].Across && d.chance(0.6) {
 		d.meddle()
 	}
 	s := &d.steps[d.first]
 	s.With, s.Then, s.Healed, s.On, s.After = false, false, d.first > 0, Event{}, d.ms(0, 100)
-	if d.Clients && (d.first == 0 || d.chance(0.75)) { // otherwise it meets the recovery from the last
+	if d.Clients && (d.first == 0 || d.chance(0.75)) { // otherwise the episode overlaps the recovery from the previous one
 		s.On, s.After = Event{Answers: 8 + d.IntN(24)}, 0
 	}
 	var longest time.Duration
@@ -189,7 +188,7 @@ func (d *drawer) episode(shape func(*drawer)) {
 
 func isAction(s Step) bool { return s.Kind == fault.Action }
 
-// estimate is about how long the step lasts.
+// estimate returns roughly how long the step lasts.
 func (s Step) estimate() time.Duration {
 	took := time.Duration(s.After + s.For)
 	for _, waits := range []bool{s.On.New != "", s.Until.New != "", s.Until.Answers > 0, fault.LifeOf(s.Kind).Armed} {
@@ -200,8 +199,8 @@ func (s Step) estimate() time.Duration {
 	return took
 }
 
-// add completes a step with what its kind needs, and appends it. Unless it waits for a heal or goes with
-// the step before, it follows that.
+// add fills in the fields that a step's kind needs, and appends the step. Unless Healed or With is set, the step waits for the
+// previous step to take effect.
 func (d *drawer) add(s Step) {
 	if s.Kind == "" {
 		return
@@ -229,14 +228,14 @@ func (d *drawer) add(s Step) {
 	if !OnLinks(s.Kind) {
 		s.Peers, s.Both = nil, false
 	}
-	if s.Kind == fault.Reset { // a single one rarely meets a request
+	if s.Kind == fault.Reset { // a single reset rarely hits a request
 		s.Rounds, s.Until, s.For = 4+d.IntN(13), Event{}, d.ms(3, 25)
 	}
 	s.Reorder = fault.LifeOf(s.Kind).LosesPower && d.Kinds[fault.DiskReorder] != nil && d.chance(0.5)
 	if s.Args == (fault.Args{}) {
 		s.Args = d.args(s.Kind)
 	}
-	// Without roles or clients, time stands in for their events.
+	// Without roles or clients, fixed waits replace their events.
 	if !d.Clients {
 		s.After += Duration(s.On.Answers) * Duration(time.Millisecond)
 		s.For += Duration(s.Until.Answers) * Duration(time.Millisecond)
@@ -251,7 +250,7 @@ func (d *drawer) add(s Step) {
 	d.steps = append(d.steps, s)
 }
 
-// noRole is the role of a handover in a test that has defined none.
+// noRole stands for the role in a handover event if the test has defined no role.
 const noRole = " "
 
 // handover returns the event that the episode's role gets a new holder, and clients then get answers.
@@ -298,7 +297,7 @@ func (d *drawer) args(kind string) (a fault.Args) {
 	return a
 }
 
-// The targets of an episode.
+// holder and the following methods return targets relative to the episode's center.
 
 func (d *drawer) holder() []Target { return []Target{d.center} }
 

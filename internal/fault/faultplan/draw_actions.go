@@ -12,7 +12,7 @@ import (
 // actionName is compiled on first use: most programs that link this package have no action.
 var actionName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\pN_.-]+$`) })
 
-// CheckAction returns why an action cannot have a name.
+// CheckAction returns an error if name is not a valid name for an action.
 func CheckAction(name string) error {
 	if !actionName().MatchString(name) {
 		return fmt.Errorf(`%q is not a name for an action: write one word, such as "transfer"`, name)
@@ -31,14 +31,14 @@ func (d *drawer) action() Step {
 	}
 }
 
-// maintain is an action by itself.
+// maintain is an episode that consists of one action.
 func (d *drawer) maintain() { d.add(d.action()) }
 
 // maxObstructed is how many different actions a trial obstructs, one after the other.
 const maxObstructed = 3
 
-// obstruct repeats an action while a node is away, as an operator would who sees it fail. The role may then move, before
-// the node is back.
+// obstruct repeats an action while a node is unreachable, like an operator who sees the action fail. The role may then move to
+// another node, before the unreachable node is back.
 func (d *drawer) obstruct(action string) {
 	away := Step{Kind: d.kind(fault.Cut, fault.Pause, fault.Sever, fault.Kill), Nodes: d.other(), For: d.ms(800, 2500)}
 	d.add(away)
@@ -51,7 +51,7 @@ func (d *drawer) obstruct(action string) {
 	}
 }
 
-// meddle has an action meet the episode that has just been drawn: it begins just before the first fault, or
+// meddle adds an action that overlaps the episode that has just been drawn. The action begins just before the first fault, or
 // soon after the last.
 func (d *drawer) meddle() {
 	s := d.action()

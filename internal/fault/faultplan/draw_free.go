@@ -9,14 +9,14 @@ import (
 // freeShare is the share of ordinary trials that have no shape. Shapes favor the bugs that their author has thought of.
 const freeShare = 0.3
 
-// free is a whole trial without a shape.
+// free draws a whole trial without a shape.
 func (d *drawer) free() { d.combine(4 + d.IntN(5)) }
 
-// mixed is an episode without one.
+// mixed draws an episode without a shape.
 func (d *drawer) mixed() { d.combine(1 + d.IntN(3)) }
 
-// combine adds faults and actions of any kind and target. Each begins with the one before, during it, as it ends, or
-// once all have healed.
+// combine adds faults and actions of any kind and target. Each step begins together with the previous step, during it, as it
+// ends, or once all earlier steps have healed.
 func (d *drawer) combine(steps int) {
 	var last Step
 	for range steps {
@@ -24,7 +24,7 @@ func (d *drawer) combine(steps int) {
 		if d.Actions != nil && d.expendable == nil && d.chance(0.25) {
 			s = d.action()
 		}
-		if last.Nodes != nil && s.Peers == nil && s.Until.New == "" && d.chance(0.25) { // trouble adds up on one node
+		if last.Nodes != nil && s.Peers == nil && s.Until.New == "" && d.chance(0.25) { // pile several faults on one node
 			s.Nodes = last.Nodes
 		}
 		switch d.IntN(8) {
@@ -42,10 +42,10 @@ func (d *drawer) combine(steps int) {
 	}
 }
 
-// anyStep returns a fault and how long it lasts.
+// anyStep returns a step with a random fault and duration.
 func (d *drawer) anyStep() Step {
 	s := Step{Kind: oneOf(d, d.harmless...), For: d.ms(10, 60)}
-	if kind := d.outage(); kind != "" && d.chance(0.4) { // little happens while all nodes are there
+	if kind := d.outage(); kind != "" && d.chance(0.4) { // little happens while all nodes are reachable
 		s.Kind = kind
 	}
 	lasting := d.chance(0.6)

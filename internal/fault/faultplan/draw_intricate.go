@@ -8,7 +8,8 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// intricateShapes take longer than the ordinary ones, and suit fewer bugs. Their weights put them first in a deck of both.
+// intricateShapes take longer than the ordinary shapes, and suit fewer bugs. Their weights put them first in a deck that has
+// both.
 var intricateShapes = []shape{
 	{16, 3, (*drawer).bareQuorum},
 	{12, 2, (*drawer).relapse},
@@ -17,7 +18,7 @@ var intricateShapes = []shape{
 	{8, 2, (*drawer).echo},
 }
 
-// stall stops a disk, or one file on it, while its node goes on. Whatever the node has promised meanwhile has to
+// stall stops a disk, or one file on it, while its node keeps running. Whatever the node has acknowledged meanwhile has to
 // survive a crash.
 func (d *drawer) stall() {
 	if d.Kinds[fault.DiskSlow] == nil {
@@ -36,8 +37,8 @@ func (d *drawer) stall() {
 	d.add(next)
 }
 
-// echo delays the messages to or from a node during an election, until the others have moved on. Unlike a cut, a delay
-// keeps them apart, so that each can do its harm before the next corrects it.
+// echo delays the messages to or from a node during an election, until the other nodes have moved on. Unlike a cut, a delay keeps
+// the messages spaced apart, so that each can do its harm before the next corrects it.
 func (d *drawer) echo() {
 	if d.Kinds[fault.Delay] == nil {
 		return
@@ -48,17 +49,17 @@ func (d *drawer) echo() {
 		from, to = to, from
 	}
 	end := late + election + d.ms(0, 300)
-	d.add(Step{Kind: d.outage(), Nodes: d.holder(), For: election}) // first, or the node would be too far behind to count
+	d.add(Step{Kind: d.outage(), Nodes: d.holder(), For: election}) // comes first, or the node would be too far behind to matter
 	d.add(Step{Kind: d.kind(fault.Sever), Nodes: d.holder(), Peers: node, Both: true, For: end})
 	d.add(Step{With: true, Kind: fault.Delay, Nodes: from, Peers: to, Args: fault.Args{Delay: time.Duration(late)}, For: end})
-	// Or the node would keep disturbing the others, or learn that it is out of date.
+	// Without this cut, the node would keep disturbing the others, or learn that it is out of date.
 	d.add(Step{After: election - d.ms(20, 80), Kind: d.kind(fault.Cut), Nodes: to, Peers: from, For: end - election})
 }
 
 // relapse interrupts a replica that is catching up: it falls behind again, or its source changes, or both. A slow link
 // or disk keeps the transfer going until then.
 func (d *drawer) relapse() {
-	node := []Target{Target(oneOf(d, d.Nodes...))} // a role would move
+	node := []Target{Target(oneOf(d, d.Nodes...))} // a node, since a role would move
 	behind := Step{Kind: cmp.Or(d.kind(fault.Sever), d.outage()), Nodes: node, Until: Event{Answers: oneOf(d, 20, 70, 120)}, For: d.ms(20, 40)}
 	d.add(behind)
 	transfer := d.ms(80, 300)
@@ -74,8 +75,8 @@ func (d *drawer) relapse() {
 	d.add(Step{After: transfer, Kind: d.kind(fault.Sever, fault.Kill, fault.PowerOff), Nodes: node, Until: Event{Answers: oneOf(d, 0, 0, 20)}, For: d.ms(10, 60)})
 }
 
-// bareQuorum makes what one node forgets matter. A replica is away while the others commit. One of those crashes,
-// and then has to form a quorum with that replica, because the other is gone.
+// bareQuorum exposes data that a single node loses. One replica is unreachable while the other two commit. One of those two
+// crashes, and then has to form a quorum with the first replica, because the other is gone.
 func (d *drawer) bareQuorum() {
 	crasher, witness := d.holder(), []Target{d.center + "+1"}
 	if d.chance(0.6) {
@@ -98,7 +99,7 @@ func (d *drawer) bareQuorum() {
 	d.add(Step{Kind: d.outage(), Nodes: witness, Until: d.handover(4), For: d.ms(20, 50)})
 }
 
-// straggler has one link of the holder deliver late, or its connections out of order, all through a failover.
+// straggler makes one link of the role's holder deliver late, or deliver its connections out of order, throughout a failover.
 func (d *drawer) straggler() {
 	late := d.ms(200, 1000)
 	s := Step{Kind: d.kind(fault.Delay), Nodes: d.other(), Peers: d.holder(), For: 2*late + d.ms(300, 600)}
@@ -107,7 +108,7 @@ func (d *drawer) straggler() {
 		s.Nodes, s.Peers = s.Peers, s.Nodes
 	}
 	d.add(s)
-	// A sever or a crash would discard what is under way.
+	// A sever or a crash would discard the messages in flight.
 	next := Step{On: Event{Answers: oneOf(d, 4, 20)}, After: oneOf(d, 0, late), Nodes: d.holder(), For: d.ms(20, 300)}
 	for range 1 + d.IntN(2) {
 		next.Kind, next.Peers, next.Until = d.kind(fault.Cut, fault.Cut, fault.Pause), []Target{All}, d.handover(oneOf(d, 1, 8))
@@ -116,7 +117,7 @@ func (d *drawer) straggler() {
 	}
 }
 
-// aftermath restarts nodes once more. What the faults have done to their files may show only then.
+// aftermath restarts nodes once more at the end of a trial. Damage that the faults have done to their files may show only then.
 func (d *drawer) aftermath() {
 	d.add(Step{Kind: d.crash(), Nodes: oneOf(d, d.others(), []Target{All}, []Target{All})})
 }

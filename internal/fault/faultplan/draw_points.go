@@ -7,11 +7,12 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// This file has the episodes that bring about a situation, and leave it to the executor at which point to crash in it.
+// This file has the episodes that bring about a situation, such as an election, and let the executor choose the crash point
+// within it.
 
 var situations = []point.Situation{point.Working, point.Recovering, point.Electing, point.CatchingUp}
 
-// tour makes a trial of nothing else.
+// tour draws a trial that consists only of such episodes, and a final restart.
 func (d *drawer) tour() {
 	for _, i := range d.Perm(len(d.Actions))[:min(len(d.Actions), 3)] {
 		d.episode(func(d *drawer) { d.crashDuringAction(d.Actions[i]) })
@@ -32,7 +33,7 @@ func (d *drawer) crashDuring(situation point.Situation) {
 	}
 	switch {
 	case situation == point.Recovering:
-		// Replicas would make up for what only one of them loses.
+		// Crash all nodes: replicas would make up for data that only one of them loses.
 		nodes := []Target{All}
 		first := Step{Kind: d.crash(), Nodes: nodes, For: d.ms(20, 40)}
 		if d.Kinds[fault.PowerOffAt] != nil && d.chance(0.5) { // which may leave a torn write to recover from
@@ -48,7 +49,7 @@ func (d *drawer) crashDuring(situation point.Situation) {
 	case situation == point.Electing:
 		d.add(Step{Kind: d.outage(), Nodes: d.holder(), Until: d.handover(0)})
 		d.crashEach(situation, d.others(), []Target{d.center + "+1", d.center + "+2"}[:min(len(d.Nodes)-1, 2)])
-		d.add(d.crashAt(situation, d.others())) // the election goes on, with what those crashes have left
+		d.add(d.crashAt(situation, d.others())) // the election continues from the state that those crashes have left
 	default:
 		// Unlike a restart, a sever adds no points of its own, and unlike a cut it delivers nothing afterwards.
 		lag := Step{Healed: true, Kind: cmp.Or(d.kind(fault.Sever), d.outage()), Nodes: d.other(), For: d.ms(20, 40)}
@@ -62,7 +63,7 @@ func (d *drawer) crashDuring(situation point.Situation) {
 	}
 }
 
-// crashDuringAction gets to the points that only an action passes, such as those of a compaction.
+// crashDuringAction reaches the points that only an action passes, such as the points of a compaction.
 func (d *drawer) crashDuringAction(name string) {
 	action := d.action()
 	action.Action, action.With, action.After, action.Rounds = name, true, d.ms(20, 40), 0
@@ -70,7 +71,7 @@ func (d *drawer) crashDuringAction(name string) {
 	d.add(action)
 }
 
-// crashEach crashes some nodes: in one step, and so mostly at one point, or each in its own.
+// crashEach crashes nodes either in one step for all, and so mostly at one point, or in a separate step for each.
 func (d *drawer) crashEach(situation point.Situation, all, each []Target) {
 	if d.chance(0.3) {
 		each = all
@@ -86,7 +87,8 @@ func (d *drawer) crashEach(situation point.Situation, all, each []Target) {
 	}
 }
 
-// crashAt keeps the nodes down for long enough that another step can be armed for their recovery.
+// crashAt returns a step that crashes nodes at a point in a situation. It keeps them down long enough that another step can be
+// armed for their recovery.
 func (d *drawer) crashAt(situation point.Situation, nodes []Target) Step {
 	return Step{Kind: d.kind(fault.KillAt, fault.PowerOffAt, fault.Failpoint), Aim: situation, Nodes: nodes, For: d.ms(20, 50)}
 }

@@ -6,12 +6,12 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// raceShare is the share of trials that look for races, if the nodes are instrumented. Preemptions have
-// trials of their own: strewn among the other episodes, they find a tenth as much.
+// raceShare is the share of trials that look for races, if the nodes are instrumented. Preemptions have trials of their own:
+// mixed into the other episodes, they find only a tenth as much.
 const raceShare = 0.5
 
-// races makes a trial of preemptions. Most have stragglers, and several of them: an outage tries only one
-// site of each goroutine, and takes little CPU time compared with the start of a cluster.
+// races draws a trial of preemptions. Most such trials consist of several straggle episodes: an outage tries only one site of
+// each goroutine, and takes little CPU time compared with starting a cluster.
 func (d *drawer) races() {
 	shape, episodes := (*drawer).interleave, 1
 	if d.cutOff() != "" || d.crash() != "" || d.Actions != nil {
@@ -43,7 +43,7 @@ func (d *drawer) upheaval() Step {
 	return s
 }
 
-// straggle keeps goroutines parked across a fault or an action. They then go on with what they knew before it.
+// straggle keeps goroutines parked across a fault or an action. They then resume with stale state.
 func (d *drawer) straggle() {
 	d.add(Step{
 		Kind: fault.Preempt, Nodes: oneOf(d, d.holder(), d.holder(), d.holder(), d.holder(), d.other()), Across: true, For: d.ms(0, 300),
@@ -52,7 +52,7 @@ func (d *drawer) straggle() {
 	d.add(d.upheaval())
 }
 
-// ambush is straggle for code that ordinary work does not reach: that of an action, an election or a catch-up.
+// ambush is like straggle, for code that ordinary work does not reach: the code of an action, an election or a catch-up.
 func (d *drawer) ambush() {
 	park := Step{
 		Kind: fault.Preempt, Nodes: []Target{All}, Across: true, For: d.ms(0, 300),
@@ -62,7 +62,7 @@ func (d *drawer) ambush() {
 	switch cut := d.kind(fault.Sever, fault.Cut); { // a node cannot be resumed or restarted during the window
 	case d.Actions != nil && d.chance(0.5):
 		cause = d.action()
-		cause.Rounds = 2 // the first may be over before the sites are armed
+		cause.Rounds = 2 // the first round may be over before the sites are armed
 	case cut != "" && d.chance(0.5):
 		cause = Step{Kind: cut, Nodes: d.other(), Until: Event{Answers: oneOf(d, 25, 100)}, For: d.ms(10, 20)}
 		park.On, second = cause.Until, oneOf(d, cause, second)
@@ -72,8 +72,8 @@ func (d *drawer) ambush() {
 	d.add(second)
 }
 
-// interleave parks one goroutine after the other, without any fault, while clients overtake them. It takes
-// one node: on all at once, some goroutine that the clients need would always be parked.
+// interleave parks one goroutine after the other, without any fault, while clients overtake them. It targets one node: on all
+// nodes at once, some goroutine that the clients need would always be parked.
 func (d *drawer) interleave() {
 	d.add(Step{
 		Kind: fault.Preempt, Nodes: oneOf(d, d.holder(), d.holder(), d.holder(), d.holder(), d.other()),

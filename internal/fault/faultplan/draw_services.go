@@ -9,7 +9,7 @@ import (
 
 // This file has the episodes for services, whose bugs sit between a call and its reply, or at the end of a lease.
 
-// services begins a trial with those episodes that the space has a use for.
+// services begins a trial with the episodes of this file that apply to the space.
 func (d *drawer) services() {
 	if d.Groups && d.chance(0.7) {
 		d.episode((*drawer).brokenCalls)
@@ -20,11 +20,11 @@ func (d *drawer) services() {
 	if d.Lease > 0 && d.chance(0.5) {
 		took := d.took
 		d.episode((*drawer).expiry)
-		d.took = took // the other episodes are cheap beside it
+		d.took = took // do not count its time: the other episodes are cheap in comparison
 	}
 }
 
-// brokenCalls leaves nodes in doubt whether their dependencies have done what they were asked.
+// brokenCalls loses the replies of dependencies, so that nodes cannot know whether their requests took effect.
 func (d *drawer) brokenCalls() {
 	for range 1 + d.IntN(3) {
 		d.add(Step{
@@ -34,7 +34,7 @@ func (d *drawer) brokenCalls() {
 	}
 }
 
-// lostReplies does the same to the test's clients.
+// lostReplies loses the replies to the test's clients, so that they cannot know whether their requests took effect.
 func (d *drawer) lostReplies() {
 	for range 1 + d.IntN(3) {
 		d.add(Step{
@@ -44,19 +44,19 @@ func (d *drawer) lostReplies() {
 	}
 }
 
-// expiry takes nodes away until their leases have run out, and another node has had time to take over. Most
-// often they are paused, and so go on where they were (Kleppmann, "How to do distributed locking", 2016).
+// expiry makes nodes unavailable until their leases have expired, and another node has had time to take over. Most often they are
+// paused, and so resume where they were (Kleppmann, "How to do distributed locking", 2016).
 func (d *drawer) expiry() {
 	kind := d.kind(fault.Pause, fault.Pause, fault.Pause, fault.Pause, fault.Pause, fault.Cut, fault.Sever, fault.Kill)
 	if kind == "" {
 		kind = d.kind(slices.Concat(cutOffs, crashes)...)
 	}
 	length := Duration((d.Lease + d.Lease/10).Round(time.Millisecond)) + d.ms(300, 800)
-	if d.role == "" && kind == fault.Pause { // any node may hold the lease; after this, the center is likely to
+	if d.role == "" && kind == fault.Pause { // any node may hold the lease; after this step, the center probably does
 		rivals := slices.DeleteFunc(targets(d.group(string(d.center))), func(t Target) bool { return t == d.center })
 		if len(rivals) > 0 {
 			d.add(Step{Kind: kind, Nodes: rivals, For: length})
-			if d.Lease > MaxLease/4 { // the trial has no time for another
+			if d.Lease > MaxLease/4 { // the trial has no time for a second outage
 				return
 			}
 		}

@@ -14,7 +14,7 @@ import (
 // need two or three faults in a certain order, which independent draws almost never give.
 type shape struct {
 	weight float64
-	nodes  int // that it takes
+	nodes  int // the minimum number of nodes
 	draw   func(*drawer)
 }
 
@@ -29,8 +29,8 @@ var ordinaryShapes = []shape{
 	{2, 1, (*drawer).mixed},
 }
 
-// shape deals the next shape. None is repeated before all have been dealt, so that the first few trials
-// of a search already cover most.
+// shape deals the next shape. None is repeated before all have been dealt, so that the first few trials of a search already cover
+// most shapes.
 func (d *drawer) shape() func(*drawer) {
 	if len(d.deck) == 0 {
 		keys := make([]float64, len(d.shapes))
@@ -48,7 +48,7 @@ func (d *drawer) shape() func(*drawer) {
 
 var (
 	crashes = []string{fault.Kill, fault.PowerOff, fault.Stop}
-	// cutOffs take a node away and keep its memory. A kind that is repeated is drawn more often.
+	// cutOffs are the kinds that make a node unreachable, but preserve its memory. A kind that is repeated is drawn more often.
 	cutOffs = []string{fault.Sever, fault.Sever, fault.Sever, fault.Cut, fault.Pause, fault.Isolate, fault.Partition}
 )
 
@@ -67,13 +67,13 @@ func (d *drawer) outage() string {
 	return d.crash()
 }
 
-// slowLinks stretches the round trips of an election, and of a new holder's first moments, until
-// faults and clients can meet them.
+// slowLinks stretches the round trips of an election, and of a new holder's first moments, so that faults and clients can hit
+// them.
 func (d *drawer) slowLinks(more Duration) {
 	d.add(Step{Kind: d.kind(fault.Delay), Nodes: []Target{All}, Until: d.handover(0), For: more + d.ms(100, 200)})
 }
 
-// outlast returns a time, or now and then one that is longer than the timeouts within a system.
+// outlast returns usual or, occasionally, a duration that is longer than a system's internal timeouts.
 func (d *drawer) outlast(usual Duration) Duration {
 	if d.chance(0.08) {
 		return d.ms(2000, 3500)
@@ -81,12 +81,12 @@ func (d *drawer) outlast(usual Duration) Duration {
 	return usual
 }
 
-// lag has a replica miss a little or a lot, so that it catches up from the log or from a snapshot. It
-// may crash while it does.
+// lag makes a replica miss a few or many writes, so that it catches up from the log or from a snapshot. The replica may crash
+// while it catches up.
 func (d *drawer) lag() { d.lagBy(oneOf(d, d.crash(), d.outage()), oneOf(d, 25, 50, 150, 200)) }
 
-// longLag outlasts a log whose length the test cannot configure: etcd keeps 5,000 entries for a slow follower. After a
-// sever, the snapshot meets a process that has clients and caches.
+// longLag makes a replica miss more writes than the log retains, where the test cannot configure the log's length: etcd keeps
+// 5,000 entries for a slow follower. After a sever, the snapshot reaches a process that has clients and caches.
 func (d *drawer) longLag() {
 	d.lagBy(cmp.Or(d.kind(fault.Sever, fault.Sever, fault.Kill), d.crash()), oneOf(d, 1200, 6000, 6000))
 }
@@ -99,12 +99,12 @@ func (d *drawer) lagBy(kind string, answers int) {
 	}
 }
 
-// failover cuts the holder off until it has a successor, and perhaps that one in turn as the first
-// returns, so that logs of several terms meet. The nodes may restart afterwards.
+// failover cuts the role's holder off until it has a successor. It may then cut the successor off as the first holder returns, so
+// that logs of several terms meet. The nodes may restart afterwards.
 func (d *drawer) failover() {
 	rounds := oneOf(d, 1, 2, 2, 2, 3, 4)
 	if clock := d.kind(fault.ClockStep, fault.ClockStep, fault.ClockRate); clock != "" && d.chance(0.4) {
-		// It may think that its lease has not expired.
+		// The holder may think that its lease has not expired.
 		d.add(Step{Kind: clock, Nodes: d.holder(), Until: d.handover(16), For: d.ms(150, 200)})
 		rounds = 1
 	}
@@ -119,7 +119,7 @@ func (d *drawer) failover() {
 		} else if (s.Kind == fault.Sever || s.Kind == fault.Cut) && d.chance(0.3) { // requests still reach it
 			s.Peers = []Target{All}
 		}
-		if rounds > 2 { // figure 8 of the Raft paper: each is gone before it has replicated much
+		if rounds > 2 { // figure 8 of the Raft paper: each leader is gone before it has replicated much
 			s.Until.Answers /= 4
 		}
 		if round == rounds {
@@ -128,13 +128,12 @@ func (d *drawer) failover() {
 		on = s.Until
 		d.add(s)
 	}
-	if d.chance(0.5) { // they have had to take back what they had not committed
+	if d.chance(0.5) { // the nodes have had to roll back entries that were not committed
 		d.add(Step{Healed: true, After: d.ms(50, 250), Kind: d.crash(), Nodes: oneOf(d, d.former(), []Target{All}), For: d.ms(0, 50)})
 	}
 }
 
-// election ends the holder while links are slow. Its successor may be cut off at once, while the
-// voters restart.
+// election crashes the role's holder while links are slow. Its successor may be cut off at once, while the voters restart.
 func (d *drawer) election() {
 	d.slowLinks(0)
 	d.add(Step{After: d.ms(60, 150), Kind: d.crash(), Nodes: d.holder(), Until: d.handover(0), For: d.ms(5, 20)})
@@ -144,8 +143,8 @@ func (d *drawer) election() {
 	}
 }
 
-// crawl has an election while some links are slower than its timeouts, so that answers come when the
-// question is out of date.
+// crawl forces an election while some links are slower than its timeouts, so that replies arrive when their requests are out of
+// date.
 func (d *drawer) crawl() {
 	slow := Step{Kind: d.kind(fault.Delay), Nodes: oneOf(d, d.other(), d.holder(), []Target{All}), For: d.ms(1000, 1600)}
 	slow.Args.Delay = time.Duration(d.ms(50, 250))
@@ -154,8 +153,8 @@ func (d *drawer) crawl() {
 	d.add(Step{After: d.ms(0, 200), Kind: d.outage(), Nodes: d.holder(), For: d.ms(100, 400)})
 }
 
-// blackout crashes all nodes, perhaps in the middle of a write or just after their disks have failed,
-// and varies who is back last.
+// blackout crashes all nodes, perhaps in the middle of a write or just after their disks have failed, and varies which node comes
+// back last.
 func (d *drawer) blackout() {
 	kind := d.kind(fault.PowerOff, fault.PowerOff, fault.PowerOff, fault.PowerOff, fault.PowerOff, fault.Kill)
 	var after Duration
@@ -198,8 +197,8 @@ func (d *drawer) flap() {
 	d.add(Step{Kind: d.kind(fault.Sever, fault.Reset), Nodes: d.holder(), Peers: []Target{All}, For: d.ms(10, 40)})
 }
 
-// damage makes a trial that destroys data of a minority, after at most one other episode there. It
-// reports whether the cluster has a minority that it can be done to.
+// damage draws a trial that destroys data on a minority of nodes, after at most one other episode on those nodes. It reports
+// whether the cluster has a minority whose data can be destroyed.
 func (d *drawer) damage() bool {
 	kind := oneOf(d, d.harmful...)
 	able := slices.DeleteFunc(slices.Clone(d.Kinds[kind]), func(node string) bool { return d.Minority(node) == 0 })
@@ -213,7 +212,7 @@ func (d *drawer) damage() bool {
 	if d.harmless != nil && d.chance(0.2) {
 		d.episode((*drawer).mixed)
 	}
-	// It comes last: a later state transfer would repair the node before anybody has looked.
+	// The damage comes last: a later state transfer would repair the node before any client has read from it.
 	rounds := len(d.expendable)
 	if kind == fault.FlipBits { // a node notices most flips, and they are then flipped back
 		rounds *= 2 + d.IntN(5)
@@ -221,7 +220,7 @@ func (d *drawer) damage() bool {
 	for round := range rounds {
 		victim := d.expendable[round%len(d.expendable)]
 		d.episode(func(d *drawer) {
-			if stop := d.kind(fault.Stop); stop != "" && d.chance(0.5) { // after which a node trusts its files more
+			if stop := d.kind(fault.Stop); stop != "" && d.chance(0.5) { // a node trusts its files more after a clean stop
 				d.add(Step{Kind: stop, Nodes: []Target{Target(victim)}, For: d.ms(20, 40)})
 			}
 			d.add(Step{Kind: kind, Nodes: []Target{Target(victim)}})

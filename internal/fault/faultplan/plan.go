@@ -5,15 +5,15 @@ package faultplan
 
 // A Plan is everything about a trial that is not left to the scheduling of real processes.
 type Plan struct {
-	Seed    uint64   // of the clients and of the faults' own chance
+	Seed    uint64   // seeds the clients and the faults' random choices
 	Choices []Choice // one for each call of explore.Choose, in order
-	Nodes   []string // that the steps were drawn for; nil if that is not known
+	Nodes   []string // the nodes that the steps were drawn for; nil if unknown
 	Steps   []Step
 }
 
 // A Choice is the result of one call of explore.Choose.
 type Choice struct {
 	Index int    `json:"index"`          // among the call's values, from 0
-	Value string `json:"value"`          // that value as text: it tells the reader, and shows when the test has changed
-	Code  string `json:"code,omitempty"` // the source line of the call, by which the choice finds it again
+	Value string `json:"value"`          // that value as text, for the reader and to detect that the test has changed
+	Code  string `json:"code,omitempty"` // the source line of the call, which matches the choice to its call in a replay
 }

@@ -15,7 +15,7 @@ import (
 // A Step is one fault: when it is injected, what it is, and when it is undone. No step refers to
 // another by name or number, so a plan stays valid when any of them is deleted.
 type Step struct {
-	// The trigger is these six, one after the other.
+	// A step is triggered after it has waited for these six conditions, in order.
 	At     Duration `json:"at,omitempty"`     // since the faults began
 	With   bool     `json:"with,omitempty"`   // the step before this one has been triggered
 	Then   bool     `json:"then,omitempty"`   // the step before this one has taken effect, or was skipped
@@ -23,35 +23,36 @@ type Step struct {
 	On     Event    `json:"on,omitzero"`
 	After  Duration `json:"after,omitempty"` // a further wait
 
-	// Kind is a name in [fault.Kinds]. Those that crash a node at a file operation or a failpoint are
-	// armed at the trigger, and take effect when the node gets there.
+	// Kind is a name in [fault.Kinds]. The kinds that crash a node at a file operation or a failpoint are armed at the trigger,
+	// and take effect when the node gets there.
 	Kind    string     `json:"kind"`
-	Action  string     `json:"action,omitempty"` // its name, if the kind is fault.Action
+	Action  string     `json:"action,omitempty"` // the action's name, if Kind is fault.Action
 	Nodes   []Target   `json:"nodes"`
 	Peers   []Target   `json:"peers,omitempty"` // the other end of links
 	Both    bool       `json:"both,omitempty"`  // the links from Peers to Nodes, too
 	Args    fault.Args `json:"args,omitzero"`
 	Reorder bool       `json:"reorder,omitempty"` // a power failure keeps some of what was not synced
 	Sites   []string   `json:"sites,omitempty"`   // of a preemption; nil: any
-	// Rounds repeats an action, or a preemption at each of its sites in turn. For is then the limit of its wait for Until.
-	// It also repeats a reset, For apart.
+	// Rounds repeats an action, a reset, or a preemption at each of its sites in turn. For a preemption, For is then the timeout
+	// of each wait for Until. For a reset, For is the interval.
 	Rounds int `json:"rounds,omitempty"`
 
-	// Aim makes a drawn step wait for the points that have been tried least in this situation. The plan gets the one
-	// that it has hit instead, and a replay ignores this.
+	// Aim makes a drawn step wait for the points that have been tried least in this situation. The plan then records the point
+	// that was hit instead, and a replay ignores Aim.
 	Aim point.Situation `json:"aim,omitempty"`
 
-	// The step is undone after these three, one after the other. A node that it has ended restarts then.
+	// The step is undone after it has waited for these three conditions, in order. A node that the step has terminated restarts
+	// then.
 	Across bool     `json:"across,omitempty"` // the next step is being undone; only for a preemption
 	Until  Event    `json:"until,omitzero"`
 	For    Duration `json:"for,omitempty"`
 }
 
-// An Event is something that a step waits for. With both fields, the role comes first. The step goes
-// on without it after [Patience].
+// An Event is something that a step waits for. If both fields are set, the step waits for the role first. It stops waiting after
+// [Patience].
 type Event struct {
 	New     string `json:"new,omitempty"`     // this role gets a new holder
-	Answers int    `json:"answers,omitempty"` // clients get this many more answers; of a workload, only writes count
+	Answers int    `json:"answers,omitempty"` // clients get this many more answers; in a workload, only writes count
 }
 
 const (
@@ -89,7 +90,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 // Kinds returns the kinds that a step can have, in the order of [fault.Kinds].
 func Kinds() (names []string) {
 	for _, k := range fault.Kinds {
-		if k.Drawn != fault.Never && k.Name != fault.DiskReorder { // which is a part of a power failure
+		if k.Drawn != fault.Never && k.Name != fault.DiskReorder { // reordering is part of a power failure's step
 			names = append(names, k.Name)
 		}
 	}
@@ -101,10 +102,10 @@ func OnLinks(kind string) bool {
 	return fault.Lookup(kind).Layer == fault.Network && kind != fault.Isolate && kind != fault.Partition
 }
 
-// Harms reports whether a kind destroys data for good.
+// Harms reports whether a kind destroys data permanently.
 func Harms(kind string) bool { return fault.LifeOf(kind).Harm != fault.Unharmed }
 
-// Validate returns what is wrong with the step on any cluster.
+// Validate returns an error if the step is invalid on any cluster.
 func (s Step) Validate() error {
 	if !slices.Contains(Kinds(), s.Kind) {
 		return fmt.Errorf("a step cannot be of kind %q: use one of %s", s.Kind, strings.Join(Kinds(), ", "))
@@ -160,7 +161,7 @@ func (s Step) Validate() error {
 // LosesReplies reports whether the step acts on the test's own connections.
 func (s Step) LosesReplies() bool { return slices.Contains(s.Peers, Client) }
 
-// TakesAway reports whether steps of a kind make an outage.
+// TakesAway reports whether steps of a kind cause an outage.
 func TakesAway(kind string) bool {
 	return slices.Contains(crashes, kind) || slices.Contains(cutOffs, kind) || fault.LifeOf(kind).Armed
 }
@@ -168,8 +169,8 @@ func TakesAway(kind string) bool {
 // Name returns the name of the step's action, or else its kind.
 func (s Step) Name() string { return cmp.Or(s.Action, s.Kind) }
 
-// Simpler returns valid steps that each differ from s in one respect, the greatest simplification
-// first. Repeating it comes to an end.
+// Simpler returns valid steps that each differ from s in one respect, the greatest simplification first. Repeated simplification
+// terminates.
 func (s Step) Simpler() (steps []Step) {
 	try := func(applies bool, change func(*Step)) {
 		if simpler := s; applies {

@@ -15,7 +15,7 @@ import (
 //	all             all nodes
 //	leader          the holder of a role that the test has defined
 //	former leader   the holder before that one; the same if there was none
-//	leader+1        the node after it in its group, in a circle
+//	leader+1        the node after it in its group, wrapping around
 //	not leader      all other nodes
 //
 // The last two also take a node's name, or a former holder.
@@ -24,13 +24,13 @@ type Target string
 // All is the Target of all nodes that were passed to Faults.
 const All Target = "all"
 
-// These are only ends of links. Each has two words, so that it cannot be the name of a role.
+// These targets can only be ends of links. Each has two words, so that it cannot be the name of a role.
 const (
-	Dependencies Target = "the dependencies" // the groups that those nodes start after or dial
+	Dependencies Target = "the dependencies" // the groups that the nodes passed to Faults start after or dial
 	Client       Target = "the client"       // the test's own connections
 )
 
-// IsOutside reports whether the target is one of those, which [Cluster.Resolve] leaves to its caller.
+// IsOutside reports whether the target is Dependencies or Client, which [Cluster.Resolve] leaves to its caller.
 func (t Target) IsOutside() bool { return t == Dependencies || t == Client }
 
 // A reference is a parsed Target.
@@ -56,7 +56,7 @@ func (t Target) parse() (reference, error) {
 	return reference{m[1] != "", m[2] != "", m[3], offset}, nil
 }
 
-// A Cluster is what steps can refer to.
+// A Cluster lists the nodes and roles that steps can refer to.
 type Cluster struct {
 	Nodes []string
 	Roles []string
@@ -89,8 +89,8 @@ func (c Cluster) Fits(s Step) error {
 	return nil
 }
 
-// Resolve returns the nodes that some targets stand for, in the cluster's order. The targets must
-// fit. holder returns "" if a role has none, and such a target stands for no node.
+// Resolve returns the nodes that some targets stand for, in the cluster's order. The targets must have passed Fits. holder
+// returns "" if a role has no holder, and such a target stands for no node.
 func (c Cluster) Resolve(targets []Target, holder func(role string, former bool) string) []string {
 	chosen := make(map[string]bool)
 	for _, t := range targets {
@@ -131,13 +131,14 @@ func (c Cluster) Plain(s Step) Step {
 	return s
 }
 
-// HasOffset reports whether the target is a node after another, so that a reader cannot tell which it is.
+// HasOffset reports whether the target is relative to another node, as "leader+1" is, so that a reader cannot tell which node it
+// means.
 func (t Target) HasOffset() bool {
 	r, _ := t.parse()
 	return r.offset > 0
 }
 
-// after returns the node so many places after one of the cluster's, in the circle of its group.
+// after returns the node that is the given number of places after node in its group, wrapping around.
 func (c Cluster) after(node string, places int) string {
 	group := c.group(node)
 	return group[(slices.Index(group, node)+places)%len(group)]

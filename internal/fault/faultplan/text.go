@@ -25,7 +25,7 @@ func (s Step) String() string {
 	return text
 }
 
-// Text is String for the step at an index of its plan. The first has no earlier step to wait for.
+// Text is like String, for the step at an index of its plan. The first step has no earlier step to wait for.
 func (s Step) Text(index int) string {
 	if index == 0 {
 		s.With, s.Then, s.Healed = false, false, false
@@ -55,7 +55,7 @@ func (s Step) when() string {
 	return cmp.Or(strings.Join(parts, ", "), "at 0s")
 }
 
-// verbs has what precedes the targets, for kinds whose name alone will not do.
+// verbs has the phrase that precedes the targets, for the kinds whose name is not a suitable verb.
 var verbs = map[string]string{
 	fault.KillAt:     "kill",
 	fault.PowerOff:   "power off",

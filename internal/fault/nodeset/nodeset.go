@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// mostNodes is how many names a range may stand for.
+// mostNodes is the maximum number of names that a range may stand for.
 const mostNodes = 100_000
 
 // Format writes names of nodes briefly, in order: "node-1…3,node-7".
@@ -34,7 +34,7 @@ func Format(names []string) string {
 	return b.String()
 }
 
-// Compare has node-2 before node-10.
+// Compare orders names by their numbers: node-2 comes before node-10.
 func Compare(a, b string) int {
 	stem, n := numbered(a)
 	other, m := numbered(b)
@@ -60,8 +60,8 @@ func Parse(nodes string) (names []string) {
 	return names
 }
 
-// numbered takes "node-12" apart. The number is 0 if there is none, or one that is written in
-// another way than numbers of nodes are.
+// numbered splits "node-12" into its stem and its number. The number is 0 if the name has none, or if it is not written like a
+// node's number, as with a leading zero.
 func numbered(name string) (stem string, n int) {
 	stem = strings.TrimRight(name, "0123456789")
 	digits := name[len(stem):]
