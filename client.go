@@ -22,8 +22,8 @@ type Client struct{ c *Cluster }
 //	c.Client().Link(n).Replies().Sever() // requests arrive, their replies are lost
 func (c *Cluster) Client() *Client { return &Client{c} }
 
-// Link returns the link that carries what the client sends to a node. [Link.Replies] selects the
-// other direction, and [Link.Both] both.
+// Link returns the link that carries the client's traffic to a node. [Link.Replies] selects the
+// other direction, and [Link.Both] selects both directions.
 func (cl *Client) Link(to *Node) *Link { return cl.Links([]*Node{to}) }
 
 // Links returns the client's links to the given nodes as one Link.

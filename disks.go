@@ -161,9 +161,9 @@ func (d *Disk) At(k int) *Trigger {
 // disarmed it. A test that calls [Disk.At] also fails if none of its triggers ever fires.
 type Trigger struct {
 	n      *Node
-	op     fault.Op // without its kind
+	op     fault.Op // Kind is set by arm
 	arming func()
-	id     atomic.Int64 // of the op that has armed it last
+	id     atomic.Int64 // the ID of the op that last armed the trigger
 }
 
 // Kill arms the trigger to crash the node like [Node.Kill]. All writes survive, including stores to

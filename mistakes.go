@@ -18,24 +18,24 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// This file has the rule for errors: a mistake in the use of dist fails the test, and what the system
-// under test answers is returned.
+// This file implements the rule for errors: a misuse of dist fails the test, and an error from the system under
+// test is returned to the caller.
 
-// A tester is the goroutine of a test that has called Require. FailNow may be called on no other.
-// A node from [Node.Try] has a nil tester, which does nothing.
+// A tester represents the goroutine on which a test called Require. FailNow may be called only on that goroutine. A
+// node from [Node.Try] has a nil tester, which does nothing.
 type tester struct {
 	t    testing.TB
 	held *runtime.Held
-	// doomed says that a fault could not be injected, and that the test has not been stopped for that yet.
+	// doomed is set when a fault could not be injected, and cleared when the test is stopped for that reason.
 	doomed *atomic.Bool
 }
 
 var (
-	testers sync.Map // *tester by the id of its goroutine
+	testers sync.Map // maps a goroutine ID to its *tester
 	doomed  scope.Key[*atomic.Bool]
 )
 
-// enter records the calling goroutine as that of t, until t ends.
+// enter registers the calling goroutine as t's goroutine until t ends.
 func enter(t testing.TB, h *runtime.Held) *tester {
 	s := scope.Named(h.Test())
 	me := &tester{t, h, doomed.Default(s, new(atomic.Bool))}
@@ -54,15 +54,15 @@ func enter(t testing.TB, h *runtime.Held) *tester {
 	return me
 }
 
-// current returns the test that the calling goroutine runs; nil if none.
+// current returns the tester of the calling goroutine, or nil.
 func current() *tester {
 	me, _ := testers.Load(stack.ID())
 	t, _ := me.(*tester)
 	return t
 }
 
-// stopIfDoomed ends a test that would otherwise go on as if a fault were in place. It does nothing on
-// other goroutines, nor in cleanups, which have to run to their end.
+// stopIfDoomed stops a test that would otherwise continue as if a failed fault had been injected. It does nothing
+// on other goroutines, or in cleanups, which must run to completion.
 func (r *tester) stopIfDoomed() {
 	if r == nil || !r.doomed.Load() {
 		return
@@ -73,9 +73,10 @@ func (r *tester) stopIfDoomed() {
 	}
 }
 
-// injected returns the error of a fault, which has been reported, unless it stops the test.
+// injected returns err, the result of injecting a fault, which has already been reported. If the fault was refused,
+// it stops the test instead.
 func (r *tester) injected(err error) error {
-	if r != nil && err != nil && wasRefused(err) && !r.tolerates(err) && r.held.T().Failed() { // a wrapper of t may have expected it
+	if r != nil && err != nil && wasRefused(err) && !r.tolerates(err) && r.held.T().Failed() { // a wrapper of t may have expected the error
 		r.doomed.Store(true)
 	}
 	r.stopIfDoomed()
@@ -86,8 +87,8 @@ func (r *tester) tolerates(err error) bool {
 	return errors.Is(err, fault.ErrExcused) || errors.Is(err, fault.ErrMissed) && scope.Named(r.held.Test()).MayMiss
 }
 
-// wasRefused tells a fault that could not be injected from one that a node has answered badly, for
-// example by not starting again, and from one that the test has given up.
+// wasRefused reports whether err means that the fault could not be injected. It returns false if a node reacted
+// badly to the fault, for example by not restarting, or if the test canceled the operation.
 func wasRefused(err error) bool {
 	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok {
 		if code := string(d.Code); strings.HasPrefix(code, "DIST-NODE-") || strings.HasPrefix(code, "DIST-PROGRAM-") {
@@ -97,8 +98,8 @@ func wasRefused(err error) bool {
 	return finding.Classify(finding.Unusable, err).Kind == finding.Unusable && !errors.As(err, new(*LostError)) && !errors.Is(err, context.Canceled)
 }
 
-// testOf returns the test that answers for a call on some nodes; nil if all come from [Node.Try].
-// Without any node it is that of the calling goroutine.
+// testOf returns the tester that is responsible for a call on the nodes, or nil if they all come from [Node.Try].
+// If there are no nodes, it returns the tester of the calling goroutine.
 func testOf(nodes ...*Node) *tester {
 	if i := slices.IndexFunc(nodes, func(n *Node) bool { return n != nil && n.tester != nil }); i >= 0 {
 		return nodes[i].tester
@@ -109,6 +110,6 @@ func testOf(nodes ...*Node) *tester {
 	return current()
 }
 
-// blames reports whether the error of a call has to fail the test, if there is one. A function that
-// asserts by [T] has no result that anybody would look at.
+// blames reports whether err is a mistake in a call that must fail r's test. Returning the error is not enough:
+// callers ignore the result of a function that asserts through [T].
 func (r *tester) blames(err error) bool { return r != nil && err != nil && call.IsMistake(err) }

@@ -17,8 +17,8 @@ type Fault struct {
 	// Nodes holds the names of the targets. For a link, senders come before receivers. "client"
 	// stands for [Cluster.Client].
 	Nodes []string
-	// Hits counts what the fault has affected so far, such as connections held or file operations
-	// failed. It is -1 if dist cannot count.
+	// Hits counts the fault's effects so far, such as connections held or file operations failed. It is
+	// -1 if dist cannot count.
 	Hits int64
 }
 
@@ -39,20 +39,20 @@ func (c *Cluster) Faults() []Fault {
 	return faults
 }
 
-// injector applies the ops of a cluster, and tells the test of them. Package nemesis uses it, too.
+// injector applies a cluster's ops and reports them to the test. Package nemesis also uses it.
 type injector = private.Field[*fault.Injector]
 
 func (c *Cluster) apply(op fault.Op) error {
 	c.held.T().Helper()
 	in := private.Get(c)
-	if c.tester == nil { // it comes from Try
+	if c.tester == nil { // c comes from Try
 		in = in.Logging(fault.Log{T: c.held.T(), Logf: c.held.Logf})
 	}
 	_, err := in.Apply(context.Background(), op)
 	return c.tester.injected(err)
 }
 
-// refuse fails the test for arguments that make no op.
+// refuse fails the test because of arguments that do not form a valid op.
 func (c *Cluster) refuse(err error) error {
 	c.held.T().Helper()
 	if c.tester != nil {

@@ -79,7 +79,7 @@ func Do[On *Cluster | *Node, In any](ctx context.Context, on On, fn func(context
 	return run(ctx, on, doing, fn, reflect.TypeFor[In](), in)
 }
 
-// nodesOf returns the nodes of a *Cluster or a *Node. A nil one has a nil node.
+// nodesOf returns the nodes of a *Cluster or a *Node. For a nil pointer it returns one nil node.
 func nodesOf(on any) []*Node {
 	if c, _ := on.(*Cluster); c != nil {
 		return c.nodes
@@ -88,7 +88,8 @@ func nodesOf(on any) []*Node {
 	return []*Node{n}
 }
 
-// tbOf returns the test of a *Cluster or a *Node, which may be nil, for its Helper.
+// tbOf returns the test that a *Cluster or a *Node belongs to, so that the caller can call Helper.
+// on may be a nil pointer.
 func tbOf(on any) interface{ Helper() } {
 	if n := nodesOf(on)[0]; n != nil {
 		return n.held.T()
@@ -111,7 +112,7 @@ const (
 	serving
 )
 
-// run implements Serve and Do. arg is the type of the argument of fn; nil if it has none.
+// run implements Serve and Do. arg is the type of fn's argument, or nil if fn takes none.
 func run[In any](ctx context.Context, on any, m mode, fn any, arg reflect.Type, in In) error {
 	nodes := nodesOf(on)
 	r := testOf(nodes...)
@@ -127,7 +128,7 @@ func run[In any](ctx context.Context, on any, m mode, fn any, arg reflect.Type, 
 	default:
 		_, err = call.All[In, struct{}](ctx, called(nodes), f, in)
 	}
-	// Try is how a test expects an error, and a mistake must not pass for that.
+	// With Try, the test expects errors. A misuse of dist must not be mistaken for an expected error.
 	mistaken := call.IsMistake(err) || call.IsMisuse(err)
 	if r == nil && mistaken && nodes[0] != nil {
 		r = &tester{held: nodes[0].held}
@@ -135,7 +136,7 @@ func run[In any](ctx context.Context, on any, m mode, fn any, arg reflect.Type, 
 	if err == nil || r == nil {
 		return err
 	}
-	// To a search, a server that cannot start before any fault is a mistake in the setup.
+	// In a search, a server that cannot start before any fault counts as a mistake in the setup.
 	meaning := call.Meaning(err)
 	if mistaken || m == serving && len(private.Get(nodes[0]).Applied()) == 0 {
 		meaning = finding.Refusal(err)

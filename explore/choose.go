@@ -18,10 +18,10 @@ import (
 //
 //	c := dist.Require(t, dist.Args(explore.Choose(t, "-snapshot-every=20", "-snapshot-every=2000")))
 //
-// A plan saves each choice as [fmt.Sprint] prints it, with the source line of its call. Call Choose on
-// the trial's goroutine, and do not let timing decide whether it is called. You can later add and reorder
-// values and calls: the tries of a saved plan take the values of a new call in turn. The plan fails the test
-// if one of its own values is no longer offered.
+// A plan saves each choice as [fmt.Sprint] prints it, with the source line of its call. Call Choose on the trial's
+// goroutine, and do not let timing decide whether it is called. You can later add and reorder values and calls:
+// successive tries of a saved plan cycle through the values of a new call. The plan fails the test if a value that
+// it recorded is no longer offered.
 func Choose[V any](t *T, values ...V) V {
 	if len(values) == 0 {
 		t.trial.Refuse("explore.Choose: nothing to choose from: pass at least one value")
@@ -38,9 +38,10 @@ func Choose[V any](t *T, values ...V) V {
 	return values[t.trial.Choose(o)]
 }
 
-var sources sync.Map // of []string, by file
+var sources sync.Map // maps a file name to its lines, a []string
 
-// sourceOf returns the lines of a file of the tests, each with single spaces and at most excerpt.MaxWidth characters.
+// sourceOf returns the lines of a test's source file, with white space collapsed, and truncated to excerpt.MaxWidth
+// characters.
 func sourceOf(file string) []string {
 	if lines, ok := sources.Load(file); ok {
 		return lines.([]string)
@@ -63,8 +64,8 @@ func choiceText(v any) string {
 	return address().ReplaceAllString(fmt.Sprint(v), "0x…")
 }
 
-// choiceName is choiceText, but tells declared functions apart. Literals have only a number, which
-// changes with the code around them.
+// choiceName is like choiceText, but returns the name of a declared function. A function literal's name is only a
+// number, which changes with the surrounding code, so it is not used.
 func choiceName(v any) string {
 	if f := reflect.ValueOf(v); f.Kind() == reflect.Func && !f.IsNil() {
 		if name := stack.ShortName(runtime.FuncForPC(f.Pointer()).Name()); !strings.Contains(name, ".func") {

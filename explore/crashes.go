@@ -30,11 +30,10 @@ import (
 // After fill returns, the node is killed and restarted, so verify cannot find the old process's PID,
 // locks or ports still in use.
 //
-// verify runs on each of these states, in a new process, at the same path. It receives the keys
-// acknowledged before the crash, in order. It opens the store and returns an error if something is
-// wrong. A write that was in progress may or may not be present. A panic, an exit, a failure of
-// [dist.T] and a hang count as errors. Up to 2*GOMAXPROCS calls run at once. If one finds a port or
-// a lock in use, the rest run one at a time.
+// verify runs on each of these states, in a new process, at the same path. It receives the keys acknowledged before
+// the crash, in order. It opens the store and returns an error if something is wrong. A write that was in progress
+// may or may not be present. A panic, an exit, a failure of [dist.T] and a hang count as errors. Up to 2*GOMAXPROCS
+// calls run at once. If a call finds a port or a lock in use, the rest run one at a time.
 //
 // Crashes continues after a failure. It calls t.Errorf once for each symptom, with the operations
 // before the crash, what was lost, and the command that verifies that state again. It also fails the
@@ -44,9 +43,9 @@ import (
 // empty directory, before the first sync and the first Ack: no data is at risk yet. The other is a store
 // that passes only because the sync of an unrelated file or directory persisted its directory changes.
 //
-// fill and verify are node functions, as for [dist.Call]. Whatever is in the directory before the call
-// counts as durable; afterwards the directory is as fill left it. Crashes has the same requirements as
-// [dist.Node.PowerOff]. The method is that of ALICE (Pillai et al., OSDI 2014).
+// fill and verify are node functions, as for [dist.Call]. Files that are in the directory before the call count as
+// durable; afterwards the directory is as fill left it. Crashes has the same requirements as [dist.Node.PowerOff].
+// The method comes from ALICE (Pillai et al., OSDI 2014).
 func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (struct{}, error), verify func(ctx context.Context, acked []string) (struct{}, error)) {
 	t.Helper()
 	ctx, cancel := beforeTimeout(t)
@@ -71,8 +70,8 @@ func Ack(ctx context.Context, key string) {
 
 var errNoTime = errors.New("-timeout is about to expire: raise it, or shorten the scenario")
 
-// beforeTimeout returns a context that leaves time to report, before dist begins to dump the nodes
-// of a test that -timeout is about to end.
+// beforeTimeout returns a context that expires early enough for the caller to report its results before dist starts
+// to dump the nodes' stacks because of -timeout.
 func beforeTimeout(t testing.TB) (context.Context, context.CancelFunc) {
 	deadline, ok := scope.Deadline(t)
 	if !ok {

@@ -29,7 +29,7 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// A result is a test that keeps what Crashes says.
+// A result is a testing.TB that captures the output of Crashes.
 type result struct {
 	testing.TB
 	errors, logs []string
@@ -50,7 +50,7 @@ func (r *result) String() string              { return strings.Join(r.errors, "\
 // headline is the form that docs/reference/crashes.md promises.
 var headline = regexp.MustCompile(`^explore: \S+ fails (?:even without a crash, and )?on \d+ states? at \d+ of \d+ crash points \(([^)]+)\): `)
 
-// points returns at how many points a model has found something.
+// points returns the number of crash points at which a model found a failure.
 func (r *result) points(model string) (n int) {
 	for _, text := range r.errors {
 		if m := headline.FindStringSubmatch(text); m != nil {
@@ -97,7 +97,7 @@ func sweep(t *testing.T, store string) *result {
 	return r
 }
 
-// appends leaves a log with each number of lines up to n.
+// appends returns a fill function that grows a log to n lines, one line at a time.
 func appends(n int) func(context.Context, func(int)) {
 	return func(_ context.Context, ack func(int)) {
 		for i := range n {
@@ -231,7 +231,7 @@ func breakAssertion(context.Context, struct{}) (struct{}, error) {
 	return struct{}{}, os.WriteFile(os.Getenv(antithesis.Env), []byte(line), 0o600)
 }
 
-// A cleaner is a test whose cleanups run when it is told.
+// A cleaner is a testing.TB whose cleanups run on demand.
 type cleaner struct {
 	result
 	cleanups []func()
@@ -298,7 +298,7 @@ func TestUnusable(t *testing.T) {
 	})
 }
 
-// What a failure says, and that its command verifies that state and no other.
+// TestReport checks the text of a failure, and that its command verifies only the failing state.
 //
 //dist:nodes=1
 func TestReport(t *testing.T) {
@@ -324,7 +324,7 @@ verify it again: DIST_CRASH='[^\n]*' go test -v[^\n]* -run '\^TestReport\$' gith
 	}
 	cmd := exec.Command(os.Args[0], "-test.run=^TestReport$")
 	cmd.Env = append(os.Environ(), "DIST_CRASH="+kept, "DIST_ARTIFACTS_DIR="+t.TempDir())
-	out, _ := cmd.CombinedOutput() // it fails, since the error is not the one above
+	out, _ := cmd.CombinedOutput() // the command is expected to fail; only its output matters
 	if !regexp.MustCompile(`fails on the kept state, with 1 Ack: .* 0 bytes after 1 writes`).Match(out) {
 		t.Errorf("the replay says:\n%s", out)
 	}
@@ -332,7 +332,8 @@ verify it again: DIST_CRASH='[^\n]*' go test -v[^\n]* -run '\^TestReport\$' gith
 	sweep(t, "appends with O_SYNC").want(`DIST_CRASH does not name a kept crash state`)
 }
 
-// What an earlier call has left is durable, synced or not, and the node goes on with what fill left.
+// Files from an earlier call count as durable, synced or not, and afterwards the node keeps the
+// files that fill left.
 //
 //dist:nodes=1
 func TestInitialState(t *testing.T) {
@@ -361,7 +362,7 @@ func TestTimeout(t *testing.T) {
 // child returns the command that runs some of these tests in a directory of their own.
 func child(t *testing.T, run string) (cmd *exec.Cmd, dir string) {
 	needDisks(t)
-	dir = must(os.MkdirTemp("", "with spaces")) // t.TempDir is for this user alone
+	dir = must(os.MkdirTemp("", "with spaces")) // only the current user can access t.TempDir
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	cmd = exec.Command(must(os.Executable()), "-test.run="+run)
 	cmd.Env = append(os.Environ(), "TMPDIR="+dir, "HOME="+dir, "XDG_CACHE_HOME=", "DIST_ARTIFACTS_DIR=", "GOCOVERDIR="+dir)

@@ -14,13 +14,14 @@ import (
 	"github.com/distkit/dist/internal/gotest/capture"
 )
 
-// Exchanges checks that a service keeps an invariant, whichever exchange of a request is broken: a query, a
-// command, a call to another service, or the request itself. It works for any protocol over TCP.
+// Exchanges checks that a service keeps an invariant when any one exchange of a request is broken. An exchange is a
+// query, a command, a call to another service, or the request itself. Exchanges works for any protocol over TCP.
 //
-// group is the service's nodes, and its databases and stubs are other nodes of the cluster. request sends one request
-// to n, and waits for its result. check is the invariant; calls has the outcome of each call of request for that id.
-// Both run in the test's process, and return errors instead of failing t. Each run has a new id of 12 lowercase
-// letters and digits that begins with a letter, so servers are never reset.
+// group holds the service's nodes. The service's databases and stubs are other nodes of the same cluster. request
+// sends one request to n, and waits for its result. check verifies the invariant; its calls argument holds the
+// result of each call to request with that id. Both functions run in the test's process, and return errors instead
+// of failing t. Each run has a new id of 12 lowercase letters and digits that begins with a letter, so servers need
+// no reset between runs.
 //
 // Exchanges records a few runs without faults. Then it breaks each exchange in each of these ways, one per run:
 //
@@ -31,15 +32,15 @@ import (
 //   - outage, reply-outage: the request or the reply is lost, and the link stays down until the call returns.
 //   - late: the connection is reset, and the request arrives after the retry.
 //
-// After an error, it repeats the request with the same id, on another node if there is one, until that succeeds.
-// Then it calls check, and sends a new request to see that the node has recovered.
+// After an error, Exchanges retries the request with the same id, on another node if there is one, until the
+// request succeeds. Then it calls check, and sends a new request to confirm that the node has recovered.
 //
-// It calls t.Errorf once for each symptom, with the list of exchanges and a command that replays the one at fault.
-// It also fails the test if the scenario fails without a fault, if the group dials no node, if a recorded exchange
-// does not recur, and beyond 200 exchanges.
+// It calls t.Errorf once for each symptom, with the list of exchanges and a command that replays the failing
+// exchange. It also fails the test if the scenario fails without a fault, if the group dials no node, if a recorded
+// exchange does not recur, or if there are more than 200 exchanges.
 //
 // The options are [Lease], [AllowErrors], [Started], and [Only] with the names above. Exchanges needs Linux, but
-// neither root nor FUSE. docs/services.md has an example, and docs/reference/exchanges.md the time limits.
+// neither root nor FUSE. docs/services.md has an example, and docs/reference/exchanges.md lists the time limits.
 func Exchanges(t testing.TB, group *dist.Cluster,
 	request func(ctx context.Context, n *dist.Node, id string) error,
 	check func(ctx context.Context, id string, calls []error) error,
@@ -58,13 +59,14 @@ func Exchanges(t testing.TB, group *dist.Cluster,
 	}
 }
 
-// AllowErrors lets a request of [Exchanges] fail for good, as when a service refuses to repeat a payment whose outcome
-// it does not know. The request is retried once, or until the [Lease] is over, and then check decides.
+// AllowErrors lets a request of [Exchanges] fail permanently, as when a service refuses to repeat a payment whose
+// outcome it does not know. The request is retried once, or until the [Lease] has expired, and then check decides
+// whether the run passes.
 func AllowErrors() Option {
 	return func(o *options) { o.allowErrors = true }
 }
 
-// configure checks a scenario, and applies options to it.
+// configure validates a scenario and applies the options to it.
 func configure(s *sweep.Scenario, opts []Option) error {
 	if s.Group == nil || s.Request == nil || s.Check == nil {
 		return errors.New("the group, request or check is nil")

@@ -59,7 +59,7 @@ func (r *result) wantLog(text string) {
 
 func anything(context.Context, string, []error) error { return nil }
 
-// The exact lists of ways show what the server has and has not seen in each.
+// The exact lists of failing ways show which requests the server received in each way.
 //
 //dist:nodes=1 group=db ports=http,https
 //dist:nodes=2 group=api ports=http

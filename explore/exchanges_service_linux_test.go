@@ -57,7 +57,7 @@ func postFor(ctx context.Context, url, body string) (int, error) {
 // An order is one request to the service. It should leave the counter with its id at 1.
 type order struct {
 	id, url, body string
-	err           error // of the first operation that has failed; no other is tried then
+	err           error // the first error; later operations are skipped
 	self          *dist.Local
 }
 
@@ -68,7 +68,7 @@ func (o *order) do(op, prefix string) (old int) {
 	return old
 }
 
-// twice is do with a client library's retry, after which the error is dropped.
+// twice is like do, but retries once as a client library would, and then drops the error.
 func (o *order) twice(op string) (ok bool) {
 	for try := 0; try < 2 && !ok; try++ {
 		o.do(op, "")

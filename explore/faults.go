@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist/internal/harness"
 )
 
-// An Option changes what [T.Faults] or [Exchanges] does. An invalid one fails the test.
+// An Option changes what [T.Faults] or [Exchanges] does. An invalid option fails the test.
 type Option func(*options)
 
 type options struct {
@@ -33,8 +33,8 @@ type options struct {
 // run by [dist.Cluster.Serve] do not need it. f should return once the node is serving. It may be called
 // for several nodes at once.
 //
-// An error fails the trial. But if other faults were active during the call, the node is restarted
-// once more after they have healed, and only an error then counts.
+// An error fails the trial. But if other faults were active during the call, the node is restarted once more after
+// they have healed, and only an error from that second call counts.
 func Started(f func(ctx context.Context, n *dist.Node) error) Option {
 	return func(o *options) {
 		if o.started = f; f == nil {
@@ -67,15 +67,16 @@ func Only(kinds ...string) Option {
 	}
 }
 
-// Also adds kinds of fault to the default ones, or to those of [Only]: "disk-fail", "clock-step",
-// "flip-bits", "replace" and so on. Name only what the system promises to survive.
+// Also adds kinds of fault to the defaults, or to the kinds given to [Only]: "disk-fail", "clock-step",
+// "flip-bits", "replace" and so on. Name only the faults that the system promises to survive.
 func Also(kinds ...string) Option {
 	return func(o *options) { o.also = append(o.also, kinds...) }
 }
 
-// Lease states how long the system's leases, locks or visibility timeouts last, in real time and up to two minutes.
-// About half of the trials then have an outage that is longer; otherwise few exceed three seconds. A trial with
-// workload.Lock knows the TTL of that. In [Exchanges], retries and held requests outlast it.
+// Lease declares how long the system's leases, locks or visibility timeouts last, in real time and up to two
+// minutes. About half of the trials then include an outage longer than d; without Lease, few outages exceed three
+// seconds. A trial that runs workload.Lock already knows the lock's TTL. In [Exchanges], retries and held requests
+// outlast d.
 func Lease(d time.Duration) Option {
 	return func(o *options) {
 		o.lease = max(o.lease, d)
@@ -91,8 +92,8 @@ func Lease(d time.Duration) Option {
 // clients are running. If a workload is running, Faults first waits for an acknowledged write, for up to
 // the workload's Liveness timeout.
 //
-// If c is a group, Faults also breaks its links to the groups that it depends on, which keep running, and
-// loses replies to the test's own clients. A node may exit while its dependencies are away, and is restarted.
+// If c is a group, Faults also breaks its links to the groups that it depends on, which keep running, and loses
+// replies to the test's own clients. A node may exit while its dependencies are unreachable, and is restarted.
 //
 // A search generates the faults from the trial's seed; a replay takes them from its plan. The defaults are
 // kills, pauses, power failures, stalled disks, and cut, severed, reset and slow links. Crashes may be timed to a file operation,
@@ -116,7 +117,7 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	t.trial.Faults(t, c, harness.FaultOptions{Functions: o.functions(c), Lease: o.lease, Kinds: o.kinds(), Named: slices.Concat(o.only, o.also)})
 }
 
-// check returns what is wrong with the options on any cluster.
+// check returns an error if the options are invalid regardless of the cluster.
 func (o *options) check() error {
 	if o.allowErrors {
 		return errors.New("AllowErrors is an option of Exchanges: remove it")
@@ -133,7 +134,7 @@ func (o *options) check() error {
 	return o.err
 }
 
-// kinds returns those of the faults to draw. Actions are always drawn.
+// kinds returns the kinds of fault to draw. It omits actions, which are always drawn.
 func (o *options) kinds() []string {
 	kinds := slices.Concat(o.only, o.also)
 	for _, k := range fault.Kinds {
@@ -145,7 +146,7 @@ func (o *options) kinds() []string {
 	return slices.DeleteFunc(slices.Compact(kinds), func(name string) bool { return name == fault.Action || o.actions[name] != nil })
 }
 
-// functions returns those of the test, for the names of c's nodes.
+// functions adapts the test's callbacks to the executor, which identifies c's nodes by name.
 func (o *options) functions(c *dist.Cluster) execute.Functions {
 	nodes := make(map[string]*dist.Node)
 	for _, n := range c.Nodes() {

@@ -100,7 +100,7 @@ func TestActionMistakes(t *testing.T) {
 	}
 }
 
-// Release d7a71d89 saved its own calls as a part of such a signature.
+// Release d7a71d89 included dist's own stack frames in the signature of such a failure.
 //
 //dist:nodes=1
 func TestSavedSignatureOfAction(t *testing.T) {

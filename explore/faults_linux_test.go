@@ -68,7 +68,7 @@ func wantVerdict(t *testing.T, o search.Outcome, v judge.Verdict, failure string
 	}
 }
 
-// opsOn returns the kinds of the ops that a node has had, repairs included.
+// opsOn returns the kinds of the ops applied to a node, including repairs.
 func opsOn(n *dist.Node) string {
 	var kinds []string
 	for _, a := range private.Get(n).Applied() {
@@ -184,7 +184,7 @@ func TestFaultsVerdicts(t *testing.T) {
 	started := Started(startJournal)
 	vacant := func(context.Context) (*dist.Node, error) { return nil, errors.New("no quorum") }
 	for _, tc := range []struct {
-		steps   string // "": they are drawn
+		steps   string // if "", the steps are random
 		opts    []Option
 		verdict judge.Verdict
 		failure string
@@ -249,7 +249,7 @@ func TestFaultsOfEveryKind(t *testing.T) {
 // gaps counts the datagrams of gossip that this node has missed.
 var gaps atomic.Int64
 
-// gossip has the first node send numbered datagrams to the second, until the process ends.
+// gossip makes the first node send numbered datagrams to the second, until the process exits.
 func gossip(ctx context.Context, _ struct{}) (struct{}, error) {
 	self := dist.Self(ctx)
 	conn, err := self.ListenPacket("peer")

@@ -28,7 +28,8 @@ type script struct {
 }
 
 // runScript ignores errors: operations that fail count, too. No write crosses or ends at a sector
-// boundary unless a small one follows, since a live power failure may keep sectors of the last.
+// boundary unless a small one follows, since a live power failure may keep sectors of the last
+// write.
 func runScript(ctx context.Context, s script) (struct{}, error) {
 	root := dist.Self(ctx).Dir()
 	check(os.Chdir(filepath.Join(root, s.Dir)))
@@ -82,7 +83,8 @@ func listing(dir string) (text string) {
 	return text
 }
 
-// The states of the models power and kill at point k are what At(k) leaves.
+// At crash point k, the power and kill models must produce the same state as a live crash with
+// At(k).
 //
 //dist:nodes=1
 func TestAgainstLive(t *testing.T) {

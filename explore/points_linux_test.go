@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// serveSettings rewrites a file at each start, after many other operations. Unless it is atomic, one crash point of
-// them all leaves the file empty.
+// serveSettings rewrites a file at each start, after many other operations. Unless the rewrite is atomic, exactly
+// one crash point leaves the file empty.
 func serveSettings(ctx context.Context, atomic bool) error {
 	name := filepath.Join(dist.Self(ctx).Dir(), "settings")
 	if data, err := os.ReadFile(name); err == nil && len(data) == 0 {

@@ -31,15 +31,16 @@ import (
 // and usually starts a workload, calls [T.Faults], and checks the result. Trials run concurrently, so
 // they must not share state.
 //
-// Run first replays the plans in testdata/dist/TestName, each as a subtest named after its file.
-// If they pass, the subtest "search" runs one trial with a fixed seed. With DIST_EXPLORE=5m in the
-// environment it runs trials for that long instead. It stops early at the first failure, at Ctrl-C, or
-// shortly before -timeout. DIST_SEED sets the seed, and DIST_EXPLORE_PARALLEL the number of concurrent trials.
-// DIST_EXPLORE_FAILURES=10 goes on until ten different failures. docs/reference/shards.md is about many machines.
+// Run first replays the plans in testdata/dist/TestName, each as a subtest named after its file. If they pass, the
+// subtest "search" runs one trial with a fixed seed. With DIST_EXPLORE=5m in the environment it runs trials for
+// that long instead. It stops early at the first failure, at Ctrl-C, or shortly before -timeout. DIST_SEED sets the
+// seed, and DIST_EXPLORE_PARALLEL the number of concurrent trials. With DIST_EXPLORE_FAILURES=10, the search
+// continues until it has found ten different failures. To search on many machines, see docs/reference/shards.md.
 //
-// The plan of a failure is saved immediately. A search then shrinks it for at most DIST_EXPLORE_SHRINK
-// (by default 90 seconds, or up to 5 minutes for slow trials and races; with 0 it is neither saved nor shrunk).
-// A plain go test only finds out whether it repeats and needs faults, unless that variable is set.
+// The plan of a failure is saved immediately. A search then shrinks it for at most DIST_EXPLORE_SHRINK (by default
+// 90 seconds, or up to 5 minutes for slow trials and races; with 0 the plan is neither saved nor shrunk). Unless
+// that variable is set, a plain go test does not shrink: it only checks whether the failure repeats, and whether it
+// needs faults.
 //
 // To accept a failure for now, add "known": "why" to its plan. The plan is then expected to fail, and the
 // search continues past that failure.
@@ -91,14 +92,15 @@ func Run(t testing.TB, body func(t *T)) {
 	}
 	e.reviewMarks()
 	e.shard.finish()
-	// Tools such as gotestsum rerun only the subtests that have failed, and another search may well pass.
+	// Tools such as gotestsum rerun only the subtests that failed, and a new search may pass. So also fail the subtest
+	// that will replay each new plan.
 	for _, p := range e.added {
 		sub(p.Name(), func(t testing.TB) {
 			t.Helper()
 			t.Error("explore: from now on, this subtest replays the failure above")
 		})
 	}
-	// -run=/x is meant for whichever tests have such a subtest, but -run=TestThis/x is a mistake.
+	// -run=/x may be meant for other tests that have such a subtest, but -run=TestThis/x is a mistake.
 	top, _, _ := strings.Cut(t.Name(), "/")
 	switch {
 	case selected == 0 && strings.Contains(testflag.Value("run"), top):
@@ -108,7 +110,7 @@ func Run(t testing.TB, body func(t *T)) {
 	}
 }
 
-// subtest runs f as a subtest if t can have one.
+// subtest runs f as a subtest if t is a *testing.T, and calls it directly otherwise.
 func subtest(t testing.TB, name string, f func(testing.TB)) {
 	t.Helper()
 	if t, ok := t.(*testing.T); ok {
@@ -118,7 +120,7 @@ func subtest(t testing.TB, name string, f func(testing.TB)) {
 	f(t)
 }
 
-// explorations numbers the calls of Run in a test.
+// explorations counts the calls to Run in each test.
 var explorations scope.Counter
 
 // An exploration is one call of Run.
@@ -128,14 +130,14 @@ type exploration struct {
 	corpus   corpus.Corpus
 	searcher *search.Searcher
 
-	marks   []*corpus.Entry          // the plans of known failures
-	struck  sync.Map                 // has the marks whose failure some trial has had
-	replays map[string]*search.Tally // by the path of the plan
-	added   []*corpus.Entry          // the plans of the failures that this call has found
-	blocked bool                     // a search would only repeat what a replay has reported
+	marks   []*corpus.Entry          // the marks: saved plans whose failure is marked "known"
+	struck  sync.Map                 // the set of marks whose failure has occurred in some trial
+	replays map[string]*search.Tally // the result of each replay, by the path of the plan
+	added   []*corpus.Entry          // the plans that this call saved for new failures
+	blocked bool                     // skip the search: it would only repeat an error from a replay
 
-	reported finding.Set // the failures so far, and their symptoms
-	failures int         // how many different ones those are
+	reported finding.Set // the failures reported so far, and their symptoms
+	failures int         // the number of distinct failures reported
 	shard    shardFile
 }
 
@@ -177,7 +179,7 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	return e, nil
 }
 
-// conclude ends a subtest in which the system has not failed.
+// conclude reports the verdict of a subtest in which the system under test did not fail.
 func conclude(t testing.TB, r *search.Tally, v judge.Verdict, reason string, say func(string, ...any), summary string) {
 	t.Helper()
 	switch v {
@@ -200,7 +202,8 @@ func logf(t testing.TB) func(format string, args ...any) {
 	}
 }
 
-// live returns a function that prints at once. Without -v, a test's log appears only if it fails, in the end.
+// live returns a function that prints immediately. Without -v, a test's log appears only at the end, and only if
+// the test fails.
 func (e *exploration) live(t testing.TB) func(format string, args ...any) {
 	return func(format string, args ...any) {
 		text := "explore: " + e.test.Name() + ": " + strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "\n    ")

@@ -7,15 +7,16 @@ import (
 	"strings"
 )
 
-// A goroutine that a client library has started can panic, and then takes the test binary with it. So
-// another process keeps the seeds of the running trials, and prints them if its input ends before they do.
+// A panic in a goroutine that a client library started kills the test binary. So a separate process runs
+// lastWordsScript, which tracks the seeds of the running trials, and prints them if its input is closed while
+// trials are still running.
 const lastWordsScript = `trap '' INT TERM
 while read -r line; do seeds=$line; done
 [ -z "$seeds" ] || echo "explore: the test binary died during a search; these trials were running:"
 for seed in $seeds; do printf '    DIST_SEED=%s %s\n' "$seed" "$1"; done`
 
-// keepLastWords starts that process. command runs the trial whose seed is in the environment. Without a
-// shell, the functions do nothing.
+// keepLastWords starts a shell that runs lastWordsScript. command is the command line that reruns a trial, given
+// its seed in DIST_SEED. If the shell cannot be started, the returned functions do nothing.
 func keepLastWords(command string) (running func(seeds []uint64), stop func()) {
 	cmd := exec.Command("/bin/sh", "-c", lastWordsScript, "explore", command)
 	cmd.Stdout = os.Stderr

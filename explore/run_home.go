@@ -13,11 +13,11 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// A home is the directory that has a package's testdata. go test starts the binary there, but one from
-// go test -c may be started anywhere.
+// A home is the directory that contains a package's testdata. go test starts the binary in that directory, but a
+// binary built with go test -c may be started anywhere.
 type home struct {
 	dir     string // relative to source.WorkDir
-	guessed bool   // the package may have plans elsewhere
+	guessed bool   // dir is only a guess: the package may have plans elsewhere
 }
 
 var packageHome = sync.OnceValue(func() home {
@@ -30,8 +30,8 @@ var packageHome = sync.OnceValue(func() home {
 	return findHome(source.WorkDir, inRepository, builtIn)
 })
 
-// findHome chooses between the working directory, the package's directory in the repository around that, and
-// the one that the binary was built in. The last two may be "".
+// findHome chooses among the working directory, the package's directory in the repository that contains the working
+// directory, and the directory in which the binary was built. The last two may be "".
 func findHome(workDir, inRepository, builtIn string) home {
 	hasPlans := func(dir string) bool { return dir != "" && len(untracked.List(filepath.Join(dir, corpus.Root))) > 0 }
 	hasTests := func(dir string) bool {
@@ -41,7 +41,7 @@ func findHome(workDir, inRepository, builtIn string) home {
 	switch {
 	case hasPlans(inRepository):
 		dir = inRepository
-	case hasPlans(workDir) && (inRepository == "" || !hasTests(workDir)): // or they are another package's
+	case hasPlans(workDir) && (inRepository == "" || !hasTests(workDir)): // otherwise the plans belong to another package
 	case inRepository != "":
 		dir = inRepository
 	case hasPlans(builtIn):

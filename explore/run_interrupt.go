@@ -9,11 +9,12 @@ import (
 	"github.com/distkit/dist/internal/search"
 )
 
-// interrupted is set by Ctrl-C, which is also meant for the searches that would follow.
+// interrupted is set by Ctrl-C, so that the searches of later tests are skipped too.
 var interrupted atomic.Bool
 
-// untilInterrupt returns a context that ends at the first ^C. A second one ends the test binary as usual.
-// The runtime handles no signal, and nodes have process groups of their own, so ^C does not reach them.
+// untilInterrupt returns a context that is canceled by the first Ctrl-C. A second Ctrl-C kills the test binary as
+// usual. dist's runtime handles no signals, and nodes run in their own process groups, so Ctrl-C does not reach
+// them.
 func untilInterrupt(ctx context.Context) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	signals := make(chan os.Signal, 1)

@@ -17,10 +17,10 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// This file tells the user what the mark "known" does, and when to change it.
+// This file handles marks, the "known" fields of saved plans. It tells the user what a mark hides, and when to change it.
 
-// skipKnown skips the subtest of a marked plan that has failed as expected. A plan that does not say how it
-// fails, because it is old or was written by hand, takes that from its replay.
+// skipKnown skips the subtest of a marked plan that failed as expected. A plan without a signature, because it is
+// old or handwritten, adopts the identity of the failure in its replay.
 func (e *exploration) skipKnown(t testing.TB, p *corpus.Entry, o search.Outcome) {
 	t.Helper()
 	o.Discard()
@@ -31,7 +31,7 @@ func (e *exploration) skipKnown(t testing.TB, p *corpus.Entry, o search.Outcome)
 		e.live(t)("%s has no signature, so its mark accepts whatever failure it has: to accept only this one, add %s", p.Path, identityFields(id))
 	case !o.Has(p.Identity):
 		t.Logf("explore: the plan has had another known failure than its own: %s", inert.Line(id.Title()))
-	case !p.Identity.Covers(id): // it has had both
+	case !p.Identity.Covers(id): // the replay had both failures
 	case p.Identity.Signature != id.Signature:
 		t.Logf("explore: the signature in %s is that of an earlier release, and may not survive edits: to renew it, replace it with %s", p.Path, identityFields(id))
 	case p.Identity.Detail != id.Detail, !p.Identity.HasCode() && id.HasCode():
@@ -41,7 +41,7 @@ func (e *exploration) skipKnown(t testing.TB, p *corpus.Entry, o search.Outcome)
 	t.Skipf("explore: %s is a known failure: %s\n%s", p.Path, inert.Line(p.Known), oneLine(o.Failure))
 }
 
-// noteStruck records which known failures a trial has had. Trials call it concurrently.
+// noteStruck records which known failures occurred in a trial. Trials call it concurrently.
 func (e *exploration) noteStruck(r trial.Result) {
 	for _, m := range e.marks {
 		if r.Has(m.Identity) {
@@ -50,7 +50,8 @@ func (e *exploration) noteStruck(r trial.Result) {
 	}
 }
 
-// reviewMarks says of each marked plan that has passed whether its mark can go. It follows all trials.
+// reviewMarks reports, for each marked plan that passed, whether its mark can be removed. It must be called after
+// all trials.
 func (e *exploration) reviewMarks() {
 	say := e.live(e.test)
 	for _, m := range e.marks {
@@ -71,7 +72,7 @@ func (e *exploration) reviewMarks() {
 	}
 }
 
-// breadth says how much a mark without a detail or statements hides.
+// breadth describes which failures a mark hides if its identity has no detail and no statements.
 func breadth(id finding.Identity) string {
 	return fmt.Sprintf(`"known" in this plan hides every failure with the signature %q`, id.Signature)
 }
@@ -93,7 +94,7 @@ func (e *exploration) compareWithMarks(f *discovery) {
 		case m.Identity.Broad().Covers(id):
 			f.note(`%s differs only in its detail (%s): if that is mere data, remove its "detail", and delete this plan`, m.Path, m.Identity.Detail)
 		case struck || e.replays[m.Path] == nil:
-		// An edit of the check, a new name of its function, or a new release may have changed its identity.
+		// The failure's identity may have changed because the check was edited, its function was renamed, or dist was upgraded.
 		case m.Identity.Signature == id.Signature:
 			f.note("%s did not have its known failure, which was at %q, not at %q: %s", m.Path, m.Identity.Code, id.Code, renewal)
 		default:
@@ -104,7 +105,7 @@ func (e *exploration) compareWithMarks(f *discovery) {
 
 const renewal = `if this is the same bug, renew that mark: move its "known" to this plan, and delete it`
 
-// identityFields returns an identity as a plan has it.
+// identityFields formats an identity as it appears in a plan file.
 func identityFields(id finding.Identity) string {
 	return inert.Line(strings.Join(faultplan.IdentityFields(id), " "))
 }

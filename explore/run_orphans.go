@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/source"
 )
 
-// replayed has the directories of plans that calls of Run have looked into, with slashes.
+// replayed is the set of plan directories that calls to Run have read, as slash-separated paths.
 var replayed sync.Map
 
 func init() { scope.AfterTests = reportOrphans }
@@ -39,10 +39,10 @@ func reportOrphans() (fails bool) {
 // An orphan is a directory of plans that was not replayed.
 type orphan struct {
 	dir, test  string
-	testIsGone bool // otherwise it may have been skipped, or need a build tag
+	testIsGone bool // if false, the test may have been skipped, or may need a build tag
 }
 
-// orphans returns those of a package.
+// orphans returns the plan directories of a package that were not replayed.
 func orphans(pkg fs.FS, wasReplayed func(dir string) bool) (all []orphan) {
 	sources := sync.OnceValue(func() (text []byte) {
 		files, _ := fs.Glob(pkg, "*_test.go")

@@ -24,25 +24,25 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// A discovery is what the output says of a failure. It fits one screen.
+// A discovery holds everything that the output reports about one failure. Its text fits on one screen.
 type discovery struct {
 	headline   string
 	failure    search.Outcome
 	plan       faultplan.Plan
-	shrunkFrom int      // steps
-	repeats    string   // "" if not known
+	shrunkFrom int      // the number of steps before shrinking
+	repeats    string   // how often the plan fails, as text; "" if not known
 	adapted    []string // how the plan differs from the saved one
 	notes      []string
 	saved      *corpus.Entry   // nil if the failure has no file
-	best       *faultplan.File // what was last to be saved; nil if nothing was
-	notSaved   string          // why the file lacks the plan, and that plan
+	best       *faultplan.File // the last plan passed to save; nil if there was none
+	notSaved   string          // why the plan could not be saved, followed by the plan
 	command    string
 	first      string          // the artifacts of the first failure
-	unshrunk   bool            // shrinking has not been finished
+	unshrunk   bool            // shrinking has not finished
 	other      *search.Outcome // a different failure, seen while shrinking
 }
 
-// maxSteps is how many steps of a saved plan are shown.
+// maxSteps is the maximum number of steps shown for a saved plan.
 const maxSteps = 12
 
 // file returns the best plan of the failure so far.
@@ -57,7 +57,7 @@ func (f *discovery) note(format string, args ...any) {
 	f.notes = append(f.notes, fmt.Sprintf(format, args...))
 }
 
-// report fails the test, and tells the failure's artifacts how to replay it.
+// report fails the test, and writes the replay command to the failure's artifact directories.
 func (e *exploration) report(t testing.TB, f discovery) {
 	t.Helper()
 	e.compareWithMarks(&f)
@@ -137,7 +137,7 @@ func (f discovery) String() string {
 	return b.String()
 }
 
-// maxDiagnoses is how many diagnoses, and how many checks, are shown besides the failure.
+// maxDiagnoses is the maximum number of diagnoses, and of failed checks, shown in addition to the failure.
 const maxDiagnoses = 3
 
 // otherDiagnoses returns two lines for each diagnosis of the trial whose cause is not in shown.
@@ -145,7 +145,7 @@ func otherDiagnoses(all []trial.Diagnosis, shown string) (lines string) {
 	n := 0
 	for _, d := range all {
 		cause := excerpt.FirstLine(d.Cause)
-		// A long line is cut off, and earlier behind a label.
+		// Compare only a prefix: shown truncates long lines, and truncates them earlier if they follow a label.
 		if strings.Contains(shown, fmt.Sprintf("%.*s", excerpt.MaxWidth/2, cause)) {
 			continue
 		}
@@ -160,7 +160,8 @@ func otherDiagnoses(all []trial.Diagnosis, shown string) (lines string) {
 	return diagnostics.Printable(lines)
 }
 
-// otherChecks returns a line for the first of the test's own checks that have failed beside a trial's failure.
+// otherChecks returns one line for each of the first few checks of the test that failed in addition to the trial's
+// main failure.
 func otherChecks(o search.Outcome) (lines string) {
 	shown := finding.Set{o.Failure.Broad()}
 	for _, f := range o.Failures {
@@ -184,7 +185,7 @@ func oneLine(f trial.Failure) string {
 // stepLines returns a numbered line, after a newline, for each step. nodes and results may be nil.
 func stepLines(nodes []string, steps []faultplan.Step, results []trial.Step) (lines string) {
 	for i, step := range steps {
-		step = faultplan.Cluster{Nodes: nodes}.Plain(step) // an earlier release may have saved it
+		step = faultplan.Cluster{Nodes: nodes}.Plain(step) // the plan may have been saved by an earlier release
 		lines += fmt.Sprintf("\n  %d. %s", i+1, step.Text(i))
 		switch {
 		case i >= len(results):
@@ -197,7 +198,7 @@ func stepLines(nodes []string, steps []faultplan.Step, results []trial.Step) (li
 	return lines
 }
 
-// activities says what some trials are doing: "; running: 3 injecting faults; 1 stopping a cluster".
+// activities describes the phases of the running trials: "; running: 3 injecting faults; 1 stopping a cluster".
 func activities(phases []trial.Phase) string {
 	counts := make(map[trial.Phase]int)
 	for _, p := range phases {
@@ -213,7 +214,8 @@ func activities(phases []trial.Phase) string {
 	return "; running: " + strings.Join(parts, "; ")
 }
 
-// reportLine returns a newline and the command that draws a trial's artifacts, or "" if it has none.
+// reportLine returns a newline and the command that renders a report from a trial's artifacts, or "" if there are
+// no artifacts.
 func reportLine(label, artifacts string) string {
 	if artifacts == "" {
 		return ""

@@ -14,8 +14,8 @@ import (
 	"github.com/distkit/dist/runtime/program"
 )
 
-// prebuild builds what trials may run, if distkit search is going to ship it. That is every package of the
-// configuration, because a trial may choose a program, or upgrade to it.
+// prebuild builds the programs that trials may run, if distkit search is going to ship them to pods. It builds
+// every package in the configuration, because a trial may choose any program, or upgrade to it.
 func prebuild(t testing.TB) error {
 	if !prebuilt.Filling() {
 		return nil
@@ -30,8 +30,8 @@ func prebuild(t testing.TB) error {
 	}
 	r.Package, r.Preemptible, r.Binary = packagePath(), true, &lease.Binary{Instrument: c.Instrument}
 	builder := placement.Builder{Root: func() (string, error) { return t.TempDir(), nil }}
-	// Patterns for a whole module may match nothing in a package whose nodes are all programs.
-	// If a trial does need the instrumented test binary, it says that this is missing.
+	// Ignore errors: module-wide instrument patterns may match nothing in a package whose nodes are all programs. A
+	// trial that does need the instrumented test binary reports that it is missing.
 	builder.BuildAll(t.Context(), r)
 	r.Groups = nil
 	for _, p := range c.Programs {

@@ -22,7 +22,8 @@ import (
 
 // This file replays saved plans.
 
-// load reads the saved plans, and takes note of the marks. Plans whose marks a replay has to complete come first.
+// load reads the saved plans and records which are marked "known". Marked plans without a signature come first,
+// because only a replay shows which failure they accept.
 func (e *exploration) load() []*corpus.Entry {
 	t := e.test
 	t.Helper()
@@ -56,7 +57,7 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 	t.Helper()
 	defer e.shard.replayed(t, p)
 	if p.Err != nil {
-		e.blocked = true // it may have a mark
+		e.blocked = true // the unreadable plan may be marked "known"
 		t.Errorf("explore: %v", p.Err)
 		return
 	}
@@ -76,7 +77,8 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 	}
 }
 
-// replay runs a saved plan until it fails or has had its tries, unless it has been run before.
+// replay runs a saved plan until it fails or has used up its tries. If the plan was replayed before, it returns the
+// earlier result.
 func (e *exploration) replay(ctx context.Context, t testing.TB, p *corpus.Entry) *search.Tally {
 	if r := e.replays[p.Path]; r != nil {
 		return r
@@ -85,7 +87,7 @@ func (e *exploration) replay(ctx context.Context, t testing.TB, p *corpus.Entry)
 	known, progress, began := s.Known, s.Progress, time.Now()
 	defer func() { s.Known, s.Progress = known, progress }()
 	goal := search.Goal{Tries: p.Tries, MayMiss: len(p.Steps) == 0, Expected: p.Known != ""}
-	if p.Known == "" { // one anomaly can have two causes, and nobody has accepted this plan's
+	if p.Known == "" { // one anomaly can have two causes, so another plan's mark must not excuse this plan's failure
 		goal.Own = p.Identity
 		s.Known = slices.DeleteFunc(slices.Clone(known), func(id finding.Identity) bool { return p.Identity.Signature == "" || id.Covers(p.Identity) })
 	}
@@ -115,7 +117,7 @@ func (e *exploration) failSaved(ctx context.Context, t testing.TB, p *corpus.Ent
 	case r.End.Failure.Reports(p.Identity):
 		f.saved, f.repeats = p, savedRepeats(p.File)
 		e.resume(ctx, t, &f)
-	default: // shrinking would lose the plan to another bug
+	default: // a different failure: shrinking would overwrite the plan with one for another bug
 		f.saved = p
 		if p.Identity.Signature != "" {
 			f.note("the plan was saved for another failure: %s", p.Identity.Title())

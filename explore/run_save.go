@@ -17,7 +17,7 @@ import (
 
 // This file saves and shrinks the plan of a failure.
 
-// keep saves the plan of a new failure and improves it, unless a saved plan has that failure already.
+// keep saves and shrinks the plan of a new failure, unless a saved plan already has the same failure.
 func (e *exploration) keep(ctx context.Context, t testing.TB, f *discovery) {
 	t.Helper()
 	if e.settings.shrink == 0 {
@@ -37,14 +37,14 @@ func (e *exploration) keep(ctx context.Context, t testing.TB, f *discovery) {
 	e.improve(ctx, t, f)
 }
 
-// twin returns a saved plan that reproduces a failure, or nil. One that used to have it reliably, and now passes,
-// is no twin: that is the test of an earlier bug with the same symptom.
+// twin returns a saved plan that reproduces f's failure, or nil. A plan that used to fail reliably and now passes
+// does not count: it is the regression test of an earlier bug with the same symptom.
 func (e *exploration) twin(ctx context.Context, t testing.TB, f *discovery) *corpus.Entry {
 	isAlike := func(p *corpus.Entry) bool { return p.Identity.Covers(f.failure.Failure.Identity) }
 	if i := slices.IndexFunc(e.added, isAlike); i >= 0 {
 		return e.added[i]
 	}
-	plans, _ := e.corpus.List() // another search may have added some; saving will report an error
+	plans, _ := e.corpus.List() // another search may have added plans; if listing fails, saving reports the error
 	for _, p := range plans {
 		if !isAlike(p) {
 			continue
@@ -61,22 +61,22 @@ func (e *exploration) twin(ctx context.Context, t testing.TB, f *discovery) *cor
 	return nil
 }
 
-// resume goes on shrinking a saved plan that has had its own failure again. A search does so if nobody has
-// touched the file, and any run if the user asks for it.
+// resume continues to shrink a saved plan that has reproduced its failure. A search does this only if the file has
+// not been edited; any run does it if DIST_EXPLORE_SHRINK is positive.
 func (e *exploration) resume(ctx context.Context, t testing.TB, f *discovery) {
 	t.Helper()
 	p, s := f.saved, e.settings
 	if p.Identity.Detail == "" {
 		f.failure.Failure.Identity = f.failure.Failure.Broad()
 	}
-	f.unshrunk = p.Unshrunk || p.Repeats == "" // version 2 tells only by that
+	f.unshrunk = p.Unshrunk || p.Repeats == "" // in version 2 files, a missing Repeats is the only sign
 	if s.shrink > 0 && (f.unshrunk || !shrink.IsMinimal(p.Plan)) || s.shrink < 0 && s.search > 0 && p.Unshrunk && !p.Edited() {
 		e.improve(ctx, t, f)
 	}
 }
 
-// improve shrinks a failure, or only measures it if the settings leave no time for that. It saves each better
-// plan, so that even a run which is killed can be resumed.
+// improve shrinks a failure's plan, or only measures how often it repeats if there is no time budget for shrinking.
+// It saves every improvement, so that shrinking can resume even if the run is killed.
 func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 	t.Helper()
 	ctx, stop := untilInterrupt(ctx)
@@ -104,7 +104,7 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 	f.shrunkFrom, f.other, f.unshrunk = len(failure.Plan.Steps), best.Other, !best.Finished
 	if best.Recorded != nil {
 		f.failure = *best.Recorded
-		if id := failure.Failure.Identity; f.failure.Failure.Reports(id) { // even if it leads with something else
+		if id := failure.Failure.Identity; f.failure.Failure.Reports(id) { // keep the identity, even if the shrunk run lists another anomaly first
 			f.failure.Failure.Identity = id
 		}
 		if failure.Artifacts != f.first {
@@ -114,7 +114,7 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 	if best.Broad {
 		f.note("the failure differs between runs (%s), so %s", failure.Failure.Detail, breadth(failure.Failure.Identity))
 	}
-	// A run that has learned nothing must not replace an earlier measurement.
+	// A run that measured nothing must not overwrite an earlier measurement.
 	if best.Runs == 0 && best.Plan.Key() == f.plan.Key() {
 		f.repeats = cmp.Or(f.repeats, "there was no time to measure how often this plan fails: raise "+envShrink)
 		return
@@ -122,7 +122,7 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 	e.save(f, best)
 }
 
-// fileOf returns a plan of the failure as it is saved.
+// fileOf returns the contents of the plan file for a result of shrinking.
 func (f *discovery) fileOf(best shrink.Result) faultplan.File {
 	failure := f.failure.Failure
 	file := faultplan.File{Plan: best.Plan, Tries: best.Tries, Unshrunk: !best.Finished, Failure: oneLine(failure), Identity: failure.Identity}
@@ -135,7 +135,7 @@ func (f *discovery) fileOf(best shrink.Result) faultplan.File {
 	return file
 }
 
-// save writes the plan of a discovery, in place of the one that it had.
+// save writes a discovery's plan to its file, replacing the previous plan.
 func (e *exploration) save(f *discovery, best shrink.Result) {
 	file := f.fileOf(best)
 	f.plan, f.best, f.repeats, f.notSaved = best.Plan, new(file), "", ""
@@ -143,7 +143,7 @@ func (e *exploration) save(f *discovery, best shrink.Result) {
 	if err := e.write(f, file); err != nil {
 		f.notSaved = fmt.Sprintf("cannot save the plan: %v; the file would contain:\n%s", err, bytes.TrimSpace(file.Format()))
 	} else {
-		file = f.saved.File // which may have the user's tries
+		file = f.saved.File // may keep a number of tries that the user has set
 	}
 	if file.Repeats != "" {
 		f.repeats = fmt.Sprintf("repeats %s times; a replay tries up to %s", file.Repeats, plural.Of(file.Tries, "time"))

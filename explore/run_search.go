@@ -17,7 +17,7 @@ import (
 
 // This file runs new trials.
 
-// search is the subtest of new trials.
+// search is the subtest that runs new trials.
 func (e *exploration) search(t testing.TB) {
 	t.Helper()
 	ctx, cancel := beforeTimeout(e.test)
@@ -50,7 +50,7 @@ func (e *exploration) search(t testing.TB) {
 		summary := e.summarize(ctx, r, seed)
 		switch {
 		case verdict == judge.Failed:
-		case verdict != judge.Unusable && e.failures > 0: // the test has failed, whatever the rest has shown
+		case verdict != judge.Unusable && e.failures > 0: // the test has already failed, so the verdict on the remaining trials does not matter
 			say("%s%s", summary, r.Details())
 			return
 		default:
@@ -62,13 +62,13 @@ func (e *exploration) search(t testing.TB) {
 		}
 
 		last := e.failures+1 >= e.settings.failures
-		if last { // now, since shrinking takes a while
+		if last { // print the summary now, because shrinking takes a while
 			say("%s%s", summary, r.Details())
 		}
 		f := &discovery{
 			headline: fmt.Sprintf("found a failure in %s and %v", plural.Of(r.Trials(), "trial"), r.Elapsed.Round(100*time.Millisecond)),
 			failure:  *r.End, plan: r.End.Plan, first: cmp.Or(r.First, r.End).Artifacts,
-			command: fmt.Sprintf("DIST_SEED=%d %s", r.End.Plan.Seed, e.command("search")), // which runs that trial first
+			command: fmt.Sprintf("DIST_SEED=%d %s", r.End.Plan.Seed, e.command("search")), // with this seed, the failing trial runs first
 		}
 		e.shard.add(f)
 		e.keep(ctx, t, f)
@@ -80,8 +80,8 @@ func (e *exploration) search(t testing.TB) {
 	}
 }
 
-// passOver counts a failure that has been reported, so that a search which goes on treats it as known. first is the
-// trial that had it before shrinking.
+// passOver counts a reported failure, and makes the rest of the search treat it as known. first is the trial in
+// which the failure occurred, before shrinking.
 func (e *exploration) passOver(f *discovery, first search.Outcome) {
 	if !slices.Concat(e.searcher.Known, e.reported).Has(first.Failure.Identity) {
 		e.failures++
@@ -92,7 +92,7 @@ func (e *exploration) passOver(f *discovery, first search.Outcome) {
 	}
 }
 
-// watch shows the progress of a search, and keeps its result current, until stop is called.
+// watch prints the progress of a search, and keeps its result file up to date, until stop is called.
 func (e *exploration) watch(r *search.Tally, say func(string, ...any)) (stop func()) {
 	if e.settings.search == 0 {
 		return func() {}
@@ -109,7 +109,7 @@ func (e *exploration) watch(r *search.Tally, say func(string, ...any)) (stop fun
 		say("elapsed: %v, %s, %.3g trials/sec%s", elapsed.Round(time.Second), r.Counts(), float64(r.Trials())/elapsed.Seconds(), activities(stalled))
 	}
 	return func() {
-		e.searcher.Running = nil // from here on a plan is saved
+		e.searcher.Running = nil // a failure has a saved plan from now on, so seeds need no tracking
 		dismiss()
 	}
 }

@@ -26,21 +26,21 @@ const (
 	envShrink   = "DIST_EXPLORE_SHRINK"
 )
 
-// settings are what the environment asks of [Run].
+// settings holds the configuration of [Run], from the environment and distributed.toml.
 type settings struct {
-	search       time.Duration // 0: one trial
+	search       time.Duration // how long to search; 0 means one trial
 	seed         uint64        // 0: not set
-	failures     int           // after so many different ones it stops
+	failures     int           // the search stops after this many distinct failures
 	artifacts    config.Artifacts
 	parallel     int
 	instrumented bool          // see harness.Test
-	adaptive     bool          // parallel is only the limit
-	skipBy       string        // the setting that skips plans which the machine cannot execute; "" if they fail
-	keep         bool          // the artifacts of the one trial, even if it passes
+	adaptive     bool          // parallel is only an upper bound
+	skipBy       string        // the setting that skips plans that the machine cannot execute; "" if such plans fail
+	keep         bool          // keep the artifacts of the single trial, even if it passes
 	shrink       time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
 }
 
-// maxParallel is far more than a machine can run, and guards against a slip of the finger.
+// maxParallel guards against typos. It is far more than a machine can run.
 const maxParallel = 1024
 
 func readSettings() (settings, error) {
@@ -82,8 +82,8 @@ func readSettings() (settings, error) {
 	return s, errors.Join(errs[:]...)
 }
 
-// defaultParallel returns how many trials of three nodes the machine takes. More than keep the processors
-// busy finish no sooner, and their faults come late. Those with more nodes queue for the quota.
+// defaultParallel returns how many three-node trials the machine can run at once. Once the CPUs are busy, more
+// trials do not finish sooner, and their faults are injected late. Trials with more nodes wait for the quota.
 func defaultParallel(c *config.Config) int {
 	n := min(2*runtime.GOMAXPROCS(0), 16)
 	if c != nil {
@@ -92,7 +92,7 @@ func defaultParallel(c *config.Config) int {
 	return max(n, 1)
 }
 
-// shrinkBudget returns the time for shrinking a failure; 0 if it is only to be measured.
+// shrinkBudget returns the time allowed for shrinking a failure, or 0 if the failure should only be measured.
 func (s settings) shrinkBudget(failure trial.Result) time.Duration {
 	if s.shrink >= 0 {
 		return s.shrink
@@ -103,8 +103,8 @@ func (s settings) shrinkBudget(failure trial.Result) time.Duration {
 	return shrink.Budget(failure)
 }
 
-// bypassTestCache keeps go test from caching this run, which it does only if it finds the log of the
-// run's inputs. A search has new trials each time, even with the same seed.
+// bypassTestCache prevents go test from caching this run, by deleting the log of the run's inputs, which the cache
+// requires. A search runs new trials each time, even with the same seed.
 func bypassTestCache() {
 	if log := testflag.Value("testlogfile"); log != "" {
 		os.Remove(log)

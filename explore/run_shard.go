@@ -21,8 +21,8 @@ import (
 	"github.com/distkit/dist/runtime/artifacts"
 )
 
-// A shardFile keeps the result of an exploration on disk, for distkit merge. It is always current to within seconds,
-// so it needs no last word when the process is killed.
+// A shardFile keeps the result of an exploration on disk, for distkit merge. The file is never more than a few
+// seconds old, so nothing has to be written when the process is killed.
 type shardFile struct {
 	e      *exploration // nil if there is no file
 	store  artifacts.Store
@@ -36,7 +36,7 @@ type shardFile struct {
 	warn           sync.Once
 }
 
-// packagePath returns the import path of the package under test; "" if the binary does not tell.
+// packagePath returns the import path of the package under test, or "" if the binary has no build information.
 func packagePath() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		return strings.TrimSuffix(info.Path, ".test")
@@ -54,7 +54,7 @@ var fingerprint = sync.OnceValue(func() string {
 	return ""
 })
 
-// open writes the first result, unless the exploration has only its one trial.
+// open writes the initial result. It does nothing if the exploration runs only one trial, or if artifacts are never kept.
 func (s *shardFile) open(e *exploration) {
 	if e.settings.search == 0 || e.settings.artifacts.Keep == "never" {
 		return
@@ -73,7 +73,8 @@ func (s *shardFile) open(e *exploration) {
 	s.catchCrash()
 }
 
-// catchCrash lets a merge tell a panic of this process from an eviction. write has reported why it may not work.
+// catchCrash sends this process's crash output to a file, so that distkit merge can distinguish a panic from an
+// eviction. It ignores errors, which write has already reported.
 func (s *shardFile) catchCrash() {
 	dir, err := s.store.Dir()
 	if err != nil {
@@ -87,7 +88,7 @@ func (s *shardFile) catchCrash() {
 
 func (s *shardFile) begin(seed uint64, t *search.Tally) { s.result.Seed, s.tally = seed, t }
 
-// add includes a failure, with whatever is its best plan at each write.
+// add adds a failure to the result. Each write stores the failure's best plan so far.
 func (s *shardFile) add(f *discovery) {
 	if len(s.discoveries) < shard.MaxFailures {
 		s.discoveries = append(s.discoveries, f)
@@ -123,7 +124,7 @@ func (s *shardFile) finish() {
 	s.store.Nowhere(nil)
 }
 
-// writeSoon is write for trials, which may take only microseconds.
+// writeSoon is like write, but writes at most once a second, because a trial may take only microseconds.
 func (s *shardFile) writeSoon() {
 	if time.Since(s.written) > time.Second {
 		s.write()

@@ -34,8 +34,8 @@ type store struct {
 	name   string
 	fill   func(ctx context.Context, ack func(int))
 	verify func(ctx context.Context, acked []string) error
-	fails  string // the models that must find it out, and no others but reorder; "": none at all
-	relies bool   // on an unrelated sync
+	fails  string // the models that must find its bug; of the others, only reorder may; "" if it has no bug
+	relies bool   // the store relies on an unrelated sync
 }
 
 func check(err error) {
@@ -60,7 +60,7 @@ func fsync(name string) {
 
 func write(name string, data []byte) { check(os.WriteFile(name, data, 0o600)) }
 
-// value is n bytes that say which write they are from.
+// value returns n bytes that identify write i.
 func value(i, n int) []byte { return bytes.Repeat([]byte{byte('0' + i)}, n) }
 
 // twice fills a store with two writes.
@@ -83,7 +83,7 @@ func replaceThen(f func(i int)) func(context.Context, func(int)) {
 	})
 }
 
-// holds verifies that the first of some files that exists has a whole value, and no stale one.
+// holds verifies that the first of some files that exists has a complete value that is not stale.
 func holds(size int, names ...string) func(context.Context, []string) error {
 	return func(_ context.Context, acked []string) error {
 		for _, name := range names {
@@ -280,7 +280,7 @@ var stores = []store{
 	// The disk sees the log's entry before the store that it points to. A kill never would.
 	{name: "points to a mapping that is not synced", fails: "power", fill: func(_ context.Context, ack func(int)) {
 		table := mapped("table", 3*4096)
-		ack(0) // a later one would hand the directories to the model power
+		ack(0) // a later Ack would attribute these states to the power model
 		for i := range 2 {
 			table[i*4096] = 1
 			appendLine(i, 0)
@@ -319,7 +319,7 @@ var stores = []store{
 			}
 			ack(i)
 		}
-	}, verify: func(context.Context, []string) error { // the pages of one flush are not of one moment
+	}, verify: func(context.Context, []string) error { // the pages of one flush are not written at the same moment
 		if data, _ := os.ReadFile("table"); len(data) > 0 && binary.NativeEndian.Uint64(data)-binary.NativeEndian.Uint64(data[4096:]) > 1 {
 			return errors.New("the counters are apart")
 		}
@@ -366,8 +366,8 @@ var stores = []store{
 	}},
 }
 
-// chosen enters the node's directory, and returns the store that the test has named there. That
-// file is in every state, as all that was there before Crashes must be.
+// chosen enters the node's directory, and returns the store that the test has named there. That file is in every
+// state, like every file that existed before Crashes was called.
 func chosen(ctx context.Context) store {
 	check(os.Chdir(dist.Self(ctx).Dir()))
 	name := string(must(os.ReadFile("store")))
@@ -381,7 +381,7 @@ func fill(ctx context.Context, _ struct{}) (struct{}, error) {
 	return struct{}{}, nil
 }
 
-var verified bool // by this process
+var verified bool // verify has run in this process
 
 func verify(ctx context.Context, acked []string) (struct{}, error) {
 	if verified {
@@ -389,7 +389,7 @@ func verify(ctx context.Context, acked []string) (struct{}, error) {
 	}
 	verified = true
 	s := chosen(ctx)
-	check(open("verified", os.O_EXCL).Close()) // nor is the directory, if this fails
+	check(open("verified", os.O_EXCL).Close()) // fails if the directory is reused
 	return struct{}{}, s.verify(ctx, acked)
 }
 

@@ -25,7 +25,7 @@ type T struct {
 
 type parent = testing.TB
 
-// newTest returns what runs the trials of body, below t.
+// newTest returns the harness.Test that runs trials of body on behalf of t.
 func newTest(t testing.TB, body func(*T)) harness.Test {
 	deadline, _ := scope.Deadline(t)
 	return harness.Test{Name: t.Name(), Deadline: deadline, Body: func(trial *harness.Trial) { body(&T{t, trial}) }}
@@ -66,7 +66,7 @@ func (t *T) Output() io.Writer { return t.trial.Output() }
 
 // Attr writes an attribute to the trial's log, not to the test's: thousands of trials would flood go test -json.
 func (t *T) Attr(key, value string) {
-	if !strings.HasPrefix(key, "dist.") { // the log has these already
+	if !strings.HasPrefix(key, "dist.") { // dist's own attributes are already in the log
 		t.trial.Log("", "=== ATTR  "+key+" "+value)
 	}
 }

@@ -31,7 +31,7 @@ import (
 
 var trialCount = flag.Int("trials", 8, "over how many trials TestTrialsDoNotGrow measures")
 
-// usage is what the test binary holds.
+// usage counts the resources that the test binary holds.
 type usage struct{ heap, descriptors, goroutines, threads, children, mounts, files int }
 
 func measureUsage(root, artifacts string) usage {
@@ -94,7 +94,7 @@ func leaks(before map[[32]uintptr]int, limit int) (text string) {
 	return text
 }
 
-// sockets keeps those of connect from the garbage collector.
+// sockets keeps the sockets that connect opens from being garbage collected.
 var sockets []any
 
 // connect listens, and opens a connection to the first node.
@@ -121,7 +121,7 @@ ready = { log = "ready" }`), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 
-	idle := "idle" // no constant, since distgen would look for it in the module's configuration
+	idle := "idle" // not a constant, or distgen would look for the program in the module's configuration
 	body := func(t *T) {
 		c := dist.Require(t, dist.Group("program", dist.Program(idle)))
 		t.TempDir()
@@ -180,7 +180,7 @@ ready = { log = "ready" }`), 0o600)); err != nil {
 	objects := liveObjects()
 	before := measureUsage(root, artifacts)
 
-	// A leak grows with the trials. What a cache, or a teardown in the background, holds does not.
+	// A leak grows with the number of trials. Resources held by a cache or a background teardown do not.
 	for n := *trialCount; ; n *= 2 {
 		added := n - done
 		runUpTo(n)
@@ -196,9 +196,9 @@ ready = { log = "ready" }`), 0o600)); err != nil {
 	}
 	dist.Eventually(t, time.Minute, func(t testing.TB) {
 		after := measureUsage(root, artifacts)
-		runtime.KeepAlive(objects) // which is part of both heaps
+		runtime.KeepAlive(objects) // objects counts toward both heap measurements
 		t.Logf("before: %+v; after %d trials: %+v", before, done, after)
-		// Go ends no idle thread, so their number is that of the busiest moment.
+		// Go never terminates idle threads, so the thread count reflects the busiest moment.
 		if after.heap > before.heap+512<<10 || after.threads > before.threads+64 || after.goroutines > before.goroutines+8 ||
 			after.descriptors > before.descriptors+8 || after.files > before.files+8 || after.children > before.children+2 || after.mounts > before.mounts {
 			t.Error("trials leave something behind")

@@ -57,7 +57,7 @@ func wantOutcome(t *testing.T, o search.Outcome, v judge.Verdict, signature stri
 	}
 }
 
-// nextLine returns the place of the line after its call.
+// nextLine returns the file and line number of the line after its call.
 func nextLine() string {
 	_, file, line, _ := runtime.Caller(1)
 	return fmt.Sprintf("%s:%d", filepath.Base(file), line+1)
@@ -267,7 +267,8 @@ type memoryRegister struct {
 	fails   func() // if not nil, is called by each operation, which then fails
 }
 
-// MemoryRegister returns the dial function of a new one, for the tests outside the package.
+// MemoryRegister returns the dial function of a new memoryRegister, for the tests outside the
+// package.
 func MemoryRegister() func(*dist.Node) (workload.RegisterClient, error) {
 	return new(memoryRegister).dial
 }
@@ -327,7 +328,7 @@ func TestFaultsWaitForFirstWrite(t *testing.T) {
 			}
 			return store, nil
 		}, workload.Clients(1), workload.Timeout(50*time.Millisecond))
-		c.Node(0).Kill() // which has nothing to destroy
+		c.Node(0).Kill() // the node has no data to lose
 		c.Node(0).Restart(t.Context())
 		early := scope.Of(t).Tally.Counts().Answers == 0
 		t.Faults(c, Started(func(context.Context, *dist.Node) error { return nil }))
@@ -555,7 +556,7 @@ func TestTrialCountsMisses(t *testing.T) {
 	}
 }
 
-// The waits behind a known crash end, and what the clients have seen until then is still checked.
+// After a known crash, the trial's waits end, and the history up to the crash is still checked.
 //
 //dist:nodes=1
 func TestKnownCrashEndsWaits(t *testing.T) {

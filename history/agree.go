@@ -27,7 +27,7 @@ func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dis
 		failf(t, mistake, "history: Agree: not checked: nothing to compare with %s: pass at least two different nodes", plural.Of(min(len(nodes), 1), "node"))
 		return
 	}
-	var panicked atomic.Pointer[error] // the first
+	var panicked atomic.Pointer[error] // the first panic
 	if err := clients.Converge(t, func(err error) { panicked.CompareAndSwap(nil, &err) }, limit, nodes, look); err != nil {
 		capture.Errorf(t, "history: %v", err)
 	}

@@ -24,7 +24,7 @@ func (h *History[In, Out]) Await(n int) func(context.Context) error {
 		began, before := time.Now(), h.snapshot()
 		caller, _ := stack.Goroutine()
 		var err error
-		var broken bool // which Stop reports
+		var broken bool // a client panicked; Stop reports that
 		switch {
 		case n < 1:
 			err = mistake.Text("nothing to wait for: pass Await a positive number")

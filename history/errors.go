@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// lastErrors lists the last error of each client, the most recent first and equal ones once, and
-// how many operations are outstanding. Each line begins with a newline.
+// lastErrors lists each client's last error, most recent first and without duplicates, and the
+// number of operations in progress. Each line begins with a newline.
 func (h *History[In, Out]) lastErrors() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -11,14 +11,14 @@ import (
 	"github.com/distkit/dist/internal/gotest/eventually"
 )
 
-// This file has a history earn the pass of its trial.
+// This file requires evidence from a history before its trial may pass: the system must have served the clients.
 
-// Liveness sets how long a trial of explore.Run waits for the history's clients to be served, before its faults
-// and again after them. The default is 30 seconds. With 0 the trial demands no service, as for
-// writes that are meant to be refused. A negative limit fails the test.
+// Liveness sets how long a trial of explore.Run waits for the history's clients to be served, before its faults and
+// again after them. The default is 30 seconds. A limit of 0 turns this check off, which suits a test whose writes
+// are meant to be refused. A negative limit fails the test.
 //
-// Clients are served when a write succeeds, or a read if they try no write. So record a refusal that a healthy
-// system may keep giving, such as "sold out", as a result and not as an error.
+// Clients are served when a write succeeds, or, if they never write, when a read succeeds. So record a refusal that
+// a healthy system may keep giving, such as "sold out", as a result and not as an error.
 func (h *History[In, Out]) Liveness(limit time.Duration) {
 	h.t.Helper()
 	if limit < 0 {
@@ -30,10 +30,10 @@ func (h *History[In, Out]) Liveness(limit time.Duration) {
 	h.liveness = limit
 }
 
-// firstTry is how long clients that have read get to try a write, before they count as readers.
+// firstTry is how long clients that have read successfully have to attempt a write. After that they count as read-only.
 const firstTry = 100 * time.Millisecond
 
-// awaitService is scope.Gate.Served.
+// awaitService implements scope.Gate.Served.
 func (h *History[In, Out]) awaitService() error {
 	_, limit := h.now()
 	isServed := func() bool { return h.traffic.served() || h.traffic.running == 0 || limit == 0 }
@@ -49,10 +49,11 @@ func (h *History[In, Out]) awaitService() error {
 	return h.unserved(timeout, "never served", cmp.Or(all.denied(traffic{}), "an operation"), "before any fault")
 }
 
-// damagedLimit replaces the Liveness if the clients may be talking to a node that need not answer.
+// damagedLimit caps the Liveness limit if a node's files are damaged, because the clients may be talking to that
+// node, and it need not answer.
 const damagedLimit = 5 * time.Second
 
-// awaitRecovery is scope.Gate.Recovered.
+// awaitRecovery implements scope.Gate.Recovered.
 func (h *History[In, Out]) awaitRecovery(damaged bool) error {
 	healed, limit := h.now()
 	if healed.running == 0 || limit == 0 {
@@ -63,7 +64,7 @@ func (h *History[In, Out]) awaitRecovery(damaged bool) error {
 	}
 	var denied string
 	var timeout *eventually.Timeout
-	// The first round may end with the failure of an operation that a fault has met. The second sees its retry.
+	// The first round may end when an operation that was hit by a fault fails. The second round waits for its retry.
 	for round := 0; round < 2 && timeout == nil; round++ {
 		h.within(min(healed.nextTry(), limit), func() bool { return h.traffic.unproven(healed) == "" || h.traffic.running == 0 })
 		timeout = h.rec.Demand(h.t, limit, func() bool {
@@ -80,7 +81,7 @@ func (h *History[In, Out]) awaitRecovery(damaged bool) error {
 	return nil
 }
 
-// unserved returns the failure of a wait for service.
+// unserved returns the error for a wait for service that timed out.
 func (h *History[In, Out]) unserved(timeout *eventually.Timeout, symptom, missing, when string) error {
 	details := h.lastErrors()
 	h.mu.Lock()
@@ -95,8 +96,8 @@ func (h *History[In, Out]) unserved(timeout *eventually.Timeout, symptom, missin
 	return timeout.Mark(fmt.Errorf("history: liveness: no client completed %s within %s, %s (see History.Liveness)%s", missing, timeout.Within, when, details))
 }
 
-// requireEvidence leaves a trial without a verdict if the history has ended without ever being served. Faults
-// does not wait for single operations, or for clients that begin later or end early.
+// requireEvidence makes a trial's verdict unknown if the history ended without ever being served. This can happen
+// because Faults does not wait for single operations, or for clients that start later or stop early.
 func (h *History[In, Out]) requireEvidence() {
 	h.t.Helper()
 	h.mu.Lock()

@@ -25,19 +25,19 @@ type History[In, Out comparable] struct {
 	scope *scope.Scope
 	began time.Time
 	owner string          // the goroutine that called New
-	ctx   context.Context // ends with Stop
+	ctx   context.Context // canceled by Stop
 	stop  context.CancelFunc
 	work  sync.WaitGroup
-	saved atomic.Bool // it is among the test's artifacts
-	begun sync.Once   // by the first client or operation
+	saved atomic.Bool // the history is registered with the test's artifacts
+	begun sync.Once   // run by the first client or operation
 
 	logging sync.Mutex
 	over    bool // the History's cleanup has run
 
 	mu       sync.Mutex
 	rec      *clients.Recorder
-	traffic  traffic // of the clients
-	total    traffic // with the single operations
+	traffic  traffic // counts the clients' operations
+	total    traffic // also counts single operations (History.Read and History.Write)
 	panics   panics
 	liveness time.Duration
 	clients  []*worker[In, Out]
@@ -45,10 +45,10 @@ type History[In, Out comparable] struct {
 	all      check.History[In, Out]
 	exported []Operation[In, Out] // a prefix of all, so that polling Operations is cheap
 	found    findings[In, Out]
-	singles  map[int]*Operation[In, Out] // under way, by client; nil until Read or Write is called
-	failed   []failure[In]               // the first operations that all leaves out, for the saved history
-	doubted  []check.Op[In, Out]         // refused writes whose error is doubtful
-	doubt    error                       // the first of those errors
+	singles  map[int]*Operation[In, Out] // single operations in progress, by client ID; nil until Read or Write is called
+	failed   []failure[In]               // the first failed reads and refused writes, which all omits; only for the saved history
+	doubted  []check.Op[In, Out]         // writes marked ErrNotDone whose error suggests that they may have taken effect
+	doubt    error                       // the error of the first doubted write
 }
 
 // An Operation is one read or write.
@@ -96,8 +96,8 @@ func New[In, Out comparable](t testing.TB) *History[In, Out] {
 // The test never sees a client's errors, so a node crash or a panic in a function on a node fails
 // the test, however do handles the error. So does a panic of do.
 //
-// In a trial of explore.Run, clients that are running have to be served before the faults begin, and again
-// after they have healed: see [History.Liveness].
+// In a trial of explore.Run, clients that are running must be served before the faults begin, and again after they
+// have healed: see [History.Liveness].
 func (h *History[In, Out]) Clients(n int, do func(context.Context, *Client[In, Out])) {
 	h.t.Helper()
 	h.begun.Do(h.offer)
@@ -108,7 +108,7 @@ func (h *History[In, Out]) Clients(n int, do func(context.Context, *Client[In, O
 		return
 	}
 	first := len(h.clients)
-	if first == 0 && n > 0 && h.scope.Isolated { // the scope of an ordinary test would keep the history
+	if first == 0 && n > 0 && h.scope.Isolated { // only in a trial: the scope of an ordinary test would keep the history in memory
 		h.scope.Tally.Expect(scope.Gate{Served: h.awaitService, Recovered: h.awaitRecovery})
 	}
 	for id := first; id < first+n; id++ {
@@ -120,20 +120,21 @@ func (h *History[In, Out]) Clients(n int, do func(context.Context, *Client[In, O
 	h.run(h.clients[first:])
 }
 
-// A worker is the History's side of a Client.
+// A worker is the History's internal state for one Client.
 type worker[In, Out comparable] struct {
 	id      int
 	do      func(context.Context, *Client[In, Out])
 	idle    chan *Client[In, Out] // holds the client while no goroutine runs it
-	waiting atomic.Bool           // for an answer
+	waiting atomic.Bool           // an operation is in progress
 
 	// Guarded by History.mu.
 	failed   error
 	failedAt time.Duration
 }
 
-// run runs clients until Stop or pause. If the test function is still running, they end with it,
-// because its cleanups close what they use. h.mu must be held, but not for pause.
+// run runs the clients until Stop or the returned pause function is called. If the test function is still running,
+// the clients also stop when it returns, because its cleanups close their resources. h.mu must be held when calling
+// run, but not when calling pause.
 func (h *History[In, Out]) run(clients []*worker[In, Out]) (pause func()) {
 	if h.ctx.Err() != nil {
 		return func() {}
@@ -196,7 +197,7 @@ func (h *History[In, Out]) Operations() []Operation[In, Out] {
 	return slices.Clip(h.exported)
 }
 
-// snapshot returns what there is so far. The caller must not modify the operations.
+// snapshot returns the history so far. The caller must not modify the operations.
 func (h *History[In, Out]) snapshot() check.History[In, Out] {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -211,15 +212,15 @@ type Client[In, Out comparable] struct {
 	h      *History[In, Out]
 	w      *worker[In, Out]
 	ctx    context.Context
-	errors int // in a row
+	errors int // consecutive failed operations
 }
 
 // Read calls op and records it as a read. A failed read is counted and saved, but not checked.
 func (c *Client[In, Out]) Read(in In, op func() (Out, error)) { c.do(in, op, false) }
 
-// ErrNotDone marks a [Client.Write] that has definitely not taken effect and never will. Wrap it if
-// the store rejected the write or never received it. The write is counted and saved, but not
-// checked, and it does not show that the system serves: see [History.Liveness].
+// ErrNotDone marks a [Client.Write] that has definitely not taken effect and never will. Wrap it if the store
+// rejected the write or never received it. The write is counted and saved, but not checked, and it is not evidence
+// that the system is available: see [History.Liveness].
 //
 // Never wrap it around a timeout or a lost connection. If an anomaly depends on such an error, the
 // test fails with "not checked".
@@ -240,7 +241,7 @@ func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {
 	out, err := c.call(o, op)
 	o.Return = time.Since(h.began)
 	h.mu.Lock()
-	if err != nil && (c.ctx.Err() == nil || c.w.failed == nil) { // being stopped would hide the error that matters
+	if err != nil && (c.ctx.Err() == nil || c.w.failed == nil) { // a cancellation must not overwrite an earlier, real error
 		c.w.failed, c.w.failedAt = err, o.Return
 	}
 	h.end(o, out, err, c.ctx.Err() != nil)
@@ -256,7 +257,8 @@ func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {
 	}
 }
 
-// call calls op. If that never returns, its outcome is recorded as unknown: a read may have seen its write.
+// call calls op. If op panics or exits its goroutine, its outcome is recorded as unknown, because a read may have
+// seen its write.
 func (c *Client[In, Out]) call(o Operation[In, Out], op func() (Out, error)) (out Out, err error) {
 	returned := false
 	defer func() {
@@ -273,7 +275,7 @@ func (c *Client[In, Out]) call(o Operation[In, Out], op func() (Out, error)) (ou
 	return out, err
 }
 
-// end records the outcome of an operation, which is late if its context had ended. h.mu is held.
+// end records the outcome of an operation. late says that its context was already done. h.mu must be held.
 func (h *History[In, Out]) end(o Operation[In, Out], out Out, err error, late bool) {
 	outcome, doubtful := clients.Outcome(err, late)
 	if o.Client >= 0 {

@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist"
 )
 
-// An op is what clients of these tests ask a register for.
+// An op is a request to the register in these tests.
 type op struct {
 	key   string
 	write string // "" reads
@@ -28,7 +28,7 @@ func register(value string, in op) (string, string) {
 
 func byKey(in op) string { return in.key }
 
-// judge is a test whose failures a test looks at.
+// A judge is a testing.TB that captures failures for the test to inspect.
 type judge struct {
 	testing.TB
 	failures, logs strings.Builder
@@ -37,8 +37,9 @@ type judge struct {
 func (j *judge) Errorf(format string, args ...any) { fmt.Fprintf(&j.failures, format+"\n", args...) }
 func (j *judge) Logf(format string, args ...any)   { fmt.Fprintf(&j.logs, format+"\n", args...) }
 
-// told makes a History of lines such as "0 x=1 10 20": client, operation, call and answer in
-// milliseconds. "x:1" has read 1, "x=1" has written it, and an answer at 0 never came.
+// told builds a History from lines such as "0 x=1 10 20": the client, the operation, and the call
+// and return times in milliseconds. "x:1" reads 1, "x=1" writes 1, and a return time of 0 means no
+// response.
 func told(t testing.TB, lines ...string) *History[op, string] {
 	h := New[op, string](t)
 	for _, line := range lines {
@@ -95,7 +96,7 @@ func compare(t *testing.T, j *judge, want []string) {
 	}
 }
 
-// A store has the same values for all who ask, unless it is told to forget.
+// A store returns the same values to all clients, unless it is configured to lose writes.
 type store struct {
 	mu     sync.Mutex
 	values map[string]string
@@ -114,8 +115,8 @@ func (s *store) do(in op) (string, error) {
 	return "", nil
 }
 
-// TestClients has clients at work on a store that keeps what it is told, and on one that forgets a
-// write in a hundred.
+// TestClients runs clients against a correct store, and against a store that loses one write in a
+// hundred.
 func TestClients(t *testing.T) {
 	run := func(j *judge, s *store) *History[op, string] {
 		h := New[op, string](j)
@@ -147,8 +148,8 @@ func TestClients(t *testing.T) {
 	compare(t, j, []string{"the history is not linearizable"})
 }
 
-// TestErrors records what is known of operations that fail: nothing of a read, and of a write that
-// it may have happened.
+// TestErrors checks how failed operations are recorded: a read is omitted, and a write is
+// indeterminate.
 func TestErrors(t *testing.T) {
 	h := New[op, string](t)
 	fail := func() (string, error) { return "?", errors.New("no answer") }
@@ -224,7 +225,7 @@ func TestInOrder(t *testing.T) {
 	}
 }
 
-// TestAgree looks at nodes that say what they are told to say.
+// TestAgree runs Agree on nodes that report scripted states.
 //
 //dist:nodes=2
 func TestAgree(t *testing.T) {
@@ -235,7 +236,7 @@ func TestAgree(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name  string
-		looks [][2]state // one after the other; the last one stays
+		looks [][2]state // returned in order; the last one repeats
 		want  []string
 	}{
 		{"agree", [][2]state{{{7, "x"}, {7, "x"}}}, nil},
@@ -269,7 +270,7 @@ func random(t testing.TB, n, keys int) *History[op, string] {
 	h, values, r := New[op, string](t), make([]string, keys), rand.New(rand.NewPCG(1, 2))
 	for i := range n {
 		k := r.IntN(keys)
-		// It happens in the middle of the time that it takes; others overlap with it.
+		// The operation takes effect in the middle of its interval, which overlaps other operations.
 		o := Operation[op, string]{Client: i % 8, In: op{key: fmt.Sprint(k)}, Known: true, Call: time.Duration(8*i - r.IntN(60)), Return: time.Duration(8*i + 1 + r.IntN(60))}
 		if r.IntN(2) == 0 {
 			o.In.write, o.Write, o.Known = fmt.Sprint(i), true, r.IntN(50) != 0
@@ -294,9 +295,9 @@ func TestLarge(t *testing.T) {
 	compare(t, j, nil)
 }
 
-// TestLimits stops checks that would take too much, and says what was too much.
+// TestLimits checks that a check stops at its time or memory limit, and names that limit.
 func TestLimits(t *testing.T) {
-	// All overlap, and then one reads what nobody has written.
+	// All writes overlap, and then a read returns a value that was never written.
 	ops := []string{"9 x:none 1000 1010"}
 	for i := range 40 {
 		ops = append(ops, fmt.Sprintf("%d x=%d 10 100", i, i))
@@ -314,8 +315,8 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// TestUnseen has a thousand writes without an answer, of which nobody sees more than one: each would
-// double what there is to search.
+// TestUnseen checks a thousand indeterminate writes, at most one of which is ever read. Each write
+// would double the search space.
 func TestUnseen(t *testing.T) {
 	for _, test := range []struct {
 		last string

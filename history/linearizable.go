@@ -29,7 +29,7 @@ func Linearizable[S, In, Out comparable](h *History[In, Out], key func(In) strin
 	linearizable(h, key, step, limits{time: time.Minute, memory: 1 << 30})
 }
 
-// Limits are what a check may cost.
+// limits bounds the time and memory that a check may use.
 type limits struct {
 	time   time.Duration
 	memory int // bytes
@@ -58,7 +58,7 @@ func linearizable[S, In, Out comparable](h *History[In, Out], key func(In) strin
 	}
 }
 
-// witnessLines is how many operations of a witness are shown.
+// witnessLines is the maximum number of operations shown for a counterexample.
 const witnessLines = 12
 
 func explainOrder[In, Out comparable](w check.Witness[In, Out]) (string, []check.Op[In, Out]) {

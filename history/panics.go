@@ -10,16 +10,17 @@ import (
 	"github.com/distkit/dist/internal/gotest/protect"
 )
 
-// panics keeps those of clients, and of functions on nodes, until Stop fails the test with them. The other
-// clients go on meanwhile, because in a trial a panic may be known, and their history may show another bug.
+// panics collects the panics of clients and of functions on nodes, until Stop reports them as test failures. The
+// other clients keep running, because in a trial the panic may be a known failure, and their history may reveal
+// another bug.
 type panics struct {
 	seen       finding.Set
 	unreported []error
-	firstOwn   error         // of a client itself
-	ofClient   chan struct{} // closed with that
+	firstOwn   error         // the first panic of a client, as opposed to a node
+	ofClient   chan struct{} // closed when firstOwn is set
 }
 
-// maxPanics is how many different ones are reported.
+// maxPanics is the maximum number of distinct panics reported.
 const maxPanics = 10
 
 func (p *panics) add(err error) {
@@ -37,7 +38,7 @@ func (h *History[In, Out]) nodePanicked(err error) {
 	h.panics.add(fmt.Errorf("a node panicked: %w", err))
 }
 
-// leave is deferred by the goroutine of a client, and takes its panic.
+// leave is deferred by each client's goroutine. It recovers and records the client's panic, if any.
 func (h *History[In, Out]) leave() {
 	v := recover()
 	h.mu.Lock()
@@ -55,14 +56,14 @@ func (h *History[In, Out]) leave() {
 		}
 	}
 	h.traffic.running--
-	if h.traffic.running == 0 || !h.scope.Isolated { // nothing is left that a wait could find
+	if h.traffic.running == 0 || !h.scope.Isolated { // end all waits: there is nothing left for them to find
 		h.rec.Broken = h.panics.firstOwn
 	}
 	h.rec.Wake()
 }
 
-// abandonAfter is how long Stop waits for the other clients after one has panicked, perhaps with a lock that
-// they need.
+// abandonAfter is how long Stop waits for the other clients after one client has panicked, possibly while holding a
+// lock that they need.
 const abandonAfter = 5 * time.Second
 
 // awaitClients waits for clients that have been told to stop.

@@ -9,10 +9,10 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// Kept checks durability: it fails the test unless there reports true for every acknowledged write.
-// No write may undo another, so give each its own key, for example. Call [History.Stop] before
-// reading the data back. If no write was acknowledged, there is nothing to check and the test
-// fails.
+// Kept checks durability: it fails the test unless the function there returns true for every
+// acknowledged write. No write may undo another, so give each its own key, for example. Call
+// [History.Stop] before reading the data back. If no write was acknowledged, there is nothing to
+// check and the test fails.
 func Kept[In, Out comparable](h *History[In, Out], there func(In) bool) {
 	h.t.Helper()
 	if h.running() {

@@ -43,7 +43,8 @@ func (h *History[In, Out]) single(in In, op func() (Out, error), write bool) (Ou
 	return out, err
 }
 
-// withPending is snapshot with the single writes that have not returned: a read may have seen them.
+// withPending is like snapshot, but includes single writes that have not returned, because a read
+// may have seen them.
 func (h *History[In, Out]) withPending() check.History[In, Out] {
 	h.mu.Lock()
 	defer h.mu.Unlock()

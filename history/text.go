@@ -7,10 +7,10 @@ import (
 	"github.com/distkit/dist/internal/check"
 )
 
-// shownMost is how many lost writes, or errors of clients, a failure shows.
+// shownMost is the maximum number of lost writes, or of client errors, shown in a failure.
 const shownMost = 5
 
-// list shows operations, a line each.
+// list formats operations, one per line.
 func list[In, Out comparable](ops []check.Op[In, Out]) string {
 	var b strings.Builder
 	for _, o := range ops {
@@ -19,7 +19,7 @@ func list[In, Out comparable](ops []check.Op[In, Out]) string {
 	return b.String()
 }
 
-// label begins a failure of one part.
+// label returns the prefix for a failure message about one key's part of the history.
 func label(key string) string {
 	if key == "" {
 		return ""

@@ -2,17 +2,17 @@ package history
 
 import "time"
 
-// traffic counts what clients have asked for, and what they have got.
+// traffic counts the clients' operations and their outcomes.
 type traffic struct {
 	reads, writes requests
-	running       int // clients
+	running       int // the number of running clients
 }
 
-// requests are the operations of one kind.
+// requests counts the operations of one kind: reads or writes.
 type requests struct {
 	begun, ok, failed int
-	last              time.Time     // when one has begun
-	gap               time.Duration // the longest between two
+	last              time.Time     // when the last operation began
+	gap               time.Duration // the longest interval between the starts of two consecutive operations
 }
 
 func (t *traffic) of(write bool) *requests {
@@ -43,11 +43,11 @@ func (r requests) pending() bool { return r.begun > r.ok+r.failed }
 // served reports whether a write has succeeded, or a read if no write was tried.
 func (t traffic) served() bool { return t.writes.ok > 0 || t.writes.begun == 0 && t.reads.ok > 0 }
 
-// nextTry returns how long clients may take to try again what they did before, unless they are done with it.
+// nextTry returns how long to wait for clients to repeat a kind of operation, before assuming that they no longer use it.
 func (t traffic) nextTry() time.Duration { return max(2*time.Second, t.reads.gap, t.writes.gap) }
 
-// unproven returns a kind of operation that clients had tried by an earlier moment, and that has not succeeded
-// since: "a write", "a read" or "".
+// unproven returns a kind of operation that clients had attempted before the snapshot then, and that has not
+// succeeded since: "a write", "a read" or "".
 func (t traffic) unproven(then traffic) string {
 	switch {
 	case then.writes.begun > 0 && t.writes.ok == then.writes.ok:
@@ -58,8 +58,8 @@ func (t traffic) unproven(then traffic) string {
 	return ""
 }
 
-// denied is unproven for what clients have asked for since then. If they write, too, a read that only waits may
-// be a long poll.
+// denied is like unproven, but considers only operations that clients have attempted since then. If the clients
+// also write, a read that is merely pending does not count, because it may be a long poll.
 func (t traffic) denied(then traffic) string {
 	switch r, w := t.reads, t.writes; {
 	case w.ok == then.writes.ok && (w.begun > then.writes.begun || w.pending()):

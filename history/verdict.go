@@ -13,11 +13,11 @@ import (
 	"github.com/distkit/dist/runtime"
 )
 
-// anomalies names what each checker finds.
+// anomalies maps each checker to the name of the anomaly that it finds.
 var anomalies = map[string]string{"Linearizable": "not linearizable", "Kept": "lost write", "InOrder": "not monotonic"}
 
-// fail fails the test unless r is valid, and reports whether it did. explain words a witness, and
-// returns the operations that the report should show.
+// fail fails the test unless r is valid, and reports whether it did. explain describes a
+// counterexample, and returns the operations that the report should show.
 func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain func(check.Witness[In, Out]) (string, []check.Op[In, Out])) bool {
 	h.t.Helper()
 	h.mu.Lock()
@@ -45,16 +45,16 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 	return r.Verdict != check.Valid
 }
 
-// mistake is the meaning of a failure that is the test's own.
+// mistake classifies a failure as a mistake in the test, not a bug in the system.
 var mistake = finding.Finding{Kind: finding.Unusable}
 
-// failf is t.Errorf that tells a trial of explore.Run what the failure means.
+// failf is like t.Errorf, but also passes the failure's classification to a trial of explore.Run.
 func failf(t testing.TB, f finding.Finding, format string, args ...any) {
 	t.Helper()
 	capture.Errorf(t, "%v", f.Text(fmt.Sprintf(format, args...)))
 }
 
-// note logs what has passed, in the form of dist's other routine lines.
+// note logs a check that passed, in the format of dist's other routine log lines.
 func note(t testing.TB, began time.Time, what string, detail any) {
 	t.Helper()
 	capture.Notef(t, "dist: history: %s in %v (%v)", what, time.Since(began).Round(10*time.Microsecond), detail)

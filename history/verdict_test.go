@@ -14,8 +14,9 @@ import (
 
 func init() { load.Assumed = load.Calm }
 
-// play records operations such as "x=1" and "x:1" one after the other. Those that end in "?" time
-// out, those in "!" are refused, and those in "~" time out but claim to be refused.
+// play records a sequence of operations such as "x=1" and "x:1". An operation that ends in "?"
+// times out, one that ends in "!" is refused, and one that ends in "~" times out but claims to be
+// refused.
 func play(t testing.TB, script string) *History[op, string] {
 	h, done := New[op, string](t), make(chan struct{})
 	h.Clients(1, func(ctx context.Context, c *Client[op, string]) {

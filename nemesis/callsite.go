@@ -7,7 +7,7 @@ import (
 	"github.com/distkit/dist/internal/source"
 )
 
-// A callSite is where a test has called Run.
+// A callSite is the source location of a call to Run.
 type callSite struct{ runtime.Frame }
 
 func callerOfRun() callSite {
@@ -17,8 +17,8 @@ func callerOfRun() callSite {
 	return callSite{frame}
 }
 
-// dropsResult reports whether the call certainly discards the error of Run. Only the source can
-// tell, so without that the answer is no.
+// dropsResult reports whether the call definitely discards the error from Run. That takes the
+// source file; if the file is missing, it returns false.
 func (c callSite) dropsResult() bool {
 	if c.Function == "runtime.goexit" { // a go statement
 		return true
@@ -27,14 +27,14 @@ func (c callSite) dropsResult() bool {
 	return c.Line >= 2 && c.Line <= len(lines) && isStatement(lines[c.Line-2], lines[c.Line-1])
 }
 
-// isStatement reports whether the call in a line stands alone. Package go/parser would know
-// better, but every node would pay for the import.
+// isStatement reports whether the call to Run in line is a statement by itself. Package go/parser
+// would be more accurate, but importing it would slow the start of every node.
 func isStatement(previous, line string) bool {
 	before, _, ok := strings.Cut(line, "nemesis.Run(")
 	switch before = strings.TrimSpace(before); {
 	case !ok:
 		return false
-	case before == "": // unless it continues an expression
+	case before == "": // the call starts the line, but may continue an expression
 		previous, _, _ = strings.Cut(previous, "//")
 		previous = strings.TrimSpace(previous)
 		return strings.HasSuffix(previous, " {") || strings.TrimRight(previous, ",({=&|-") == previous

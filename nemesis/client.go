@@ -28,7 +28,8 @@ func SlowClient(delay, jitter time.Duration, v Victims) Fault {
 	return ofClient("slow client", name, v, bothWays(fault.Delay, fault.Args{Delay: delay, Jitter: jitter}))
 }
 
-// ofClient returns a fault of the client's links to some nodes. Their names replace the %s in name.
+// ofClient returns a fault on the links between the client and the targets. The targets' names
+// replace the %s in name.
 func ofClient(what, name string, v Victims, op func(targets, client []string) fault.Op) Fault {
 	return builtin(func(s *Scene) (Strike, error) { return s.links(what, name, v, []string{fault.ClientName}, op) })
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/nemesis"
 )
 
-// The faults of the client work on a single node, and the test names nothing else that needs links.
+// Client faults work on a single node, in a test that uses nothing else that needs links.
 //
 //dist:nodes=1 ports=tcp
 func TestClientFaults(t *testing.T) {
@@ -49,7 +49,7 @@ func TestClientFaults(t *testing.T) {
 			},
 			After: func(context.Context) error {
 				err := ask(time.Minute)
-				for _, conn := range conns { // or the next fault may hit what is still on its way
+				for _, conn := range conns { // otherwise the next fault may hit data that is still in flight
 					conn.SetDeadline(time.Now().Add(time.Minute))
 					io.Copy(io.Discard, conn)
 				}

@@ -23,8 +23,8 @@ import (
 // [Any] and [Minority] leave a majority that is not damaged, replaced or targeted, and [Halves]
 // puts it on the smaller side.
 //
-// Other faults prefer live nodes. One that never hits a live node fails the test, unless the
-// schedule's own damage is the cause.
+// Other faults prefer live nodes. A fault that never hits a live node fails the test, unless the schedule's own
+// damage is the cause.
 //
 // A round in which no file matches only restarts the targets. If no round finds a file, the test
 // fails.
@@ -47,7 +47,7 @@ func Replace(v Victims) Fault {
 	return onNodes("replace", v, fault.Op{Kind: fault.Replace})
 }
 
-// noteDamage takes the result of a fault's op, and returns it unless it only says that no file matched.
+// noteDamage records the result of a damage op. It returns err, unless err only means that no file matched.
 func (s *schedule) noteDamage(what string, err error) error {
 	if err != nil && !errors.Is(err, fault.ErrIneffective) {
 		return err
@@ -71,7 +71,7 @@ func (s *schedule) undamaged() error {
 	return errors.Join(errs...)
 }
 
-// targets are the nodes that a fault of some kind has chosen.
+// targets holds the nodes that one fault chose, and the fault's kind.
 type targets struct {
 	kind  string
 	nodes []*dist.Node
@@ -85,8 +85,8 @@ func (s *schedule) noteLive(round []targets) {
 	}
 }
 
-// wasted returns an error for the kinds of fault that have found only dead nodes. If the schedule has
-// damaged a live node itself, the order of its draws has decided that, and it is only logged.
+// wasted returns an error for each kind of fault that only ever targeted dead nodes. If the schedule itself damaged
+// a live node, the cause is the random order of its faults, so the problem is only logged.
 func (s *schedule) wasted() error {
 	s.t.Helper()
 	var errs []error
@@ -104,7 +104,7 @@ func (s *schedule) wasted() error {
 	return errors.Join(errs...)
 }
 
-// waitHealthy waits for all nodes but those with damaged files, which may never be healthy again.
+// waitHealthy waits until all nodes are healthy, except nodes with damaged files, which may never recover.
 func (s *schedule) waitHealthy(ctx context.Context) error {
 	intact := slices.DeleteFunc(s.c.Nodes(), isDamaged)
 	if len(intact) == s.c.Size() {
@@ -121,10 +121,10 @@ func isDead(n *dist.Node) bool { return isDamaged(n) && !n.Running() }
 // isHarmed reports whether a node has been damaged or replaced.
 func isHarmed(n *dist.Node) bool { return private.Get(n).Harm(n.Name()) != fault.Unharmed }
 
-// expendable returns the free nodes that can all be targets while a majority stays unharmed and free:
-// the harmed ones, and as many others, at random, as the minority has room for. A round without damage
-// gets dead ones only for lack of others. limited is false if harm has no bearing on the choice;
-// nothing is drawn then, so released seeds keep their schedules.
+// expendable returns the free nodes that can all be targeted while a majority stays unharmed and free: the harmed
+// nodes, plus as many random other nodes as fit in the minority. In a round without damage, it returns dead nodes
+// only if there are no others. limited is false if harm does not restrict the choice. No random numbers are used in
+// that case, so that seeds give the same schedules as in earlier releases.
 func (s *Scene) expendable() (nodes []*dist.Node, limited bool) {
 	size := len(s.members())
 	if size < 3 || !s.permanent && !slices.ContainsFunc(s.members(), isHarmed) {
@@ -140,7 +140,7 @@ func (s *Scene) expendable() (nodes []*dist.Node, limited bool) {
 	return nodes, true
 }
 
-// gather moves the harmed nodes of an order next to each other, from a position on.
+// gather rearranges order so that the harmed nodes are adjacent, starting at index from.
 func (s *Scene) gather(order []int, from int) {
 	var harmed, others []int
 	for _, i := range order {

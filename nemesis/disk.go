@@ -22,11 +22,11 @@ func PowerOff(v Victims) Fault {
 	return onNodes("power off", v, fault.Op{Kind: fault.PowerOff})
 }
 
-// KillAt kills each target just before its k-th next write or sync, for a random k from 1 to
-// within. One that does not get that far is killed at the end of the round. It is undone by a
-// restart, followed by Options.Started. See [dist.Disk.At].
+// KillAt kills each target just before its k-th next write or sync, for a random k from 1 to within. A target that
+// does not get that far is killed at the end of the round. The fault is undone by a restart, followed by
+// Options.Started. See [dist.Disk.At].
 //
-// The test fails if it never fires and no target performs even within/10 operations in a round.
+// The test fails if the trigger never fires and no target performs even within/10 operations in a round.
 func KillAt(within int, v Victims) Fault { return at("kill", fault.KillAt, within, v) }
 
 // PowerOffAt is [KillAt] with a power failure.
@@ -40,7 +40,7 @@ func at(what, kind string, within int, v Victims) Fault {
 			return Strike{}, fmt.Errorf("%s within %d file operations: pass at least 1", what, within)
 		}
 		args := fault.Args{At: 1 + s.Rand.Int64N(int64(within))}
-		var armed sync.Map // by node
+		var armed sync.Map // maps each node to its armed op
 		return on(fmt.Sprintf("at file operation %d %s", args.At, what), v,
 			func(ctx context.Context, s *Scene, n *dist.Node) error {
 				s.T.Helper()
@@ -64,7 +64,7 @@ func at(what, kind string, within int, v Victims) Fault {
 				switch {
 				case fired:
 					seen = int64(within)
-				case !n.Running() || hasEnded(s.Context): // it has not had a whole round
+				case !n.Running() || hasEnded(s.Context): // the node did not have a whole round to reach the operation
 					return nil
 				default:
 					in.Logf(n.Name(), "%s did not reach file operation %d in this round: %s it now instead", n.Name(), args.At, what)
@@ -80,7 +80,7 @@ func at(what, kind string, within int, v Victims) Fault {
 	})
 }
 
-// A reach is a KillAt or PowerOffAt with its argument.
+// A reach identifies a KillAt or PowerOffAt fault by its name and its within argument.
 type reach struct {
 	what   string
 	within int
@@ -92,8 +92,8 @@ func (s *schedule) noteReach(r reach, seen int64) {
 	s.reaches[r] = max(s.reaches[r], seen)
 }
 
-// outOfReach returns an error for the triggers that have never fired, and that hardly any draw would have
-// let fire. Bad luck alone must not fail a test.
+// outOfReach returns an error for each trigger that never fired, and that would not have fired for almost any
+// random k. Bad luck alone must not fail a test.
 func (s *schedule) outOfReach() error {
 	var errs []error
 	for r, most := range s.reaches {
@@ -106,9 +106,9 @@ func (s *schedule) outOfReach() error {
 	return errors.Join(errs...)
 }
 
-// Reorder makes the power failures in f keep some unsynced writes, as in Reorder(PowerOff(Any)). It
-// applies to f's targets, or to all free nodes if f is a custom fault that takes none. It rejects a
-// built-in fault without a power failure. See [dist.Disk.Reorder].
+// Reorder makes the power failures in f keep some unsynced writes, as in Reorder(PowerOff(Any)). It applies to f's
+// targets, or to all free nodes if f is a custom fault that takes no targets. It rejects a built-in fault without a
+// power failure. See [dist.Disk.Reorder].
 func Reorder(f Fault) Fault {
 	return builtin(func(s *Scene) (Strike, error) {
 		if s.skips(f) {
@@ -137,8 +137,8 @@ func Reorder(f Fault) Fault {
 	})
 }
 
-// DiskFull fills the targets' disks. When it is undone, those that have exited are restarted,
-// followed by Options.Started. So are those that exit while Options.After runs.
+// DiskFull fills the targets' disks. When it is undone, targets that have exited are restarted, followed by
+// Options.Started. So are targets that exit while Options.After runs.
 func DiskFull(v Victims) Fault {
 	return onNodes("fill the disk of", v, fault.Op{Kind: fault.DiskFull})
 }

@@ -27,10 +27,10 @@ func onNodes(what string, v Victims, op fault.Op) Fault {
 	})
 }
 
-// A cycle is the life of one fault in one round. Its methods run for all targets at once.
+// A cycle injects and undoes one fault in one round. Its methods run concurrently for all targets.
 type cycle struct {
 	what string
-	op   fault.Op // without its node
+	op   fault.Op // Nodes is set for each target
 	life fault.Life
 
 	mu      sync.Mutex // also guards Scene.mayExit
@@ -71,7 +71,7 @@ func (c *cycle) undo(ctx context.Context, s *Scene, n *dist.Node) error {
 	return nil
 }
 
-// repair ends the op on a node, as far as that takes no restart.
+// repair undoes the op on a node, as far as that is possible without a restart.
 func (c *cycle) repair(ctx context.Context, s *Scene, n *dist.Node) (err error) {
 	s.T.Helper()
 	c.mu.Lock()

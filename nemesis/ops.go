@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist/internal/private"
 )
 
-// overlay returns the strike that adds network or disk ops to the active ones, and undoes only
-// its own.
+// overlay returns a Strike that adds network or disk ops on top of the active faults. Its Undo
+// removes only the ops that it added.
 func (s *Scene) overlay(name string, faults private.Holder[*fault.Injector], ops ...fault.Op) Strike {
 	in := private.Get(faults).Seeded(s.seeds)
 	if s.dryRun {
@@ -28,7 +28,7 @@ func (s *Scene) overlay(name string, faults private.Holder[*fault.Injector], ops
 					active = append(active, a.Op)
 				}
 				if err != nil {
-					return err // the others would say the same
+					return err // the remaining ops would fail in the same way
 				}
 			}
 			return nil

@@ -12,18 +12,18 @@ import (
 	"github.com/distkit/dist/internal/private"
 )
 
-// A builtin is a fault of this package. Unlike a fault of the test's, it can be planned for a
-// dry run without anybody noticing.
+// A builtin is a fault defined by this package. Unlike a custom fault, it can be planned in a dry
+// run without side effects.
 type builtin func(s *Scene) (Strike, error)
 
 // Plan implements Fault.
 func (f builtin) Plan(s *Scene) (Strike, error) { return f(s) }
 
-// A choiceError says that the faults of a round have left too few nodes for one of them.
-// Another draw may leave enough.
+// A choiceError means that the other faults of a round left too few nodes for a fault. Another
+// random choice may leave enough.
 type choiceError struct{ error }
 
-// maxDraws is how often a fault is planned before its choiceError counts.
+// maxDraws is how many times a fault is planned before its choiceError is returned.
 const maxDraws = 200
 
 // plan plans a fault in a copy of an empty scene, and draws again if too few nodes were left.
@@ -38,12 +38,12 @@ func plan(f Fault, empty Scene) (s *Scene, strike Strike, err error) {
 	return s, strike, err
 }
 
-// preflight returns why some fault cannot work on the cluster, so that the verdict does not
-// depend on whether the seed draws it.
+// preflight returns an error if any fault cannot work on the cluster, so that the verdict does not
+// depend on whether the seed selects that fault.
 func (s *schedule) preflight(ctx context.Context) error {
 	dry := Scene{T: s.t, Context: ctx, Cluster: s.c, Rand: rand.New(rand.NewPCG(0, 0)), dryRun: true}
 	dry.members()
-	for _, f := range s.faults { // any round may come after one with damage
+	for _, f := range s.faults { // if any fault does damage, every round may follow a round with damage
 		if _, ours := f.(builtin); ours && !dry.permanent {
 			scene, _, _ := plan(f, dry)
 			dry.permanent = scene.permanent
@@ -71,15 +71,15 @@ func (s *schedule) preflight(ctx context.Context) error {
 	return nil
 }
 
-// skips reports whether the plan is a dry run that has to leave out a fault, which is the test's own.
+// skips reports whether f must be left out because this is a dry run and f is a custom fault.
 func (s *Scene) skips(f Fault) bool {
 	_, ours := f.(builtin)
 	s.blind = s.blind || s.dryRun && !ours
 	return s.dryRun && !ours
 }
 
-// choose calls v. A dry run calls no function of the test's, and chooses nobody in its place.
-// ops are what is going to be done to each of the nodes.
+// choose calls v to select targets. A dry run does not call a custom Victims function, and returns
+// no targets for it. ops are the operations that will be applied to each target.
 func (s *Scene) choose(v Victims, ops ...fault.Op) ([]*dist.Node, error) {
 	if !s.dryRun {
 		nodes, err := v(s)
@@ -103,7 +103,7 @@ func (s *Scene) choose(v Victims, ops ...fault.Op) ([]*dist.Node, error) {
 			op.Nodes = []string{n.Name()}
 			each = append(each, op)
 		}
-		if random { // any of them may be drawn
+		if random { // any candidate may be chosen
 			s.needs = slices.AppendSeq(s.needs, slices.Chunk(each, 1))
 		} else {
 			s.needs = append(s.needs, each)

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/nemesis"
 )
 
-// A seed gives the schedule that it gave in release f3e7fd5, which wrote the file.
+// A seed must give the same schedule as in release f3e7fd5, which wrote the golden file.
 //
 //dist:nodes=5
 func TestReleasedSchedule(t *testing.T) {

@@ -18,13 +18,13 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// A faultError is the error of a fault that could not be planned, made or undone.
+// A faultError is the error of a fault that could not be planned, injected or undone.
 type faultError struct{ error }
 
 func (e faultError) Unwrap() error { return e.error }
 
-// unlessEnded marks an error as a faultError. Once the schedule is over, errors are expected, and
-// not every client wraps that of its context.
+// unlessEnded wraps err in a faultError, unless the schedule has ended. Errors are expected after
+// that, and not every client wraps its context's error.
 func unlessEnded(ctx context.Context, err error) error {
 	if hasEnded(ctx) && !errors.As(err, new(*diagnostics.Diagnosis)) {
 		return err
@@ -32,14 +32,16 @@ func unlessEnded(ctx context.Context, err error) error {
 	return faultError{err}
 }
 
-// hasEnded does not wait for the timer of ctx: a connection may time out a moment before it.
+// hasEnded reports whether ctx is done or past its deadline. It does not rely on ctx's timer,
+// because a connection may time out just before the timer fires.
 func hasEnded(ctx context.Context) bool {
 	deadline, ok := ctx.Deadline()
 	return ctx.Err() != nil || ok && !time.Now().Before(deadline)
 }
 
-// call calls During or After. One that just holds the fault until the deadline returns nil or the
-// context's own error; any other error then says what it has waited for in vain.
+// call calls the During or After function. A function that just holds the fault until the deadline
+// returns nil or the context's error. Any other error at the deadline describes what the function
+// was still waiting for.
 func (s *schedule) call(ctx context.Context, wait func(context.Context) error) error {
 	s.t.Helper()
 	err := wait(ctx)
@@ -50,8 +52,8 @@ func (s *schedule) call(ctx context.Context, wait func(context.Context) error) e
 	return err
 }
 
-// judge fails the test if the schedule, which has ended with err, has not tested what it should.
-// It returns the result of Run.
+// judge fails the test if the schedule, which ended with err, did not test what it was meant to. It
+// returns the result of Run.
 func (s *schedule) judge(ctx context.Context, err error) error {
 	s.t.Helper()
 	switch {
@@ -61,8 +63,8 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 		return s.fail(fmt.Errorf("nemesis: no fault was injected before the schedule's context ended: %w", cmp.Or(err, ctx.Err())))
 	case s.stalled != nil && len(s.strikes) == 1:
 		return s.fail(fmt.Errorf("nemesis: the deadline expired before the first round completed: %w", s.stalled))
-	case err == nil, ctx.Err() == context.Canceled, hasEnded(ctx) && s.o.Rounds == 0: // it has ended as the test wanted
-	case s.site.dropsResult(): // otherwise the error is the test's to judge: some end a schedule by one
+	case err == nil, ctx.Err() == context.Canceled, hasEnded(ctx) && s.o.Rounds == 0: // the schedule ended as the test intended
+	case s.site.dropsResult(): // otherwise the test handles the error: some tests end a schedule by returning one
 		s.fail(err)
 	}
 	if unreached := errors.Join(s.unreached(), s.outOfReach(), s.undamaged(), s.wasted()); unreached != nil && scope.Of(s.t).MayMiss {
@@ -76,14 +78,14 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 func (s *schedule) fail(err error) error {
 	s.t.Helper()
 	text := err.Error()
-	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && s.t.Failed() { // the fault has printed all of it
+	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && s.t.Failed() { // the fault has already printed the full diagnosis
 		text = strings.Replace(text, d.Error(), d.Line(""), 1)
 	}
 	capture.Errorf(s.t, "%v", finding.Classify(finding.Assertion, err).Text(text))
 	return err
 }
 
-// An arming is one failpoint of a schedule.
+// An arming identifies one activation of a failpoint in a schedule.
 type arming struct{ round, op int }
 
 // unreached returns an error for the failpoints that were set in several rounds, and reached
@@ -95,7 +97,7 @@ func (s *schedule) unreached() error {
 	hits := make(map[int]int64)
 	for _, a := range private.Get(s.c).Applied() {
 		if hits[a.Op.ID] = a.Hits; len(a.Op.Nodes) == 1 && private.Get(s.c).Harm(a.Op.Nodes[0]) == fault.Damaged {
-			hits[a.Op.ID] = fault.Unknown // it may have been down, as it is allowed to be
+			hits[a.Op.ID] = fault.Unknown // a damaged node is allowed to be down, and may have been
 		}
 	}
 	var errs []error

@@ -24,7 +24,8 @@ type failures struct {
 
 func (f *failures) Errorf(format string, args ...any) { f.text += fmt.Sprintf(format, args...) + "\n" }
 
-// mustFail returns a test for a schedule that has to fail it with a message, by its end.
+// mustFail returns a testing.TB on which a schedule must report a failure that contains want before
+// the test ends.
 func mustFail(t *testing.T, want string) testing.TB {
 	f := &failures{T: t}
 	t.Cleanup(func() {

@@ -23,13 +23,13 @@ type AppendClient interface {
 // that is absent has an empty list.
 type Op struct {
 	Key   string
-	Read  bool  // otherwise it appends
-	Value int   // to append: positive, and unique in the workload
-	List  []int // the result of a read, oldest first, for the adapter to set
+	Read  bool  // if false, the step appends
+	Value int   // the value to append: positive, and unique in the workload
+	List  []int // the result of a read, oldest first; set by the adapter
 }
 
 // An Isolation is a transaction isolation level. docs/reference/isolation.md lists the anomalies
-// that each forbids.
+// that each level forbids.
 type Isolation string
 
 // The isolation levels. RepeatableRead follows Adya (1999); PostgreSQL's level of that name is
@@ -57,20 +57,21 @@ const maxSteps = 4
 
 type lists struct {
 	keys
-	value oplog.Value                   // the last one that was appended
-	acked map[oplog.Value][]oplog.Value // by key
+	value oplog.Value                   // the last value appended
+	acked map[oplog.Value][]oplog.Value // acknowledged appends, by key
 
-	// The final read of a key is repeated while it lacks appends, since a read may be stale.
-	short    map[oplog.Value]int // by key: the last such read in the log
-	notUntil time.Time           // of the next repetition
+	// The final read of a key is repeated while it lacks acknowledged appends, because a read may be
+	// stale.
+	short    map[oplog.Value]int // by key: the log index of the last such incomplete read
+	notUntil time.Time           // the earliest time for the next repetition
 }
 
 func newLists(active int) *lists {
 	return &lists{keys: newKeys(active), acked: make(map[oplog.Value][]oplog.Value), short: make(map[oplog.Value]int)}
 }
 
-// full reports whether a list retires: at 4, 8, 16 or 32 elements. Short ones make for races to
-// insert a row, long ones for races to update it.
+// full reports whether a list should be retired, which happens at 4, 8, 16 or 32 elements. Short
+// lists cause races to insert a row, and long lists cause races to update it.
 func full(k *key) bool { return k.writes >= 4<<(k.number%4) }
 
 func (g *lists) Next(turn clients.Turn) []oplog.Step {

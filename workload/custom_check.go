@@ -34,7 +34,7 @@ func (g *custom[In, Out]) Check(ctx context.Context, l *oplog.Log) check.Conclus
 	switch {
 	case len(c.Anomalies) > 0:
 		c.Verdict = check.Invalid
-	case !complete: // which may also be why Spec.Check has panicked
+	case !complete: // the missing final read may also be why Spec.Check panicked
 		c.Reason = "no final read succeeded, so data loss would go undetected"
 	case err != nil:
 		c.Reason, c.Mistake = err.Error(), true
@@ -46,7 +46,7 @@ func (g *custom[In, Out]) Check(ctx context.Context, l *oplog.Log) check.Conclus
 	return c
 }
 
-// history returns the argument of Spec.Check, and where each of its operations is in l.
+// history returns the argument for Spec.Check, and the index in l of each of its operations.
 func (g *custom[In, Out]) history(l *oplog.Log) (ops []Operation[In, Out], indexes []int) {
 	for i := range l.Ops {
 		if op := &l.Ops[i]; op.Outcome == oplog.OK || op.MayGoOn() && op.Steps[0].Writes() {
@@ -66,9 +66,10 @@ func (g *custom[In, Out]) history(l *oplog.Log) (ops []Operation[In, Out], index
 	return ops, indexes
 }
 
-// byName keeps the first anomaly of each name, and counts the others. indexes translates their operations.
+// byName keeps the first anomaly of each name, and counts the others. indexes maps the anomalies' operation numbers
+// to log indexes.
 func byName(found []Anomaly, indexes []int) (kinds []oplog.Anomaly, _ error) {
-	const maxKinds = 20 // names that contain values would make a finding each
+	const maxKinds = 20 // if names contain values, every anomaly would be a separate finding
 	for _, a := range found {
 		if a.Name == "" {
 			return nil, fmt.Errorf("an anomaly from Spec.Check has no Name: name its kind (its Summary is %.80q)", a.Summary)

@@ -12,7 +12,7 @@ import (
 type holder struct {
 	*locks
 	name, owner oplog.Value
-	lost        bool // the lock, or the adapter
+	lost        bool // the lock was lost, or the adapter was closed
 }
 
 func (h *holder) step(f oplog.Func) oplog.Step {
@@ -30,7 +30,8 @@ func (h *holder) keepRenewing(s *clients.Session) {
 	h.finish(s)
 }
 
-// fallSilent acts like a client that is paused for about a TTL, and then goes on as if it had the lock, or dies.
+// fallSilent simulates a client that is paused for about a TTL, and then either continues as if it still held the
+// lock, or dies.
 func (h *holder) fallSilent(s *clients.Session) {
 	var silence time.Duration
 	var end clients.Sequel
@@ -52,7 +53,7 @@ func (h *holder) fallSilent(s *clients.Session) {
 	}
 }
 
-// finish renews before it releases, which proves how long the hold has lasted.
+// finish renews the lock and then releases it. The renewal proves how long the lock was held.
 func (h *holder) finish(s *clients.Session) {
 	if !h.lost {
 		h.renew(s)

@@ -8,8 +8,8 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// items are the elements of a Set or the messages of a Queue: a prefix and a number from 1. The
-// history has the numbers.
+// items generates the elements of a Set or the messages of a Queue. Each item is a prefix followed by a number,
+// starting at 1. The history records only the numbers.
 type items struct {
 	prefix string
 	last   oplog.Value
@@ -28,7 +28,7 @@ func (it *items) text(v oplog.Value) string { return it.prefix + strconv.Itoa(in
 
 var anyItem = regexp.MustCompile(`^w[0-9a-f]{8}-[1-9][0-9]*$`)
 
-// parse returns the value of a text that the system has returned, unless it is another workload's item.
+// parse converts a string that the system returned to a value. foreign is true if the string is another workload's item.
 func (it *items) parse(text string, symbols *oplog.Symbols) (v oplog.Value, foreign bool) {
 	if number, ok := strings.CutPrefix(text, it.prefix); ok {
 		if n, err := strconv.Atoi(number); err == nil && n > 0 && strconv.Itoa(n) == number {
@@ -38,7 +38,7 @@ func (it *items) parse(text string, symbols *oplog.Symbols) (v oplog.Value, fore
 	if anyItem.MatchString(text) {
 		return oplog.Nil, true
 	}
-	if _, err := strconv.Atoi(text); err == nil || text == "" { // it must not pass for an item, or for none
+	if _, err := strconv.Atoi(text); err == nil || text == "" { // the text must not be mistaken for an item's number, or for no item
 		text = "(" + text + ")"
 	}
 	return symbols.Value(text), false

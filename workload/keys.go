@@ -8,35 +8,36 @@ import (
 	"github.com/distkit/dist/internal/clients"
 )
 
-// keys are those of Register or Append: a few active ones, which retire, and are then only read.
-// The history has their numbers.
+// keys manages the keys of Register and Append. A few keys are active at a time; a retired key is
+// only read. The history records the keys' numbers.
 type keys struct {
 	prefix  string
 	all     []*key // by number
 	active  []*key
-	written []*key // that may have been, in the order of their first writes
+	written []*key // keys that may have been written, in the order of their first writes
 
-	unread []*key // by the final read
-	left   int    // unread, or being read
+	unread []*key // keys that the final read has yet to request
+	left   int    // the number of keys that are unread or being read
 }
 
 type key struct {
 	number oplog.Value
-	listed bool // in written
+	listed bool // the key is in keys.written
 
-	// These count operations from their calls on, and forget those that have certainly failed.
+	// These fields count an operation from the time it is called, and stop counting it if it has
+	// definitely failed.
 	writes, reads int
-	unanswered    int // writes
-	busy          int // operations that clients wait for
+	unanswered    int // writes without a response
+	busy          int // operations in progress
 
-	last oplog.Value // that an answer has shown in a register
+	last oplog.Value // for a register, the last value that a response has shown
 }
 
 func newKeys(active int) keys { return keys{prefix: newPrefix(), active: make([]*key, active)} }
 
 func (ks *keys) name(number oplog.Value) string { return ks.prefix + strconv.Itoa(int(number)) }
 
-// pick returns the active key in a slot, which is a new one if the old one is spent.
+// pick returns the active key in a slot. If that key is spent, it is first replaced with a new key.
 func (ks *keys) pick(slot int, spent func(*key) bool) *key {
 	if k := ks.active[slot]; k == nil || spent(k) {
 		ks.active[slot] = &key{number: oplog.Value(len(ks.all)), last: oplog.Nil}
@@ -45,7 +46,7 @@ func (ks *keys) pick(slot int, spent func(*key) bool) *key {
 	return ks.active[slot]
 }
 
-// revisit returns a key that was written, more often one of the latest; nil if there is none.
+// revisit returns a random written key, preferring recent keys, or nil if no key was written.
 func (ks *keys) revisit(r *rand.Rand) *key {
 	n := len(ks.written)
 	if n == 0 {
@@ -95,7 +96,7 @@ func (ks *keys) Done(_ *oplog.Log, op *oplog.Op) {
 	}
 }
 
-// finalKeys is how many of the latest keys the final read covers, and how many of the earlier ones.
+// The final read covers the latest finalKeys keys, and a sample of up to finalKeys earlier keys.
 const finalKeys = 1000
 
 func (ks *keys) Finish(clients.Recovery) {

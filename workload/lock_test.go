@@ -17,7 +17,7 @@ const (
 	longTTL = 10 * ttl // even on a busy machine, others ask for a released lock before it expires
 )
 
-// A lockServer is in the test's memory.
+// A lockServer is an in-memory lock service.
 type lockServer struct {
 	quirk   string
 	mu      sync.Mutex
@@ -79,7 +79,7 @@ func (l *locker) Renew(_ context.Context, name, owner string) (bool, error) {
 	holder := l.holder(name)
 	held := holder == owner || l.quirk == "grants all" || l.quirk == "renews free locks" && holder == ""
 	defer l.mu.Unlock()
-	if held && l.leases[name].owner != owner { // no client can tell unless another has had the lock since
+	if held && l.leases[name].owner != owner { // a client can detect this only if another client has held the lock since
 		l.strikes.Add(1)
 	}
 	if owner != l.owner {
@@ -155,14 +155,14 @@ func TestLock(t *testing.T) {
 	}
 }
 
-// These bugs take a holder that wakes up too late, which is left to chance.
+// These bugs show only if a holder wakes up too late, which depends on chance.
 func TestLateHolders(t *testing.T) {
 	t.Parallel()
 	for quirk, test := range map[string]struct {
 		strikes int64
 		want    string
 	}{
-		"releases for anyone": {6, "overlapping leases"}, // one shows only if a third client takes the lock in time
+		"releases for anyone": {6, "overlapping leases"}, // the overlap shows only if a third client takes the lock in time
 		"renews free locks":   {1, "two holders"},
 	} {
 		t.Run(quirk, func(t *testing.T) {

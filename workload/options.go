@@ -8,7 +8,7 @@ import (
 	"github.com/distkit/dist/internal/clients"
 )
 
-// An Option changes how a workload runs. An invalid one fails the test.
+// An Option changes how a workload runs. An invalid option fails the test.
 type Option func(*options)
 
 type options struct {

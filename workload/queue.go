@@ -21,9 +21,9 @@ import (
 //	// the deadline of ctx.
 //	Receive(ctx context.Context) (message string, ack func(context.Context) error, err error)
 //
-// An error from Receive excuses no loss. If ack fails, the message may or may not be redelivered.
-// Under [AtLeastOnce], but not [AtLeastOnceOrdered], clients sometimes drop a message without
-// calling ack and close the adapter; that message must be redelivered.
+// An error from Receive does not excuse a lost message. If ack fails, the message may or may not be redelivered.
+// Under [AtLeastOnce], but not [AtLeastOnceOrdered], clients sometimes drop a message without calling ack and close
+// the adapter; that message must be redelivered.
 type QueueClient interface {
 	// Enqueue publishes a message, and waits for the acknowledgement.
 	Enqueue(ctx context.Context, message string) error
@@ -40,7 +40,7 @@ type receiver interface {
 // message that was rejected or never enqueued.
 type Guarantee string
 
-// The guarantees. The ordered ones add that if a is acknowledged before b is enqueued, b's first
+// The guarantees. The ordered guarantees also require that if a is acknowledged before b is enqueued, b's first
 // delivery must not precede a's.
 const (
 	AtLeastOnce Guarantee = "at-least-once" // none is lost
@@ -59,8 +59,8 @@ const (
 // must redeliver sooner. With Receive, it waits up to [Liveness] after a dropped message or an
 // error.
 //
-// Messages look like "w5f3a09c1-17". Those of earlier workloads are discarded. Concurrent workloads
-// need separate queues.
+// Messages look like "w5f3a09c1-17". Messages from earlier workloads are discarded. Concurrent workloads need
+// separate queues.
 func Queue(t testing.TB, c *dist.Cluster, guarantee Guarantee, dial func(*dist.Node) (QueueClient, error), opts ...Option) *Workload {
 	t.Helper()
 	g := &queue{items: items{prefix: newPrefix()}, missing: make(map[oplog.Value]bool), seen: make(map[oplog.Value]bool)}
@@ -72,18 +72,19 @@ func Queue(t testing.TB, c *dist.Cluster, guarantee Guarantee, dial func(*dist.N
 		Name: "queue", Model: string(guarantee), Optional: []reflect.Type{reflect.TypeFor[receiver]()}, NeedsFinalRead: true, Excuse: excuse.UnansweredDequeue,
 	}
 	w := start(t, c, workload, dial, opts, func(clients.Options) clients.Generator { return g })
-	// Each unanswered dequeue excuses a lost message, so a fault must find many more than there are clients.
+	// Each unanswered dequeue excuses one lost message, so the backlog during a fault must be much larger than the
+	// number of clients.
 	w.driver.Within(w.driver.Timeout, func() bool { return g.acked == 0 || g.backlog >= min(8*w.driver.Clients, maxBacklog/2) })
 	return w
 }
 
-// consuming has the prefixes of the queues whose messages are still expected.
+// consuming is the set of prefixes of the Queue workloads that still expect messages.
 var consuming sync.Map
 
 const (
 	maxBacklog = 1000
-	// Clients drop one in dropEvery of the messages that they receive. Brokers limit the messages that
-	// await an ack, so at most maxDropped do.
+	// Clients drop one in dropEvery of the messages that they receive. Brokers limit the number of unacknowledged
+	// messages, so at most maxDropped dropped messages are outstanding.
 	dropEvery  = 20
 	maxDropped = 32
 )
@@ -96,21 +97,21 @@ type queue struct {
 	missing  map[oplog.Value]bool // acknowledged, and not seen yet
 	seen     map[oplog.Value]bool // dequeued, or received and not dropped
 	lastTake time.Duration        // when a message was last returned
-	empty    bool                 // a final dequeue that was called after that has found none
-	drained  bool                 // it was empty, with nothing left to wait for
-	notUntil time.Time            // of the next final dequeue
-	stalled  map[string]bool      // by node: a dequeue has had no answer, and no operation has had one since
+	empty    bool                 // a final dequeue that was called after lastTake found no message
+	drained  bool                 // the queue was empty, and no missing message is worth waiting for
+	notUntil time.Time            // the earliest time for the next final dequeue
+	stalled  map[string]bool      // by node: a dequeue got no response, and no operation has succeeded since
 
 	// For adapters with Receive.
 	mayDrop  bool
 	received int
-	dropped  map[oplog.Value]bool // and not seen since
+	dropped  map[oplog.Value]bool // messages that were dropped and have not been seen since
 	inFlight bool                 // the system may be waiting for an ack that will never come
 }
 
 func (g *queue) Next(turn clients.Turn) []oplog.Step {
 	r, want := turn.Rand, turn.Want
-	if turn.ReadOwed { // each unanswered dequeue may excuse a lost message, so only liveness is worth another
+	if turn.ReadOwed { // each unanswered dequeue may excuse a lost message, so risk another only for the liveness check
 		clear(g.stalled)
 	}
 	goal := min(g.acked/4, maxBacklog/2)
@@ -161,7 +162,7 @@ func (g *queue) Perform(ctx context.Context, adapter any, steps []oplog.Step) (c
 	}
 	return func(op *oplog.Op, symbols *oplog.Symbols) (sequel clients.Sequel) {
 		v, foreign := g.parse(message, symbols)
-		if op.Steps[0].Value = v; foreign { // the queue was not empty, and has given nothing of this history
+		if op.Steps[0].Value = v; foreign { // the queue was not empty, but the message is not part of this history
 			op.Outcome, op.Error = oplog.Failed, "discarded "+message+" of an earlier workload"
 			v = symbols.Value(message)
 		}
@@ -186,7 +187,7 @@ func (g *queue) Perform(ctx context.Context, adapter any, steps []oplog.Step) (c
 	}, nil
 }
 
-// drops decides whether a message that a client has just received is dropped. None is dropped twice, since
+// drops decides whether a message that a client has just received is dropped. No message is dropped twice, because
 // brokers give up on a message after some attempts.
 func (g *queue) drops(v oplog.Value) bool {
 	return g.mayDrop && g.received%dropEvery == 1 && len(g.dropped) < maxDropped && !g.dropped[v] && !g.seen[v]
@@ -196,7 +197,7 @@ func (g *queue) Done(_ *oplog.Log, op *oplog.Op) {
 	g.stalled[op.Node] = op.Outcome != oplog.OK && (g.stalled[op.Node] || op.MayGoOn() && op.Steps[0].Func == oplog.Dequeue)
 	switch s := op.Steps[0]; {
 	case op.Outcome != oplog.OK:
-		// After any such error the adapter is closed, with the messages that were sent ahead to it.
+		// After such an error the adapter is closed, and any messages that it had prefetched stay unacknowledged.
 		g.inFlight = g.inFlight || (s.Func == oplog.Receive || g.received > 0) && op.MayGoOn()
 	case s.Func == oplog.Ack:
 	case s.Func == oplog.Enqueue:

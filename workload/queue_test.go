@@ -18,7 +18,7 @@ import (
 	"github.com/distkit/dist/workload"
 )
 
-// A broker is a queue in the test's memory. It redelivers what a consumer holds when that is closed.
+// A broker is an in-memory queue. When a consumer is closed, the broker redelivers its unacknowledged messages.
 type broker struct {
 	quirk string
 	mu    sync.Mutex
@@ -116,7 +116,7 @@ func (r receiving) Receive(ctx context.Context) (string, func(context.Context) e
 	}, nil
 }
 
-// A classifier is a judge that also keeps the meaning of the last failure.
+// A classifier is a judge that also records the classification of the last failure.
 type classifier struct {
 	*judge
 	finding.Finding

@@ -43,8 +43,8 @@ func Register(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (RegisterClie
 	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator { return &registers{keys: newKeys(max(2, o.Clients/3))} })
 }
 
-// The search for a linearization is exponential in the operations that overlap on a key, and an
-// unanswered write overlaps all later ones. These limits of a key keep it cheap.
+// The search for a linearization is exponential in the operations that overlap on a key, and an unanswered write
+// overlaps all later ones. These per-key limits keep the search cheap.
 const (
 	maxWrites     = 12
 	maxUnanswered = 3
@@ -52,8 +52,8 @@ const (
 	maxReads      = 200
 )
 
-// Fast readers would use up a key before anything has happened to it. So each write pays for some
-// reads, and others are spaced.
+// Fast readers would use up a key's reads before it has been written much. So each write allows readsPerWrite
+// reads, and further reads are readSpacing apart.
 const (
 	readsPerWrite = 6
 	readSpacing   = 2 * time.Millisecond
@@ -61,9 +61,9 @@ const (
 
 type registers struct {
 	keys
-	value    oplog.Value // the last one that was written
-	latest   *key        // of the last acknowledged write
-	nextRead time.Time   // of those that are spaced
+	value    oplog.Value // the last value written
+	latest   *key        // the key of the last acknowledged write
+	nextRead time.Time   // the earliest time for the next rate-limited read
 }
 
 func (g *registers) Next(turn clients.Turn) []oplog.Step {
@@ -136,7 +136,7 @@ func (g *registers) Done(l *oplog.Log, op *oplog.Op) {
 		return
 	}
 	k := g.all[s.Key]
-	if s.Value > 0 { // neither absent nor a text that nobody wrote
+	if s.Value > 0 { // neither absent nor a string that no client wrote
 		k.last = s.Value
 	}
 	if s.Writes() {
@@ -146,7 +146,8 @@ func (g *registers) Done(l *oplog.Log, op *oplog.Op) {
 
 func (g *registers) Final(clients.Turn) []oplog.Step { return g.readNext(oplog.Read) }
 
-// auditRegisters is not part of the checker, since Jepsen's histories record a failed comparison as an error.
+// auditRegisters returns an error if CompareAndSwap never works. This is not part of the checker, because Jepsen's
+// histories record a failed comparison as an error.
 func auditRegisters(l *oplog.Log) error {
 	reason := check.NeverWorks(l, oplog.Write, "CompareAndSwap", "fix or remove", oplog.CAS, oplog.CASMiss)
 	if reason == "" {

@@ -19,7 +19,7 @@ import (
 
 const envEnding = "WORKLOAD_TEST_ENDING"
 
-// exits ends the backup, and drops the error.
+// exits is an adapter that makes the backup node exit, and drops the error.
 type exits struct {
 	adapter
 	backup adapter

@@ -22,7 +22,8 @@ type SetClient interface {
 // an acknowledged element is lost, or if one appears twice, was rejected or was never added. Each
 // node that serves reads must catch up within five times [Timeout].
 //
-// Elements look like "w5f3a09c1-17". Those of other workloads, earlier or concurrent, are ignored.
+// Elements look like "w5f3a09c1-17". Elements from other workloads, earlier or concurrent, are
+// ignored.
 func Set(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (SetClient, error), opts ...Option) *Workload {
 	t.Helper()
 	return start(t, c, clients.Workload{Name: "set", NeedsFinalRead: true}, dial, opts, func(o clients.Options) clients.Generator {
@@ -30,7 +31,7 @@ func Set(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (SetClient, error)
 	})
 }
 
-// readsPerAdd is how many elements may be read for each that was added. Reads get rarer as the set
+// readsPerAdd is how many elements may be read for each element added. Reads get rarer as the set
 // grows, so that the history stays linear in its size.
 const readsPerAdd = 16
 
@@ -44,13 +45,13 @@ type set struct {
 
 // A finalReader is the final read on one node, which is repeated while elements are missing.
 type finalReader struct {
-	optional bool // it need not answer
+	optional bool // the node is not required to answer
 	busy     bool
-	op       int // its last answer in the log; 0 if there is none, since a write comes first
-	missing  int // from that
+	op       int // the log index of its last result; 0 if there is none, since a write always comes first
+	missing  int // acknowledged elements missing from that result
 	pause    time.Duration
 	notUntil time.Time
-	gained   int // how often fewer were missing than ever before
+	gained   int // how many reads had fewer missing elements than all earlier reads
 	fewest   int
 }
 
@@ -129,7 +130,7 @@ func (r *finalReader) complete() bool { return r.op > 0 && r.missing == 0 }
 
 func (g *set) Final(turn clients.Turn) []oplog.Step {
 	node := turn.Node
-	if g.readers[node] == nil { // it has been slower than the others to recover, or does not serve
+	if g.readers[node] == nil { // the node recovered later than the others, or is not serving
 		g.readers[node] = &finalReader{optional: true}
 	}
 	r := g.readers[node]

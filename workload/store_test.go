@@ -91,7 +91,8 @@ func serve(_ context.Context, r request) (out response, _ error) {
 	return out, nil
 }
 
-// An adapter fits all workloads. Whatever its node, it asks the primary.
+// An adapter implements the client interfaces of all workloads. It sends every request to the
+// primary, regardless of its node.
 type adapter struct {
 	primary *dist.Node
 	bug     string
@@ -162,7 +163,7 @@ func (a adapter) Transact(ctx context.Context, ops []workload.Op) error {
 	return nil
 }
 
-// A replicated set is on a backup, too, which alone has the bug.
+// A replicated adapter also stores the set on a backup node. Only the backup has the bug.
 type replicated struct {
 	adapter
 	backup adapter
@@ -181,7 +182,7 @@ func (r replicated) State(ctx context.Context) (uint64, string, error) {
 	return uint64(len(items)), fmt.Sprint(len(strings.Join(items, "")), " bytes"), err
 }
 
-// A judge is a test whose failures and cleanups a test looks at.
+// A judge is a testing.TB that captures failures and cleanups for the test to inspect.
 type judge struct {
 	testing.TB
 	mu             sync.Mutex
@@ -198,7 +199,8 @@ func (j *judge) Errorf(format string, args ...any) {
 func (j *judge) Logf(format string, args ...any) { fmt.Fprintf(&j.logs, format+"\n", args...) }
 func (j *judge) Cleanup(f func())                { j.cleanups = append(j.cleanups, f) }
 
-// want ends the test, which must have failed with all parts, or passed if there is none.
+// want ends the test, and checks that its failures contain all of parts, or that it passed if parts
+// is empty.
 func (j *judge) want(parts ...string) {
 	j.TB.Helper()
 	for _, f := range slices.Backward(j.cleanups) {

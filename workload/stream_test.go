@@ -192,7 +192,7 @@ func TestStalledWatch(t *testing.T) {
 	}
 }
 
-// A follower forwards writes. From the 100th event on, it is frozen and its watches fail, or it takes no new ones.
+// A follower forwards writes. From the 100th event on, it is frozen and its watches fail, or it accepts no new watches.
 type follower struct {
 	*feed
 	frozen bool

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/clients"
 )
 
-// A habit is how a watcher behaves. Each node has one watcher of each.
+// A habit is how a watcher behaves. Each node has one watcher with each habit.
 type habit int
 
 const (
@@ -22,11 +22,12 @@ const (
 	habits
 )
 
-// These limits keep a history linear in its writes, whatever an adapter emits.
+// These limits keep the size of a history linear in the number of writes, no matter what the
+// adapter emits.
 const (
 	maxRestless  = 100  // events in one watch of a restless watcher
-	maxMarks     = 32   // recorded between two events
-	maxAnomalous = 1000 // recorded in one watch
+	maxMarks     = 32   // progress marks recorded between two events
+	maxAnomalous = 1000 // anomalous events recorded in one watch
 )
 
 // A watcher opens one watch after another on a node. The driver's mutex guards it.
@@ -34,14 +35,14 @@ type watcher struct {
 	*stream
 	node     string
 	habit    habit
-	cursor   uint64 // the position that it has got to
+	cursor   uint64 // the position that the watcher has reached
 	served   bool   // some watch has delivered an event
-	failures int    // of watches and dials, since the last event
+	failures int    // failed watches and dials since the last event
 	nextNap  time.Time
 
-	// Of the watch that is open.
-	due                      bool // it has to reach the sentinel, or fail
-	late                     bool // it has begun after healing
+	// The state of the open watch.
+	due                      bool // the watch must reach the sentinel, or fail
+	late                     bool // the watch began after healing
 	events, marks, anomalous int
 }
 
@@ -85,7 +86,7 @@ func (w *watcher) watch(s *clients.Session, attempt int) {
 	var stay time.Duration
 	s.Sync(func(r *rand.Rand) {
 		after, stay = w.open(r), between(r, 20*time.Millisecond, 420*time.Millisecond)
-		if !w.served { // the system may take longer than that to open a watch
+		if !w.served { // the system may need longer than stay to open a watch
 			stay *= time.Duration(min(attempt, 10))
 		}
 	})
@@ -123,7 +124,7 @@ func (w *watcher) open(r *rand.Rand) uint64 {
 		w.cursor = max(w.cursor, w.trimmed)
 	}
 	if w.habit == restless && !w.finishing.fired() {
-		starts := []uint64{w.cursor, w.floor(), w.newest} // which this node may not have yet
+		starts := []uint64{w.cursor, w.floor(), w.newest} // this node may not have w.newest yet
 		if len(w.recent) > 0 {
 			starts = append(starts, w.recent[len(w.recent)-1-r.IntN(min(len(w.recent), 2*eagerTrims))])
 		}
@@ -134,7 +135,8 @@ func (w *watcher) open(r *rand.Rand) uint64 {
 	return w.cursor
 }
 
-// close makes a watch Final if it was due. One on a node that need not serve counts only if it has.
+// close marks a watch as Final if it was due. A watch on a node that is not required to serve
+// counts only if it reached the sentinel.
 func (w *watcher) close(op *oplog.Op) {
 	op.Final = w.due && w.ended.fired() && (w.arrived() || slices.Contains(w.recovery.Sound, w.node))
 	w.due = false
@@ -156,7 +158,7 @@ func (w *watcher) receive(e Event, symbols *oplog.Symbols) (s oplog.Step, record
 	switch {
 	case s.Func == oplog.Mark && (e.Position == w.cursor || e.Position > w.cursor && w.marks == maxMarks):
 		return s, false
-	case e.Position <= w.cursor, w.events > int(w.last+w.lastKey): // more than all writes
+	case e.Position <= w.cursor, w.events > int(w.last+w.lastKey): // out of order, or more events than there were writes
 		w.anomalous++
 		return s, w.anomalous <= maxAnomalous
 	case s.Func == oplog.Mark:
@@ -178,7 +180,7 @@ func (w *watcher) receive(e Event, symbols *oplog.Symbols) (s oplog.Step, record
 	return s, true
 }
 
-// nap blocks for most of the time, and lets the watch catch up in between.
+// nap blocks the watch for most of the time, and lets it catch up between naps.
 func (w *watcher) nap(ctx context.Context, s *clients.Session) {
 	var length time.Duration
 	s.Sync(func(r *rand.Rand) {
@@ -190,7 +192,7 @@ func (w *watcher) nap(ctx context.Context, s *clients.Session) {
 	w.finishing.sleep(ctx, length)
 }
 
-// arrived reports whether the watcher has got to the sentinel.
+// arrived reports whether the watcher has reached the sentinel.
 func (w *watcher) arrived() bool { return w.end != 0 && w.cursor >= w.end }
 
 func (g *stream) Progress() (int, clients.Finality) {
@@ -212,7 +214,7 @@ func (g *stream) Progress() (int, clients.Finality) {
 func (g *stream) progressOn(node string) clients.Finality {
 	watchers := g.watchers[node]
 	reader, sound := watchers[rereading], slices.Contains(g.recovery.Sound, node)
-	// A reader that keeps failing has an open watch now and then, which is not one to wait for.
+	// A reader that keeps failing has an open watch now and then. Do not wait for such a watch.
 	behind := func(w *watcher) bool { return w.due && !w.arrived() && (w != reader || w.failures == 0) }
 	takesWatches := reader.served || slices.ContainsFunc(watchers, func(w *watcher) bool { return w.late && w.events > 0 && w.arrived() })
 	switch {
@@ -221,9 +223,9 @@ func (g *stream) progressOn(node string) clients.Finality {
 	case reader.arrived():
 		return clients.Finished
 	case sound && (reader.failures == 0 || takesWatches):
-		return clients.Unfinished // a node that serves some events owes them all
+		return clients.Unfinished // a node that serves some events must serve all of them
 	case slices.Contains(g.recovery.Serving, node):
-		return clients.Lacking // it may have stepped down since
+		return clients.Lacking // the node may have stepped down since
 	}
 	return clients.Finished
 }

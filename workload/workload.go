@@ -54,23 +54,24 @@ func (w *Workload) Await(n int) func(context.Context) error {
 // A node with damaged files may stay down, lag or return errors, but its answers are checked. If
 // half or more of the nodes are damaged, the system need not serve at all.
 //
-// An invalid history fails the test with a counterexample, and an undecided one with "not checked".
-// For a valid one, Check logs what it checked.
+// An invalid history fails the test with a counterexample, and an undecided history with "not
+// checked". For a valid history, Check logs what it checked.
 func (w *Workload) Check() {
 	w.t.Helper()
 	w.driver.Check()
 }
 
-// newPrefix returns the beginning of a workload's keys or values. It does not depend on the seed: a
+// newPrefix returns the prefix for a workload's keys or values. It does not depend on the seed: a
 // test that is repeated may find the data of its last run.
 func newPrefix() string { return fmt.Sprintf("w%08x-", rand.Uint32()) }
 
-// between returns a random duration from least to most.
+// between returns a random duration in the range [least, most].
 func between(r *rand.Rand, least, most time.Duration) time.Duration {
 	return least + time.Duration(r.Int64N(int64(most-least)+1))
 }
 
-// start completes a workload and runs it. If it fails the test, the result does nothing.
+// start fills in the rest of w and starts its clients. If the arguments are invalid, it fails the
+// test and returns a Workload that does nothing.
 func start[C any](t testing.TB, c *dist.Cluster, w clients.Workload, dial func(*dist.Node) (C, error), opts []Option, generator func(clients.Options) clients.Generator) *Workload {
 	t.Helper()
 	o := options{driver: clients.Options{Timeout: time.Second, Liveness: clients.DefaultLiveness}}
@@ -99,7 +100,7 @@ func start[C any](t testing.TB, c *dist.Cluster, w clients.Workload, dial func(*
 	return &Workload{t, clients.Start(t, c, o.driver, w)}
 }
 
-// builtIn is the checker that distkit check has for a workload of the same name.
+// builtIn is the standard checker for a workload's name, the same one that distkit check uses.
 type builtIn struct{}
 
 func (builtIn) Check(ctx context.Context, l *oplog.Log) check.Conclusion {

@@ -47,7 +47,7 @@ func queue(g workload.Guarantee) starter {
 	}
 }
 
-// short is for tests that wait until the limit is over.
+// short is for tests that wait until the Liveness limit expires.
 var short = workload.Liveness(time.Second)
 
 func TestVerdicts(t *testing.T) {
@@ -120,7 +120,7 @@ func TestOldData(t *testing.T) {
 	j.want("its own queue")
 }
 
-// A lagging adapter's reads after Check has begun are empty, the first time for each key.
+// After Check has begun, a lagging adapter returns an empty list for the first read of each key.
 type lagging struct {
 	adapter
 	checking *atomic.Bool
@@ -427,7 +427,7 @@ func TestSavedHistory(t *testing.T) {
 	}
 }
 
-// A silent adapter answers nothing during an outage, and counts the dequeues that it was asked for then.
+// A silent adapter does not respond during an outage, and counts the dequeues attempted in that time.
 type silent struct {
 	adapter
 	outage             *atomic.Bool
@@ -461,7 +461,7 @@ func TestOutageExcusesFewMessages(t *testing.T) {
 	if err := w.Await(2 * clients)(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	// Answers that were on their way may let each client try once more.
+	// Responses that were already in flight may let each client try once more.
 	if n := a.dequeues.Load(); n > 2*clients {
 		t.Errorf("%d dequeues have had no answer, beside %d enqueues", n, a.enqueues.Load())
 	}
