@@ -74,8 +74,8 @@ func New(ctx context.Context, c Config) (*Executor, error) {
 	return x, nil
 }
 
-// Explore executes steps that were drawn from a space of [Executor.Survey]. Then it tries each action that has not succeeded on
-// the healed cluster. proven names the actions that need no such attempt.
+// Explore executes steps that were drawn from a space of [Executor.Survey]. Then, on the healed cluster, it tries
+// each action that has not succeeded in this trial and is not listed in proven.
 func (x *Executor) Explore(space faultplan.Space, steps []faultplan.Step, proven []string) {
 	x.able, x.drawn, x.Replies = space.Kinds, true, space.Replies
 	defer x.begin()()

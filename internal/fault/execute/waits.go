@@ -29,7 +29,7 @@ func (x *Executor) answers() int {
 	return answers
 }
 
-// A step waits one more faultplan.Patience for every answersPerRound answers that it needs.
+// answersPerRound is the number of awaited answers for which a step may wait one more faultplan.Patience.
 const answersPerRound = 200
 
 // maxAnswerWait keeps a step that waits for many answers from a slow system well within the trial's timeout.
