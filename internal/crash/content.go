@@ -9,21 +9,21 @@ import (
 )
 
 const (
-	blockSize   = 4096 // what the kernel writes back at a time
-	sectorSize  = 512  // what a disk writes whole or not at all
+	blockSize   = 4096 // the unit in which the kernel writes back
+	sectorSize  = 512  // the unit that a disk writes atomically
 	chunkBlocks = 64
 )
 
 // hashSeed is fixed for the process only: hashes are never stored, and decide no order.
 var hashSeed = maphash.MakeSeed()
 
-// A content is the bytes of a file. It is immutable, and shares with the versions that it was
-// made from whatever has not changed. Zeros take no memory. The zero value is an empty file.
+// A content is the bytes of a file. It is immutable, and shares unchanged blocks with the versions that it was made from. Zeros
+// take no memory. The zero value is an empty file.
 type content struct {
 	size   int64
 	sum    uint64   // of the hashes of all blocks
 	chunks []*chunk // sorted
-	time   int64    // of the last modification; no part of what makes contents equal
+	time   int64    // of the last modification; ignored when contents are compared
 }
 
 type chunk struct {
@@ -58,7 +58,7 @@ func (b *block) sum() uint64 {
 	return b.hash
 }
 
-// find returns the index of the chunk with a block, or where it belongs.
+// find returns the index of the chunk that contains a block, or the index at which that chunk belongs.
 func (c content) find(number int64) (int, bool) {
 	return slices.BinarySearchFunc(c.chunks, number-number%chunkBlocks, func(k *chunk, first int64) int { return cmp.Compare(k.first, first) })
 }
@@ -70,7 +70,7 @@ func (c content) block(number int64) *block {
 	return nil
 }
 
-// blocks yields the blocks that are not nil, from a number on.
+// blocks yields the blocks that are not nil, starting at block number from.
 func (c content) blocks(from int64) iter.Seq2[int64, *block] {
 	return func(yield func(int64, *block) bool) {
 		i, _ := c.find(from)
@@ -84,7 +84,7 @@ func (c content) blocks(from int64) iter.Seq2[int64, *block] {
 	}
 }
 
-// A patch is new blocks for a content, by ascending number.
+// A patch is a list of new blocks for a content, by ascending number.
 type patch []replacement
 
 type replacement struct {
@@ -114,7 +114,7 @@ func (c content) with(p patch) content {
 	return c
 }
 
-// write keeps slices of data.
+// write returns the content after a write at off. The result retains slices of data.
 func (c content) write(off int64, data []byte) content {
 	var p patch
 	for len(data) > 0 {

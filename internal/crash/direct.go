@@ -7,13 +7,13 @@ import (
 	"github.com/distkit/dist/internal/crash/record"
 )
 
-// directSyncs finds the changes of names that a store has synced itself, unlike those that the journal
-// has committed along with something else. A change is synced directly by a sync of the disk, of a
-// directory that it has changed, or of the file that it has named. What it builds on is synced with
-// it: earlier changes of the same names, and the creation of the directories above.
+// directSyncs finds the directory changes that a store has synced itself, as opposed to changes that the journal committed along
+// with something else. A change is synced directly by a sync of the whole disk, of a directory that it changed, or of the file
+// that it named. The changes that it depends on are synced with it: earlier changes of the same names, and the creation of the
+// parent directories.
 type directSyncs struct {
 	changes []*change // in order
-	pending []*change // those that no direct sync has covered yet
+	pending []*change // the changes that no direct sync has covered yet
 }
 
 // A change is an op on directory entries.
@@ -23,7 +23,7 @@ type change struct {
 	synced   int // the position from which it is synced directly
 }
 
-// A binding is what a change leaves in a slot; nil for nothing.
+// A binding is the inode that a change puts into a slot; nil if the change empties the slot.
 type binding struct {
 	slot
 	to *inode
@@ -45,7 +45,7 @@ func (d *directSyncs) add(step int, b binding) {
 	c.bindings = append(c.bindings, b)
 }
 
-// sync follows a sync that has committed the journal up to a position.
+// sync is called after a sync that has committed the journal up to the position committed.
 func (d *directSyncs) sync(t *Timeline, s step, pos, committed int) {
 	slots, dirs := make(map[slot]bool), make(map[*inode]bool)
 	need := func(dir *inode) {

@@ -73,7 +73,7 @@ func (tree Tree) Write(dir string) error {
 			return &os.PathError{Op: "create", Path: path, Err: err}
 		}
 	}
-	for _, e := range slices.Backward(tree) { // a directory's mode may shut its owner out
+	for _, e := range slices.Backward(tree) { // children first: a directory's mode may lock its owner out
 		if path := filepath.Join(dir, e.path); e.link == "" {
 			if err := e.setMeta(path); err != nil {
 				return &os.PathError{Op: "set the attributes of", Path: path, Err: err}
@@ -128,7 +128,7 @@ func (c content) create(path string) (err error) {
 	return unix.Ftruncate(fd, c.size)
 }
 
-// pwritev writes all pieces, which it modifies.
+// pwritev writes all pieces. It modifies the slice.
 func pwritev(fd int, pieces [][]byte, off int64) error {
 	for len(pieces) > 0 {
 		n, err := unix.Pwritev(fd, pieces, off)

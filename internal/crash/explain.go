@@ -9,9 +9,8 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// Around describes the last n file operations and acknowledgements before a state's crash, and the
-// file operation that would have come next ("" if none). Operations are numbered from 1. keys are
-// those of all acknowledgements.
+// Around describes the last n file operations and acknowledgements before a state's crash, and the file operation that would have
+// come next ("" if none). Operations are numbered from 1. keys has the keys of all acknowledgements.
 func (t *Timeline) Around(s State, n int, keys []string) (before []string, next string) {
 	pos := t.points[s.Point-1].pos
 	operations, acks := 0, 0
@@ -38,7 +37,7 @@ func (t *Timeline) Around(s State, n int, keys []string) (before []string, next 
 	return before, ""
 }
 
-// Lost returns what a state lacks of the operations before its crash.
+// Lost returns which effects of the operations before a state's crash the state lacks.
 func (t *Timeline) Lost(s State) (lost volume.Lost) {
 	tree, journal := t.tree(s)
 	pos := t.points[s.Point-1].pos
@@ -56,7 +55,7 @@ func (t *Timeline) Lost(s State) (lost volume.Lost) {
 		}
 		var n int64
 		for _, number := range diff(e.content, written) {
-			// What is still the same at the start of a block was only appended to.
+			// If the block's old contents are a prefix of the new, only the appended bytes are lost.
 			has, want := e.content.block(number).bytes(), written.block(number).bytes()
 			start, end := number*blockSize, min((number+1)*blockSize, written.size)
 			if bytes.HasPrefix(want, has) && e.content.size < end {
@@ -73,8 +72,8 @@ func (t *Timeline) Lost(s State) (lost volume.Lost) {
 	return lost
 }
 
-// Late reports whether stores to mapped pages may have come before a state's crash and reached the
-// record after it. Lost cannot know of those.
+// Late reports whether stores to mapped pages may have come before a state's crash and reached the record after it. Lost cannot
+// see such stores.
 func (t *Timeline) Late(s State) bool { return t.points[s.Point-1].late }
 
 // Mentions reports whether a file or a symbolic link contains a text within one block.

@@ -8,11 +8,11 @@ import (
 	"github.com/distkit/dist/internal/crash/record"
 )
 
-// A file is all versions of a regular file's data.
+// A file holds all versions of a regular file's data.
 type file struct {
 	versions history[version]
 	resizes  []resize // ascending
-	presized int      // the position from which it has its first size, if that is a change of names
+	presized int      // the position from which the file has its first size, if that size is journaled like a change of names
 }
 
 // A version is a file after an op.
@@ -21,7 +21,7 @@ type version struct {
 	synced           int // the index of the version that the last sync made
 }
 
-// A resize is a Truncate or an Allocate. A journal has these, so they are never reordered.
+// A resize is a Truncate or an Allocate. These ops are journaled, so they are never reordered.
 type resize struct {
 	version int
 	op      *record.Op
@@ -35,7 +35,7 @@ func (r resize) apply(c content) content {
 	return c.zero(r.op.Off, r.op.Off+r.op.Len)
 }
 
-// keeps returns the offset below which it leaves the data alone.
+// keeps returns the offset below which the resize leaves the data unchanged.
 func (r resize) keeps() int64 {
 	switch {
 	case r.op.Kind == record.Truncate:
@@ -46,7 +46,7 @@ func (r resize) keeps() int64 {
 	return math.MaxInt64
 }
 
-// resizesAfter returns those that made a version after the one with an index.
+// resizesAfter returns the resizes that created a version after the given index.
 func (f *file) resizesAfter(version int) []resize {
 	i, _ := slices.BinarySearchFunc(f.resizes, version+1, func(r resize, v int) int { return r.version - v })
 	return f.resizes[i:]
@@ -102,13 +102,12 @@ func (f *file) syncSpan(v version, off, end int64) content {
 	return c.with(p)
 }
 
-// reorder draws what a disk may have of the file at a position. Appends and resizes go through the
-// journal, so a prefix of them survives, and none from the position journal on. Each overwritten
-// block is independent of that.
+// reorder draws at random what a disk may hold of the file at a position. Appends and resizes go through the journal, so a prefix
+// of them survives, and none at or after the position journal. Each overwritten block survives or not independently.
 func (f *file) reorder(pos, journal int, r *rand.Rand) content {
 	now := f.versions.index(pos)
 	v := f.versions[now].value
-	// The index before the last sync stands for what is durable. After fsync, that is the same.
+	// The index before the last sync stands for the durable content. After fsync, that content equals the synced version.
 	oldest := v.synced - 1
 	if f.versions[v.synced].value.current.equal(v.durable) {
 		oldest++
@@ -163,7 +162,7 @@ func (f *file) reorder(pos, journal int, r *rand.Rand) content {
 	return c.truncate(size)
 }
 
-// between draws a number from lo to hi. It favors the ends, which a long range would rarely give.
+// between draws a number from lo to hi. It favors the ends, which a uniform draw from a long range would rarely give.
 func between(r *rand.Rand, lo, hi int) int {
 	switch r.IntN(4) {
 	case 0:

@@ -18,8 +18,8 @@ const (
 	Power                  // only what is durable
 	Names                  // all changes of names, and only durable data
 	Torn                   // everything but the last sectors of the last write
-	Reorder                // by seed, what ext4 could have written meanwhile
-	Unrelated              // as Power, without the names that only an unrelated sync has made durable
+	Reorder                // a seeded random choice of what ext4 could have written meanwhile
+	Unrelated              // like Power, without the names that only an unrelated sync has made durable
 	Models                 // how many there are
 )
 
@@ -27,7 +27,7 @@ func (m Model) String() string {
 	return [...]string{"kill", "power", "names", "torn", "reorder", "unrelated"}[m]
 }
 
-// Explain says what the crash is.
+// Explain describes the model's crash in words.
 func (m Model) Explain() string {
 	return [...]string{
 		"the process is killed, and everything it wrote survives",
@@ -48,25 +48,25 @@ type Crash struct {
 
 // A State is a directory that crashes leave after some acknowledgements.
 type State struct {
-	Crash           // the one of Crashes with the first model
+	Crash           // the element of Crashes with the lowest model
 	Acks    int     // the acknowledgements before it
-	Crashes []Crash // all that leave this directory after so many, one for each point
+	Crashes []Crash // all crashes that leave this directory after that many acknowledgements, one for each point
 
 	fresh bool // no crash left this directory before the last acknowledgement
 
-	tear tear   // Torn
-	seed uint64 // Reorder; 0: everything survives
+	tear tear   // for Torn
+	seed uint64 // for Reorder; 0: everything survives
 }
 
 // A tear is where a write ends early.
 type tear struct {
 	step int
-	keep int64 // bytes of its data
+	keep int64 // how many bytes of its data survive
 }
 
 const (
-	reorders = 4  // new states that are drawn at each point
-	draws    = 32 // attempts to find them
+	reorders = 4  // the number of new states to draw at each point
+	draws    = 32 // the maximum number of attempts to find them
 )
 
 // Points returns the number of crash points.
@@ -78,11 +78,11 @@ func (t *Timeline) Final() State {
 	return State{Crash: c, Acks: t.Acks, Crashes: []Crash{c}}
 }
 
-// States returns the distinct states of all points. The first has the directory of Final, and the
-// others follow by model and then by point. It fails only if ctx ends.
+// States returns the distinct states of all points. The first has the directory of Final, and the others follow by model and then
+// by point. It fails only if ctx ends.
 //
-// A directory that recurs after more acknowledgements is another state. The longest list does not
-// demand the most: a file that a bug has emptied is fine once the workload has deleted its keys.
+// A directory that recurs after more acknowledgements counts as another state. The state with the most acknowledgements is not
+// always the strictest: a file that a bug has emptied is fine once the workload has deleted its keys.
 func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 	var states []State
 	type key struct {
@@ -97,7 +97,7 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 		if !ok {
 			before, seen := known[key{k.dir, k.acks - 1}]
 			if seen && states[before].fresh && t.points[s.Point-2].acks < s.Acks {
-				// The write that made the directory is now acknowledged: that does demand more.
+				// The write that produced the directory is now acknowledged, so the new state is stricter and replaces the old.
 				i, states[before] = before, s
 			} else {
 				s.fresh = !seen
@@ -122,7 +122,7 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 		}
 		state := func(m Model) State { return State{Crash: Crash{i + 1, m}, Acks: p.acks} }
 		if p.late {
-			add(state(Reorder)) // a power failure can leave what the record has, a kill cannot
+			add(state(Reorder)) // a power failure can leave exactly what the record has, but a kill cannot
 		} else {
 			add(state(Kill))
 		}
@@ -144,7 +144,7 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 			}
 		}
 	}
-	// These come last, so that they never take the place of a state that ext4 can leave.
+	// The Unrelated states come last, so that they never replace a state that ext4 can leave.
 	for i, p := range t.points {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -165,7 +165,7 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 	final := known[key{t.Tree(t.Final()).hash(), t.Acks}]
 	states[0], states[final] = states[final], states[0]
 	for i := range states {
-		// Chance finds again, at other points, what a simpler model has found.
+		// Random reordering rediscovers, at other points, states that a simpler model has found.
 		if s := &states[i]; s.Model != Reorder {
 			s.Crashes = slices.DeleteFunc(s.Crashes, func(c Crash) bool { return c.Model == Reorder })
 		}
@@ -180,14 +180,14 @@ func (t *Timeline) TornAtCreation(s State) bool {
 	return (s.Model == Torn || s.Model == Reorder) && s.Acks == 0 && t.commits.index(t.points[s.Point-1].pos) == 0 && len(t.root.entries.at(0)) == 0
 }
 
-// tears returns where to tear the write just before a position, if there is one: at its first
-// sector boundary, at its last, and at one by chance.
+// tears returns where to tear the write just before a position, if there is one: at its first sector boundary, at its last, and
+// at a random one.
 func (t *Timeline) tears(pos int, r *rand.Rand) (all []tear) {
 	if pos == 0 || t.steps[pos-1].Kind != record.Write {
 		return nil
 	}
 	end := func(s step) int64 { return s.Off + int64(len(s.Data)) }
-	from := pos - 1 // its first piece
+	from := pos - 1 // the write's first piece
 	for ; from > 0 && t.steps[from].Joined; from-- {
 		if s, before := t.steps[from], t.steps[from-1]; before.Kind != record.Write || before.inode != s.inode || end(before) != s.Off {
 			break
@@ -214,7 +214,7 @@ func (t *Timeline) namesBetween(from, to int) []int {
 	return t.names[i:j]
 }
 
-// unsynced reports whether a power failure has anything to choose at a position.
+// unsynced reports whether anything is unsynced at a position, so that a power failure has several possible results.
 func (t *Timeline) unsynced(pos int) bool {
 	dirty := len(t.namesBetween(t.commits.at(pos), pos)) > 0
 	t.build(pos, func(n *inode) content {
@@ -232,7 +232,7 @@ func (t *Timeline) Tree(s State) Tree {
 	return tree
 }
 
-// tree also returns the position up to which changes of names have survived.
+// tree is like Tree, and also returns the position up to which changes of names have survived.
 func (t *Timeline) tree(s State) (_ Tree, journal int) {
 	pos := t.points[s.Point-1].pos
 	journal = pos

@@ -12,14 +12,14 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// A history is the values of something by position. Position p is the moment at which the first p
-// ops of the record have happened.
+// A history holds the successive values of a variable, by position. Position p is the moment at which the first p ops of the
+// record have happened.
 type history[T any] []struct {
 	from  int
 	value T
 }
 
-// set replaces a value of the same position.
+// set sets the value from pos on. It replaces an earlier value for the same position.
 func (h *history[T]) set(pos int, value T) {
 	if n := len(*h); n == 0 || (*h)[n-1].from != pos {
 		*h = append(*h, make(history[T], 1)...)
@@ -28,7 +28,7 @@ func (h *history[T]) set(pos int, value T) {
 	last.from, last.value = pos, value
 }
 
-// index returns that of the value at a position. The first value also stands for all time before.
+// index returns the index of the value at a position. The first value also applies to all earlier positions.
 func (h history[T]) index(pos int) int {
 	return max(0, sort.Search(len(h), func(i int) bool { return h[i].from > pos })-1)
 }
@@ -40,11 +40,11 @@ func (h history[T]) last() T      { return h[len(h)-1].value }
 type inode struct {
 	meta    history[record.Meta]
 	entries history[[]*dirent] // of a directory, sorted by name
-	direct  history[[]*dirent] // those of them that need no unrelated sync; see directSyncs
+	direct  history[[]*dirent] // the entries that are durable without an unrelated sync; see directSyncs
 	file                       // of a regular file
 	target  string             // of a symbolic link
 
-	// Its latest name, while the record is replayed.
+	// The inode's latest name, while the record is replayed.
 	parent *inode
 	name   string
 }
@@ -73,7 +73,7 @@ func (n *inode) lookup(name string) *inode {
 	return nil
 }
 
-// bind has a name in a directory lead to an inode, or removes it if that is nil.
+// bind makes a name in a directory refer to the inode to, or removes the name if to is nil.
 func (t *Timeline) bind(pos int, dir *inode, name string, to *inode) {
 	if to != nil {
 		to.parent, to.name = dir, name
@@ -86,7 +86,7 @@ func (t *Timeline) bind(pos int, dir *inode, name string, to *inode) {
 
 func setEntry(h *history[[]*dirent], pos int, name string, to *inode) {
 	entries := h.last()
-	if (*h)[len(*h)-1].from != pos { // else nothing shares them yet
+	if (*h)[len(*h)-1].from != pos { // otherwise no other version shares the entries yet
 		entries = slices.Clone(entries)
 	}
 	i, ok := search(entries, name)
@@ -110,12 +110,12 @@ type Timeline struct {
 	inodes  map[uint64]*inode // by number, while the record is replayed
 	steps   []step            // one for each op
 	names   []int             // the indexes of the ops that change names or metadata
-	commits history[int]      // the position up to which those are durable
+	commits history[int]      // the position up to which those changes are durable
 	direct  directSyncs
 	points  []point
 }
 
-// A step is an op with what only the replay knows of it.
+// A step is an op, with the details that only the replay can determine.
 type step struct {
 	*record.Op
 	inode *inode
@@ -137,8 +137,8 @@ var errOutside = errors.New("the directory was changed from outside the node dur
 // directory or file copies the list of its entries or chunks.
 const maxCopied = 50_000_000
 
-// New replays a record. It fails if the ops do not lead from the first snapshot to the second, and
-// if they are too many for the size of their files.
+// New replays a record. It fails if the ops do not lead from the first snapshot to the second, or if there are too many ops for
+// the size of their files.
 func New(r record.Record) (*Timeline, error) {
 	t, err := replay(r.Before, r.Ops)
 	if err != nil {
@@ -201,7 +201,7 @@ func replay(snapshot, ops []record.Op) (*Timeline, error) {
 	return t, nil
 }
 
-// commit follows a step. If that is a sync, the changes of names that the disk has committed are durable.
+// commit is called after each step. If the step is a sync, the changes of names that the disk has committed become durable.
 func (t *Timeline) commit() {
 	pos := len(t.steps)
 	last := t.steps[pos-1]
@@ -253,7 +253,7 @@ func (t *Timeline) apply(pos int, op *record.Op) (step, error) {
 	case op.Kind == record.Create:
 		t.inodes[op.File] = newInode(op) // the number may have been used before
 	case n == nil && op.File != 0:
-		t.inodes[op.File] = newInode(op) // it is open, and lost its name before the snapshot
+		t.inodes[op.File] = newInode(op) // the file is open, and lost its name before the snapshot
 	}
 	s := step{Op: op, inode: t.inodes[op.File]}
 	n := s.inode
@@ -337,7 +337,7 @@ func (t *Timeline) changeNames(pos int, op *record.Op, n *inode) (string, error)
 	}
 	newName, other := path.Join(to.path(), op.NewName), to.lookup(op.NewName)
 	text := "exchange " + name + " and " + newName
-	if op.Kind == record.Rename && other != old { // two names of one file both stay
+	if op.Kind == record.Rename && other != old { // renaming one hard link over another link to the same file keeps both
 		text, other = "rename "+name+" to "+newName, nil
 	}
 	t.bind(pos, dir, op.Name, other)

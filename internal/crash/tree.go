@@ -7,13 +7,13 @@ import (
 	"github.com/distkit/dist/internal/crash/record"
 )
 
-// A Tree is a directory with everything in it: first itself, and each directory before its entries.
+// A Tree lists a directory and everything in it. The root comes first, and each directory comes before its entries.
 type Tree []entry
 
 type entry struct {
 	path    string
 	meta    record.Meta
-	link    string // the first path of the same inode, if this is another
+	link    string // if this entry is a further hard link: the first path of the same inode
 	content content
 	inode   *inode
 }
@@ -25,7 +25,7 @@ func (t *Timeline) build(pos int, data func(*inode) content) Tree {
 	return t.buildFrom(pos, func(dir *inode) []*dirent { return dir.entries.at(pos) }, data)
 }
 
-// buildFrom is build with other entries for the directories.
+// buildFrom is like build, but takes the entries of each directory from a function.
 func (t *Timeline) buildFrom(pos int, entries func(*inode) []*dirent, data func(*inode) content) (tree Tree) {
 	first := make(map[*inode]string)
 	var walk func(string, *inode)
@@ -47,7 +47,7 @@ func (t *Timeline) buildFrom(pos int, entries func(*inode) []*dirent, data func(
 	return tree
 }
 
-// hash leaves out the time. With 64 bits, a million states collide once in 30 million sweeps.
+// hash hashes the entry without its modification time. With 64 bits, a million states collide once in 30 million sweeps.
 func (e *entry) hash() uint64 {
 	type identity struct {
 		path, link, target string

@@ -11,11 +11,11 @@ import (
 // coverage sums up what trials have tested.
 type coverage struct {
 	Totals
-	exposed int               // operations during Faults
-	planned flags             // kinds and actions of steps
-	offered flags             // actions of the test
-	failed  map[string]string // by action: the error of the last step in which it did not succeed
-	idle    map[int]int       // by index: in how many trials that step did not hit
+	exposed int               // the number of operations during Faults
+	planned flags             // the kinds and actions that had a step
+	offered flags             // the actions that the test has defined
+	failed  map[string]string // by action: the error of its last step that did not succeed
+	idle    map[int]int       // by step index: the number of trials in which the step did not hit
 	adapted flags
 }
 
@@ -51,8 +51,8 @@ func (c *coverage) cover(r trial.Result) {
 	c.Limits.set(r.Limits...)
 }
 
-// missedAll reports whether there were faults, and none has hit. If there were steps, only they count:
-// the test's own faults may be a mere setting, such as a faster clock.
+// missedAll reports whether there were faults, and none of them hit. If there were steps, only the steps count: the test's own
+// faults may be a mere setting, such as a faster clock.
 func (c *coverage) missedAll() bool {
 	for kind, n := range c.Hits {
 		if (n > 0 || c.Uncounted[kind]) && (c.planned[kind] || len(c.planned) == 0) {
@@ -72,7 +72,7 @@ func (c *coverage) brokenAction() string {
 	return ""
 }
 
-// flags say of each name whether something has held at least once.
+// flags records, for each name, whether a condition has held at least once.
 type flags map[string]bool
 
 func (f flags) set(names ...string) {
@@ -87,7 +87,7 @@ func (f flags) merge(other flags) {
 	}
 }
 
-// names returns, in order, those for which it has held, or those for which it never has.
+// names returns, sorted, the names whose flag equals held.
 func (f flags) names(held bool) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), func(name string) bool { return f[name] != held })
 }

@@ -10,7 +10,7 @@ import (
 
 // This file decides how many trials run at once.
 
-// learn adapts the search to a trial that has ended.
+// learn adapts the search's parallelism to a trial that has ended.
 func (s *Searcher) learn(f *flight, o Outcome) {
 	s.served = s.served || o.Served || o.Verdict == judge.Passed
 	s.ended, s.starved = true, s.starved || o.Excuse == excuse.Starved
@@ -26,8 +26,8 @@ func (s *Searcher) learn(f *flight, o Outcome) {
 	}
 }
 
-// spares reports whether new trials have to wait for one that takes unusually long on an overloaded
-// machine. If that is deadlocked, their load would excuse it.
+// spares reports whether new trials have to wait for a trial that is taking unusually long on an overloaded machine. If that
+// trial is deadlocked, the load of new trials would excuse its timeout.
 func (s *Searcher) spares(flights []*flight) bool {
 	const patience = 10 * time.Second
 	return slices.ContainsFunc(flights, func(f *flight) bool {
@@ -36,15 +36,15 @@ func (s *Searcher) spares(flights []*flight) bool {
 	})
 }
 
-// A trial that takes less than lightStart to be served is no burden, however busy the machine is. One that
-// takes more than heavyStart on an overloaded machine is.
+// A trial whose system starts serving within lightStart does not burden the machine, however busy the machine is. A trial that
+// takes more than heavyStart on an overloaded machine does.
 const (
 	lightStart = 3 * time.Second
 	heavyStart = 15 * time.Second
 )
 
-// adapt changes the number of trials at once, after one has been served or has ended. It grows by one each
-// time, as in TCP's slow start: a dozen JVMs that start together only starve each other.
+// adapt changes the number of concurrent trials, after a trial's system has started serving or the trial has ended. The number
+// grows by one each time, as in TCP's slow start: a dozen JVMs that start together only starve each other.
 func (s *Searcher) adapt(f *flight) {
 	if s.Most == 0 || f.adapted {
 		return
@@ -52,7 +52,7 @@ func (s *Searcher) adapt(f *flight) {
 	f.adapted = true
 	took, overloaded := time.Since(f.began), s.Overloaded != nil && s.Overloaded()
 	switch {
-	case s.started == 1, !overloaded, took < lightStart && !s.starved: // the first has also built the programs
+	case s.started == 1, !overloaded, took < lightStart && !s.starved: // the first trial has also built the programs
 		s.Parallel = min(s.Parallel+1, s.Most)
 	case took > heavyStart:
 		s.Parallel = max(s.Parallel-1, 1)

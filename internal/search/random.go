@@ -10,38 +10,39 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// Random is the Strategy whose trials draw their own plans, each from a new seed. It tells them what the earlier
-// ones have tried.
+// Random is the Strategy whose trials draw their own plans, each from a new seed. It tells each trial what the earlier trials
+// have tried.
 type Random struct {
 	seed  uint64 // of the next trial
 	seeds *rand.Rand
 
-	// Stores have many files that they write only once, at their start. Steps wait for those in vain.
+	// fileMisses is trial.Spec.FileMisses. Stores have many files that they write only once, at startup, and a step that waits
+	// for such a file never fires.
 	fileMisses map[string]int
 	proven     []string
-	points     point.Table // replaced and never changed, since running trials have it
+	points     point.Table // replaced but never modified, since running trials share it
 	trials     int
-	stale      int // trials since one has hit a new point
+	stale      int // the number of trials since a trial last hit a new point
 }
 
 // saturation is the number of trials without a new crash point after which the search turns to other faults.
 const saturation = 20
 
-// Most bugs show within a few ordinary trials, so other themes wait until so many trials have ended.
+// Most bugs show within a few ordinary trials, so other themes wait until this many trials have ended.
 const (
 	ordinaryTrials = 10
-	cheapTrials    = 150 // before the first long lag: in the zoo, one costs as much as six other trials
+	cheapTrials    = 150 // before the first long lag, which in bench/zoo costs as much as six other trials
 )
 
 // maxPatterns bounds the memory of a search whose file patterns never recur.
 const maxPatterns = 1000
 
-// NewRandom returns a Random whose first trial has the given seed. The others draw theirs from it.
+// NewRandom returns a Random whose first trial has the given seed. The seeds of the other trials are derived from it.
 func NewRandom(seed uint64) *Random {
 	return &Random{seed: seed, seeds: rand.New(rand.NewPCG(seed, 0)), fileMisses: make(map[string]int)}
 }
 
-// NewSeed makes a valid seed of random bits, short enough for tools that read JSON numbers as floats.
+// NewSeed turns random bits into a valid seed, small enough for tools that read JSON numbers as floats.
 func NewSeed(bits uint64) uint64 { return bits>>16 + 1 }
 
 // Next implements [Strategy].

@@ -5,14 +5,14 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// Replay is the Strategy of a saved plan: a small search around it. Each of the plan's neighbors gets one try.
-// The plan itself gets the first, every third until they have all had theirs, and the rest.
+// Replay is the Strategy for a saved plan: a small search around that plan. Each of the plan's neighbors gets one try. The plan
+// itself gets the first try, every third try until all neighbors have had theirs, and all remaining tries.
 type Replay struct {
 	plan      faultplan.Plan
-	neighbors []faultplan.Neighbor // that are yet to be tried
+	neighbors []faultplan.Neighbor // the neighbors that are yet to be tried
 	tries     int
-	exact     int  // those of them that had the plan itself
-	answered  bool // the first has ended
+	exact     int  // the number of tries that ran the plan itself
+	answered  bool // the first try has ended
 }
 
 // NewReplay returns the Replay of a plan.

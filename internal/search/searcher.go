@@ -12,28 +12,28 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// A Searcher runs the trials of one test. Its methods are for one goroutine, and its fields may be changed
-// between calls.
+// A Searcher runs the trials of one test. Its methods must be called from one goroutine, and its fields may be changed between
+// calls.
 type Searcher struct {
 	Runner   trial.Runner
 	Known    finding.Set // see trial.Spec
 	Parallel int         // how many trials run at once
-	Most     int         // up to which Parallel adapts; 0: it only falls, when trials are starved
+	Most     int         // the upper bound for adapting Parallel; 0: Parallel only falls, when trials are starved
 
 	// These may be nil.
 	Overloaded func() bool                 // reports whether the trials are starving each other now
-	Progress   func(stalled []trial.Phase) // is called every five seconds; if no trial has ended meanwhile, with what each does
-	Running    func(seeds []uint64)        // is told of each change of the trials that run
+	Progress   func(stalled []trial.Phase) // called every five seconds; if no trial has ended meanwhile, stalled has the phase of each trial
+	Running    func(seeds []uint64)        // called whenever the set of running trials changes
 
-	started int           // trials
+	started int           // the number of trials started
 	served  bool          // some trial has had a write acknowledged, or has passed
 	starved bool          // some trial has timed out on an overloaded machine
-	ended   bool          // some trial has, since Progress was last due
-	shown   time.Time     // when that was
-	usual   time.Duration // a moving average of what trials take
+	ended   bool          // some trial has ended since Progress was last due
+	shown   time.Time     // when Progress was last due
+	usual   time.Duration // a moving average of the duration of trials
 }
 
-// progressEvery is how often a search says how far it is.
+// progressEvery is how often a search reports its progress.
 const progressEvery = 5 * time.Second
 
 // Started returns the number of trials so far.
@@ -48,15 +48,15 @@ type flight struct {
 	result   trial.Result // once it has ended
 	phase    atomic.Int32 // a trial.Phase
 	began    time.Time
-	parallel int  // of the Searcher at that time
-	adapted  bool // the Searcher has been to it
-	spared   bool // no other trial starts until it has ended
+	parallel int  // Searcher.Parallel when the trial began
+	adapted  bool // Searcher.adapt has already counted this trial
+	spared   bool // no other trial starts until this one has ended
 }
 
-// Each runs the trials that next returns, as many at once as the Searcher allows, or each alone, and passes
-// their outcomes to done. next is asked again after each outcome. Each returns when no trial is running and
-// next has no more, when ctx ends, or when done returns false, which cancels the other trials. The result
-// has the trials that were cut off while their outcome was still wanted.
+// Each runs the trials that next returns, as many at once as the Searcher allows, or one at a time if alone is set, and passes
+// their outcomes to done. next is called again after each outcome. Each returns when no trial is running and next has no more,
+// when ctx ends, or when done returns false, which cancels the other trials. The result has the trials that were cut off while
+// their outcome was still needed.
 func (s *Searcher) Each(ctx context.Context, alone bool, next func() (trial.Spec, bool), done func(trial.Spec, Outcome) bool) (cutOff []Outcome) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -98,7 +98,7 @@ func (s *Searcher) Each(ctx context.Context, alone bool, next func() (trial.Spec
 			switch {
 			case !wanted:
 				o.Discard()
-			case o.Verdict == judge.Canceled: // if not by ctx then by -timeout, and so would the next be
+			case o.Verdict == judge.Canceled: // by ctx or by -timeout, either of which would also cancel the next trial
 				cutOff = append(cutOff, o)
 				cancel()
 			case !done(f.spec, o):
@@ -109,7 +109,7 @@ func (s *Searcher) Each(ctx context.Context, alone bool, next func() (trial.Spec
 	}
 }
 
-// run runs the trial. It signals serving, without waiting, when the trial's system serves.
+// run runs the trial. It signals serving, without blocking, when the trial's system starts serving.
 func (f *flight) run(ctx context.Context, runner trial.Runner, serving chan<- struct{}, ended chan<- *flight) {
 	f.result = runner(ctx, f.spec, func(p trial.Phase) {
 		f.phase.Store(int32(p))

@@ -12,18 +12,18 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// A Goal says how long a series of trials goes on unless one fails, and what it has to show for a pass.
+// A Goal says how long a series of trials continues if no trial fails, and what the series has to show in order to pass.
 type Goal struct {
 	// Tries is the number of trials of a saved plan; 0 for a search.
 	Tries int
-	// For is how long a search starts new trials, not counting the setup of the first, which builds
-	// the programs. There is always one.
+	// For is how long a search starts new trials, not counting the setup of the first trial, which builds the programs. At least
+	// one trial always runs.
 	For time.Duration
 	// MayMiss says that the trials need not hit anything. The one trial of a plain go test may miss by chance.
 	MayMiss bool
 	// Expected says that the first known failure ends the series.
 	Expected bool
-	// Own is the failure of a saved plan without a mark. No other plan's mark excuses it.
+	// Own is the failure of a saved plan that is not marked as known. Another plan's "known" mark does not excuse it.
 	Own finding.Identity
 }
 
@@ -33,9 +33,9 @@ var ErrInterrupted = errors.New("interrupted")
 const (
 	// giveUpAfter is the number of trials after which a search ends if none had a verdict.
 	giveUpAfter = 100
-	// aloneTries is how often a search reruns timeouts. It stands still meanwhile.
+	// aloneTries is how many times a search reruns trials that timed out. No other trial runs meanwhile.
 	aloneTries = 2
-	// maxNewChoices is up to how many combinations of new choices a replay adds tries.
+	// maxNewChoices is the maximum number of combinations of new choices for which a replay adds tries.
 	maxNewChoices = 16
 )
 
@@ -46,11 +46,11 @@ type series struct {
 	tally     *Tally
 	began     time.Time
 	started   int
-	neighbors int // of a saved plan, that have been tried
+	neighbors int // the number of a saved plan's neighbors that have been tried
 }
 
-// Run runs the trials of a strategy, and adds them to a tally, until one fails or is unusable, the tally's goal is
-// reached, or ctx ends. Another call goes on after a failure, for the time that is left.
+// Run runs the trials of a strategy, and adds them to a tally, until a trial fails or is unusable, the tally's goal is reached,
+// or ctx ends. After a failure, another call continues the series for the remaining time.
 func (s *Searcher) Run(ctx context.Context, strategy Strategy, t *Tally) {
 	r := series{searcher: s, strategy: strategy, tally: t, began: time.Now().Add(-t.Elapsed), started: t.Trials()}
 	t.End, t.First = nil, nil
@@ -81,14 +81,14 @@ func (r *series) wantsMore(ctx context.Context) bool {
 	case t.Trials() >= giveUpAfter && t.With(judge.Passed)+t.With(judge.Known) == 0:
 		return false
 	}
-	// A trial that is cut off has no verdict, and one that has lost data is the likeliest to be.
+	// A trial that is cut off has no verdict, and a trial that has lost data is the likeliest to be cut off.
 	deadline, ok := ctx.Deadline()
 	t.Hurried = ok && time.Until(deadline) < t.longest()+time.Second
 	return !t.Hurried
 }
 
-// untilSuspect runs trials until one ends the series, or times out under an unknown load. After such a
-// timeout it lets the running trials finish, and returns all that have timed out.
+// untilSuspect runs trials until one ends the series, or times out under an unknown load. After such a timeout it lets the
+// running trials finish, and returns all trials that have timed out.
 func (r *series) untilSuspect(ctx context.Context) (suspects []Outcome) {
 	cutOff := r.searcher.Each(ctx, false, func() (trial.Spec, bool) {
 		if len(suspects) > 0 || !r.wantsMore(ctx) {
@@ -129,8 +129,8 @@ func (r *series) allowForChoices(spec trial.Spec, o Outcome) {
 	}
 }
 
-// repeatAlone replays the plans of trials that timed out, in turn and one at a time, until one fails.
-// Each has at least one try.
+// repeatAlone replays the plans of trials that timed out, in turn and one at a time, until one fails. Each plan gets at least one
+// try.
 func (r *series) repeatAlone(ctx context.Context, suspects []Outcome) {
 	t := r.tally
 	tries := max(cmp.Or(t.goal.Tries, aloneTries), len(suspects))

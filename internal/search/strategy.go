@@ -12,7 +12,7 @@ type Strategy interface {
 	// Next returns a trial to start, or false if there is none until another has ended. The Searcher
 	// sets its Name and Known.
 	Next() (trial.Spec, bool)
-	// Observe is told what came of a trial, unless that was cut off.
+	// Observe receives the outcome of a trial, unless the trial was cut off.
 	Observe(trial.Spec, Outcome)
 }
 

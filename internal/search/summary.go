@@ -14,10 +14,10 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// Details is Coverage with all that only this series knows.
+// Details returns Coverage, followed by the details that only this series knows.
 func (t *Tally) Details() string {
 	totals, uncalled := t.Totals, slices.DeleteFunc(t.offered.names(true), func(action string) bool { return t.planned[action] })
-	if t.goal.Tries > 0 { // the plan says both
+	if t.goal.Tries > 0 { // the saved plan already shows both
 		totals.Outage, uncalled = 0, nil
 	}
 	lines := totals.Coverage(uncalled...)
@@ -42,7 +42,7 @@ func (t *Tally) excuseLines(e *excuse.Excuse) string {
 		return ""
 	}
 	first := used.first.Failure.Line()
-	if t.With(judge.Unknown) > t.With(judge.Passed) { // then it is all that explains the search's failure
+	if t.With(judge.Unknown) > t.With(judge.Passed) { // then this is the only explanation of the search's failure
 		first = strings.ReplaceAll(inert.Text(used.first.Failure.Text), "\n", "\n    ")
 	}
 	lines := line("excused", e.Line(t.Excused[e.Name])) + line("  the first", first) + line("  its artifacts", used.first.Artifacts)
@@ -64,7 +64,7 @@ func line(label, text string) string {
 	return "\n" + label + ": " + text
 }
 
-// IdleSteps returns a line, after a newline, for each step of a plan that no replay has executed.
+// IdleSteps returns a line for each step of a plan that had no effect in any replay. Each line begins with a newline.
 func (t *Tally) IdleSteps(steps []faultplan.Step) (lines string) {
 	for i, step := range steps {
 		if t.Trials() > 0 && t.idle[i] == t.Trials() {

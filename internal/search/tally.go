@@ -7,31 +7,31 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 )
 
-// A Tally is what came of a series of trials. Its size does not depend on their number.
+// A Tally sums up the outcomes of a series of trials. Its size does not depend on their number.
 type Tally struct {
-	Earliest Outcome       // that has ended
+	Earliest Outcome       // the first trial to end
 	End      *Outcome      // the trial that ended the series, or nil
-	First    *Outcome      // if End is a timeout that repeated alone: the trial that it repeated
-	Hurried  bool          // the series has started no more trials, because its deadline was near
+	First    *Outcome      // if End is a timeout that recurred when rerun alone: the original trial
+	Hurried  bool          // the series stopped starting trials because its deadline was near
 	Elapsed  time.Duration // in the calls of Searcher.Run that have returned
 	Untried  int           // combinations of new choices that a replay has no tries for
 
 	goal        Goal
 	unresolved  *Outcome      // a timeout whose rerun was cut off, or nil
-	stuck       *Outcome      // the longest of the trials that were cut off, and not starved
+	stuck       *Outcome      // the longest trial that was cut off without being starved
 	slowest     time.Duration // of the trials that passed
-	skipped     string        // why the first skipped trial was
+	skipped     string        // why the first skipped trial was skipped
 	served      bool          // see Searcher
 	interrupted bool
 
 	coverage
-	excuses map[string]*excused // by name, for each row of the table
+	excuses map[string]*excused // by name, for each row of excuse.Table
 }
 
-// excused is what one excuse has forgiven.
+// excused holds examples of what one excuse has forgiven.
 type excused struct {
-	first    Outcome           // of an excuse for a whole trial
-	examples map[string]string // by subject: the last
+	first    Outcome           // the first trial, if the excuse applies to whole trials
+	examples map[string]string // by subject: the latest example
 }
 
 // NewTally returns an empty Tally.
@@ -43,7 +43,7 @@ func NewTally(goal Goal) *Tally {
 	return t
 }
 
-// Tries returns how many a saved plan gets.
+// Tries returns the number of tries that a saved plan gets.
 func (t *Tally) Tries() int { return t.goal.Tries }
 
 // count adds an outcome, and reports whether the series goes on.

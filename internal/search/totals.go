@@ -21,7 +21,7 @@ type Totals struct {
 	Verdicts   map[string]int   `json:"verdicts"` // trials, by the name of their judge.Verdict
 	Operations int              `json:"operations"`
 	Outage     time.Duration    `json:"outage"`    // the longest
-	Hits       map[string]int64 `json:"hits"`      // by kind or action, of those that were planned or injected
+	Hits       map[string]int64 `json:"hits"`      // by kind or action, for those that were planned or injected
 	Uncounted  flags            `json:"uncounted"` // kinds that were injected where hits cannot be counted
 	Points     point.Hits       `json:"points"`
 	Sometimes  flags            `json:"sometimes"`
@@ -31,7 +31,7 @@ type Totals struct {
 	Excused    map[string]int   `json:"excused"` // by the name of the excuse
 }
 
-// NewTotals returns those of no trial.
+// NewTotals returns empty Totals.
 func NewTotals() Totals {
 	return Totals{
 		Verdicts: map[string]int{}, Hits: map[string]int64{}, Points: point.Hits{}, Excused: map[string]int{},
@@ -39,7 +39,7 @@ func NewTotals() Totals {
 	}
 }
 
-// Add adds other, whose maps may be nil, to the result of NewTotals.
+// Add adds other, whose maps may be nil, to t, which must come from NewTotals.
 func (t *Totals) Add(other Totals) {
 	t.Operations += other.Operations
 	t.Outage = max(t.Outage, other.Outage)
@@ -60,7 +60,7 @@ func addCounts[N int | int64](to, from map[string]N) {
 	}
 }
 
-// Trials returns the number of those that have run to their end.
+// Trials returns the number of trials that have run to their end.
 func (t *Totals) Trials() (n int) {
 	for _, count := range t.Verdicts {
 		n += count
@@ -68,7 +68,7 @@ func (t *Totals) Trials() (n int) {
 	return n
 }
 
-// With returns the number of trials with a verdict.
+// With returns the number of trials with the verdict v.
 func (t *Totals) With(v judge.Verdict) int { return t.Verdicts[v.String()] }
 
 // Counts returns "12 trials (1 unknown), 3400 operations".
@@ -116,7 +116,7 @@ func (t *Totals) Coverage(uncalled ...string) string {
 	return lines
 }
 
-// Excuses returns a line, after a newline, for each excuse that was used.
+// Excuses returns a line for each excuse that was used. Each line begins with a newline.
 func (t *Totals) Excuses() (lines string) {
 	for _, e := range excuse.Table {
 		if n := t.Excused[e.Name]; n > 0 {
@@ -126,7 +126,7 @@ func (t *Totals) Excuses() (lines string) {
 	return lines
 }
 
-// maxNever is how many of the points that were never hit are named.
+// maxNever is the maximum number of never-hit points that the output names.
 const maxNever = 5
 
 // pointsOf returns "41 of 46 hit; never: …" for some kinds of fault; "" if they have no points.
@@ -148,7 +148,7 @@ func (t *Totals) pointsOf(kinds ...string) string {
 	switch {
 	case total == 0:
 		return ""
-	case never == nil, t.Trials() == 1: // of course one trial leaves most
+	case never == nil, t.Trials() == 1: // a single trial is expected to miss most points
 		return text
 	}
 	return text + "; never: " + strings.Join(never, ", ")

@@ -12,8 +12,9 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// Verdict returns that on the whole series: Passed, or Failed, Known, Skipped or Unusable if a trial was, and
-// Unknown if nothing has failed, but a pass has not been earned. The last three have a reason.
+// Verdict returns the verdict on the whole series. It is Passed; or Failed, Known, Skipped or Unusable if a trial had that
+// verdict; or Unknown if nothing has failed, but there is not enough evidence for a pass. Skipped, Unusable and Unknown come with
+// a reason.
 func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 	switch {
 	case t.End != nil && t.End.Verdict == judge.Failed && t.End.Failure.Unserved && !t.served:
@@ -59,7 +60,7 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 	return judge.Passed, ""
 }
 
-// MayHang reports whether -timeout has cut off a trial that took suspiciously long, or the rerun of one that timed out.
+// MayHang reports whether -timeout has cut off a trial that took suspiciously long, or the rerun of a trial that timed out.
 func (t *Tally) MayHang() bool {
 	return t.unresolved != nil || !t.interrupted && t.stuck != nil && t.stuck.Took > t.longest()
 }

@@ -13,7 +13,7 @@ var (
 		return regexp.MustCompile(`[[:xdigit:]]{8}([-_][[:xdigit:]]{4}){3}[-_][[:xdigit:]]{12}|[[:xdigit:]]{8,}`)
 	})
 	word = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[[:alnum:]]+`) })
-	// randomName matches a word with a capital after its beginning, and a small letter.
+	// randomName matches a word with an uppercase letter after its first character, and a lowercase letter.
 	randomName = sync.OnceValue(func() *regexp.Regexp {
 		return regexp.MustCompile(`[[:alnum:]]*([a-z][[:alnum:]]*[A-Z]|[[:alnum:]][A-Z][[:alnum:]]*[a-z])[[:alnum:]]*`)
 	})

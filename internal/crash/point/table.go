@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// A Situation is what a node is doing. The same operation has other invariants around it in each.
+// A Situation is what a node is doing. The same operation has different invariants around it in each situation.
 type Situation string
 
 // The situations.
@@ -41,8 +41,8 @@ func (h Hits) Add(other Hits) {
 	}
 }
 
-// A Table has the crashes at each point under Anywhere. Under any other situation it has the steps that were spent on
-// the point there: they have hit it, or have waited for it in vain.
+// A Table counts, under Anywhere, the crashes at each point. Under any other situation it counts the steps that were spent on the
+// point in that situation, whether they hit the point or waited for it without a hit.
 type Table map[Situation]Hits
 
 func (t Table) in(s Situation) Hits {
@@ -60,14 +60,14 @@ func (t Table) Pass(s Situation, kind string, points ...string) {
 	}
 }
 
-// Count adds one to some points.
+// Count increments the count of each of the points.
 func (t Table) Count(s Situation, kind string, points ...string) {
 	for _, point := range points {
 		t.in(s).add(kind, point, 1)
 	}
 }
 
-// Sum returns a new Table with the counts of some others.
+// Sum returns a new Table with the summed counts of tables.
 func Sum(tables ...Table) Table {
 	sum := make(Table)
 	for _, t := range tables {
@@ -96,22 +96,22 @@ func (t Table) Unhit(kind string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(hits)), func(p string) bool { return hits[p] > 0 })
 }
 
-// Pick returns the least tried points, for a trigger that fires at whichever comes first. Some are among the expected
-// ones. It adds those that have never been hit, which may need a rare state.
+// Pick returns the least tried of the expected points, for a trigger that fires at whichever point comes first. It adds the
+// points that have never been hit, which may need a rare state.
 func (t Table) Pick(r *rand.Rand, s Situation, kind string, expected []string) []string {
 	if len(expected) == 0 {
 		return nil
 	}
 	tries := make(map[string]int)
 	for _, p := range expected {
-		tries[p] = t[s][kind][p] // twice: any kind finds most bugs, but not all
+		tries[p] = t[s][kind][p] // this kind counts twice: any kind finds most bugs, but not all
 		for _, points := range t[s] {
 			tries[p] += points[p]
 		}
 	}
 	least := slices.Min(slices.Collect(maps.Values(tries)))
 	picked := slices.DeleteFunc(slices.Sorted(maps.Keys(tries)), func(p string) bool { return tries[p] > least })
-	// With all of them, concurrent steps would each hit the first of a sequence.
+	// If every step got all of these points, concurrent steps would each hit the first point of a sequence.
 	r.Shuffle(len(picked), func(i, j int) { picked[i], picked[j] = picked[j], picked[i] })
 	picked = picked[:max(min(len(picked), few), len(picked)/2)]
 	for _, p := range t.Unhit(kind) {
@@ -122,10 +122,10 @@ func (t Table) Pick(r *rand.Rand, s Situation, kind string, expected []string) [
 	return picked
 }
 
-// few is how many points a trigger gets at least, if there are as many.
+// few is the minimum number of points that a trigger gets, if that many are available.
 const few = 8
 
-// PickOne returns one of the least tried of some points, of which there must be one.
+// PickOne returns one of the least tried of points, which must not be empty.
 func (t Table) PickOne(r *rand.Rand, s Situation, kind string, points []string) string {
 	points = slices.Clone(points)
 	r.Shuffle(len(points), func(i, j int) { points[i], points[j] = points[j], points[i] })

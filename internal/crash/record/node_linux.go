@@ -29,14 +29,12 @@ func (c Command) Send(dir string) error {
 	}
 }
 
-// Flush brings what this process has stored in mapped files below dir into the record, without
-// making it durable.
+// Flush adds this process's stores to mapped files below dir to the record, without making them durable.
 //
-// It uses msync, which the server is told to ignore. Closing a file would write its pages back,
-// too, but would release the process's POSIX locks. syncfs reaches the mappings of other processes,
-// but most kernels do not wait for FUSE there.
+// It uses msync, which the server is told to ignore. Closing a file would write its pages back, too, but would release the
+// process's POSIX locks. syncfs reaches the mappings of other processes, but most kernels do not wait for FUSE there.
 func Flush(dir string) error {
-	runtime.LockOSThread() // the server knows the thread
+	runtime.LockOSThread() // the server identifies the flush by its thread
 	defer runtime.UnlockOSThread()
 	if err := BeginFlush.Send(dir); err != nil {
 		return err
@@ -70,7 +68,7 @@ func writeBack(dir string) error {
 		if _, err := fmt.Sscanf(string(f[0]), "%x-%x", &from, &to); err != nil {
 			return fmt.Errorf("parse /proc/self/maps: %w", err)
 		}
-		// ENOMEM: another goroutine has just unmapped it, which writes it back.
+		// ENOMEM: another goroutine has just unmapped the region, which writes it back.
 		if _, _, errno := unix.Syscall(unix.SYS_MSYNC, from, to-from, unix.MS_SYNC); errno != 0 && errno != unix.ENOMEM {
 			return os.NewSyscallError("msync", errno)
 		}

@@ -16,8 +16,8 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// Path returns the file with the record of a node's directory. It is beside the directory, and
-// goes with the cluster.
+// Path returns the file with the record of a node's directory. The file is next to the directory, and is removed with the
+// cluster.
 func Path(dir string) string { return dir + ".record" }
 
 // A Command is the name of an extended attribute. Its value is empty, or the text of an error.
@@ -35,9 +35,9 @@ const (
 // A Kind is what an [Op] does.
 type Kind uint8
 
-// The kinds. Those before Ack are file operations.
+// The kinds. The kinds before Ack are file operations.
 const (
-	Other    Kind = iota // it failed, or only set the times of File
+	Other    Kind = iota // an operation that failed, or only set the times of File
 	Create               // Name in Dir, for the new File of any type; without a Name, O_TMPFILE
 	Link                 // Name in Dir, for File
 	Remove               // Name in Dir
@@ -54,7 +54,7 @@ const (
 	Flushing // the node begins to write back its mapped pages
 	Flushed  // all pages that were dirty at Flushing are in the record
 	Root     // begins a snapshot: File is the directory itself
-	End      // of a snapshot
+	End      // ends a snapshot
 )
 
 // An Op is a file operation or a marker. Files and directories are inode numbers.
@@ -67,21 +67,21 @@ type Op struct {
 	Target            string // of a symbolic link
 	Time              int64  // of File's last modification, in nanoseconds since 1970
 
-	// The disk decides which changes of names are durable. After the op, Journal numbers the newest one
-	// that is not, if there is any, and all up to Committed are.
+	// The disk decides which changes of names are durable. After the op, Journal is the number of the newest change that is not
+	// durable, if there is any, and all changes up to Committed are durable.
 	Journal, Committed int64
 
 	Presized bool // Truncate, Allocate: the first size of a new file, which becomes durable as names do
 	Mapped   bool // Write: the kernel wrote back a mapped page, some time after the store
-	Joined   bool // no operation of its own: Mapped, or a further part of one system call
+	Joined   bool // not a separate operation: Mapped, or a further part of one system call
 
 	Data []byte `cbor:"-"`
 }
 
-// IsOperation reports whether op is a file operation of its own.
+// IsOperation reports whether op is a separate file operation.
 func (op *Op) IsOperation() bool { return op.Kind < Ack && !op.Joined }
 
-// Meta is what a journal has of an inode besides its names.
+// Meta is the metadata that a journal keeps for an inode, apart from its names.
 type Meta struct {
 	Mode     uint32 // with the type, as in stat(2)
 	UID, GID uint32
@@ -99,13 +99,12 @@ const (
 // An Attr is an extended attribute in the user namespace.
 type Attr struct{ Name, Value string }
 
-// A Record is the ops between two snapshots. A snapshot is the ops that build a directory, from
-// its Root on.
+// A Record holds the ops between two snapshots. A snapshot is a list of ops that builds a directory, beginning with its Root.
 type Record struct {
 	Before, Ops, After []Op
 }
 
-// A Writer encodes ops. The first error ends that, and is returned by Flush.
+// A Writer encodes ops. Flush returns the first error.
 type Writer struct {
 	w   *bufio.Writer
 	err error
@@ -114,7 +113,7 @@ type Writer struct {
 // NewWriter returns a Writer that buffers.
 func NewWriter(w io.Writer) *Writer { return &Writer{w: bufio.NewWriterSize(w, 64<<10)} }
 
-// headerSize is that of two lengths: of the encoded op, and of its data.
+// headerSize is the size of an op's header, which has two lengths: of the encoded op, and of its data.
 const headerSize = 8
 
 // Add appends an op.
@@ -143,10 +142,10 @@ func (w *Writer) Flush() error {
 
 var errIncomplete = errors.New("the record of file operations is incomplete")
 
-// MaxOperations is the limit of the file operations between the snapshots. A sweep of more would take hours.
+// MaxOperations is the maximum number of file operations between the snapshots. A sweep of more would take hours.
 const MaxOperations = 100_000
 
-// Parse decodes a record, and fails as soon as that exceeds MaxOperations. The Data of its ops are slices of b.
+// Parse decodes a record, and fails as soon as the record exceeds MaxOperations. The Data of its ops are slices of b.
 func Parse(b []byte) (r Record, err error) {
 	part, ends, operations := &r.Before, 0, 0
 	for len(b) >= headerSize {

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Snapshot passes add the ops that build a directory as it is, beginning with Root. Holes cost
-// nothing. add may keep the ops.
+// Snapshot calls add with the ops that build a directory in its current state, beginning with Root. Holes cost nothing. add may
+// retain the ops.
 func Snapshot(dir string, add func(Op)) error {
 	root, err := Describe(dir)
 	if err != nil {
@@ -82,7 +82,7 @@ func snapshotFile(path string, file Op, add func(Op)) error {
 	return nil
 }
 
-// Describe is [DescribeOpen] for a path. It follows symbolic links.
+// Describe is like [DescribeOpen], for a path. It follows symbolic links.
 func Describe(path string) (Op, error) {
 	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -107,10 +107,10 @@ func DescribeOpen(fd int) (Op, error) {
 		return op, err
 	}
 	path := "/proc/self/fd/" + strconv.Itoa(fd)
-	if n, _ := unix.Listxattr(path, nil); n <= 0 { // not every file system has them
+	if n, _ := unix.Listxattr(path, nil); n <= 0 { // not every file system supports extended attributes
 		return op, nil
 	}
-	buf := make([]byte, 64<<10) // the most there can be, of names and of a value
+	buf := make([]byte, 64<<10) // the maximum size of the list of names, and of a value
 	n, err := unix.Listxattr(path, buf)
 	if err != nil {
 		return op, err

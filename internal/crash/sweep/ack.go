@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/node"
 )
 
-// This file is what runs on the node.
+// This file has the code that runs on the node.
 
 func init() {
 	dist.Register(startRecording)
@@ -23,9 +23,9 @@ func init() {
 // recorded is the recording of this process's disk.
 var recorded struct {
 	sync.Mutex
-	dir  string // "": there is none
+	dir  string // "": no recording is in progress
 	keys []string
-	err  error // the first of Ack
+	err  error // the first error of Ack
 }
 
 // Ack records an acknowledgement, if this process is being recorded.
@@ -37,8 +37,8 @@ func Ack(key string) {
 		return
 	}
 	r.keys = append(r.keys, key)
-	// The first flush brings in what was stored to mapped files before the Ack. The second shows
-	// whether another goroutine has stored more meanwhile.
+	// The first flush records what was stored to mapped files before the Ack. The second shows whether another goroutine has
+	// stored more meanwhile.
 	r.err = cmp.Or(r.err, record.Flush(r.dir), record.Acknowledge.Send(r.dir), record.Flush(r.dir))
 }
 

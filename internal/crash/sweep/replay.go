@@ -17,15 +17,15 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// envCrash names a kept state, which is then verified in place of the sweep that it came from. The
-// directory is kept, rather than its place in the record, because few stores write the same bytes twice.
+// envCrash names a kept state, which is then verified instead of the sweep that it came from. The directory is kept, rather than
+// its position in the record, because few stores write the same bytes twice.
 const envCrash = "DIST_CRASH"
 
-// A keptState is what it takes, besides the directory, to verify a state again.
+// A keptState holds what is needed, besides the directory, to verify a state again.
 type keptState struct {
 	Test  string
 	Call  int
-	Dir   string // where fill had it
+	Dir   string // the directory's path during fill
 	Acked []string
 }
 
@@ -52,14 +52,14 @@ func (s *sweep) keep(f failure, explanation string) (kept string, err error) {
 		os.WriteFile(filepath.Join(kept, "failure.txt"), []byte(text), 0o600))
 }
 
-// replay verifies the state that envCrash names, if that came from this call.
+// replay verifies the state that envCrash names, if that state came from this call of Crashes.
 func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 	s.t.Helper()
 	kept := os.Getenv(envCrash)
 	if kept == "" {
 		return false, nil
 	}
-	if stateIn(filepath.Dir(kept)) == kept { // the other path in the failure
+	if stateIn(filepath.Dir(kept)) == kept { // the user has passed the other path that the failure prints
 		kept = filepath.Dir(kept)
 	}
 	var k keptState

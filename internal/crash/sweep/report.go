@@ -27,9 +27,9 @@ type failure struct {
 	verifier.Result
 }
 
-// A group is the failures with one symptom.
+// A group collects the failures with one symptom.
 type group struct {
-	example failure // the one with the lowest index
+	example failure // the failure with the lowest index
 	states  int
 	crashes map[crash.Crash]bool
 }
@@ -63,8 +63,8 @@ var (
 	word     = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[^\s,:;=(){}']+`) })
 )
 
-// normalize removes from a symptom what differs between states with the same bug: paths, numbers,
-// keys, quotations and lists. Of errors that were joined, the first counts.
+// normalize removes from a symptom what differs between states with the same bug: paths, numbers, keys, quotations and lists.
+// Only the first of several joined errors counts.
 func (s *sweep) normalize(symptom string) string {
 	if s.isKey == nil {
 		s.isKey = make(map[string]bool)
@@ -84,7 +84,7 @@ func (s *sweep) normalize(symptom string) string {
 	return repeated().ReplaceAllString(line, "_")
 }
 
-// How much of the failures is shown.
+// Limits on how much of the failures is shown.
 const (
 	maxGroups     = 10
 	maxOperations = 8
@@ -93,11 +93,12 @@ const (
 // report fails the test for each symptom, and returns the number of failed states.
 func (s *sweep) report() int {
 	s.t.Helper()
-	// No data is at stake there, and bbolt documents that it fails then. Every store built on it would fail.
+	// No data is at stake in a state torn at creation, and bbolt documents that it cannot open one. Otherwise every store built
+	// on bbolt would fail the test.
 	for _, g := range s.creation.bySymptom {
 		capture.Notef(s.t, "%s\nThis does not fail the test: the write was torn while the store was being created, before its first sync and Ack.", s.headline(g))
 	}
-	// ext4 cannot leave these states, and beside a failure they would only repeat it.
+	// ext4 cannot leave these states, and if there is a real failure they would only repeat it.
 	if g := s.unrelated.bySymptom[""]; g != nil && s.groups.states == 0 {
 		capture.Notef(s.t, "explore: the store relies on an unrelated sync: it survives only because the journal of ext4 persists directory changes in order, which POSIX does not guarantee. "+
 			"Sync the directory after each change listed as undone below. This does not fail the test.\n%s\n%s", strings.TrimPrefix(s.headline(g), "explore: "), strings.TrimSpace(s.describe(g.example)))
@@ -191,7 +192,7 @@ func (s *sweep) explain(f failure) string {
 	return b.String()
 }
 
-// details is what a result has beyond the first line of its symptom.
+// details returns the text of a result beyond the first line of its symptom.
 func details(r verifier.Result) string {
 	_, more, _ := strings.Cut(r.Symptom, "\n")
 	return excerpt.Lines(strings.TrimSpace(more+"\n"+r.Detail), "  | ")

@@ -28,8 +28,8 @@ import (
 // A sweep is one call of Crashes.
 type sweep struct {
 	t      testing.TB
-	call   int    // which one of the test, from 1
-	verify string // its name in the table of functions
+	call   int    // which call in the test, from 1
+	verify string // the name of verify in the table of functions
 	seed   uint64
 	began  time.Time
 
@@ -40,29 +40,29 @@ type sweep struct {
 	dirs     atomic.Int64
 
 	assertions *antithesis.Collector
-	unheard    sync.Once // logs that some may be missing
+	unheard    sync.Once // logs that some assertions may be missing
 
-	turn   sync.RWMutex // a verifier that runs alone has it for writing
-	serial atomic.Bool  // all do
+	turn   sync.RWMutex // a verifier that runs alone holds it for writing
+	serial atomic.Bool  // all verifiers run alone
 
 	mu        sync.Mutex
 	timeout   time.Duration // of verify
 	verified  int
 	groups    groups
-	creation  groups          // one, of the states that were torn at creation
-	unrelated groups          // one, of the states of crash.Unrelated
-	isKey     map[string]bool // made by the first failure
+	creation  groups          // a single group, for the states that were torn at creation
+	unrelated groups          // a single group, for the states of crash.Unrelated
+	isKey     map[string]bool // built at the first failure
 }
 
-// The time that verify may compute and sleep. These are variables for tests.
+// Timeouts for the time that verify spends computing and sleeping. They are variables so that tests can change them.
 var (
 	firstTimeout = 30 * time.Second // for the intact directory
-	minTimeout   = 10 * time.Second // for the others, or slowdown times what that one took
-	hungTimeout  = time.Second      // in its place after a hang: the test has failed, and more are likely
+	minTimeout   = 10 * time.Second // for the other states, unless slowdown times the intact directory's time is longer
+	hungTimeout  = time.Second      // replaces minTimeout after a hang: the test has failed, and more hangs are likely
 	slowdown     = time.Duration(20)
 )
 
-// progressEvery is how often a sweep says how far it is.
+// progressEvery is how often a sweep reports its progress.
 var progressEvery = 5 * time.Second
 
 // Hurry shortens the times that a sweep waits, until t ends. It is for dist's own tests, which must not
@@ -98,7 +98,7 @@ func (s *sweep) run(ctx context.Context) error {
 	return nil
 }
 
-// verifyAll begins with the intact directory, which shows how long verify takes.
+// verifyAll verifies all states. It begins with the intact directory, which shows how long verify takes.
 func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash.State) {
 	s.timeout = firstTimeout
 	var usual time.Duration
@@ -132,7 +132,7 @@ func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash
 		next atomic.Int64
 		wg   sync.WaitGroup
 	)
-	for range 2 * runtime.GOMAXPROCS(0) { // each also waits, for its syncs and for the kernel to drop its mounts
+	for range 2 * runtime.GOMAXPROCS(0) { // each verifier also waits, for its syncs and for the kernel to drop its mounts
 		wg.Go(func() {
 			for i := int(next.Add(1)); i < len(states) && ctx.Err() == nil; i = int(next.Add(1)) {
 				try(i)
@@ -142,8 +142,8 @@ func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash
 	wg.Wait()
 }
 
-// verifyInTurn verifies a state beside others, until verifiers turn out to compete for a port or a lock
-// outside the directory. To each, the other would look like the process that has crashed.
+// verifyInTurn verifies a state concurrently with others, until verifiers turn out to compete for a port or a lock outside the
+// directory. Each verifier would then mistake the other for the crashed process, so from then on they run one at a time.
 func (s *sweep) verifyInTurn(ctx context.Context, tree crash.Tree, acked []string) (verifier.Result, error) {
 	if !s.serial.Load() {
 		s.turn.RLock()
@@ -159,7 +159,7 @@ func (s *sweep) verifyInTurn(ctx context.Context, tree crash.Tree, acked []strin
 	return s.verifyTree(ctx, tree, acked)
 }
 
-// isTaken reports whether an error, which has crossed as text, may say that another process holds something.
+// isTaken reports whether an error, of which only the text is available, may mean that another process holds a port or a lock.
 func isTaken(symptom string) bool { return taken().MatchString(symptom) }
 
 var taken = sync.OnceValue(func() *regexp.Regexp {
@@ -180,14 +180,14 @@ func (s *sweep) verifyTree(ctx context.Context, tree crash.Tree, acked []string)
 	s.mu.Unlock()
 	r, err := verifier.Run(ctx, job)
 	s.judgeAssertions(output, &r)
-	if remedy := fullDisk(r.Symptom); remedy != "" { // no fault of the store's
+	if remedy := fullDisk(r.Symptom); remedy != "" { // not the store's fault
 		return r, fmt.Errorf("%s: %s%s", s.name(), r.Symptom, remedy)
 	}
 	return r, err
 }
 
-// judgeAssertions makes the first assertion that a verifier has broken its symptom: others may have
-// followed from it.
+// judgeAssertions makes the first assertion that a verifier has broken the result's symptom: other symptoms may have followed
+// from it.
 func (s *sweep) judgeAssertions(output *antithesis.Output, r *verifier.Result) {
 	asserted, err := output.Take()
 	if err != nil {
@@ -212,7 +212,7 @@ func fullDisk(text string) string {
 	return ": free some space in " + os.TempDir() + ", or set TMPDIR"
 }
 
-// showProgress returns when done is closed.
+// showProgress reports progress until done is closed.
 func (s *sweep) showProgress(done <-chan struct{}, total int) {
 	s.t.Helper()
 	began := time.Now()

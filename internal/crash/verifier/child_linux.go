@@ -35,7 +35,7 @@ func init() {
 
 func (b *bind) enter() error {
 	unix.CloseOnExec(lifelineFD)
-	launcher.KillOnClose(lifelineFD, -os.Getpid()) // if it has closed already, so has the socket
+	launcher.KillOnClose(lifelineFD, -os.Getpid()) // if the lifeline is already closed, so is the socket
 	if b.From == "" {
 		return os.Chdir(b.WorkDir)
 	}
@@ -45,7 +45,7 @@ func (b *bind) enter() error {
 	if err := unix.Mount(b.From, b.To, "", unix.MS_BIND, ""); err != nil {
 		return fmt.Errorf("mount %s over %s: %w", b.From, b.To, err)
 	}
-	return os.Chdir(b.WorkDir) // only now: it may be below the mount
+	return os.Chdir(b.WorkDir) // after the mount, since the working directory may be below it
 }
 
 type parent struct{ control *os.File }

@@ -35,7 +35,7 @@ func (o *output) String() string {
 	return string(o.head) + string(o.tail)
 }
 
-// lastWords returns the symptom of a process that has exited early, and what it printed about that.
+// lastWords returns the symptom of a process that has exited early, and what it printed about its exit.
 func lastWords(exit, output string) (symptom, detail string) {
 	output = strings.TrimSpace(output)
 	for _, mark := range []string{"WARNING: DATA RACE", "panic: ", "fatal error: "} {

@@ -32,15 +32,14 @@ type process struct {
 	cmd      *exec.Cmd
 	conn     *wire.Conn
 	lifeline *os.File
-	exited   chan struct{} // it is a zombie, so its id is still its own
+	exited   chan struct{} // closed once the process is a zombie, so its PID has not been reused
 	output   output
 
 	mu       sync.Mutex
-	failures []string // by dist.T
+	failures []string // reported through dist.T
 }
 
-// Run executes a job. An error is no verdict on the state: the function could not be called, or
-// ctx has ended.
+// Run executes a job. An error is not a verdict on the state: the function could not be called, or ctx has ended.
 func Run(ctx context.Context, j Job) (r Result, err error) {
 	begin := time.Now()
 	var p *process
@@ -100,7 +99,7 @@ func startInNamespace(j Job) (p *process, err error) {
 	return p, nil
 }
 
-// startRouted is for a node whose disk fusermount3 has mounted.
+// startRouted starts a verifier for a node whose disk fusermount3 has mounted.
 func startRouted(j Job, layout fusermount.Layout) (*process, error) {
 	// The link can only change the parent of the node's directory, so the state moves one level down.
 	parent, err := filepath.EvalSymlinks(j.State)
@@ -156,7 +155,7 @@ func start(env []string, b bind, namespaces launcher.Namespaces) (*process, erro
 	go func() {
 		for unix.Waitid(unix.P_PID, p.cmd.Process.Pid, nil, unix.WEXITED|unix.WNOWAIT, nil) == unix.EINTR {
 		}
-		p.signal(unix.SIGKILL) // a child that it was starting has the socket open
+		p.signal(unix.SIGKILL) // a child that the process was starting still has the socket open
 		close(p.exited)
 	}()
 	return p, nil
@@ -167,7 +166,7 @@ func (p *process) signal(sig unix.Signal) { unix.Kill(-p.cmd.Process.Pid, sig) }
 // call runs the function and its cleanups, after which the process exits. started is false if it
 // never answered.
 func (p *process) call(j Job) (started bool, failure error) {
-	ctx := context.Background() // watch ends the process
+	ctx := context.Background() // watch terminates the process
 	id, err := wire.Marshal(j.Node.Identity)
 	if err == nil {
 		err = p.conn.Tell(nodeproto.MethodAssign, id)
@@ -186,7 +185,7 @@ func (p *process) call(j Job) (started bool, failure error) {
 	return true, cmp.Or(failure, err)
 }
 
-// handle answers what the function asks of the test.
+// handle answers the requests that the function sends to the test.
 func (p *process) handle(_ context.Context, method string, body []byte) ([]byte, error) {
 	if method != nodeproto.MethodSay {
 		return nil, errors.New("verify runs outside the cluster, so it has no barriers and cannot emit: return an error, or use dist.T")
@@ -201,7 +200,7 @@ func (p *process) handle(_ context.Context, method string, body []byte) ([]byte,
 	return nil, err
 }
 
-// reap follows the exit, and releases everything.
+// reap is called after the exit, and releases all resources.
 func (p *process) reap() *os.ProcessState {
 	p.cmd.Wait()
 	p.conn.Close()
@@ -214,8 +213,8 @@ const (
 	quitTime = 2 * time.Second // for a process that hangs to print its goroutines
 )
 
-// watch returns when the process has exited. It kills it when ctx ends, or when it hangs: when it
-// has computed and slept for longer than the timeout. Waiting for a busy machine is neither.
+// watch returns when the process has exited. It kills the process when ctx ends, or when the process hangs: when it has computed
+// and slept for longer than the timeout. Time spent waiting for a busy machine does not count.
 func (p *process) watch(ctx context.Context, timeout time.Duration) (hung bool) {
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
@@ -244,8 +243,8 @@ func (p *process) watch(ctx context.Context, timeout time.Duration) (hung bool) 
 	return hung
 }
 
-// sample returns the most processor time that a thread of a process or of its descendants has used,
-// and whether none of them wants a processor or a disk.
+// sample returns the highest CPU time of any thread of a process or of its descendants, and whether none of those threads is
+// runnable or waiting for a disk.
 func sample(pid int) (cpu time.Duration, asleep bool) {
 	asleep = true
 	for _, tid := range procfs.Threads(pid) {

@@ -6,7 +6,7 @@ import (
 	"github.com/distkit/dist/internal/node/nodeproto"
 )
 
-// A Node is what a verifier has in common with the node that it stands in for.
+// A Node holds the settings that a verifier shares with the node that it stands in for.
 type Node struct {
 	Identity nodeproto.Identity
 	Env      []string
@@ -23,12 +23,12 @@ type Job struct {
 	Timeout time.Duration
 }
 
-// A Result is how a job went.
+// A Result is the outcome of a job.
 type Result struct {
 	Symptom string // what went wrong, in a line or a few; "": nothing
 	Detail  string // a stack, or further failures
 	Output  string // all that the process has printed and logged, without the middle if it is long
-	Broken  string // the message of the assertion that Symptom is about; "" if it is about none
+	Broken  string // the message of the broken assertion that Symptom describes; "" if there is none
 	Hung    bool
 	Took    time.Duration
 }

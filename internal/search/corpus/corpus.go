@@ -17,14 +17,13 @@ import (
 	"github.com/distkit/dist/internal/search/shrink"
 )
 
-// Root is the directory of all the plans of a package, relative to that.
+// Root is the directory that holds all saved plans of a package, relative to the package's directory.
 var Root = filepath.Join("testdata", "dist")
 
-// maxName is the longest name that file systems take, in bytes.
+// maxName is the longest name that file systems accept, in bytes.
 const maxName = 255
 
-// Dir returns the directory of a test's plans, relative to its package.
-// A subtest has one within its parent's. Characters
+// Dir returns the directory of a test's plans, relative to its package. A subtest's directory is inside its parent's. Characters
 // that some file system or a module's zip file would refuse are escaped, and a name that is too long ends in a hash.
 func Dir(test string) string {
 	dir := Root
@@ -49,7 +48,7 @@ func Dir(test string) string {
 
 // A Corpus is the plans of one test.
 type Corpus struct {
-	Base string // absolute: what Dir and the paths of entries are relative to
+	Base string // the absolute path that Dir and the paths of entries are relative to
 	Dir  string
 }
 
@@ -57,10 +56,10 @@ type Corpus struct {
 type Entry struct {
 	faultplan.File
 	Path string
-	Err  error // why it is no valid plan, with the line and the remedy
+	Err  error // why the file is not a valid plan, with the line and the remedy
 
-	written string // the Sum of what this process has last written to it
-	tries   int    // that the user has chosen; 0 if none
+	written string // the Sum of the contents that this process last wrote to the file
+	tries   int    // the number of tries that the user has chosen; 0 if none
 }
 
 // Name returns the name of the entry's subtest, as package testing spells it.
@@ -68,7 +67,7 @@ func (e *Entry) Name() string {
 	return strings.ReplaceAll(strings.TrimSuffix(filepath.Base(e.Path), ".json"), " ", "_")
 }
 
-// Edited reports whether a user may have written more of the file than "known".
+// Edited reports whether a user may have changed any part of the file other than "known".
 func (e *Entry) Edited() bool { return e.Checksum != e.Sum() }
 
 // List reads all plans. Any file counts, so that a renamed plan is not silently dropped, except hidden files,
@@ -92,7 +91,7 @@ func (c Corpus) read(path string) *Entry {
 	dir, name := filepath.Split(path)
 	file, err := faultplan.Read(os.DirFS(c.abs(dir)), name)
 	if err != nil {
-		err = fmt.Errorf("%s%w", dir, err) // which begins with the name
+		err = fmt.Errorf("%s%w", dir, err) // err begins with the file's name
 	}
 	return &Entry{File: file, Path: path, Err: err}
 }
@@ -119,9 +118,9 @@ func (c Corpus) unused(stem, suffix string) string {
 	}
 }
 
-// Update replaces the plan of an entry with a better one for the same failure. It reads the file again, and
-// keeps its mark. Of a file that is Edited it also keeps the note and the tries, and makes a backup first, whose
-// path it returns. It fails if the file is gone, or has become malformed.
+// Update replaces the plan of an entry with a better plan for the same failure. It reads the file again, and keeps its "known"
+// mark. If the file is Edited, Update also keeps its "failure" and "tries", and first makes a backup, whose path it returns. It
+// fails if the file is gone, or has become malformed.
 func (c Corpus) Update(e *Entry, file faultplan.File) (backup string, err error) {
 	now := c.read(e.Path)
 	if now.Err != nil {

@@ -14,8 +14,8 @@ import (
 // gitTimeout keeps a stuck file system from holding up a test for a mere warning.
 const gitTimeout = 10 * time.Second
 
-// Ignored returns a warning with its remedy if git ignores one of some plans, and otherwise "". The common
-// line "dist/" matches at any depth. Without git or a repository, nothing is ignored.
+// Ignored returns a warning with its remedy if git ignores any of the entries, and otherwise "". The common .gitignore line
+// "dist/" matches at any depth. Without git or a repository, nothing is ignored.
 func (c Corpus) Ignored(entries ...*Entry) string {
 	if len(entries) == 0 {
 		return ""
@@ -40,8 +40,8 @@ func (c Corpus) Ignored(entries ...*Entry) string {
 	return ""
 }
 
-// exception returns the line that takes plans out of a pattern. Git does not look into an ignored directory, so
-// it has to name what the pattern has matched.
+// exception returns the .gitignore line that exempts plans from a pattern. Git does not look into an ignored directory, so the
+// line has to name the directory that the pattern has matched.
 func exception(pattern string) string {
 	switch path.Base(pattern) {
 	case "dist", "dist*":

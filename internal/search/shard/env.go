@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Environment returns the variables with which each search of a test binary runs for a budget, or until so many
-// different failures, and keeps its result below dir.
+// Environment returns the variables that make each search of a test binary run until it has used up budget or found the given
+// number of different failures, and store its result below dir.
 func Environment(budget time.Duration, failures int, dir string) []string {
 	return []string{
 		"DIST_EXPLORE=" + budget.String(), "DIST_EXPLORE_FAILURES=" + strconv.Itoa(failures),
@@ -17,8 +17,8 @@ func Environment(budget time.Duration, failures int, dir string) []string {
 	}
 }
 
-// EnvList makes each call of explore.Run only print its name. distkit search counts them in this way, since one
-// test may have a search in each of its subtests.
+// EnvList makes each call of explore.Run only print its name. distkit search counts the searches in this way, since one test may
+// have a search in each of its subtests.
 const EnvList = "_DIST_LIST_SEARCHES"
 
 const listed = "dist: a search: "

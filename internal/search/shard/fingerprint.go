@@ -16,8 +16,8 @@ func isModule(dir string) bool {
 	return err == nil
 }
 
-// Fingerprint returns a hash of a module's Go files, requirements and configuration. Unlike that of a binary, it is
-// the same in every checkout, and saved plans do not change it. It is "" if they cannot be read.
+// Fingerprint returns a hash of a module's Go files, requirements and configuration. Unlike the hash of a binary, it is the same
+// in every checkout, and saved plans do not change it. It is "" if the files cannot be read.
 func Fingerprint(module string) string {
 	if module == "" {
 		return ""

@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// Limits of all the input of one merge.
+// Limits on the total input of one merge.
 const (
 	MaxShards    = 20_000
 	maxTotalSize = 512 << 20 // bytes
@@ -24,8 +24,8 @@ const (
 
 var errTooMuch = fmt.Errorf("more than %d results or %d MiB of them: merge fewer directories at a time", MaxShards, maxTotalSize>>20)
 
-// Load reads the results below some directories, each shard once, in the order of their IDs. It follows no symbolic
-// link within them. problems names the files that are damaged, and the directories that have none.
+// Load reads the results below some directories, each shard once, in the order of their IDs. It follows no symbolic link within
+// the directories. problems names the damaged files, and the directories that have no result.
 func Load(dirs ...string) (results []*Result, problems []string, err error) {
 	l := loader{byID: make(map[string]*Result)}
 	for _, dir := range dirs {
@@ -57,7 +57,7 @@ func (l *loader) visit(path string, d fs.DirEntry, err error) error {
 		l.problems = append(l.problems, fmt.Sprintf("%s cannot be read: %v", path, cmp.Or(errors.Unwrap(err), err)))
 		return nil
 	case d.IsDir():
-		if _, err := os.Lstat(filepath.Join(path, events.FileName)); err == nil { // a trial's, with the files of its nodes
+		if _, err := os.Lstat(filepath.Join(path, events.FileName)); err == nil { // a trial's artifacts, with the files of its nodes
 			return fs.SkipDir
 		}
 		return nil
@@ -82,7 +82,7 @@ func (l *loader) visit(path string, d fs.DirEntry, err error) error {
 	return nil
 }
 
-// firstLine returns "" for anything but a regular file.
+// firstLine returns the first line of a regular file, and "" for any other kind of file.
 func firstLine(path string, d fs.DirEntry) string {
 	if !d.Type().IsRegular() {
 		return ""

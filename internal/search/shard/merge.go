@@ -19,7 +19,7 @@ import (
 // A Search is the sum of the shards of one test.
 type Search struct {
 	Package, Test string
-	Shards        int // that count: those of other code give only their failures
+	Shards        int // the shards that count: a shard that ran other code contributes only its failures
 	Totals        search.Totals
 	Findings      []*Finding        // the best first
 	Replays       map[string]Replay // by name; each with the gravest verdict of any shard
@@ -27,17 +27,17 @@ type Search struct {
 	Notes    []string // what a reader should know
 	Problems []string // why it does not pass, even without findings
 
-	passed, unproven int // shards
+	passed, unproven int // numbers of shards
 }
 
-// A Finding is the best plan of the failures with one identity.
+// A Finding is the best plan among the failures that have the same identity.
 type Finding struct {
 	faultplan.File
 	Artifacts string // the directory; "" if the shard has kept none
-	Count     int    // of those failures
+	Count     int    // the number of failures with this identity
 }
 
-// Merge adds up the results of Load, by test. code returns the Fingerprint that a package has here, or "".
+// Merge adds up the results of Load, by test. code returns the Fingerprint of a package in the local checkout, or "".
 func Merge(results []*Result, code func(pkg string) string) []*Search {
 	byName := make(map[[2]string]*Search)
 	for _, r := range results {
@@ -99,17 +99,17 @@ func (s *Search) add(r *Result, code string) {
 	}
 }
 
-// gravity orders the verdicts on a saved plan. A shard that could not run it knows least.
+// gravity orders the verdicts on a saved plan. A shard that could not run the plan ranks lowest.
 func gravity(r Replay) int {
 	return slices.IndexFunc([]judge.Verdict{judge.Skipped, judge.Unknown, judge.Passed, judge.Known, judge.Unusable, judge.Failed}, r.Is)
 }
 
-// Is reports whether the replay has a verdict.
+// Is reports whether the replay has the verdict v.
 func (r Replay) Is(v judge.Verdict) bool { return r.Verdict == v.String() }
 
 func (r Replay) isInconclusive() bool { return r.Is(judge.Unusable) || r.Is(judge.Unknown) }
 
-// group keeps the best finding of each identity, and at most MaxFailures.
+// group keeps the best finding of each identity, and at most MaxFailures findings.
 func (s *Search) group() {
 	all := s.Findings
 	slices.SortStableFunc(all, func(a, b *Finding) int { return slices.Compare(a.rank(), b.rank()) })
@@ -163,5 +163,5 @@ func (s *Search) judge() {
 	}
 }
 
-// HasEvidence reports whether some shard has earned a pass.
+// HasEvidence reports whether some shard has passed with evidence.
 func (s *Search) HasEvidence() bool { return s.passed > 0 }

@@ -21,14 +21,14 @@ import (
 	"github.com/distkit/dist/internal/sys/nodefiles"
 )
 
-// FileName is that of a result, in a directory of its own among the artifacts.
+// FileName is the name of a result's file, which has its own directory among the artifacts.
 const FileName = "search.json"
 
-// ProblemName is that of a file with what a result cannot say, such as the panic that has ended its process. Unless it is
-// empty, the shards do not pass.
+// ProblemName is the name of a file for problems that a result cannot record, such as a panic that terminated its process. Unless
+// the file is empty, the shards do not pass.
 const ProblemName = "search-problem.txt"
 
-// SetProblem replaces the ProblemName of a directory.
+// SetProblem replaces the contents of the ProblemName file in dir.
 func SetProblem(dir, text string) error {
 	return os.WriteFile(filepath.Join(dir, ProblemName), []byte(text), 0o600)
 }
@@ -54,9 +54,9 @@ type Result struct {
 
 	Seed     uint64        `json:"seed,string"`
 	Elapsed  time.Duration `json:"elapsed"`
-	Finished bool          `json:"finished"`         // it has had all its time, or enough failures
-	Verdict  string        `json:"verdict"`          // the name of the judge.Verdict of its search, were that to end now
-	Reason   string        `json:"reason,omitempty"` // for one that is no pass and no failure
+	Finished bool          `json:"finished"`         // the search has used all its time, or found enough failures
+	Verdict  string        `json:"verdict"`          // the name of the judge.Verdict that the search would get if it ended now
+	Reason   string        `json:"reason,omitempty"` // for a verdict that is neither a pass nor a failure
 	Hung     bool          `json:"hung,omitempty"`   // see search.Tally.MayHang
 	Totals   search.Totals `json:"totals"`
 
@@ -66,18 +66,18 @@ type Result struct {
 	Path string `json:"-"` // of the file that it was read from
 }
 
-// A Replay is what came of a saved plan.
+// A Replay is the outcome of replaying a saved plan.
 type Replay struct {
 	Name    string `json:"name"` // of its file
 	Known   string `json:"known,omitempty"`
-	Verdict string `json:"verdict"`          // "known" also if another trial has had its known failure
-	Unsure  bool   `json:"unsure,omitempty"` // its pass says little
+	Verdict string `json:"verdict"`          // also "known" if another trial has had the plan's known failure
+	Unsure  bool   `json:"unsure,omitempty"` // a pass of this plan proves little
 }
 
-// A Failure is one that no plan marks as known.
+// A Failure is a failure that no plan marks as known.
 type Failure struct {
 	Plan      json.RawMessage `json:"plan"`                // as it would be saved
-	Artifacts string          `json:"artifacts,omitempty"` // the name of a directory beside that of the result
+	Artifacts string          `json:"artifacts,omitempty"` // the name of a directory next to the result's directory
 
 	file faultplan.File
 }
@@ -102,7 +102,7 @@ func (r *Result) Write(dir string) error {
 	return nodefiles.Write(filepath.Join(dir, FileName), data, 0o600, -1, -1)
 }
 
-// Read returns a valid result. Its texts are those of another machine, and still have to be escaped.
+// Read reads and validates a result. Its strings come from another machine, and have to be escaped before they are shown.
 func Read(f io.Reader) (*Result, error) {
 	data, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
 	if err != nil {
@@ -130,7 +130,7 @@ func Read(f io.Reader) (*Result, error) {
 		if len(f.file.Format()) > faultplan.MaxSize/2 || f.Artifacts != "" && (!filepath.IsLocal(f.Artifacts) || filepath.Base(f.Artifacts) != f.Artifacts) {
 			return nil, fmt.Errorf("failure %d is too large, or has its artifacts elsewhere", i+1)
 		}
-		f.Plan, f.file.Known = nil, "" // only the user accepts a failure
+		f.Plan, f.file.Known = nil, "" // only the user may mark a failure as known
 	}
 	return r, nil
 }

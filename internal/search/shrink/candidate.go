@@ -11,15 +11,15 @@ import (
 type candidate struct {
 	plan           faultplan.Plan
 	failures, runs int
-	otherDetail    int // runs that failed alike, but for the Detail of the identity
+	otherDetail    int // runs that failed in the same way, except for the Detail of the identity
 	running        int
-	simplified     int              // how many times Step.Simpler went into it
-	variants       []faultplan.Plan // with one step simpler, yet to be tried
+	simplified     int              // how many times Step.Simpler was applied to get this plan
+	variants       []faultplan.Plan // plans with one step simplified, yet to be tried
 	recorded       *search.Outcome  // a failure that was run with artifacts
 }
 
-// repeats returns how often the candidate has failed again, in how many runs. The first failure is
-// why it is considered at all, and would flatter it.
+// repeats returns how often the candidate has failed again, in how many runs. The first failure is left out: it is why the
+// candidate is considered at all, and would bias the rate.
 func (c *candidate) repeats() (failures, runs int) { return c.failures - 1, c.runs - 1 }
 
 // rate is a cautious estimate of how often the candidate fails.
@@ -40,9 +40,9 @@ func (c *candidate) worth(rate float64) float64 {
 	return w
 }
 
-// triesFor returns how many tries miss a failure in at most 1 of 100 replays, given how often it has
-// repeated. It averages over the rates that could have given those counts (a beta distribution). But far more
-// failures are deterministic than that assumes, so one that has always repeated gets few tries.
+// triesFor returns how many tries a replay needs to miss a failure at most 1 time in 100, given how often the failure has
+// repeated. It averages over the rates that could have given those counts (a beta distribution). But far more failures are
+// deterministic than that assumes, so a failure that has always repeated gets few tries.
 func triesFor(failures, runs int) (tries int) {
 	for miss := 1.0; miss > 0.01 && tries < maxTries; tries++ {
 		miss *= float64(runs-failures+1+tries) / float64(runs+2+tries)

@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// fewRuns tell whether a failure always repeats.
+	// fewRuns is the number of runs that shows whether a failure always repeats.
 	fewRuns = 3
-	// measureTime is the budget of Measure. It covers three rounds of a timeout of liveness.
+	// measureTime is the budget of Measure. It covers three rounds of a liveness timeout.
 	measureTime = 2 * time.Minute
 )
 
-// Measure is Run for a plain go test, which has time for only a few trials. It finds out whether the failure
-// needs any fault, and whether it always repeats. Most are a broken edit, whose plan should cost next to nothing.
+// Measure replaces Run in a plain go test, which has time for only a few trials. It finds out whether the failure needs any
+// fault, and whether it always repeats. Most such failures come from a broken edit, and their plans should cost next to nothing.
 func Measure(ctx context.Context, s *search.Searcher, failure search.Outcome, progress func(best Result)) Result {
 	k := newShrinker(s, failure)
 	defer k.showProgress(progress)()
@@ -38,7 +38,7 @@ func Measure(ctx context.Context, s *search.Searcher, failure search.Outcome, pr
 	c := k.leader()
 	runUpTo(c, 1+fewRuns)
 	k.settleDetail(c)
-	if bare.failures > 0 { // which may be news, if the detail is gone
+	if bare.failures > 0 { // settleDetail may have just made its run count as a failure
 		runUpTo(bare, 1+fewRuns)
 	}
 	if bare.failures < bare.runs {
@@ -50,17 +50,17 @@ func Measure(ctx context.Context, s *search.Searcher, failure search.Outcome, pr
 	return k.result(c, len(c.plan.Steps) == 0 && c.failures > fewRuns)
 }
 
-// settleDetail drops the Detail from the identity of the failure if the reruns of a candidate show it to be
-// chance. It may differ now and then, as when another thread logs a line just before the exit.
+// settleDetail drops the Detail from the failure's identity if the reruns of a candidate show that the Detail varies by chance.
+// An occasional difference is tolerated, as when another thread logs a line just before the exit.
 func (k *shrinker) settleDetail(rerun *candidate) {
 	if repeated, _ := rerun.repeats(); 3*rerun.otherDetail > repeated {
 		k.dropDetail()
 	}
 }
 
-// doubtDetail is settleDetail for a failure that is too rare to have repeated in the first reruns.
+// doubtDetail is like settleDetail, for a failure that is too rare to have repeated in the first reruns.
 func (k *shrinker) doubtDetail() {
-	repeated, others := -1, 0 // the first failure is no repeat
+	repeated, others := -1, 0 // the first failure does not count as a repeat
 	for _, c := range k.candidates {
 		repeated, others = repeated+c.failures, others+c.otherDetail
 	}

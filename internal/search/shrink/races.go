@@ -11,11 +11,12 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// attemptRace makes attempts at a failure that may be a race, until one names its line or time is short.
+// attemptRace repeatedly tries to shrink a failure that may be a race, until the result pinpoints the race's line or time runs
+// short.
 //
-// The trial that has found a race may be a poor start. It may have needed an accident, such as an election
-// that no step has caused. Or the race also strikes by itself, so that the plan has no site, or an innocent
-// one gets the blame. After a weak result, another trial with that failure therefore becomes the start.
+// The trial that found a race may be a poor starting point. It may have needed an accident, such as an election that no step
+// caused. Or the race also occurs without preemption, so that the plan has no site, or an innocent site gets the blame. After a
+// weak result, another trial with the same failure therefore becomes the starting point.
 //
 // searched is the number of trials that it took to find the race.
 func (k *shrinker) attemptRace(ctx context.Context, until time.Time, searched int) {
@@ -35,24 +36,24 @@ func (k *shrinker) attemptRace(ctx context.Context, until time.Time, searched in
 	}
 }
 
-// manySites reports whether a plan has too many sites to name a race.
+// manySites reports whether a plan has too many sites to pinpoint a race.
 func manySites(p faultplan.Plan) bool { return len(sitesOf(p.Steps)) > faultplan.FewSites }
 
 // namesRace reports whether the candidate has few sites, and fails at least every other time.
 func (c *candidate) namesRace() bool { return !manySites(c.plan) && 2*c.failures >= c.runs }
 
-// minPatience is how many candidates in a row may pass in any case.
+// minPatience is the minimum number of candidates in a row that have to pass before an attempt counts as stalled.
 const minPatience = 25
 
-// A raceAttempt is an attempt that is given up if it gets nowhere.
+// A raceAttempt is an attempt at shrinking that is abandoned if it makes no progress.
 type raceAttempt struct {
 	shrinker  *shrinker
-	passes    int       // of candidates, since one has failed
-	patience  int       // for so many
-	lastStart time.Time // after which it is too late for another attempt
+	passes    int       // the number of passing runs since a candidate last failed
+	patience  int       // the attempt is stalled after this many passes
+	lastStart time.Time // after this time it is too late for another attempt
 }
 
-// stalled reports whether a new start is more promising than more candidates from this one.
+// stalled reports whether a new starting point is more promising than more candidates from the current one.
 func (a *raceAttempt) stalled() bool {
 	return a.passes >= a.patience && time.Now().Before(a.lastStart) && manySites(a.shrinker.shortest().plan)
 }
@@ -76,7 +77,7 @@ func (a *raceAttempt) untilStalled(r round) round {
 	return limited
 }
 
-// findAgain runs new trials, and makes the first with preemptions and the same failure the start.
+// findAgain runs new trials until one has preemptions and the same failure, and makes that trial the starting point.
 func (k *shrinker) findAgain(ctx context.Context, until time.Time) (found bool) {
 	k.searcher.Each(ctx, false, func() (trial.Spec, bool) {
 		plan := faultplan.Plan{Seed: search.NewSeed(k.rand.Uint64())}
@@ -91,10 +92,11 @@ func (k *shrinker) findAgain(ctx context.Context, until time.Time) (found bool) 
 	return found
 }
 
-// deleteEpisodes is deleteSteps for runs of steps that overlap. A race needs all of one, and rarely another.
+// deleteEpisodes is like deleteSteps, for episodes: sequences of steps that overlap. A race needs all steps of one episode, and
+// rarely a second episode.
 func (k *shrinker) deleteEpisodes(try trier, until, latest time.Time) {
 	steps := k.start.plan.Steps
-	episodes := make([]int, len(steps)) // of each step
+	episodes := make([]int, len(steps)) // the episode of each step
 	for i := 1; i < len(steps); i++ {
 		episodes[i] = episodes[i-1]
 		if steps[i].Healed {
@@ -106,7 +108,8 @@ func (k *shrinker) deleteEpisodes(try trier, until, latest time.Time) {
 	})
 }
 
-// shortest returns the simplest part of the start that has failed, even if by luck: it has what matters.
+// shortest returns the simplest candidate from the current starting point that has failed, even if only by luck: it contains the
+// parts that matter.
 func (k *shrinker) shortest() *candidate {
 	return k.best(func(c *candidate) float64 {
 		if c.plan.Seed != k.start.plan.Seed {
@@ -116,7 +119,7 @@ func (k *shrinker) shortest() *candidate {
 	})
 }
 
-// deleteSites is deleteSteps for the sites of the best candidate so far.
+// deleteSites is like deleteSteps, for the sites of the best candidate so far.
 func (k *shrinker) deleteSites(try trier, until, latest time.Time) {
 	for last := math.MaxInt; ; {
 		c := k.shortest()
@@ -139,7 +142,7 @@ func sitesOf(steps []faultplan.Step) (sites []string) {
 	return slices.Compact(slices.Sorted(slices.Values(sites)))
 }
 
-// keepSites returns steps with some of their sites. A step that has lost all of them is deleted.
+// keepSites returns steps with only the sites that keep accepts. A step that has lost all its sites is deleted.
 func keepSites(steps []faultplan.Step, keep func(site string) bool) []faultplan.Step {
 	steps = slices.Clone(steps)
 	for i := range steps {

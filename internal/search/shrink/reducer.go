@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 )
 
-// A subset is some of a plan's parts, one bit each.
+// A subset is a set of a plan's parts, with one bit for each part.
 type subset uint64
 
 func (s subset) size() int                { return bits.OnesCount64(uint64(s)) }
@@ -26,9 +26,9 @@ func (s subset) members() (all []int) {
 
 // A grain is a kind of part that can be deleted from a plan.
 type grain struct {
-	few     int     // of so many parts, less certainty is enough
+	few     int     // once at most this many parts are left, less certainty is enough
 	another float64 // the probability that a failure needs one more part, given that it needs some
-	crowds  bool    // parts take each other's turns, so the fewer there are, the likelier the failure is
+	crowds  bool    // parts compete with each other, so the fewer there are, the likelier the failure is
 }
 
 var (
@@ -37,7 +37,7 @@ var (
 	siteGrain    = grain{few: faultplan.FewSites, another: 0.3, crowds: true}
 )
 
-// gain is the value of trying only kept of so many parts, if they include all that are needed.
+// gain returns the value of trying a plan with only kept parts out of of, assuming that they include all needed parts.
 func (g grain) gain(kept, of int) float64 {
 	if g.crowds {
 		return float64(of-kept) / math.Sqrt(float64(max(kept, 1)))
@@ -55,8 +55,8 @@ func (g grain) gain(kept, of int) float64 {
 type reducer struct {
 	grain
 	rand    *rand.Rand
-	current subset  // the smallest that has failed
-	guesses []guess // at the subset that is needed, all within current
+	current subset  // the smallest subset that has failed
+	guesses []guess // guesses at the needed subset, all within current
 	runs    []run
 }
 
@@ -170,7 +170,7 @@ func (d *reducer) propose() (kept subset, ok bool) {
 	return kept, true
 }
 
-// record notes how a run that was proposed has ended.
+// record records the result of a proposed run.
 func (d *reducer) record(kept subset, failed bool) {
 	d.runs[slices.Index(d.runs, run{kept: kept})] = run{kept, true, failed}
 	if failed && kept.size() < d.current.size() {

@@ -16,22 +16,22 @@ import (
 )
 
 const (
-	fewSteps = 4  // a plan with more is hard to understand
-	minRuns  = 5  // that tell how often a plan repeats its failure
+	fewSteps = 4  // a plan with more steps is hard to understand
+	minRuns  = 5  // the number of runs needed to estimate how often a plan repeats its failure
 	maxTries = 50 // of a saved plan's replay
-	// UnmeasuredTries is for a plan of which little is known but that it has failed once.
+	// UnmeasuredTries is the number of tries for a plan that has failed once, and whose failure rate is unknown.
 	UnmeasuredTries = 20
 )
 
 // A Result is the best plan that shrinking has found.
 type Result struct {
 	Plan           faultplan.Plan
-	Failures, Runs int             // how often it has failed again; Runs is 0 if there was no time to measure that
-	Tries          int             // that a replay needs
+	Failures, Runs int             // how often the plan failed again, in how many runs; Runs is 0 if there was no time to measure that
+	Tries          int             // the number of tries that a replay needs
 	Finished       bool            // more shrinking is unlikely to help
 	Broad          bool            // the reruns did not repeat the Detail of the failure's identity
 	Recorded       *search.Outcome // a failure of the plan, with artifacts; may be nil
-	Other          *search.Outcome // the first failure of any candidate that is a different one; may be nil
+	Other          *search.Outcome // the first failure of any candidate that differs from the original failure; may be nil
 }
 
 // Budget returns how long a failure is worth shrinking.
@@ -46,8 +46,7 @@ func Budget(failure trial.Result) time.Duration {
 // IsMinimal reports whether a plan is too short to be worth shrinking.
 func IsMinimal(p faultplan.Plan) bool { return len(p.Steps) <= 1 && !manySites(p) }
 
-// Run shrinks a failure for at most the budget, or until ctx ends. Meanwhile progress takes the place of the
-// Searcher's own.
+// Run shrinks a failure for at most the budget, or until ctx ends. Meanwhile progress replaces the Searcher's Progress function.
 func Run(ctx context.Context, s *search.Searcher, failure search.Outcome, budget time.Duration, progress func(best Result)) Result {
 	k := newShrinker(s, failure)
 	defer k.showProgress(progress)()
@@ -77,10 +76,10 @@ type shrinker struct {
 	failure    search.Outcome
 	rand       *rand.Rand
 	original   *candidate
-	start      *candidate // whose parts are being deleted: the original, or see attemptRace
+	start      *candidate // the starting point, whose parts are being deleted: the original, unless attemptRace has replaced it
 	candidates []*candidate
 	byKey      map[string]*candidate
-	other      *search.Outcome // the first failure that does not resemble it
+	other      *search.Outcome // the first failure that does not resemble the original
 	broad      bool            // see Result
 
 	budget time.Duration
@@ -93,13 +92,13 @@ func newShrinker(s *search.Searcher, failure search.Outcome) *shrinker {
 	return k
 }
 
-// startFrom makes the plan of a trial that has failed the start.
+// startFrom makes the plan of a failed trial the starting point.
 func (k *shrinker) startFrom(p faultplan.Plan) {
 	k.start = k.candidate(p)
 	k.start.failures, k.start.runs = 1, 1
 }
 
-// recognize reports whether a trial has failed as the original did, and remembers the first that failed otherwise.
+// recognize reports whether a trial has failed as the original did, and remembers the first trial that failed differently.
 func (k *shrinker) recognize(o search.Outcome) (same bool) {
 	same = o.Verdict == judge.Failed && o.Resembles(k.failure.Judgment)
 	if !same && o.Verdict == judge.Failed && !o.TimedOut && k.other == nil {
@@ -126,7 +125,7 @@ func (k *shrinker) candidate(p faultplan.Plan) *candidate {
 	return c
 }
 
-// best returns the candidate that is worth most at the given rates, of those that have failed.
+// best returns the candidate that is worth most at the given rates, among the candidates that have failed.
 func (k *shrinker) best(rate func(*candidate) float64) (best *candidate) {
 	most := -1.0
 	for _, c := range k.candidates {
@@ -186,7 +185,7 @@ func (k *shrinker) discardLosers(winner *candidate) {
 	}
 }
 
-// attempt deletes parts of the start, and has the results compete.
+// attempt deletes parts of the starting point, and lets the resulting candidates compete.
 func (k *shrinker) attempt(try trier, until time.Time) {
 	percent := schedule(until)
 	if len(sitesOf(k.start.plan.Steps)) > 1 {
@@ -200,7 +199,7 @@ func (k *shrinker) attempt(try trier, until time.Time) {
 	k.compete(try, until)
 }
 
-// schedule returns a function that tells when so many percent of the time from now until end have passed.
+// schedule returns a function that gives the time at which a percentage of the period from now until end has passed.
 func schedule(end time.Time) func(percent time.Duration) time.Time {
 	now := time.Now()
 	return func(percent time.Duration) time.Time { return now.Add(end.Sub(now) * percent / 100) }
@@ -209,7 +208,7 @@ func schedule(end time.Time) func(percent time.Duration) time.Time {
 // A round is one phase of shrinking.
 type round struct {
 	until  time.Time         // no trial starts later
-	next   func() *candidate // to run; nil if there is none for now
+	next   func() *candidate // returns the candidate to run; nil if there is none for now
 	done   func(c *candidate, failed bool)
 	record bool // keep the artifacts of one failure of each candidate
 	alone  bool
@@ -224,7 +223,7 @@ func (r round) ended(c *candidate, failed bool) {
 // A trier runs the rounds of an attempt. It may end them early.
 type trier func(round)
 
-// try runs a round. Only a failure that resembles the original counts as one.
+// try runs a round. Only a failure that resembles the original counts as a failure.
 func (k *shrinker) try(ctx context.Context, r round) {
 	k.searcher.Each(ctx, r.alone, func() (trial.Spec, bool) {
 		if !time.Now().Before(r.until) {
@@ -262,7 +261,7 @@ func (k *shrinker) deleteSteps(try trier, from *candidate, until, latest time.Ti
 	k.reduce(try, from, stepGrain, len(steps), until, latest, func(keep func(int) bool) []faultplan.Step { return keepSteps(steps, keep) })
 }
 
-// maxParts is how many parts of a plan a reducer tells apart. Beyond that, neighbors go together.
+// maxParts is the maximum number of parts that a reducer distinguishes. Beyond that, adjacent parts are kept or deleted together.
 const maxParts = 64
 
 // reduce tries a candidate without some of its parts, which are numbered. It goes on until latest if more
@@ -290,8 +289,8 @@ func (k *shrinker) reduce(try trier, from *candidate, g grain, parts int, until,
 	}})
 }
 
-// keepSteps returns some of the steps. One that waited for a deleted step takes its place: otherwise it
-// would come to wait for a step that it had nothing to do with.
+// keepSteps returns the steps that keep accepts. A step that waited for a deleted step inherits that step's trigger: otherwise it
+// would end up waiting for an unrelated step.
 func keepSteps(steps []faultplan.Step, keep func(i int) bool) (kept []faultplan.Step) {
 	var before faultplan.Step
 	for i, step := range steps {
@@ -309,11 +308,11 @@ func keepSteps(steps []faultplan.Step, keep func(i int) bool) (kept []faultplan.
 	return kept
 }
 
-// compete runs the candidates that may be the best, by Thompson sampling: a short plan may have failed
-// by rare luck. It also tries simpler steps in them.
+// compete runs the candidates that may be the best, by Thompson sampling: a short plan may have failed by rare luck. It also
+// tries variants of those candidates with simpler steps.
 func (k *shrinker) compete(try trier, latest time.Time) {
 	try(round{until: time.Now().Add(min(k.budget/6, time.Until(latest))), next: func() *candidate {
-		const draws = 8 // one would end the round while a better candidate is still likely
+		const draws = 8 // a single draw would end the round while a better candidate is still likely
 		for range draws {
 			c := k.best(func(c *candidate) float64 { return k.beta(c.failures, c.runs-c.failures+1) })
 			settled := c.runs+c.running > minRuns

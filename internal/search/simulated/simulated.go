@@ -21,7 +21,7 @@ const TrialTime = 4 * time.Second
 // A Behavior gives a trial's result. load is how many trials were running when it began.
 type Behavior func(s trial.Spec, r *rand.Rand, load int) trial.Result
 
-// Always is the Behavior with one result.
+// Always returns a Behavior that always gives r.
 func Always(r trial.Result) Behavior {
 	return func(trial.Spec, *rand.Rand, int) trial.Result { return r }
 }
@@ -37,20 +37,20 @@ var (
 	Timeout   = Failure(finding.Finding{Kind: finding.Timeout, Load: load.Unmeasured, Identity: finding.Identity{Signature: "liveness"}}, "no progress")
 )
 
-// A System is one under test. Read Most and Specs only while no trial runs.
+// A System is a simulated system under test. Read Most and Specs only while no trial runs.
 type System struct {
 	Behave Behavior
-	Most   int // trials at once
+	Most   int // the maximum number of trials that ran at once
 	Specs  []trial.Spec
 
 	mu      sync.Mutex
 	running atomic.Int64
 }
 
-// Running returns how many trials are.
+// Running returns the number of running trials.
 func (m *System) Running() int { return int(m.running.Load()) }
 
-// Runner returns one whose chance depends only on the seed, and on the number in each trial's name.
+// Runner returns a trial.Runner whose random choices depend only on the seed, and on the number in each trial's name.
 func (m *System) Runner(seed uint64) trial.Runner {
 	return func(ctx context.Context, s trial.Spec, _ func(trial.Phase)) trial.Result {
 		var n uint64
@@ -63,7 +63,7 @@ func (m *System) Runner(seed uint64) trial.Runner {
 		m.Most, m.Specs = max(m.Most, m.Running()), append(m.Specs, s)
 		result := m.Behave(s, r, m.Running())
 		m.mu.Unlock()
-		if result.Plan.Steps == nil { // or the behavior has drawn some
+		if result.Plan.Steps == nil { // otherwise the behavior has drawn its own steps
 			result.Plan = s.Plan
 		}
 		select {

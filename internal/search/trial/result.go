@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/internal/text/testify"
 )
 
-// A Result is all that a trial has observed. It has no verdict: package judge derives that.
+// A Result holds everything that a trial has observed. It has no verdict: package judge derives the verdict.
 type Result struct {
 	// What the trial could have done.
 	Space      faultplan.Space // zero if it has not called Faults
@@ -27,13 +27,13 @@ type Result struct {
 	// What it did.
 	Plan       faultplan.Plan   // as drawn, or as replayed
 	Adapted    []string         // how a replay has differed from its saved plan
-	Steps      []Step           // by index in the plan; none if Faults has not begun them
+	Steps      []Step           // by index in the plan; empty if Faults has not begun the steps
 	Hits       map[string]int64 // by kind or action, the test's own faults included; negative: cannot be counted
 	Points     point.Table      // crash points and failpoints; empty in a replay
 	Limits     []string         // how its faults differ from real ones
 	Operations int              // of the clients of workloads and histories
-	Exposed    int              // those of them that ran during Faults
-	Outage     time.Duration    // the longest for which a step has taken a node or a link away
+	Exposed    int              // how many of those operations ran during Faults
+	Outage     time.Duration    // the longest time for which a step made a node or a link unavailable
 	Served     bool             // clients have had a write acknowledged
 	Sometimes  map[string]bool  // whether each Sometimes or Reachable of the programs has held
 	Reached    map[string]bool  // whether each node of a workload has answered a client
@@ -43,8 +43,8 @@ type Result struct {
 	// What went wrong.
 	Exits     []Exit       // in order
 	Failures  []Failure    // in order, without those that an abort may have caused
-	Excuses   []excuse.Use // that workloads and steps have claimed
-	Diagnoses []Diagnosis  // the distinct ones that it logged, whether or not they failed it
+	Excuses   []excuse.Use // the excuses that workloads and steps have claimed
+	Diagnoses []Diagnosis  // the distinct diagnoses that the trial logged, whether or not they failed it
 	Unused    *Failure     // a part of the replayed plan that the test has not used
 	DiskFull  string       // why the temporary directory could not be written to at the first failure
 
@@ -52,21 +52,21 @@ type Result struct {
 	Skipped string // "file:line: reason"
 	Aborted bool
 	Starved bool   // it was cut off on an overloaded machine
-	Stack   string // what it was doing, if it was cut off after MinStuck
+	Stack   string // what the trial was doing, if it was cut off after MinStuck
 
 	Log       string // indented as package testing does
-	Artifacts string // the directory, which is this trial's alone; "" if nothing was kept
+	Artifacts string // the trial's own directory; "" if nothing was kept
 }
 
 // MinStuck is how long any trial may have run when it is cut off, without being suspected of hanging.
 const MinStuck = 5 * time.Second
 
-// A Step is what came of one step of the plan.
+// A Step is the outcome of one step of the plan.
 type Step struct {
-	Nodes  []string         // that its targets stood for
+	Nodes  []string         // the nodes that its targets resolved to
 	Missed string           // why it had no effect; "" if it had one, or has Failed
-	Failed string           // the last error of an action none of whose calls has succeeded
-	Armed  bool             // it has waited for an operation on some files
+	Failed string           // for an action whose calls have all failed: the last error
+	Armed  bool             // it waited for an operation on files that match a pattern
 	Parked []preempt.Parked // the last goroutine at each site
 }
 
@@ -78,18 +78,18 @@ func (s Step) Note() string {
 	return s.Missed
 }
 
-// A Failure is one call of Error or Fail, or what an exit means unless it is forgiven.
+// A Failure is one call of Error or Fail, or the failure that an exit causes unless it is forgiven.
 type Failure struct {
 	Meaning
-	Also    []Meaning // what else the same message reports
+	Also    []Meaning // further findings in the same message
 	Text    string    // "file:line: message"
-	Cause   string    // of the diagnosis that it is about, if any
+	Cause   string    // the cause in the diagnosis that the failure is about, if any
 	Message int       // its number among the trial's messages, from 1; 0 if it was not logged
-	Misfit  *Misfit   // not nil if it says that the replayed plan does not fit
+	Misfit  *Misfit   // set if the failure says that the replayed plan does not fit
 }
 
-// Line returns the first line of the failure's text. If that only introduces the rest, as that of a timeout or of
-// testify does, the reason follows.
+// Line returns the first line of the failure's text. If that line only introduces the rest, as it does for a timeout or for
+// testify, Line appends the reason.
 func (f Failure) Line() string {
 	first, rest, _ := strings.Cut(f.Text, "\n")
 	first = strings.TrimSpace(first)
@@ -99,12 +99,12 @@ func (f Failure) Line() string {
 	return excerpt.FirstLine(first)
 }
 
-// Reports says whether the failure, or something else in its message, has an identity.
+// Reports reports whether id covers the failure, or another finding in its message.
 func (f Failure) Reports(id finding.Identity) bool {
 	return id.Covers(f.Identity) || slices.ContainsFunc(f.Also, func(m Meaning) bool { return id.Covers(m.Identity) })
 }
 
-// Has says whether any failure or exit of the trial has an identity.
+// Has reports whether id covers any failure or exit of the trial.
 func (r Result) Has(id finding.Identity) bool {
 	return slices.ContainsFunc(r.Failures, func(f Failure) bool { return f.Reports(id) }) ||
 		slices.ContainsFunc(r.Exits, func(e Exit) bool { return e.Failure.Reports(id) })
@@ -119,7 +119,7 @@ type Meaning struct {
 	Unserved   bool
 }
 
-// NewFailure returns the failure with a meaning and a text.
+// NewFailure returns the Failure for a finding and its text.
 func NewFailure(f finding.Finding, text string) Failure {
 	meaning := func(f finding.Finding) Meaning {
 		id := finding.Identity{Signature: Text(f.Signature), Detail: Text(f.Detail), Released: Text(f.Released)}
@@ -138,16 +138,16 @@ func NewFailure(f finding.Finding, text string) Failure {
 	return failure
 }
 
-// Text returns s as JSON can carry it. Tests and nodes may print any bytes.
+// Text returns s as valid UTF-8, which JSON requires. Tests and nodes may print any bytes.
 func Text(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
 // A Misfit is the part of a plan that cannot be replayed.
 type Misfit struct {
-	Choice, Step int  // one of them is set, from 1
-	Unavailable  bool // it is the machine that lacks something, and not the test
+	Choice, Step int  // exactly one of the two is set, from 1
+	Unavailable  bool // the machine lacks something, not the test
 }
 
-// A Diagnosis is the gist of one of package diagnostics.
+// A Diagnosis is the summary of a diagnosis of package diagnostics.
 type Diagnosis struct{ Code, Problem, Cause string }
 
 // Race shows where goroutines were parked, if that narrows a failure's cause down; otherwise it is "".

@@ -11,8 +11,8 @@ import (
 	"github.com/distkit/dist/internal/finding"
 )
 
-// A Runner runs one trial, and calls enter whenever that begins a phase. When ctx ends, the trial is
-// aborted. Several calls may run at once.
+// A Runner runs one trial, and calls enter whenever the trial begins a phase. When ctx ends, the trial is aborted. Several calls
+// may run at once.
 type Runner func(ctx context.Context, s Spec, enter func(Phase)) Result
 
 // A Spec says which trial to run.
@@ -20,19 +20,19 @@ type Spec struct {
 	Name   string         // below the test's name: "trial-3"
 	Plan   faultplan.Plan // without Replay only the seed is set, and the trial draws the rest
 	Replay bool
-	Limit  time.Duration // after which the trial counts as hung; 0: five minutes
+	Limit  time.Duration // the timeout after which the trial counts as hung; 0: five minutes
 	Known  finding.Set   // the failures that the user has accepted
 
-	// Of the replay of a saved plan.
+	// These fields describe the replay of a saved plan.
 	Try    int    // from 0; selects the values for the calls of Choose that the plan lacks
 	Change string // how Plan differs from the saved one; "" if it does not
 
-	Keep    bool // its artifacts, even if it passes
-	Discard bool // its artifacts, even if it fails
+	Keep    bool // keep the trial's artifacts, even if it passes
+	Discard bool // discard the trial's artifacts, even if it fails
 
 	// What earlier trials have shown. A replay ignores it.
-	FileMisses map[string]int // by file pattern: how often steps have waited for it in vain; 0 once one has hit it
-	Points     point.Table    // what they have passed and hit
+	FileMisses map[string]int // by file pattern: how often steps have waited for it without a hit; 0 once a step has hit it
+	Points     point.Table    // the points that earlier trials have passed and hit
 	Proven     []string       // the actions that have succeeded; any other is tried on the healed cluster
 }
 
@@ -49,7 +49,7 @@ const (
 	Stopping
 )
 
-// String completes "the trial is".
+// String returns a phrase that completes "the trial is".
 func (p Phase) String() string {
 	return [...]string{
 		Preparing:       "in the test's code before Faults",
