@@ -8,11 +8,11 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// Limits. A sweep is for one short request.
+// Limits. A sweep is meant for one short request.
 const (
 	MaxTurns     = 200
 	MaxExchanges = 2000 // of one run, including background traffic
-	maxText      = 4096 // bytes kept of a request; none of a reply are
+	maxText      = 4096 // the number of bytes that are kept of a request; replies are not kept
 )
 
 const (
@@ -27,7 +27,8 @@ const (
 // idMark replaces the run's id in texts.
 const idMark = "<id>"
 
-// An Exchange is what the dialer of a connection has written at once, and what has come back before its next write.
+// An Exchange consists of the bytes that the dialer of a connection has written at once, and the bytes that came back before its
+// next write.
 type Exchange struct {
 	Link  fault.Target
 	Group string // of the server
@@ -37,7 +38,7 @@ type Exchange struct {
 	ReplySize int
 	Latency   time.Duration // until the last bytes of the reply
 
-	// Pushed says that the request, if any, precedes the run, as with a subscription or a blocking pop.
+	// Pushed says that the request, if any, was sent before the run, as with a subscription or a blocking pop.
 	Pushed bool
 	// Refused says that an outage has kept the request from the server.
 	Refused bool
@@ -54,24 +55,25 @@ type Exchange struct {
 // A Recording is the traffic of one run.
 type Recording struct {
 	Exchanges []*Exchange // in order
-	Returned  time.Time   // when the test's request has
+	Returned  time.Time   // when the test's request returned
 	Overflow  bool        // there were more than MaxExchanges
 }
 
 // OfClient reports whether the test has sent the request.
 func (e *Exchange) OfClient() bool { return e.Link.From == fault.Client }
 
-// fetches reports whether e is how a node learns of the id, as when a poll finds a job.
+// fetches reports whether e is the exchange from which a node learns the id, as when a poll finds a job.
 func (e *Exchange) fetches() bool { return e.replyHasID && !e.hasID }
 
 func (e *Exchange) concernsID() bool { return e.hasID || e.replyHasID }
 
-// sameRoute ignores which nodes of the groups take part: any worker may get a job.
+// sameRoute reports whether two exchanges go to the same group, and are both from the client or both from nodes. It ignores which
+// nodes take part: any worker may get a job.
 func (e *Exchange) sameRoute(other *Exchange) bool {
 	return e.Group == other.Group && e.OfClient() == other.OfClient()
 }
 
-// words returns those of the request, sorted: maps are encoded in any order. Numbers and times are not words.
+// words returns the words of the request, sorted, because maps are encoded in any order. Numbers and times are not words.
 func (e *Exchange) words() []string {
 	words := strings.FieldsFunc(e.text, func(r rune) bool { return !isLetter(r) && !isDigit(r) && r != '_' })
 	words = slices.DeleteFunc(words, func(w string) bool { return len(w) < 3 || isDigit(rune(w[0])) })

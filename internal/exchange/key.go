@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// A Key names a turn for another process, which has recordings of its own.
+// A Key identifies a turn across processes, each of which has its own recordings.
 type Key struct {
 	Hash       uint32 // of the server's group and the request's command
 	Size       int    // in bytes, if the request has no command
@@ -34,8 +34,8 @@ func (t *Turn) class() Key {
 	return k
 }
 
-// near returns the turns whose class is k, but for a few bytes. The regular ones come first, and so have the same
-// places in each sweep.
+// near returns the turns whose class is k, apart from a size difference of up to slack bytes. The regular turns come first, and
+// so have the same positions in each sweep.
 func (s *Script) near(k Key, slack int) []*Turn {
 	ordered := movedToEnd(s.Turns, func(t *Turn) bool { return !t.Regular })
 	return slices.DeleteFunc(ordered, func(t *Turn) bool {
@@ -44,14 +44,14 @@ func (s *Script) near(k Key, slack int) []*Turn {
 	})
 }
 
-// Key returns that of one of the script's turns.
+// Key returns the key of one of the script's turns.
 func (s *Script) Key(t *Turn) Key {
 	k := t.class()
 	k.Occurrence = slices.Index(s.near(k, sizeSlack[1]), t) + 1
 	return k
 }
 
-// Find returns the turn with a key, if any. A size may have shifted, so those that it could also mean follow.
+// Find returns the turn with a key, if any, followed by the other turns that the key could mean if a size has shifted.
 func (s *Script) Find(k Key) (found []*Turn) {
 	if turns := s.near(k, sizeSlack[1]); len(turns) >= k.Occurrence {
 		found = append(found, turns[k.Occurrence-1])

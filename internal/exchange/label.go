@@ -10,13 +10,13 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// Labels end up in CI logs, and a password looks like any other word. So a label has only what is recognized as a
-// command, up to where its values begin. A sweep also works if none of these patterns match.
+// Labels end up in CI logs, and a password looks like any other word. So a label contains only text that is recognized as a
+// command, up to the command's first value. A sweep also works if none of these patterns match.
 var patterns = sync.OnceValue(func() (p struct{ statement, line, command, handle, values, token *regexp.Regexp }) {
-	// After binary data, whose last byte may be printable by chance.
+	// An SQL statement follows binary data, whose last byte may happen to be printable.
 	p.statement = regexp.MustCompile(`(?is)^.{0,7}?[\x00-\x08].?\s*(?:/\*.*?\*/\s*)?((?:-- |(?:select|insert|update|delete|merge|with|call|create|alter|drop|truncate|lock|listen|notify|copy|savepoint|release|start|set|reset)\s)[ -~\s]*|(?:begin|commit|rollback)(?:[\s;][ -~\s]*)?)(?:[^ -~]|$)`)
 	p.line = regexp.MustCompile(`^([A-Za-z]{3,9} [!-~]*<id>[!-~]*|[A-Z]{3,9} (?:/[!-~]*)?)[ -~]*\r?\n`)
-	// A Redis command and its key, which follows the hash of a script.
+	// A Redis command and its key. In a call of a script, the key follows the script's hash.
 	p.command = regexp.MustCompile(`\*\d+\r\n\$\d+\r\n([A-Za-z._]+)\r\n(?:\$40\r\n[[:xdigit:]]{40}\r\n\$\d\r\n[1-9]\d*\r\n)?(?:\$\d+\r\n([!-~]+)\r\n)?`)
 	p.handle = regexp.MustCompile(`(?s)\x00.{0,2}?(stmt[a-z]*_\w+)\x00`)
 	p.values = regexp.MustCompile(`(?i)['?@]|\{"|(?:[(,=]|like) ?"|://|\$[a-z]*\$|\S=\S|(?:auth|pass(?:word|wd)?|secret|token|session|api.?key|identified)s?[:/ ]`)
@@ -24,10 +24,10 @@ var patterns = sync.OnceValue(func() (p struct{ statement, line, command, handle
 	return p
 })
 
-// maxLabel is the length of a label, in characters.
+// maxLabel is the maximum length of a label, in characters.
 const maxLabel = 64
 
-// A Glossary has the statements behind the names of prepared ones, which is all that a warm connection sends.
+// A Glossary maps the names of prepared statements to their text. A warm connection sends only the name.
 type Glossary map[string]string
 
 // Learn adds the statements that a recording prepares.
@@ -100,7 +100,8 @@ func gist(text string) string {
 	return string(label)
 }
 
-// command returns what tells a request from those of other kinds, in any process; "" if nothing does.
+// command returns a string that distinguishes a request from requests of other kinds, and is the same in every process; "" if
+// there is none.
 func command(text string) string {
 	if handle, _ := findHandle(text); handle != "" {
 		return handle

@@ -10,16 +10,16 @@ import (
 type pattern struct {
 	script *Script
 	model  *Exchange
-	// slack is how much they may differ, as an index of sizeSlack.
+	// slack is how much a match may differ from the model, as an index into sizeSlack.
 	slack int
-	// anchored compares their predecessors too, which tells a request's COMMIT from that of a poller.
+	// anchored also compares the previous exchanges, which distinguishes a request's COMMIT from a poller's COMMIT.
 	anchored bool
-	// minReply, if positive, makes the reply decide: that is what tells the poll with a job from the others.
+	// minReply, if positive, is the minimum size of the reply. It distinguishes the poll that returns a job from the empty polls.
 	minReply int
 }
 
-// sizeSlack is by how many bytes requests without words may differ. Numbers and compressed headers vary by a few,
-// and HTTP/2 adds frames of 13 and 17 bytes as they fall due. With the last, only the position is left.
+// sizeSlack is by how many bytes requests without words may differ. Numbers and compressed headers vary by a few, and HTTP/2 adds
+// frames of 13 and 17 bytes whenever they are due. With the last value, only the position identifies a request.
 var sizeSlack = []int{0, 4, 21, 34, 64, large}
 
 func (p pattern) matches(e *Exchange) bool {
@@ -46,9 +46,9 @@ func (p pattern) resembles(model, e *Exchange) bool {
 	case want.text == got.text: // in a binary protocol, the id may be the only word
 		return p.slack > 0 || len(want.words) > 1 || off <= sizeSlack[1]
 	case p.slack < 2, p.script.names[got.text] == len(p.script.recordings), want.command() != got.command():
-		return false // it is another request
+		return false // it is a different request
 	}
-	// A word may belong to the process or to the day, and two writes may be read as one.
+	// A word may be specific to the process or to the date, and two writes may be read as one.
 	missing := 0
 	for _, w := range want.words {
 		if _, ok := slices.BinarySearch(got.words, w); !ok {
@@ -64,8 +64,8 @@ func abs(n int) int { return max(n, -n) }
 type fit struct {
 	pattern
 	found             [][]*Exchange // by recording
-	least, most       int           // of their lengths
-	shortest, longest int           // of their replies, in bytes
+	least, most       int           // the lowest and highest number of matches in a recording
+	shortest, longest int           // the extreme sizes of the matches' replies, in bytes
 }
 
 func (p pattern) in(recordings []*Recording) fit {
@@ -87,7 +87,7 @@ func (p pattern) in(recordings []*Recording) fit {
 	return f
 }
 
-// even reports whether all recordings have equally many matches, unlike with a poll.
+// even reports whether all recordings have the same number of matches, which is usually not so for a poll.
 func (f fit) even() bool { return f.least == f.most }
 
 // occurrence returns how many matches precede e in its recording.
@@ -100,7 +100,8 @@ func (f fit) occurrence(e *Exchange) int {
 	return 0
 }
 
-// bestFit returns the narrowest variant of p that is even, or else one that every recording has about as often, or else p.
+// bestFit returns the narrowest variant of p that is even. Failing that, it returns a variant that matches about equally often in
+// every recording, or else p.
 func (p pattern) bestFit(recordings []*Recording) fit {
 	best, wordless := fit{}, len(p.script.name(p.model).words) == 0
 	for slack := range sizeSlack {
@@ -110,7 +111,7 @@ func (p pattern) bestFit(recordings []*Recording) fit {
 				return f
 			}
 			steadier := best.least == 0 || best.slack > 1 && f.least*best.most > best.least*f.most
-			if steadier && (wordless || slack <= 1) { // other words would be another request
+			if steadier && (wordless || slack <= 1) { // different words would mean a different request
 				best = f
 			}
 		}
@@ -124,15 +125,15 @@ func (p pattern) bestFit(recordings []*Recording) fit {
 // A Selector picks a Turn out of the traffic of a run.
 type Selector struct {
 	pattern
-	skip  int // matches
+	skip  int // the number of matches to skip
 	reply expectation
 }
 
 // An expectation says when a reply is complete.
 type expectation struct {
-	certain bool          // there will be one
-	size    int           // it is after so many bytes; 0 if the first bytes back need not be the reply
-	silence time.Duration // or else after such a pause
+	certain bool          // there will be a reply
+	size    int           // the reply is complete after this many bytes; 0 if the first bytes back need not be the reply
+	silence time.Duration // or else after a pause of this length
 }
 
 // The bounds of expectation.silence.

@@ -8,30 +8,30 @@ import (
 	"time"
 )
 
-// A Script is what a request does without faults.
+// A Script lists the exchanges that a request makes without faults.
 type Script struct {
 	Turns []*Turn // in order
-	// Linger is how long after the request has returned the last turn may come; 0 if none does.
+	// Linger is how long after the request has returned the last turn may come; 0 if no turn comes after the return.
 	Linger time.Duration
-	// Blurred says that encrypted exchanges were taken for noise, which they need not be.
+	// Blurred says that encrypted exchanges were treated as noise, perhaps wrongly.
 	Blurred bool
 
 	recordings []*Recording
-	vocabulary map[string]int // in how many recordings each word is
+	vocabulary map[string]int // for each word, the number of recordings that contain it
 	names      map[string]int // the same for the text of each name
 }
 
 // A Turn is an exchange that is worth breaking.
 type Turn struct {
 	*Exchange // as first recorded
-	// Regular says that every recording has it, so a sweep is not complete without it.
+	// Regular says that every recording has the turn, so a sweep is not complete without it.
 	Regular bool
-	// Ambiguous says that a run may break a neighbor in its place, so it is worth several.
+	// Ambiguous says that a run may break a neighboring exchange instead, so the turn is worth several runs.
 	Ambiguous bool
-	// Trails is how long after the request has returned it has ended, at most.
+	// Trails is the longest time from the request's return to the end of the turn.
 	Trails time.Duration
 
-	always   bool // every recording has it, if not equally often
+	always   bool // every recording has the turn, though perhaps not equally often
 	minReply int  // see pattern
 	reply    expectation
 }
@@ -55,13 +55,13 @@ func NewScript(recordings []*Recording) (*Script, error) {
 	if s.Linger > 0 {
 		return s, nil
 	}
-	for _, r := range recordings { // later runs will not wait for the rest
+	for _, r := range recordings { // later runs will not wait for exchanges after the return
 		r.Exchanges = slices.DeleteFunc(r.Exchanges, func(e *Exchange) bool { return e.At.After(r.Returned) })
 	}
 	return s, s.findTurns()
 }
 
-// census returns in how many recordings each of some texts is.
+// census counts, for each text that texts returns, the recordings that contain it.
 func (s *Script) census(texts func(*Exchange) []string) map[string]int {
 	counts := make(map[string]int)
 	for _, r := range s.recordings {
@@ -78,10 +78,10 @@ func (s *Script) census(texts func(*Exchange) []string) map[string]int {
 	return counts
 }
 
-// A name is what stays the same about a request.
+// A name is the part of a request that stays the same between runs.
 type name struct {
-	words   []string // those that most recordings have
-	text    string   // all of them
+	words   []string // the request's words that most recordings have
+	text    string   // those words, joined
 	command func() string
 }
 
@@ -98,7 +98,7 @@ func (s *Script) isControl(e *Exchange) bool {
 	return len(s.name(e).words) == 0 && e.Size <= maxControl && !e.replyHasID
 }
 
-// Allows reports whether a way applies to the turn, and differs there from the other ways.
+// Allows reports whether a way applies to the turn, and has a different effect on it than the other ways.
 func (t *Turn) Allows(w Way) bool {
 	switch {
 	case t.OfClient() && (w == Held || w.IsOutage()):
@@ -109,9 +109,9 @@ func (t *Turn) Allows(w Way) bool {
 	return !t.Pushed
 }
 
-// Vanished reports whether some runs that have missed a turn should have had it. That is not so for a poll or a
-// ping that the recordings had equally often by chance, nor for a request that has shared a write with another.
-// hitBefore says that the turn has been broken in some other way.
+// Vanished reports whether the runs in missed, which lacked a turn, should have had it. That is not so for a poll or a ping that
+// the recordings had equally often by chance, nor for a request that shared a write with another request. hitBefore says that the
+// turn has already been broken in another way.
 func (s *Script) Vanished(t *Turn, w Way, missed []*Recording, hitBefore bool) bool {
 	if s.isOpaque(t.Exchange) && slices.Max(volumes(t, missed)) > slices.Min(volumes(t, s.recordings))-(t.Size-recordOverhead)*3/4 {
 		return false

@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// A Tap records the connections that it is shown, one run at a time. Between runs, all passes.
+// A Tap records the connections that are passed to Open, one run at a time. Between runs, all traffic passes unrecorded.
 type Tap struct {
 	nodes []fault.Node
 
@@ -22,7 +22,7 @@ type Tap struct {
 // NewTap returns a Tap for a cluster with these nodes.
 func NewTap(nodes []fault.Node) *Tap { return &Tap{nodes: nodes} }
 
-// Open is that of a fault.Tap.
+// Open implements the Open function of a fault.Tap.
 func (t *Tap) Open(link fault.Target, conn fault.Conn) fault.Filter {
 	return &stream{tap: t, conn: conn, last: &Exchange{Link: link, Group: t.nodes[link.To].Group}}
 }
@@ -49,8 +49,8 @@ type stream struct {
 	conn fault.Conn
 
 	last *Exchange
-	in   *Recording // that last belongs to; nil if none
-	trap *Trap      // that has caught it; nil if none
+	in   *Recording // the recording that last belongs to; nil if none
+	trap *Trap      // the trap that has caught the stream; nil if none
 }
 
 // Request implements fault.Filter.

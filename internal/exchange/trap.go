@@ -9,8 +9,8 @@ import (
 // maxWithheld is how many bytes of a request a Trap buffers. Then the sender has to wait.
 const maxWithheld = 16 << 20
 
-// A Trap catches one exchange, and withholds its request or its reply. Its owner then decides what becomes of the
-// connection. The methods that do so are for one goroutine, after Sprung.
+// A Trap catches one exchange, and withholds its request or its reply. Its owner then decides what happens to the connection. The
+// methods for that must be called from one goroutine, after Sprung is closed.
 type Trap struct {
 	tap      *Tap
 	selector Selector
@@ -23,13 +23,13 @@ type Trap struct {
 	// These are guarded by the tap's mu.
 	matched    []*Exchange
 	disarmed   bool
-	down       bool // its link is
+	down       bool // the link of the caught exchange is down
 	stream     *stream
 	holding    bool
 	withheld   []byte
-	finished   bool // the dialer has closed its half after those bytes
-	dropping   bool // replies
-	replied    int  // bytes, since the request has passed
+	finished   bool // the dialer has closed its half after the withheld bytes
+	dropping   bool // replies are being dropped
+	replied    int  // bytes of replies since the request was let through
 	serverGone bool
 }
 
@@ -41,7 +41,7 @@ func (t *Tap) NewTrap(s Selector, w Way) *Trap {
 // Sprung is closed when the trap has caught its exchange.
 func (t *Trap) Sprung() <-chan struct{} { return t.sprung }
 
-// Caught returns that exchange. If there is none yet, it returns nil, and there will be none.
+// Caught returns the exchange that the trap has caught. If there is none yet, it disarms the trap and returns nil.
 func (t *Trap) Caught() *Exchange {
 	t.tap.mu.Lock()
 	defer t.tap.mu.Unlock()
@@ -52,7 +52,7 @@ func (t *Trap) Caught() *Exchange {
 	return t.matched[len(t.matched)-1]
 }
 
-// offer springs the trap, which may be nil, if the stream's latest exchange is the one.
+// offer springs the trap, which may be nil, if the stream's latest exchange is the selected exchange.
 func (t *Trap) offer(s *stream) {
 	if t == nil || t.disarmed || t.stream != nil || slices.Contains(t.matched, s.last) || !t.selector.matches(s.last) {
 		return
@@ -99,8 +99,8 @@ func (t *Trap) signal() {
 	}
 }
 
-// await returns when the connection has been silent for as long as silence says, or after limit. silence is called
-// with the tap's mu, after each activity.
+// await returns when the connection has been silent for as long as silence says, or after limit. silence is called with the tap's
+// mu held, after each activity.
 func (t *Trap) await(ctx context.Context, limit time.Duration, silence func() time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -118,7 +118,7 @@ func (t *Trap) await(ctx context.Context, limit time.Duration, silence func() ti
 	}
 }
 
-// AwaitReply returns when the server has acted on the request, as far as that can be told, or after limit.
+// AwaitReply returns when the server has acted on the request, as far as the trap can tell, or after limit.
 func (t *Trap) AwaitReply(ctx context.Context, limit time.Duration) {
 	want := t.selector.reply
 	t.await(ctx, limit, func() time.Duration {

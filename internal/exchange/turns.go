@@ -6,22 +6,22 @@ import (
 	"time"
 )
 
-// This file tells the turns of a request from polls, pings and other noise.
+// This file distinguishes the turns of a request from polls, pings and other noise.
 
 const (
-	maxRepeats    = 3  // occurrences of a poll that become turns
-	maxBackground = 20 // turns that are irregular, and do not concern the id
+	maxRepeats    = 3  // the maximum number of occurrences of a poll that become turns
+	maxBackground = 20 // the maximum number of turns that are irregular, and do not concern the id
 )
 
 // An analysis is one pass over a script's recordings.
 type analysis struct {
 	*Script
-	settled    map[*Exchange]bool // the counterparts of those that were looked at
-	fits       map[class]fit      // a poll comes thousands of times
+	settled    map[*Exchange]bool // the counterparts, in other recordings, of exchanges that were already analyzed
+	fits       map[class]fit      // a cache, since a poll occurs thousands of times
 	background int
 }
 
-// A class has all that a pattern sees of its model.
+// A class holds all properties of a model that a pattern depends on.
 type class struct {
 	group             string
 	ofClient, fetches bool
@@ -54,7 +54,7 @@ func (s *Script) findTurns() error {
 	return nil
 }
 
-// movedToEnd returns a copy of turns in which some come last. Otherwise their order is kept.
+// movedToEnd returns a copy of turns in which the turns that satisfy such come last. Otherwise their order is kept.
 func movedToEnd(turns []*Turn, such func(*Turn) bool) []*Turn {
 	var first, last []*Turn
 	for _, t := range turns {
@@ -91,7 +91,7 @@ func (a *analysis) fitOf(e *Exchange, minReply int) fit {
 	return a.fits[c]
 }
 
-// turnOf returns nil if e is noise.
+// turnOf returns the turn for e, or nil if e is noise.
 func (a *analysis) turnOf(e *Exchange) *Turn {
 	t := &Turn{Exchange: e, minReply: a.tellingReply(e)}
 	f := a.fitOf(e, t.minReply)
@@ -111,7 +111,7 @@ func (a *analysis) turnOf(e *Exchange) *Turn {
 			a.settled[other] = a.settled[other] || f.even() || same || positional || e.concernsID()
 		}
 	}
-	// Workers that poll in step have equally many idle polls in each recording, until one is restarted.
+	// Workers that poll in lockstep have equally many idle polls in each recording, until one is restarted.
 	alike := pattern{script: a.Script, model: e}.in(a.recordings).found
 	idle := !e.concernsID() && slices.ContainsFunc(slices.Concat(alike...), (*Exchange).fetches)
 	t.Regular = f.even() && !idle || n == 0 && f.least > 0 && e.concernsID()
@@ -141,7 +141,7 @@ func (a *analysis) tellingReply(e *Exchange) int {
 	return middle
 }
 
-// expect says what the reply of a turn is like.
+// expect returns the expectation for the reply of a turn.
 func (s *Script) expect(t *Turn, counterparts []*Exchange) expectation {
 	want := expectation{size: t.ReplySize}
 	var latency time.Duration
@@ -149,7 +149,7 @@ func (s *Script) expect(t *Turn, counterparts []*Exchange) expectation {
 		want.size, latency = min(want.size, e.ReplySize), max(latency, e.Latency)
 	}
 	want.certain = want.size > 0 && t.Regular && t.minReply == 0 && !s.isControl(t.Exchange)
-	// An HTTP/2 server may answer with a ping, and its real reply then follows the acknowledgment of that.
+	// An HTTP/2 server may answer with a ping, and its real reply then follows the acknowledgment of the ping.
 	for _, r := range s.recordings {
 		for _, e := range r.Exchanges {
 			if e.sameRoute(t.Exchange) && !e.Pushed && (e.encrypted || s.isControl(e)) {

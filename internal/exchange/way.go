@@ -16,7 +16,7 @@ const (
 	ReplyOutage Way = "reply-outage"
 )
 
-// Ways are in the order of a sweep: those that are quick and simple to explain come first.
+// Ways lists the ways in the order of a sweep: ways that are quick, and simple to explain, come first.
 var Ways = []Way{LostReply, LostRequest, Kill, Held, EOF, Late, Outage, ReplyOutage}
 
 var explanations = map[Way]string{
@@ -30,7 +30,7 @@ var explanations = map[Way]string{
 	ReplyOutage: "its reply is lost, and the link stays down",
 }
 
-// Explain returns a clause about the exchange; "" for an unknown way.
+// Explain returns a clause that says what happens to the exchange; "" for an unknown way.
 func (w Way) Explain() string { return explanations[w] }
 
 // LosesReply reports whether the request passes as usual, so that the server acts.

@@ -23,7 +23,7 @@ type clocks struct {
 	touched map[int]bool // by node
 }
 
-// settingOf returns what the active ops of a node amount to: steps add up, and rates multiply.
+// settingOf returns the combined setting of a node's active ops: steps add up, and rates multiply.
 func settingOf(ops []fault.Op) (s clock.Setting, err error) {
 	for _, op := range ops {
 		if op.Kind == fault.ClockRate {
@@ -90,7 +90,7 @@ func (k *clocks) Execute(ctx context.Context, c fault.Change) (r fault.Result, e
 	return r, nil
 }
 
-// What stays on the machine's clock. docs/reference/clocks.md has the consequences.
+// The times that stay on the machine's clock. docs/reference/clocks.md describes the consequences.
 const (
 	clockLimits = "a clock fault does not move file timestamps (mtime), packet timestamps, io_uring timeouts, the times in /proc, " +
 		"or a timerfd or POSIX timer that is already armed"
@@ -98,7 +98,7 @@ const (
 		"(nanosleep, poll, socket timeouts, timer intervals)"
 )
 
-// withoutRate are the processes of a node that a rate does not apply to.
+// withoutRate lists the processes of a node that a rate does not apply to.
 type withoutRate []string
 
 func (w withoutRate) String() string {
@@ -125,7 +125,7 @@ func (k *clocks) Close() error {
 	return errors.Join(errs...)
 }
 
-// probeClock returns why an op cannot work on a node's clock.
+// probeClock returns an error if an op cannot work on a node's clock.
 func (l Lease) probeClock(ctx context.Context, e fault.Entry) error {
 	s, err := settingOf([]fault.Op{e.Op})
 	if err == nil {

@@ -34,7 +34,7 @@ func (p processes) damage(ctx context.Context, c fault.Change) (fault.Result, er
 	if errors.Is(err, damage.ErrNoFile) {
 		err = fault.Missed(err)
 	}
-	if err == nil { // first: the owner of the cluster has to know, even if this process is killed
+	if err == nil { // before the damage: the owner of the cluster has to know, even if this process is killed
 		_, err = p.Act(ctx, node, lease.MarkDamaged)
 	}
 	if err != nil {
@@ -46,12 +46,11 @@ func (p processes) damage(ctx context.Context, c fault.Change) (fault.Result, er
 	return fault.Result{Hits: plan.Hits(), Detail: plan}, nil
 }
 
-// excuse marks the error of an op if damaged files account for it: the node has exited, or has not
-// become ready.
+// excuse marks the error of an op as excused if damaged files account for it: the node has exited, or has not become ready.
 func excuse(c fault.Change, err error) error {
 	d, diagnosed := errors.AsType[*diagnostics.Diagnosis](err)
 	notReady := diagnosed && (d.Code == diagnostics.ProgramNotReady || d.Code == diagnostics.NodeNotListening) ||
-		c.Op.Kind == fault.Restart && errors.Is(err, context.DeadlineExceeded) // all that arrives from an owner in another process
+		c.Op.Kind == fault.Restart && errors.Is(err, context.DeadlineExceeded) // an owner in another process returns only this error
 	if c.Damaged && c.Op.Kind != fault.Replace && (notReady || errors.As(err, new(*supervisor.LostError))) {
 		return fault.Excused(err)
 	}

@@ -25,13 +25,14 @@ type disks struct {
 	mu        sync.Mutex
 	faulty    map[int]bool     // by node
 	matched   map[string]bool  // patterns that have selected a file
-	unmatched map[string][]int // the others, with the nodes that they were used on
+	unmatched map[string][]int // the other patterns, with the nodes that they were used on
 }
 
-// relativePattern rewrites a pattern that starts with a node's directory, or stands for all of it.
+// relativePattern makes a pattern that starts with a node's directory relative to it. It returns "" for a pattern that stands for
+// the whole directory.
 func relativePattern(pattern, dir string) string {
 	if path.IsAbs(pattern) {
-		resolved, _ := filepath.EvalSymlinks(dir) // as the node's getcwd has it
+		resolved, _ := filepath.EvalSymlinks(dir) // as the node's getcwd returns it
 		if layout, ok := fusermount.LayoutOf(dir); ok {
 			resolved = layout.RealDisk()
 		}
@@ -104,13 +105,13 @@ func (d *disks) Execute(_ context.Context, c fault.Change) (r fault.Result, err 
 		if !slices.Contains(d.unmatched[p], node) {
 			d.unmatched[p] = append(d.unmatched[p], node)
 		}
-		d.checkPattern(p) // now, too: the test may remove the file before the node has looked at it
+		d.checkPattern(p) // check now as well: the test may remove the file before the node has accessed it
 	}
 	return r, nil
 }
 
-// checkPattern returns an error unless a pattern has matched a file so far. One of the nodes that it
-// was used on is enough: it is often chance which replica writes a snapshot. d.mu is held.
+// checkPattern returns an error unless a pattern has matched a file so far. A match on one of the nodes that it was used on is
+// enough: it is often chance which replica writes a snapshot. d.mu is held.
 func (d *disks) checkPattern(pattern string) error {
 	var found []string
 	for _, node := range d.unmatched[pattern] {
@@ -159,8 +160,8 @@ func (l Lease) diskHits(node, id int) int64 {
 	return l.Hits(context.Background(), lease.Op{Kind: lease.DiskHits, Node: node, Fault: id})
 }
 
-// diskNames returns some of the names that a node's disk has had, the least deep first.
+// diskNames returns some of the names that a node's disk has had, the shallowest first.
 func (l Lease) diskNames(node int) ([]string, error) {
-	r, err := l.onDisk(lease.Op{Kind: lease.DiskMatch, Node: node, Name: "/"}) // which matches nothing
+	r, err := l.onDisk(lease.Op{Kind: lease.DiskMatch, Node: node, Name: "/"}) // this pattern matches nothing
 	return r.Names, err
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist/runtime/engine"
 )
 
-// failpoints adds to the executor of processes what only a node's log says of a failpoint:
-// that a process has reached it and can no longer be asked, or that its value has the wrong type.
+// failpoints extends the executor of processes with two facts that only a node's log reveals: that a process reached a failpoint,
+// even if the process can no longer be queried, and that a failpoint's value has the wrong type.
 type failpoints struct {
 	processes
 

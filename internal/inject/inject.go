@@ -15,20 +15,20 @@ import (
 type Lease struct {
 	*lease.Lease
 	Config *config.Config
-	Shared bool // with other tests
+	Shared bool // the cluster is shared with other tests
 	// Unprepared is the error of network faults if the cluster has no network for them.
 	Unprepared error
 	// Adapt, if not nil, adds to a program the arguments and variables that the test gave a node.
 	Adapt func(node int, p *config.Program) *config.Program
 }
 
-// Handles are what the released methods of a lease do not offer.
+// Handles gives access to the parts of a lease that its released methods do not expose.
 type Handles struct {
 	Faults *fault.Injector
 	Logs   []logwatch.Source // by node
 }
 
-// Terms are how the session asks the manager for more than its released Request can say.
+// Terms carries the session's requirements that the manager's released Request cannot express.
 type Terms struct {
 	lease.Terms
 	// Granted, if not nil, receives the handles before the lease is returned.

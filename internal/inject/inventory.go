@@ -10,9 +10,9 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// Inventory returns what a node has that ops can select.
+// Inventory returns the files and failpoints of a node, from which ops can select.
 func (l Lease) Inventory(ctx context.Context, node int) fault.Inventory {
-	seen, _ := l.diskNames(node) // it remembers temporary files, too
+	seen, _ := l.diskNames(node) // the disk remembers temporary files, too
 	files := make(map[string]int64)
 	for _, name := range seen {
 		files[name] = 0
@@ -32,7 +32,7 @@ func (l Lease) Inventory(ctx context.Context, node int) fault.Inventory {
 			}
 		}
 		if len(files) > maxFiles {
-			modified = time.Now() // for all we know
+			modified = time.Now() // any of the skipped files may have just changed
 			return fs.SkipAll
 		}
 		return nil
@@ -44,8 +44,8 @@ func (l Lease) Inventory(ctx context.Context, node int) fault.Inventory {
 // maxFiles keeps an inventory quick where a store has a file for each key.
 const maxFiles = 1000
 
-// Points is that of a fault.Cluster.
+// Points implements fault.Cluster.Points.
 func (l Lease) Points(node int) []string {
-	r, _ := l.onDisk(lease.Op{Kind: lease.DiskPoints, Node: node}) // a node without a disk has none
+	r, _ := l.onDisk(lease.Op{Kind: lease.DiskPoints, Node: node}) // a node without a disk has no points
 	return r.Names
 }

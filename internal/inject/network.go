@@ -28,7 +28,7 @@ type links struct {
 	// severed are the links whose connections are reset when they are no longer cut. A cut can
 	// outlast the op that has severed them, and nothing crosses it, not even a reset.
 	severed map[fault.Target]bool
-	cleared sync.Once // the meter, of an earlier test's hits
+	cleared sync.Once // clears an earlier test's hits from the meter
 }
 
 // conditions computes the state of each link from the active ops. Ops that overlap act like
@@ -60,7 +60,7 @@ func conditions(active fault.Ledger) map[network.Pair]network.Condition {
 
 func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error) {
 	net, err := l.lease.Faults()
-	if err == l.lease.Unprepared && c.Op.Kind == fault.Heal { // distgen prepares no cluster for that alone
+	if err == l.lease.Unprepared && c.Op.Kind == fault.Heal { // distgen does not prepare a cluster for a heal alone
 		return fault.Result{}, nil
 	}
 	if err != nil {
@@ -75,7 +75,7 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	meter := meterOf(net)
 	if meter != nil {
 		l.cleared.Do(meter.Clear)
-		// Until the change is complete, traffic meets the old ops or the new one.
+		// Until the change is complete, traffic may be hit by the old ops or by the new op.
 		meter.Watch(append(slices.Clip(c.Before), c.Entry))
 	}
 	if id := c.Op.ID; meter != nil && !byKernel(net, c.Targets) {
@@ -88,7 +88,7 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	err = net.Set(next)
 	active := c.Before
 	if _, refused := errors.AsType[*network.Unsupported](err); !refused {
-		r.Anyway, active = true, c.After // even if something has bypassed it
+		r.Anyway, active = true, c.After // even if some traffic has bypassed the fault
 	}
 	severed := active.Links(fault.Broken)
 	maps.Copy(severed, l.severed)
@@ -99,8 +99,8 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	return r, failed(c, l.lease.withNames(errors.Join(resetErr, err)))
 }
 
-// resetSevered resets the connections of severed links that are about to heal. They are still
-// cut, so nothing that waits there can arrive.
+// resetSevered resets the connections of severed links that are about to heal. They are still cut, so no data that is waiting at
+// the cut can arrive.
 func (l *links) resetSevered(net network.Faults, next map[network.Pair]network.Condition) error {
 	var healing []fault.Target
 	for t := range l.severed {
@@ -119,7 +119,7 @@ func (l *links) resetSevered(net network.Faults, next map[network.Pair]network.C
 func (l *links) Close() error {
 	net, err := l.lease.Faults()
 	if err != nil {
-		return nil // then it has no faults either
+		return nil // without a network there are no faults to end
 	}
 	if err := net.Set(nil); err != nil {
 		return fmt.Errorf("network faults by %v: %w", net, l.lease.withNames(err))
@@ -127,7 +127,7 @@ func (l *links) Close() error {
 	return nil
 }
 
-// Faults returns what injects network faults, or why the cluster cannot have any.
+// Faults returns the network that injects faults, or an error that says why the cluster cannot have network faults.
 func (l Lease) Faults() (network.Faults, error) {
 	if l.Shared { // the owner of the cluster refuses all other faults
 		return nil, errors.New("the cluster is shared, and the fault would affect the other tests that use it")
@@ -138,7 +138,7 @@ func (l Lease) Faults() (network.Faults, error) {
 	return l.Network, nil
 }
 
-// Proxy is that of a fault.Cluster.
+// Proxy implements fault.Cluster.Proxy.
 func (l Lease) Proxy() (fault.Proxy, error) {
 	net, err := l.Faults()
 	if err != nil {
@@ -167,12 +167,12 @@ func unwrap(net network.Faults) network.Faults {
 	return net
 }
 
-// byKernel reports whether the kernel makes the faults of any of these links, and not a proxy.
+// byKernel reports whether the kernel injects the faults on any of these links, rather than a proxy.
 func byKernel(net network.Faults, targets []fault.Target) bool {
 	return net.Backend() == namespaces.Backend && slices.ContainsFunc(targets, func(t fault.Target) bool { return !t.OfClient() })
 }
 
-// meterOf returns nil for a backend that cannot count.
+// meterOf returns the meter of a network, or nil for a backend that cannot count hits.
 func meterOf(net network.Faults) *fault.Meter {
 	net = unwrap(net)
 	if behind, ok := net.(interface{ Front() *proxies.Network }); ok {
@@ -198,7 +198,7 @@ func (n connections) String() string { return plural.Of(int(n), "connection") }
 
 var placeName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\bnode-[0-9]+\b`) })
 
-// withNames returns an error of the network with the names of nodes in groups. The network
+// withNames replaces "node-N" in an error of the network with the real names of the nodes, which differ in groups. The network
 // itself knows only their indexes.
 func (l Lease) withNames(err error) error {
 	if err == nil {

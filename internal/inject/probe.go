@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/runtime/network/namespaces"
 )
 
-// Probe returns why the cluster lacks something that an op needs. It injects nothing.
+// Probe returns an error if the cluster lacks something that an op needs. It injects nothing.
 func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 	if l.Shared {
 		return errors.New("the cluster is shared, and the fault would affect the other tests that use it: remove shared from the test")
@@ -31,7 +31,7 @@ func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 		_, err := l.Do(ctx, preemptOp(lease.CheckPreempt, e))
 		return err
 	case e.Kind.Needs&fault.NeedFailpoints != 0:
-		// Only the process knows its names. Switching off one that is off changes nothing.
+		// Only the process knows the names of its failpoints. Switching off a failpoint that is already off changes nothing.
 		if s, err := l.Look(node); err == nil && s.Up && !s.Paused && len(s.Failpoints) == 0 {
 			_, err := l.Do(ctx, lease.Op{Kind: lease.SetFailpoint, Node: node, Name: args.Name})
 			return cmp.Or(errors.Unwrap(err), err) // without the name of the op

@@ -46,8 +46,8 @@ func (t trigger) Missed() (int64, error) {
 	return seen, fmt.Errorf("%s made %s, and had %s", t.name(), plural.Of(int(seen), "such operation"), cmp.Or(strings.Join(names, ", "), "no files"))
 }
 
-// crashedAtStart reports whether a trigger has ended the process that an op has started. Any other
-// exit at that time has a diagnosis.
+// crashedAtStart reports whether a trigger has terminated the process that an op has started. Any other exit at that time has a
+// diagnosis.
 func crashedAtStart(c fault.Change, err error) bool {
 	lost, ok := errors.AsType[*supervisor.LostError](err)
 	return ok && lost.Diagnosis == nil && c.Kind.Life.Fate == fault.Restarted
