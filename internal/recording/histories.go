@@ -25,20 +25,20 @@ type Lease struct {
 	saves []func() (string, error)
 }
 
-// Began makes a test's lease known to LeaseOf, until Ended.
+// Began registers a test's lease for LeaseOf, until Ended.
 func (r *Recording) Began(h *tenant.Tenant) {
 	if r != nil {
 		leases.Set(h.Scope, &Lease{r: r, tenant: h})
 	}
 }
 
-// LeaseOf returns the lease of a test or of a parent; nil if there is none, or nothing is kept of it.
+// LeaseOf returns the lease of a test or of a parent; nil if there is none, or if it is not being recorded.
 func LeaseOf(test string) *Lease { return leases.Inherited(scope.Named(test)) }
 
 // Faults returns the injector of the lease's cluster.
 func (l *Lease) Faults() *fault.Injector { return l.tenant.Faults }
 
-// Record adds an event of the test and its cluster that has begun at some earlier time.
+// Record adds an event of the test and its cluster. at is when the event began.
 func (l *Lease) Record(at time.Time, e events.Event) {
 	e.At, e.Test, e.Cluster = l.r.events.Since(at), l.tenant.Test(), l.tenant.ID
 	l.r.events.Add(e)
@@ -66,12 +66,12 @@ type History struct {
 	Ext     string // ".jsonl"
 	Verdict string // "" if it was not checked
 
-	Anomaly *events.Event // nil if it has none; its time counts from the start of the history
+	Anomaly *events.Event // nil if the history has no anomaly; its time counts from the start of the history
 }
 
-// Add has a history saved if the test's artifacts are kept. That is known only after the test's
-// cleanups, since a crash may be found last. save saves it at once instead, and returns the file.
-// encode is called at most once, from any goroutine.
+// Add arranges for a history to be saved if the test's artifacts are kept. That is known only after the test's cleanups, since a
+// crash may be found last. Calling save saves the history at once instead, and returns its file. encode is called at most once,
+// from any goroutine.
 func (l *Lease) Add(workload string, began time.Time, encode func() History) (save func() (string, error)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

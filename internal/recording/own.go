@@ -14,8 +14,8 @@ import (
 
 var own scope.Key[*Recording]
 
-// NewOwn begins a recording for one isolated scope, which EndOwn keeps or removes as a whole. It looks
-// like that of a run with one test, so the same tools read it. The result is nil if nothing is recorded.
+// NewOwn begins a recording for one isolated scope, which EndOwn keeps or removes as a whole. It looks like the recording of a
+// run with one test, so the same tools read it. The result is nil if nothing is recorded.
 func NewOwn(s *scope.Scope, pkg string, c *config.Config, store *artifacts.Store, report *summary.Writer) *Recording {
 	r := New(pkg, c, store, report)
 	if r != nil {
@@ -25,20 +25,20 @@ func NewOwn(s *scope.Scope, pkg string, c *config.Config, store *artifacts.Store
 	return r
 }
 
-// IsShared reports whether r is that of the test binary, which a failure is certain to keep.
+// IsShared reports whether r is the test binary's recording, which is always kept after a failure.
 func (r *Recording) IsShared() bool { return r != nil && !r.own }
 
 // Sinks returns where events and the logs of nodes go.
 func (r *Recording) Sinks() (*events.Recorder, *events.Logs) { return r.events, r.logs }
 
-// EndOwn ends the recording of a scope, and returns its directory; "" if that has been removed, or
-// never existed. files, if not "", is a directory to keep with it.
+// EndOwn ends the recording of a scope, and returns its directory; "" if the directory has been removed, or never existed. files,
+// if not "", is a directory to keep with it.
 func EndOwn(s *scope.Scope, keep bool, files string) (dir string) {
 	r := own.Get(s)
 	if r == nil {
 		return ""
 	}
-	defer r.store.Nowhere(errors.New("the recording has ended")) // or its timer would keep the store for half an hour
+	defer r.store.Nowhere(errors.New("the recording has ended")) // otherwise its timer would keep the store alive for half an hour
 	if r.keep.Store(keep); keep {
 		// Only now is the verdict known: the release of the lease, or a cleanup after it, may have changed it.
 		r.recordSaid("", capture.Trial(s, r.events))

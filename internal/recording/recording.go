@@ -25,10 +25,9 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// A Recording is what a test binary notes of its distributed tests, and leaves
-// for people to read. Its events are in memory until there is a file for them,
-// which is made once nobody waits for a first cluster any more. A nil recording
-// is that of a binary that is to keep nothing.
+// A Recording holds the events and artifacts of a test binary's distributed tests, for people to read later. Its events stay in
+// memory until their file is created, which happens once no test is waiting for the first cluster any more. A binary that keeps
+// nothing has a nil Recording.
 type Recording struct {
 	events *events.Recorder
 	logs   *events.Logs
@@ -41,21 +40,21 @@ type Recording struct {
 	keep   atomic.Bool // something has failed, or everything is kept
 
 	opening sync.Once
-	dir     string // since then; "": there is none, and err says why
+	dir     string // set by opening; "": there is no directory, and err says why
 	err     error
 
 	describing sync.Once                     // writes facts.json
-	facts      atomic.Pointer[config.Config] // of the first test whose artifacts are kept
+	facts      atomic.Pointer[config.Config] // the configuration of the first test whose artifacts are kept
 }
 
-// New begins one, if anything can be kept by a configuration.
+// New begins a recording. It returns nil if the configuration keeps nothing.
 func New(pkg string, c *config.Config, store *artifacts.Store, report *summary.Writer) *Recording {
 	if c.Artifacts.Keep == "never" || c.Cluster.Mode == "off" {
 		return nil
 	}
 	var args []string
 	for _, a := range os.Args[1:] {
-		if strings.HasPrefix(a, "-test.") { // others may have secrets in them
+		if strings.HasPrefix(a, "-test.") { // other arguments may contain secrets
 			args = append(args, a)
 		}
 	}
@@ -64,11 +63,11 @@ func New(pkg string, c *config.Config, store *artifacts.Store, report *summary.W
 	return r
 }
 
-// Attach has a manager record its events and the logs of its nodes here.
+// Attach makes a manager record its events and the logs of its nodes in r.
 func (r *Recording) Attach(m *manager.Manager) { m.Record(r.events, r.logs, functions.Show) }
 
-// within tells what runs this test binary: that of dist test is the same in all
-// packages, even if it needs several go commands.
+// within identifies the run that this test binary belongs to. A run of distkit test has the same ID in all packages, even if it
+// needs several go commands.
 func within(r *summary.Writer) string {
 	if run := r.Run(); run != "" {
 		return run
@@ -79,33 +78,32 @@ func within(r *summary.Writer) string {
 	return ""
 }
 
-// openDelay is what a test has of the processor to itself, once it has its
-// cluster.
+// openDelay postpones creating the events file, so that a test has the CPU to itself just after it gets its cluster.
 const openDelay = 10 * time.Millisecond
 
-// OpenSoon has the file made in a moment.
+// OpenSoon creates the events file in the background, after openDelay.
 func (r *Recording) OpenSoon() {
 	if r != nil && !r.leased.Swap(true) {
 		time.AfterFunc(openDelay, func() { r.open() })
 	}
 }
 
-// open makes the run's directory and the file, the first time, and returns the
-// directory. Nothing that goes wrong here is of any concern to a test.
+// open creates the run's directory and the events file on its first call, and returns the directory. An error here never fails a
+// test.
 func (r *Recording) open() (string, error) {
 	r.opening.Do(func() {
 		if r.dir, r.err = r.store.Dir(); r.err != nil {
 			r.events.Close()
 			return
 		}
-		r.events.Open(filepath.Join(r.dir, events.FileName)) // why it cannot be is told by note
+		r.events.Open(filepath.Join(r.dir, events.FileName)) // Note reports any error
 		r.logs.Watch()
 		r.report.Keeps(r.dir)
 	})
 	return r.dir, r.err
 }
 
-// Note is a line that says where artifacts are, or why they are not.
+// Note returns a line that says where the artifacts are, or why there are none.
 func (r *Recording) Note() string {
 	dir, err := r.open()
 	if err != nil {
@@ -158,14 +156,13 @@ func (r *Recording) Refused(test string, err error) {
 	}
 }
 
-// stacksTime is what the nodes of a test that has failed have to say what their
-// goroutines do.
+// stacksTime is how long the nodes of a failed test get to report their goroutine stacks.
 const stacksTime = 500 * time.Millisecond
 
-// Failing keeps what is there only as long as the nodes of a test are, which
-// has failed, and returns where these are.
+// Failing saves the state of a failed test's nodes that is available only while they run, such as their stacks. It returns the
+// current positions of the functions that are still running on them.
 func (r *Recording) Failing(h *tenant.Tenant, output []events.Event) (running []string) {
-	r.logs.Sync() // what nodes printed until now comes before
+	r.logs.Sync() // the nodes' output so far comes before the test's messages
 	r.recordSaid(h.ID, output)
 	h.RecordPending()
 	if _, err := r.open(); err != nil {
@@ -181,7 +178,7 @@ func (r *Recording) Failing(h *tenant.Tenant, output []events.Event) (running []
 		r.store.Write(h.Test()+".stacks.txt", hang.StacksFile(h.Lease, dumps))
 	}
 	var places []string
-	nodes := make(map[string][]string) // by the place: all may be at the same
+	nodes := make(map[string][]string) // by position: all nodes may be at the same position
 	for _, d := range dumps {
 		for _, s := range r.recordStuck(h, d) {
 			where := s.String()
@@ -199,7 +196,7 @@ func (r *Recording) Failing(h *tenant.Tenant, output []events.Event) (running []
 	return running
 }
 
-// recordStuck notes where a node is, and returns that.
+// recordStuck records and returns the positions of the functions that are running on a node.
 func (r *Recording) recordStuck(h *tenant.Tenant, d dump.Dump) []dump.Stuck {
 	all := d.Stuck()
 	for _, s := range all {
@@ -210,8 +207,7 @@ func (r *Recording) recordStuck(h *tenant.Tenant, d dump.Dump) []dump.Stuck {
 	return all
 }
 
-// Hung keeps what can be had of a test that -timeout is about to end with all of
-// the test binary.
+// Hung saves whatever is available about a test just before -timeout terminates the test binary.
 func (r *Recording) Hung(h *tenant.Tenant, dumps []dump.Dump) {
 	for _, d := range dumps {
 		r.recordStuck(h, d)
@@ -226,8 +222,8 @@ func (r *Recording) Hung(h *tenant.Tenant, dumps []dump.Dump) {
 	r.describe(h.Config)
 }
 
-// Collect keeps the logs of a lease's nodes, and their directories if these are
-// wanted. The nodes have ended; nothing of them has been removed.
+// Collect keeps the logs of a lease's nodes, and their directories if dirs is set. The nodes have exited, but none of their files
+// have been removed.
 func (r *Recording) Collect(h *tenant.Tenant, dirs bool) (problems []error) {
 	if _, err := r.open(); err != nil {
 		return nil
@@ -273,7 +269,7 @@ func (r *Recording) Ended(h *tenant.Tenant, outcome string, panicking bool) (kep
 	return !r.own
 }
 
-// describe writes facts.json, of the first test that has failed. Later calls wait until it is written.
+// describe writes facts.json for the first test that has failed. Later calls wait until it is written.
 func (r *Recording) describe(c *config.Config) {
 	r.describing.Do(func() { describeMachine(c, r.store) })
 }
@@ -302,7 +298,7 @@ func (r *Recording) Close(code int) string {
 	if keep {
 		r.open()
 	}
-	r.opening.Do(func() {}) // nothing is made after this
+	r.opening.Do(func() {}) // nothing is created after this
 	outcome := events.OK
 	if code != 0 {
 		outcome = events.Failed
@@ -317,7 +313,7 @@ func (r *Recording) Close(code int) string {
 	case r.dir == "":
 	case keep:
 		r.merge()
-		artifacts.Prune(filepath.Dir(r.dir)) // few runs may be large, too, which is not looked at when one begins
+		artifacts.Prune(filepath.Dir(r.dir)) // even a few runs may be large, and sizes are not checked when a run begins
 		return r.dir
 	default:
 		os.RemoveAll(r.dir)
@@ -325,14 +321,14 @@ func (r *Recording) Close(code int) string {
 	return ""
 }
 
-// Schedule notes what determines a schedule of faults, and what it was.
+// Schedule records the seed and the description of a schedule of faults.
 func (r *Recording) Schedule(test string, seed uint64, text string) {
 	if r != nil {
 		r.events.Add(events.Event{Kind: events.Schedule, Test: test, Seed: seed, Text: text})
 	}
 }
 
-// Operation notes an operation of a client that no single copy of the data could have answered so.
+// Operation records a client operation at which the history is not linearizable.
 func (r *Recording) Operation(test string, client int, began time.Time, took time.Duration, in, out string) {
 	if r != nil {
 		r.events.Add(events.Event{
@@ -341,7 +337,7 @@ func (r *Recording) Operation(test string, client int, began time.Time, took tim
 	}
 }
 
-// maxSaid bounds what is recorded of a test's log: so many of its first failures, and of its last messages.
+// maxSaid limits how much of a test's log is recorded: this many of its first failures, and this many of its last messages.
 const maxSaid = 200
 
 // recordSaid records a test's messages.

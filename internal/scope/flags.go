@@ -1,6 +1,6 @@
 package scope
 
-// Flags say of each name whether something has held at least once. The zero Flags is ready.
+// Flags records, for each name, whether a condition has held at least once. The zero Flags is ready for use.
 type Flags map[string]bool
 
 // Add records one observation.

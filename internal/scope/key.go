@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A Key lets a package keep a value of its own in each scope. The zero Key is ready, and must not be copied.
-type Key[T any] struct{ _ byte } // variables without a size may share an address
+// A Key lets a package keep its own value in each scope. The zero Key is ready for use, and must not be copied.
+type Key[T any] struct{ _ byte } // zero-size variables may share an address
 
 // Get returns the value in s, or the zero value.
 func (k *Key[T]) Get(s *Scope) T {
@@ -63,7 +63,7 @@ func (k *Key[T]) Delete(s *Scope) {
 	}
 }
 
-// holder returns the scope that has the values of s. The registry is locked.
+// holder returns the scope that stores the values of s. The registry is locked.
 func (s *Scope) holder() *Scope {
 	if known := registry.byName[s.Name]; known != nil && s.trial == nil {
 		return known
@@ -80,7 +80,7 @@ func (s *Scope) set(key, value any) {
 	}
 }
 
-// A Counter numbers the calls of a function within each run of a test. The zero Counter is ready.
+// A Counter numbers the calls of a function within each run of a test. The zero Counter is ready for use.
 type Counter struct{ key Key[*atomic.Int32] }
 
 // Next returns the number of this call, from 1.

@@ -6,29 +6,29 @@ import (
 	"time"
 )
 
-// A Pace holds the clients of a trial back while its faults have no use for their operations. Those
-// take most of a trial's processor time, so a machine then runs more trials, and times their faults better.
+// A Pace throttles the clients of a trial while its faults do not need their operations. Client operations take most of a trial's
+// CPU time, so throttling lets a machine run more trials, and time their faults better.
 //
-// It is a token bucket in which each answer costs a token. All clients may start while there is one, so
-// their operations still overlap. The zero Pace holds nobody back. It is safe for concurrent use.
+// A Pace is a token bucket in which each answer costs a token. All clients may start while the bucket has a token, so their
+// operations still overlap. The zero Pace throttles no client. A Pace is safe for concurrent use.
 type Pace struct {
 	mu      sync.Mutex
 	limits  int // calls of Limit, Hurry and Halt that have not ended
 	hurries int
 	halts   int
-	empty   time.Time     // when the bucket has or had no token; it fills from then on
-	changed chan struct{} // closed when clients may start sooner; nil if none waits
+	empty   time.Time     // the time at which the bucket has zero tokens; it fills from then on
+	changed chan struct{} // closed when clients may start sooner; nil if no client is waiting
 }
 
 const (
-	tokenTime = 30 * time.Millisecond // in which the bucket gains one
-	burst     = 10                    // tokens that it holds
+	tokenTime = 30 * time.Millisecond // the time in which the bucket gains one token
+	burst     = 10                    // the bucket's capacity, in tokens
 )
 
 // Limit begins to pace the clients, until end is called.
 func (p *Pace) Limit() (end func()) { return p.during(&p.limits) }
 
-// Hurry lets writers run at full speed until end is called. Each write pays for a read.
+// Hurry lets writers run at full speed until end is called. Each write earns a token for a read.
 func (p *Pace) Hurry() (end func()) { return p.during(&p.hurries) }
 
 // Halt lets no operation start until end is called.
@@ -39,7 +39,7 @@ func (p *Pace) during(count *int) (end func()) {
 	return func() { p.change(func() { *count-- }) }
 }
 
-// Refill fills the bucket: something has happened that clients should have a look at.
+// Refill fills the bucket, after an event whose effects the clients should observe.
 func (p *Pace) Refill() { p.change(func() { p.empty = time.Time{} }) }
 
 // Answered accounts for an operation that has succeeded.

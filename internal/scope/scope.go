@@ -22,31 +22,31 @@ type Scope struct {
 	Name string // "TestX/trial-3"
 	Terms
 
-	Pace  *Pace // of its clients; nil if they run freely
+	Pace  *Pace // throttles its clients; nil if they run freely
 	Tally Tally // what it has covered
 
 	trial    *Trial // nil for an ordinary test
 	clock    clock
-	waits    [ForAnswers + 1]atomic.Int32 // in progress, by Wait
+	waits    [ForAnswers + 1]atomic.Int32 // the number of waits in progress, by Wait
 	futility futility
 	values   map[any]any // by *Key; guarded by the registry
 }
 
-// Terms are the rules that a scope runs under. Those of an ordinary test are the zero value.
+// Terms are the rules that a scope runs under. An ordinary test has the zero Terms.
 type Terms struct {
-	// Isolated says that it shares nothing with the enclosing test: it has its own seed, a new cluster,
-	// and a recording that is kept or removed as a whole.
+	// Isolated says that the scope shares nothing with the enclosing test: it has its own seed, a new cluster, and a recording
+	// that is kept or removed as a whole.
 	Isolated bool
 	// MayMiss says that a fault which hits nothing is only logged.
 	MayMiss bool
-	// Quiet keeps its progress off the terminal.
+	// Quiet keeps the scope's progress off the terminal.
 	Quiet bool
-	// Discard says that it keeps no artifacts, even if it fails.
+	// Discard says that the scope keeps no artifacts, even if it fails.
 	Discard bool
 }
 
-// registry has the scopes of running trials, and those of tests for as long as they hold a value. Other
-// scopes of tests are made on demand.
+// registry has the scopes of running trials, and the scopes of tests for as long as they hold a value. Other scopes of tests are
+// made on demand.
 var registry = struct {
 	sync.Mutex
 	byName map[string]*Scope
@@ -71,7 +71,7 @@ type Trial struct {
 	Seed    uint64
 	Limit   time.Duration    // how long it may run
 	Discard bool             // see Terms
-	Aborted context.Context  // ends when it has to stop, cleanups included
+	Aborted context.Context  // canceled when the trial has to stop, including its cleanups
 	Log     func() []Message // returns its messages so far
 }
 
@@ -85,8 +85,7 @@ type Message struct {
 	Decisive bool
 }
 
-// Begin returns the scope of a trial, which is known by its name until End. If the name is taken, it
-// gets a number.
+// Begin returns the scope of a trial, which is registered under its name until End. If the name is taken, a number is appended.
 func Begin(t Trial) *Scope {
 	s := &Scope{
 		Name: t.Name, Pace: new(Pace), trial: &t, clock: clock{deadline: time.Now().Add(t.Limit)},
@@ -130,7 +129,7 @@ func (s *Scope) Subtest() string {
 	return strings.TrimPrefix(strings.TrimPrefix(s.Name, s.Root().Name), "/")
 }
 
-// Log returns the messages so far. ok is false if package testing has them.
+// Log returns the messages so far. ok is false for an ordinary test, whose messages only package testing has.
 func (s *Scope) Log() (log []Message, ok bool) {
 	if s.trial == nil {
 		return nil, false
@@ -141,20 +140,20 @@ func (s *Scope) Log() (log []Message, ok bool) {
 // FailVerbatim fails t with a message that names its own file and line.
 func FailVerbatim(t testing.TB, message error) {
 	t.Helper()
-	if Of(t).trial != nil { // which needs the error to judge the failure
+	if Of(t).trial != nil { // a trial needs the error value to judge the failure
 		t.Error(message)
 		return
 	}
-	t.Output().Write([]byte(message.Error() + "\n")) // Error would name a line of ours
+	t.Output().Write([]byte(message.Error() + "\n")) // Error would prefix a file and line in dist
 	t.Fail()
 }
 
-// Skipped adds a test to the summary of distkit test that is skipped because the machine lacks something.
+// Skipped reports to the summary of distkit test that a test is skipped because the machine lacks something.
 var Skipped = func(test, reason string) {}
 
 // AfterTests is called when all tests have run, and reports whether the run fails.
 var AfterTests = func() (fails bool) { return false }
 
-// TempRoot returns the directory for the files of trials. The session sets it, before any test, to that
-// of the run, which is removed even if the test binary is killed.
+// TempRoot returns the directory for the files of trials. The session sets it, before any test, to the run's directory, which is
+// removed even if the test binary is killed.
 var TempRoot = func() (string, error) { return os.TempDir(), nil }

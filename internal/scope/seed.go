@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// EnvSeed is the variable with the seed of everything that is random.
+// EnvSeed names the environment variable that seeds all random choices.
 const EnvSeed = "DIST_SEED"
 
 // SeedFromEnv returns the seed in EnvSeed; 0 if it is not set.
@@ -33,8 +33,8 @@ type drawnSeed struct {
 
 var drawn Key[*drawnSeed]
 
-// Seed returns the seed of a trial, or else the one that a test shares with all its subtests, so that
-// one variable repeats them. Without EnvSeed that is random, and differs in each run of the test.
+// Seed returns the seed of a trial, or else the seed that a test shares with all its subtests, so that one value of EnvSeed
+// reproduces them all. Without EnvSeed, a test's seed is random, and differs in each run of the test.
 func (s *Scope) Seed() (uint64, error) {
 	if s.trial != nil {
 		return s.trial.Seed, nil
@@ -45,14 +45,14 @@ func (s *Scope) Seed() (uint64, error) {
 	d := drawn.Default(s.Root(), new(drawnSeed))
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	// Subtests have unique names, so one that has ended is back only because the whole test is.
+	// Subtests have unique names, so a subtest that has ended runs again only if the whole test is being repeated.
 	if d.seed == 0 || d.ended[""] || d.ended[s.Subtest()] {
 		d.seed, d.ended = max(rand.Uint64(), 1), make(map[string]bool)
 	}
 	return d.seed, nil
 }
 
-// RetireSeed says that a test which may have used its seed has ended.
+// RetireSeed records that a test which may have used its seed has ended.
 func (s *Scope) RetireSeed() {
 	if d := drawn.Get(s.Root()); d != nil {
 		d.mu.Lock()

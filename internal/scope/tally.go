@@ -10,13 +10,13 @@ import (
 	"github.com/distkit/dist/internal/excuse"
 )
 
-// A Tally counts what a scope has covered. The zero Tally is ready, and safe for concurrent use.
+// A Tally counts what a scope has covered. The zero Tally is ready for use, and safe for concurrent use.
 type Tally struct {
 	mu     sync.Mutex
 	counts Counts
 	gates  []Gate        // see Expect
 	served time.Time     // when the first answer came
-	more   chan struct{} // closed at the next answer; nil if nobody waits
+	more   chan struct{} // closed at the next answer; nil if no goroutine is waiting
 }
 
 // Counts say what a scope has covered.
@@ -55,33 +55,33 @@ func (t *Tally) Operation(answered bool) {
 	}
 }
 
-// A Gate is how the faults of a trial wait for a set of clients. Each function returns why it has waited in vain.
+// A Gate lets the faults of a trial wait for a set of clients. Each function returns an error if its wait fails.
 type Gate struct {
 	// Served waits for the first acknowledged write.
 	Served func() error
-	// Recovered waits for service after healing. damaged says whether some node's files are. It is nil if the
-	// clients have a check of their own for that.
+	// Recovered waits until the clients are served again after healing. damaged says whether some node's files are damaged.
+	// Recovered is nil if the clients have their own check for recovery.
 	Recovered func(damaged bool) error
 	// Lease is the length of the leases that the clients hold, which some faults should outlast; 0: none.
 	Lease time.Duration
 }
 
-// Expect says that a set of clients has begun.
+// Expect registers the gate of a set of clients that has started.
 func (t *Tally) Expect(g Gate) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.gates = append(t.gates, g)
 }
 
-// Gates returns those of the clients that have begun.
+// Gates returns the gates of the clients that have started.
 func (t *Tally) Gates() []Gate {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Clip(t.gates)
 }
 
-// TooEarly reports whether there is a workload, and a fault that was over at this time has found none of
-// its data to lose.
+// TooEarly reports whether there is a workload, and a fault that ended at the time over came before the workload's first answer,
+// so that there was no data to lose.
 func (t *Tally) TooEarly(over time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -108,7 +108,7 @@ func (t *Tally) AwaitAnswers(ctx context.Context, n int) error {
 	}
 }
 
-// Hit counts the hits of one fault. They are negative if nobody can count them.
+// Hit counts the hits of one fault. hits is negative if they cannot be counted.
 func (t *Tally) Hit(kind string, hits int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -129,7 +129,7 @@ func (t *Tally) Limit(limits ...string) {
 	t.counts.Limits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.counts.Limits, limits))))
 }
 
-// Excuse counts what has been forgiven.
+// Excuse records the use of an excuse.
 func (t *Tally) Excuse(u excuse.Use) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -12,12 +12,11 @@ type clock struct {
 	mu       sync.Mutex
 	deadline time.Time
 	pauses   int
-	paused   time.Time // since when, while pauses > 0
+	paused   time.Time // when the pause began, while pauses > 0
 }
 
-// Pause stops a trial's clock until resume is called. It is for the runtime's own work, which has
-// its own limits: building, waiting for capacity, starting and stopping the cluster. It has no effect
-// on -timeout.
+// Pause stops a trial's clock until resume is called. It is for the runtime's own work, which has its own timeouts: building,
+// waiting for capacity, starting and stopping the cluster. It has no effect on -timeout.
 func (s *Scope) Pause() (resume func()) {
 	c := &s.clock
 	c.mu.Lock()
@@ -34,7 +33,7 @@ func (s *Scope) Pause() (resume func()) {
 	}
 }
 
-// Due returns when a trial's time is over, if it is not paused any more.
+// Due returns when a trial's time will be over if it is not paused from now on, and whether it is paused now.
 func (s *Scope) Due() (deadline time.Time, paused bool) {
 	c := &s.clock
 	c.mu.Lock()
@@ -45,7 +44,7 @@ func (s *Scope) Due() (deadline time.Time, paused bool) {
 	return c.deadline, false
 }
 
-// Deadline returns that of t, if it has the method.
+// Deadline returns t.Deadline(), if t has that method.
 func Deadline(t testing.TB) (time.Time, bool) {
 	if d, ok := t.(interface{ Deadline() (time.Time, bool) }); ok {
 		return d.Deadline()
@@ -53,8 +52,8 @@ func Deadline(t testing.TB) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// Timeout returns when -timeout would end the test binary in the middle of t, which skips its cleanups
-// and loses its log. That never happens to a trial, which is aborted before.
+// Timeout returns when -timeout would terminate the test binary in the middle of t, which skips its cleanups and loses its log.
+// That never happens to a trial, which is aborted earlier.
 func Timeout(t testing.TB) (time.Time, bool) {
 	if Of(t).trial != nil {
 		return time.Time{}, false
@@ -62,8 +61,8 @@ func Timeout(t testing.TB) (time.Time, bool) {
 	return Deadline(t)
 }
 
-// Lasting returns a context that goes on through the cleanups of t, unlike t.Context. It ends only if
-// t is a trial, and is aborted.
+// Lasting returns a context that stays valid during the cleanups of t, unlike t.Context. It ends only if t is a trial, and is
+// aborted.
 func Lasting(t testing.TB) context.Context {
 	if trial := Of(t).trial; trial != nil {
 		return trial.Aborted
@@ -71,8 +70,8 @@ func Lasting(t testing.TB) context.Context {
 	return context.WithoutCancel(t.Context())
 }
 
-// UntilEnd returns a context that ends when t has to stop: margin before -timeout ends the test
-// binary or, in a trial, grace after that is aborted.
+// UntilEnd returns a context that ends when t has to stop: margin before -timeout terminates the test binary or, in a trial,
+// grace after the trial is aborted.
 func UntilEnd(ctx context.Context, t testing.TB, margin, grace time.Duration) (context.Context, context.CancelFunc) {
 	if d, ok := Timeout(t); ok {
 		return context.WithDeadline(ctx, d.Add(-margin))

@@ -5,16 +5,16 @@ import (
 	"sync"
 )
 
-// A Wait is something that dist waits for the system under test to do.
+// A Wait is a kind of event in the system under test that dist waits for.
 type Wait int
 
 // The waits.
 const (
 	ForCondition Wait = iota
-	ForAnswers        // each of which is progress
+	ForAnswers        // each answer counts as progress
 )
 
-// Waiting says that dist waits until done is called. A trial does not sit out such a wait behind a crash.
+// Waiting records that dist is waiting, until done is called. After a crash, a trial does not let such a wait run to its timeout.
 func (s *Scope) Waiting(w Wait) (done func()) {
 	s.waits[w].Add(1)
 	return func() { s.waits[w].Add(-1) }
@@ -23,7 +23,7 @@ func (s *Scope) Waiting(w Wait) (done func()) {
 // IsWaiting reports whether such a wait is in progress.
 func (s *Scope) IsWaiting(w Wait) bool { return s.waits[w].Load() > 0 }
 
-// futility ends the waits that are in progress.
+// futility holds the context through which GiveUp cancels the waits in progress.
 type futility struct {
 	mu     sync.Mutex
 	ctx    context.Context // nil until a wait asks for it
@@ -32,7 +32,7 @@ type futility struct {
 
 // Futile returns a context that ends at the next call of GiveUp.
 func (s *Scope) Futile() context.Context {
-	if s.trial == nil { // nothing gives up, and a channel must not cross bubbles of synctest
+	if s.trial == nil { // only trials give up, and a channel must not cross synctest bubbles
 		return context.Background()
 	}
 	f := &s.futility
@@ -44,7 +44,7 @@ func (s *Scope) Futile() context.Context {
 	return f.ctx
 }
 
-// GiveUp makes the current waits time out at once. Later ones get their full time.
+// GiveUp makes the current waits time out at once. Later waits get their full time.
 func (s *Scope) GiveUp() {
 	f := &s.futility
 	f.mu.Lock()

@@ -9,23 +9,21 @@ import (
 	"github.com/distkit/dist/internal/gotest/testflag"
 )
 
-// EnvCoverDir names the directory in which programs leave their coverage, for
-// whoever runs the tests (dist test). What go test makes of its own directory is
-// of the test binary alone.
+// EnvCoverDir names the directory in which programs leave their coverage data for the command that runs the tests (distkit test).
+// The coverage that go test computes from its own directory includes only the test binary.
 const EnvCoverDir = "DIST_COVERDIR"
 
 const goCoverDir = "GOCOVERDIR"
 
-// coverDirs is where nodes write coverage data. The zero coverDirs is of a binary that
-// was built without.
+// coverDirs says where nodes write coverage data. A binary that was built without coverage has the zero coverDirs.
 type coverDirs struct {
 	on       bool
-	Nodes    string // of nodes of the test binary; "": nowhere
+	Nodes    string // for nodes of the test binary; "": nowhere
 	Programs string
 }
 
-// readCoverDirs is called before the tests run: the directory is another in every
-// run, which must not keep Go's test cache from knowing the tests again.
+// readCoverDirs is called before the tests run. The directory differs in every run, so reading the variables during a test would
+// defeat Go's test cache.
 func readCoverDirs() coverDirs {
 	programs := os.Getenv(EnvCoverDir)
 	os.Unsetenv(EnvCoverDir)
@@ -33,7 +31,7 @@ func readCoverDirs() coverDirs {
 		return coverDirs{}
 	}
 	c := coverDirs{on: true, Nodes: os.Getenv(goCoverDir)}
-	// The directory that the test process itself reads in the end.
+	// This is the directory that the test process itself reads when it finishes.
 	if dir := testflag.Value("gocoverdir"); dir != "" {
 		c.Nodes = dir
 	}
@@ -59,7 +57,7 @@ func (c coverDirs) env(dir string) []string {
 	return append(env, goCoverDir+"="+dir)
 }
 
-// Notes say what is lost of all nodes' coverage.
+// Notes returns a note if the coverage of all nodes is lost.
 func (c coverDirs) Notes() []string {
 	if c.on && c.Nodes == "" {
 		return []string{"coverage of the nodes is lost, because they have no directory to write it to: run the tests by go test, or give the test binary -test.gocoverdir=DIR"}

@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// CheckBubble returns a diagnosis if the caller is inside a synctest bubble. Do not pass it to
-// Refuse: a recording starts goroutines, and they would belong to the bubble.
+// CheckBubble returns a diagnosis if the caller is inside a synctest bubble. Do not pass that diagnosis to Refuse: a recording
+// starts goroutines, and they would belong to the bubble.
 func (s *Session) CheckBubble(test string) error {
 	err := manager.InBubble("get a cluster for " + test)
 	if err != nil {
@@ -35,13 +35,13 @@ func (s *Session) Refuse(r Request, err error) (text string, skip bool) {
 	if text = o.told.text(test, skip, err); skip {
 		return text, true
 	}
-	if o.recording.IsShared() && text == err.Error() { // those that refer to it need not say it again
+	if o.recording.IsShared() && text == err.Error() { // a message that only refers to an earlier diagnosis need not repeat the note
 		text += "\n" + o.recording.Note()
 	}
 	return text, false
 }
 
-// misuse is the diagnosis of a wrong call, as an error.
+// misuse returns the diagnosis of an incorrect call, as an error.
 func (r Request) misuse(code diagnostics.Code, f diagnostics.Failure) error {
 	f.Phase, f.Code, f.Pos = diagnostics.PhaseBootstrap, code, r.At
 	if f.Op == "" {
@@ -56,8 +56,8 @@ func (r Request) misuse(code diagnostics.Code, f diagnostics.Failure) error {
 	return diagnostics.Diagnose(f)
 }
 
-// builtFrom notes how the test binary was built, where distgen and go generate know
-// nothing of that: with build tags, or from files that were named one by one.
+// builtFrom adds to f the facts of the test binary's build that distgen and go generate do not know: its build tags, or that its
+// files were named one by one.
 func builtFrom(f *diagnostics.Failure) {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

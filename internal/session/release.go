@@ -20,8 +20,8 @@ import (
 // Dir returns the directory of the package under test.
 func (s *Session) Dir() string { return s.dir }
 
-// Failing records the messages of a failed test, before Release. It returns where the functions are
-// that still run on the test's nodes.
+// Failing records the messages of a failed test, before Release. It returns the current positions of the functions that are still
+// running on the test's nodes.
 func (s *Session) Failing(h *tenant.Tenant, words []events.Event) (running []string) {
 	s.outletOf(h.Scope).report.Fails(h.Test(), words)
 	if rec := s.recordingOf(h); rec != nil {
@@ -45,11 +45,10 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	scope.Nodes.Delete(h.Scope)
 	o := s.outletOf(h.Scope)
 	report := o.report
-	// Coverage is written when a node exits, and counts if that is before the
-	// tests end.
+	// Coverage is written when a node exits, and counts only if the node exits before the tests end.
 	reuse := testing.CoverMode() == "" && mayKeepIdle()
 	rec, keep := s.recordingOf(h), h.Config.Artifacts.Keep
-	var uncollected atomic.Pointer[[]error] // a teardown that is given up may go on
+	var uncollected atomic.Pointer[[]error] // an abandoned teardown may still be running
 	r := s.manager.Release(ctx, h.Lease, reuse, func(problems bool) bool {
 		bad := problems || failing || failed()
 		if rec != nil && (bad || keep == "always") {
@@ -102,10 +101,10 @@ func (s *Session) Finish(h *tenant.Tenant, outcome string, panicking bool) (kept
 	return s.recordingOf(h).Ended(h, outcome, panicking)
 }
 
-// countHits tells a scope what its faults have hit.
+// countHits adds the hits of a test's faults to its scope's tally.
 func countHits(h *tenant.Tenant) {
 	for _, a := range h.Faults.Applied() {
-		if a.Op.Kind == fault.PowerOff { // its own hits are lost bytes, of which a careful store has none
+		if a.Op.Kind == fault.PowerOff { // its own hits count lost bytes, and a careful store loses none
 			a.Hits = 1
 		}
 		if h.Scope.Tally.TooEarly(cmp.Or(a.Over, time.Now())) {

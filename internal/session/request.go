@@ -31,14 +31,14 @@ type Request struct {
 	At      string // file:line of the call
 }
 
-// Check returns a diagnosis if no cluster can be requested from where r comes from.
+// Check returns a diagnosis if no cluster can be requested in the context from which r was made.
 func (s *Session) Check(r Request) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case !s.began && s.plans.OwnMain():
 		return r.misuse(diagnostics.BootstrapTestMain, diagnostics.Failure{OwnTestMain: true})
-	case !s.began: // or the file with the generated TestMain would have begun
+	case !s.began: // otherwise the generated TestMain would have called Begin
 		return r.misuse(diagnostics.BootstrapMissing, diagnostics.Failure{})
 	case r.FuzzInput:
 		return r.misuse(diagnostics.UseFuzz, diagnostics.Failure{})
@@ -63,7 +63,7 @@ func (r Request) LateParallel() error {
 	return r.misuse(diagnostics.UseParallel, diagnostics.Failure{})
 }
 
-// A Need is what a test asks for, by its plan, its Require and the configuration.
+// A Need is what a test asks for, merged from its plan, its Require and the configuration.
 type Need struct {
 	Warnings []string // about the configuration; only the first test gets them
 	Advice   string   // for the test's log, once it has its cluster
@@ -122,12 +122,12 @@ func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
 	return n, err
 }
 
-// configured is the configuration for a test. s.mu is held.
+// configured returns the configuration for a test. s.mu is held.
 func (s *Session) configured(ctx context.Context, test string) (*config.Config, error) {
 	c, err := s.configuration()
 	if err != nil {
 		f := diagnostics.Failure{Phase: diagnostics.PhaseConfig, Op: "get a cluster for " + test, Name: test, Err: err}
-		if errors.As(err, new(syscall.Errno)) { // not what it says, but that it cannot be read
+		if errors.As(err, new(syscall.Errno)) { // the file cannot be read, as opposed to being invalid
 			diagnostics.Gather(ctx, &f)
 		}
 		return nil, diagnostics.Diagnose(f)
@@ -135,8 +135,8 @@ func (s *Session) configured(ctx context.Context, test string) (*config.Config, 
 	return c, nil
 }
 
-// Acquire waits for the cluster that a test needs. It calls announce with the reason for a long
-// wait. During the lease, say receives what nodes log by dist.T.
+// Acquire waits for the cluster that a test needs. It calls announce with the reason for a long wait. During the lease, say
+// receives what nodes log through dist.T.
 func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason string), say func(node string, w nodeproto.Words) error) (*tenant.Tenant, error) {
 	name, o := n.request.Path, s.outletOf(n.request.Scope)
 	began := time.Now()
@@ -186,14 +186,13 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	return h, nil
 }
 
-// unplanned returns an entry for a test that the bootstrap does not know, if its call says
-// by itself what it needs. distgen cannot see that a test asks for a cluster through the
-// method of a suite, or through a spec.
+// unplanned returns an entry for a test that the bootstrap does not know, if the options of its call specify what it needs.
+// distgen cannot see that a test asks for a cluster through the method of a suite, or through a spec.
 func unplanned(top string, options requirement.Requirement) (requirement.Test, bool) {
 	return requirement.Test{Name: top}, top != "" && options.String() != ""
 }
 
-// adviseDirective is what the log of such a test says.
+// adviseDirective returns the advice that is logged for such a test.
 func adviseDirective(top string, has requirement.Requirement) string {
 	return fmt.Sprintf("dist: distgen cannot tell that %s needs a cluster: add //dist:%v above it so that its nodes start ahead of time and distkit test -only runs it", top, has)
 }

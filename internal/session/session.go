@@ -30,10 +30,10 @@ type Session struct {
 	plans    plans.Set
 	began    bool   // Main has been called
 	prepared bool   // a test needs a cluster, or is going to
-	dir      string // the package's
+	dir      string // the package's directory
 	manager  *manager.Manager
 	forecast *forecast
-	start    time.Time // of this process, nearly
+	start    time.Time // roughly when this process started
 
 	cover     coverDirs
 	shared    outlet // of ordinary tests
@@ -44,7 +44,7 @@ type Session struct {
 
 	config    *config.Config // as last read
 	configErr error
-	warned    bool   // a test has been told what is odd about it
+	warned    bool   // a test has received the configuration's warnings
 	configFor uint64 // fingerprint of the environment it was read with; 0: not read inside m.Run yet
 }
 
@@ -55,8 +55,7 @@ func (s *Session) Load(p requirement.Plan) {
 	s.plans.Add(p)
 }
 
-// Begin makes the manager, and starts the first cluster in the background if a
-// test is going to need one.
+// Begin creates the manager, and starts the first cluster in the background if a test is going to need one.
 func (s *Session) Begin() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,10 +85,10 @@ func (s *Session) Begin() {
 	}
 }
 
-// tempDirDelay leaves the processors to the first nodes, while they are started.
+// tempDirDelay postpones the scan for TempDir, to leave the CPUs to the first nodes while they start.
 const tempDirDelay = 2 * time.Millisecond
 
-// prepare has everything ready for the first test with a cluster. s.mu is held.
+// prepare gets everything ready for the first test that needs a cluster. s.mu is held.
 func (s *Session) prepare(short bool) {
 	if s.prepared {
 		return
@@ -99,8 +98,8 @@ func (s *Session) prepare(short bool) {
 	time.AfterFunc(tempDirDelay, func() { s.usesTempDir() })
 	process.WatchParent()
 	s.manager.Prepare()
-	// This is only to warm up: Require reads the configuration again, where
-	// Go's test cache takes note of it, and reports what is wrong with it.
+	// This is only to warm up. Require reads the configuration again, at a time when Go's test cache records the read, and
+	// reports any errors in it.
 	if c, err := config.Load(s.dir, config.Expect(s.plans.ConfigFile())); err == nil {
 		if os.Getenv(EnvDebug) != "" {
 			c = patient(c)
@@ -115,16 +114,15 @@ func (s *Session) prepare(short bool) {
 	}
 }
 
-// runsOwner is the registry file of the owner of this run's clusters; "" if
-// there is none. Like a report it is of no concern to Go's test cache, nor to a
-// nested go test.
+// runsOwner returns the registry file of the process that owns this run's clusters; "" if there is none. It unsets the variable
+// which, like that of the report, must affect neither Go's test cache nor a nested go test.
 func runsOwner() string {
 	file := os.Getenv(pool.EnvOwner)
 	os.Unsetenv(pool.EnvOwner)
 	return file
 }
 
-// warm has spares started for the tests that are still to come, and reports whether they need any.
+// warm starts a warm pool of nodes for the remaining tests, and reports whether they need one.
 func (s *Session) warm(c *config.Config, short bool, warm func(n int, c *config.Config)) bool {
 	n := s.forecast.Next(func(t requirement.Test) int {
 		return manager.Spares(t, c, short)
@@ -136,11 +134,11 @@ func (s *Session) warm(c *config.Config, short bool, warm func(n int, c *config.
 	return true
 }
 
-// mayKeepIdle reports whether processes may run that no test has. Without pidfds each needs a goroutine.
+// mayKeepIdle reports whether node processes may keep running while no test uses them. Without pidfds, each such process needs a
+// goroutine.
 func mayKeepIdle() bool { return runtime.GOOS == "linux" || !standby.Strict() }
 
-// AwaitSpares returns when the nodes that are being started ahead of time are
-// ready, for measurements.
+// AwaitSpares returns when the nodes that are being started ahead of time are ready. It is for measurements.
 func (s *Session) AwaitSpares(ctx context.Context) error {
 	s.mu.Lock()
 	m := s.manager
@@ -153,10 +151,10 @@ func (s *Session) AwaitSpares(ctx context.Context) error {
 	return m.AwaitSpares(ctx)
 }
 
-// End stops what still runs. What reused nodes say at their end is heard here,
-// since no test is left to hear it.
+// End stops all nodes that are still running. It prints the problems that reused nodes report as they stop, since no test is left
+// to log them.
 func (s *Session) End(code int) int {
-	standby.Hold() // for good
+	standby.Hold() // never released
 	s.mu.Lock()
 	m, c := s.manager, s.config
 	s.mu.Unlock()
@@ -185,8 +183,7 @@ func (s *Session) End(code int) int {
 
 var environSeed = maphash.MakeSeed()
 
-// configuration reads the configuration, again if the environment has changed
-// (t.Setenv) since it was last read.
+// configuration returns the configuration. It reads it again if the environment has changed (t.Setenv) since the last read.
 func (s *Session) configuration() (*config.Config, error) {
 	print := maphash.String(environSeed, strings.Join(os.Environ(), "\x00")) | 1
 	if s.configFor != print {

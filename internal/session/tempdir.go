@@ -14,7 +14,7 @@ import (
 // UsesTempDir reports whether the package's tests may call t.TempDir. Call it after Resolve.
 func (s *Session) UsesTempDir() bool { return s.usesTempDir() }
 
-// AdoptTempDir has dir cleaned up with the run if the test binary is killed, until undo is called.
+// AdoptTempDir arranges for dir to be cleaned up with the run if the test binary is killed, until undo is called.
 func (s *Session) AdoptTempDir(h *tenant.Tenant, dir string) (undo func()) {
 	root, err := s.manager.Root()
 	if err != nil {
@@ -25,7 +25,7 @@ func (s *Session) AdoptTempDir(h *tenant.Tenant, dir string) (undo func()) {
 	return func() { os.Remove(link) }
 }
 
-// lookForTempDir reports whether the tests in a directory may call TempDir, by their text.
+// lookForTempDir reports whether the tests in a directory may call TempDir, judging by their source text.
 func lookForTempDir(dir string) bool {
 	for _, name := range untracked.List(dir) {
 		if strings.HasSuffix(name, "_test.go") && bytes.Contains(untracked.ReadFile(filepath.Join(dir, name)), []byte(".TempDir()")) {

@@ -10,9 +10,8 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// Watch asks a test's nodes what they are doing shortly before deadline, when -timeout ends the
-// test binary, and passes the answer to log unless the test is over by then. Stop the timer when
-// the lease ends.
+// Watch asks a test's nodes what they are doing shortly before deadline, when -timeout terminates the test binary, and passes the
+// answer to log unless the test is over by then. Stop the timer when the lease ends.
 func (s *Session) Watch(h *tenant.Tenant, deadline time.Time, over func() bool, log func(string)) *time.Timer {
 	after, answer, quit := hang.Schedule(s.start, deadline, time.Now(), h.Size())
 	return time.AfterFunc(after, func() {

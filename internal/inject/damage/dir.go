@@ -13,15 +13,15 @@ import (
 	"time"
 )
 
-// A Dir is a directory that nobody else changes meanwhile.
+// A Dir is a directory to damage. Nothing else may change it while it is open.
 type Dir struct {
-	Files []File // that match, sorted by path
+	Files []File // the files that match, sorted by path
 
 	root *os.Root
 }
 
-// Open reads the regular files below a directory whose paths match. It follows no symbolic link, and
-// leaves out files with a hard link elsewhere. If that leaves none, the error lists what there is.
+// Open reads the regular files below a directory whose paths match. It follows no symbolic link, and leaves out files with a hard
+// link elsewhere. If no file remains, the error lists the files that exist.
 func Open(dir string, matches func(name string) bool) (_ *Dir, err error) {
 	info, err := os.Lstat(dir)
 	switch {
@@ -55,7 +55,7 @@ type entry struct {
 	fs.FileInfo
 }
 
-// list does without fs.WalkDir, which refuses names that are not UTF-8.
+// list lists the entries below dir. It avoids fs.WalkDir, which rejects names that are not UTF-8.
 func (d *Dir) list(dir string) (all []entry, err error) {
 	f, err := d.root.Open(dir)
 	if err != nil {
@@ -136,8 +136,8 @@ func (d *Dir) open(e entry, flag int) (*os.File, error) {
 // blockSize is the unit in which zeros count as unused space.
 const blockSize = 4096
 
-// read finds the data of a file. It goes by the contents: whether preallocated space is a hole depends
-// on the file system and its cache, and some programs preallocate by writing zeros.
+// read finds the data of a file. It examines the contents: whether preallocated space is a hole depends on the file system and
+// its cache, and some programs preallocate by writing zeros.
 func (d *Dir) read(e entry) (File, error) {
 	file := File{Name: e.name, Size: e.Size()}
 	f, err := d.open(e, os.O_RDONLY)
@@ -152,7 +152,7 @@ func (d *Dir) read(e entry) (File, error) {
 		at    int64
 		used  int64 // the offset after the last byte that is not zero
 	)
-	// trim ends the last extent at its last such byte, if a whole block of zeros follows it.
+	// trim ends the last extent at its last nonzero byte, if a whole block of zeros follows it.
 	trim := func(next int64) bool {
 		gap := len(file.Data) > 0 && next-file.Data[len(file.Data)-1].To >= blockSize
 		if gap {
@@ -189,8 +189,8 @@ func (d *Dir) read(e entry) (File, error) {
 	return file, nil
 }
 
-// Apply damages a file in place. It keeps its owner and permissions, and gets a later modification
-// time: by that a node's disk recognizes a change from outside.
+// Apply damages a file in place. The file keeps its owner and permissions, and gets a later modification time, by which a node's
+// disk recognizes a change from outside.
 func (d *Dir) Apply(p Plan) (err error) {
 	before, err := d.root.Lstat(p.File)
 	if err != nil {

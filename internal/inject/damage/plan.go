@@ -28,7 +28,7 @@ type File struct {
 	Zeros int64 // how many bytes at the end of Data are zero
 }
 
-// An Extent is the bytes of a file from the offset From up to, but without, To.
+// An Extent is the bytes of a file from the offset From up to, but not including, To.
 type Extent struct{ From, To int64 }
 
 // A Plan is the damage to one file: Bits are flipped or, if there are none, it is truncated.
@@ -37,7 +37,7 @@ type Plan struct {
 	Bits    []int64 // ascending; 8*offset + bit, where bit 0 is the least significant
 	Size    int64   // after the truncation
 	Removed int64   // bytes, without the preallocated space at the end
-	Zeros   int64   // if only zeros are removed: how many the data ended in
+	Zeros   int64   // if only zeros are removed: the number of zeros that the data ended in
 }
 
 // Hits returns the bits that the plan flips, or the bytes that it removes.
@@ -75,11 +75,11 @@ func (p Plan) masks() iter.Seq2[int64, byte] {
 	}
 }
 
-// ErrNoFile is wrapped by the errors that say why no file can take the damage.
+// ErrNoFile is wrapped by the errors that say why no file can be damaged as requested.
 var ErrNoFile = errors.New("no file to damage")
 
-// FlipBits chooses a file, and n distinct bits of its data. With an offset they are in the fewest
-// bytes that start there, whatever those hold.
+// FlipBits chooses a file, and n distinct bits of its data. With an offset, the bits are in the fewest possible bytes starting at
+// that offset, whatever those bytes contain.
 func FlipBits(files []File, n int64, offset *int64, seed uint64) (Plan, error) {
 	length := (n + 7) / 8
 	want := plural.Of(int(length), "byte") + " of data"
@@ -99,7 +99,7 @@ func FlipBits(files []File, n int64, offset *int64, seed uint64) (Plan, error) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	f := fit[r.IntN(len(fit))]
 	p := Plan{File: f.Name, Bits: sample(r, n, 8*total(f.Data))}
-	data, before := f.Data, int64(0) // the bits of the extents that have been passed
+	data, before := f.Data, int64(0) // before counts the bits in the extents that have been skipped
 	for i, bit := range p.Bits {
 		for ; bit-before >= 8*total(data[:1]); data = data[1:] {
 			before += 8 * total(data[:1])
@@ -151,8 +151,8 @@ func choices(files []File, want string, fits func(*File) bool) (fit []File, err 
 	return fit, nil
 }
 
-// lastSegments keeps the highest number of the numbered files with the same directory and extension.
-// Modification times would tell the newest, too, but differ between runs, and damage changes them.
+// lastSegments keeps only the highest-numbered file among numbered files with the same directory and extension. Modification
+// times would also identify the newest file, but they differ between runs, and damage changes them.
 func lastSegments(files []File) (last []File) {
 	const digits = "0123456789"
 	logs := make(map[string]int) // the index in last
@@ -191,7 +191,7 @@ func total(extents []Extent) (bytes int64) {
 	return bytes
 }
 
-// some lists the first of many names.
+// some lists names, and only the first few if there are many.
 func some(names []string) string {
 	const most = 30
 	if len(names) > most {

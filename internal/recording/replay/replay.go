@@ -17,14 +17,14 @@ import (
 // The files in a trial's directory. Any may be absent.
 const (
 	PlanFile    = "plan.json"
-	ParkedFile  = "parked.txt" // where its goroutines were preempted, if at few sites
+	ParkedFile  = "parked.txt" // where the trial's goroutines were preempted, if that was at few sites
 	CommandFile = "replay.txt" // the command, and in a second line the path of the saved plan, if there is one
 )
 
 // maxText is the size limit of CommandFile and ParkedFile, in bytes.
 const maxText = 16 << 10
 
-// A Trial is its plan and its command. Each string is one line that is safe to print.
+// A Trial holds the plan of a kept trial, and the command that replays it. Each string is one line that is safe to print.
 type Trial struct {
 	Choices []string `json:"choices,omitempty"`
 	Steps   []string `json:"steps,omitempty"`
@@ -34,7 +34,8 @@ type Trial struct {
 	Errors  []string `json:"errors,omitempty"` // why a file that exists was not read
 }
 
-// Read returns nil if dir has neither a plan nor a command. Anybody may have written dir, so no link may lead out of it.
+// Read reads a trial's directory. It returns nil if dir has neither a plan nor a command. The contents of dir are untrusted, so
+// no link may lead out of it.
 func Read(dir string) *Trial {
 	root, err := os.OpenRoot(dir)
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// Mistake marks the error of a call that was not made because dist was used wrongly, and keeps its text.
-// A diagnosis stays as it is, since callers assert its type, and its code tells.
+// Mistake marks the error of a call that was not made because dist was used wrongly, and keeps its text. A diagnosis of misuse is
+// returned unchanged, since callers assert its type, and its code already marks it as a mistake.
 func Mistake(err error) error {
 	if IsMistake(err) {
 		return err
@@ -65,12 +65,12 @@ func send[In any](ctx context.Context, n *manager.Node, op, method string, in In
 	case errors.Is(err, nodeproto.ErrMisuse):
 		return nil, fmt.Errorf("%s: %w", op, &misuse{wire.PanicError{Value: err.Error()}})
 	case errors.As(err, new(*supervisor.LostError)), errors.As(err, new(*diagnostics.Diagnosis)):
-		return nil, err // says what was called, and where
+		return nil, err // the error already says what was called, and where
 	}
 	return nil, fmt.Errorf("%s: %w", op, err)
 }
 
-// A misuse is a panic of dist's own on a node, which needs no stack.
+// A misuse is a panic that dist itself has raised on a node. It needs no stack trace.
 type misuse struct{ wire.PanicError }
 
 func (m *misuse) Error() string { return m.Value }
@@ -94,7 +94,7 @@ func All[In, Out any](ctx context.Context, nodes []*manager.Node, f *functions.F
 	return outs, each(nodes, func(i int, n *manager.Node) (err error) {
 		outs[i], err = One[In, Out](ctx, n, f, in)
 		if lost, ok := errors.AsType[*supervisor.LostError](err); ok && lost.Diagnosis == nil && n.HasLeft() {
-			return nil // the test has let it go, and ended it
+			return nil // the test has called Leave for the node, and then terminated it
 		}
 		return err
 	})

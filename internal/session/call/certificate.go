@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// RejectedCertificate reports whether a test or the end of a node's log complains of a certificate for
-// another address.
+// RejectedCertificate reports whether a test's messages, or the end of a node's log, complain about a certificate for another
+// address.
 func RejectedCertificate(nodes []*manager.Node, said []events.Event) bool {
 	return slices.ContainsFunc(said, func(e events.Event) bool { return crashlog.RejectsAddress(e.Text) }) ||
 		slices.ContainsFunc(nodes, func(n *manager.Node) bool {

@@ -14,13 +14,13 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// idleTimeout is how long a failed test waits for the nodes to say what they listen on. Paused ones do not.
+// idleTimeout is how long a failed test waits for the nodes to report which ports they listen on. Paused nodes do not answer.
 const idleTimeout = 500 * time.Millisecond
 
 // Idle explains the "connection refused" of a failed test. It returns a note for each node of the test
 // binary that listens on none of its ports, if it has been restarted, or the test has quoted its address.
 func Idle(ctx context.Context, nodes []*manager.Node, said []events.Event) []string {
-	ctx, cancel := context.WithTimeout(unattended.With(ctx, func(error) {}), idleTimeout) // a crash is still to be reported
+	ctx, cancel := context.WithTimeout(unattended.With(ctx, func(error) {}), idleTimeout) // an unattended call leaves a crash to be reported later
 	defer cancel()
 	notes := make([]string, len(nodes))
 	each(nodes, func(i int, n *manager.Node) error {

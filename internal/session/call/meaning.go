@@ -7,7 +7,7 @@ import (
 	"github.com/distkit/dist/internal/finding"
 )
 
-// Meaning returns that of the error of a call which fails the test. Each node may have failed in its own way.
+// Meaning returns the finding for the error of a call that fails the test. Each node may have failed in its own way.
 func Meaning(err error) finding.Finding {
 	all, ok := errors.AsType[*callErrors](err)
 	if !ok {
@@ -15,7 +15,7 @@ func Meaning(err error) finding.Finding {
 	}
 	f := meaningOnNode(all.errs[0])
 	for _, other := range all.errs[1:] {
-		if !isBarrier(other) { // which only follows from the first
+		if !isBarrier(other) { // a broken barrier is only a consequence of the first error
 			f.Also = append(f.Also, meaningOnNode(other))
 		}
 	}

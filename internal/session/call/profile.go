@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// Profile has a node make a profile.
+// Profile asks a node for a profile.
 func Profile(ctx context.Context, n *manager.Node, name string, d time.Duration) ([]byte, error) {
 	op := fmt.Sprintf("make a %s profile of %s", name, n.Name())
 	body, err := wire.Marshal(nodeproto.ProfileRequest{Name: name, For: d})
@@ -22,7 +22,7 @@ func Profile(ctx context.Context, n *manager.Node, name string, d time.Duration)
 	return ask(ctx, n, op, nodeproto.MethodProfile, body)
 }
 
-// Goroutines has a node print the stacks of its goroutines.
+// Goroutines asks a node for the stacks of its goroutines.
 func Goroutines(ctx context.Context, n *manager.Node) ([]byte, error) {
 	return ask(ctx, n, "ask "+n.Name()+" for its goroutines", nodeproto.MethodStacks, nil)
 }

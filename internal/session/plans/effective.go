@@ -7,9 +7,8 @@ import (
 	"github.com/distkit/dist/requirement"
 )
 
-// Effective is what a test needs by its plan and by the options of the call
-// that is being made. The plan covers all calls of a test, so one call may ask
-// for less; it may also name ports and times that no analyzer could see.
+// Effective returns what a test needs, according to its plan and the options of the current call. The plan covers all calls of a
+// test, so one call may ask for less. A call may also name ports and timeouts that the analyzer could not see.
 func Effective(plan, options requirement.Requirement) (requirement.Requirement, error) {
 	if plan.Groups != nil && options.Groups != nil {
 		return effectiveGroups(plan, options)
@@ -36,8 +35,8 @@ func Effective(plan, options requirement.Requirement) (requirement.Requirement, 
 	return r, r.Validate()
 }
 
-// effectiveGroups is effective where both name groups. A call may name fewer than the plan,
-// and gets them all.
+// effectiveGroups implements Effective if both the plan and the options name groups. A call may name fewer groups than the plan,
+// and still gets all of the plan's groups.
 func effectiveGroups(plan, options requirement.Requirement) (requirement.Requirement, error) {
 	plan.Groups = slices.Clone(plan.Groups)
 	var others []requirement.Group
@@ -58,7 +57,7 @@ func effectiveGroups(plan, options requirement.Requirement) (requirement.Require
 		plan.Groups[i] = requirement.GroupOf(o.Name, part)
 	}
 	options.Groups = others
-	if others != nil { // the plan knows nothing of them: Merge says so
+	if others != nil { // the plan lacks these groups: Merge reports that
 		return requirement.Merge(plan, options)
 	}
 	return Effective(plan, options)

@@ -7,8 +7,8 @@ import (
 	"github.com/distkit/dist/requirement"
 )
 
-// A Set has the plans of one test binary: of the package, and of its external tests. The zero
-// Set is empty. Add and Outdated are not safe for concurrent use.
+// A Set has the plans of one test binary: the package's plan, and the plan of its external tests. The zero Set is empty. Add and
+// Outdated are not safe for concurrent use.
 type Set struct {
 	plans      []requirement.Plan
 	directives map[string]map[string]directive // by file and test; see Outdated
@@ -20,8 +20,7 @@ func (s *Set) Add(p requirement.Plan) { s.plans = append(s.plans, p) }
 // All returns the plans in the order in which they were added.
 func (s *Set) All() []requirement.Plan { return s.plans }
 
-// ConfigFile is the distributed.toml that was there when the bootstrap was
-// generated.
+// ConfigFile returns the distributed.toml that existed when the bootstrap was generated.
 func (s *Set) ConfigFile() string {
 	for _, p := range s.plans {
 		if p.Config != "" {

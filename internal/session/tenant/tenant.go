@@ -20,16 +20,15 @@ type Tenant struct {
 	Options requirement.Requirement // of the plan and the Require, merged
 	At      string                  // file:line of the Require
 	Began   time.Time               // when the test asked
-	Config  *config.Config          // as the test had it
+	Config  *config.Config          // the configuration as the test read it
 	Scope   *scope.Scope
 	inject.Handles
 }
 
-// Current is set in each scope that has a lease.
+// Current is the tenant of a scope. It is set in each scope that has a lease.
 var Current scope.Key[*Tenant]
 
-// Admits says why a second Require by the same test cannot have the cluster
-// that is there; nil if it can.
+// Admits returns an error if a second Require by the same test cannot use the test's existing cluster.
 func (h *Tenant) Admits(o requirement.Requirement) error {
 	has := h.Options
 	if has.Groups != nil || o.Groups != nil {
@@ -44,7 +43,7 @@ func (h *Tenant) Admits(o requirement.Requirement) error {
 		return fmt.Errorf("program %q asked for, the test's cluster runs %q", o.Program, has.Program)
 	}
 	for _, p := range o.Ports {
-		// Those of a program are there without being asked for.
+		// A program's ports exist even if the test has not asked for them.
 		if h.Nodes[0].Addr(p) == "" {
 			return fmt.Errorf("port %q asked for, the test's cluster does not have it", p)
 		}
@@ -52,8 +51,7 @@ func (h *Tenant) Admits(o requirement.Requirement) error {
 	return nil
 }
 
-// admitsGroups is admits where the test's cluster has groups, or the call names some. The
-// call may leave out groups.
+// admitsGroups implements Admits if the test's cluster has groups, or the call names some. The call may leave out groups.
 func (h *Tenant) admitsGroups(o requirement.Requirement) error {
 	for _, g := range o.Groups {
 		has, ok := h.Options.Group(g.Name)
@@ -86,7 +84,7 @@ func (h *Tenant) admitsGroups(o requirement.Requirement) error {
 	return nil
 }
 
-// PIDs returns the process IDs of the nodes. ok is false if one runs where this machine cannot see it.
+// PIDs returns the process IDs of the nodes. ok is false if a node runs where this machine cannot see it.
 func (h *Tenant) PIDs() (pids []int, ok bool) {
 	ok = true
 	for _, n := range h.Nodes {
