@@ -31,8 +31,8 @@ type Assertion struct {
 	} `json:"location"`
 }
 
-// Broken reports whether an Always or AlwaysOrUnreachable was false, or an Unreachable was reached.
-// Assertions without a place are the SDK's own, about how the program was built for the platform.
+// Broken reports whether an Always or AlwaysOrUnreachable was false, or an Unreachable was reached. Assertions without a location
+// are the SDK's own, about how the program was built for the platform.
 func (a *Assertion) Broken() bool {
 	return a.Hit && a.Location.File != "" && (a.Type == "always" && !a.Condition || a.Type == "reachability" && !a.MustHit)
 }
@@ -43,12 +43,12 @@ func (a *Assertion) Sometimes() (is, held bool) {
 	return a.Type == "sometimes" || reachable, a.Hit && (a.Condition || reachable)
 }
 
-// String returns the message and the place: `"a leader was deposed" (raft.go:12)`.
+// String returns the message and the location: `"a leader was deposed" (raft.go:12)`.
 func (a *Assertion) String() string {
 	return fmt.Sprintf("%q (%s:%d)", a.Message, filepath.Base(a.Location.File), a.Location.Line)
 }
 
-// Failure is the line for a broken assertion.
+// Failure returns the message for a broken assertion.
 func (a *Assertion) Failure() string {
 	return fmt.Sprintf("the assertion %s(%q) failed at %s:%d", cmp.Or(a.Function, a.Type), a.Message, a.Location.File, a.Location.Line)
 }
@@ -61,8 +61,8 @@ func (a *Assertion) Evidence() []string {
 	return nil
 }
 
-// parse returns the assertion in a line; nil for the SDK's other messages, and for one that a kill has
-// torn. It may follow the remains of another, or the hole in a file that was emptied.
+// parse returns the assertion in a line; nil for the SDK's other messages, and for an assertion that a kill has cut short. The
+// assertion may follow the remains of another message, or the hole in a file that was emptied.
 func parse(line string) *Assertion {
 	const begin = `{"antithesis_assert"`
 	for i := strings.Index(line, begin); i >= 0; i = strings.Index(line, begin) {
@@ -77,7 +77,7 @@ func parse(line string) *Assertion {
 	return nil
 }
 
-// appends reports whether a file begins with the greeting of an SDK that is known not to empty it.
+// appends reports whether a file begins with the greeting of an SDK that is known not to truncate the file.
 func appends(text string) bool {
 	var greeting struct {
 		SDK struct {

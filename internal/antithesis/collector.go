@@ -14,12 +14,12 @@ import (
 	"time"
 )
 
-// A Collector hands out the names of files for the SDK, and creates none: a process without the SDK
-// costs a few failed lookups.
+// A Collector hands out the names of files for the SDK, but does not create the files: a process without the SDK costs a few
+// failed lookups.
 //
-// Before v0.8.0 the SDK empties its file when a process starts, and then writes from the beginning,
-// over what a parent or a sibling has written. So a file is renamed as soon as it has been opened. Its
-// process keeps writing there, and the next one creates another.
+// Before v0.8.0 the SDK truncates its file when a process starts, and then writes from the beginning, over what a parent or a
+// sibling has written. So a file is renamed as soon as it has been opened. Its process keeps writing there, and the next process
+// creates a new file.
 //
 // A Collector and its outputs are safe for concurrent use.
 type Collector struct {
@@ -34,14 +34,13 @@ type Collector struct {
 	count   int
 }
 
-// NewCollector returns a Collector whose files go below root, which must not be on a disk with faults.
-// With watch, on Linux, it learns at once that a file has been opened. That takes a goroutine until
-// Close, and milliseconds then.
+// NewCollector returns a Collector whose files go below root, which must not be on a disk with faults. With watch, on Linux, it
+// learns at once that a file has been opened. Watching costs a goroutine until Close, and makes Close take milliseconds.
 func NewCollector(root func() (string, error), watch bool) *Collector {
 	return &Collector{root: root, watch: watch, outputs: make(map[string]*Output)}
 }
 
-// Close stops watching. Files that are left go with the root.
+// Close stops watching. Any remaining files are removed with the root.
 func (c *Collector) Close() {
 	c.mu.Lock()
 	w, dir := c.watcher, c.dir
@@ -70,8 +69,8 @@ func (c *Collector) prepare() error {
 	return nil
 }
 
-// AdmitOthers lets processes of other users create their files, after Path. They cannot list the
-// root, and so have to be told the directory's name.
+// AdmitOthers lets processes of other users create their files. Call it after Path. They cannot list the root, and so have to be
+// told the directory's name.
 func (o *Output) AdmitOthers() {
 	o.c.mu.Lock()
 	defer o.c.mu.Unlock()
@@ -80,20 +79,20 @@ func (o *Output) AdmitOthers() {
 	}
 }
 
-// An Output is what some processes and their descendants assert. A nil Output is empty.
+// An Output collects the assertions of some processes and their descendants. A nil Output is empty.
 type Output struct {
 	c    *Collector
 	path string // "" until Env
 
-	// These are guarded by the collector.
+	// These are guarded by the collector's mutex.
 	files   []*file
 	fetched file // see Add
 	fresh   []Assertion
 	broken  bool
-	opens   int   // of the file that is at path
+	opens   int   // how often the file that is now at path has been opened
 	shared  bool  // two processes may have had the same file
-	empties bool  // an SDK has been seen that may empty its file
-	warned  bool  // of those two
+	empties bool  // an SDK has been seen that may truncate its file
+	warned  bool  // Take has warned about shared and empties
 	err     error // why something could not be read
 }
 
@@ -101,7 +100,7 @@ type file struct {
 	name     string
 	size     int64
 	modified time.Time
-	seen     map[string]bool // by line: an offset means nothing in a file that may be emptied
+	seen     map[string]bool // by line: an offset means nothing in a file that may be truncated
 }
 
 // Output returns a new Output.
@@ -138,7 +137,8 @@ func (o *Output) Path() string {
 	return o.path
 }
 
-// Claim keeps later processes from the file of one that has started, even if the watcher is late or absent.
+// Claim renames the file of a process that has started, so that later processes do not open it, even if the watcher is late or
+// absent.
 func (o *Output) Claim() {
 	o.c.mu.Lock()
 	defer o.c.mu.Unlock()
@@ -146,8 +146,8 @@ func (o *Output) Claim() {
 	o.claim()
 }
 
-// ClaimOwn is Claim for a process of this binary that has only run its init functions. If that has a
-// file, the binary links the SDK, and watching is worth its cost from now on.
+// ClaimOwn is like Claim, for a process of this binary that has only run its init functions. If that process has created a file,
+// the binary links the SDK, and watching is worth its cost from now on.
 func (o *Output) ClaimOwn() {
 	c := o.c
 	c.mu.Lock()
@@ -176,7 +176,7 @@ func (o *Output) claim() {
 		return
 	}
 	o.files = append(o.files, &file{name: name, size: -1})
-	o.shared = o.shared || o.c.watcher == nil // nobody has counted its opens
+	o.shared = o.shared || o.c.watcher == nil // without a watcher, the file's opens were not counted
 }
 
 // read brings o up to date. c.mu is held.
@@ -214,8 +214,8 @@ func (o *Output) add(f *file, data []byte) {
 	}
 }
 
-// Add adds the contents of a file that is not on this machine, or why it could not be read. What an
-// earlier call since Renew has had is skipped.
+// Add adds the contents of a file that is on another machine, or the error from reading it. Lines that an earlier call has added
+// since the last Renew are skipped.
 func (o *Output) Add(data []byte, err error) {
 	o.c.mu.Lock()
 	defer o.c.mu.Unlock()
@@ -224,8 +224,8 @@ func (o *Output) Add(data []byte, err error) {
 	}
 }
 
-// Broken reports whether an assertion has been broken since Renew. The SDK reports each only once, so
-// such a process must not serve another test.
+// Broken reports whether an assertion has been broken since Renew. The SDK reports each assertion only once, so such a process
+// must not serve another test.
 func (o *Output) Broken() bool {
 	if o == nil {
 		return false
@@ -236,7 +236,7 @@ func (o *Output) Broken() bool {
 	return o.broken
 }
 
-// Renew prepares for a process that takes the place of the earlier ones.
+// Renew prepares for a process that replaces the earlier processes.
 func (o *Output) Renew() {
 	o.c.mu.Lock()
 	defer o.c.mu.Unlock()
@@ -244,7 +244,7 @@ func (o *Output) Renew() {
 	o.broken, o.fetched = false, file{}
 }
 
-// Take returns what has been asserted since the last call. The error says why that may not be all.
+// Take returns what has been asserted since the last call. The error says why some assertions may be missing.
 func (o *Output) Take() (fresh []Assertion, err error) {
 	if o == nil {
 		return nil, nil

@@ -17,14 +17,14 @@ type watcher struct {
 	done chan struct{}
 }
 
-// watch returns nil if the user has no inotify instance left.
+// watch starts a watcher. It returns nil if the user has no inotify instance left.
 func watch(c *Collector) *watcher {
 	fd, err := syscall.InotifyInit1(syscall.IN_CLOEXEC | syscall.IN_NONBLOCK)
 	if err != nil {
 		return nil
 	}
 	w := &watcher{c, fd, os.NewFile(uintptr(fd), "inotify"), make(chan struct{})}
-	// The kernel merges equal events in a row. Modifications keep two opens apart.
+	// The kernel merges consecutive equal events. Watching modifications keeps two opens apart.
 	_, err = syscall.InotifyAddWatch(fd, c.dir, syscall.IN_OPEN|syscall.IN_MODIFY|syscall.IN_MOVED_FROM)
 	conn, connErr := w.file.SyscallConn()
 	if err != nil || connErr != nil {

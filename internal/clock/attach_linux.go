@@ -16,7 +16,7 @@ import (
 
 // attach seizes all threads of the node, and patches its processes for the first time.
 func (t *tracer) attach() error {
-	// Without pidfds the engine waits by waitid, and would take a ptrace stop for an exit.
+	// Without pidfds the engine waits with waitid, and would mistake a ptrace stop for an exit.
 	fd, err := unix.PidfdOpen(t.first, 0)
 	if err != nil {
 		return fmt.Errorf("%w: clocks need Linux 5.3, and a seccomp profile that allows the call", os.NewSyscallError("pidfd_open", err))
@@ -39,7 +39,8 @@ func (t *tracer) attach() error {
 	return t.release()
 }
 
-// seizeAll goes on until it finds nothing new. What a seized thread starts is traced from birth.
+// seizeAll seizes threads until it finds no new ones. The threads and processes that a seized thread starts are traced
+// automatically.
 func (t *tracer) seizeAll() error {
 	var seized sync.Map
 	defer reapWhileBlocked(&seized)()
@@ -96,7 +97,7 @@ func reapWhileBlocked(threads *sync.Map) (stop func()) {
 	return func() { close(done); wg.Wait() }
 }
 
-// seize starts to trace a thread, without stopping it. It reports false if that has exited.
+// seize starts to trace a thread, without stopping it. It reports false if the thread has exited.
 func seize(id int) (bool, error) {
 	const options = unix.PTRACE_O_TRACECLONE | unix.PTRACE_O_TRACEFORK | unix.PTRACE_O_TRACEVFORK | unix.PTRACE_O_TRACEEXEC |
 		unix.PTRACE_O_TRACESECCOMP | unix.PTRACE_O_TRACESYSGOOD
@@ -112,7 +113,7 @@ func seize(id int) (bool, error) {
 		return false, nil
 	}
 	scope, _ := host.Read("/proc/sys/kernel/yama/ptrace_scope")
-	var owner unix.Stat_t // of the files of a process that is not dumpable: root
+	var owner unix.Stat_t // the /proc files of a process that is not dumpable belong to root
 	unix.Stat(fmt.Sprintf("/proc/%d/mem", id), &owner)
 	return false, fmt.Errorf("ptrace(PTRACE_SEIZE): %w: %s", err, whyRefused(tracer, strings.TrimSpace(scope), statusOf(id, "Uid:"), int(owner.Uid), os.Geteuid()))
 }
@@ -134,9 +135,9 @@ func whyRefused(tracer int, yamaScope string, uid, filesOwner, user int) string 
 	return "a seccomp profile or a security module forbids it: allow ptrace, in Docker by --cap-add=SYS_PTRACE"
 }
 
-// asOwner makes a call that needs the permission to trace a thread. In a container, root usually
-// lacks that for other users' processes, but may assume their real ids. The calling goroutine must
-// be locked to its thread, whose ids alone change.
+// asOwner makes a call that needs the permission to trace a thread. In a container, root usually lacks that permission for other
+// users' processes, but may assume their real ids. The calling goroutine must be locked to its thread, since only that thread's
+// ids change.
 func asOwner(id int, call func() error) error {
 	err := call()
 	if err != unix.EPERM || os.Geteuid() != 0 {

@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist/internal/clock/vdso"
 )
 
-// A timeCall describes a system call that reads a clock, or takes a point in time on one.
+// A timeCall describes a system call that reads a clock, or takes a point in time on a clock.
 type timeCall struct {
 	number  uint32
 	when    []condition
@@ -34,7 +34,7 @@ type format int
 const (
 	deadline format = iota // a timespec that the kernel reads
 	timer                  // an itimerspec that the kernel reads
-	timespec               // this and the rest are written by the kernel
+	timespec               // the kernel writes this format and the following ones
 	timeval
 	timex
 	seconds // a time_t, which is also the result; its pointer may be NULL
@@ -51,8 +51,8 @@ const (
 	futexRealtime = 256
 )
 
-// timeCalls has the calls that a step affects, and then those that only a rate does. Each list is
-// one seccomp filter, so that a step does not slow down the many waits on the monotonic clock.
+// timeCalls has two lists: the calls that a step affects, and the calls that only a rate affects. Each list is one seccomp
+// filter, so that a step does not slow down the many waits on the monotonic clock.
 var timeCalls = [][]timeCall{
 	slices.Concat(
 		callsOn(vdso.Realtime, vdso.RealtimeCoarse, vdso.RealtimeAlarm, vdso.TAI),
@@ -86,7 +86,7 @@ func always(id int) func(*thread, arguments) (int, error) {
 	return func(*thread, arguments) (int, error) { return id, nil }
 }
 
-// callsOn returns the calls that name one of some clocks in an argument.
+// callsOn returns the calls that name one of the given clocks in an argument.
 func callsOn(ids ...uint32) []timeCall {
 	call := func(number uint32, id, pointer int, f format, more ...condition) timeCall {
 		clock := func(_ *thread, a arguments) (int, error) { return int(int32(a[id])), nil }
@@ -102,7 +102,7 @@ func callsOn(ids ...uint32) []timeCall {
 	}
 }
 
-// futexCalls returns the calls with some futex operations. See [thread.resumesFutex] for the second.
+// futexCalls returns the calls with the given futex operations. See [thread.resumesFutex] for why restart_syscall is included.
 func futexCalls(id int, operations ...uint32) []timeCall {
 	when := []condition{{argument: 1, mask: ^uint32(futexPrivate), values: operations}}
 	return []timeCall{
@@ -124,8 +124,8 @@ func findCall(number uint64, a arguments) *timeCall {
 	return nil
 }
 
-// compile returns a seccomp filter that stops the same calls as findCall finds. It needs no
-// listener, of which a process can have only one: package nettrace may have taken that.
+// compile returns a seccomp filter that stops the same calls as findCall finds. It needs no listener, of which a process can have
+// only one: package nettrace may already use it.
 func compile(calls []timeCall) []unix.SockFilter {
 	type code = []unix.SockFilter
 	const numberAt, archAt, argumentsAt = 0, 4, 16 // in struct seccomp_data
@@ -138,7 +138,7 @@ func compile(calls []timeCall) []unix.SockFilter {
 	allow := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW}
 	program := code{load(archAt), jumpIf(abi.audit, 1, 0), allow}
 	for _, c := range calls {
-		// A rule grows from its end, so that a test that fails knows how far to jump.
+		// A rule is built backward from its end, so that each test knows how far to jump when it fails.
 		rule := code{{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_TRACE}}
 		if at := argumentsAt + 8*c.pointer; c.format != seconds { // a wait without a timeout passes NULL
 			rule = append(code{load(at), jumpIf(0, 0, 2), load(at + 4), jumpIf(0, 1, 0)}, rule...)

@@ -7,24 +7,24 @@ import (
 	"github.com/distkit/dist/internal/clock/vdso"
 )
 
-// A Clock is that of one node, through all its restarts. It is safe for concurrent use.
+// A Clock is the clock of one node, across all its restarts. It is safe for concurrent use.
 type Clock struct {
 	acting sync.Mutex // one Follow or Set at a time
 
 	mu       sync.Mutex
 	timeline timeline
-	tracer   *tracer // of the last process; nil before the first
+	tracer   *tracer // of the latest process; nil before the first
 	status   Status
 }
 
-// A Status says what has come of a clock.
+// A Status describes the effect that a clock has had.
 type Status struct {
 	Started  int64  // processes that have had the clock
-	Exited   int64  // those of them that are gone
+	Exited   int64  // how many of those processes have exited
 	Bypassed string // why some process has run on the machine's clock; "" if none has
 	AllCalls string // why every system call of the node has had to stop for the tracer; "" if not
 
-	// Only Go programs get a rate.
+	// Only Go programs get a rate. These fields count them.
 	GoRunning, GoExited int64
 	NotGo               []string // the other processes that run now, as "process 7 (sh)"
 }
@@ -39,11 +39,11 @@ type Request struct {
 	Check *Setting // see [Check]
 }
 
-// ErrRange is the error of steps that lead too far.
+// ErrRange is the error for steps that move the wall clock out of range.
 var ErrRange = errors.New("the wall clock must stay within the years 1970 to 2149")
 
-// Check returns why a node cannot have a setting, as far as that is known without touching it.
-// first is its first process, or 0 if it is down.
+// Check returns an error if a node cannot have a setting, as far as that is known without touching the node. first is the node's
+// first process, or 0 if the node is down.
 func Check(s Setting, first int) error {
 	now := readMachine()
 	if err := Try(); err != nil {
@@ -62,9 +62,9 @@ func readMachine() (now vdso.Readings) {
 	return now
 }
 
-// Follow gives the clock to a running node, by its first process: a child of this process that
-// is not reaped meanwhile. netTraced says whether that has started under the seccomp filter of
-// package nettrace. Paused processes stay paused. Following it again does nothing.
+// Follow applies the clock to a running node. first is the node's first process, which must be a child of this process and must
+// not be reaped meanwhile. netTraced says whether that process started under the seccomp filter of package nettrace. Paused
+// processes stay paused. Following the same process again does nothing.
 func (c *Clock) Follow(first int, netTraced bool) error {
 	c.acting.Lock()
 	defer c.acting.Unlock()
@@ -112,8 +112,8 @@ func (c *Clock) ForStart() *Clock {
 	return c
 }
 
-// Paused reports whether a signal has stopped the node's first process. wait(2) cannot tell that
-// from the tracer's brief stops.
+// Paused reports whether a signal has stopped the node's first process. wait(2) cannot distinguish that from the tracer's brief
+// stops.
 func (c *Clock) Paused() bool { return c.current().paused() }
 
 // Status returns the status so far; the zero Status for a nil Clock.

@@ -8,7 +8,7 @@ import (
 	"github.com/distkit/dist/internal/clock/vdso"
 )
 
-// Try returns why nodes cannot have clocks of their own.
+// Try returns an error that says why nodes cannot have their own clocks on this system.
 func Try() error { return vdso.Supported() }
 
 // A Gate does not exist on this system.

@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/runtime/passfd"
 )
 
-// gatekeeper waits until it is traced, and then becomes another program.
+// gatekeeper waits until it is traced, and then execs another program.
 var gatekeeper = launcher.Role{Env: "DIST_CLOCK_LAUNCH", Purpose: "to wait for a node's clock"}
 
 type launch struct {
@@ -25,7 +25,7 @@ type launch struct {
 	User *syscall.Credential
 }
 
-// This runs before the code of any package that knows of us.
+// This runs before the code of any package that imports this package.
 func init() {
 	var l launch
 	socket, ok := gatekeeper.Assume(&l)
@@ -48,8 +48,8 @@ func init() {
 	os.Exit(launcher.ExitLost)
 }
 
-// A Gate holds a new process before its program, so that [Clock.Follow] comes before the program's
-// first instruction, whoever has forked the process.
+// A Gate holds a new process before it execs its program, so that [Clock.Follow] takes effect before the program's first
+// instruction, no matter which code has forked the process.
 type Gate struct {
 	path   string
 	ours   int // a socket
@@ -73,7 +73,7 @@ func NewGate(cmd *exec.Cmd) (g *Gate, err error) {
 	return g, err
 }
 
-// Cancel gives up the start.
+// Cancel abandons the start.
 func (g *Gate) Cancel() {
 	g.theirs.Close()
 	unix.Close(g.ours)
@@ -91,11 +91,10 @@ func (g *Gate) Run() error {
 	return &os.PathError{Op: "fork/exec", Path: g.path, Err: errno}
 }
 
-// works is set once Try has succeeded. A failure may pass, as a shortage of descriptors does.
+// works is set once Try has succeeded. A failure is not cached, since it may be temporary, like a shortage of descriptors.
 var works atomic.Bool
 
-// Try returns why nodes cannot have clocks of their own here, or nil. It finds out by patching a
-// child that it starts for that.
+// Try returns an error if nodes cannot have their own clocks on this machine. It finds out by starting a child and patching it.
 func Try() error {
 	if err := vdso.Supported(); err != nil || works.Load() {
 		return err
@@ -113,7 +112,7 @@ func Try() error {
 	err = c.Follow(cmd.Process.Pid, false)
 	cmd.Process.Kill()
 	if err == nil {
-		<-c.current().done // or Wait might take a ptrace stop for the exit
+		<-c.current().done // otherwise Wait might mistake a ptrace stop for the exit
 	}
 	cmd.Wait()
 	if err != nil {

@@ -11,14 +11,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// No thread may be in the middle of the kernel's clock_gettime when its process is first patched.
-// It would run into the jump that overwrites its next instruction, or return the machine's time
-// after the node's has fallen behind. This file gets threads out of there.
+// No thread may be in the middle of the kernel's clock_gettime when its process is first patched. It would run into the jump that
+// overwrites its next instruction, or return the machine's time after the node's has fallen behind. This file gets threads out of
+// that code.
 
-// leaveVDSO lets a thread that is held run until it has returned from the kernel's code. That runs
-// nothing of the program, at most the rest of a signal handler of Go's runtime, so it is fine for a
-// paused one. Single steps would not do: the code starts over at each timer tick, and on a busy
-// machine they never get through.
+// leaveVDSO lets a held thread run until it has returned from the kernel's vDSO code. That runs none of the program's code, at
+// most the rest of a signal handler of Go's runtime, so it is safe for a paused program. Single-stepping would not work: the vDSO
+// code starts over at each timer tick, and on a busy machine it would never finish.
 func (t *tracer) leaveVDSO(th *thread) (err error) {
 	ran := false
 	for th.held && t.threads[th.id] == th && err == nil {
@@ -37,7 +36,7 @@ func (t *tracer) leaveVDSO(th *thread) (err error) {
 		}
 		ran = true
 	}
-	if ran { // it stops again at once, and that stop tells whether its process is paused
+	if ran { // the thread stops again at once, and that stop shows whether its process is paused
 		unix.PtraceInterrupt(th.id)
 		th.resume()
 	}
@@ -61,7 +60,7 @@ func (t *tracer) runTo(th *thread, addresses []uint64) error {
 	timeout := time.After(stopTime)
 	for trapped := false; !trapped; trapped = th.event == 0 && th.signal == unix.SIGTRAP {
 		if th.event != 0 {
-			th.event, th.signal = 0, 0 // also out of a pause
+			th.event, th.signal = 0, 0 // resume the thread even if its process is paused
 		}
 		th.resume()
 		for t.collect(); !th.held && t.threads[th.id] == th; t.collect() {
@@ -69,7 +68,7 @@ func (t *tracer) runTo(th *thread, addresses []uint64) error {
 			case <-t.sigchld:
 			case <-time.After(time.Millisecond):
 			case <-timeout:
-				unix.Kill(th.process.pid, unix.SIGKILL) // it cannot go on with the breakpoints
+				unix.Kill(th.process.pid, unix.SIGKILL) // the process cannot continue with the breakpoints in place
 				return fmt.Errorf("%s was killed: its thread %d has not left the vDSO in %v", describe(th.process.pid), th.id, stopTime)
 			}
 		}
@@ -81,7 +80,7 @@ func (t *tracer) runTo(th *thread, addresses []uint64) error {
 	for at, old := range saved {
 		unix.PtracePokeData(th.id, at, old)
 	}
-	if r := th.registers(); runtime.GOARCH == "amd64" { // where a trap leaves the pc after itself
+	if r := th.registers(); runtime.GOARCH == "amd64" { // on amd64 the pc points past the trap instruction
 		r[16]--
 		r.transfer(unix.PTRACE_SETREGSET, th.id)
 	}
@@ -104,12 +103,12 @@ func (th *thread) returnAddresses() []uint64 {
 	})
 }
 
-// interruptedAt returns the address in the kernel's code at which a signal has interrupted a thread
-// of a Go program, if that is still in the handler; otherwise 0. That is common on a busy machine,
-// where the runtime's preemption signals wait for the same processor as a SIGSTOP does.
+// interruptedAt returns the address in the kernel's code at which a signal has interrupted a thread of a Go program, if the
+// thread is still in the handler; otherwise 0. This is common on a busy machine, where the runtime's preemption signals wait for
+// the same CPU as a SIGSTOP does.
 //
-// The handler blocks signals, and runs on a stack of its own, below the ucontext_t. That has the
-// bounds of the stack, by which it is told from stale ones.
+// The handler blocks signals, and runs on its own stack, below the ucontext_t. The ucontext_t contains the bounds of that stack,
+// which distinguishes it from stale copies.
 func (th *thread) interruptedAt(mask uint64) uint64 {
 	if mask == 0 || !th.process.isGo {
 		return 0
@@ -147,7 +146,7 @@ func (th *thread) signalMask(request int, mask *uint64) error {
 // registers holds a user_regs_struct of amd64, or a user_pt_regs of arm64.
 type registers [34]uint64
 
-// registers returns those of a thread that is held, or zeros.
+// registers returns the registers of a held thread, or zeros.
 func (th *thread) registers() *registers {
 	r := new(registers)
 	r.transfer(unix.PTRACE_GETREGSET, th.id)

@@ -11,13 +11,12 @@ import (
 	"github.com/distkit/dist/runtime/host"
 )
 
-// The tracer has to see the system calls in timeCalls, and each call that it sees takes tens of
-// microseconds. So every thread gets a seccomp filter that stops only those. A filter can only be
-// installed from within: the tracer puts that in the place of the thread's next system call, and
-// then has the thread repeat that call. Where no filter can be installed, all calls stop.
+// The tracer has to see the system calls in timeCalls, and each call that it sees takes tens of microseconds. So every thread
+// gets a seccomp filter that stops only those calls. A filter can only be installed by the thread itself: the tracer replaces the
+// thread's next system call with the installation, and then makes the thread repeat its own call. Where no filter can be
+// installed, all calls stop.
 
-// intercept starts to intercept the calls that a timeline affects. That changes only while no
-// thread is in user mode.
+// intercept starts to intercept the calls that a timeline affects. The timeline changes only while no thread is in user mode.
 func (t *tracer) intercept(l timeline) {
 	wanted := l.filters()
 	if wanted <= t.filters {
@@ -32,10 +31,11 @@ func (t *tracer) intercept(l timeline) {
 	t.filters = wanted
 }
 
-// filtersOf returns how many filters a thread has got since its node started; 0 before Linux 5.9.
+// filtersOf returns how many filters a thread has received since its node started; 0 before Linux 5.9.
 func (t *tracer) filtersOf(id int) int { return max(statusOf(id, "Seccomp_filters:")-t.inherited, 0) }
 
-// stopAllCalls gives up on filters. The reason has no process id, so that the trials of a search share it.
+// stopAllCalls gives up on filters, so that every system call stops. The recorded reason has no process id, so that it is the
+// same in all trials of a search.
 func (t *tracer) stopAllCalls(th *thread, why string) {
 	t.allCalls = true
 	p, _ := host.Stat(th.process.pid)
@@ -56,8 +56,7 @@ type syscallStop struct {
 	arguments arguments
 }
 
-// serveCall does what is due if a thread is held at a system call, and decides whether it has to
-// stop at the next entry or exit.
+// serveCall handles a thread that is held at a system call, and decides whether the thread has to stop at the next entry or exit.
 func (t *tracer) serveCall(th *thread, l timeline) (err error) {
 	var s syscallStop
 	if th.atSyscall() && th.process.err == nil {
@@ -80,11 +79,11 @@ func (t *tracer) serveCall(th *thread, l timeline) (err error) {
 	return fmt.Errorf("%s: translate the time in a system call: %w", describe(th.process.pid), err)
 }
 
-// A detour is what a thread does for the tracer before a system call of its own.
+// A detour is a sequence of system calls that a thread makes for the tracer, before its own system call.
 type detour struct {
 	registers *registers // at the entry of its own call
 	number    uint64
-	mask      uint64     // of signals
+	mask      uint64     // the thread's own signal mask
 	next      *injection // nil if its own call is next
 }
 
@@ -131,8 +130,8 @@ func (th *thread) endInjection(result int64) {
 	r.transfer(unix.PTRACE_SETREGSET, th.id)
 }
 
-// installFilter returns the calls that give a thread its next filter. That gets memory of its own,
-// because it is too large for what may be left of a goroutine's stack.
+// installFilter returns the calls that give a thread its next filter. The filter gets its own memory mapping, because it is too
+// large for what may be left of a goroutine's stack.
 func (t *tracer) installFilter(th *thread) *injection {
 	filter := compile(timeCalls[th.filters])
 	const headerSize = 16 // struct sock_fprog
@@ -154,7 +153,7 @@ func (t *tracer) installFilter(th *thread) *injection {
 			fail("copy it", err)
 			return munmap
 		}
-		// This is no sandbox, so older kernels need not slow the process down against Spectre.
+		// This is not a sandbox, so older kernels need not slow the process down against Spectre.
 		seccomp := &injection{number: unix.SYS_SECCOMP, arguments: arguments{unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_SPEC_ALLOW, at}}
 		restricted := false
 		seccomp.then = func(result int64) *injection {
@@ -178,8 +177,8 @@ type convention struct {
 	audit                  uint32 // AUDIT_ARCH_*
 	number, result, pc, sp int
 	arguments              [6]int
-	instruction            uint64 // its size in bytes
-	mmap                   uint64 // which package unix lacks on some architectures
+	instruction            uint64 // the size of the system call instruction, in bytes
+	mmap                   uint64 // the number of mmap, which package unix lacks on some architectures
 }
 
 var abi = map[string]convention{

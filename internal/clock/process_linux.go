@@ -16,20 +16,20 @@ import (
 	"github.com/distkit/dist/runtime/host"
 )
 
-// A process is the program that some tracees run.
+// A process is a traced process, with the state of its current program.
 type process struct {
 	pid     int
 	isGo    bool
 	address uint64      // of its vDSO
-	size    uint64      // of that
-	memory  *os.File    // stays usable if the process makes itself not dumpable; nil with err
-	image   *vdso.Image // nil with err
+	size    uint64      // of its vDSO
+	memory  *os.File    // stays usable if the process makes itself not dumpable; nil if err is set
+	image   *vdso.Image // nil if err is set
 	err     error       // why it cannot be patched
 	version uint64      // of the timeline that it has; 0 if it has none
 	waker   *waker      // nil unless its clock runs fast
 }
 
-// load looks at a process that is new, or has a new program, through one of its threads.
+// load inspects a process that is new, or has a new program, through one of its threads.
 func (p *process) load(thread int) {
 	p.unload()
 	*p = process{pid: p.pid, isGo: runsGo(thread)}
@@ -50,7 +50,7 @@ func (p *process) read(address uint64, value any) error {
 	return binary.Read(io.NewSectionReader(p.memory, int64(address), int64(binary.Size(value))), binary.NativeEndian, value)
 }
 
-// store is the opposite of read.
+// store writes a value of a fixed size to the process's memory.
 func (p *process) store(address uint64, value any) error {
 	return binary.Write(io.NewOffsetWriter(p.memory, int64(address)), binary.NativeEndian, value)
 }
@@ -59,13 +59,13 @@ func (p *process) inKernelCode(address uint64) bool {
 	return p.image != nil && p.image.InKernelCode(address-p.address)
 }
 
-// update gives the process a timeline, through a thread that is held. Errors that come later go to
-// failed. One that has been killed is no error.
+// update gives the process a timeline, through a thread that is held. Errors that come later go to failed. It is not an error if
+// the process has been killed.
 func (p *process) update(th *thread, l timeline, failed func(error)) error {
 	if p.version == l.scaled.Version {
 		return nil
 	}
-	if p.err != nil { // it may have been looked at through a thread that was exiting
+	if p.err != nil { // it may have been inspected through a thread that was exiting
 		p.load(th.id)
 	}
 	params := l.params(p.isGo)
@@ -97,7 +97,7 @@ func (p *process) write(th *thread, patch []vdso.Write) error {
 	return nil
 }
 
-// isHeld asks the kernel: SIGKILL ends a stop.
+// isHeld asks the kernel whether the thread is still in a ptrace stop, which SIGKILL ends.
 func (th *thread) isHeld() bool {
 	_, err := unix.PtraceGetEventMsg(th.id)
 	return err != unix.ESRCH
@@ -166,12 +166,12 @@ func runsGo(thread int) bool {
 		return false
 	}
 	defer exe.Close()
-	read := func(offset, size uint64) []byte { // zeros where there is nothing
+	read := func(offset, size uint64) []byte { // pads with zeros beyond the end of the file
 		b := make([]byte, min(size, 1<<16))
 		io.ReadFull(io.NewSectionReader(exe, int64(offset), int64(len(b))), b)
 		return b
 	}
-	const headerSize = 64 // of an ELF file, and of a section
+	const headerSize = 64 // of an ELF file header, and of a section header
 	e := binary.NativeEndian
 	file := read(0, headerSize)
 	names := read(e.Uint64(file[40:])+uint64(e.Uint16(file[62:]))*headerSize, headerSize)

@@ -10,12 +10,12 @@ import (
 // A Setting is what the active faults ask of a node's clock. The zero value is the machine's time.
 type Setting struct {
 	Offset time.Duration // of the wall clock: the sum of the steps
-	// Rate is how fast the clocks of Go processes run. With 0 they run at the machine's rate, and
-	// the wall clock also gives up what earlier rates have gained or lost, which it keeps with 1.
+	// Rate is how fast the clocks of Go processes run. With 0 and with 1 they run at the machine's rate. With 0 the wall clock
+	// also discards the time that earlier rates have gained or lost; with 1 it keeps that time.
 	Rate float64
 }
 
-// wallClocks are those that a step moves.
+// wallClocks are the clocks that a step moves.
 var wallClocks = []int{vdso.Realtime, vdso.TAI}
 
 // A timeline maps the machine's clocks to a node's.
@@ -26,8 +26,8 @@ type timeline struct {
 
 func newTimeline() timeline { return timeline{scaled: vdso.Params{Version: 1, Rate: vdso.One}} }
 
-// with returns the timeline that takes over when the machine's clocks read now. Its monotonic
-// clocks continue where those of l are then.
+// with returns the timeline that takes over when the machine's clocks read now. Its monotonic clocks continue from the values
+// that l's clocks have at that moment.
 func (l timeline) with(s Setting, now vdso.Readings) timeline {
 	p := vdso.Params{Version: l.scaled.Version + 1, Rate: vdso.One, Base: now, Value: l.scaled.Map(now)}
 	if s.Rate != 0 {
@@ -43,8 +43,8 @@ func (l timeline) with(s Setting, now vdso.Readings) timeline {
 	return timeline{s, p}
 }
 
-// restarted returns the timeline for a new process. That has no past to continue, so unless a rate
-// is active it gets the machine's monotonic clocks, on which the kernel keeps absolute deadlines.
+// restarted returns the timeline for a new process. A new process has no earlier readings to stay consistent with, so unless a
+// rate is active it gets the machine's monotonic clocks, on which the kernel keeps absolute deadlines.
 func (l timeline) restarted(now vdso.Readings) timeline {
 	if l.Rate != 0 {
 		return l
@@ -52,8 +52,8 @@ func (l timeline) restarted(now vdso.Readings) timeline {
 	return newTimeline().with(l.Setting, now)
 }
 
-// params returns the patch for a process. Other programs than Go's get the steps alone: they pass
-// their timeouts to the kernel as durations, which it measures in real time.
+// params returns the patch for a process. Programs that are not written in Go get only the steps: they pass their timeouts to the
+// kernel as durations, which it measures in real time.
 func (l timeline) params(isGo bool) vdso.Params {
 	if isGo {
 		return l.scaled

@@ -18,9 +18,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A tracer follows the processes of a node until its first one exits. Linux ties tracees to one
-// thread, so the work is done on a thread of its own, whose exit detaches whatever is left. The
-// methods that a Clock calls work on a nil or finished tracer, which stands for a node that is down.
+// A tracer follows the processes of a node until its first process exits. Linux ties tracees to one thread, so the work is done
+// on a dedicated thread, whose exit detaches all remaining tracees. The methods that a Clock calls work on a nil or finished
+// tracer, which stands for a node that is down.
 type tracer struct {
 	clock    *Clock
 	first    int
@@ -34,7 +34,7 @@ type tracer struct {
 	serving   bool // attach has succeeded
 	ended     bool
 	inherited int  // how many seccomp filters the node has started with
-	filters   int  // how many of timeCalls each thread is to have a filter for
+	filters   int  // for how many lists of timeCalls each thread needs a filter
 	allCalls  bool // every system call stops instead
 }
 
@@ -49,7 +49,7 @@ type thread struct {
 	listening bool // it was left in a stop by SIGSTOP or the like
 
 	filters  int          // see tracer
-	stepping bool         // it is to stop at the next entry or exit of a system call
+	stepping bool         // it has to stop at the next entry or exit of a system call
 	call     *translation // may be nil
 	detour   *detour      // may be nil
 }
@@ -84,7 +84,7 @@ func trace(c *Clock, first int, netTraced bool) (*tracer, error) {
 }
 
 func (t *tracer) serve() {
-	// In case the test takes SIGCHLD away by signal.Reset.
+	// In case the test disables the SIGCHLD notification with signal.Reset.
 	fallback := time.NewTicker(100 * time.Millisecond)
 	defer fallback.Stop()
 	for t.serving = true; !t.ended; {
@@ -98,8 +98,8 @@ func (t *tracer) serve() {
 	}
 }
 
-// catchUp lets all tracees go on that wait for the tracer. A failure concerns no caller, so it is
-// kept for the end of the test.
+// catchUp resumes all tracees that are waiting for the tracer. An error has no caller to go to, so it is kept for the end of the
+// test.
 func (t *tracer) catchUp() {
 	t.collect()
 	if err := t.release(); err != nil {
@@ -182,16 +182,16 @@ func stateOf(id int) string {
 	return "Z"
 }
 
-// stopTime bounds the wait for threads to get a processor, which they need in order to stop.
+// stopTime bounds the wait for threads to get a CPU, which they need in order to stop.
 const stopTime = 30 * time.Second
 
 // stop returns when no thread is in user mode, or can get there before release. A thread that
 // sleeps in the kernel, in vfork or on a slow disk, is not waited for: it stops on its way out.
 func (t *tracer) stop() error {
-	t.collect() // a thread that has stopped already would stop once more
+	t.collect() // a thread that has already stopped would stop a second time
 	for _, th := range t.threads {
 		if !th.held {
-			unix.PtraceInterrupt(th.id) // fails if it has exited, which is collected
+			unix.PtraceInterrupt(th.id) // fails if the thread has exited, which collect notices
 		}
 	}
 	look := time.NewTicker(time.Millisecond)
@@ -221,7 +221,7 @@ func (t *tracer) stop() error {
 	}
 }
 
-// release resumes the threads that are held, each after its process has got the current timeline.
+// release resumes the threads that are held, each after its process has received the current timeline.
 func (t *tracer) release() (err error) {
 	now := t.clock.now()
 	t.intercept(now)
@@ -238,9 +238,9 @@ func (t *tracer) release() (err error) {
 	return err
 }
 
-// redirectSignal hands a signal of dist's that a held thread is about to handle to the main thread.
-// Linux prefers that one too, but not while it is in a ptrace stop, as all threads are after SIGCONT.
-// Python runs its handlers only there, and would sleep through its stop signal.
+// redirectSignal redirects a signal that dist has sent, and that a held thread is about to handle, to the main thread. Linux
+// prefers the main thread too, but not while that thread is in a ptrace stop, as all threads are after SIGCONT. Python runs its
+// handlers only on the main thread, and would sleep through its stop signal.
 func (t *tracer) redirectSignal(th *thread) {
 	pid := th.process.pid
 	main := t.threads[pid]
@@ -264,8 +264,7 @@ func (t *tracer) redirectSignal(th *thread) {
 	}
 }
 
-// resume lets a thread do what it would do without a tracer, if it is held. The calls fail only
-// for one that was killed.
+// resume lets a thread do what it would do without a tracer, if it is held. The calls fail only for a thread that was killed.
 func (th *thread) resume() {
 	proceed := unix.PtraceCont
 	if th.stepping {
@@ -299,13 +298,13 @@ func waitid(idType, id int, options uint32) (info childInfo, err error) {
 	return info, err
 }
 
-// collect takes note of all that has happened to tracees. It resumes none.
+// collect records all pending events of the tracees. It resumes no tracee.
 func (t *tracer) collect() {
 	for t.next() {
 	}
 }
 
-// next takes note of one event, and reports whether there was one.
+// next records one event, and reports whether there was one.
 func (t *tracer) next() bool {
 	if t.ended {
 		return false
@@ -314,13 +313,13 @@ func (t *tracer) next() bool {
 	info, err := waitid(unix.P_ALL, 0, unix.WNOHANG|unix.WEXITED|unix.WSTOPPED|unix.WNOWAIT|unix.WCLONE|unix.WNOTHREAD)
 	id := int(info.pid)
 	switch {
-	case err != nil, id == t.first && info.code != cldTrapped: // reaping that one is up to its engine
+	case err != nil, id == t.first && info.code != cldTrapped: // the engine reaps the first process
 		t.end()
 		return false
 	case id == 0:
 		return false
 	case info.code != cldTrapped:
-		waitid(unix.P_PID, id, unix.WEXITED|unix.WNOHANG|unix.WALL) // which hands it to its parent
+		waitid(unix.P_PID, id, unix.WEXITED|unix.WNOHANG|unix.WALL) // passes the exit on to the tracee's parent
 		delete(t.threads, id)
 		if p := t.processes[id]; p != nil {
 			t.forget(p)
@@ -340,7 +339,7 @@ func (t *tracer) next() bool {
 	return true
 }
 
-// thread returns the tracee with an id. A new one has not run yet, unless it was just seized.
+// thread returns the tracee with an id. A new tracee has not run yet, unless it was just seized.
 func (t *tracer) thread(id int) *thread {
 	if th := t.threads[id]; th != nil {
 		return th
@@ -363,7 +362,7 @@ func (t *tracer) end() {
 	for _, p := range t.processes {
 		// Without a tracer the filtered calls fail, and libc aborts with a message that would look like
 		// the cause of the exit. So no thread may run until the engine kills what is left of the node.
-		if t.serving && t.filters > 0 && p.pid != t.first { // which may have been reaped
+		if t.serving && t.filters > 0 && p.pid != t.first { // the first process may already have been reaped
 			for _, id := range procfs.Threads(p.pid) {
 				unix.Tgkill(p.pid, id, unix.SIGSTOP)
 			}

@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist/runtime/host"
 )
 
-// The kernel knows only the machine's clocks. So a deadline is translated on its way in, and a
-// reading on its way out. A wait follows a later change too: that interrupts it, and it starts over.
+// The kernel knows only the machine's clocks. So a deadline is translated on its way in, and a reading on its way out. A wait in
+// progress also follows a later change of the clock: the change interrupts the wait, which then starts over.
 
 // A translation is a call in progress that has to stop again when it returns.
 type translation struct {
@@ -72,9 +72,9 @@ func (th *thread) enter(s syscallStop, p vdso.Params) error {
 	return nil
 }
 
-// resumesFutex reports whether restart_syscall(2) continues a futex wait, which it would do with the
-// deadline that the kernel has saved. It does not say what it continues, but the registers still have
-// the arguments. Those of poll(2), the only other call that can get here, do not look like these.
+// resumesFutex reports whether restart_syscall(2) continues a futex wait, which it would do with the deadline that the kernel has
+// saved. restart_syscall does not say which call it continues, but the registers still have the arguments. The arguments of
+// poll(2), the only other call that can get here, do not look like these.
 func (th *thread) resumesFutex(a arguments) bool {
 	var word uint32
 	var at [2]uint64

@@ -18,9 +18,9 @@ import (
 	"github.com/distkit/dist/runtime/host"
 )
 
-// A waker keeps the timers of a Go process on time while its clock runs fast. An idle runtime
-// sleeps in epoll_wait until its next timer, and the kernel measures that sleep in real time. So
-// the waker cuts it short, through the descriptor with which the runtime itself does that.
+// A waker keeps the timers of a Go process on time while its clock runs fast. An idle runtime sleeps in epoll_wait until its next
+// timer, and the kernel measures that sleep in real time. So the waker cuts the sleep short, through the descriptor that the
+// runtime itself uses for that.
 type waker struct {
 	done chan struct{}
 	wg   sync.WaitGroup
@@ -40,7 +40,7 @@ func wake(pid int, rate float64, failed func(error)) *waker {
 	w := &waker{done: make(chan struct{})}
 	w.wg.Go(func() {
 		defer unix.Close(pidfd)
-		// Of a sleep of d, d/rate was wanted.
+		// A sleep of d should have taken only d/rate.
 		tick := time.NewTicker(time.Duration(min(float64(maxLate)/(1-1/rate), float64(time.Second))))
 		defer tick.Stop()
 		// The runtime has no poller before its first timer.
@@ -58,7 +58,7 @@ func wake(pid int, rate float64, failed func(error)) *waker {
 				}
 			}
 			if poller >= 0 {
-				unix.Write(poller, binary.NativeEndian.AppendUint64(nil, 1)) // it is full while the process is paused
+				unix.Write(poller, binary.NativeEndian.AppendUint64(nil, 1)) // the descriptor fills up while the process is paused
 			}
 		}
 	})
@@ -72,9 +72,8 @@ func (w *waker) stop() {
 	}
 }
 
-// openPoller returns a descriptor that wakes the runtime's poller, or -1 if there is none now. The
-// runtime registers it with the address of the variable that holds its number, which tells it from
-// those of the program.
+// openPoller returns a descriptor that wakes the runtime's poller, or -1 if there is none now. The runtime registers its
+// descriptor with the address of the variable that holds its number, which distinguishes it from the program's descriptors.
 func openPoller(pid, pidfd int) (int, error) {
 	var watched strings.Builder
 	dir := fmt.Sprintf("/proc/%d/", pid)
@@ -122,7 +121,7 @@ func reopen(pid, pidfd, fd int) (ours int, err error) {
 	return ours, os.NewSyscallError("pidfd_getfd", err)
 }
 
-// admits returns why a node cannot have a rate, given whether any of its processes runs Go.
+// admits returns an error if a node cannot have a rate, given whether any of its processes runs Go.
 func admits(rate float64, anyGo bool) error {
 	switch {
 	case rate == 0 || rate == 1:
@@ -134,18 +133,18 @@ func admits(rate float64, anyGo bool) error {
 	return nil
 }
 
-// checkRate is admits for the node with a first process, or for one that is down.
+// checkRate calls admits for the node whose first process is first, or for a node that is down if first is 0.
 func checkRate(rate float64, first int) error {
 	var pids []int
 	if rate != 0 && first != 0 {
 		pids, _ = lineage.Processes(first)
 	}
 	return admits(rate, pids == nil || slices.ContainsFunc(pids, func(pid int) bool {
-		return runsGo(pid) || procfs.Denied(pid) && os.Geteuid() != 0 // attaching tells what is wrong there
+		return runsGo(pid) || procfs.Denied(pid) && os.Geteuid() != 0 // attaching will report what is wrong with that process
 	}))
 }
 
-// canWake returns why no waker can work here.
+// canWake returns an error if a waker cannot work on this machine.
 func canWake() error {
 	pidfd, err := unix.PidfdOpen(os.Getpid(), 0)
 	if err != nil {

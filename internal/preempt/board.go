@@ -22,14 +22,14 @@ import (
 // must not overlap. A nil Board has nothing to release or close.
 type Board struct {
 	path string
-	lock *flock.Flock // tells parked goroutines that this process lives
+	lock *flock.Flock // tells parked goroutines that this process is alive
 
 	mu      sync.Mutex
 	shared  *hook.Board // nil once it is closed
 	unmap   func()
 	sites   []Site          // of the current process
-	catches map[uint32]int  // by site, in the current process
-	busy    map[uint32]bool // the sites of its ordinary work
+	catches map[uint32]int  // by site: how many goroutines it has parked in the current process
+	busy    map[uint32]bool // the sites that the process reaches in its ordinary work
 	owners  [len(hook.Board{}.Spots)]int
 }
 
@@ -41,7 +41,7 @@ func NewBoard(dir string, public bool) (_ *Board, err error) {
 	}
 	defer f.Close()
 	b := &Board{path: f.Name(), lock: flock.New(f.Name())}
-	// Written and not truncated: on a full disk, a store to a hole would be a SIGBUS.
+	// Write the file instead of truncating it: on a full disk, a store to a hole would raise SIGBUS.
 	if _, err = f.Write(make([]byte, unsafe.Sizeof(hook.Board{}))); err == nil && public {
 		err = f.Chmod(0o666)
 	}
@@ -58,8 +58,8 @@ func NewBoard(dir string, public bool) (_ *Board, err error) {
 	return b, nil
 }
 
-// Begin prepares the Board for a new process of an executable, after the last one has exited. It returns
-// the variable for that process's environment.
+// Begin prepares the Board for a new process of an executable, after the previous process has exited. It returns the variable for
+// that process's environment.
 func (b *Board) Begin(executable string) (variable string, err error) {
 	sites, err := Sites(executable)
 	b.mu.Lock()
@@ -78,7 +78,7 @@ func (b *Board) Begin(executable string) (variable string, err error) {
 // busyAfter is how many arrivals between two requests make a site part of the ordinary work.
 const busyAfter = 8
 
-// beginCount has the sites count their arrivals. Without an open spot, a countdown ends and parks nobody.
+// beginCount makes the sites count their arrivals. While no spot is open, a countdown that ends parks no goroutine.
 func (b *Board) beginCount() {
 	for _, s := range b.sites {
 		if b.shared != nil && !b.busy[s.ID] {
@@ -96,7 +96,7 @@ func (b *Board) endCount() {
 	clear(b.shared.Slots[:])
 }
 
-// Close removes the Board. Goroutines that are still parked go on.
+// Close removes the Board. Goroutines that are still parked resume.
 func (b *Board) Close() {
 	if b == nil {
 		return
@@ -114,16 +114,16 @@ func (b *Board) Close() {
 
 // A Request says which goroutines to park.
 type Request struct {
-	ID       int      // by which they are released; not 0
+	ID       int      // identifies the goroutines for Release; not 0
 	Sites    []string // see [Select]; nil: any
-	Fraction float64  // of those sites that is armed; 0: all
-	Rare     bool     // only those that the process has hardly reached so far
-	Limit    int      // of goroutines; 0: as many as the Board has room for
+	Fraction float64  // the fraction of those sites to arm; 0: all
+	Rare     bool     // arm only sites that the process has rarely reached so far
+	Limit    int      // the maximum number of goroutines; 0: as many as the Board has room for
 	Window   time.Duration
 	Seed     uint64
 }
 
-// A Parked is a goroutine at a site.
+// A Parked is a goroutine that is parked at a site.
 type Parked struct {
 	Site
 	Stack string // two lines for each frame, as in a panic
@@ -137,14 +137,14 @@ func (g Parked) Where() string {
 	return g.Name + calledBy + g.Caller
 }
 
-// String has the position, the source line and the stack.
+// String returns the position, the source line and the stack.
 func (g Parked) String() string {
 	_, operation, _ := strings.Cut(g.Name, ": ")
 	stack := strings.ReplaceAll(strings.TrimSpace(g.Stack), "\n", "\n  ")
 	return fmt.Sprintf("%s:%d, %s:\n  %d | %s\n  %s", g.File, g.Line, operation, g.Line, g.Source, stack)
 }
 
-// Check returns why a Request cannot be served.
+// Check returns an error if a Request cannot be served.
 func (b *Board) Check(r Request) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -164,11 +164,11 @@ func (b *Board) candidates(r Request) ([]Site, error) {
 	return Select(b.sites, r.Sites)
 }
 
-// pollInterval is the time between two looks at the sites that are armed.
+// pollInterval is the interval between checks of the armed sites.
 const pollInterval = 500 * time.Microsecond
 
-// Park arms sites, each of which parks at most one goroutine. It disarms them when the window is over,
-// the limit is reached, none is left, or ctx ends. The goroutines stay until they are released.
+// Park arms sites, each of which parks at most one goroutine. It disarms them when the window is over, the limit is reached, no
+// armed site is left, or ctx ends. The goroutines stay parked until they are released.
 func (b *Board) Park(ctx context.Context, r Request) ([]Parked, error) {
 	a, err := b.arm(r)
 	if err != nil {
@@ -209,7 +209,7 @@ func (b *Board) arm(r Request) (attempt, error) {
 		if r.Rare && b.busy[s.ID] {
 			continue
 		}
-		// The busiest sites would win every time. Once they have had their turn, they give way.
+		// The busiest sites would win every time, so a site that has already parked goroutines is less likely to be armed.
 		if turns := float64(1 + b.catches[s.ID]); r.Fraction > 0 && random.Float64()*turns*turns*turns >= r.Fraction {
 			continue
 		}
@@ -219,7 +219,7 @@ func (b *Board) arm(r Request) (attempt, error) {
 		}
 		a.sites[s.ID] = s
 		countdown := 1
-		if b.busy[s.ID] { // the first to arrive is often at the same point of its work
+		if b.busy[s.ID] { // the first goroutine to arrive is often at the same point of its work
 			countdown += random.IntN(2) * random.IntN(8)
 		}
 		atomic.StoreUint32(b.shared.Slot(s.ID), s.ID&^hook.Countdown|uint32(countdown))
@@ -227,8 +227,8 @@ func (b *Board) arm(r Request) (attempt, error) {
 	return a, nil
 }
 
-// poll reports whether an attempt can park no more goroutines. As its window elapses, from 0 to 1, its
-// sites get less choosy.
+// poll reports whether an attempt can park no more goroutines. As its window elapses, from 0 to 1, its sites drop their
+// countdowns and then their caller filters.
 func (b *Board) poll(a attempt, elapsed float64) (done bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -273,7 +273,7 @@ func (b *Board) disarm(a attempt) (parked []Parked) {
 	b.dropFilters()
 	defer b.beginCount()
 	for _, i := range a.spots {
-		// A goroutine that has not said where it is goes on, or a failure could have a cause that nobody knows.
+		// Release a goroutine that has not yet reported its site. Otherwise a failure could have a cause that is not recorded.
 		spot := &b.shared.Spots[i]
 		if spot.State.CompareAndSwap(hook.Open, hook.Free) || spot.State.CompareAndSwap(hook.Claimed, hook.Released) || spot.State.Load() != hook.Parked {
 			continue
@@ -291,13 +291,13 @@ func (b *Board) disarm(a attempt) (parked []Parked) {
 	return parked
 }
 
-// Release lets the goroutines of a Request go on, as soon as their process runs.
+// Release resumes the goroutines of a Request, as soon as their process runs.
 func (b *Board) Release(id int) { b.release(func(owner int) bool { return owner == id }) }
 
-// ReleaseAll is Release for all requests.
+// ReleaseAll is like Release, for all requests.
 func (b *Board) ReleaseAll() { b.release(func(int) bool { return true }) }
 
-// stopDelay is how long goroutines stay parked into the shutdown of their process.
+// stopDelay is how long goroutines stay parked after their process begins to shut down.
 const stopDelay = 50 * time.Millisecond
 
 // Stopping releases all goroutines soon, or when done is called. A shutdown may race with them, but also waits for them.
@@ -323,7 +323,7 @@ func (b *Board) release(matches func(owner int) bool) {
 	}
 }
 
-// Goroutines are those of one Request.
+// Goroutines lists the goroutines that one Request has parked.
 type Goroutines []Parked
 
 // String lists their positions.

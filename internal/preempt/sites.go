@@ -24,16 +24,16 @@ import (
 
 // A Site is a point in a program at which a goroutine can be parked.
 type Site struct {
-	// Name says where it is without a line number, so that it survives edits:
-	// "example.com/kv.(*Store).Put: before s.mu.Lock()", with " #2" if the function does that twice.
+	// Name identifies the site without a line number, so that it survives edits: "example.com/kv.(*Store).Put: before
+	// s.mu.Lock()", with " #2" if the function does that twice.
 	Name    string
 	Package string // as the compiler calls it: "main" for a command
 	File    string // without its directory
 	Line    int
-	Source  string // of that line
-	ID      uint32 // by which the program knows it
+	Source  string // the text of that line
+	ID      uint32 // identifies the site within the program
 
-	Caller string // the function that calls the site's; "" for any, or if there is none
+	Caller string // the function that calls the site's function; "" for any, or if there is none
 }
 
 // Function returns the part of a site's name that names its function.
@@ -43,17 +43,17 @@ func Function(site string) string {
 	return function
 }
 
-// calledBy joins the name of a site and that of a function which calls the site's. A getter has many callers,
-// and a race is usually about one of them.
+// calledBy joins the name of a site and the name of a caller of the site's function. A getter has many callers, and a race is
+// usually about one of them.
 const calledBy = ", called by "
 
-// Caller returns the function that a site's name has as the caller; "" if it has none.
+// Caller returns the caller in a site's name; "" if the name has none.
 func Caller(site string) string {
 	_, caller, _ := strings.Cut(site, calledBy)
 	return caller
 }
 
-// Widen returns the name of all the sites in a site's function, with the same caller.
+// Widen returns the name that stands for all sites in a site's function, with the same caller.
 func Widen(site string) string {
 	if caller := Caller(site); caller != "" {
 		return Function(site) + calledBy + caller
@@ -82,7 +82,7 @@ func Sites(executable string) ([]Site, error) {
 // marker begins the description of a site. See toolexec.
 const marker = "\x00\x01site\x02"
 
-// ReadSites is [Sites] for a file that may change.
+// ReadSites is like [Sites], for a file that may change.
 func ReadSites(executable string) (sites []Site, err error) {
 	f, err := os.Open(executable)
 	if err != nil {
@@ -93,7 +93,7 @@ func ReadSites(executable string) (sites []Site, err error) {
 	descriptions.Buffer(make([]byte, 1<<20), 0)
 	descriptions.Split(splitDescriptions)
 	for descriptions.Scan() {
-		// A test binary has the marker for this very function, too.
+		// A test binary also contains the marker constant of this package, which describes no site.
 		if fields := strings.Split(descriptions.Text(), "\t"); len(fields) == 6 {
 			if id, err := strconv.ParseUint(fields[0], 16, 32); err == nil {
 				line, _ := strconv.Atoi(fields[4])
@@ -108,7 +108,7 @@ func ReadSites(executable string) (sites []Site, err error) {
 	return slices.Compact(sites), nil
 }
 
-// splitDescriptions is a [bufio.SplitFunc] for what stands between a marker and the next newline.
+// splitDescriptions is a [bufio.SplitFunc] for the text between a marker and the next newline.
 func splitDescriptions(data []byte, atEOF bool) (advance int, token []byte, err error) {
 	const longest = 4096
 	start := bytes.Index(data, []byte(marker))
@@ -123,13 +123,13 @@ func splitDescriptions(data []byte, atEOF bool) (advance int, token []byte, err 
 	return start, token, nil
 }
 
-// Select returns the sites that some names stand for. The name of a function stands for all of its sites.
-// So does that of a site which the function no longer has, because fixing a race often removes its site.
+// Select returns the sites that some names stand for. The name of a function stands for all of its sites. So does the name of a
+// site that the function no longer has, because fixing a race often removes its site.
 func Select(all []Site, names []string) (selected []Site, err error) {
 	for _, name := range names {
 		name, caller, _ := strings.Cut(name, calledBy)
 		i, exact := slices.BinarySearchFunc(all, name, func(s Site, name string) int { return cmp.Compare(s.Name, name) })
-		if !exact { // a plan that is written by hand may have it as the output shows it
+		if !exact { // a handwritten plan may use the short name that the output shows
 			i = slices.IndexFunc(all, func(s Site) bool { return Brief(s.Name) == name })
 		}
 		if i >= 0 {

@@ -31,9 +31,9 @@ func scale(d time.Duration, by float64) time.Duration {
 	return time.Duration(max(-most, min(float64(d)*by, most)))
 }
 
-// WithTimeout is [context.WithTimeout] for a real duration, and a parent without a deadline. It
-// never expires early, even if the rate changes meanwhile; Deadline moves then. It expires late
-// only if the clock slows down after the call. The end of the parent arrives asynchronously.
+// WithTimeout is like [context.WithTimeout], for a real duration, and a parent without a deadline. It never expires early, even
+// if the rate changes meanwhile; Deadline moves then. It expires late only if the clock slows down after the call. The parent's
+// cancellation propagates asynchronously.
 func WithTimeout(parent context.Context, d time.Duration) (context.Context, context.CancelCauseFunc) {
 	e := &expiry{Context: parent, end: vdso.Machine(vdso.Monotonic) + int64(d), done: make(chan struct{})}
 	e.rate, _ = vdso.OwnRate()
@@ -59,7 +59,7 @@ type expiry struct {
 	done chan struct{}
 
 	mu       sync.Mutex
-	rate     float64 // for which deadline holds
+	rate     float64 // the rate for which deadline is valid
 	deadline time.Time
 	timer    *time.Timer
 	err      error
@@ -114,7 +114,7 @@ func (e *expiry) Err() error {
 	return e.err
 }
 
-// AfterFunc is how package context registers the child. Cancelling that twice does no harm.
+// AfterFunc is how package context registers the child. Canceling the child twice does no harm.
 func (e *expiry) AfterFunc(f func()) (stop func() bool) {
 	e.child = f
 	return func() bool { return false }

@@ -8,13 +8,13 @@ import (
 
 var le = binary.LittleEndian
 
-// An arch has what differs between instruction sets. Addresses are offsets in the vDSO.
+// An arch holds the details that differ between instruction sets. Addresses are offsets in the vDSO.
 type arch struct {
 	machine uint16 // e_machine
 	prefix  string // of the vDSO's symbols
-	// hook returns the code that replaces the start of the function at from, and goes to to.
+	// hook returns the code that replaces the start of the function at from, and jumps to the address to.
 	hook func(image []byte, from, to int) []byte
-	// trampoline returns code for at that does what the function at from did before its hook. It
+	// trampoline returns code, to be placed at the address at, that does what the function at from did before its hook. It
 	// returns nil if it cannot move the instructions that the hook overwrites.
 	trampoline func(image []byte, from, at int) []byte
 	// syscall does what clock_gettime does, several times slower. It passes [MachineMark].

@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/text/platform"
 )
 
-// hooked are the functions that tell the time, in the order of the stub's entry points.
+// hooked are the functions that return the time, in the order of the stub's entry points.
 var hooked = []string{"clock_gettime", "gettimeofday", "time"}
 
 // An Image is the vDSO of one process. Offsets are from the start of its mapping.
@@ -21,7 +21,7 @@ type Image struct {
 	arch    *arch
 	bytes   []byte
 	loaded  int            // where the kernel's code ends
-	symbols map[string]int // without their prefix; nil if the patch is there
+	symbols map[string]int // by name, without the prefix; nil if the vDSO is already patched
 }
 
 // A Write is a part of a patch.
@@ -38,8 +38,8 @@ func Supported() error {
 	return nil
 }
 
-// Parse reads the whole mapping of a vDSO, on a system that is [Supported]. It fails if that cannot
-// be patched. Package debug/elf would make every test binary heavier.
+// Parse reads the whole mapping of a vDSO, on a system that is [Supported]. It fails if the vDSO cannot be patched. It avoids
+// package debug/elf, which would make every test binary heavier.
 func Parse(mapping []byte) (m *Image, err error) {
 	defer func() {
 		if recover() != nil { // an offset beyond the mapping
@@ -86,23 +86,23 @@ func Parse(mapping []byte) (m *Image, err error) {
 	return m, nil
 }
 
-// InKernelCode reports whether a thread at this offset is in the middle of a function that the patch
-// is yet to redirect, or of another one. The return from a signal handler does not count.
+// InKernelCode reports whether a thread at this offset is in the middle of a function that the patch is yet to redirect, or of
+// any other function of the kernel's vDSO. The return from a signal handler does not count.
 func (m *Image) InKernelCode(offset uint64) bool {
 	const sigreturnSize = 8
 	sigreturn, ok := m.symbols["rt_sigreturn"]
 	return offset < uint64(m.loaded) && !(ok && offset-uint64(sigreturn) <= sigreturnSize)
 }
 
-// readsInUserMode reports whether the kernel's code gets by without a system call, which it does not
-// with a clock source such as hpet. That call would stop for the tracer, unlike the stub's own.
+// readsInUserMode reports whether the kernel's code reads the time without a system call, which is not the case with a clock
+// source such as hpet. Such a call would stop for the tracer, unlike the stub's own.
 var readsInUserMode = sync.OnceValue(func() bool {
 	source, err := os.ReadFile("/sys/devices/system/clocksource/clocksource0/current_clocksource")
 	return err != nil || slices.Contains([]string{"tsc", "kvm-clock", "hyperv_clocksource_tsc_page", "arch_sys_counter"}, strings.TrimSpace(string(source)))
 })
 
-// Patch returns the writes that give the process these Params. No thread may run meanwhile, and
-// none may be [Image.InKernelCode]. From then on the Image is that of a patched vDSO.
+// Patch returns the writes that give the process these Params. No thread may run meanwhile, and none may be [Image.InKernelCode].
+// From then on the Image describes a patched vDSO.
 func (m *Image) Patch(p Params) []Write {
 	at := len(m.bytes) - patchSize
 	writes := []Write{{at + codeSize, (&block{sourceOf, p}).bytes()}}

@@ -24,7 +24,7 @@ const (
 // Readings has a time in nanoseconds for each clock id.
 type Readings [clockIDs]int64
 
-// Sources are the clocks that the stub reads. It answers for the other ones with one of these.
+// Sources are the clocks that the stub reads. It derives each other clock from one of these.
 var Sources = []int{Realtime, Monotonic, MonotonicRaw, Boottime, TAI}
 
 // sourceOf has the source of each clock id. CPU time has -1, and is left alone. A coarse clock is
@@ -36,7 +36,7 @@ var sourceOf = [16]int8{
 	2: -1, 3: -1, 10: -1,
 }
 
-// Source returns the one of [Sources] that answers for a clock id, if any does.
+// Source returns the element of [Sources] from which a clock id is derived, if any.
 func Source(id int) (source int, ok bool) {
 	if uint(id) >= clockIDs {
 		return 0, false
@@ -57,14 +57,14 @@ const One = 1 << 32
 //
 // They may be replaced only while no thread of the process runs.
 type Params struct {
-	// Version must differ from that of the Params that these replace. A thread that was stopped
-	// inside the stub notices by it that it has to start over.
+	// Version must differ from the Version of the Params that these replace. It lets a thread that was stopped inside the stub
+	// notice that it has to start over.
 	Version     uint64
 	Rate        int64
 	Base, Value Readings
 }
 
-// Map returns what the stub makes of the machine's readings.
+// Map returns the times that the stub computes from the machine's readings.
 func (p *Params) Map(machine Readings) (mapped Readings) {
 	for _, id := range Sources {
 		since := machine[id] - p.Base[id]
@@ -77,12 +77,11 @@ func (p *Params) Map(machine Readings) (mapped Readings) {
 	return mapped
 }
 
-// Changes reports whether one of [Sources] differs from the machine's.
+// Changes reports whether one of [Sources] differs from the machine's clock.
 func (p *Params) Changes(id int) bool { return p.Rate != One || p.Base[id] != p.Value[id] }
 
-// Deadline is the inverse of Map for one of [Sources], given the machine's present readings: it
-// returns the machine's time at which that clock has reached at. The result is positive, because
-// the kernel refuses a negative time and takes 0 for none.
+// Deadline is the inverse of Map for one of [Sources], given the machine's present readings: it returns the machine's time at
+// which that clock has reached at. The result is positive, because the kernel refuses a negative time and reads 0 as no deadline.
 func (p *Params) Deadline(id int, at int64, machine Readings) int64 {
 	const far = 1 << 62
 	left := at - p.Map(machine)[id]
@@ -106,7 +105,7 @@ const (
 	codeSize       = 384
 	patchSize      = codeSize + int(unsafe.Sizeof(block{}))
 
-	// markAt is where a patched vDSO has the offset of its block: e_flags of the ELF header, which
-	// is 0 on both architectures and which nobody reads.
+	// markAt is where a patched vDSO has the offset of its block: e_flags of the ELF header, which is 0 on both architectures and
+	// which is otherwise unused.
 	markAt = 48
 )

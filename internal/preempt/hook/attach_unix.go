@@ -7,8 +7,8 @@ import (
 	"unsafe"
 )
 
-// Attach makes sites follow the Board in a file, which the test keeps locked while it lives. Without
-// such a file they do nothing. It must be called before any site.
+// Attach makes sites follow the Board in a file, which the test keeps locked while it runs. Without such a file sites do nothing.
+// Attach must be called before any site is reached.
 func Attach(path string) {
 	fd, err := syscall.Open(path, syscall.O_RDWR|syscall.O_CLOEXEC, 0)
 	if err != nil {
@@ -29,7 +29,7 @@ func Attach(path string) {
 	}
 }
 
-// Map returns the Board in an open file of its size.
+// Map maps an open file, which must have the size of a Board, and returns the Board in it.
 func Map(fd int) (_ *Board, unmap func(), err error) {
 	memory, err := syscall.Mmap(fd, 0, int(unsafe.Sizeof(Board{})), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 // Env is the variable with the path of a process's Board.
 const Env = "DIST_PREEMPT"
 
-// A Board is shared between a node and its test. The zero Board parks nobody.
+// A Board is shared between a node and its test. The zero Board parks no goroutine.
 type Board struct {
 	// Slots are 0, or the ID of an armed site with a countdown in place of its lowest byte. The
 	// goroutine that finds the countdown at 1 disarms the site, and parks if a Spot is Open.
@@ -26,13 +26,13 @@ type Board struct {
 	Callers [16]atomic.Uint64
 }
 
-// Countdown masks the part of a slot that counts.
+// Countdown is the mask for the countdown in a slot.
 const Countdown = 0xff
 
 // Slot returns the slot of a site. Two sites rarely share one; only one of them is armed then.
 func (b *Board) Slot(site uint32) *uint32 { return &b.Slots[site%uint32(len(b.Slots))] }
 
-// Filter combines a site with a hash (FNV-1a) of the name of a function that calls the site's.
+// Filter combines a site with a hash (FNV-1a) of the name of a function that calls the site's function.
 func Filter(site uint32, caller string) uint64 {
 	hash := uint32(2166136261)
 	for i := range len(caller) {
@@ -52,10 +52,10 @@ type Spot struct {
 // The states of a Spot, in the order in which it goes through them.
 const (
 	Free     = iota
-	Open     // by the test
-	Claimed  // by a goroutine, which is writing its site and stack
-	Parked   // and waiting
-	Released // by the test; the goroutine makes it Free
+	Open     // the test has opened it
+	Claimed  // a goroutine has claimed it, and is writing its site and stack
+	Parked   // the goroutine is waiting
+	Released // the test has released it; the goroutine then makes it Free
 )
 
 var (
@@ -99,14 +99,14 @@ func arrive(id uint32, _ string) {
 func park(spot *Spot, id uint32) {
 	spot.Site, spot.Length = id, uint32(copy(spot.Stack[:], stack()))
 	spot.State.CompareAndSwap(Claimed, Parked)
-	// Most are released within milliseconds, and some after seconds.
+	// Most goroutines are released within milliseconds, and some after seconds.
 	for polls := 1; spot.State.Load() == Parked && (polls%32 != 0 || !orphaned()); polls++ {
 		time.Sleep(time.Duration(min(polls, 16)) * 250 * time.Microsecond)
 	}
 	spot.State.Store(Free)
 }
 
-// admits reports whether the calling goroutine passes one of a site's filters, if that has any.
+// admits reports whether the calling goroutine passes one of a site's filters, if the site has any.
 func admits(id uint32) bool {
 	var own uint64
 	for i := range board.Callers {

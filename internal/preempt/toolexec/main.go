@@ -29,7 +29,7 @@ import (
 	"syscall"
 )
 
-// These variables tell the stand-in for the compiler the real one, and IMPORTCFG.
+// These variables tell the stand-in compiler the path of the real compiler, and IMPORTCFG.
 const (
 	compilerVariable  = "DISTKIT_COMPILER"
 	importcfgVariable = "DISTKIT_IMPORTCFG"
@@ -129,7 +129,7 @@ func addHook(command []string, extra string) (archives map[string]string, hook s
 	return archives, hook, os.WriteFile(*name, []byte(merged.String()), 0o600)
 }
 
-// sourceFiles returns the end of a command of the compiler, after its flags. An overlay may give a source any name.
+// sourceFiles returns the source files of a compiler command, which follow its flags. An overlay may give a source file any name.
 func sourceFiles(command []string) []string {
 	first := len(command)
 	for first > 1 && !strings.HasPrefix(command[first-1], "-") {
@@ -141,8 +141,7 @@ func sourceFiles(command []string) []string {
 	return command[first:]
 }
 
-// compile changes a command of the compiler to read instrumented copies of its files. They are in the
-// go command's work directory.
+// compile changes a compiler command to read instrumented copies of its files. The copies are in the go command's work directory.
 func compile(command []string, extra string) error {
 	archives, hook, err := addHook(command, extra)
 	if err != nil {

@@ -69,7 +69,7 @@ type rewriter struct {
 	text []byte
 	seen map[string]int // the names of the package's sites so far
 
-	function   string // that is being visited, as a stack trace names it
+	function   string // the function that is being visited, as a stack trace names it
 	insertions []insertion
 	originals  map[string][]string // the lines of the files that line directives name
 }
@@ -97,7 +97,7 @@ func (r *rewriter) apply(f *ast.File, hook string) []byte {
 	return append(out, r.text[copied:]...)
 }
 
-// restricted matches the directives of functions that must not call just anything.
+// restricted matches the directives of functions that must not call arbitrary code.
 var restricted = regexp.MustCompile(`^//go:(nosplit|norace|nocheckptr|systemstack|nowritebarrier|uintptr)`)
 
 func (r *rewriter) declarations(f *ast.File) {
@@ -154,7 +154,7 @@ func (r *rewriter) visit(root ast.Node) {
 	})
 }
 
-// statement adds the sites of what a statement does itself, apart from the blocks in it.
+// statement adds the sites for a statement's own operations, excluding its nested blocks.
 func (r *rewriter) statement(s ast.Stmt) {
 	start := s.Pos() // before its labels, which have to stay with a loop
 	for {
@@ -176,7 +176,7 @@ func (r *rewriter) statement(s ast.Stmt) {
 		after(s, "go "+r.source(s.Call.Fun))
 		return
 	case *ast.DeferStmt:
-		if r.classify(s.Call)&releases != 0 { // deferred earlier, it runs later
+		if r.classify(s.Call)&releases != 0 { // the site is deferred earlier, so it runs later
 			r.insert(start, "defer "+r.call(s, "after", "deferred "+r.source(s.Call))+";")
 		}
 		return
@@ -204,7 +204,7 @@ func (r *rewriter) statement(s ast.Stmt) {
 			first = n
 			before(n, r.source(n))
 		}
-		// The window of x.Store(x.Load() + 1) is within the statement.
+		// The race window of x.Store(x.Load() + 1) is inside the statement.
 		if call, ok := n.(*ast.CallExpr); ok && e&releases != 0 && r.hasOneValue(call) {
 			opens = append(opens, n.Pos())
 			r.insert(n.End(), ","+r.arguments(n, "after", r.source(n))+")")
@@ -213,7 +213,7 @@ func (r *rewriter) statement(s ast.Stmt) {
 		}
 		return true
 	})
-	for _, at := range opens { // after the site before the statement, which may be at the same place
+	for _, at := range opens { // inserted after the site that precedes the statement, which may have the same position
 		r.insert(at, hookName+".After(")
 	}
 	if last != nil && r.fallsThrough(s) {
@@ -267,7 +267,7 @@ func (r *rewriter) classifyCall(call *ast.CallExpr) effect {
 	}
 	name, _ := ast.Unparen(call.Fun).(*ast.Ident)
 	if selector, ok := ast.Unparen(call.Fun).(*ast.SelectorExpr); ok {
-		// By name, for the locks of other packages.
+		// Match by name, to include the locks of other packages.
 		switch name = selector.Sel; name.Name {
 		case "Lock", "RLock", "TryLock", "TryRLock":
 			return acquires
@@ -328,7 +328,7 @@ func (r *rewriter) arguments(n ast.Node, side, what string) string {
 	return fmt.Sprintf("%#x,%q", id.Sum32(), description)
 }
 
-// line returns a line as its author wrote it, before cgo and the tool for coverage.
+// line returns a line as its author wrote it, before cgo and the coverage tool.
 func (r *rewriter) line(at token.Position) string {
 	if r.originals[at.Filename] == nil {
 		text, _ := os.ReadFile(at.Filename)

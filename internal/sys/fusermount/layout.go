@@ -13,9 +13,9 @@ const Name = "fusermount3"
 // Link is the name of the symbolic link whose target depends on the caller.
 const Link = "to"
 
-// EnvState names the variable that holds a verifier's crash state: a directory with the same base
-// name as the plain one. The link leads that process and its descendants there.
-const EnvState = "_DIST_CRASH_STATE" // DIST_* is for configuration
+// EnvState names the variable that holds a verifier's crash state: a directory with the same base name as the plain directory.
+// The link leads that process and its descendants there.
+const EnvState = "_DIST_CRASH_STATE" // the underscore is because DIST_* is for configuration
 
 // A Layout names the directories of one disk.
 type Layout struct {

@@ -12,7 +12,7 @@ import (
 
 var (
 	moving    sync.RWMutex       // held for writing while a mount point moves, and for reading while it must not
-	redirects = map[Layout]int{} // that have not ended
+	redirects = map[Layout]int{} // the number of calls of Redirect that have not ended
 )
 
 // MountPoint returns where the disk is now: at [Layout.Disk], except during a [Layout.Redirect].
@@ -52,12 +52,11 @@ func (l Layout) Unmount() error {
 	return err
 }
 
-// Redirect makes the disk's real path depend on the caller too, because a crash state may contain
-// what the node got from getcwd or realpath. Until end is called, the disk is moved aside and a link
-// to the router takes its place. Calls may overlap.
+// Redirect makes the disk's real path depend on the caller too, because a crash state may contain what the node got from getcwd
+// or realpath. Until end is called, the disk is moved aside and a link to the router replaces it. Calls may overlap.
 //
-// end fails unless the router was mounted all that time. Without it, a verifier sees the plain
-// directory in place of its state.
+// end fails unless the router was mounted all that time. Without the router, a verifier sees the plain directory instead of its
+// state.
 func (l Layout) Redirect() (end func() error, err error) {
 	router, err := os.Open(l.Router()) // keeps a later mount from getting the same device number
 	if err != nil {

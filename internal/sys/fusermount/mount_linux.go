@@ -17,11 +17,11 @@ import (
 	"github.com/distkit/dist/runtime/host"
 )
 
-// subtype tells our mounts from all others.
+// subtype distinguishes dist's mounts from all others.
 const subtype = "dist"
 
-// Path returns the helper's path, or "" if it is not installed. It prefers a setuid copy: conda and
-// Nix put one on the PATH that cannot mount.
+// Path returns the helper's path, or "" if it is not installed. It prefers a setuid copy: conda and Nix put a copy on the PATH
+// that cannot mount.
 var Path = sync.OnceValue(func() (found string) {
 	for _, dir := range append(filepath.SplitList(os.Getenv("PATH")), "/usr/bin", "/bin") {
 		path := filepath.Join(dir, Name)

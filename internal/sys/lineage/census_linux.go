@@ -14,9 +14,9 @@ import (
 // A Census assigns processes to nodes. It caches its answers by process id, so
 // use it for one pass and then drop it. It is not safe for concurrent use.
 type Census struct {
-	firsts map[int]int // each of these maps to the index of a node
+	firsts map[int]int // this map and the next map to the index of a node
 	marks  map[Mark]int
-	owners map[int]int // answers so far; nobody for an outsider
+	owners map[int]int // cached answers; the constant nobody for a process that belongs to no node
 
 	oldest time.Duration // no process that started earlier is a descendant
 }
@@ -38,7 +38,7 @@ func Of(firsts ...int) *Census {
 		if !ok {
 			continue
 		}
-		// What a node has merely inherited from an enclosing run, its siblings have too.
+		// Ignore a mark or ID that a node has merely inherited from an enclosing run: its siblings have it too.
 		if mark := MarkOn(pid); mark != 0 && mark != MarkOn(p.PPID) {
 			c.marks[mark] = node
 		} else if id, ok := host.Variable(pid, Env); ok && id != os.Getenv(Env) {
@@ -58,7 +58,7 @@ func (c *Census) Owner(pid int) (node int, ok bool) {
 		return node, true
 	}
 	if node, ok = c.owners[pid]; !ok {
-		c.owners[pid] = nobody // ends a cycle of parents, which reused ids could feign
+		c.owners[pid] = nobody // breaks a cycle of parents, which reused ids could fake
 		node = c.examine(pid)
 		c.owners[pid] = node
 	}
@@ -92,9 +92,8 @@ func sameUser(pid int) bool {
 	return unix.Stat("/proc/"+strconv.Itoa(pid), &st) == nil && int(st.Uid) == os.Geteuid()
 }
 
-// Processes returns the live processes of the node with the given first process,
-// that one included. It examines every process on the machine, and fails if /proc
-// cannot be listed.
+// Processes returns the live processes of the node with the given first process, including that process. It examines every
+// process on the machine, and fails if /proc cannot be listed.
 func Processes(first int) ([]int, error) {
 	all, err := host.PIDs()
 	c := Of(first)
@@ -107,8 +106,7 @@ func Processes(first int) ([]int, error) {
 	return pids, err
 }
 
-// Alive reports whether a process exists and is more than a zombie: not every
-// container has an init that reaps orphans.
+// Alive reports whether a process exists and is not just a zombie: not every container has an init that reaps orphans.
 func Alive(pid int) bool {
 	p, ok := host.Stat(pid)
 	return ok && (!p.Zombie() || p.Threads > 1)

@@ -7,9 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SetAs is Set for a child that root has started as another user. Without
-// CAP_SYS_RESOURCE, which containers lack, prlimit(2) requires the caller's real ids
-// to be the target's. So one thread takes them for the duration of the call.
+// SetAs is like Set, for a child that root has started as another user. Without CAP_SYS_RESOURCE, which containers lack,
+// prlimit(2) requires the caller's real ids to be the target's. So one thread assumes those ids for the duration of the call.
 func (m Mark) SetAs(pid, uid, gid int) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -25,9 +24,8 @@ func setRealIDs(uid, gid int) {
 	unix.RawSyscall(unix.SYS_SETRESUID, uintptr(uid), keep, keep)
 }
 
-// Bequeath gives this process the mark of the node that env names, until restore is
-// called. A child that starts meanwhile has it from its first instruction. It is
-// for a process that starts one child at a time.
+// Bequeath gives this process the mark of the node that env names, until restore is called. A child that starts meanwhile has the
+// mark from its first instruction. Bequeath is for a process that starts one child at a time.
 func Bequeath(env []string) (restore func()) {
 	var own unix.Rlimit
 	if unix.Prlimit(0, unix.RLIMIT_RTTIME, nil, &own) != nil {

@@ -36,8 +36,8 @@ func MarkFor(id string) Mark {
 // SameRun reports whether two marks belong to nodes of one run.
 func (m Mark) SameRun(other Mark) bool { return m>>markSeqBits == other>>markSeqBits }
 
-// Set marks a process, 0 for this one, and all that it starts from now on. It
-// returns EPERM for another user's process, and EINVAL if the hard limit is too low.
+// Set marks a process, and all processes that it starts from now on. A pid of 0 means this process. Set returns EPERM for another
+// user's process, and EINVAL if the hard limit is too low.
 func (m Mark) Set(pid int) error {
 	var limit unix.Rlimit
 	if err := unix.Prlimit(pid, unix.RLIMIT_RTTIME, nil, &limit); err != nil {
@@ -47,11 +47,11 @@ func (m Mark) Set(pid int) error {
 	return unix.Prlimit(pid, unix.RLIMIT_RTTIME, &limit, nil)
 }
 
-// MarkOn returns the mark of a process, 0 for this one.
+// MarkOn returns the mark of a process. A pid of 0 means this process.
 func MarkOn(pid int) Mark {
 	var limit unix.Rlimit
 	err := unix.Prlimit(pid, unix.RLIMIT_RTTIME, nil, &limit)
-	if err == unix.EPERM { // another user's; in a container even root lacks CAP_SYS_RESOURCE
+	if err == unix.EPERM { // another user's process; in a container even root lacks CAP_SYS_RESOURCE
 		text, _ := host.Read("/proc/" + strconv.Itoa(pid) + "/limits")
 		_, text, _ = strings.Cut(text, "Max realtime timeout")
 		soft, _, _ := strings.Cut(strings.TrimLeft(text, " "), " ")

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Process is one process. Its start time tells it from a later one with the same id.
+// A Process is one process. Its start time distinguishes it from a later process with the same id.
 type Process struct {
 	PID   int
 	start time.Duration
@@ -63,8 +63,8 @@ func (p Process) Await(deadline time.Time) bool {
 	return true
 }
 
-// stopThreads sends SIGSTOP to each thread. A signal for the process goes to one of
-// them, and if that one waits for a disk, the others run on.
+// stopThreads sends SIGSTOP to each thread. A signal for the process goes to one thread, and if that thread is waiting for a
+// disk, the others keep running.
 func (p Process) stopThreads() {
 	for _, tid := range procfs.Threads(p.PID) {
 		unix.Tgkill(p.PID, tid, unix.SIGSTOP)

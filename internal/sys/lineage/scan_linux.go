@@ -16,8 +16,8 @@ import (
 
 const (
 	idTime  = 3 * time.Microsecond // less than a machine takes to start a process or thread, on average
-	fewIDs  = 1000                 // are probed one by one: listing all processes takes longer
-	overlap = 32                   // ids of forks that may be under way, and so in no list yet
+	fewIDs  = 1000                 // up to this many ids are probed one by one: listing all processes takes longer
+	overlap = 32                   // the ids of forks that may be in progress, and so are not listed yet
 	chases  = 100                  // bounds a scan on a machine that never stops forking
 )
 
@@ -27,7 +27,7 @@ var wrapTime = sync.OnceValue(func() time.Duration {
 	return time.Duration(ids) * idTime
 })
 
-// haveProc reports whether /proc is mounted, and is that of our PID namespace.
+// haveProc reports whether /proc is mounted, and belongs to this process's PID namespace.
 var haveProc = sync.OnceValue(func() bool {
 	self, _ := os.Readlink("/proc/self")
 	return self == strconv.Itoa(os.Getpid())
@@ -39,12 +39,10 @@ func lastID() int {
 	return int(last)
 }
 
-// scan visits at least the processes that are younger than first, which started
-// after began. It may visit one twice. Ids are assigned in order, so for a young
-// node few have to be probed.
+// scan visits at least the processes that are younger than first, which started after began. It may visit a process twice. Ids
+// are assigned in order, so for a young node few ids have to be probed.
 //
-// A process may fork and exit before its visit. So scan goes on with the ids that
-// were assigned meanwhile, until there are none.
+// A process may fork and exit before its visit. So scan goes on with the ids that were assigned meanwhile, until there are none.
 func scan(first int, began time.Time, visit func(pid int)) error {
 	if !haveProc() {
 		return nil

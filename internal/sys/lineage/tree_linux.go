@@ -12,9 +12,9 @@ import (
 	"github.com/distkit/dist/runtime/host"
 )
 
-// A Tree signals the descendants of a node's first process. That one has to be a
-// child of this process, lead a process group, and stay unreaped until [Tree.End]
-// has returned, which keeps its id from being reused. A Tree is safe for concurrent use.
+// A Tree signals the descendants of a node's first process. The first process has to be a child of this process, lead a process
+// group, and stay unreaped until [Tree.End] has returned, which keeps its id from being reused. A Tree is safe for concurrent
+// use.
 type Tree struct {
 	first int
 	mark  Mark
@@ -38,7 +38,7 @@ func NewTree(first int, id string, began time.Time) *Tree {
 func (t *Tree) each(visit func(Process)) error {
 	var c *Census
 	own, _ := unix.Getsid(t.first)
-	older := make(map[int]bool) // other sessions that predate the node: nobody can join them
+	older := make(map[int]bool) // other sessions that predate the node: no descendant can join them
 	return scan(t.first, t.began, func(pid int) {
 		session, err := unix.Getsid(pid)
 		if pid == t.first || err == unix.ESRCH || older[session] {
@@ -64,7 +64,7 @@ func (t *Tree) each(visit func(Process)) error {
 	})
 }
 
-// stopNew sends SIGSTOP to the descendants that have not had it, and reports whether there were any.
+// stopNew sends SIGSTOP to the descendants that have not received it yet, and reports whether there were any.
 func (t *Tree) stopNew() (found bool, err error) {
 	unlisted := t.each(func(p Process) {
 		if _, ok := t.stopped[p]; !ok {
@@ -104,8 +104,8 @@ func (t *Tree) Pause() (paused bool, err error) {
 	return paused && !found, cmp.Or(err, failed)
 }
 
-// PauseFirst stops the threads of the first process, and reports whether each has
-// stopped or will when it wakes. wait(2) reports no stop while one waits for a disk.
+// PauseFirst stops the threads of the first process, and reports whether each has stopped or will when it wakes. wait(2) reports
+// no stop while a thread waits for a disk.
 func (t *Tree) PauseFirst() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -129,8 +129,8 @@ func (t *Tree) Resume() (err error) {
 	return err
 }
 
-// Kill sends SIGKILL to the first process and its descendants, without waiting.
-// [Tree.End] catches what was being forked, and reports errors.
+// Kill sends SIGKILL to the first process and its descendants, without waiting. [Tree.End] catches the processes that were being
+// forked, and reports errors.
 func (t *Tree) Kill() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -139,8 +139,8 @@ func (t *Tree) Kill() {
 	}
 }
 
-// kill stops all processes before it kills any: none is to clean up after another,
-// or to lose the parent by which it is recognized.
+// kill stops all processes before it kills any, so that no process can clean up after another, or lose the parent by which it is
+// recognized.
 func (t *Tree) kill() {
 	unix.Kill(-t.first, unix.SIGSTOP)
 	_, err := t.stopNew()
@@ -161,9 +161,8 @@ func (t *Tree) kill() {
 	t.err = cmp.Or(t.err, err)
 }
 
-// End kills what remains after the first process has exited, and waits until that
-// is gone. It returns all killed processes that had left the process group. It
-// fails if a process could not be signalled, or outlasts the timeout.
+// End kills the processes that remain after the first process has exited, and waits until they are gone. It returns all killed
+// processes that had left the process group. It fails if a process could not be signalled, or outlasts the timeout.
 func (t *Tree) End(timeout time.Duration) ([]Stray, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -179,7 +178,7 @@ func (t *Tree) End(timeout time.Duration) ([]Stray, error) {
 			return t.strays, fmt.Errorf("the node's processes still fork after %v of killing them", timeout)
 		}
 	}
-	for p := range t.killed { // which nothing changes any more
+	for p := range t.killed { // nothing changes t.killed any more
 		t.mu.Unlock()
 		gone := p.Await(deadline)
 		t.mu.Lock()

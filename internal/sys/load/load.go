@@ -14,17 +14,17 @@ import (
 	"time"
 )
 
-// A State is what a span of time was like.
+// A State says whether the machine's load has starved the processes during a span of time.
 type State int
 
 // The states.
 const (
-	Unmeasured State = iota + 1 // the system does not tell, or the span was too short
-	Calm                        // nothing was kept waiting, or a node has had its time all the same
+	Unmeasured State = iota + 1 // the system provides no measurements, or the span was too short
+	Calm                        // the processes were not kept waiting, or a node has had enough CPU time anyway
 	Starved
 )
 
-// Nodes returns the process IDs of the nodes that run. ok is false if one is not on this machine.
+// Nodes returns the process IDs of the nodes that run. ok is false if a node is not on this machine.
 type Nodes func() (pids []int, ok bool)
 
 // interval is the usual time between two samples.
@@ -34,10 +34,10 @@ const interval = 500 * time.Millisecond
 type Watch struct {
 	nodes Nodes
 	done  chan struct{}
-	cpu   atomic.Pointer[map[int]time.Duration] // at its first sample
+	cpu   atomic.Pointer[map[int]time.Duration] // the CPU times at the Watch's first sample
 }
 
-// Follow takes samples until Stop, often enough to judge a wait with this limit.
+// Follow takes samples until Stop, often enough to judge a wait with the given timeout.
 func Follow(limit time.Duration, nodes Nodes) *Watch {
 	w := &Watch{nodes: nodes, done: make(chan struct{})}
 	if inBubble() {
@@ -61,14 +61,14 @@ func Follow(limit time.Duration, nodes Nodes) *Watch {
 	return w
 }
 
-// Stop ends the samples.
+// Stop stops sampling.
 func (w *Watch) Stop() { close(w.done) }
 
-// Judge is the function Judge, but a node is not starved if it has used the limit's worth of CPU time
-// since Follow. One that spins starves itself.
+// Judge is like the function Judge, but a node is not starved if it has used at least limit of CPU time since Follow. A node that
+// spins starves itself.
 func (w *Watch) Judge(limit time.Duration) State { return judge(limit, w.nodes, w.cpu.Load()) }
 
-// Judge returns the state of a wait that has just used up its limit. It needs the samples of some Watch.
+// Judge returns the state during a wait with the given timeout that has just timed out. It needs the samples of some Watch.
 func Judge(limit time.Duration, nodes Nodes) State { return judge(limit, nodes, nil) }
 
 // Assumed, unless it is zero, is what Judge returns. It is for dist's own tests of timeouts, which must
@@ -100,22 +100,22 @@ func Overloaded() bool {
 	return machine.history.judge(4*interval, 0) == Starved
 }
 
-// inBubble reports whether time is that of package synctest, which has no monotonic reading.
+// inBubble reports whether the caller is in a synctest bubble, whose time has no monotonic reading.
 func inBubble() bool {
 	now := time.Now()
 	return now == now.Round(0)
 }
 
-// A sample has the totals since the first one.
+// A sample has the totals since the first sample.
 type sample struct {
 	at   time.Time
-	lost time.Duration // to waits for a processor or a disk
+	lost time.Duration // the time lost to waits for a CPU or a disk
 }
 
-// A history is a list of samples, the oldest first. Those in it never change.
+// A history is a list of samples, the oldest first. Its samples never change.
 type history []sample
 
-// judge looks at the limit before the last sample. used is the most CPU time that a node has had.
+// judge judges the period of length limit before the last sample. used is the most CPU time that a node has had.
 func (h history) judge(limit, used time.Duration) State {
 	if len(h) == 0 {
 		return Unmeasured
@@ -131,18 +131,18 @@ func (h history) judge(limit, used time.Duration) State {
 	return Starved
 }
 
-// A reading is what the kernel has counted so far.
+// A reading holds the kernel's counters at one moment.
 type reading struct {
 	threads   map[int]thread
-	parents   map[int]int           // by process; 0 for those that the walk began with
+	parents   map[int]int           // by process; 0 for the processes that the walk began with
 	quotas    map[string]throttling // by control group
-	ioStalled time.Duration         // in which any task of the machine waited for a disk; negative if unknown
+	ioStalled time.Duration         // the time in which any task of the machine waited for a disk; negative if unknown
 }
 
-// A throttling has two upper bounds of how long its CPU quota has stopped a control group. The kernel
-// does not count that time itself.
+// A throttling holds two upper bounds on how long a control group has been stopped by its CPU quota. The kernel does not count
+// that time itself.
 type throttling struct {
-	sum     time.Duration // of the times for which each processor was stopped
+	sum     time.Duration // the sum of the times for which each CPU was stopped
 	periods time.Duration // the total length of the periods in which the quota ran out
 }
 
@@ -162,21 +162,21 @@ func (now reading) lostSince(before reading, elapsed time.Duration) time.Duratio
 		used[t.pid] = usage{u.ran + max(t.ran-old.ran, 0), u.waited + max(t.waited-old.waited, 0)}
 		if t.blocked && now.ioStalled < 0 {
 			lost = elapsed
-		} else if t.blocked { // the pressure alone may be that of others
+		} else if t.blocked { // I/O pressure alone may come from other processes
 			lost = now.ioStalled - before.ioStalled
 		}
 	}
 	var queued time.Duration // summed over the processes
 	for _, u := range used {
-		// Threads wait side by side, so a process has lost no more than the share that it was slowed by.
+		// Threads wait concurrently, so a process has lost at most the share of the elapsed time by which it was slowed down.
 		if u.waited > 0 {
 			slowed := min(u.waited, time.Duration(float64(elapsed)*float64(u.waited)/float64(u.ran+u.waited)))
 			lost = max(lost, slowed)
 			queued += slowed
 		}
 	}
-	// A quota stops a request in whichever process has it, so those waits add up. But a neighbor may have
-	// used up the quota, which costs nothing while these processes sleep.
+	// A quota stops a request in whichever process is handling it, so those waits add up. But a neighbor may have used up the
+	// quota, which costs nothing while these processes sleep.
 	lost = max(lost, min(now.throttledSince(before), queued))
 	return min(lost, elapsed)
 }
@@ -221,7 +221,7 @@ func (m *sampler) take(nodes []int, maxAge time.Duration) (history, map[int]time
 	if n := len(m.history); n > 0 && time.Since(m.history[n-1].at) < maxAge {
 		return m.history, m.last.cpu()
 	}
-	for pid, parent := range m.last.parents { // those of other tests
+	for pid, parent := range m.last.parents { // keep sampling the nodes of other tests
 		if parent == 0 {
 			nodes = append(slices.Clip(nodes), pid)
 		}
