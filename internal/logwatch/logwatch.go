@@ -23,7 +23,7 @@ type Source interface {
 	// Process reports whether the node runs, and the offset at which the output of its last
 	// process begins.
 	Process() (running bool, from int64)
-	// Lost returns why a node does not run, which tells the test of its exit; nil if it may be
+	// Lost returns an error that says why a node is not running, and marks the exit as seen by the test; nil if the node may be
 	// about to start.
 	Lost(ctx context.Context) error
 }
@@ -33,18 +33,18 @@ type Watch struct {
 	op      string
 	pattern *regexp.Regexp
 	sources []Source
-	offsets []int64 // of the next line of each
+	offsets []int64 // the offset of the next line in each source
 	current bool    // only lines of the current processes count
-	turn    int     // the source to read first, so that a busy one starves no other
+	turn    int     // the source to read first, so that a busy source does not starve the others
 }
 
-// Current watches all that the current processes have printed, and will. of names them in errors.
+// Current watches all past and future output of the nodes' current processes. The argument of names the nodes in errors.
 func Current(of string, pattern *regexp.Regexp, sources ...Source) *Watch {
 	op := fmt.Sprintf("wait for a line %q of %s", pattern, of)
 	return &Watch{op: op, pattern: pattern, sources: sources, offsets: make([]int64, len(sources)), current: true}
 }
 
-// FromNow watches what the nodes print from now on, through restarts.
+// FromNow watches what the nodes print from now on, across restarts.
 func FromNow(of string, pattern *regexp.Regexp, sources ...Source) *Watch {
 	w := Current(of, pattern, sources...)
 	w.current = false
@@ -56,7 +56,7 @@ func FromNow(of string, pattern *regexp.Regexp, sources ...Source) *Watch {
 	return w
 }
 
-// Pauses between two looks at the logs.
+// The shortest and the longest pause between two reads of the logs.
 const (
 	firstPause = time.Millisecond
 	lastPause  = 20 * time.Millisecond
@@ -74,7 +74,7 @@ func (w *Watch) Next(ctx context.Context) (source int, line string, err error) {
 			if err != nil {
 				return 0, "", err
 			}
-			running, from := w.sources[i].Process() // first: then the log has all up to an exit
+			running, from := w.sources[i].Process() // before reading, so that the log is complete up to an exit
 			anyRuns = anyRuns || running
 			if w.current {
 				w.offsets[i] = max(w.offsets[i], from)
@@ -104,8 +104,8 @@ func (w *Watch) Next(ctx context.Context) (source int, line string, err error) {
 	}
 }
 
-// Find returns the first complete line of a file from an offset on that matches, and moves the
-// offset past all lines that it has read. A missing file is empty.
+// Find returns the first complete line of a file that matches, starting at an offset, and moves the offset past all lines that it
+// has read. A missing file counts as empty.
 func Find(file string, offset *int64, match func(string) bool) (line string, found bool, err error) {
 	f, err := os.Open(file)
 	if errors.Is(err, os.ErrNotExist) {

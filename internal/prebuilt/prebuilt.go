@@ -34,7 +34,7 @@ func Filling() bool { return fill != "" }
 // InUse reports whether EnvUse is set.
 func InUse() bool { return use != "" }
 
-// programPath ends in the name, which becomes that of the process.
+// programPath returns the path of a program's executable. It ends in name, which becomes the name of the process.
 func programPath(dir, name, pkg string) string {
 	return filepath.Join(dir, ProgramsName, fmt.Sprintf("%.8x", sha256.Sum256([]byte(pkg))), name)
 }
@@ -51,7 +51,7 @@ func AddProgram(name, pkg, executable string) error {
 	return nodefiles.Write(programPath(fill, name, pkg), data, 0o755, -1, -1)
 }
 
-// Program returns the executable that AddProgram has copied. The error says that there is none.
+// Program returns the executable that AddProgram has copied. It returns an error if there is none.
 func Program(name, pkg string) (string, error) {
 	path := programPath(use, name, pkg)
 	if _, err := os.Stat(path); err != nil {

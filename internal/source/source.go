@@ -14,8 +14,8 @@ import (
 
 var files sync.Map // of []string, by the name in the trace
 
-// Lines returns those of a file, by its name in a stack trace; nil if it cannot be found. It reads each file
-// once, and not at all if that has been edited since this process began: its lines may have moved.
+// Lines returns the lines of a file, by its name in a stack trace; nil if the file cannot be found. It reads each file once, and
+// not at all if the file has been edited since this process began: its lines may have moved.
 func Lines(file string) []string {
 	if lines, ok := files.Load(file); ok {
 		return lines.([]string)
@@ -38,7 +38,8 @@ func PackageDir(importPath string) string { return here().inModule(importPath) }
 
 var began = time.Now()
 
-// isEdited ignores a time in the future, which is that of another machine's clock.
+// isEdited reports whether a file was modified since this process began. It ignores a time in the future, which comes from
+// another machine's clock.
 func isEdited(path string) bool {
 	modified := untracked.ModTime(path)
 	return modified.After(began) && modified.Before(time.Now())

@@ -8,12 +8,12 @@ import (
 	"sync"
 )
 
-// Statement returns a text that tells a line from the others of its function, and that edits of other
-// statements leave alone; "" if there is none. line is from 1.
+// Statement returns a text that distinguishes a line from the other lines of its function, and that does not change when other
+// statements are edited; "" if there is no such text. line counts from 1.
 //
-// A check is often the same words again and again, so the text includes its condition, and the call whose
-// result it checks: "err = load() … if err != nil { … t.Fatal(err)". If the function has all of that twice, the
-// second ends in " #2". It goes by indentation, because a parser would know only Go, and weigh on every node.
+// Checks often repeat the same words, so the text includes the check's condition, and the call whose result it checks: "err =
+// load() … if err != nil { … t.Fatal(err)". If the function has all of that twice, the second text ends in " #2". Statement
+// relies on indentation, because a parser would handle only Go, and would make every node's binary heavier.
 func Statement(lines []string, line int) string {
 	if line < 1 || line > len(lines) || exitPoint().MatchString(code(lines[line-1])) {
 		return ""
@@ -46,13 +46,14 @@ var (
 	result = lazy(`\b(?:err|got|ok|actual)\b`)
 	// assigned has a submatch for the variables that a statement sets.
 	assigned = lazy(`(\w+(?:, ?\w+)*) ?:?=[^=]`)
-	// exitPoint is where a function is while its deferred calls run. Which one it has taken is chance.
+	// exitPoint matches the lines at which a function is while its deferred calls run. Which exit it has taken is a matter of
+	// chance.
 	exitPoint = lazy(`^(?:\}[(),]*|return(?: nil| err)?)$`)
-	// literalOrComment has a submatch for a literal, in which "//" begins no comment.
+	// literalOrComment has a submatch for a literal, in which "//" does not begin a comment.
 	literalOrComment = lazy(`("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|` + "`[^`]*`" + `)|/\*.*?\*/|//.*|(?:^|\s)#(?:\s.*|$)`)
 )
 
-// describe returns the last of some lines, after those that it depends on.
+// describe returns the last of the lines, preceded by the lines that it depends on.
 func describe(lines []string) string {
 	const gap = " … "
 	last := len(lines) - 1
@@ -73,8 +74,8 @@ func describe(lines []string) string {
 	return text
 }
 
-// enclosing returns the line that opens the block of the last of some lines. It skips statements and whole blocks
-// that somebody has inserted without their indentation.
+// enclosing returns the line that opens the block of the last of some lines. It skips statements and whole blocks that were
+// inserted without proper indentation.
 func enclosing(lines []string) string {
 	last, closed := len(lines)-1, 0
 	for _, line := range slices.Backward(lines[:last]) {

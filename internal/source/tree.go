@@ -14,7 +14,7 @@ import (
 type tree struct {
 	dir   string
 	above []string        // the go.mod files in dir and in its parents
-	files func() []string // all of them, which takes a while
+	files func() []string // all files of the repository, which takes a while to list
 }
 
 func newTree(dir string) *tree {
@@ -76,7 +76,7 @@ func (t *tree) find(file string) string {
 
 // inModule returns the path of a package or a file whose name begins with the path of its module.
 func (t *tree) inModule(name string) string {
-	// A replaced module has a version, and its sources are here all the same. Those of a real release are not.
+	// A replaced module has a version, and its sources are here all the same. The sources of a real release are not.
 	name = placeholderVersion().ReplaceAllString(name, "/")
 	if found := resolve(name, t.above); found != "" || strings.Contains(name, "@") {
 		return found
@@ -86,7 +86,7 @@ func (t *tree) inModule(name string) string {
 
 var placeholderVersion = lazy(`@v0\.0\.0(?:-00010101000000-0+)?/`)
 
-// resolve is inModule for the modules whose go.mod is among some files.
+// resolve is like inModule, for the modules whose go.mod is among files.
 func resolve(name string, files []string) string {
 	for _, file := range files {
 		if filepath.Base(file) != "go.mod" {
@@ -100,7 +100,7 @@ func resolve(name string, files []string) string {
 	return ""
 }
 
-// modulePath does without golang.org/x/mod, for which every node would pay.
+// modulePath returns the module path in a go.mod file. It avoids golang.org/x/mod, which would make every node's binary heavier.
 func modulePath(goMod string) string {
 	for line := range strings.Lines(string(untracked.ReadFile(goMod))) {
 		if words := strings.Fields(line); len(words) > 1 && words[0] == "module" {
@@ -110,7 +110,7 @@ func modulePath(goMod string) string {
 	return ""
 }
 
-// withSuffix returns the only file whose path ends in a relative one, such as Rust's "src/main.rs".
+// withSuffix returns the only file whose path ends in the given relative path, such as Rust's "src/main.rs".
 func (t *tree) withSuffix(file string) string {
 	matches := func(candidate string) bool {
 		return strings.HasSuffix(filepath.ToSlash(candidate), "/"+path.Clean(file))

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// A Pool has goroutines whose calls are unattended, as in [Do]. It reuses them: a new one costs a stack
-// trace and the growth of its stack.
+// A Pool has goroutines whose calls are unattended, as in [Do]. It reuses them: a new goroutine costs a stack trace and the
+// growth of its stack.
 type Pool struct {
 	// Close ends each goroutine as soon as it is idle. The Pool still works afterwards, without reuse.
 	Close func()
@@ -42,5 +42,5 @@ func (p *Pool) Go(f func()) {
 	})
 }
 
-// Mark is [With] for the Pool's Reporter.
+// Mark is like [With], with the Pool's Reporter.
 func (p *Pool) Mark(ctx context.Context) context.Context { return With(ctx, p.report) }

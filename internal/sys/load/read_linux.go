@@ -12,8 +12,8 @@ import (
 	"github.com/distkit/dist/runtime/host"
 )
 
-// read looks at this process, some others, and all that are below them. ok is false if the kernel
-// keeps no scheduler statistics.
+// read takes a reading of this process, the processes in others, and all their descendants. ok is false if the kernel keeps no
+// scheduler statistics.
 func read(others []int) (r reading, ok bool) {
 	r = reading{threads: make(map[int]thread), parents: make(map[int]int), quotas: quotas(), ioStalled: ioStalled()}
 	for _, pid := range append([]int{os.Getpid()}, others...) {
@@ -32,7 +32,7 @@ func (r *reading) add(pid, parent int) {
 			text, _ := host.Read(procfs.ThreadFile(pid, tid, name)) // it may have exited
 			return text
 		}
-		counts := strings.Fields(file("schedstat")) // nanoseconds on a processor and in its queue, and turns
+		counts := strings.Fields(file("schedstat")) // nanoseconds on a CPU, nanoseconds in the run queue, and time slices
 		if len(counts) < 2 {
 			continue
 		}
@@ -48,7 +48,7 @@ func (r *reading) add(pid, parent int) {
 // mounts is read once, because control groups stay where they are mounted.
 var mounts = sync.OnceValues(host.Mounts)
 
-// quotas reads the control group of this process, and those above it.
+// quotas reads the throttling of this process's control group and of its ancestors.
 func quotas() map[string]throttling {
 	own, _ := host.Read("/proc/self/cgroup")
 	mounted, _ := mounts()

@@ -12,7 +12,7 @@ import (
 // Listen listens on a port of host that is free for both TCP and UDP.
 func Listen(host netip.Addr) (*net.TCPListener, *net.UDPConn, error) {
 	var last error
-	for range 100 { // the port may be taken for datagrams alone
+	for range 100 { // the port may be taken for UDP only
 		l, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: host.AsSlice()})
 		if err != nil {
 			return nil, nil, err
@@ -27,7 +27,7 @@ func Listen(host netip.Addr) (*net.TCPListener, *net.UDPConn, error) {
 	return nil, nil, last
 }
 
-// Forward joins each connection that l accepts to the one that dial returns, until l is closed.
+// Forward joins each connection that l accepts to a connection that dial returns, until l is closed.
 func Forward(l *net.TCPListener, dial func(client netip.AddrPort) (net.Conn, error)) {
 	for {
 		c, err := l.AcceptTCP()
@@ -41,7 +41,7 @@ func Forward(l *net.TCPListener, dial func(client netip.AddrPort) (net.Conn, err
 		go func() {
 			there, err := dial(c.RemoteAddr().(*net.TCPAddr).AddrPort())
 			if err != nil {
-				c.SetLinger(0) // a proxy cannot refuse any more
+				c.SetLinger(0) // it is too late to refuse the connection, so reset it
 				c.Close()
 				return
 			}
@@ -50,7 +50,7 @@ func Forward(l *net.TCPListener, dial func(client netip.AddrPort) (net.Conn, err
 	}
 }
 
-// Join has bytes flow between two connections until both directions have ended.
+// Join copies bytes between two connections, in both directions, until both directions have ended.
 func Join(a, b net.Conn) {
 	var both sync.WaitGroup
 	for _, way := range [][2]net.Conn{{a, b}, {b, a}} {
@@ -70,7 +70,7 @@ func Join(a, b net.Conn) {
 	b.Close()
 }
 
-// abort closes a connection, and has the other side learn of a reset if it can.
+// abort closes a connection, with a reset if the connection supports that.
 func abort(c net.Conn) {
 	switch c := c.(type) {
 	case *stream:

@@ -13,24 +13,23 @@ import (
 	"time"
 )
 
-// A Mux carries many streams over one connection, as yamux and smux do. It is of our own because each
-// call to a node crosses it twice on each way. So who sends a frame writes it, and no goroutine
-// stands between.
+// A Mux carries many streams over one connection, as yamux and smux do. dist has its own because each call to a node crosses it
+// twice in each direction. So the goroutine that sends a frame writes it directly, with no other goroutine in between.
 //
-// A frame is the number of its stream, its kind, the size of what follows, and that. Streams of the
-// side that has made the connection have odd numbers.
+// A frame consists of its stream's number, its kind, the size of its payload, and the payload. The streams that the connecting
+// side opens have odd numbers.
 type Mux struct {
 	conn   io.ReadWriteCloser
 	accept func(net.Conn) // serves a stream that the other side has opened
-	heard  atomic.Int64   // Unix time in nanoseconds
+	heard  atomic.Int64   // when the last frame arrived, as Unix time in nanoseconds
 
 	sending sync.Mutex
-	buffer  []byte // under sending
+	buffer  []byte // guarded by sending
 
 	mu      sync.Mutex
 	streams map[uint32]*stream
-	last    uint32 // of those that this side has opened
-	err     error  // why it has ended
+	last    uint32 // the number of the last stream that this side has opened
+	err     error  // why the connection has ended
 	done    chan struct{}
 }
 
@@ -38,28 +37,27 @@ type frame byte
 
 const (
 	frameOpen   frame = iota
-	frameData         // as much as the other side has given credit for
-	frameCredit       // bytes that were read, four bytes
-	frameEnd          // no more data comes
-	frameReset        // nothing comes any more, and nothing is read
-	frameAlive        // of stream 0
+	frameData         // at most as many bytes as the other side has given credit for
+	frameCredit       // the number of bytes that were read, in four bytes
+	frameEnd          // the sender sends no more data
+	frameReset        // the sender neither sends nor reads any more data
+	frameAlive        // a heartbeat, on stream 0
 )
 
 const (
 	headSize = 4 + 1 + 3
-	dataMost = 32 << 10 // bytes of data: others want to get through, too
-	window   = 1 << 20  // bytes of a stream that may be on their way, or unread
+	dataMost = 32 << 10 // the maximum payload in bytes, so that other streams get their turn
+	window   = 1 << 20  // the maximum number of bytes of a stream that may be in flight or unread
 )
 
-// alive is the time between two signs of life, and Lost that after which one who says nothing is
-// given up.
+// alive is the interval between heartbeats. Lost is how long a peer may be silent before it counts as lost.
 const (
 	alive = 10 * time.Second
 	Lost  = 30 * time.Second
 )
 
-// New returns a mux that carries nothing until Serve runs. first is 1 on the side that has made
-// the connection, and 2 on the other one.
+// New returns a mux that carries nothing until Serve runs. first is 1 on the side that has made the connection, and 2 on the
+// other side.
 func New(conn io.ReadWriteCloser, first uint32, accept func(net.Conn)) *Mux {
 	return &Mux{conn: conn, accept: accept, streams: make(map[uint32]*stream), last: first, done: make(chan struct{})}
 }
@@ -70,8 +68,8 @@ func (m *Mux) Serve() error {
 	return m.err
 }
 
-// Watch tells the other side that this one lives, and ends the connection if there is nobody.
-// Either both sides run it or neither does.
+// Watch sends heartbeats, and ends the connection if the other side is silent for longer than Lost. Either both sides run Watch,
+// or neither does.
 func (m *Mux) Watch() {
 	m.heard.Store(time.Now().UnixNano())
 	t := time.NewTicker(alive)
@@ -86,7 +84,7 @@ func (m *Mux) Watch() {
 			m.end(fmt.Errorf("nothing was heard for %v", silent.Round(time.Second)))
 			return
 		}
-		if m.sending.TryLock() { // otherwise somebody says something
+		if m.sending.TryLock() { // otherwise a frame is being sent anyway
 			m.sending.Unlock()
 			go m.send(0, frameAlive, nil)
 		}
@@ -117,7 +115,7 @@ func (m *Mux) Close() { m.end(net.ErrClosed) }
 // Done is closed when the connection has ended.
 func (m *Mux) Done() <-chan struct{} { return m.done }
 
-// Ended reports whether it has.
+// Ended reports whether the connection has ended.
 func (m *Mux) Ended() bool {
 	select {
 	case <-m.done:
@@ -140,7 +138,7 @@ func (m *Mux) send(id uint32, k frame, data []byte) error {
 	return nil
 }
 
-// receive gives what comes to the streams.
+// receive dispatches incoming frames to their streams.
 func (m *Mux) receive() error {
 	r := bufio.NewReaderSize(m.conn, headSize+dataMost)
 	for {
@@ -184,7 +182,7 @@ func (m *Mux) take(id uint32, k frame, data []byte) error {
 	}
 	m.mu.Unlock()
 	switch {
-	case s == nil && k == frameData: // it has been closed here
+	case s == nil && k == frameData: // this side has closed the stream
 		go m.send(id, frameReset, nil)
 	case s == nil:
 	case k == frameData:

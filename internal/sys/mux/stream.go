@@ -11,23 +11,23 @@ import (
 	"time"
 )
 
-// errReset is what a reader learns whose peer does not listen any more.
+// errReset is the error of a stream whose peer has reset it.
 var errReset = syscall.ECONNRESET
 
-// A stream is one of a mux. It implements net.Conn.
+// A stream is one stream of a Mux. It implements net.Conn.
 type stream struct {
 	mux *Mux
 	id  uint32
 
 	mu       sync.Mutex
 	unread   []byte
-	read     int   // bytes that the other side has had no credit for
-	over     bool  // nothing more comes
+	read     int   // bytes that were read, and that the other side has not yet received credit for
+	over     bool  // the other side sends no more data
 	err      error // why nothing can be read or written any more
 	credit   int   // bytes that may be sent
-	finished bool  // nothing more is sent
+	finished bool  // this side sends no more data
 
-	readable, writable   chan struct{} // have an element when it is worth looking again
+	readable, writable   chan struct{} // signaled when a waiting Read or Write should check again
 	readUntil, sendUntil deadline
 }
 
@@ -42,7 +42,7 @@ func wake(c chan struct{}) {
 	}
 }
 
-// put takes data that has come.
+// put buffers data that has arrived.
 func (s *stream) put(data []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,7 +54,7 @@ func (s *stream) put(data []byte) error {
 	return nil
 }
 
-// allow takes credit.
+// allow adds credit for sending.
 func (s *stream) allow(bytes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,7 +62,7 @@ func (s *stream) allow(bytes int) {
 	wake(s.writable)
 }
 
-// finish notes that nothing more comes.
+// finish records that the other side sends no more data.
 func (s *stream) finish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,7 +70,7 @@ func (s *stream) finish() {
 	wake(s.readable)
 }
 
-// reset ends both directions. What has come can still be read.
+// reset ends both directions. Data that has already arrived can still be read.
 func (s *stream) reset(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -136,7 +136,7 @@ func (s *stream) Write(b []byte) (sent int, err error) {
 		}
 		n := min(len(b)-sent, s.credit, dataMost)
 		if s.credit -= n; s.credit > 0 {
-			wake(s.writable) // somebody else may wait, too
+			wake(s.writable) // another writer may be waiting, too
 		}
 		s.mu.Unlock()
 		if n == 0 {
@@ -153,7 +153,7 @@ func (s *stream) Write(b []byte) (sent int, err error) {
 	return sent, nil
 }
 
-// CloseWrite has the other side read an end.
+// CloseWrite makes the other side read EOF.
 func (s *stream) CloseWrite() error {
 	s.mu.Lock()
 	ended := s.finished || s.err != nil
@@ -165,8 +165,8 @@ func (s *stream) CloseWrite() error {
 	return s.mux.send(s.id, frameEnd, nil)
 }
 
-// Close implements net.Conn. As with TCP, the other side reads an end, or learns of a reset if it has
-// sent what nobody has read.
+// Close implements net.Conn. As with TCP, the other side reads EOF, or gets a reset if it has sent data that this side has not
+// read.
 func (s *stream) Close() error {
 	s.mu.Lock()
 	unread := len(s.unread) > 0
@@ -180,7 +180,7 @@ func (s *stream) Close() error {
 	return err
 }
 
-// abort has the other side learn of a reset.
+// abort resets the stream on both sides.
 func (s *stream) abort() error {
 	s.mu.Lock()
 	ended := s.err != nil
@@ -223,7 +223,7 @@ func (s *stream) SetWriteDeadline(t time.Time) error {
 	return nil
 }
 
-// A deadline bounds waits, also those that have begun when it is set.
+// A deadline limits waits, including waits that are already in progress when it is set.
 type deadline struct {
 	mu      sync.Mutex
 	until   time.Time     // zero: none
@@ -246,7 +246,7 @@ func (d *deadline) passed() bool {
 	return !d.until.IsZero() && !time.Now().Before(d.until)
 }
 
-// wait waits for an element.
+// wait waits for a value from c, or for the deadline.
 func (d *deadline) wait(c chan struct{}) error {
 	for {
 		d.mu.Lock()

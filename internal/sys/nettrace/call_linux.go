@@ -12,8 +12,8 @@ import (
 	"github.com/distkit/dist/internal/sys/procfs"
 )
 
-// A Call is a system call that is waiting to proceed. Its layout is that of struct seccomp_notif.
-// Its methods need the permission to ptrace the caller, and find nothing without.
+// A Call is a system call that is waiting to proceed. Its layout is that of struct seccomp_notif. Its methods need the permission
+// to ptrace the caller, and find nothing without that permission.
 type Call struct {
 	id        uint64
 	thread, _ uint32

@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/sys/launcher"
 )
 
-// Available returns why processes cannot be traced here, or nil.
+// Available returns an error if processes cannot be traced on this machine.
 func Available() error { return available() }
 
 var available = sync.OnceValue(func() (err error) {
@@ -30,7 +30,7 @@ var available = sync.OnceValue(func() (err error) {
 	return err
 })
 
-// start is Launch. If it fails, start was not called.
+// start implements Launch. If it fails, it has not called the function start.
 func (t Tracer) start(start func()) (err error) {
 	launcher.OnDisposableThread(func() {
 		var fd int
@@ -53,14 +53,14 @@ func TraceSyncs(path string) (fd int, ok bool) {
 	return fd, err == nil
 }
 
-// unreported is a second argument, which Linux ignores, of a syncfs that the filter lets through.
+// unreported, as the second argument of syncfs, makes the filter let the call through. Linux ignores that argument.
 const unreported = 0x64697374
 
-// Syncfs is syncfs(2) that no tracer gets. On FUSE it only writes back mapped pages.
+// Syncfs calls syncfs(2) without notifying any tracer. On FUSE it only writes back mapped pages.
 func Syncfs(fd int) { unix.Syscall(unix.SYS_SYNCFS, uintptr(fd), unreported, 0) }
 
-// install puts the filter on the calling thread, and returns the descriptor for notifications. The
-// filter reports syncs, and network calls on request.
+// install puts the filter on the calling thread, and returns the descriptor for notifications. The filter reports syncs, and also
+// network calls if network is set.
 func install(network bool) (int, error) {
 	var arch uint32
 	switch runtime.GOARCH { // the offsets in this package are for 64 bits, little endian
@@ -98,7 +98,7 @@ func install(network bool) (int, error) {
 		{Code: ret, K: unix.SECCOMP_RET_ALLOW},
 	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	// This is no sandbox, so older kernels need not slow the process down against Spectre.
+	// This is not a sandbox, so older kernels need not slow the process down against Spectre.
 	flags := uintptr(unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_SPEC_ALLOW)
 	optional := uintptr(unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV) // fewer EINTR; Linux 5.19
 	for restricted := false; ; {
@@ -170,7 +170,7 @@ func (t Tracer) Serve(fd int) {
 			respond(fd, proceed(c.id))
 		}
 	}
-	// If Go's poller meets that POLLERR, it refuses the descriptor until the next event.
+	// If Go's poller sees that POLLERR, it refuses the descriptor until the next event.
 	for raw.Read(drain) != nil {
 		last := true
 		raw.Control(func(fd uintptr) {

@@ -4,7 +4,7 @@ package nettrace
 
 import "errors"
 
-// Available returns why processes cannot be traced here.
+// Available returns an error: processes cannot be traced on this system.
 func Available() error { return errors.New("tracing needs Linux") }
 
 // A Call is a system call. None is traced on this system.

@@ -13,7 +13,7 @@ package nettrace
 
 import "syscall"
 
-// A Tracer is what happens to the calls of traced processes.
+// A Tracer holds the handlers for the system calls of traced processes.
 type Tracer struct {
 	// Observe gets network calls one at a time, each before it takes effect.
 	Observe func(Call)
@@ -23,11 +23,11 @@ type Tracer struct {
 	// Tracing ends when the last process has exited, or when Done is closed. In a process that is still
 	// alive then, the traced calls fail with ENOSYS.
 	Done <-chan struct{}
-	// Failed is told if Launch cannot trace, although tracing is available.
+	// Failed is called if Launch cannot trace, although tracing is available.
 	Failed func(error)
 }
 
-// Launch calls start, and traces the processes that it forks on its own goroutine, if it can.
+// Launch calls start and, if it can, traces the processes that start forks on its own goroutine.
 func (t Tracer) Launch(start func()) {
 	if Available() != nil {
 		start()
@@ -40,8 +40,8 @@ func (t Tracer) Launch(start func()) {
 // Enabled reports whether nodes are traced here, given the value of trace in [network].
 func Enabled(setting string) bool { return setting != "off" && Available() == nil }
 
-// Launch calls start, which starts the executable at path, under t unless that is nil. An
-// executable that would lose its privileges is not traced. path may be empty.
+// Launch calls start, which starts the executable at path, under t unless t is nil. An executable that would lose its privileges
+// is not traced. path may be empty.
 func Launch[T any](t *Tracer, path string, start func() (T, error)) (process T, err error) {
 	if t == nil || gainsPrivileges(path) {
 		return start()

@@ -41,7 +41,7 @@ func List(sources map[string]string) ([]Entry, error) {
 		case fs.ModeSymlink:
 			e.Link, err = os.Readlink(source)
 		case fs.ModeDir:
-			e.Mode |= 0o700 // or the copy could be neither filled nor removed
+			e.Mode |= 0o700 // otherwise the copy could be neither filled nor removed
 			children, err = os.ReadDir(source)
 		default:
 			err = fmt.Errorf("%s is not a regular file, a directory or a symbolic link", source)
@@ -69,7 +69,7 @@ func List(sources map[string]string) ([]Entry, error) {
 	return list, err
 }
 
-// Copy creates those entries in dir that do not exist there yet.
+// Copy creates the entries in dir that do not exist there yet.
 func Copy(ctx context.Context, dir string, entries []Entry) error {
 	for _, e := range entries {
 		to := filepath.Join(dir, filepath.FromSlash(e.Name))

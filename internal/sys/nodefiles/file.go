@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 )
 
-// MaxSize limits, in bytes, what is held in memory and sent as one message: a file that a test
-// reads or writes, and the output of a command. Copies have no limit.
+// MaxSize limits, in bytes, the data that is held in memory and sent as one message: a file that a test reads or writes, and the
+// output of a command. Copies have no limit.
 const MaxSize = 256 << 20
 
 // ErrTooLarge is the error for more than MaxSize bytes.
@@ -58,7 +58,7 @@ func Write(path string, data []byte, perm fs.FileMode, uid, gid int) error {
 	return err
 }
 
-// makeDirs is os.MkdirAll with an owner for the directories that it creates.
+// makeDirs is like os.MkdirAll, with an owner for the directories that it creates.
 func makeDirs(dir string, uid, gid int) error {
 	err := os.Mkdir(dir, 0o700)
 	if errors.Is(err, fs.ErrNotExist) && filepath.Dir(dir) != dir {

@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist/internal/sys/fusermount"
 )
 
-// RemoveAll is [os.RemoveAll], but also removes directories that their owner may not read or write.
-// It follows no symbolic link, and first unmounts the disks that fusermount3 has mounted there.
+// RemoveAll is like [os.RemoveAll], but also removes directories that their owner may not read or write. It follows no symbolic
+// link, and first unmounts the disks that fusermount3 has mounted there.
 func RemoveAll(path string) error {
 	if err := fusermount.UnmountBelow(path); err != nil {
 		return err

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// RunPrefix and a run's ID make the name of its temporary directory. By that name a later run
-// recognizes the directory, and removes it if its owner has died.
+// RunPrefix and a run's ID form the name of the run's temporary directory. By that name a later run recognizes the directory, and
+// removes it if its owner has died.
 const RunPrefix = "dist-"
 
 const runIDLen = 16

@@ -34,7 +34,7 @@ func AsOwner(pid int, f func()) {
 	}
 	impersonating.Lock()
 	defer impersonating.Unlock()
-	runtime.LockOSThread() // the ids are the thread's
+	runtime.LockOSThread() // the ids belong to the thread
 	defer runtime.UnlockOSThread()
 	dumpable, _ := unix.PrctlRetInt(unix.PR_GET_DUMPABLE, 0, 0, 0, 0) // changing ids clears it
 	unix.Setfsgid(int(owner.Gid))

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A Cgroup is where a control group is found.
+// A Cgroup is the name and the directory of a control group.
 type Cgroup struct {
 	Name, Dir string
 	V1        bool
@@ -15,9 +15,9 @@ type Cgroup struct {
 // mount has the fields of host.Mount, which this package cannot import.
 type mount = struct{ Root, Point, FS, Super string }
 
-// Cgroups returns a process's control group for a controller, then those above it. own is the text of
-// its file /proc/PID/cgroup. With both versions mounted, as systemd's hybrid mode has it, a controller is
-// in one of them only: the first one's if version 1 has it.
+// Cgroups returns a process's control group for a controller, followed by the group's ancestors. own is the text of the process's
+// /proc/PID/cgroup. If both cgroup versions are mounted, as in systemd's hybrid mode, a controller is in only one of them. The
+// groups of version 1 come first if version 1 has the controller.
 func Cgroups[M ~mount](controller, own string, mounts []M) (all []Cgroup) {
 	for line := range strings.Lines(own) { // "4:cpu,memory:/a" in version 1, then "0::/a" in version 2
 		parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
@@ -35,7 +35,7 @@ func Cgroups[M ~mount](controller, own string, mounts []M) (all []Cgroup) {
 		if at < 0 {
 			continue
 		}
-		// What is mounted may be a part of the tree: a container's.
+		// The mount may show only a subtree, as in a container.
 		name, inside := strings.CutPrefix(parts[2], strings.TrimSuffix(mount(mounts[at]).Root, "/"))
 		if !inside {
 			name = "/"

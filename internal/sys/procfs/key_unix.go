@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// FileKey tells a file from all others, by whichever name it is reached, /proc/PID/exe included.
+// FileKey returns a string that identifies a file, by whichever name it is reached, including /proc/PID/exe.
 func FileKey(name string) (string, error) {
 	var st unix.Stat_t
 	if err := unix.Stat(name, &st); err != nil {

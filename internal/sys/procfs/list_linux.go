@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// Dir returns the directory of a process. That of this one has a name that is right even where
-// /proc is that of another PID namespace.
+// Dir returns the /proc directory of a process. For this process it returns /proc/self, which is right even if /proc belongs to
+// another PID namespace.
 func Dir(pid int) string {
 	if pid == os.Getpid() {
 		return "/proc/self"

@@ -15,16 +15,16 @@ import (
 	"github.com/distkit/dist/internal/sys/lineage"
 )
 
-// A Group signals the processes of a node, except the calling process. Its methods are
-// those of [lineage.Tree]. It is safe for concurrent use.
+// A Group signals the processes of a node, except the calling process. Its methods match those of [lineage.Tree]. It is safe for
+// concurrent use.
 type Group struct {
 	mu sync.Mutex
 	claim
-	record  string // "" if there is none
-	owned   bool   // by this process, so the group's id is the node's until End
+	record  string // the path of the group's record; "" if there is none
+	owned   bool   // this process owns the group, so the group's id stays the node's until End
 	stopped map[identity]bool
 	killed  map[identity]bool
-	left    []lineage.Stray // killed outside the process group
+	left    []lineage.Stray // the killed processes that were outside the process group
 	err     error           // the first failure to kill
 }
 
@@ -58,7 +58,7 @@ func (g *Group) look() []process {
 	return slices.DeleteFunc(g.members(table), func(p process) bool { return p.pid == self })
 }
 
-// signal is for a process that look has just returned.
+// signal sends a signal to a process that look has just returned.
 func (p process) signal(sig unix.Signal) error {
 	if err := unix.Kill(p.pid, sig); err != nil && err != unix.ESRCH {
 		return fmt.Errorf("send %s to process %d (%s): %w: run all of a node's processes as the user of the test", unix.SignalName(sig), p.pid, p.name, err)
@@ -66,14 +66,14 @@ func (p process) signal(sig unix.Signal) error {
 	return nil
 }
 
-// stopNew sends SIGSTOP to the processes that have not had it, and reports whether there were any.
+// stopNew sends SIGSTOP to the processes that have not received it yet, and reports whether there were any.
 func (g *Group) stopNew(live []process) (found bool, err error) {
 	for _, p := range live {
 		if g.stopped[p.identity] {
 			continue
 		}
-		// If the owner dies, the kernel sends SIGHUP to a stopped group. That may take
-		// away the parent by which a stray is recognized, and leave it stopped for ever.
+		// If the owner dies, the kernel sends SIGHUP to a stopped group. That may take away the parent by which a stray is
+		// recognized, and leave it stopped forever.
 		if p.group != g.leader.pid && !g.strays[p.identity] {
 			g.strays[p.identity] = true
 			addStray(g.record, p.identity)
@@ -84,8 +84,8 @@ func (g *Group) stopNew(live []process) (found bool, err error) {
 	return found, err
 }
 
-// Pause sends SIGSTOP to the processes. It reports whether all had been sent it
-// before; call it until they have.
+// Pause sends SIGSTOP to the processes. It reports whether all of them had already been sent SIGSTOP; call it until it returns
+// true.
 func (g *Group) Pause() (paused bool, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -93,8 +93,8 @@ func (g *Group) Pause() (paused bool, err error) {
 	return !found, err
 }
 
-// Resume continues the processes that Pause has stopped, except the leader: the
-// caller does that afterwards, so that it does not find its children stopped.
+// Resume continues the processes that Pause has stopped, except the leader: the caller continues the leader afterwards, so that
+// the leader does not find its children stopped.
 func (g *Group) Resume() (err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -107,16 +107,15 @@ func (g *Group) Resume() (err error) {
 	return err
 }
 
-// Kill sends SIGKILL to the processes, without waiting. [Group.End] catches what was
-// being forked, and reports errors.
+// Kill sends SIGKILL to the processes, without waiting. [Group.End] catches the processes that were being forked, and reports
+// errors.
 func (g *Group) Kill() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.kill()
 }
 
-// stopRounds bounds the attempts to stop all processes. One that may not be
-// signalled can fork for ever.
+// stopRounds bounds the attempts to stop all processes. A process that may not be signalled can fork forever.
 const stopRounds = 20
 
 // kill stops all processes before it kills any, so that none loses the parent by which
@@ -144,9 +143,8 @@ func (g *Group) kill() (dying bool) {
 	return dying
 }
 
-// End kills what remains, waits until that is gone, and removes the record. It returns
-// all killed processes that had left the process group. It fails if a process could
-// not be signalled, or outlasts the timeout.
+// End kills the remaining processes, waits until they are gone, and removes the record. It returns all killed processes that had
+// left the process group. It fails if a process could not be signalled, or outlasts the timeout.
 func (g *Group) End(timeout time.Duration) ([]lineage.Stray, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -165,6 +163,6 @@ func (g *Group) End(timeout time.Duration) ([]lineage.Stray, error) {
 	return g.left, g.err
 }
 
-// Blocked and PauseFirst are for nodes with disks of their own, which only Linux has.
+// Blocked and PauseFirst are for nodes with their own disks, which only Linux has.
 func (*Group) Blocked() bool    { return false }
 func (*Group) PauseFirst() bool { return false }

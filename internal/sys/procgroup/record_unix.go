@@ -15,17 +15,16 @@ import (
 	"github.com/distkit/dist/runtime/lockfile"
 )
 
-// A record is a file that is named after a group's leader, with a line for each stray.
-// Both have this format. The owner removes it before the group's id can be reused, so
-// every record was valid at the directory's modification time, which [Watch] keeps current.
+// A record is a file that is named after a group's leader, with a line for each stray: a descendant outside the process group.
+// The name and the lines have identityFormat. The owner removes the record before the group's id can be reused, so every record
+// was valid at the directory's modification time, which [Watch] keeps current.
 const identityFormat = "%d-%d"
 
 const (
 	// heartbeat is how often Watch notes that the owner is alive.
 	heartbeat = time.Second
-	// slack is how long after the last heartbeat a group without a leader is still taken
-	// for the node's. To be mistaken for it, another group would have to get the same
-	// id within that time, and lose its leader, too.
+	// slack is how long after the last heartbeat a group without a leader still counts as the node's. To be mistaken for the
+	// node's group, another group would have to get the same id within that time, and lose its leader, too.
 	slack = 3 * heartbeat
 
 	recordMost = 1 << 20 // bytes
@@ -34,7 +33,7 @@ const (
 
 func (id identity) String() string { return fmt.Sprintf(identityFormat, id.pid, id.start) }
 
-// parseIdentity refuses ids that mean more than one process to kill(2), and that of init.
+// parseIdentity parses an identity. It rejects the ids that kill(2) treats as more than one process, and the id of init.
 func parseIdentity(s string) (id identity, ok bool) {
 	_, err := fmt.Sscanf(s, identityFormat, &id.pid, &id.start)
 	return id, err == nil && id.pid > 1 && id.String() == s
@@ -60,8 +59,8 @@ func addStray(record string, stray identity) {
 	}
 }
 
-// Watch returns when the pipe fd is closed by the owner of the records in dir.
-// Until then it renews their time of validity.
+// Watch returns when the pipe fd is closed by the owner of the records in dir. Until then it renews the directory's modification
+// time, which says when the records were last valid.
 func Watch(fd int, dir string) {
 	for {
 		alive := time.Now() // before the poll, after which this process may sleep for any time
@@ -76,7 +75,7 @@ func Watch(fd int, dir string) {
 	}
 }
 
-// recorded returns the groups that have records in dir, if nobody else can write there.
+// recorded returns the groups that have records in dir, provided that no other user can write there.
 func recorded(dir string) (groups []*Group) {
 	info, err := os.Lstat(dir)
 	if err != nil || !lockfile.IsOurs(dir) {
@@ -95,7 +94,7 @@ func recorded(dir string) (groups []*Group) {
 				c.strays[stray] = true
 			}
 		}
-		// Without its record: to remove that would renew the others.
+		// The group gets no record: removing the record would update the directory's time, and so renew the other records.
 		groups = append(groups, newGroup(c, ""))
 	}
 	return groups

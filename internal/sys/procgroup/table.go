@@ -2,7 +2,7 @@ package procgroup
 
 import "time"
 
-// An identity names one process. The start time tells it from a later one with the same id.
+// An identity names one process. The start time distinguishes it from a later process with the same id.
 type identity struct {
 	pid   int
 	start int64 // Unix time in nanoseconds
@@ -18,9 +18,9 @@ type process struct {
 
 // A claim is what is known about a node's processes.
 type claim struct {
-	leader identity          // the first process, whose id is that of the group
+	leader identity          // the first process, whose id is also the group's id
 	strays map[identity]bool // descendants that have been seen outside the group
-	until  time.Time         // up to when the group's id cannot have been reused
+	until  time.Time         // until this time, the group's id cannot have been reused
 }
 
 // ownsGroup reports whether the process group with the leader's id is still the node's.

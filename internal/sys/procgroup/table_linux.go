@@ -8,7 +8,7 @@ import (
 	"github.com/distkit/dist/runtime/host"
 )
 
-// readTable stands in for the sysctl of macOS, and tells no more than that does.
+// readTable stands in for the sysctl of macOS, and returns no more information than that sysctl does.
 func readTable() (table []process, err error) {
 	stat, err := host.Read("/proc/stat")
 	if err != nil {

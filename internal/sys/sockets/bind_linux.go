@@ -7,9 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// InUse reports whether binding a TCP socket to an IPv4 address fails with EADDRINUSE, with or
-// without SO_REUSEADDR. That option gets past the connections of an earlier listener only if that
-// listener had it, too.
+// InUse reports whether binding a TCP socket to an IPv4 address fails with EADDRINUSE, with or without SO_REUSEADDR. That option
+// allows binding despite the connections of an earlier listener only if that listener had it, too.
 func InUse(addr netip.AddrPort, reuse bool) bool {
 	// A child forked now would keep the address until its exec.
 	syscall.ForkLock.RLock()

@@ -25,7 +25,7 @@ func Bound() (addrs []netip.AddrPort) {
 		if err != nil {
 			continue
 		}
-		// macOS has no answer to the first question.
+		// macOS does not answer SO_ACCEPTCONN.
 		if listens, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_ACCEPTCONN); kind == unix.SOCK_STREAM && err == nil && listens == 0 {
 			continue
 		}

@@ -49,7 +49,7 @@ func Open() (*Diag, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the kernel's socket table (sock_diag): %w", os.NewSyscallError("socket", err))
 	}
-	// Linux answers during the request; this is for emulations that never do.
+	// Linux answers during the request; the timeout is for emulations that never answer.
 	if err := unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &unix.Timeval{Sec: 1}); err != nil {
 		unix.Close(fd)
 		return nil, os.NewSyscallError("setsockopt", err)
@@ -100,8 +100,8 @@ func (d *Diag) Lookup(protocol uint8, local, remote netip.AddrPort) (Socket, err
 	return found[0], nil
 }
 
-// List returns the IPv4 and IPv6 sockets in some states that have a local port, or any if port
-// is 0. The result is empty if the kernel cannot report on the protocol.
+// List returns the IPv4 and IPv6 sockets that are in one of the states and have the given local port, or any port if port is 0.
+// The result is empty if the kernel cannot report on the protocol.
 func (d *Diag) List(protocol uint8, states States, port uint16) (all []Socket, err error) {
 	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
 		r := request{family: family, protocol: protocol, states: states}

@@ -11,6 +11,6 @@ type Entry struct {
 	Count         int    // if Arrived: how many so far
 }
 
-// Arrived is the state of an Entry that is no socket, but stands for the connection requests or
-// datagrams that have come to Local from the host of Remote.
+// Arrived is the state of an Entry that is not a socket, but stands for the connection requests or datagrams that have come to
+// Local from the host of Remote.
 const Arrived = "ARRIVED"

@@ -7,5 +7,5 @@ import "net/netip"
 // InNamespace returns nil: only Linux has network namespaces.
 func InNamespace(int) []Entry { return nil }
 
-// Listens returns false: only Linux tells of the sockets of other processes.
+// Listens returns false: only Linux reveals the sockets of other processes.
 func Listens(netip.AddrPort) bool { return false }

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Listens reports whether any process of this network namespace accepts connections or datagrams at an
-// address. It returns false if the kernel does not tell.
+// Listens reports whether any process of this network namespace accepts connections or datagrams at an address. It returns false
+// if the kernel cannot be queried.
 func Listens(addr netip.AddrPort) bool {
 	d, err := Open()
 	if err != nil {

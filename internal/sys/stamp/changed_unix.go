@@ -8,9 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// changed is when a file was last written to or renamed, or its times set. Unlike the time of
-// modification nobody can choose it: archives, images and some checkouts give each file the
-// same time of modification.
+// changed returns a file's ctime: when the file was last written to or renamed, or had its times set. Unlike the modification
+// time, it cannot be set to an arbitrary value: archives, images and some checkouts give every file the same modification time.
 func changed(name string) time.Time {
 	var st unix.Stat_t
 	if unix.Stat(name, &st) != nil {

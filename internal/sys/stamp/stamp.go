@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A Stamp differs after a file has changed. That of a missing file is zero.
+// A Stamp holds metadata of a file that differs after the file has changed. A missing file has the zero Stamp.
 type Stamp struct {
 	Size    int64
 	Time    time.Time
@@ -21,7 +21,7 @@ func Of(name string) Stamp {
 	}
 	s := Stamp{info.Size(), info.ModTime(), changed(name)}
 	if info.IsDir() {
-		s.Size = 0 // that of a directory is the file system's own matter
+		s.Size = 0 // the size of a directory is an internal detail of the file system
 	}
 	return s
 }
@@ -29,8 +29,8 @@ func Of(name string) Stamp {
 // A Set has the stamps of files by name. It can be stored as JSON.
 type Set map[string]Stamp
 
-// Take returns the stamps of the inputs of a build that began at a given time. It returns nil if
-// one may have been edited since, as far as the clock of the file system can tell.
+// Take returns the stamps of the inputs of a build that began at a given time. It returns nil if an input may have been edited
+// since, as far as the clock of the file system can tell.
 func Take(names []string, begin time.Time) Set {
 	set := make(Set, len(names))
 	for _, name := range names {

@@ -4,5 +4,5 @@ package standby
 
 import "syscall"
 
-// readable cannot tell here, where no node starts either.
+// readable always returns true on this system, on which no node can start anyway.
 func readable(syscall.Conn) bool { return true }

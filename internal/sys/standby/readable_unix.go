@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readable reports whether a read would return at once, if only with an error.
+// readable reports whether a read would return at once, even if only with an error.
 func readable(file syscall.Conn) bool {
 	raw, err := file.SyscallConn()
 	if err != nil {

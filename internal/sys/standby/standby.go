@@ -27,7 +27,7 @@ type waiter struct {
 	interrupt func()
 	reset     func()      // undoes interrupt
 	ready     func() bool // reports whether wait has something to do
-	then      func()      // follows when wait is done
+	then      func()      // called when wait is done
 	parked    bool        // it has no goroutine
 }
 
@@ -35,14 +35,14 @@ var (
 	mu      sync.Mutex
 	waiters = make(map[*waiter]bool)
 	timer   *time.Timer // nil until Enable
-	managed any         // the engine of Enable
+	managed any         // the engine that was passed to Enable
 	holds   int
 	active  time.Time     // when there was last a reason to stay awake
 	poll    time.Duration // the present interval; 0 unless in standby
 )
 
-// Enable lets this process enter standby whenever it has no Hold. The caller answers for the Holds
-// that the nodes of its engine need.
+// Enable lets this process enter standby whenever it has no Hold. The caller is responsible for the Holds that the nodes of its
+// engine need.
 func Enable(engine any) {
 	mu.Lock()
 	defer mu.Unlock()
@@ -68,8 +68,8 @@ func Release() {
 	wake()
 }
 
-// HoldFor is Hold for as long as an engine has nodes, unless it is that of Enable. A test that uses
-// package manager by itself has an engine of its own.
+// HoldFor is like Hold, for as long as an engine has nodes. It does nothing for the engine that was passed to Enable. A test that
+// uses package manager directly has its own engine.
 func HoldFor(engine any) (release func()) {
 	mu.Lock()
 	exempt := engine == managed
@@ -88,9 +88,9 @@ func Idle() bool {
 	return timer != nil && holds == 0
 }
 
-// Read calls read on another goroutine, and then calls then with its error. Standby interrupts read
-// through setDeadline. read must then return an error that wraps [os.ErrDeadlineExceeded], and is called
-// again when file is readable or closed. If file is nil, that waits for the end of standby.
+// Read calls read on another goroutine, and then calls then with its error. Standby interrupts read through setDeadline. read
+// must then return an error that wraps [os.ErrDeadlineExceeded], and is called again when file is readable or closed. If file is
+// nil, read is called again only when standby ends.
 func Read(file syscall.Conn, setDeadline func(time.Time) error, read func() error, then func(error)) {
 	var err error
 	start(&waiter{
@@ -105,9 +105,9 @@ func Read(file syscall.Conn, setDeadline func(time.Time) error, read func() erro
 	})
 }
 
-// When calls then on another goroutine once one of some channels, at most four, is closed.
+// When calls then on another goroutine as soon as any of the channels in events is closed. It takes at most four channels.
 func When(then func(), events ...<-chan struct{}) {
-	var c [4]<-chan struct{} // reflect.Select would cost each start of a node more
+	var c [4]<-chan struct{} // reflect.Select would slow down each start of a node
 	if copy(c[:], events) < len(events) {
 		panic("standby.When: too many channels")
 	}
@@ -166,7 +166,7 @@ func (w *waiter) run() {
 	w.then()
 }
 
-// park follows an interrupt, and reports whether the goroutine is to exit.
+// park is called after an interrupt, and reports whether the goroutine has to exit.
 func (w *waiter) park() bool {
 	mu.Lock()
 	defer mu.Unlock()
@@ -196,7 +196,7 @@ func wake() {
 func tick() {
 	mu.Lock()
 	defer mu.Unlock()
-	if holds > 0 || time.Since(active) < linger { // wake has come in between
+	if holds > 0 || time.Since(active) < linger { // wake was called in the meantime
 		return
 	}
 	for w := range waiters {

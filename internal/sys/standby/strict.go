@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// Strict reports whether what cannot wait through this package has to end with its lease: standby is
+// Strict reports whether anything that cannot wait through this package has to end with its lease. That is so if standby is
 // enabled, and the binary links a leak checker. The first call may take milliseconds.
 func Strict() bool {
 	mu.Lock()
@@ -28,13 +28,13 @@ var linksChecker = sync.OnceValue(func() bool {
 		return false
 	}
 	defer f.Close()
-	// The names are in two parts, or every binary would contain them.
+	// The names are split in two, because otherwise every binary would contain them.
 	return contains(f, append([]byte("go.uber.org/goleak."), "Verify"...), append([]byte("/leaktest."), "Check"...))
 })
 
 const chunk = 256 << 10
 
-// contains reports whether r has one of some texts, each of at most 64 bytes.
+// contains reports whether r contains any of the texts, each of at most 64 bytes.
 func contains(r io.ReaderAt, texts ...[]byte) bool {
 	buf := make([]byte, chunk+64)
 	for at := int64(0); ; at += chunk {

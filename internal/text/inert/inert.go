@@ -10,9 +10,9 @@ import (
 )
 
 var (
-	// GitHub Actions takes "::error::text" after any indentation.
+	// GitHub Actions obeys "::error::text" after any indentation.
 	leading = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^([\pZ\p{Cc}\p{Cf}]*)(::.*::)`) })
-	// GitHub Actions, Azure Pipelines and TeamCity take these anywhere in a line.
+	// GitHub Actions, Azure Pipelines and TeamCity obey these commands anywhere in a line.
 	anywhere = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?i)##(vso|teamcity)?\[`) })
 )
 
@@ -31,7 +31,7 @@ func Text(s string) string {
 	return s
 }
 
-// Line is [Text] for a part of one line: line breaks and other control characters become spaces.
+// Line is like [Text], for a part of one line: line breaks and other control characters become spaces.
 func Line(s string) string {
 	return Text(strings.Map(func(r rune) rune {
 		if unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) {

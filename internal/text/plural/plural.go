@@ -14,7 +14,7 @@ func Of(n int, noun string) string {
 	return Either(n, noun, noun+"s")
 }
 
-// Either is [Of] for words that an ending does not make plural: "1 test is", "2 tests are".
+// Either is like [Of], for phrases with an irregular plural: "1 test is", "2 tests are".
 func Either(n int, one, many string) string {
 	if n == 1 {
 		return "1 " + one

@@ -14,17 +14,17 @@ import (
 // Nearest returns the candidate that got was most likely meant to be, or "".
 func Nearest(got string, candidates []string) string {
 	c, d := Closest(got, candidates)
-	// A third of the letters: more, and the guess is as likely wrong.
+	// Allow edits of up to a third of the letters: beyond that, the guess is as likely to be wrong as right.
 	if c == "" || d > max(1, (len(c)+2)/3) {
 		return ""
 	}
 	return c
 }
 
-// Closest returns the first of the candidates that are fewest edits away from
-// got, and how many those are. Case, and - for _, are no edits.
+// Closest returns the first candidate with the smallest edit distance from got, and that distance. Differences in case, and
+// between - and _, do not count as edits.
 func Closest(got string, candidates []string) (c string, distance int) {
-	if len(got) > 2*requirement.MaxName { // nothing is near, and the distance dear
+	if len(got) > 2*requirement.MaxName { // no candidate is near, and computing the distance would be expensive
 		return "", 0
 	}
 	norm := func(s string) string { return strings.ReplaceAll(strings.ToLower(s), "-", "_") }
@@ -37,7 +37,7 @@ func Closest(got string, candidates []string) (c string, distance int) {
 	return c, distance
 }
 
-// DidYouMean is the beginning of a remedy that knows what was meant; "" if nothing is near.
+// DidYouMean returns a "did you mean" question to begin a remedy with; "" if no candidate is near.
 func DidYouMean(got string, candidates []string) string {
 	if c := Nearest(got, candidates); c != "" {
 		return "did you mean " + strconv.Quote(c) + "? "

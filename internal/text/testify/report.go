@@ -12,12 +12,12 @@ type Report struct {
 	File    string // of the assertion
 	Line    int
 	Error   string   // in one line
-	Message string   // the caller's own
-	Fields  []string // in which two structs differ
+	Message string   // the message that the caller passed
+	Fields  []string // the fields in which two structs differ
 }
 
 var (
-	// values matches the dumps with which errors end.
+	// values matches the dumps of values at the end of an error.
 	values = sync.OnceValue(func() *regexp.Regexp {
 		return regexp.MustCompile(`(?:\bexpected *: |extra elements in |\{[^"]|[\w.]+\{|goroutine \d).*`)
 	})
@@ -27,7 +27,7 @@ var (
 	changedField = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^- +(\w+): `) })
 )
 
-// Parse reads a message. ok is false if it is not one of testify.
+// Parse reads a message. ok is false if it is not a message from testify.
 func Parse(text string) (r Report, ok bool) {
 	parts := sections(text)
 	if len(parts["Error:"]) == 0 {

@@ -3,9 +3,9 @@ package testify
 
 import "strings"
 
-// Plain is what a test says, without the form that testify gives to it: a table of the trace, the
-// error, the test and the message, of which the error and the message are new to people. The message
-// comes first, then the error in a line.
+// Plain returns a test's message without testify's formatting. testify prints a table of the trace, the error, the test and the
+// message, of which only the error and the message tell the reader anything new. The result has the message first, then the error
+// on one line.
 func Plain(text string) string {
 	parts := sections(text)
 	if len(parts["Error:"]) == 0 {
@@ -24,7 +24,7 @@ func Plain(text string) string {
 	return all
 }
 
-// sections returns the lines of that table, by their labels.
+// sections returns the lines of testify's table, by their labels.
 func sections(text string) map[string][]string {
 	if !strings.Contains(text, "Error Trace:") {
 		return nil
@@ -40,7 +40,7 @@ func sections(text string) map[string][]string {
 			}
 		}
 		if line == "Diff:" {
-			label = line // of values that the error has already
+			label = line // the diff repeats values that the error already has
 		}
 		if line != "" {
 			parts[label] = append(parts[label], line)
@@ -52,7 +52,7 @@ func sections(text string) map[string][]string {
 // Unindent removes the margin that testify puts before the second and later lines of an error.
 func Unindent(text string) string { return strings.ReplaceAll(text, "\n\t            \t", "\n") }
 
-// Summary returns the first line of a message that is made Plain.
+// Summary returns the first line of the Plain form of a message.
 func Summary(text string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(Plain(text)), "\n")
 	return line
