@@ -9,10 +9,10 @@ import (
 	"github.com/distkit/dist/internal/node"
 )
 
-// T is what dist.T does.
+// T implements dist.T.
 func T(ctx context.Context) testing.TB { return node.T(ctx) }
 
-// Eventually is what dist.Eventually does.
+// Eventually implements dist.Eventually.
 func Eventually(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	t.Helper()
 	eventually.Run(t, limit, f)

@@ -12,10 +12,10 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// kindOf names a type in both processes, which are the same binary.
+// kindOf returns a name that identifies a type in both the test and the node, which run the same binary.
 func kindOf(t reflect.Type) string { return t.PkgPath() + " " + t.String() }
 
-// Emit is what dist.Emit does.
+// Emit implements dist.Emit.
 func Emit[T any](ctx context.Context, v T) error {
 	l, t := node.Self(ctx), reflect.TypeFor[T]()
 	err := wire.CheckType(t)
@@ -32,7 +32,7 @@ func Emit[T any](ctx context.Context, v T) error {
 	return nil
 }
 
-// Events is what dist.Events does.
+// Events implements dist.Events.
 func Events[T any](ctx context.Context, n *manager.Node) iter.Seq[T] {
 	return (&emitted[T]{ctx, n}).Events
 }
@@ -42,7 +42,7 @@ type emitted[T any] struct {
 	n   *manager.Node
 }
 
-// Events is no function literal, whose name in stacks would be that of the test.
+// Events is a method because a function literal would appear in stack traces under the test's name.
 func (e *emitted[T]) Events(yield func(T) bool) {
 	for {
 		body, ok := e.n.Next(e.ctx, kindOf(reflect.TypeFor[T]()))
@@ -50,7 +50,7 @@ func (e *emitted[T]) Events(yield func(T) bool) {
 			return
 		}
 		v, err := wire.Unmarshal[T](body)
-		if err != nil || !yield(v) { // both sides are the same binary, and what one has encoded the other decodes
+		if err != nil || !yield(v) { // decoding cannot fail: both sides run the same binary
 			return
 		}
 	}

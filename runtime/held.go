@@ -25,27 +25,27 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// Held is a test's lease and what Require said for it.
+// Held is a test's lease, together with the request that Require made for it.
 type Held struct {
 	*manager.Lease
 	t        testing.TB
 	request  session.Request
 	tenant   *tenant.Tenant
-	parallel bool        // the test was parallel when it asked
-	alarm    *time.Timer // goes off shortly before the deadline; nil if there is none
+	parallel bool        // the test was already parallel when it called Require
+	alarm    *time.Timer // fires shortly before the deadline; nil if there is no deadline
 
 	mu    sync.Mutex
 	over  bool // the test has ended: t must not be used any more
 	shown bool // a failure has been printed ahead of the log
 }
 
-// holder is set in each scope that has a cluster.
+// holder is the Held of a scope. It is set in each scope that has a cluster.
 var holder scope.Key[*Held]
 
 // recording returns where the test is recorded; nil if it is not.
 func (h *Held) recording() *recording.Recording { return theSession.Recording(h.request.Scope) }
 
-// NoPort fails the test that has asked a method for a port that a node does not have.
+// NoPort fails the test because it has passed method a port that node n does not have.
 func (h *Held) NoPort(method, port string, n *manager.Node) {
 	h.t.Helper()
 	why := "the test did not ask for this port: " + askForPort
@@ -68,8 +68,8 @@ func (h *Held) NoPort(method, port string, n *manager.Node) {
 	h.Errorf("dist: %s(%q): %s%s", method, port, spelling.DidYouMean(port, n.Ports()), why)
 }
 
-// Errorf fails the test, if it is still there to fail. Unlike testing.T's it
-// may be called from a goroutine that outlives the test.
+// Errorf fails the test, unless the test has already ended. Unlike testing.T.Errorf, it may be called from a goroutine that
+// outlives the test.
 func (h *Held) Errorf(format string, args ...any) {
 	h.t.Helper()
 	h.fail(finding.Classify(finding.Unusable, args...), fmt.Sprintf(format, args...))
@@ -92,7 +92,8 @@ func (h *Held) fail(f finding.Finding, text string) {
 	}
 }
 
-// Fail is Errorf with an error, of which a diagnosis says itself who tells it.
+// Fail is like Errorf, for an error. It adds the prefix "dist: " unless the error, as a diagnosis does, already has it. In a
+// trial, a fault that has merely missed is only logged.
 func (h *Held) Fail(err error) {
 	h.t.Helper()
 	text := "dist: " + strings.TrimPrefix(err.Error(), "dist: ")
@@ -103,7 +104,7 @@ func (h *Held) Fail(err error) {
 	h.fail(finding.Classify(finding.Unusable, err), text)
 }
 
-// Logf writes to the test's log, with the same care.
+// Logf writes to the test's log, unless the test has already ended.
 func (h *Held) Logf(format string, args ...any) {
 	h.t.Helper()
 	h.mu.Lock()
@@ -114,15 +115,15 @@ func (h *Held) Logf(format string, args ...any) {
 	}
 }
 
-// T is the test that holds the lease.
+// T returns the test that holds the lease.
 func (h *Held) T() testing.TB { return h.t }
 
-// Profile has a node make a profile.
+// Profile asks a node for a profile.
 func (h *Held) Profile(ctx context.Context, n *manager.Node, name string, d time.Duration) ([]byte, error) {
 	return call.Profile(ctx, n, name, d)
 }
 
-// Goroutines has a node print the stacks of its goroutines.
+// Goroutines asks a node for the stacks of its goroutines.
 func (h *Held) Goroutines(ctx context.Context, n *manager.Node) ([]byte, error) {
 	return call.Goroutines(ctx, n)
 }
@@ -133,16 +134,16 @@ func (h *Held) isOver() bool {
 	return h.over
 }
 
-// logHang prints where the nodes are, shortly before -timeout ends the test binary.
+// logHang prints what the nodes are doing, shortly before -timeout terminates the test binary.
 func (h *Held) logHang(text string) {
 	if testing.Verbose() {
 		h.Logf("%s", text)
-	} else { // what a test has logged is lost when -timeout ends it
+	} else { // without -v, a test's log is lost when -timeout terminates the binary
 		fmt.Fprintln(os.Stderr, text)
 	}
 }
 
-// say puts what a node says into its test's log, now. It works during the release, too.
+// say immediately writes a node's message to its test's log. It also works during the release.
 func (h *Held) say(node string, w nodeproto.Words) error {
 	if h == nil {
 		return errors.New("the test does not have the cluster yet")
@@ -157,7 +158,7 @@ func (h *Held) say(node string, w nodeproto.Words) error {
 	if w.Fails {
 		capture.FailVerbatim(h.t, finding.Said(w.Text, w.Checks).Text(text))
 	} else {
-		fmt.Fprintln(h.t.Output(), inert.Text(text)) // Log would name a line of ours
+		fmt.Fprintln(h.t.Output(), inert.Text(text)) // Log would prefix a file and line in dist
 	}
 	if w.Urgent && !testing.Verbose() && !h.request.Scope.Quiet {
 		fmt.Fprintf(os.Stderr, "dist: %s: %s\n", h.t.Name(), inert.Text(text))

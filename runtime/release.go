@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// release ends a lease with its test.
+// release ends the lease when its test ends.
 func (h *Held) release() {
 	t := h.t
 	t.Helper()
@@ -23,13 +23,13 @@ func (h *Held) release() {
 	if h.alarm != nil {
 		h.alarm.Stop()
 	}
-	// Nodes of an aborted trial that got no time at all would be diagnosed as hung.
+	// The nodes of an aborted trial need some time to stop, or they would be diagnosed as hung.
 	ctx, cancel := scope.UntilEnd(context.Background(), t, deadlineMargin/2, deadlineMargin/2)
 	defer cancel()
 
 	failed := t.Failed() || scope.Panics(t)
 	if failed {
-		// A call whose time was over says no more than that.
+		// The error of a call that has timed out does not say where the call was stuck, so log that.
 		said := capture.Messages(t, h.Test(), theSession.Dir())
 		if running := theSession.Failing(h.tenant, said); len(running) > 0 {
 			t.Logf("dist: still running:\n%s", strings.Join(running, "\n"))
@@ -45,7 +45,7 @@ func (h *Held) release() {
 		failed = failed || m.Fails
 		switch {
 		case m.Fails && scope.IsForeign(t):
-			defer t.Errorf("%v", m.Body) // last: it may end the goroutine
+			defer t.Errorf("%v", m.Body) // last, because it may terminate the goroutine
 		case m.Fails:
 			t.Errorf("%v", m.Body)
 		default:

@@ -11,10 +11,9 @@ import (
 	"unicode/utf8"
 )
 
-// Artifacts are uploaded by CI services and unpacked on any system. One name that either refuses
-// loses them all.
+// Artifacts are uploaded by CI services and unpacked on any system. If either rejects a single name, all artifacts are lost.
 
-// fileName makes a file's name of a test's or package's. It needs no quoting in a shell.
+// fileName turns the name of a test or a package into a file name that needs no quoting in a shell.
 func fileName(name string) string {
 	name = strings.Map(func(r rune) rune {
 		switch {
@@ -23,7 +22,7 @@ func fileName(name string) string {
 		}
 		return '_'
 	}, name)
-	return shorten(portable(strings.Trim(name, ".")), 100) // a run's directory has more around it
+	return shorten(portable(strings.Trim(name, ".")), 100) // the name of a run's directory adds more text around it
 }
 
 // device matches the names that Windows reserves, whatever their extension.
@@ -31,7 +30,7 @@ var device = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(?i)^(con|conin\$|conout\$|prn|aux|nul|(com|lpt)[0-9¹²³]) *(\.|$)`)
 })
 
-// portable changes a name as little as it has to: what a system refuses becomes %XX, as in a URL.
+// portable changes a name as little as possible: characters that some system rejects become %XX, as in a URL.
 func portable(name string) string {
 	var b strings.Builder
 	for i := 0; i < len(name); {
@@ -63,13 +62,13 @@ func shorten(name string, limit int) string {
 	return strings.ToValidUTF8(fmt.Sprintf("%s-%x-%s", name[:limit-tail-hash], sum[:4], name[len(name)-tail:]), "")
 }
 
-// names are the paths that have been given out, in one case: many file systems ignore it.
+// names holds the paths that have been handed out, in lower case: many file systems ignore case.
 type names map[string]bool
 
-// claim returns a path in dir that no other has. If name is taken, it gets a number.
+// claim returns a path in dir that has not been handed out yet. If name is taken, it gets a number.
 func (taken names) claim(dir, name string) string {
 	ext := filepath.Ext(name)
-	if ext == ".gz" { // the number goes before both, so that the unpacked file has its extension
+	if ext == ".gz" { // the number goes before both extensions, so that the unpacked file keeps its own
 		ext = filepath.Ext(strings.TrimSuffix(name, ext)) + ext
 	}
 	path := filepath.Join(dir, name)

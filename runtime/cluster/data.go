@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// What describes a cluster that is needed.
+// Types that describe a requested cluster.
 type (
 	Ask        = legacy.Ask
 	Group      = lease.Group
@@ -25,7 +25,7 @@ type (
 	Containers = legacy.Containers
 )
 
-// What describes clusters, nodes and owners.
+// Types that describe clusters, nodes and owners.
 type (
 	Info      = lease.Info
 	LeaseInfo = lease.Holder
@@ -36,7 +36,7 @@ type (
 	Record    = remote.Record
 )
 
-// What describes trouble.
+// Types that describe failures.
 type (
 	Report     = lease.Report
 	Problem    = lease.Problem
@@ -48,10 +48,10 @@ type (
 	Stuck      = dump.Stuck
 )
 
-// Pods has no use.
+// Pods is unused.
 type Pods struct{}
 
-// Step has no use; see [WithStep].
+// Step is unused; see [WithStep].
 type Step struct{}
 
 const (
@@ -74,11 +74,11 @@ var (
 	ErrNoBarriers = lease.ErrNoBarriers
 )
 
-// WithStep returns a context whose calls form one step: once one has returned, the others do not
-// wait for its node at a barrier.
+// WithStep returns a context whose calls form one step: once one call has returned, the other calls do not wait for its node at a
+// barrier.
 func WithStep(ctx context.Context) context.Context { return calls.WithStep(ctx) }
 
-// Done completes the event of something that began earlier, and has just returned err.
+// Done completes the event of an operation that began earlier, and has just returned err.
 func Done(r *events.Recorder, e events.Event, began time.Time, err error) events.Event {
 	return lease.Done(r, e, began, err)
 }
@@ -86,8 +86,9 @@ func Done(r *events.Recorder, e events.Event, began time.Time, err error) events
 // DumpOf returns the dump of a node that runs a program.
 func DumpOf(n NodeInfo, s State) Dump { return lease.DumpOf(n, s) }
 
-// Waits says where a test process waits in dist, by its stacks: "dist.(*Node).Wait at crash_test.go:28".
+// Waits returns the calls into dist in which a test process is blocked, given its stacks: "dist.(*Node).Wait at
+// crash_test.go:28".
 func Waits(stacks string) []string { return dump.Waits(stacks) }
 
-// IsCalled reports whether a function has not returned, by the stacks of its process.
+// IsCalled reports whether a function is on any of the stacks of a process.
 func IsCalled(stacks, function string) bool { return dump.IsCalled(stacks, function) }

@@ -18,18 +18,18 @@ import (
 	"github.com/distkit/dist/runtime/manager/allowance"
 )
 
-// A Keeper owns clusters. It is safe for concurrent use, and an Owner. Its exported fields must be
-// set before the first lease, and before it is served.
+// A Keeper owns clusters. It is safe for concurrent use, and implements Owner. Its exported fields must be set before the first
+// lease, and before it is served.
 type Keeper struct {
-	// Room, if not nil, is asked for room on the machine before a cluster starts. Without it,
-	// requests for the same kind of cluster queue for one.
+	// Room, if not nil, is asked for capacity on the machine before a cluster starts. Without it, requests for the same kind of
+	// cluster queue for a single cluster.
 	Room   func(ctx context.Context, a *Ask) (*allowance.Grant, error)
-	Spares *Spares // nil: it has no clusters of the test binary
+	Spares *Spares // nil: the Keeper has no clusters of the test binary
 
 	Containers *Containers
 	Events     *events.Recorder // may be nil
 	Logs       *events.Logs     // may be nil
-	// Show, if not nil, formats the argument and the result of a function for people.
+	// Show, if not nil, formats the argument and the result of a function for display.
 	Show func(function string, in, out []byte) (string, string)
 
 	core *pool.Pool
@@ -56,8 +56,8 @@ func (k *Keeper) configured() *pool.Pool {
 	return k.core
 }
 
-// Lease implements Owner, and returns a *Hold. A request gets an idle cluster that fits or, if it is
-// shared, one that others share. Otherwise it waits for room for a new one, or until one is idle.
+// Lease implements Owner, and returns a *Hold. A request gets an idle cluster that fits or, if it is shared, a cluster that
+// others share. Otherwise it waits for capacity for a new cluster, or until a cluster is idle.
 func (k *Keeper) Lease(ctx context.Context, a Ask) (Lease, error) {
 	l, err := k.configured().Acquire(ctx, *legacy.Request(&a))
 	if err != nil {
@@ -66,7 +66,7 @@ func (k *Keeper) Lease(ctx context.Context, a Ask) (Lease, error) {
 	return &Hold{leased{l}}, nil
 }
 
-// Up starts a cluster unless it is up, and leases it to nobody. It is never evicted.
+// Up starts a cluster unless it is already up, without leasing it. Such a cluster is never evicted.
 func (k *Keeper) Up(ctx context.Context, a Ask) (Info, error) {
 	return k.configured().Up(ctx, *legacy.Request(&a))
 }
@@ -82,7 +82,7 @@ func (k *Keeper) Clusters() (infos []Info) {
 	return infos
 }
 
-// Idle returns how long nobody has had a lease, or waited for one.
+// Idle returns how long it has been since any lease was held or awaited.
 func (k *Keeper) Idle() time.Duration { return k.core.IdleFor() }
 
 // Retire stops the idle clusters that match; all idle ones if match is nil.
@@ -90,36 +90,35 @@ func (k *Keeper) Retire(ctx context.Context, match func(Info) bool) {
 	k.core.Down(ctx, func(i Info) bool { return match == nil || match(i) }, false)
 }
 
-// Down stops the clusters with these IDs, or all with nil. Without force it leaves those alone that
-// somebody has or waits for.
+// Down stops the clusters with these IDs, or all with nil. Without force, it skips the clusters that are leased or awaited.
 func (k *Keeper) Down(ctx context.Context, ids []string, force bool) []Ended {
 	return k.core.Down(ctx, pool.ByID(ids), force)
 }
 
-// Close stops all clusters, leased or not: gracefully, or by force when ctx ends. It gives up a minute
-// after the longest grace period of a program, and Crash says so then.
+// Close stops all clusters, leased or not: gracefully, or by force when ctx ends. It gives up a minute after the longest grace
+// period of a program, and Crash then reports that.
 func (k *Keeper) Close(ctx context.Context) { k.core.Close(ctx) }
 
-// Crash returns the first crash of a program that was stopped while no test had it, or the first
-// teardown that hung then, or nil. Ask after Close.
+// Crash returns the first crash of a program that was stopped while no test had leased it, or the first teardown that hung then,
+// or nil. Call it after Close.
 func (k *Keeper) Crash() *Problem { return k.core.Crash() }
 
-// EndSpares ends the processes of Spares, and returns what goes wrong on those that have served tests.
+// EndSpares stops the processes of Spares, and returns the problems of those that have served tests.
 func (k *Keeper) EndSpares(ctx context.Context) []Problem {
 	return cluster.CloseWarm(ctx, k.Spares.core, k.core.Host.Engine)
 }
 
-// Spares are processes of the test binary that no lease has: those that were started ahead of time,
-// and used ones that are clean. The exported fields must be set before the first one starts.
+// Spares is the warm pool: the processes of the test binary that no lease holds. They were started ahead of time, or have been
+// used and are clean. The exported fields must be set before the first process starts.
 type Spares struct {
-	Room   *allowance.Allowance // counts them; may be nil
+	Room   *allowance.Allowance // the quota that they count against; may be nil
 	Unused func() int           // returns how many more nodes fit into the memory that is free now
 
 	core *warm.Pool
 	once sync.Once
 }
 
-// NewSpares returns empty Spares. env returns the environment of nodes at the time.
+// NewSpares returns empty Spares. env returns the current environment for nodes.
 func NewSpares(e engine.Engine, env func() []string) *Spares { return &Spares{core: warm.New(e, env)} }
 
 func (p *Spares) configured() *warm.Pool {
@@ -130,7 +129,7 @@ func (p *Spares) configured() *warm.Pool {
 // IsChanged reports whether the environment has changed since NewSpares.
 func (p *Spares) IsChanged() bool { return p.core.EnvChanged() }
 
-// WarmFirst starts one spare, however many nodes run on this machine, unless somebody waits for room.
+// WarmFirst starts one spare, however many nodes run on this machine, unless a test is waiting for capacity.
 func (p *Spares) WarmFirst(timeout time.Duration) { p.Warm(1, math.MaxInt, timeout, false) }
 
 // Warm starts spares until n are ready or starting, if no more than total nodes run on this machine
@@ -142,13 +141,13 @@ func (p *Spares) Warm(n, total int, timeout time.Duration, soon bool) {
 // WarmNow starts the spares that are due.
 func (p *Spares) WarmNow() { p.core.Flush() }
 
-// Usable returns how many of n nodes would not have to be started. used says whether used ones will do.
+// Usable returns how many of n nodes would not have to be started. used says whether used nodes are acceptable.
 func (p *Spares) Usable(n int, used bool) int { return p.core.Usable(n, used) }
 
 // Clean returns how many used nodes are available.
 func (p *Spares) Clean() int { return p.core.Clean() }
 
-// GiveUp ends all spares.
+// GiveUp stops all spares.
 func (p *Spares) GiveUp() { p.core.Clear() }
 
 // Await returns when every spare is ready or has failed, or with ctx's error.
@@ -158,8 +157,8 @@ func (p *Spares) Await(ctx context.Context) error { return p.core.Await(ctx) }
 // uses it as it is, and never changes it.
 type Attached struct {
 	*config.Attach
-	Engine  engine.Engine // runs the command of its ready
-	Timeout time.Duration // for its nodes to answer
+	Engine  engine.Engine // runs the command of the ready setting
+	Timeout time.Duration // how long its nodes may take to answer
 }
 
 // Lease implements Owner. Only the size of the Ask matters.

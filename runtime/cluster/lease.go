@@ -22,11 +22,10 @@ type Owner interface {
 	Lease(ctx context.Context, a Ask) (Lease, error)
 }
 
-// A Lease is somebody's use of a cluster. It is safe for concurrent use, and after Release its
-// methods fail. Nodes are numbered over all groups.
+// A Lease is one client's use of a cluster. It is safe for concurrent use, and after Release its methods fail. Nodes are numbered
+// across all groups.
 //
-// An operation that needs a process which has exited returns a *LostError. Release does not report
-// that exit again.
+// An operation that needs a process which has exited returns a *LostError. Release does not report that exit again.
 type Lease interface {
 	// Info returns the cluster as it was when the lease began.
 	Info() Info
@@ -42,12 +41,11 @@ type Lease interface {
 	// Failpoint makes a failpoint of a node's program do what the terms say, until the process or
 	// the lease ends. "off" ends it earlier.
 	Failpoint(ctx context.Context, node int, name, terms string) error
-	// Health probes nodes once, all of them with nil, and returns an error or nil for each.
+	// Health probes the nodes once, or all nodes if nodes is nil, and returns an error or nil for each.
 	Health(ctx context.Context, nodes []int) ([]error, error)
-	// Release ends the lease, and reports what happened to the nodes. It calls look, if not nil,
-	// when nothing more happens to them, and before others can have them. Without keep, a cluster of
-	// this process is stopped, and its crashes follow the problems that look saw. A second Release
-	// does nothing.
+	// Release ends the lease, and reports what happened to the nodes. It calls look, if not nil, once nothing more can happen to
+	// the nodes, and before others can lease them. Without keep, a cluster of this process is stopped, and any crashes during
+	// that stop follow the problems that look saw. A second Release does nothing.
 	Release(ctx context.Context, keep bool, look func(Report)) (Report, error)
 }
 
@@ -66,8 +64,8 @@ const (
 	MarkDamaged Action = "mark as damaged" // excuses later exits, until Replace; the cluster is not reused
 )
 
-// UntilHealthy probes nodes of a lease, all of them with nil, until every one is healthy or ctx ends.
-// It returns what is wrong with each. It keeps waiting for a program that the test has ended.
+// UntilHealthy probes the nodes of a lease, or all nodes if nodes is nil, until every one is healthy or ctx ends. It returns an
+// error or nil for each node. It keeps waiting for a program that the test has terminated.
 func UntilHealthy(ctx context.Context, l Lease, nodes []int) []error {
 	return lease.UntilHealthy(ctx, l.Info(), nodes, l.Health)
 }
@@ -78,7 +76,7 @@ type leased struct{ core *lease.Lease }
 // Info implements Lease.
 func (l leased) Info() Info { return l.core.Info }
 
-// State implements Lease. That of a Hold can be called inside synctest.Test.
+// State implements Lease. On a Hold, it can be called inside synctest.Test.
 func (l leased) State(ctx context.Context, node int) (State, error) {
 	return l.core.Act(ctx, node, lease.Look)
 }
@@ -120,8 +118,8 @@ func (l leased) Release(ctx context.Context, keep bool, look func(Report)) (Repo
 	return l.core.Release(ctx, keep, look)
 }
 
-// FailpointHits returns how often a node's process has evaluated the terms that a failpoint has now;
-// -1 if that is not known. If the failpoint has ended the process, the count is a lower bound.
+// FailpointHits returns how often a node's process has evaluated the terms that a failpoint has now; -1 if that is not known. If
+// the failpoint has terminated the process, the count is a lower bound.
 func (l leased) FailpointHits(ctx context.Context, node int, name string) int64 {
 	return l.core.Hits(ctx, lease.Op{Kind: lease.FailpointHits, Node: node, Name: name})
 }
@@ -132,7 +130,7 @@ func (l leased) Clock(ctx context.Context, request clock.Request) (clock.Status,
 	return r.Clock, err
 }
 
-// Exec runs a command in a node's place; see program.Exec. The end of the lease kills it.
+// Exec runs a command where a node runs; see program.Exec. The end of the lease kills it.
 func (l leased) Exec(ctx context.Context, node int, argv []string) (program.Output, error) {
 	r, err := l.core.Do(ctx, lease.Op{Kind: lease.Exec, Node: node, Argv: argv})
 	return r.Output, err
@@ -154,11 +152,11 @@ func (l leased) WriteFile(ctx context.Context, node int, name string, data []byt
 // barriers of nodes that run the test binary.
 type Hold struct{ leased }
 
-// Abandon gives up a cluster whose Release does not return, so that nobody waits for it or its room.
+// Abandon gives up a cluster whose Release does not return, so that no request waits for the cluster or for its capacity.
 func (l *Hold) Abandon() { l.core.Abandon() }
 
-// Faults returns what injects network faults, or why the cluster cannot have any. Both are nil if it
-// was not asked to.
+// Faults returns the network that injects faults, or an error that says why the cluster cannot have network faults. Both results
+// are nil if the request did not ask for network faults.
 func (l *Hold) Faults() (network.Faults, error) { return l.core.Network, l.core.NoNetwork }
 
 // FailpointNames returns the failpoints of a node's program; nil if it has none, or cannot be asked now.
@@ -167,14 +165,14 @@ func (l *Hold) FailpointNames(ctx context.Context, node int) []string {
 	return r.Names
 }
 
-// PowerOff ends a node as a power failure does, and returns the unsynced writes that were lost.
-// Where a disk could keep one thing or another, the seed chooses.
+// PowerOff terminates a node as a power failure does, and returns the unsynced writes that were lost. Where a disk has several
+// possible outcomes, the seed chooses one.
 func (l *Hold) PowerOff(ctx context.Context, node int, seed uint64) (volume.Lost, error) {
 	r, err := l.core.Do(ctx, lease.Op{Kind: lease.PowerOff, Node: node, Seed: seed})
 	return r.Lost, err
 }
 
-// CheckDisk returns why the disk of a node cannot have faults; nil if it can.
+// CheckDisk returns an error if the disk of a node cannot have faults.
 func (l *Hold) CheckDisk(node int) error {
 	_, err := l.core.Act(context.Background(), node, lease.CheckDisk)
 	return err
@@ -223,8 +221,8 @@ func (l *Hold) Next(ctx context.Context, node int, kind string) (body []byte, ok
 	return l.core.Calls.Next(ctx, node, kind)
 }
 
-// Dump says what a node is doing. If one of the test binary has not answered when ctx ends, and quit
-// is positive, it gets SIGQUIT and that long to print its stacks and exit.
+// Dump reports what a node is doing. If a node of the test binary has not answered when ctx ends, and quit is positive, the node
+// gets SIGQUIT, and then has the duration quit to print its stacks and exit.
 func (l *Hold) Dump(ctx context.Context, node int, quit time.Duration) Dump {
 	return l.core.Dump(ctx, node, quit)
 }
@@ -240,7 +238,7 @@ func (l *Hold) Barrier(ctx context.Context, group, name string) error {
 // Join makes the nodes of a group wait for the test at these barriers.
 func (l *Hold) Join(group string, names ...string) error { return l.core.Calls.Join(group, names...) }
 
-// Leave makes barriers no longer wait for these nodes.
+// Leave excludes these nodes from barriers, which no longer wait for them.
 func (l *Hold) Leave(places ...int) { l.core.Calls.Leave(places...) }
 
 // HasLeft reports whether Leave was called for a node.

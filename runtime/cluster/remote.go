@@ -8,8 +8,8 @@ import (
 	"github.com/distkit/dist/internal/core/remote"
 )
 
-// Records returns the owners in the registry that are alive, and removes the files of those that are
-// not. notes describe files that are foreign or unreadable. The error is about the directory.
+// Records returns the owners in the registry that are alive, and removes the files of dead owners. notes describe files that are
+// foreign or unreadable. The error is about the directory.
 func Records() (records []Record, notes []string, err error) { return remote.Records() }
 
 // Dead returns the registry's files of owners that have exited without removing them.
@@ -43,11 +43,11 @@ func (s *Server) Serve(ctx context.Context) (reason string, err error) {
 	return s.core.Serve(ctx), nil
 }
 
-// Close leaves the registry, stops all clusters, and disconnects all clients.
+// Close removes the server from the registry, stops all clusters, and disconnects all clients.
 func (s *Server) Close() { s.core.Close() }
 
-// A Client leases clusters from the Server of another process. It is safe for concurrent use, and an
-// Owner. Its leases end when it is closed, or when its process exits in any way.
+// A Client leases clusters from the Server of another process. It is safe for concurrent use, and implements Owner. Its leases
+// end when it is closed, or when its process exits in any way.
 type Client struct{ core *remote.Client }
 
 // Dial connects to an owner. Its error is an *engine.Error.
@@ -74,13 +74,12 @@ func (c *Client) Lease(ctx context.Context, a Ask) (Lease, error) { return lease
 // Clusters describes the owner's clusters, by ID.
 func (c *Client) Clusters(ctx context.Context) ([]Info, error) { return c.core.Clusters(ctx) }
 
-// Down is Keeper.Down of the owner. An open one exits with its last cluster.
+// Down calls Keeper.Down on the owner. An open owner exits with its last cluster.
 func (c *Client) Down(ctx context.Context, ids []string, force bool) ([]Ended, error) {
 	return c.core.Down(ctx, ids, force)
 }
 
-// A Finder knows the owners on this machine. Its zero value knows those of the registry. It is safe
-// for concurrent use.
+// A Finder finds the owners on this machine. Its zero value finds the owners in the registry. It is safe for concurrent use.
 type Finder struct {
 	Run        string                 // the registry file of this run's owner; "" if there is none
 	Root       func() (string, error) // see program.Options
@@ -91,12 +90,12 @@ type Finder struct {
 
 // Found says where to lease a cluster.
 type Found struct {
-	Owner  Owner    // nil: nobody has it or would start it, so the caller has to
+	Owner  Owner    // nil: no owner has the cluster or would start it, so the caller has to start it
 	Ask    Ask      // what to ask the Owner for
-	Kind   string   // of the owner: "dist up"
+	Kind   string   // the owner's kind, as the registry stores it: "dist up" for distkit up
 	Passed []string // why other clusters and owners are not used, a line for each
 	Err    error    // why an open owner could not be asked, an *engine.Error; nil if all could
-	Notes  []string // what was found in the registry that does not belong there
+	Notes  []string // entries of the registry that do not belong there
 }
 
 // Find prefers a running cluster that fits in every respect, and then the owner of the run. The error

@@ -9,14 +9,13 @@ import (
 	"github.com/distkit/dist/internal/text/inert"
 )
 
-// sequences are what programs write to control a terminal: colours, a cleared screen, the
-// title of the window (ECMA-48: control sequences, and strings up to their terminator).
+// sequences matches the escape sequences that control a terminal, such as colors, clearing the screen, or the window title
+// (ECMA-48: control sequences, and strings up to their terminator).
 var sequences = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile("(?:\x1b\\[|\u009b)[0-?]*[ -/]*[@-~]|\x1b[P\\]X^_][^\x07\x1b]*(?:\x07|\x1b\\\\)?|\x1b[ -/]*[0-~]")
 })
 
-// Printable is a text that others have written, without what would control a terminal.
-// Tabs and the ends of lines stay.
+// Printable returns untrusted text without the characters and sequences that would control a terminal. Tabs and newlines stay.
 func Printable(s string) string {
 	isControl := func(r rune) bool {
 		return r != '\t' && r != '\n' && (unicode.IsControl(r) || r == unicode.ReplacementChar)

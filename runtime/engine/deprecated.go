@@ -2,7 +2,7 @@ package engine
 
 import "slices"
 
-// Past returns the processes before the last one that Ended has not handed over.
+// Past returns the node's earlier processes that Ended has not returned yet.
 //
 // Deprecated: Use [Lives.Ended].
 func (l *Lives) Past() []Node {

@@ -25,14 +25,13 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// EnvAgent makes this binary an agent. It has the directory for all that the agent writes.
+// EnvAgent makes this binary an agent. Its value is the directory for everything that the agent writes.
 const EnvAgent = "DIST_AGENT"
 
-// EnvAddr has the address of an agent's pod.
+// EnvAddr holds the address of an agent's pod.
 const EnvAddr = "DIST_POD_IP"
 
-// Packages initialise after those they import, so this runs before the code of any package that
-// knows of us.
+// Packages initialise after those they import, so this runs before the code of any package that imports this package.
 func init() {
 	dir, ok := os.LookupEnv(EnvAgent)
 	if !ok || !filepath.IsAbs(dir) {
@@ -52,29 +51,29 @@ type stdio struct {
 	io.Writer
 }
 
-// An agent starts nodes for a test process that is elsewhere.
+// An agent runs in a pod, and starts nodes for a remote test process.
 type agent struct {
 	dir     string
 	engine  *process.Engine
 	mux     *mux.Mux
 	control *wire.Conn
-	secret  string // that other agents have to know
+	secret  string // other agents have to present it
 
 	mu        sync.Mutex
 	processes map[uint64]*child
 	meshes    map[string]*mesh
 	files     map[string]*copied // by hash
-	offers    map[int]bool       // ports of the test's machine that are reached here
+	offers    map[int]bool       // the ports of the test's machine that are forwarded from this pod
 }
 
 // A child is a process that the agent has started, or is about to.
 type child struct {
-	conn  chan net.Conn // the test side's control channel of the node
+	conn  chan net.Conn // the node's control channel to the test process
 	where where
 	node  engine.Node // nil until it has been started
 }
 
-// A copied file is here when done is closed.
+// A copied is a file that the test process sends. It has arrived when done is closed.
 type copied struct {
 	done chan struct{}
 	err  error // once done is closed
@@ -82,7 +81,7 @@ type copied struct {
 	path string
 }
 
-// serve serves the test process until the stream ends. All processes of the pod end with this one.
+// serve serves the test process until the stream ends. All processes of the pod exit with this process.
 func serve(stream io.ReadWriteCloser, dir string) error {
 	for _, sub := range []string{"tmp", "files"} {
 		if err := os.MkdirAll(filepath.Join(dir, sub), 0o700); err != nil {
@@ -112,7 +111,7 @@ func serve(stream io.ReadWriteCloser, dir string) error {
 	return a.mux.Serve()
 }
 
-// end ends all nodes, and removes what the agent has written.
+// end kills all nodes, and removes the files that the agent has written.
 func (a *agent) end() {
 	a.mu.Lock()
 	var wg sync.WaitGroup
@@ -126,7 +125,7 @@ func (a *agent) end() {
 	a.engine.Close()
 }
 
-// accept serves one stream: of the test process, or of another agent.
+// accept serves one stream: from the test process, or from another agent.
 func (a *agent) accept(s net.Conn, test bool) {
 	var o opening
 	s.SetReadDeadline(time.Now().Add(mux.Lost))
@@ -158,7 +157,7 @@ func (a *agent) mesh(cluster string) *mesh {
 	return a.meshes[cluster]
 }
 
-// expect returns a process that is there, or about to be.
+// expect returns the child with an ID, and creates the entry if the process has not been started yet.
 func (a *agent) expect(id uint64) *child {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -215,7 +214,7 @@ func (a *agent) handle(ctx context.Context, method string, body []byte) ([]byte,
 	return nil, fmt.Errorf("an agent does not answer %q", method)
 }
 
-// hello makes the agent known to others.
+// hello starts listening for other agents, and returns the address at which they reach this agent.
 func (a *agent) hello(_ context.Context, h hello) (hello, error) {
 	l, err := net.Listen("tcp", ":0")
 	if err != nil {
@@ -236,7 +235,8 @@ func (a *agent) hello(_ context.Context, h hello) (hello, error) {
 	return hello{Addr: net.JoinHostPort(os.Getenv(EnvAddr), port)}, nil
 }
 
-// environment is that of a node, with the places of the pod where nothing else is said. The last value counts.
+// environment returns the environment of a node: env, with the pod's values of engine.PlaceVariables as defaults. The last value
+// of a variable counts.
 func environment(env []string) []string {
 	var places []string
 	for _, name := range engine.PlaceVariables {
@@ -272,7 +272,7 @@ func (a *agent) run(ctx context.Context, r runRequest) (nothing, error) {
 			command.Path = filepath.Join(r.Dir, r.Path)
 		}
 		if command.Path, err = exec.LookPath(command.Path); err != nil && r.InPod {
-			return nothing{}, err // a test has named it, and the diagnosis is about the configuration
+			return nothing{}, err // a test has named the command, so a diagnosis, which is about the configuration, does not fit
 		} else if err != nil {
 			return nothing{}, &engine.Error{Failure: diagnostics.Failure{Phase: diagnostics.PhaseExec, Op: "start " + r.Path + " in a pod", Path: r.Path, Err: err}}
 		}
@@ -285,7 +285,7 @@ func (a *agent) run(ctx context.Context, r runRequest) (nothing, error) {
 	}
 	return a.begin(r.Process, a.expect(r.Process), r.Where, command.Stderr, func() (engine.Node, error) {
 		n, err := a.engine.Run(ctx, command)
-		if err == nil && ctx.Err() != nil { // nobody waits for it any more, nor would end it
+		if err == nil && ctx.Err() != nil { // the caller has stopped waiting for the process, and would never kill it
 			n.Kill()
 			return nil, ctx.Err()
 		}
@@ -293,7 +293,7 @@ func (a *agent) run(ctx context.Context, r runRequest) (nothing, error) {
 	})
 }
 
-// begin starts a process and reports what becomes of it. stderr is as in engine.Command.
+// begin starts a process and reports its output and its exit. stderr is as in engine.Command.
 func (a *agent) begin(id uint64, c *child, at where, stderr string, start func() (engine.Node, error)) (nothing, error) {
 	n, err := start()
 	a.mu.Lock()
@@ -321,15 +321,15 @@ func (a *agent) begin(id uint64, c *child, at where, stderr string, start func()
 	return nothing{}, nil
 }
 
-// How often a log is looked at that does not grow: often after something new.
+// The shortest and the longest pause between two reads of a log. The pause is shortest just after new output.
 const (
 	minPause = 2 * time.Millisecond
 	maxPause = 50 * time.Millisecond
 )
 
-// listen passes on what a process prints to a file, until it has ended and nothing is left.
-// If limited, it kills a process that prints too much, and passes on just enough to show that: the
-// process prints faster than the test side hears of it.
+// listen forwards what a process prints to a file, until the process has exited and all its output is forwarded. If limited is
+// set, listen kills a process that prints too much, and forwards just enough to show that the limit was exceeded: the process
+// prints faster than the test side receives.
 func (a *agent) listen(s said, n engine.Node, file string, limited bool) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -343,7 +343,7 @@ func (a *agent) listen(s said, n engine.Node, file string, limited bool) {
 	}
 	buf := make([]byte, 64<<10)
 	for pause := minPause; ; {
-		over := !engine.Alive(n) // what comes before the end is read after this
+		over := !engine.Alive(n) // checked before reading, so that all output before the exit is read
 		for {
 			if limited && engine.Alive(n) && engine.LogSize(file) > nodefiles.MaxSize {
 				n.Kill()
@@ -448,8 +448,8 @@ func (a *agent) join(_ context.Context, w membership) (nothing, error) {
 	return nothing{}, nil
 }
 
-// offer has nodes reach, at 127.0.0.1, a port of the test's machine, as long as there is a cluster that may.
-// Several clusters have nodes here at a time, and a port can be listened on once.
+// offer lets nodes reach a port of the test's machine at 127.0.0.1, as long as some cluster is allowed to reach it. The listener
+// is shared: several clusters have nodes in this pod at a time, and a port can have only one listener.
 func (a *agent) offer(port int) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -489,7 +489,7 @@ func (a *agent) leave(_ context.Context, cluster string) (nothing, error) {
 	return nothing{}, nil
 }
 
-// pids returns who has the processes of a cluster's nodes, by place.
+// pids returns a function that lists the process IDs of a cluster's nodes, by node index.
 func (a *agent) pids(cluster string, size int) func() []int {
 	return func() []int {
 		pids := make([]int, size)
@@ -504,7 +504,7 @@ func (a *agent) pids(cluster string, size int) func() []int {
 	}
 }
 
-// open reaches another agent, or the test process.
+// open opens a stream to another agent, or to the test process if addr is "".
 func (a *agent) open(ctx context.Context, addr string, o opening) (net.Conn, error) {
 	if addr == "" {
 		return openStream(a.mux, o)

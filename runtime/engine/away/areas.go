@@ -9,20 +9,20 @@ import (
 	"github.com/distkit/dist/runtime/network"
 )
 
-// An area is a set of pairs of nodes that have the same condition: all from one of From to one of
-// To. A partition of n nodes has n²/2 pairs, and two areas.
+// An area is a set of pairs of nodes that have the same condition: all pairs from a node in From to a node in To. A partition of
+// n nodes has n²/2 pairs, and two areas.
 type area struct {
 	Condition network.Condition
 	From, To  []span
 }
 
-// A span is nodes in a row.
+// A span is a range of consecutive nodes.
 type span struct {
 	_           struct{} `cbor:",toarray"`
 	First, Last int
 }
 
-// areasOf has no pair twice.
+// areasOf groups conditions into areas. No pair is in two areas.
 func areasOf(conditions map[network.Pair]network.Condition) []area {
 	type row struct {
 		condition network.Condition
@@ -37,7 +37,7 @@ func areasOf(conditions map[network.Pair]network.Condition) []area {
 		condition network.Condition
 		to        string
 	}
-	columns := make(map[column]int) // of all
+	columns := make(map[column]int) // an index into all
 	var all []area
 	for _, r := range slices.SortedFunc(maps.Keys(rows), func(a, b row) int { return cmp.Compare(a.from, b.from) }) {
 		to := spans(rows[r])
@@ -61,7 +61,7 @@ func spans(nodes []int) (all []span) {
 	return all
 }
 
-// extend adds a node that is behind all others.
+// extend adds a node whose index is higher than all others.
 func extend(all []span, node int) []span {
 	if last := len(all) - 1; last >= 0 && all[last].Last == node-1 {
 		all[last].Last = node
@@ -70,7 +70,7 @@ func extend(all []span, node int) []span {
 	return append(all, span{First: node, Last: node})
 }
 
-// pairs calls do for each pair of the area of which a node is here.
+// pairs calls do for each pair of the area that has a node for which here returns true.
 func (a area) pairs(here func(node int) bool, do func(network.Pair)) {
 	for _, from := range a.From {
 		for f := from.First; f <= from.Last; f++ {

@@ -7,15 +7,14 @@ import (
 	"io"
 )
 
-// The agent's side of the stream is its container's standard output, which the container runtime
-// copies into the pod's log. So the agent encrypts all that it writes, with AES in counter mode.
-// Standard input is not logged: it carries the key, and the rest of that direction as it is.
+// The agent's side of the stream is its container's standard output, which the container runtime copies into the pod's log. So
+// the agent encrypts all that it writes, with AES in counter mode. Standard input is not logged: it carries the key, and the rest
+// of that direction unencrypted.
 //
-// This hides the data from readers of the log. It authenticates nothing: the connection to the API
-// server does that.
+// This hides the data from readers of the log. It authenticates nothing: the connection to the API server does that.
 
-// A streamKey encrypts the output of one agent. It must never be used for another, because the
-// counter always starts at zero.
+// A streamKey encrypts the output of one agent. It must never be used for another agent, because the counter always starts at
+// zero.
 type streamKey [32]byte
 
 func (k *streamKey) keystream() cipher.Stream {

@@ -12,18 +12,18 @@ import (
 	"time"
 )
 
-// Datagrams cross between two places in one stream, each with 14 bytes before it: its size (uint16),
-// where it comes from and where it goes to, an address and a port each.
+// Datagrams travel between two pods, or between a pod and the test process, in one stream. Each has a header of 14 bytes: its
+// size (uint16), its source and its destination, each an address and a port.
 //
-// Where it comes from decides how it arrives:
+// The source decides how a datagram is delivered:
 //
-//   - the address of a node, which everybody knows: from there;
-//   - what a node binds: it is an answer, and comes from the forwarder to that node;
-//   - any other socket: from one that is opened for that, so that answers find back.
+//   - a node's public address: from that address;
+//   - the address that a node binds: it is a reply, and comes from the forwarder for that node;
+//   - any other socket: from a socket that is opened for it, so that replies find their way back.
 
 const datagramHead = 2 + 6 + 6
 
-// A pipe is a stream of datagrams to another place.
+// A pipe is a stream of datagrams to another pod, or to the test process.
 type pipe struct {
 	mu   sync.Mutex
 	conn net.Conn // nil before the first datagram, and after an error
@@ -43,7 +43,7 @@ type flowKey struct {
 	from, to netip.AddrPort
 }
 
-// takeDatagrams sends on what comes to a forwarder.
+// takeDatagrams forwards the datagrams that arrive at a forwarder.
 func (m *mesh) takeDatagrams(f *forwarder) {
 	buf := make([]byte, 1<<16)
 	for {
@@ -59,7 +59,7 @@ func (m *mesh) takeDatagrams(f *forwarder) {
 
 func unmap(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()) }
 
-// send sends a datagram to another place. It may be lost, as any.
+// send sends a datagram to another pod, or to the test process. Like any datagram, it may be lost.
 func (m *mesh) send(pod int, from, to netip.AddrPort, payload []byte) {
 	m.mu.Lock()
 	p := m.pipes[pod]
@@ -97,7 +97,7 @@ func readAddr(b []byte) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte(b[:4])), binary.BigEndian.Uint16(b[4:6]))
 }
 
-// readDatagrams delivers those that come from a pod.
+// readDatagrams delivers the datagrams that come from a pod.
 func (m *mesh) readDatagrams(c io.Reader, pod int) {
 	r := bufio.NewReaderSize(c, 1<<17)
 	buf := make([]byte, datagramHead+1<<16)
@@ -139,11 +139,10 @@ func (m *mesh) deliver(pod int, from, to netip.AddrPort, payload []byte) {
 	c.Write(payload)
 }
 
-// idleFlow is how long nothing is sent before the socket of a flow is closed. A client may have a
-// new socket for each question.
+// idleFlow is how long a flow may be idle before its socket is closed. A client may use a new socket for each request.
 const idleFlow = 2 * time.Minute
 
-// answers sends back what comes to the socket of a flow.
+// answers sends back the replies that arrive at the socket of a flow.
 func (m *mesh) answers(key flowKey, c *net.UDPConn) {
 	defer c.Close()
 	buf := make([]byte, 1<<16)

@@ -23,17 +23,16 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// A Provider makes pods.
+// A Provider creates pods.
 type Provider interface {
-	// Pod makes a pod in which this binary runs, with the variables [EnvAgent], which
-	// names dir there, and [EnvAddr]. It has a timeout of its own. Its error is an *engine.Error,
-	// unless ctx ended.
+	// Pod creates a pod in which this binary runs, with the variables [EnvAgent], which names dir there, and [EnvAddr]. It has
+	// its own timeout. Its error is an *engine.Error, unless ctx ended.
 	Pod(ctx context.Context, dir string) (Pod, error)
 	// Close removes all pods.
 	Close() error
 }
 
-// A Pod is one that has been made.
+// A Pod is a pod that a Provider has created.
 type Pod struct {
 	Name   string
 	Stream io.ReadWriteCloser
@@ -43,15 +42,15 @@ type Pod struct {
 // An Engine starts nodes in pods. It implements engine.Engine. It is safe for concurrent use.
 type Engine struct {
 	provider Provider
-	root     func() (string, error) // on this machine
-	secret   string                 // of agents among each other
+	root     func() (string, error) // returns the run's directory on this machine
+	secret   string                 // authenticates agents to each other
 	seq      atomic.Uint64
 	sums     sums
 
 	mu     sync.Mutex
-	pods   []*pod          // those that are there, or about to be
+	pods   []*pod          // the pods that exist or are being created
 	number int             // of the last pod
-	dirs   map[string]*pod // where the directories of nodes are
+	dirs   map[string]*pod // by a node's directory: the pod that has it
 	closed bool
 }
 
@@ -68,11 +67,10 @@ func (e *Engine) Root() (string, error) { return e.root() }
 // Guard implements engine.Engine: a pod ends with its stream.
 func (e *Engine) Guard() {}
 
-// Sweep implements engine.Engine: agents do that.
+// Sweep implements engine.Engine. It does nothing, because the agents sweep their own pods.
 func (e *Engine) Sweep([]engine.Node) []string { return nil }
 
-// Close implements engine.Engine. It does not wait for pods that are about to be there: whoever makes them
-// gives that up.
+// Close implements engine.Engine. It does not wait for pods that are still being created: the Provider abandons them.
 func (e *Engine) Close() error {
 	e.mu.Lock()
 	e.closed = true
@@ -91,8 +89,8 @@ func (e *Engine) Close() error {
 	return e.provider.Close()
 }
 
-// choose finds pods for a cluster: those that fewest clusters have nodes in. Of those there are at
-// most so many; they are made as they are needed.
+// choose returns want pods for a cluster, preferring the pods that the fewest clusters have nodes in. It creates pods as they are
+// needed, up to a total of most, or of want if that is larger.
 func (e *Engine) choose(ctx context.Context, want, most int) ([]*pod, error) {
 	root, err := e.root()
 	if err != nil {
@@ -147,7 +145,7 @@ func (e *Engine) leave(pods []*pod) {
 	}
 }
 
-// pod returns the pod of a number.
+// pod returns the pod with a number.
 func (e *Engine) pod(number int) (*pod, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -205,8 +203,7 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 	return nil, &engine.Error{Failure: f}
 }
 
-// Run implements engine.Engine. An executable of this machine is copied, and a name is one of the
-// pod.
+// Run implements engine.Engine. An executable on this machine is copied to the pod, and a bare name is looked up in the pod.
 func (e *Engine) Run(ctx context.Context, c engine.Command) (engine.Node, error) {
 	if c.Away == nil {
 		return nil, errNoPlace
@@ -235,7 +232,7 @@ func (e *Engine) Run(ctx context.Context, c engine.Command) (engine.Node, error)
 	return n, nil
 }
 
-// node makes the test side of a process that is still to be started.
+// node creates the test side of a process that is still to be started.
 func (e *Engine) node(p *pod, log, stderr string, ended func(engine.Node)) (*node, error) {
 	root, err := e.root()
 	if err != nil {
@@ -315,7 +312,7 @@ type node struct {
 	exit    diagnostics.Exit // guarded by pod.mu; set before ended is called
 }
 
-// begin has the pod start the process.
+// begin asks the pod to start the process.
 func (n *node) begin(ctx context.Context, method string, request any) error {
 	_, err := call[nothing](ctx, n.pod.control, method, request)
 	if err != nil {
@@ -339,7 +336,7 @@ func (n *node) finish(exit diagnostics.Exit) {
 	})
 }
 
-// PID is that in the pod, which means nothing on this machine.
+// PID returns 0, because the PID in the pod means nothing on this machine.
 func (n *node) PID() int              { return 0 }
 func (n *node) Conn() *wire.Conn      { return n.conn }
 func (n *node) LogFile() string       { return n.log }
@@ -359,7 +356,7 @@ func (n *node) act(what string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), mux.Lost)
 	defer cancel()
 	over, err := call[bool](ctx, n.pod.control, methodAct, actRequest{n.id, what})
-	if over || errors.Is(err, wire.ErrClosed) { // and its end is told in a moment
+	if over || errors.Is(err, wire.ErrClosed) { // the exit will be reported in a moment
 		return os.ErrProcessDone
 	}
 	return err
@@ -377,7 +374,7 @@ func (n *node) Pause() error                  { return n.act("pause") }
 func (n *node) Resume() error                 { return n.act("resume") }
 func (n *node) Interrupt(signal string) error { return n.act(signal) }
 
-// dialer reaches what nodes in one pod bind.
+// dialer returns a function that dials the addresses that nodes in one pod bind.
 func dialer(m *mesh, pod int) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return func(ctx context.Context, _, addr string) (net.Conn, error) { return m.dial(ctx, pod, addr) }
 }
