@@ -64,8 +64,8 @@ func Run(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.Cont
 		return err
 	}
 
-	// The process has crashed, so verify must not find its id, locks, sockets or children alive. A disk
-	// that fusermount3 has mounted lasts only while the node runs.
+	// The process counts as crashed, so verify must not find its PID, locks, sockets or children alive. A disk that fusermount3
+	// has mounted lasts only while the node runs.
 	if err := n.Kill(); err != nil {
 		return fmt.Errorf("kill the process that ran fill: %w", err)
 	}
@@ -96,8 +96,8 @@ func Run(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.Cont
 	return s.run(ctx)
 }
 
-// isolate keeps verifiers from the ports of the node and of each other. The node's own address is
-// removed, or verify could pass by asking a server that fill has left running.
+// isolate keeps verifiers from using the ports of the node and of each other. The node's own address is removed, or verify could
+// pass by asking a server that fill has left running.
 func isolate(n *verifier.Node) {
 	id := &n.Identity
 	id.Debug, id.Baseline = false, false

@@ -17,15 +17,15 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// A mesh is the network of one cluster as it is seen from one place: a pod, or the test process.
-// There all nodes have their addresses. Those that are elsewhere are reached through a forwarder.
+// A mesh is the network of one cluster, as seen from one pod or from the test process. All nodes are reachable there at their
+// usual addresses. Nodes in other pods are reached through a forwarder.
 type mesh struct {
 	membership
-	open  func(ctx context.Context, addr string, o opening) (net.Conn, error) // reaches the agent at an address
-	links *links.Network                                                      // nil in the test process, which no fault concerns
+	open  func(ctx context.Context, addr string, o opening) (net.Conn, error) // opens a stream to the agent at an address
+	links *links.Network                                                      // nil in the test process, which faults do not affect
 
-	forwarders map[netip.AddrPort]*forwarder // by what the node binds
-	ctx        context.Context               // until the mesh is closed
+	forwarders map[netip.AddrPort]*forwarder // by the address that the node binds
+	ctx        context.Context               // ends when the mesh is closed
 	cancel     context.CancelFunc
 
 	idle  time.Duration // see idleFlow
@@ -34,7 +34,7 @@ type mesh struct {
 	flows map[flowKey]*net.UDPConn
 }
 
-// A forwarder takes connections and datagrams for a port of a node that is elsewhere.
+// A forwarder accepts connections and datagrams for a port of a node that is in another pod.
 type forwarder struct {
 	pod    int
 	behind netip.AddrPort
@@ -42,10 +42,10 @@ type forwarder struct {
 	udp    *net.UDPConn
 }
 
-// newMesh makes a mesh with links, in a pod. pids are the processes of the nodes there, by place.
+// newMesh creates a mesh with links, in a pod. pids returns the process IDs of the pod's nodes, by node index.
 func newMesh(w membership, open func(context.Context, string, opening) (net.Conn, error), pids func() []int) (*mesh, error) {
 	m := bareMesh(w, open)
-	addrs := make(map[string]string) // of forwarders, by what the node binds
+	addrs := make(map[string]string) // the forwarders' addresses, by the address that the node binds
 	for _, n := range w.Nodes {
 		for _, port := range w.Ports {
 			if n.Pod == w.Pod {
@@ -86,7 +86,7 @@ func bareMesh(w membership, open func(context.Context, string, opening) (net.Con
 	return m
 }
 
-// forward has what comes to two sockets go on to a node.
+// forward forwards the traffic that arrives at a TCP listener and a UDP socket to a port of a node.
 func (m *mesh) forward(n member, port string, l *net.TCPListener, u *net.UDPConn) error {
 	behind, err := netip.ParseAddrPort(n.Behind[port])
 	if err != nil {
@@ -99,7 +99,7 @@ func (m *mesh) forward(n member, port string, l *net.TCPListener, u *net.UDPConn
 	return nil
 }
 
-// isForwarder reports whether an address is that of a forwarder here, and of no node.
+// isForwarder reports whether an address belongs to one of the mesh's forwarders, and so not to a node.
 func (m *mesh) isForwarder(listen netip.AddrPort) bool {
 	for _, f := range m.forwarders {
 		if f.tcp.Addr().(*net.TCPAddr).AddrPort() == listen {
@@ -109,7 +109,7 @@ func (m *mesh) isForwarder(listen netip.AddrPort) bool {
 	return false
 }
 
-// dial connects to an address in a pod. The error is that of the dial there.
+// dial connects to an address in a pod. If the dial fails in the pod, the error is ECONNREFUSED.
 func (m *mesh) dial(ctx context.Context, pod int, addr string) (net.Conn, error) {
 	c, err := m.open(ctx, m.Pods[pod], opening{Kind: kindDial, Cluster: m.Cluster, Addr: addr})
 	if err != nil {
@@ -128,7 +128,7 @@ func (m *mesh) dial(ctx context.Context, pod int, addr string) (net.Conn, error)
 	return c, nil
 }
 
-// accept serves a stream from another place.
+// accept serves a stream from another pod, or from the test process.
 func (m *mesh) accept(c net.Conn, o opening) {
 	if o.Kind == kindDatagrams {
 		m.readDatagrams(c, o.Pod)
@@ -150,7 +150,7 @@ func (m *mesh) accept(c net.Conn, o opening) {
 	mux.Join(c, there)
 }
 
-// openStream opens a stream, and says what it is for.
+// openStream opens a stream, and sends the opening that says what it is for.
 func openStream(m *mux.Mux, o opening) (net.Conn, error) {
 	s, err := m.Open()
 	if err != nil {
@@ -163,7 +163,8 @@ func openStream(m *mux.Mux, o opening) (net.Conn, error) {
 	return s, nil
 }
 
-// faults sets conditions, or resets connections. Only those of the nodes here begin here.
+// faults sets conditions, or resets connections, on the pairs that include a node in this pod. Only connections of those nodes
+// begin here.
 func (m *mesh) faults(r faultsRequest) (a faultsAnswer, err error) {
 	here := func(node int) bool { return m.Nodes[node].Pod == m.Pod }
 	if r.Reset {

@@ -17,27 +17,27 @@ import (
 	"github.com/distkit/dist/runtime/network/links"
 )
 
-// Nodes are those of a cluster that is to be started.
+// Nodes describes the nodes of a cluster that is about to start.
 type Nodes struct {
 	Cluster string
 	Count   int
-	Pods    int // that the nodes may take; they share these in turn
+	Pods    int // the maximum number of pods; nodes are assigned to them round-robin
 	Ports   []string
-	// Addr is the address by which others reach a port of a node, and Behind what the node binds.
+	// Addr is the address by which others reach a port of a node, and Behind is the address that the node binds.
 	Addr, Behind func(node int, port string) string
-	HostPorts    []int // of this machine's 127.0.0.1, that they are to reach wherever they are
+	HostPorts    []int // ports on this machine's 127.0.0.1 that the nodes have to reach from their pods
 }
 
-// A Network is that of a cluster whose nodes are in pods. It implements network.Faults.
+// A Network is the network of a cluster whose nodes are in pods. It implements network.Faults.
 type Network struct {
 	engine *Engine
 	pods   []*pod
-	of     []*pod // by node
-	test   *mesh  // this process's
+	of     []*pod // the pod of each node
+	test   *mesh  // the mesh of this process
 }
 
-// Join finds pods for the nodes of a cluster, and makes the network between them. Its error is an
-// *engine.Error, unless ctx ended.
+// Join finds pods for the nodes of a cluster, and creates the network between them. Its error is an *engine.Error, unless ctx
+// ended.
 func (e *Engine) Join(ctx context.Context, nodes Nodes) (*Network, error) {
 	pods, err := e.choose(ctx, min(nodes.Count, nodes.Pods), nodes.Pods)
 	if err != nil {
@@ -95,7 +95,7 @@ func (e *Engine) Join(ctx context.Context, nodes Nodes) (*Network, error) {
 	return n, nil
 }
 
-// each does something to all pods at once.
+// each calls act for all pods concurrently.
 func (n *Network) each(act func(i int, p *pod) error) []error {
 	errs := make([]error, len(n.pods))
 	var all sync.WaitGroup
@@ -106,7 +106,7 @@ func (n *Network) each(act func(i int, p *pod) error) []error {
 	return errs
 }
 
-// Away is where a node is.
+// Away returns where a node runs.
 func (n *Network) Away(node int) *engine.Away {
 	return &engine.Away{Pod: n.of[node].number, Cluster: n.test.Cluster, Place: node, Dial: dialer(n.test, n.test.Nodes[node].Pod)}
 }
@@ -114,7 +114,7 @@ func (n *Network) Away(node int) *engine.Away {
 // Backend implements network.Faults.
 func (n *Network) Backend() string { return "links" }
 
-// faultsTime is how long agents may take for a fault.
+// faultsTime is how long agents may take to apply a fault.
 const faultsTime = 30 * time.Second
 
 func (n *Network) fault(r faultsRequest) (ended int, err error) {
@@ -124,7 +124,7 @@ func (n *Network) fault(r faultsRequest) (ended int, err error) {
 	answers := make([]faultsAnswer, len(n.pods))
 	errs := n.each(func(i int, p *pod) (err error) {
 		if answers[i], err = call[faultsAnswer](ctx, p.control, methodFaults, r); p.isLost() {
-			return nil // its nodes have ended, and those who use them hear of that
+			return nil // the pod's nodes have exited, which is reported to their users
 		}
 		return err
 	})

@@ -23,31 +23,31 @@ import (
 type pod struct {
 	engine  *Engine
 	number  int
-	ready   chan struct{} // closed when the following are set
+	ready   chan struct{} // closed when the following fields are set
 	err     error
 	made    Pod
-	addr    string // of the agent, for others
+	addr    string // the address at which other agents reach the agent
 	mux     *mux.Mux
 	control *wire.Conn
 
 	mu        sync.Mutex
 	processes map[uint64]*node
 	copies    map[string]*copying // by hash
-	meshes    []*mesh             // of this process, whose datagrams may come from here
+	meshes    []*mesh             // the meshes of this process that may receive datagrams from this pod
 
-	clusters int // that have nodes here; under engine.mu
+	clusters int // the number of clusters that have nodes in this pod; guarded by engine.mu
 }
 
-// A copying is that of a file, which is over when done is closed.
+// A copying is the transfer of one file. It has ended when done is closed.
 type copying struct {
 	done chan struct{}
 	err  error
 }
 
-// sendTime is how long it may take to send a pod this binary.
+// sendTime is how long it may take to send this binary to a pod.
 const sendTime = 2 * time.Minute
 
-// begin makes the pod.
+// begin creates the pod.
 func (p *pod) begin(dir string) {
 	defer close(p.ready)
 	p.err = p.start(dir)
@@ -103,7 +103,7 @@ func (p *pod) isLost() bool {
 	}
 }
 
-// failed is the error of somebody who has lost the pod.
+// failed returns the error of an operation that has lost the pod.
 func (p *pod) failed(op string, err error) error {
 	if why := p.made.Lost(); why != "" {
 		err = fmt.Errorf("pod %s: %s", p.made.Name, why)
@@ -111,7 +111,7 @@ func (p *pod) failed(op string, err error) error {
 	return &engine.Error{Failure: diagnostics.Failure{Phase: diagnostics.PhasePrepare, Code: diagnostics.NodePodGone, Op: op, Err: err}}
 }
 
-// gone is err, or what has become of the pod if it is that.
+// gone returns err, or an error that says what happened to the pod if err means that the connection to it has ended.
 func (p *pod) gone(op string, err error) error {
 	if errors.Is(err, wire.ErrClosed) || errors.Is(err, io.ErrClosedPipe) {
 		return p.failed(op, err)
@@ -119,7 +119,7 @@ func (p *pod) gone(op string, err error) error {
 	return err
 }
 
-// watch ends the nodes of a pod that is gone.
+// watch waits until the pod is gone, and then marks its nodes as killed.
 func (p *pod) watch() {
 	<-p.mux.Done()
 	p.control.Close()
@@ -166,7 +166,7 @@ func (p *pod) handle(_ context.Context, method string, body []byte) ([]byte, err
 	return nil, fmt.Errorf("the test side does not answer %q", method)
 }
 
-// accept serves a stream that the agent opens: to what this machine has, and with datagrams.
+// accept serves a stream that the agent opens: a connection to a port of this machine, or a stream of datagrams.
 func (p *pod) accept(s net.Conn) {
 	var o opening
 	if wire.Greeted(s, &o) == nil {
@@ -185,7 +185,7 @@ func (p *pod) accept(s net.Conn) {
 	s.Close()
 }
 
-// sums are the hashes of files, which nobody changes while they run.
+// sums caches the hashes of files, which do not change while they are running.
 type sums struct {
 	mu    sync.Mutex
 	known map[string]file
@@ -220,7 +220,7 @@ func (s *sums) of(path string) (file, error) {
 	return f, nil
 }
 
-// copy has a file of this machine in the pod.
+// copy copies a file of this machine to the pod, unless it is already there.
 func (p *pod) copy(ctx context.Context, path string) (*file, error) {
 	f, err := p.engine.sums.of(path)
 	if err != nil {

@@ -14,26 +14,27 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// An opening is what a stream between two of us begins with, by wire.Greet.
+// An opening is the first message of a stream between two agents, or between an agent and the test process. It is sent with
+// wire.Greet.
 type opening struct {
 	Kind    string `json:"kind"`
 	Node    uint64 `json:"node,omitempty"`    // kindNode: the process
 	File    *file  `json:"file,omitempty"`    // kindFile
-	Secret  string `json:"secret,omitempty"`  // of the run, between pods
+	Secret  string `json:"secret,omitempty"`  // the run's secret, on streams between pods
 	Cluster string `json:"cluster,omitempty"` // kindDial, kindDatagrams
-	Pod     int    `json:"pod,omitempty"`     // kindDatagrams: where they come from
-	Addr    string `json:"addr,omitempty"`    // kindDial: the address that is dialled there
+	Pod     int    `json:"pod,omitempty"`     // kindDatagrams: the pod that they come from
+	Addr    string `json:"addr,omitempty"`    // kindDial: the address to dial on the other side
 }
 
 const (
 	kindControl   = "control"
 	kindNode      = "node"      // the control channel of a node
 	kindFile      = "file"      // the contents of a file
-	kindDial      = "dial"      // a connection, once one byte has said that there is one
+	kindDial      = "dial"      // a connection, after one byte that confirms that the dial has succeeded
 	kindDatagrams = "datagrams" // see datagrams.go
 )
 
-// Requests of the test side.
+// Requests that the test side sends.
 const (
 	methodHello   = "agent.hello"   // -> hello
 	methodPrepare = "agent.prepare" // prepareRequest
@@ -42,14 +43,14 @@ const (
 	methodDiscard = "agent.discard" // string, the directory
 	methodStart   = "agent.start"   // startRequest: a node of the test binary
 	methodRun     = "agent.run"     // runRequest: a command
-	methodAct     = "agent.act"     // actRequest -> bool: the process had ended
+	methodAct     = "agent.act"     // actRequest -> bool: the process had already exited
 	methodJoin    = "agent.join"    // membership
 	methodLeave   = "agent.leave"   // string, the cluster
 	methodFaults  = "agent.faults"  // faultsRequest -> faultsAnswer
 	methodBound   = "agent.bound"   // string, the cluster -> bool: a node there receives datagrams
 )
 
-// Requests of the agent.
+// Requests that the agent sends.
 const (
 	methodSaid  = "test.said"  // said
 	methodEnded = "test.ended" // ended
@@ -57,9 +58,9 @@ const (
 
 type (
 	hello struct {
-		Secret string   // that other agents have to know
+		Secret string   // other agents have to present it
 		Args   []string // of the test binary. They may hold secrets, so they are not in the pod's spec.
-		Addr   string   // -> where other agents reach this one
+		Addr   string   // in the answer: where other agents reach this agent
 	}
 	file struct {
 		Hash string `json:"hash"`
@@ -81,8 +82,8 @@ type (
 	}
 	runRequest struct {
 		Process uint64
-		File    *file  // that is run; nil: Path is one of the pod
-		Path    string // a name for PATH, or a path from Dir
+		File    *file  // the file to run; nil: Path names an executable in the pod
+		Path    string // a name to look up in PATH, or a path relative to Dir
 		Args    []string
 		Env     []string
 		Dir     string
@@ -90,7 +91,7 @@ type (
 		Stderr  bool // standard error is kept apart from standard output, and both are limited to nodefiles.MaxSize
 		InPod   bool // see engine.Away
 	}
-	// where is a node's place in a cluster.
+	// where is a node's cluster, and its index in that cluster.
 	where struct {
 		Cluster string // "": none
 		Place   int
@@ -102,31 +103,31 @@ type (
 	said struct {
 		Process uint64
 		Text    []byte
-		Stderr  bool // on a standard error that is kept apart
+		Stderr  bool // the text is from standard error, which is kept apart
 	}
 	ended struct {
 		Process uint64
 		Exit    diagnostics.Exit
 	}
-	// A membership tells an agent of a cluster.
+	// A membership describes a cluster to an agent.
 	membership struct {
 		Cluster string
-		Pod     int      // that the agent is in
-		Pods    []string // addresses of agents, by pod; that of the test process, 0, is empty
+		Pod     int      // the pod that the agent is in
+		Pods    []string // the agents' addresses, by pod; index 0 is the test process, whose address is empty
 		Ports   []string
-		Nodes   []member // by place
+		Nodes   []member // by node index
 
-		HostPorts []int // of the test's machine, that nodes reach at 127.0.0.1
+		HostPorts []int // ports of the test's machine that nodes reach at 127.0.0.1
 	}
 	member struct {
 		Pod    int
-		Addr   map[string]string // by port, that others dial
-		Behind map[string]string // by port, that the node binds
+		Addr   map[string]string // by port: the address that others dial
+		Behind map[string]string // by port: the address that the node binds
 	}
 	faultsRequest struct {
 		Cluster string
-		Reset   bool   // connections are ended, whatever the conditions are
-		Areas   []area // or all that have a condition
+		Reset   bool   // reset the connections in Areas, whatever the conditions are
+		Areas   []area // without Reset: all pairs that have a condition
 	}
 	faultsAnswer struct {
 		Ended       int
@@ -135,7 +136,7 @@ type (
 	nothing struct{}
 )
 
-// An answer has the result of a request, or what is known of its failure where that happened.
+// An answer has the result of a request, or a diagnosis of its failure that was made where the failure happened.
 type answer[T any] struct {
 	Value     T
 	Diagnosis []byte // JSON
@@ -165,7 +166,7 @@ func call[Out, In any](ctx context.Context, c *wire.Conn, method string, in In) 
 		d := new(diagnostics.Diagnosis)
 		if err = json.Unmarshal(a.Diagnosis, d); err == nil {
 			if d.Code == diagnostics.ExecBusy {
-				d.Err = syscall.ETXTBSY // by which package program knows that it is to try again
+				d.Err = syscall.ETXTBSY // tells package program to retry
 			}
 			err = &engine.Error{Failure: diagnostics.Failure{Phase: d.Phase, Op: d.Problem, Err: d}}
 		}
@@ -173,6 +174,6 @@ func call[Out, In any](ctx context.Context, c *wire.Conn, method string, in In) 
 	return a.Value, err
 }
 
-// present is what an agent says first. Until then, whoever has made the pod may take more from the
-// stream than the file of this binary.
+// present is an agent's first output. Nothing but this binary may be sent before it arrives, because the command that receives
+// the binary in the pod may read beyond the end of the file.
 const present = "dist: agent\n"

@@ -47,7 +47,7 @@ func (e *Engine) connect(ctx context.Context, s Source) (*connection, error) {
 		return fail("", os.NewSyscallError("socketpair", err))
 	}
 	ours, theirs := os.NewFile(uintptr(fds[0]), "engine"), os.NewFile(uintptr(fds[1]), "engine")
-	defer ours.Close() // FileConn makes a descriptor of its own
+	defer ours.Close() // FileConn duplicates the descriptor
 	passing, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		theirs.Close()
@@ -56,7 +56,8 @@ func (e *Engine) connect(ctx context.Context, s Source) (*connection, error) {
 	takes, passes := os.NewFile(uintptr(passing[0]), "passed"), os.NewFile(uintptr(passing[1]), "passed")
 	cmd := &exec.Cmd{
 		Path: path, Args: []string{path}, Dir: "/", Stdin: theirs, Stdout: log, Stderr: log, ExtraFiles: []*os.File{passes},
-		// What is marked as a node's ends with the run, before the program has removed anything.
+		// A process that is marked as a node's is killed when the run ends, which would be before the program has removed
+		// anything.
 		Env: slices.DeleteFunc(os.Environ(), func(v string) bool {
 			return strings.HasPrefix(v, diagnostics.EnvRun+"=") || strings.HasPrefix(v, "GOCOVERDIR=")
 		}),
@@ -92,7 +93,7 @@ func (e *Engine) connect(ctx context.Context, s Source) (*connection, error) {
 	switch {
 	case err != nil:
 		stream.Close()
-		if !errors.Is(err, os.ErrDeadlineExceeded) && ctx.Err() == nil { // else it may hang for longer
+		if !errors.Is(err, os.ErrDeadlineExceeded) && ctx.Err() == nil { // after a timeout the program may hang for longer
 			<-c.exited
 		}
 		return fail(diagnostics.EngineGone, fmt.Errorf("the program has not answered: %w", err), engine.Tail(log.Name(), 10)...)

@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// A connection is that to one program.
+// A connection is the connection to one engine program.
 type connection struct {
 	conn   *wire.Conn
 	exited chan struct{} // closed when the program is gone
@@ -29,7 +29,7 @@ type connection struct {
 	streams   map[uint64]chan net.Conn
 }
 
-// stream is where the stream of a number arrives.
+// stream returns the channel on which the stream with a number arrives.
 func (c *connection) stream(number uint64) chan net.Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -41,7 +41,7 @@ func (c *connection) stream(number uint64) chan net.Conn {
 	return s
 }
 
-// passed takes the stream of a number, which the program passes before it answers with that number.
+// passed returns the stream with a number, which the program passes before it answers with that number.
 func (c *connection) passed(op string, number uint64) (net.Conn, error) {
 	select {
 	case s := <-c.stream(number):
@@ -54,8 +54,8 @@ func (c *connection) passed(op string, number uint64) (net.Conn, error) {
 	}
 }
 
-// process returns a process by its number, of which the program may tell before it has answered
-// the request.
+// process returns a process by its number, and creates the entry if necessary: the program may report on a process before it has
+// answered the request that started it.
 func (c *connection) process(id uint64) *node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,7 +91,7 @@ func (c *connection) handle(_ context.Context, method string, body []byte) ([]by
 	return nil, fmt.Errorf("the test side does not answer %q", method)
 }
 
-// lose ends the processes that there still are: the program is gone, and they are removed.
+// lose marks the remaining processes as killed: the program is gone, and their containers are removed.
 func (c *connection) lose() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -101,7 +101,7 @@ func (c *connection) lose() {
 	}
 }
 
-// end notes how a process has ended, if that is not known yet. The connection's mu is held.
+// end records how a process has exited, if that is not known yet. The connection's mu is held.
 func (n *node) end(exit diagnostics.Exit) {
 	if engine.Alive(n) {
 		n.exit = exit
@@ -125,8 +125,8 @@ func (n *node) started(c Command, pid int, logFrom int64) {
 	n.logOverLimit()
 }
 
-// logOverLimit says so in the log if the container has run out of its own memory. An engine reports the
-// same exit when the machine has run out.
+// logOverLimit adds a line to the log if the container has run out of its own memory. An engine reports the same exit when the
+// machine has run out of memory.
 func (n *node) logOverLimit() {
 	if n.limited && n.exit.Cause == diagnostics.CauseOOM {
 		n.appendLog("\n" + blame.OverLimit) // the kill may have cut a line short

@@ -22,27 +22,26 @@ type Engine struct {
 	root func() (string, error)
 	says atomic.Uint64
 
-	opening context.Context // ends with the engine, and with it the start of the program
+	opening context.Context // ends when the engine is closed, which cancels the start of the program
 	giveUp  context.CancelFunc
 	answer  time.Duration // how long the program may take to answer: openTime
 
 	mu       sync.Mutex
 	source   Source
 	opened   *opened
-	served   bool // by a program, which may have been killed and have left something
+	served   bool // a program has run, which may have been killed and left containers behind
 	closed   bool
 	tellings map[uint64]func(string)
 }
 
-// An opened engine is one whose program runs. Its fields are set when ready is closed.
+// An opened is an engine whose program has been started. Its fields are set when ready is closed.
 type opened struct {
 	ready chan struct{}
 	err   error
 	*connection
 }
 
-// New returns the engine of a name, such as "docker". Nothing is started before it is needed.
-// root is the directory of the run.
+// New returns the engine with a name, such as "docker". Nothing is started before it is needed. root is the directory of the run.
 func New(name string, root func() (string, error)) *Engine {
 	e := &Engine{name: name, root: root, answer: openTime, tellings: make(map[uint64]func(string))}
 	e.opening, e.giveUp = context.WithCancel(context.Background())
@@ -55,15 +54,15 @@ func (e *Engine) Root() (string, error) { return e.root() }
 // Guard implements engine.Engine: the program guards its containers.
 func (e *Engine) Guard() {}
 
-// Sweep implements engine.Engine: nothing gets out of a container.
+// Sweep implements engine.Engine: no process can escape from a container.
 func (e *Engine) Sweep([]engine.Node) []string { return nil }
 
-// Start implements engine.Engine.
+// Start implements engine.Engine. It always fails: the test binary cannot run in a container.
 func (e *Engine) Start(context.Context, engine.Spec) (engine.Node, error) {
 	return nil, failed("start a node", &Problem{Code: diagnostics.EnginePlatform, Text: "the test binary runs in no container of " + e.name})
 }
 
-// From says where the program of the engine comes from, if it has not been started.
+// From sets where the engine's program comes from. It has no effect on a program that has already started.
 func (e *Engine) From(s Source) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -85,7 +84,7 @@ func (e *Engine) open(ctx context.Context) (*connection, error) {
 		go func() {
 			defer close(o.ready)
 			if o.connection, o.err = e.connect(e.opening, source); o.err != nil {
-				e.forget(o) // the next one tries again
+				e.forget(o) // the next call tries again
 				return
 			}
 			e.mu.Lock()
@@ -113,8 +112,8 @@ func (e *Engine) forget(o *opened) bool {
 	return !e.closed
 }
 
-// watch has the containers removed that a program has left which somebody has killed: a new one
-// does that when it begins.
+// watch waits for the program to exit. If the program was killed, watch starts a new one, which removes the leftover containers
+// when it starts.
 func (e *Engine) watch(o *opened) {
 	<-o.conn.Done()
 	<-o.exited
@@ -126,8 +125,8 @@ func (e *Engine) watch(o *opened) {
 	o.lose()
 }
 
-// Image returns an image, which is pulled if it is not there. say is told how far that is; it
-// may be nil. The error is an *engine.Error, unless ctx ended.
+// Image returns an image, which is pulled if it is missing. say receives progress messages; it may be nil. The error is an
+// *engine.Error, unless ctx ended.
 func (e *Engine) Image(ctx context.Context, name string, say func(string)) (Image, error) {
 	c, err := e.open(ctx)
 	if err != nil {
@@ -138,7 +137,7 @@ func (e *Engine) Image(ctx context.Context, name string, say func(string)) (Imag
 	return call[Image](ctx, c.conn, methodImage, "get the image "+name, ImageRequest{name, number})
 }
 
-// listen has say called for what the program says under a number, until done is called.
+// listen passes the program's progress messages with the returned number to say, until done is called.
 func (e *Engine) listen(say func(string)) (number uint64, done func()) {
 	if say == nil {
 		return 0, func() {}
@@ -163,7 +162,7 @@ func (e *Engine) say(s Saying) {
 	}
 }
 
-// Join makes the network of a cluster, with addresses for its containers.
+// Join creates the network of a cluster, with addresses for its containers.
 func (e *Engine) Join(ctx context.Context, nodes int) (Network, error) {
 	c, err := e.open(ctx)
 	if err != nil {
@@ -188,7 +187,7 @@ func (e *Engine) Prepare(ctx context.Context, d engine.Directory) error {
 	}
 	if err == nil {
 		method, op := methodPrepare, "create the volumes of a container"
-		if d.Keep { // not a flag, which an older engine would ignore, and remove the data
+		if d.Keep { // a separate method, because an older engine would ignore a flag and remove the data
 			method, op = methodAddFiles, "add files to a container"
 		}
 		_, err = call[nothing](ctx, c.conn, method, op, Directory{d.Path, d.Image, d.Files, d.Copy, d.Owner})
@@ -204,7 +203,8 @@ func (e *Engine) Discard(dir string) {
 	})
 }
 
-// quietly does what can fail only if the program is gone, or is about to remove everything.
+// quietly runs act and ignores its error. It is for requests that can fail only if the program is gone, or is about to remove
+// everything.
 func (e *Engine) quietly(act func(context.Context, *connection) error) {
 	e.mu.Lock()
 	o := e.opened
@@ -252,7 +252,7 @@ func (e *Engine) Run(ctx context.Context, c engine.Command) (engine.Node, error)
 	return n, nil
 }
 
-// Close removes all that there is of the run, and ends the program.
+// Close removes all resources of the run, and stops the program.
 func (e *Engine) Close() error {
 	e.mu.Lock()
 	e.closed = true
@@ -270,7 +270,7 @@ func (e *Engine) Close() error {
 	case !served:
 		return nil
 	}
-	// Somebody has killed the program: another one removes what is left.
+	// The program was killed, so start another one to remove the leftovers.
 	again, err := e.connect(context.Background(), source)
 	if err != nil {
 		return err
@@ -278,12 +278,13 @@ func (e *Engine) Close() error {
 	again.conn.Close()
 	select {
 	case <-again.exited:
-	case <-time.After(actTime): // it goes on by itself
+	case <-time.After(actTime): // it continues on its own
 	}
 	return nil
 }
 
-// remove has the program remove all that there is, and end. Something is left if it was killed.
+// remove asks the program to remove all resources and exit. left reports that resources may remain, because the program was
+// killed.
 func (o *opened) remove() (left bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), actTime)
 	defer cancel()
@@ -295,18 +296,18 @@ func (o *opened) remove() (left bool, err error) {
 	select {
 	case <-o.exited:
 		return true, err
-	case <-ctx.Done(): // it removes things still, by itself
+	case <-ctx.Done(): // it is still removing resources, and continues on its own
 		return false, err
 	}
 }
 
 const (
 	openTime = 30 * time.Second
-	// actTime is how long an engine may take for what it mostly does at once.
+	// actTime is the timeout for requests that an engine usually completes at once.
 	actTime = 30 * time.Second
 )
 
-// A node is a process in a container, or several, as its image says.
+// A node is a process in a container, or several, depending on its image.
 type node struct {
 	conn    *connection
 	id      uint64
@@ -344,7 +345,7 @@ func (n *node) act(act string) error {
 		return os.ErrProcessDone
 	}
 	if e, ok := errors.AsType[*engine.Error](err); ok && e.Code == "" {
-		return e.Err // there is no diagnosis that would add to the daemon's words
+		return e.Err // no diagnosis would add anything to the daemon's message
 	}
 	return err
 }

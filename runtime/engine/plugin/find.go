@@ -22,20 +22,20 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// buildTime is how long it may take to build an engine, with all that it is to be downloaded of.
+// buildTime is how long it may take to build an engine, including the download of its dependencies.
 const buildTime = 10 * time.Minute
 
 // A Source says where the program of an engine comes from. Nothing is built if DIST_ENGINE_NAME
 // names an executable, in this process's environment or else in Env.
 type Source struct {
-	Dir string   // in the module of the tests
+	Dir string   // a directory in the module of the tests
 	Env []string // of the go command; nil: os.Environ()
 }
 
 const module = "github.com/distkit/dist"
 
-// find returns the executable of an engine: that of its variable, or one that is built. The error
-// is an *engine.Error, unless ctx ended.
+// find returns the executable of an engine: the one that its variable names, or else one that find builds. The error is an
+// *engine.Error, unless ctx ended.
 func (s Source) find(ctx context.Context, name string, root func() (string, error)) (string, error) {
 	variable := "DIST_ENGINE_" + strings.ToUpper(name)
 	if path := cmp.Or(os.Getenv(variable), s.getenv(variable)); path != "" {
@@ -68,8 +68,8 @@ func (s Source) find(ctx context.Context, name string, root func() (string, erro
 	return "", err
 }
 
-// build builds an engine. A module that requires the engine has the version of it that counts.
-// Otherwise that is the version of dist, or its directory, where it is developed.
+// build builds an engine. If the tests' module requires the engine, it builds that version. Otherwise it builds the version of
+// dist, or from dist's directory if dist is a local checkout.
 func (s Source) build(ctx context.Context, name string, root func() (string, error)) (*program.Executable, error) {
 	pkg := module + "/engines/" + name
 	// The executable is static whatever GOFLAGS says, because an engine may run it in containers.
@@ -92,7 +92,7 @@ func (s Source) build(ctx context.Context, name string, root func() (string, err
 		dist = *dist.Replace
 	}
 	if dist.Version == "" && dist.Dir != "" {
-		// The engine's own go.mod counts there, and no workspace, vendor directory or -mod.
+		// Only the engine's own go.mod applies there, not a workspace, a vendor directory or -mod.
 		o.Dir = filepath.Join(dist.Dir, "engines", name)
 		o.Flags.Args, o.Flags.Env = append(o.Flags.Args, "-mod=readonly", "-modfile="), append(o.Flags.Env, "GOWORK=off")
 		if _, err := os.Stat(o.Dir); err != nil {
@@ -110,8 +110,8 @@ func (s Source) build(ctx context.Context, name string, root func() (string, err
 		}
 		return build(pkg + "@" + version)
 	}
-	// A nested module has dist's version only if it has a tag of its own, but it is always in the
-	// same commit. Not every proxy knows commits.
+	// A nested module has dist's version only if it has its own tag, but it is always in the same commit. Not every proxy can
+	// resolve commits.
 	commit := s.commit(ctx, dist)
 	x, err := at(cmp.Or(commit, dist.Version))
 	if e, ok := errors.AsType[*engine.Error](err); ok && e.Code == diagnostics.ProgramVersion && commit != "" {

@@ -16,11 +16,11 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// A found is what find has returned before, and the files that decided it. Every test binary
-// with a container waits for find, and asking the go command takes 20 ms even if nothing has
-// changed. Another compiler or proxy makes the same engine, so neither counts here.
+// A found is a cached result of find, with the files that determined it. Every test binary with a container waits for find, and
+// asking the go command takes 20 ms even if nothing has changed. Another compiler or proxy builds the same engine, so neither
+// invalidates the result.
 type found struct {
-	Path   string // relative to the file: the cache may have several names
+	Path   string // relative to the cache file, since the cache directory may have several names
 	Time   time.Time
 	Inputs stamp.Set
 }
@@ -39,7 +39,8 @@ func (s Source) getenv(name string) string {
 	return ""
 }
 
-// foundFile is among the builds, and is removed with the old ones. It is "" without a cache.
+// foundFile returns the path of the cache file. It is among the cached builds, and is removed with the old builds. The path is ""
+// if there is no cache directory.
 func (s Source) foundFile(name string) string {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -68,7 +69,7 @@ func (s Source) recall(name string) string {
 	return path
 }
 
-// remember is for recall. If it fails, the go command is asked again.
+// remember caches a result for recall. If that fails, the go command is asked again next time.
 func (s Source) remember(ctx context.Context, name string, x *program.Executable, begin time.Time) {
 	file := s.foundFile(name)
 	mains, err := s.list(ctx)
@@ -82,7 +83,7 @@ func (s Source) remember(ctx context.Context, name string, x *program.Executable
 	for _, m := range mains {
 		inputs = append(inputs, m.GoMod)
 	}
-	for dir, below := s.Dir, ""; dir != below; dir, below = filepath.Dir(dir), dir { // these may yet appear
+	for dir, below := s.Dir, ""; dir != below; dir, below = filepath.Dir(dir), dir { // these files may be created later
 		inputs = append(inputs, filepath.Join(dir, "go.mod"), filepath.Join(dir, "go.work"), filepath.Join(dir, "vendor", "modules.txt"))
 	}
 	path, err := filepath.Rel(filepath.Dir(file), x.Path)

@@ -15,7 +15,7 @@ import (
 // fdPass is the descriptor over which an engine passes streams.
 const fdPass = 3
 
-// A passed descriptor is the stream of a number.
+// A passed is the message that comes with a descriptor. It has the number of the stream.
 type passed struct {
 	Stream uint64 `json:"stream"`
 }
@@ -27,7 +27,7 @@ func passable() (stream net.Conn, other *os.File, err error) {
 		return nil, nil, os.NewSyscallError("socketpair", err)
 	}
 	ours, theirs := os.NewFile(uintptr(fds[0]), "stream"), os.NewFile(uintptr(fds[1]), "stream")
-	defer ours.Close() // FileConn makes a descriptor of its own
+	defer ours.Close() // FileConn duplicates the descriptor
 	if stream, err = net.FileConn(ours); err != nil {
 		theirs.Close()
 		return nil, nil, err
@@ -43,7 +43,7 @@ func (s *server) pass(number uint64, f *os.File) error {
 	return passfd.Send(fdPass, passed{number}, int(f.Fd()))
 }
 
-// takePassed takes streams that the engine passes, until it is gone.
+// takePassed receives the streams that the engine passes, until the engine is gone.
 func (c *connection) takePassed(from *os.File) {
 	defer from.Close()
 	for {
@@ -61,7 +61,7 @@ func (c *connection) takePassed(from *os.File) {
 	}
 }
 
-// binary is the file of this binary, for the program of an engine.
+// binary returns a path by which an engine's program can open this binary.
 func binary() (string, error) {
 	path, _, err := host.Binary()
 	if rest, own := strings.CutPrefix(path, "/proc/self/"); own {

@@ -12,20 +12,20 @@ import (
 	"github.com/distkit/dist/runtime/engine/away"
 )
 
-// A PodMaker makes pods in which this binary runs. It implements away.Provider.
+// A PodMaker creates pods in which this binary runs. It implements away.Provider.
 type PodMaker struct {
 	*Engine
-	Settings func() PodRequest // what of a request concerns the pod as such; a Path replaces this binary
+	Settings func() PodRequest // returns the fields of a request that configure the pod itself; a Path replaces this binary
 }
 
-// A scheduler is an engine of pods that heeds CPURequest, MemoryRequest and ScheduleTimeout. It has
-// to say so itself: the source of an older engine may be built with this version of the package.
+// A scheduler is an engine of pods that honors CPURequest, MemoryRequest and ScheduleTimeout. It has to say so itself: the source
+// of an older engine may be built with this version of the package.
 type scheduler interface{ HeedsScheduling() }
 
 // A patcher is an engine of pods that applies Patch.
 type patcher interface{ AppliesPatch() }
 
-// What engines use that are no scheduler.
+// The values that engines use if they do not implement scheduler.
 const (
 	fixedCPURequest      = "20m"
 	fixedMemoryRequest   = "32Mi"
@@ -43,7 +43,7 @@ func (r PodRequest) needsScheduler() bool {
 	return r.CPURequest != fixedCPURequest || r.MemoryRequest != fixedMemoryRequest || r.ScheduleTimeout != fixedScheduleTimeout
 }
 
-// podTime is how long it may take to make a pod and pull its image, on top of ScheduleTimeout.
+// podTime is how long it may take to create a pod and pull its image, on top of ScheduleTimeout.
 const podTime = 10 * time.Minute
 
 // Pod implements away.Provider.
@@ -73,7 +73,7 @@ func (m PodMaker) Pod(ctx context.Context, dir string) (away.Pod, error) {
 		err = failed(op, &Problem{Code: diagnostics.EngineStart, Text: fmt.Sprintf("the pod is not running after %v", podTime+r.ScheduleTimeout)})
 	}
 	if e, ok := errors.AsType[*engine.Error](err); ok {
-		// A credential plugin explains its failure only there: client-go reports just the exit status.
+		// A credential plugin explains its failure only on standard error: client-go reports just the exit status.
 		for _, line := range engine.Tail(c.log, 10) {
 			e.Failure.Details = append(e.Failure.Details, "stderr: "+line)
 		}
@@ -96,7 +96,7 @@ func (m PodMaker) tooOldFor(keys string) *Problem {
 	}
 }
 
-// whyTime is how long it may take to learn what has become of a pod.
+// whyTime is how long it may take to learn what has happened to a pod.
 const whyTime = 5 * time.Second
 
 func (m PodMaker) why(pod string) string {

@@ -11,158 +11,158 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// Protocol is the version of all that follows.
+// Protocol is the version of the protocol that this file defines.
 const Protocol = 1
 
 type (
-	greeting struct { // the test side's
+	greeting struct { // the test side's first message
 		Protocol int    `json:"protocol"`
 		Module   string `json:"module"`
 		Run      string `json:"run"`
 	}
-	welcome struct { // the engine's
+	welcome struct { // the engine's first message
 		Protocol int      `json:"protocol"`
 		Module   string   `json:"module"`
 		Refused  *Problem `json:"refused,omitempty"`
-		Services bool     `json:"services,omitempty"` // it answers the requests of services.go, and heeds the fields there
+		Services bool     `json:"services,omitempty"` // the engine answers the requests of services.go, and honors the fields there
 
-		Scheduling bool `json:"scheduling,omitempty"` // it heeds the requests and the timeout of a PodRequest
-		Patching   bool `json:"patching,omitempty"`   // it applies the Patch of a PodRequest
+		Scheduling bool `json:"scheduling,omitempty"` // the engine honors the resource requests and the timeout of a PodRequest
+		Patching   bool `json:"patching,omitempty"`   // the engine applies the Patch of a PodRequest
 	}
 )
 
-// Requests of the test side.
+// Requests that the test side sends, each with the types of its body and its answer.
 const (
 	methodImage    = "engine.image"    // ImageRequest, Image
 	methodJoin     = "engine.join"     // JoinRequest, Network
 	methodLeave    = "engine.leave"    // LeaveRequest
 	methodPrepare  = "engine.prepare"  // Directory
-	methodAddFiles = "engine.addfiles" // Directory, of which nothing is removed
+	methodAddFiles = "engine.addfiles" // Directory; removes nothing
 	methodDiscard  = "engine.discard"  // DiscardRequest
 	methodRun      = "engine.run"      // Command, Started
 	methodAct      = "engine.act"      // ActRequest, Acted
 	methodPod      = "engine.pod"      // PodRequest, Pod
 	methodWhy      = "engine.why"      // string, the name of a pod that is gone; string
-	methodClose    = "engine.close"    // everything is removed when it is answered
+	methodClose    = "engine.close"    // answered once everything has been removed
 )
 
-// Requests of the engine.
+// Requests that the engine sends.
 const (
 	methodSay   = "test.say"   // Saying
 	methodEnded = "test.ended" // Ending
 )
 
 type (
-	// An ImageRequest asks for an image, which is pulled if it is not there.
+	// An ImageRequest asks for an image, which is pulled if it is missing.
 	ImageRequest struct {
 		Name string // "postgres:17"
-		Say  uint64 // the number under which its progress is told; 0: nobody wants to know
+		Say  uint64 // the number for its progress messages; 0: send none
 	}
-	// An Image is one that is there.
+	// An Image is an image that the engine has available.
 	Image struct {
 		ID    string
-		Ports []int // of TCP, that it says its program listens on, in order
+		Ports []int // the TCP ports that the image declares, in order
 
 		Health   []string // its HEALTHCHECK, as a command; nil: it has none
 		Inputs   []string // files and directories that it was built from
-		Volatile bool     // it was built from something that no file stands for, too
+		Volatile bool     // it was also built from an input that no file represents
 	}
 	// A JoinRequest asks for a network for one cluster, with addresses for its containers.
 	JoinRequest struct{ Nodes int }
 	// A Network is where the containers of a cluster are.
 	Network struct {
-		Gateway string   // of an engine without services: the address of this machine, which the containers reach
+		Gateway string   // for an engine without services: the address at which the containers reach this machine
 		Nodes   []string // addresses for containers
-		Remote  bool     // this machine does not reach them, but through relays: see Wiring
+		Remote  bool     // this machine reaches the containers only through relays: see Wiring
 	}
-	// A LeaveRequest ends the network that has these addresses, with its containers.
+	// A LeaveRequest removes the network that has these addresses, with its containers.
 	LeaveRequest struct{ Nodes []string }
-	// A Directory is what a node has of its own. What there was of that before is removed.
+	// A Directory is a node's own storage. Any previous contents are removed.
 	Directory struct {
-		Dir   string            // where the node finds it, and what tells nodes apart
-		Image string            // its id
+		Dir   string            // its path in the node, which also identifies the node
+		Image string            // the image's ID
 		Files map[string]string // contents by name, relative to Dir or absolute
 		Copy  map[string]string // from such a name to a file or directory on this machine
-		Owner string            // the user that they belong to; "": as the image says
+		Owner string            // the user that owns the files; "": the image's default
 	}
-	// A DiscardRequest removes what a node had.
+	// A DiscardRequest removes a node's container and storage.
 	DiscardRequest struct{ Dir string }
-	// A Command is one to run for a node.
+	// A Command is a command to run for a node.
 	Command struct {
-		Dir    string // of the node
-		Image  string // its id
+		Dir    string // the node's directory
+		Image  string // the image's ID
 		Path   string // the executable; "": what the image runs
 		Args   []string
-		Env    []string // added to that of the image
-		User   string   // "": as the image says
+		Env    []string // added to the image's environment
+		User   string   // "": the image's default
 		Addr   string   // in the network of its cluster
 		Log    string   // file on this machine that its output is appended to
-		Beside bool     // it is not what the node is, but helps it: before the node starts, or in the same container
+		Beside bool     // a helper instead of the node's main process: it runs before the node starts, or in the same container
 
 		Probe  bool    // it is the image's HEALTHCHECK, and runs in the image's working directory
 		Stderr string  // file that its standard error is appended to; "": Log
 		Memory int64   // limit in bytes; 0: none
 		CPUs   float64 // limit in processors; 0: none
 	}
-	// Started is a process that runs.
+	// Started describes a process that has started.
 	Started struct {
 		Process uint64
-		PID     int // on this machine; 0: it has none, or nobody knows
+		PID     int // on this machine; 0: it has none, or it is unknown
 	}
 	// A PodRequest asks for a pod that runs an executable of this machine, whose standard input and
 	// output are the stream that the engine passes over descriptor 3.
 	PodRequest struct {
-		Dir      string   // a volume of the pod's, and the only place that the program writes to
+		Dir      string   // a volume of the pod, and the only place that the program writes to
 		Path     string   // of the executable
 		Args     []string // without its name
 		Env      []string // besides DIST_POD_IP, which has the address of the pod
 		Deadline int64    // Unix time in seconds at which the pod has to end, whatever happens
 
-		Image     string // which needs a shell and head
-		Namespace string // "": that of the user's configuration
-		CPU       string // that the pod may use: "2", "500m"
+		Image     string // must have a shell and the head command
+		Namespace string // "": the namespace in the user's configuration
+		CPU       string // the pod's CPU limit: "2", "500m"
 		Memory    string // "1Gi"
 
-		// An engine heeds these if it says "scheduling" in its first message. An older test binary
-		// does not send them; [Main] then fills in what they used to be fixed at.
+		// An engine honors these fields if it says "scheduling" in its first message. An older test binary does not send them;
+		// [Main] then fills in the values that used to be fixed.
 		CPURequest      string        // what the scheduler reserves for the pod: "20m"
 		MemoryRequest   string        // "32Mi"
 		ScheduleTimeout time.Duration // how long the pod may be unschedulable: 30 s
 
 		Patch string // a strategic merge patch for the pod, in YAML or JSON; only for an engine that says "patching"
 	}
-	// A Pod is one that has begun to run the executable.
+	// A Pod is a pod that has begun to run the executable.
 	Pod struct {
 		Name   string
 		Stream uint64 // the number that the descriptor has been passed with
 	}
-	// An ActRequest does something to a process: "kill", "pause" and "resume" act on all of its
-	// container and return when that is done, and the name of a signal sends this to the process.
+	// An ActRequest acts on a process. "kill", "pause" and "resume" act on its whole container, and return when that is done. The
+	// name of a signal sends that signal to the process.
 	ActRequest struct {
 		Process uint64
 		Act     string
 	}
-	// Acted is what became of that.
+	// Acted is the result of an ActRequest.
 	Acted struct {
-		Ended bool // the process had ended
+		Ended bool // the process had already exited
 	}
-	// A Saying is something that people want to know while they wait.
+	// A Saying is a progress message for a user who is waiting.
 	Saying struct {
 		Say  uint64
 		Text string
 	}
-	// An Ending is that of a process: of a container when it is gone.
+	// An Ending reports the exit of a process. For a container, it is sent when the container is gone.
 	Ending struct {
 		Process uint64
 		Exit    diagnostics.Exit
 	}
 )
 
-// A Problem is why something could not be done, as an error.
+// A Problem is an error that says why a request has failed.
 type Problem struct {
-	Code    diagnostics.Code `json:"code,omitempty"` // decides the diagnosis; "": found from the rest
+	Code    diagnostics.Code `json:"code,omitempty"` // selects the diagnosis; "": derived from the other fields
 	Text    string           `json:"text"`
-	Details []string         `json:"details,omitempty"` // further facts, one a line
+	Details []string         `json:"details,omitempty"` // further facts, one for each line
 }
 
 func (p *Problem) Error() string { return p.Text }

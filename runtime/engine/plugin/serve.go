@@ -15,24 +15,24 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// A Backend is an engine's own part: [Containers] or [Pods]. It is safe for concurrent use. Its
-// errors are shown to people; a *Problem decides the diagnosis.
+// A Backend is the part that an engine implements: [Containers] or [Pods]. It is safe for concurrent use. Its errors are shown to
+// users; a *Problem decides the diagnosis.
 type Backend interface {
-	// Close removes all that there is of the run. It may be called more than once.
+	// Close removes all resources of the run. It may be called more than once.
 	Close() error
 }
 
-// Pods is a Backend that makes pods.
+// Pods is a Backend that creates pods.
 type Pods interface {
 	Backend
-	// Pod makes a pod, and returns when its program has been started. From then on the program's
-	// standard input and output are the stream, which Pod closes when the program has ended.
+	// Pod creates a pod, and returns when its program has been started. From then on the program's standard input and output are
+	// the stream, which Pod closes when the program has exited.
 	Pod(ctx context.Context, r PodRequest, stream net.Conn) (Pod, error)
 	// Why says why a pod has ended, as far as that is known.
 	Why(ctx context.Context, pod string) string
 }
 
-// Containers is a Backend that makes containers on this machine.
+// Containers is a Backend that creates containers on this machine.
 type Containers interface {
 	Backend
 	Image(ctx context.Context, name string, say func(string)) (Image, error)
@@ -43,10 +43,10 @@ type Containers interface {
 	Run(ctx context.Context, c Command) (Process, error)
 }
 
-// A Process is one that runs in a container.
+// A Process is a process that runs in a container.
 type Process interface {
 	PID() int
-	Act(ctx context.Context, act string) error // see ActRequest; os.ErrProcessDone if it has ended
+	Act(ctx context.Context, act string) error // see ActRequest; os.ErrProcessDone if the process has exited
 	Wait() diagnostics.Exit
 }
 
@@ -190,7 +190,7 @@ func (s *server) containers(ctx context.Context, b Containers, method string, bo
 	return s.services(ctx, method, body)
 }
 
-// sayer returns what tells the test side of progress under a number.
+// sayer returns a function that sends progress messages with a number to the test side.
 func (s *server) sayer(number uint64) func(string) {
 	return func(text string) {
 		if number != 0 {
@@ -214,7 +214,7 @@ func (s *server) run(ctx context.Context, c Command) (Started, error) {
 	return Started{id, p.PID()}, nil
 }
 
-// tell says something to the test side, which may be gone.
+// tell sends a message to the test side, which may be gone.
 func (s *server) tell(method string, v any) {
 	wire.Ask[nothing](context.Background(), s.conn, method, v)
 }

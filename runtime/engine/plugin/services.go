@@ -36,7 +36,7 @@ type (
 		Args                map[string]string
 		Say                 uint64 // as in ImageRequest
 	}
-	// A Wiring tells how the nodes of a cluster reach each other, before any of them starts.
+	// A Wiring describes how the nodes of a cluster reach each other, before any of them starts.
 	Wiring struct {
 		Hosts []Host
 		// Relayed asks for a relay in each container's network namespace: a container then reaches
@@ -47,20 +47,20 @@ type (
 	}
 	// A Host is a node in a Wiring.
 	Host struct {
-		Names  []string   // its own, then its group's
+		Names  []string   // the node's own name, then its group's name
 		Addr   netip.Addr // of its container, from Network.Nodes; zero for a process
-		Source netip.Addr // on this machine, that relayed connections of its container come from
+		Source netip.Addr // the address on this machine that its container's relayed connections come from
 		Ports  []Port     // nil unless the wiring is relayed
 	}
-	// A Port is one of a Host.
+	// A Port is a port of a Host.
 	Port struct {
-		Addr   netip.AddrPort // that others dial, on this machine's loopback interface
-		Behind netip.AddrPort // that links forward to, there too
-		Number uint16         // that a container binds
+		Addr   netip.AddrPort // the address that others dial, on this machine's loopback interface
+		Behind netip.AddrPort // the address that links forward to, also on that interface
+		Number uint16         // the port that a container binds
 	}
 	// A FileRequest names a file of a node.
 	FileRequest struct {
-		Dir, Name string // of the node; relative to Dir, or absolute
+		Dir, Name string // the node's directory, and a name that is relative to Dir or absolute
 		Data      []byte // to write
 		Perm      fs.FileMode
 	}
@@ -72,7 +72,7 @@ type (
 
 	dialed struct {
 		Stream uint64
-		Errno  int // why there is none
+		Errno  int // why the dial has failed; 0 if it has succeeded
 	}
 	contents struct {
 		Data    []byte
@@ -145,7 +145,7 @@ func (c *connection) require(op string) error {
 	return failed(op, &Problem{Code: diagnostics.EngineVersion, Text: "the engine's program is older than this version of dist, and cannot " + op})
 }
 
-// service makes one of the requests of this file.
+// service sends one of the requests of this file.
 func service[Out, In any](ctx context.Context, e *Engine, method, op string, in In) (out Out, err error) {
 	c, err := e.open(ctx)
 	if err == nil {
@@ -171,8 +171,8 @@ func (e *Engine) Wire(ctx context.Context, w Wiring) error {
 	return err
 }
 
-// Dial connects through its relay to an address that a container binds. Where nobody listens, the
-// error is syscall.ECONNREFUSED.
+// Dial connects through its relay to an address that a container binds. If nothing listens there, the error is
+// syscall.ECONNREFUSED.
 func (e *Engine) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
@@ -223,7 +223,7 @@ func (c *connection) dial(ctx context.Context, to netip.AddrPort) (net.Conn, err
 	return c.passed(op, d.Stream)
 }
 
-// Sockets lists those of a relayed container. It returns nil if they cannot be listed.
+// Sockets lists the sockets of a relayed container. It returns nil if they cannot be listed.
 func (e *Engine) Sockets(container netip.Addr) (all []sockets.Entry) {
 	e.quietly(func(ctx context.Context, c *connection) (err error) {
 		all, err = call[[]sockets.Entry](ctx, c.conn, methodSockets, "list the sockets of a container", container)
@@ -247,7 +247,7 @@ func (e *Engine) WriteFile(ctx context.Context, d engine.Directory, name string,
 	return err
 }
 
-// Survey describes the daemon and what dead runs have left there, which it removes if told to.
+// Survey describes the daemon and what dead runs have left there, and removes those leftovers if remove is set.
 func (e *Engine) Survey(ctx context.Context, remove bool) (Survey, error) {
 	return service[Survey](ctx, e, methodSurvey, "look for containers that are left over", remove)
 }

@@ -67,7 +67,7 @@ func (e *Engine) WriteFile(_ context.Context, d engine.Directory, name string, d
 	return nodefiles.Write(filepath.Join(d.Path, filepath.FromSlash(name)), data, perm, u.UID, u.GID)
 }
 
-// handOver gives a directory, with all in it, to a user, and lets the user get there.
+// handOver makes a user the owner of a directory and everything in it, and lets the user traverse its parents.
 func handOver(dir string, u *engine.User, root string) error {
 	for up := filepath.Dir(dir); len(up) >= len(root); up = filepath.Dir(up) {
 		if err := os.Chmod(up, 0o711); err != nil {

@@ -16,16 +16,15 @@ import (
 	"github.com/distkit/dist/runtime/host"
 )
 
-// A program knows nothing of the lifeline, so it must not run before the reaper knows of
-// it. Its process therefore starts as a gate: this binary, which waits to be told what to
-// execute, and exits if the test process dies first. A shell could wait, too, but it would
-// change the environment and hide why an exec failed.
+// A program knows nothing of the lifeline, so it must not run before the reaper knows of it. Its process therefore starts as a
+// gate: this binary, which waits for an order that says what to execute, and exits if the test process dies first. A shell could
+// wait, too, but it would change the environment and hide why an exec failed.
 const (
-	envGate = "DIST_GATE" // makes a gate
+	envGate = "DIST_GATE" // makes the process a gate
 	fdGate  = 4           // after the program's lifeline
 )
 
-// An order is what a gate is to execute. It has bytes, since JSON would repair invalid UTF-8.
+// An order is what a gate is to execute. It uses byte slices, since JSON would repair invalid UTF-8.
 type order struct {
 	Path, Dir []byte
 	Args, Env [][]byte

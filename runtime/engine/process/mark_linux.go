@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist/runtime/forkexec"
 )
 
-// setMark marks a process, 0 for this one, and with it all that it starts from now on.
-// user is whom it was started as, or nil. Package lineage has other signs if this fails.
+// setMark marks a process, and so all processes that it starts from now on. A pid of 0 means this process. user is the user that
+// the process was started as, or nil. If marking fails, package lineage has other ways to recognize the processes.
 func setMark(pid int, id string, user *syscall.Credential) {
 	mark := lineage.MarkFor(id)
 	if mark.Set(pid) == unix.EPERM && user != nil {
@@ -24,11 +24,9 @@ func setMark(pid int, id string, user *syscall.Credential) {
 	}
 }
 
-// startMarked starts a program that has its mark before its first instruction: one
-// that puts itself into the background is gone in a moment. So the program is traced
-// until it stops as debuggers have it stop, before it runs. Where tracing is
-// forbidden, or would take its privileges from a setuid program, it waits at a gate,
-// which takes a few milliseconds longer.
+// startMarked starts a program so that it has its mark before its first instruction: a program that daemonizes is gone in a
+// moment. So the program is traced until it stops at its exec, as it would under a debugger. If tracing is forbidden, or would
+// strip a setuid program of its privileges, the program waits at a gate instead, which takes a few milliseconds longer.
 func startMarked(cmd *exec.Cmd, id string) (*exec.Cmd, error) {
 	if info, err := os.Stat(cmd.Path); err == nil && info.Mode()&(os.ModeSetuid|os.ModeSetgid) == 0 {
 		traced := clone(cmd)
@@ -38,7 +36,7 @@ func startMarked(cmd *exec.Cmd, id string) (*exec.Cmd, error) {
 			return traced, err
 		}
 	}
-	if cmd.Path != launcher.Self { // which already waits, for a disk or a clock
+	if cmd.Path != launcher.Self { // a launcher already waits, for a disk or a clock
 		gated := clone(cmd)
 		if started, err := startGated(gated, id); started {
 			return gated, err
@@ -57,8 +55,8 @@ func clone(cmd *exec.Cmd) *exec.Cmd {
 	return &exec.Cmd{Path: cmd.Path, Args: cmd.Args, Dir: cmd.Dir, Env: cmd.Env, Stdout: cmd.Stdout, Stderr: cmd.Stderr, ExtraFiles: cmd.ExtraFiles, SysProcAttr: &attr}
 }
 
-// startGated marks a process of this binary, which then executes the program. It reports false if
-// there can be no such process, as without /proc. Otherwise the error is that of the exec.
+// startGated marks a process of this binary, which then executes the program. It reports false if there can be no such process,
+// as without /proc. Otherwise it returns the error of the exec.
 func startGated(cmd *exec.Cmd, id string) (started bool, err error) {
 	gate, err := clock.NewGate(cmd)
 	if err != nil {
@@ -79,13 +77,13 @@ func startGated(cmd *exec.Cmd, id string) (started bool, err error) {
 }
 
 func startTraced(cmd *exec.Cmd, id string) error {
-	runtime.LockOSThread() // a thread traces, not a process
+	runtime.LockOSThread() // the tracer is a thread, not a process
 	defer runtime.UnlockOSThread()
 	if err := forkexec.Start(cmd); err != nil {
 		return err
 	}
 	pid := cmd.Process.Pid
-	// It may have been killed instead. That is for others to hear of.
+	// The process may have been killed instead of stopping. WNOWAIT leaves that exit for the node's own waiter.
 	for unix.Waitid(unix.P_PID, pid, nil, unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT, nil) == unix.EINTR {
 	}
 	unix.Waitid(unix.P_PID, pid, nil, unix.WSTOPPED|unix.WNOHANG, nil)

@@ -9,12 +9,12 @@ import (
 	"github.com/distkit/dist/runtime/wire/ring"
 )
 
-// ringSize is how much can be on its way to the other side, in bytes: a MiB, with its head. Memory
-// that nothing has come by is not taken.
+// ringSize is how many bytes can be in flight to the other side: one MiB, plus the frame's header. Pages that no data has passed
+// through are never allocated.
 const ringSize = 1<<20 + 64<<10
 
-// newMemory makes memory for a control channel. It is not there, and nothing is wrong, where the
-// system does not let us have it: the channel is a socket as well.
+// newMemory creates shared memory for a control channel. If the system does not allow that, it returns no memory, which is not an
+// error: the channel also has a socket.
 func newMemory() (*os.File, wire.Memory) {
 	fd, err := unix.MemfdCreate("dist", unix.MFD_CLOEXEC|unix.MFD_NOEXEC_SEAL)
 	if err == unix.EINVAL { // before Linux 6.3
@@ -33,7 +33,7 @@ func newMemory() (*os.File, wire.Memory) {
 	return nil, wire.Memory{}
 }
 
-// mapMemory maps a control channel's memory, as the test side has it.
+// mapMemory maps a control channel's memory, with In and Out as the test side sees them.
 func mapMemory(fd int) wire.Memory {
 	size := ringSize + ring.HeadSize
 	b, err := unix.Mmap(fd, 0, 2*size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
@@ -43,7 +43,7 @@ func mapMemory(fd int) wire.Memory {
 	return wire.Memory{In: b[:size], Out: b[size:], Free: func() { unix.Munmap(b) }}
 }
 
-// inheritMemory is the same on the node.
+// inheritMemory is like mapMemory, for the node's side.
 func inheritMemory() (m wire.Memory, err error) {
 	m = mapMemory(fdMemory)
 	if m.In == nil {

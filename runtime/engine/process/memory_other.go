@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// newMemory has none: a control channel is only a socket here.
+// newMemory returns no memory: on this system a control channel is only a socket.
 func newMemory() (*os.File, wire.Memory) { return nil, wire.Memory{} }
 
 func inheritMemory() (wire.Memory, error) {

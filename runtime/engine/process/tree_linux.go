@@ -5,7 +5,7 @@ import "github.com/distkit/dist/internal/sys/lineage"
 // A tree is all processes of a node.
 type tree = *lineage.Tree
 
-// kernelKills says that the lifeline ends a node even if it is paused.
+// kernelKills says that the lifeline kills a node even if it is paused.
 const kernelKills = true
 
 // follow is called when the node's first process has started.
