@@ -6,20 +6,20 @@ import (
 	"unicode/utf8"
 )
 
-// Bounds of a line: a string is cut, and so is a list.
+// Limits on a line of the file. Longer strings and lists are cut.
 const (
 	maxLine  = 64 << 10
-	maxShort = 1 << 10  // bytes of a name, as they are written
-	maxLong  = 8 << 10  // of a text
-	maxItem  = 64       // of a name in a list
+	maxShort = 1 << 10  // bytes of a name, in its JSON encoding
+	maxLong  = 8 << 10  // bytes of a text
+	maxItem  = 64       // bytes of a name in a list
 	maxMany  = 64       // names in a list
-	maxPairs = 1024     // more are not written at all: some would say that the others are not cut
+	maxPairs = 1024     // a longer list is omitted entirely: a partial list would imply that the other links are not cut
 	maxCuts  = 16 << 10 // bytes; likewise
 	maxOp    = 16 << 10 // bytes; likewise
 	cutMark  = "…"
 )
 
-// cut returns the event as its line has it, with what is too long cut.
+// cut returns the event as it is written to its line, with oversized fields cut.
 func (e Event) cut() Event {
 	for _, s := range [...]*string{&e.Test, &e.Cluster, &e.Node, &e.Peer, &e.What, &e.Outcome, &e.Code, &e.File} {
 		*s = cut(*s, maxShort)
@@ -46,7 +46,7 @@ func (e Event) cut() Event {
 	return e
 }
 
-// cutAll cuts the first of a list, and leaves the caller's as it is.
+// cutAll applies cut to the first most elements of a list, and drops the rest. It does not modify the caller's list.
 func cutAll[T comparable](list []T, most int, cut func(T) T) []T {
 	list = list[:min(len(list), most)]
 	if slices.ContainsFunc(list, func(v T) bool { return cut(v) != v }) {
@@ -58,7 +58,7 @@ func cutAll[T comparable](list []T, most int, cut func(T) T) []T {
 	return list
 }
 
-// cut shortens a string that is written in more than most bytes.
+// cut shortens a string whose JSON encoding takes more than most bytes.
 func cut(s string, most int) string {
 	const widest = 6 // bytes of JSON for a byte: \u001b
 	if len(s) <= most/widest {

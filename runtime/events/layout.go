@@ -6,19 +6,17 @@ import (
 	"time"
 )
 
-// A layout divides a file. Its first three quarters are written from the
-// beginning on, the last of these only with events of which there are not many.
-// All others then go to two parts in turn, of which the older one is emptied when
-// the newer one is full. So the file has the beginning of the run, its latest
-// events, and everything that decides over a failure.
+// A layout divides a file into parts. The first three quarters are written sequentially, and the third quarter takes only
+// infrequent events. All remaining events go to two further parts in turn: the older part is emptied when the newer part is full.
+// So the file keeps the beginning of the run, its latest events, and every event that decides a failure.
 type layout struct {
 	first part
-	often int64 // up to here there is anything in first
+	often int64 // up to this offset, first also takes frequent events
 	turns [2]part
 	newer int
 }
 
-// A part is a range of the file that is written from its beginning on.
+// A part is a range of the file that is written sequentially.
 type part struct {
 	from, at, to int64
 	lines        int
@@ -36,7 +34,7 @@ func newLayout(size int64) layout {
 	return l
 }
 
-// gaps reports whether there is room between lines.
+// gaps reports whether the file has unused space between lines.
 func (l *layout) gaps() bool { return l.turns[0].at > l.turns[0].from }
 
 // write puts lines into the file. r.mu is held.
@@ -57,7 +55,7 @@ func (r *Recorder) write(lines []byte, frequent bool) {
 	}
 }
 
-// empty makes room in a part.
+// empty discards the lines of a part, to make room.
 func (r *Recorder) empty(p *part) {
 	r.drop(p.lines, p.since, p.until)
 	zeros := make([]byte, p.at-p.from)
@@ -68,7 +66,7 @@ func (r *Recorder) empty(p *part) {
 
 // put is the one place that writes into the file.
 func (r *Recorder) put(p *part, lines []byte) {
-	if r.file == nil { // it has just failed
+	if r.file == nil { // writing has just failed
 		return
 	}
 	if _, err := r.file.WriteAt(lines, p.at); err != nil {
@@ -82,7 +80,7 @@ func (r *Recorder) put(p *part, lines []byte) {
 	p.at, p.lines, p.until = p.at+int64(len(lines)), p.lines+1, now
 }
 
-// drop notes that lines are not there which were written, or were to be, from since until.
+// drop records that lines are missing. They were written, or should have been, between the times since and until.
 func (r *Recorder) drop(lines int, since, until time.Duration) {
 	if r.dropped == 0 {
 		r.missing = since
@@ -90,12 +88,12 @@ func (r *Recorder) drop(lines int, since, until time.Duration) {
 	r.dropped, r.until = r.dropped+lines, until
 }
 
-// addDropped tells of all that has been dropped so far.
+// addDropped adds an event that reports all lines that have been dropped so far.
 func (r *Recorder) addDropped(what string) {
 	r.add(Event{Kind: Dropped, At: r.missing, Dur: r.until - r.missing, Size: r.dropped, What: what})
 }
 
-// pack has a file consist of lines alone.
+// pack removes the unused space from a file, so that only lines remain.
 func pack(name string) error {
 	b, err := os.ReadFile(name)
 	if err != nil {

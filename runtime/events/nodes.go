@@ -10,19 +10,19 @@ import (
 // Nodes writes names of nodes briefly, in order: "node-1…3,node-7".
 func Nodes(names []string) string { return nodeset.Format(names) }
 
-// CompareNames has node-2 before node-10.
+// CompareNames orders names by their numbers: node-2 comes before node-10.
 func CompareNames(a, b string) int { return nodeset.Compare(a, b) }
 
 // Names returns the names that Nodes has written.
 func Names(nodes string) (names []string) { return nodeset.Parse(nodes) }
 
-// Cuts writes directed pairs of nodes as few pairs of sets, as Nodes writes these.
+// Cuts compresses directed pairs of nodes into a few pairs of sets, each in the format of Nodes.
 func Cuts(pairs [][2]string) [][2]string {
-	to := make(map[string][]string) // by who sends
+	to := make(map[string][]string) // the receivers, by sender
 	for _, p := range pairs {
 		to[p[0]] = append(to[p[0]], p[1])
 	}
-	from := make(map[string][]string) // by whom they do not reach
+	from := make(map[string][]string) // the senders, by the set of nodes that they cannot reach
 	for name, others := range to {
 		set := Nodes(others)
 		from[set] = append(from[set], name)

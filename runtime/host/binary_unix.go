@@ -11,8 +11,8 @@ import (
 	"github.com/distkit/dist/internal/sys/procfs"
 )
 
-// Binary returns the path to start this binary by, and what tells it from other programs. A
-// binary that was removed or replaced while it runs is still to be had under /proc.
+// Binary returns the path by which to start this binary, and a key that distinguishes it from other programs. A binary that was
+// removed or replaced while it runs is still available under /proc.
 func Binary() (path, key string, err error) {
 	path, err = os.Executable()
 	if err != nil { // on Linux without /proc

@@ -16,9 +16,8 @@ type Group struct {
 // Left is how much of the limit is not used.
 func (g Group) Left() uint64 { return g.Max - min(g.Max, g.Used) }
 
-// Groups returns the control groups that limit the "memory" or the "pids" of this process,
-// its own first, then those above it. All of the limits apply. Memory that the kernel takes
-// back as soon as somebody needs it, such as that of cached files, is not used.
+// Groups returns the control groups that limit the "memory" or the "pids" of this process: its own group first, then that group's
+// ancestors. All of the limits apply. Memory that the kernel reclaims on demand, such as the page cache, does not count as used.
 func Groups(controller string) (limited []Group) {
 	const none = 1 << 60 // version 1 has no word for "no limit", only a huge number
 	for _, g := range groups(controller) {
@@ -39,9 +38,8 @@ func Groups(controller string) (limited []Group) {
 	return limited
 }
 
-// OOMKills returns how many processes the kernel has killed for lack of memory, in this
-// process's control group where that is counted, else on the machine. It is nil where
-// nothing counts.
+// OOMKills returns how many processes the kernel has killed for lack of memory, in this process's control group if kills are
+// counted there, and otherwise on the machine. It returns nil if kills are not counted at all.
 func OOMKills() *uint64 {
 	for _, g := range groups("memory") {
 		name := "/memory.events"
@@ -72,16 +70,16 @@ func Throttled() (sum time.Duration) {
 	return sum
 }
 
-// A group is where a control group is found.
+// A group is the name and the directory of a control group.
 type group struct {
 	name, dir string
 	v1        bool
 }
 
-// mounted is where control groups are, looked up once: that does not change.
+// mounted returns the mounts of control groups. They do not change, so they are read once.
 var mounted = sync.OnceValues(func() ([]Mount, error) { return mounts("cgroup") })
 
-// groups returns this process's control group for a controller, then those above it.
+// groups returns this process's control group for a controller, followed by the group's ancestors.
 func groups(controller string) (all []group) {
 	own, _ := Read("/proc/self/cgroup")
 	mounts, _ := mounted()
@@ -91,11 +89,10 @@ func groups(controller string) (all []group) {
 	return all
 }
 
-// reclaimable is how much of a group's memory the kernel takes back as soon as somebody needs
-// it. It counts as used.
+// reclaimable returns how much of a group's memory the kernel reclaims on demand. The kernel's usage figure includes that memory.
 func (g group) reclaimable() (bytes uint64) {
 	of := ""
-	if g.v1 { // whose groups have numbers without those below them, too
+	if g.v1 { // in version 1, only the total_ counters include the groups below
 		of = "total_"
 	}
 	text, _ := Read(g.dir + "/memory.stat")

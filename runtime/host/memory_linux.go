@@ -2,8 +2,8 @@ package host
 
 import "golang.org/x/sys/unix"
 
-// Memory returns the memory of the machine, and what is free of it, in bytes. Memory that only
-// caches files is free. ok is false where that is not told.
+// Memory returns the machine's total and free memory, in bytes. Memory that only caches files counts as free. ok is false if the
+// kernel does not report the free memory.
 func Memory() (total, free uint64, ok bool) {
 	text, _ := Read("/proc/meminfo")
 	total, known := field(text, "MemTotal:")

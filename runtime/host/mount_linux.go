@@ -5,16 +5,16 @@ import "strings"
 // A Mount is a file system that this process sees.
 type Mount struct {
 	Root  string // what part of the file system is mounted
-	Point string // where
+	Point string // where it is mounted
 	FS    string // its type
 	Super string // the options of the file system: "rw,memory"
 }
 
-// Mounts returns them in the order of /proc/self/mountinfo. Of several on the same point the
-// last one covers the others.
+// Mounts returns all mounts, in the order of /proc/self/mountinfo. Of several mounts on the same point, the last one hides the
+// others.
 func Mounts() (all []Mount, err error) { return mounts("") }
 
-// mounts returns those whose type begins with a word.
+// mounts returns the mounts whose file system type begins with fs.
 func mounts(fs string) (all []Mount, err error) {
 	text, err := Read("/proc/self/mountinfo")
 	if err != nil {
@@ -34,7 +34,7 @@ func mounts(fs string) (all []Mount, err error) {
 	return all, nil
 }
 
-// unescape undoes the kernel's \040 for a space and its like.
+// unescape decodes the kernel's octal escapes, such as \040 for a space.
 func unescape(s string) string {
 	if !strings.Contains(s, `\`) {
 		return s

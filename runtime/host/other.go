@@ -8,6 +8,5 @@ import "os"
 // this system does not count them.
 func OOMKills() *uint64 { return nil }
 
-// Ancestors returns the processes above this one, of which this system tells the parent
-// alone.
+// Ancestors returns the ancestors of this process. On this system, only the parent is known.
 func Ancestors() []int { return []int{os.Getppid()} }

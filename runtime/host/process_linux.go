@@ -9,10 +9,10 @@ import (
 	"github.com/distkit/dist/internal/sys/procfs"
 )
 
-// A Process is what /proc/PID/stat tells of one.
+// A Process describes a process, as /proc/PID/stat does.
 type Process = procfs.Process
 
-// Stat is about a process; ok is false where it is gone.
+// Stat describes a process; ok is false if the process is gone.
 func Stat(pid int) (p Process, ok bool) {
 	line, err := Read(procfs.Dir(pid) + "/stat")
 	if err != nil {
@@ -21,8 +21,8 @@ func Stat(pid int) (p Process, ok bool) {
 	return procfs.ParseStat(line)
 }
 
-// Ancestors returns the processes above this one, its parent first. The first process of
-// the machine, or of the container, is not among them.
+// Ancestors returns the ancestors of this process, its parent first. The first process of the machine, or of the container, is
+// not among them.
 func Ancestors() (pids []int) {
 	for pid := os.Getppid(); pid > 1 && !slices.Contains(pids, pid); {
 		pids = append(pids, pid)
@@ -45,8 +45,7 @@ func Children(pid int) (pids []int) {
 	return pids
 }
 
-// Arguments returns the command line of a process; nil if it has none, as one that has
-// ended.
+// Arguments returns the command line of a process; nil if it has none, like a process that has exited.
 func Arguments(pid int) []string {
 	text, _ := Read(procfs.Dir(pid) + "/cmdline")
 	if text == "" {
@@ -55,8 +54,8 @@ func Arguments(pid int) []string {
 	return strings.Split(strings.TrimRight(text, "\x00"), "\x00")
 }
 
-// Variable returns a variable of the environment that a process was started with. Other
-// users' processes do not tell.
+// Variable returns a variable of the environment that a process was started with. The environment of another user's process
+// cannot be read.
 func Variable(pid int, name string) (value string, ok bool) {
 	text, _ := Read(procfs.Dir(pid) + "/environ")
 	for v := range strings.SplitSeq(text, "\x00") {
@@ -67,5 +66,5 @@ func Variable(pid int, name string) (value string, ok bool) {
 	return "", false
 }
 
-// PIDs are the processes that may be seen.
+// PIDs returns the IDs of the processes that are visible in /proc.
 func PIDs() ([]int, error) { return procfs.Numbers("/proc") }

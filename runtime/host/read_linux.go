@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// root is what the names of the kernel's files begin with: "" but in tests.
+// root is the prefix for the paths of the kernel's files: "" except in tests.
 var root string
 
 // Read returns the text of a file of the kernel.
@@ -37,8 +37,7 @@ func Read(name string) (string, error) {
 	}
 }
 
-// Number returns the number that is all of a file; ok is false where there is none, as in
-// "max".
+// Number returns the number that a file consists of; ok is false if the file has something else, such as "max".
 func Number(name string) (n uint64, ok bool) {
 	text, err := Read(name)
 	if err != nil {
@@ -48,8 +47,7 @@ func Number(name string) (n uint64, ok bool) {
 	return n, err == nil
 }
 
-// Field returns the number after a key that begins a line of a file: 12 for "MemTotal:" where
-// that reads "MemTotal:  12 kB".
+// Field returns the number after a key that begins a line of a file: 12 for "MemTotal:" if the line reads "MemTotal:  12 kB".
 func Field(name, key string) (n uint64, ok bool) {
 	text, err := Read(name)
 	if err != nil {

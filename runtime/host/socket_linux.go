@@ -15,12 +15,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Socket is what /proc/net tells of one.
+// A Socket describes a socket, as /proc/net does.
 type Socket struct {
 	Local, Remote netip.AddrPort
-	State         string // "LISTEN", "TIME_WAIT", …; of datagrams "CLOSE", or "ESTABLISHED" with one peer
+	State         string // "LISTEN", "TIME_WAIT", …; for UDP "CLOSE", or "ESTABLISHED" if it has one peer
 	UID           int
-	Inode         uint64 // 0 where no process has it open any more
+	Inode         uint64 // 0 if no process has it open any more
 }
 
 var states = map[string]string{
@@ -28,9 +28,8 @@ var states = map[string]string{
 	"07": "CLOSE", "08": "CLOSE_WAIT", "09": "LAST_ACK", "0A": "LISTEN", "0B": "CLOSING",
 }
 
-// Sockets yields those in the network of a process, by a table of the kernel: "tcp", "tcp6",
-// "udp" or "udp6". In tcp and tcp6 those that listen come first, and of others there can be
-// very many. An error is the last that it yields.
+// Sockets yields the sockets in the network namespace of a process, from one of the kernel's tables: "tcp", "tcp6", "udp" or
+// "udp6". In tcp and tcp6 the listeners come first, and very many other sockets may follow. An error ends the sequence.
 func Sockets(pid int, table string) iter.Seq2[Socket, error] {
 	return func(yield func(Socket, error) bool) {
 		f, err := os.Open(procfs.Dir(pid) + "/net/" + table)
@@ -73,8 +72,7 @@ func parseSocket(line string) (s Socket, ok bool) {
 	return Socket{local, remote, state, uid, inode}, true
 }
 
-// parseAddr reads an address as the kernel prints it: 32-bit words of its own byte order,
-// then the port.
+// parseAddr reads an address as the kernel prints it: 32-bit words in native byte order, then the port.
 func parseAddr(text string) (netip.AddrPort, bool) {
 	words, port, _ := strings.Cut(text, ":")
 	p, err1 := strconv.ParseUint(port, 16, 16)
@@ -89,8 +87,8 @@ func parseAddr(text string) (netip.AddrPort, bool) {
 	return netip.AddrPortFrom(addr, uint16(p)), ok
 }
 
-// OpenSockets returns the inodes of the sockets that a process has open. It is made for
-// looking at every process of the machine.
+// OpenSockets returns the inodes of the sockets that a process has open. It is cheap enough to call for every process of the
+// machine.
 func OpenSockets(pid int) (inodes []uint64, err error) {
 	d, err := os.Open(procfs.Dir(pid) + "/fd")
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// access executes an operation in the node's place. name begins its error.
+// access executes an operation where the node runs. name begins its error.
 func (n *Node) access(ctx context.Context, name string, op lease.Op) (lease.Reply, error) {
 	if err := n.lease.usable(name); err != nil {
 		return lease.Reply{}, err
@@ -32,7 +32,7 @@ func (n *Node) access(ctx context.Context, name string, op lease.Op) (lease.Repl
 	return r, fmt.Errorf("%s: %w", name, err)
 }
 
-// Exec runs a command in the node's place and returns its standard output. See dist.Node.Exec.
+// Exec runs a command where the node runs, and returns its standard output. See dist.Node.Exec.
 func (n *Node) Exec(ctx context.Context, argv []string) ([]byte, error) {
 	r, err := n.access(ctx, fmt.Sprintf("exec `%s` on %s", diagnostics.CommandLine(argv), n.Name()), lease.Op{Kind: lease.Exec, Argv: argv})
 	out := r.Output

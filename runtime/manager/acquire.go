@@ -25,29 +25,29 @@ import (
 // A Request is what one test asks for.
 type Request struct {
 	Test            string
-	Package         string // the test's import path, for those who wait behind it
+	Package         string // the test's import path, shown to the tests that wait for this test
 	Requirement     requirement.Requirement
 	Faults          bool // the test may inject network faults
-	Disks           bool // the test may have nodes' disks fail
+	Disks           bool // the test may inject disk faults
 	Config          *config.Config
 	Short           bool
-	OwnTestMain     bool          // the package has a TestMain of its own, for the diagnosis
+	OwnTestMain     bool          // the package has its own TestMain, for the diagnosis
 	Flags           program.Flags // to build a program with
 	CoverDir        string        // where nodes of the test binary write coverage; "": they do not
-	ProgramCoverDir string        // the same for programs
+	ProgramCoverDir string        // the same for nodes that run programs
 	Debug           lease.Debug   // what is to be debugged
 	Profiled        bool          // nodes write profiles when the lease ends
 
-	// Say, if not nil, puts what a node says into the test's log.
+	// Say, if not nil, writes a node's messages to the test's log.
 	Say func(node string, w nodeproto.Words) error
 
 	// Announce, if not nil, is called with the reason when the test waits for longer
 	// than a second.
 	Announce func(reason string)
 
-	// Stalled, if not nil, reports whether no test of this process can go on until one that waits
-	// for a cluster gets it. It is polled while the test waits and others have leases. With nil, the
-	// test never waits for room while this process has a cluster.
+	// Stalled, if not nil, reports whether no test of this process can continue until a waiting test gets its cluster. It is
+	// polled while the test waits and other tests have leases. If Stalled is nil, the test never waits for capacity while this
+	// process has a cluster.
 	Stalled func() bool
 
 	sinks lease.Sinks
@@ -57,15 +57,14 @@ type Request struct {
 
 type terms = private.Field[inject.Terms]
 
-// Decide is the decision that Acquire would take now.
+// Decide returns the decision that Acquire would make now.
 func (m *Manager) Decide(r Request) Decision {
 	d, _, _ := m.decide(context.Background(), r)
 	return d
 }
 
-// decide looks at the situation and decides. found says where to lease a cluster of
-// programs. The error is that of a program's build, without which no such cluster can be
-// found.
+// decide gathers the current situation, and decides. The finding says where to lease a cluster of programs. An error comes from
+// the build of a program, without which no such cluster can be found.
 func (m *Manager) decide(ctx context.Context, r Request) (Decision, finding, error) {
 	s := Situation{Requirement: r.Requirement, Config: r.Config, Short: r.Short, Machine: machine()}
 	if !r.Requirement.RunsPrograms() {
@@ -89,8 +88,8 @@ func (m *Manager) decide(ctx context.Context, r Request) (Decision, finding, err
 	return d, found, err
 }
 
-// apart reports whether the nodes have to start traced, in pods, or in networks or with disks of their own. Spare nodes
-// are of no use then.
+// apart reports whether the nodes have to start traced, in pods, or with their own networks or disks. Spare nodes are of no use
+// then.
 func (r *Request) apart() bool {
 	groups, _ := groupsOf(r.Requirement, 0)
 	ports := slices.ContainsFunc(groups, func(g requirement.Group) bool {
@@ -100,8 +99,7 @@ func (r *Request) apart() bool {
 	return isAway(r.Config) || r.Disks || r.Faults && ports && (backend.Apart(r.Config.Network.Faults) || nettrace.Enabled(r.Config.Network.Trace))
 }
 
-// Spares is how many nodes of the test binary that have been started ahead of
-// time a test may take.
+// Spares returns how many nodes a test may take from the warm pool: the nodes of the test binary that were started ahead of time.
 func Spares(t requirement.Test, c *config.Config, short bool) int {
 	r := Request{Requirement: t.Requirement, Faults: t.Faults, Disks: t.Disks, Config: c}
 	if t.Requirement.RunsPrograms() || r.apart() {
@@ -122,10 +120,9 @@ func Spares(t requirement.Test, c *config.Config, short bool) int {
 // Deprecated: Use [Spares].
 func Needs(t requirement.Test, c *config.Config, short bool) bool { return Spares(t, c, short) > 0 }
 
-// Acquire leases a cluster, or returns an *Unavailable. ctx bounds the wait,
-// and so does the requirement's timeout. Without one, the configuration's begins when it is the
-// test's turn and its programs are built: other tests may have the cluster, or the machine,
-// for a long time.
+// Acquire leases a cluster, or returns an *Unavailable. ctx bounds the wait, and so does the requirement's timeout. If the
+// requirement has no timeout, the configuration's timeout begins when it is the test's turn and its programs are built: other
+// tests may hold the cluster, or the machine, for a long time.
 func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	begin := time.Now()
 	r.sinks = m.pool.Sinks
@@ -141,7 +138,7 @@ func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 		return nil, r.refused(d)
 	}
 	if err == nil {
-		err = ctx.Err() // the time that is left is needed to report this
+		err = ctx.Err() // the remaining time is needed to report the error
 	}
 	if err != nil {
 		return nil, r.failed(ctx, d, err, nil, begin)
@@ -165,12 +162,12 @@ func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	return l, nil
 }
 
-// lease is an attempt at a cluster of whoever has it, or else of this process.
+// lease returns an attempt to lease a cluster from the owner that was found, or else from this process.
 func (m *Manager) lease(found finding) attempt {
 	return func(ctx context.Context, r Request, d Decision, size int) (*Lease, int, error) {
 		l, failed, err := m.leaseFrom(ctx, r, d, found, size)
 		if err != nil && whatIs(err).Code == diagnostics.ClusterGone && r.Config.Cluster.Mode != "manual" {
-			// The owner has ended since it was found. The next try is with another one.
+			// The owner has exited since it was found. The next attempt uses another owner.
 			if _, again, err := m.decide(ctx, r); err == nil {
 				found = again
 			}
@@ -206,7 +203,7 @@ func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found fi
 		if e, ok := errors.AsType[*lease.Incomplete](err); ok {
 			failed = e.Missing
 		} else if whatIs(err).Reduce {
-			failed = 1 // fewer may do
+			failed = 1 // a smaller cluster may work
 		}
 		return nil, failed, err
 	}
@@ -221,7 +218,7 @@ func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found fi
 	return l, 0, nil
 }
 
-// explain completes the reason for the decision by what turned out when it was carried out.
+// explain adds to the decision's reason the facts that became known when the decision was carried out.
 func (l *Lease) explain(info lease.Info) {
 	d, r := &l.Decision, &l.request
 	if info.Reused {
@@ -252,7 +249,7 @@ func (r *Request) timeout() time.Duration {
 	return longest
 }
 
-// startTimeout is how long the start of nodes may take that run a program; "": the test binary.
+// startTimeout returns how long the nodes of the named program may take to start. The name "" stands for the test binary.
 func (r *Request) startTimeout(name string) time.Duration {
 	switch p, a := r.Config.Programs[name], r.Config.Attach[name]; {
 	case r.Requirement.Timeout > 0:

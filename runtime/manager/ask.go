@@ -17,8 +17,8 @@ import (
 	"github.com/distkit/dist/runtime/program"
 )
 
-// groupsOf returns the groups of a cluster of size nodes, and how many nodes each has. If the
-// test names none, there is one without a name.
+// groupsOf returns the groups of a cluster of size nodes, and how many nodes each has. If the test names none, there is one
+// unnamed group.
 func groupsOf(r requirement.Requirement, size int) ([]requirement.Group, []int) {
 	if r.Groups == nil {
 		return []requirement.Group{requirement.GroupOf("", r)}, []int{size}
@@ -29,8 +29,8 @@ func groupsOf(r requirement.Requirement, size int) ([]requirement.Group, []int) 
 // programs names the programs of a test.
 func programs(r requirement.Requirement) string { return strings.Join(r.Programs(), " and ") }
 
-// ask is the request to an owner of clusters that corresponds to a Request for size nodes.
-// used says that nodes of the test binary may have served earlier tests.
+// ask converts a Request for size nodes into a request to an owner of clusters. used says that nodes of the test binary may have
+// served earlier tests.
 func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	a := lease.Request{
 		Who: r.who(), Dir: filepath.Dir(r.Config.File), Flags: r.Flags, Shared: r.Requirement.Shared, Network: r.Config.Network,
@@ -68,7 +68,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 // isAway reports whether nodes are not on this machine.
 func isAway(c *config.Config) bool { return c.Cluster.Engine == "kubernetes" }
 
-// adapted is a program with what a test adds to its arguments and variables.
+// adapted returns a program with the arguments and variables that a test adds for a group.
 func adapted(p *config.Program, g requirement.Group) *config.Program {
 	if len(g.Args)+len(g.Env) == 0 {
 		return p
@@ -86,7 +86,7 @@ func adapted(p *config.Program, g requirement.Group) *config.Program {
 	return &own
 }
 
-// adapt is adapted for a program that a node is restarted as.
+// adapt calls adapted for a program that a node is restarted as.
 func (l *Lease) adapt(node int, p *config.Program) *config.Program {
 	groups, _ := groupsOf(l.request.Requirement, l.Size())
 	for _, g := range groups {
@@ -97,7 +97,7 @@ func (l *Lease) adapt(node int, p *config.Program) *config.Program {
 	return p
 }
 
-// who names the test to others that wait for what it has.
+// who returns the name under which the test is shown to others that wait for its cluster.
 func (r *Request) who() string {
 	if r.Package == "" {
 		return r.Test
@@ -105,16 +105,16 @@ func (r *Request) who() string {
 	return r.Test + " of " + r.Package
 }
 
-// find finds another process from which to lease a cluster of programs. There is none in three
-// cases: the configuration asks for fresh clusters, the test has changed the environment
-// of its nodes, or the test may make faults of networks or disks, which only an owner can do.
+// find finds another process from which to lease a cluster of programs. There is none in three cases: the configuration asks for
+// fresh clusters, the test has changed the environment of its nodes, or the test may inject network or disk faults, which only an
+// owner can do.
 func (m *Manager) find(ctx context.Context, s Situation, r Request) (finding, error) {
-	late := slices.ContainsFunc(r.Requirement.Groups, func(g requirement.Group) bool { return g.Late }) // such a cluster is one test's
+	late := slices.ContainsFunc(r.Requirement.Groups, func(g requirement.Group) bool { return g.Late }) // a cluster with late groups belongs to one test
 	if late || r.Config.Cluster.Reuse == "never" || m.spares.EnvChanged() || r.Faults || r.Disks {
 		return finding{}, nil
 	}
 	whatever := *r.Config
-	whatever.Cluster.Mode = "auto" // for its size, which is not decided where it cannot be started
+	whatever.Cluster.Mode = "auto" // only to get the size: no size is decided for a cluster that may not be started
 	s.Config = &whatever
 	size := Decide(s).Nodes
 	if size == 0 {
@@ -125,7 +125,7 @@ func (m *Manager) find(ctx context.Context, s Situation, r Request) (finding, er
 	ask.Flags = withoutCoverage(ask.Flags)
 	found, err := m.finder.Find(ctx, &ask, m.run, m.pool.Host.Builder())
 	if covered && found.Cluster == "" {
-		found.Owner = nil // lines count if the nodes end before the tests of this binary do
+		found.Owner = nil // coverage counts only if the nodes exit before the tests of this binary end
 	}
 	return finding{found, ask.Size()}, err
 }
@@ -143,7 +143,7 @@ func withoutCoverage(f program.Flags) program.Flags {
 	return f
 }
 
-// attached is the owner of the attached cluster that a test asks for; nil if it asks for none.
+// attached returns the configuration of the attached cluster that a test asks for; nil if it asks for none.
 func (m *Manager) attached(r Request) *config.Attach {
 	if name := r.Requirement.Program; name != "" && r.Config.Programs[name] == nil {
 		return r.Config.Attach[name]

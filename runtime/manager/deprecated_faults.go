@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// The faults of released versions of this package. Each builds an op, as package dist does.
+// This file has the fault methods of released versions of this package. Each builds an op, as package dist does.
 
 func (l *Lease) apply(ctx context.Context, op fault.Op) error {
 	_, err := l.faults.Apply(ctx, op)
@@ -29,12 +29,12 @@ func (n *Node) apply(ctx context.Context, kind string, args fault.Args) error {
 	return n.lease.apply(ctx, fault.Op{Kind: kind, Nodes: []string{n.Name()}, Args: args})
 }
 
-// Kill ends the node by SIGKILL.
+// Kill kills the node with SIGKILL.
 //
 // Deprecated: Use dist.Node.Kill.
 func (n *Node) Kill() error { return n.apply(context.Background(), fault.Kill, fault.Args{}) }
 
-// Stop ends the node gracefully.
+// Stop stops the node gracefully.
 //
 // Deprecated: Use dist.Node.Stop.
 func (n *Node) Stop(ctx context.Context) error { return n.apply(ctx, fault.Stop, fault.Args{}) }
@@ -49,12 +49,12 @@ func (n *Node) Restart(ctx context.Context) error { return n.apply(ctx, fault.Re
 // Deprecated: Use dist.Node.Pause.
 func (n *Node) Pause() error { return n.apply(context.Background(), fault.Pause, fault.Args{}) }
 
-// Resume lets a paused node go on.
+// Resume resumes a paused node.
 //
 // Deprecated: Use dist.Node.Resume.
 func (n *Node) Resume() error { return n.apply(context.Background(), fault.Resume, fault.Args{}) }
 
-// RestartAs is Restart as another program of the configuration.
+// RestartAs restarts the node as another program of the configuration.
 //
 // Deprecated: Use dist.Node.RestartAs.
 func (n *Node) RestartAs(ctx context.Context, name string) error {
@@ -68,7 +68,7 @@ func (n *Node) Failpoint(ctx context.Context, name, terms string) error {
 	return n.apply(ctx, fault.Failpoint, fault.Args{Name: name, Terms: terms})
 }
 
-// PowerOff ends the node as a power failure does, and returns what was undone.
+// PowerOff terminates the node as a power failure does, and returns what was undone.
 //
 // Deprecated: Use dist.Node.PowerOff.
 func (n *Node) PowerOff(ctx context.Context) (volume.Lost, error) {
@@ -102,14 +102,14 @@ func (n *Node) HealDisk(op string) error {
 	return n.apply(context.Background(), fault.DiskHeal, fault.Args{})
 }
 
-// RecordFault tells of something done to a node.
+// RecordFault records a fault that was injected into a node.
 //
 // Deprecated: Faults record themselves.
 func (l *Lease) RecordFault(what, node, text string, began time.Time, err error) {
 	l.recordDone(events.Event{Kind: events.Fault, Node: node, What: what, Text: text}, began, err)
 }
 
-// Partition splits the nodes at some places, or all with nil, into sides.
+// Partition splits the nodes with the indexes in among, or all nodes if among is nil, into sides.
 //
 // Deprecated: Use dist.Cluster.Partition.
 func (l *Lease) Partition(among []int, sides [][]int) error {
@@ -120,14 +120,14 @@ func (l *Lease) Partition(among []int, sides [][]int) error {
 	return l.apply(context.Background(), op)
 }
 
-// Isolate cuts a node off from the others at some places, or from all with nil.
+// Isolate cuts a node off from the nodes with the indexes in among, or from all nodes if among is nil.
 //
 // Deprecated: Use dist.Cluster.Isolate.
 func (l *Lease) Isolate(node int, among []int) error {
 	return l.apply(context.Background(), fault.Op{Kind: fault.Isolate, Nodes: l.names(node), Peers: l.names(among...)})
 }
 
-// Heal ends the faults of the network among the nodes at some places, or all with nil.
+// Heal ends the faults of the network between the nodes with the indexes in among, or between all nodes if among is nil.
 //
 // Deprecated: Use dist.Cluster.Heal.
 func (l *Lease) Heal(among []int) error {
@@ -149,7 +149,7 @@ func (l *Lease) Link(from, to []int) *Link {
 	return &Link{l, fault.Op{Nodes: l.names(from...), Peers: l.names(to...)}}
 }
 
-// Both is the link in both directions.
+// Both returns the link in both directions.
 func (k *Link) Both() *Link {
 	both := *k
 	both.op.Both = true
@@ -171,7 +171,7 @@ func (k *Link) apply(kind string, args fault.Args) error {
 // Cut stops all traffic on the link.
 func (k *Link) Cut() error { return k.apply(fault.Cut, fault.Args{}) }
 
-// Sever is Cut, but resets the link's connections when it ends.
+// Sever is like Cut, but resets the link's connections when it ends.
 func (k *Link) Sever() error { return k.apply(fault.Sever, fault.Args{}) }
 
 // Heal ends the faults of the link.
@@ -185,7 +185,7 @@ func (k *Link) Delay(delay, jitter time.Duration) error {
 // Bandwidth limits how many bytes arrive in a second.
 func (k *Link) Bandwidth(bytes int64) error { return k.apply(fault.Bandwidth, fault.Args{Rate: bytes}) }
 
-// Loss loses a part of the packets. It returns the DIST_SEED that loses the same again.
+// Loss drops a fraction of the packets. It returns the DIST_SEED that drops the same packets again.
 func (k *Link) Loss(fraction float64) (seed uint64, err error) {
 	if err := k.apply(fault.Loss, fault.Args{Fraction: fraction}); err != nil {
 		return 0, err
@@ -193,7 +193,7 @@ func (k *Link) Loss(fraction float64) (seed uint64, err error) {
 	return network.SeedOf(k.lease.Test())
 }
 
-// Reset ends the connections between the two nodes. It returns how many.
+// Reset resets the connections between the two nodes, and returns their number.
 func (k *Link) Reset() (int, error) {
 	op := k.op
 	op.Kind = fault.Reset

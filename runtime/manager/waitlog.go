@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist/internal/logwatch"
 )
 
-// WaitLog returns the first line that the node's present process has printed and that matches, as
-// soon as there is one. It returns a *dist.LostError if the process has ended by itself without.
+// WaitLog returns the first matching line that the node's current process has printed, as soon as there is one. It returns a
+// *dist.LostError if the process exits by itself without printing such a line.
 func (n *Node) WaitLog(ctx context.Context, pattern *regexp.Regexp) (string, error) {
 	_, line, err := logwatch.Current(n.Name(), pattern, logOf{n}).Next(ctx)
 	return line, err

@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// A DerivedPort is a port whose number is that of another one plus an offset.
+// A DerivedPort is a port whose number is another port's number plus an offset.
 type DerivedPort struct {
 	Base   string // the name of a port that is not derived itself
 	Offset int    // may be negative
 }
 
-// A family is a port and those that are derived from it: their offsets, by name.
+// A family is a port and the ports that are derived from it, as offsets by name.
 type family map[string]int
 
 // families groups ports that have to be chosen together.
@@ -42,8 +42,8 @@ func (a *Allocator) families(names []string, derived map[string]DerivedPort) ([]
 	return all, nil
 }
 
-// near maps a port of the range to a base for which the whole family is in the range. It returns
-// that, and the numbers of all members.
+// near maps a port of the range to a base for which the whole family is in the range. It returns the base, and the numbers of all
+// members.
 func (f family) near(port int, within [2]int) (base int, ports []int) {
 	ports = slices.Sorted(maps.Values(f))
 	first, last := within[0]-ports[0], within[1]-ports[len(ports)-1]

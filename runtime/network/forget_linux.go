@@ -10,15 +10,13 @@ import (
 	"github.com/distkit/dist/internal/sys/sockets"
 )
 
-// forget ends what the kernel still remembers of connections to a listener that
-// has ended (TIME_WAIT, a minute): it keeps a program out that does not set
-// SO_REUSEADDR. The peer's address is free again, so that somebody else can speak
-// from there. The kernel takes the SYN for a late one and answers by an ACK, the
-// new socket knows of no such connection and resets it, and that ends the memory,
-// too, unless net.ipv4.tcp_rfc1337 is set. (RFC 1337, TIME-WAIT assassination.)
+// forget removes the kernel's leftover connections to a listener that has closed. They stay in TIME_WAIT for a minute, and keep a
+// program that does not set SO_REUSEADDR from binding the address. The peer's address is free again, so forget dials from it. The
+// kernel treats the SYN as a late segment and answers with an ACK. The new socket knows no such connection and answers with a
+// reset, which ends the TIME_WAIT state, unless net.ipv4.tcp_rfc1337 is set. (RFC 1337, TIME-WAIT assassination.)
 //
-// Connections whose peer has not closed its end yet stay. Behind a cut it never will, so forget
-// waits for that only if the last listener did not set SO_REUSEADDR.
+// Connections whose peer has not closed its end yet remain. Behind a cut the peer never will, so forget waits for such
+// connections only if the last listener did not set SO_REUSEADDR.
 func forget(addr netip.AddrPort) {
 	if !sockets.InUse(addr, false) {
 		return
@@ -33,7 +31,7 @@ func forget(addr netip.AddrPort) {
 	for pause := time.Millisecond; pause < 2*time.Second; pause *= 2 {
 		past, _ := diag.List(unix.IPPROTO_TCP, sockets.TimeWait|sockets.FinWait|sockets.LastAck|sockets.Closing, addr.Port())
 		patient := sockets.InUse(addr, true)
-		again := patient && pause <= 4*time.Millisecond // one may be changing its state
+		again := patient && pause <= 4*time.Millisecond // a connection may be changing its state
 		for _, s := range past {
 			if s.Local == addr {
 				dialFrom(s.Remote, addr)
@@ -47,8 +45,8 @@ func forget(addr netip.AddrPort) {
 	}
 }
 
-// dialFrom dials addr from the address of somebody who is gone, and does not wait
-// for an answer: on loopback there has been one.
+// dialFrom dials addr from the address of a former peer. It does not wait for an answer: on loopback the answer has already
+// arrived when connect returns.
 func dialFrom(peer, addr netip.AddrPort) {
 	s, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
@@ -58,8 +56,8 @@ func dialFrom(peer, addr netip.AddrPort) {
 	unix.SetsockoptInt(s, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
 	err = unix.Bind(s, sockaddr(peer))
 	if errors.Is(err, unix.EADDRINUSE) {
-		// The port is that of a connection to somewhere else by now. Connections may
-		// share it, where it is chosen for them: from a range of one (Linux 6.3).
+		// A connection to another destination uses the port by now. Connections may share a port if the kernel chooses it for
+		// them, so let the kernel choose from a range of one port (Linux 6.3).
 		port := int(peer.Port())
 		unix.SetsockoptInt(s, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
 		if err = unix.SetsockoptInt(s, unix.IPPROTO_IP, unix.IP_LOCAL_PORT_RANGE, port<<16|port); err == nil {

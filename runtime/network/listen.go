@@ -8,8 +8,7 @@ import (
 	"syscall"
 )
 
-// Listen listens at an address, and for datagrams there, too. On Linux this machine may get the
-// address later.
+// Listen listens at an address for both TCP and UDP. On Linux, the address need not be assigned to this machine yet.
 func Listen(addr netip.AddrPort) (*net.TCPListener, *net.UDPConn, error) {
 	c := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) { freely(int(fd), addr.Addr()) })

@@ -2,7 +2,7 @@ package allowance
 
 import "github.com/distkit/dist/runtime/host"
 
-// ancestors are the processes above this one, as far as this system tells.
+// ancestors returns the ancestors of this process, as far as the system reveals them.
 func ancestors() map[int]bool {
 	above := make(map[int]bool)
 	for _, pid := range host.Ancestors() {

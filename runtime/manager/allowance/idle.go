@@ -2,7 +2,7 @@ package allowance
 
 import "slices"
 
-// An idleCluster is the grant of a cluster that runs while no test has it.
+// An idleCluster is the grant of a cluster that runs while no test holds it.
 type idleCluster struct {
 	grant   *Grant
 	evict   func()
@@ -10,12 +10,12 @@ type idleCluster struct {
 	leaving bool // evict has been called
 }
 
-// Idle marks the cluster as unused until Use is called. If somebody waits for room, evict is
-// called once, on a goroutine of its own; it must stop the cluster and call Release, unless Use has
-// been called meanwhile. The cluster that has been idle for longest goes first.
+// Idle marks the cluster as unused until Use is called. If a request waits for capacity, evict is called once, on its own
+// goroutine; it must stop the cluster and call Release, unless Use has been called meanwhile. The cluster that has been idle for
+// longest is evicted first.
 //
-// A private cluster is evicted only for requests of this process. Others count it as one that
-// is kept: they do not wait for it.
+// A private cluster is evicted only for requests of this process. Other processes count it as a kept cluster: they do not wait
+// for it.
 func (g *Grant) Idle(private bool, evict func()) {
 	g.change(func(a *Allowance) {
 		if !g.kept {
@@ -27,10 +27,10 @@ func (g *Grant) Idle(private bool, evict func()) {
 // Use marks the cluster as used by a test, as it is when it is granted.
 func (g *Grant) Use() { g.change(func(*Allowance) {}) }
 
-// Keep marks the cluster as one that stays until somebody ends it, like [Request.Kept].
+// Keep marks the cluster as staying up until it is stopped explicitly, like [Request.Kept].
 func (g *Grant) Keep() { g.change(func(*Allowance) { g.kept = true }) }
 
-// Contended reports whether another process is first in the queue for room.
+// Contended reports whether another process is first in the queue for capacity.
 func (g *Grant) Contended() (contended bool) {
 	a := g.a
 	a.mu.Lock()
@@ -56,7 +56,7 @@ func (g *Grant) change(f func(*Allowance)) {
 	a.clusters = slices.DeleteFunc(a.clusters, func(c *idleCluster) bool { return c.grant == g })
 	f(a)
 	a.update(nil)
-	a.nudge() // the first in the queue asks for evictions
+	a.nudge() // the first request in the queue triggers the evictions
 }
 
 // idleAs returns the entry of g among the idle clusters, or nil.
@@ -67,8 +67,7 @@ func (a *Allowance) idleAs(g *Grant) *idleCluster {
 	return nil
 }
 
-// evict has idle clusters stopped until so many nodes are on their way out. local says that
-// the room is for this process.
+// evict evicts idle clusters until the given number of nodes are being stopped. local says that the capacity is for this process.
 func (a *Allowance) evict(nodes int, local bool) {
 	for _, c := range a.clusters {
 		if c.leaving {
@@ -84,8 +83,8 @@ func (a *Allowance) evict(nodes int, local bool) {
 	}
 }
 
-// shortfall is how many nodes have to stop before all requests of this process fit. It is at least
-// one, for when it is memory that lacks.
+// shortfall is how many nodes have to stop before all requests of this process fit. It is at least one, in case the shortage is
+// one of memory.
 func (a *Allowance) shortfall(t table, total int) int {
 	n := -total
 	for _, r := range t {

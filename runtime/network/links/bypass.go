@@ -13,12 +13,12 @@ import (
 // A bypass is traffic from one node to another that no proxy sees.
 type bypass struct {
 	network.Pair
-	addr     netip.AddrPort // at the receiver
-	declared bool           // addr is the listen address of one of its ports
+	addr     netip.AddrPort // the receiver's address
+	declared bool           // addr is the listen address of one of the receiver's ports
 	datagram bool           // from an unconnected socket
 
-	container bool // addr is a container's own
-	tapped    bool // it escapes a tap, which namespaces cannot have
+	container bool // addr is a container's own address
+	tapped    bool // the traffic escapes a tap, which the namespaces backend does not support
 }
 
 func (b *bypass) Error() string {
@@ -41,7 +41,7 @@ func (b *bypass) Error() string {
 
 func (b *bypass) Unwrap() error { return fault.ErrIneffective }
 
-// bypassed returns the error for a connection. n.mu is not held.
+// bypassed returns the error for a connection that bypasses the links. n.mu is not held.
 func (n *Network) bypassed(from, to int, addr netip.AddrPort) *bypass {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -67,18 +67,18 @@ func scopeOf(all ...map[network.Pair]network.Condition) scope {
 	}
 }
 
-// owners caches whose sockets are, because finding out reads all descriptors of all nodes.
+// owners caches the owner of each socket, because finding an owner reads all descriptors of all nodes.
 type owners struct {
 	mu      sync.Mutex
-	pids    []int // of the nodes, for which byInode holds
+	pids    []int // the nodes' process IDs for which byInode is valid
 	byInode map[uint32]int
 }
 
 // maxOwners bounds the cache, from which closed sockets are not removed.
 const maxOwners = 1 << 16
 
-// ownerFunc returns a function that tells who owns a socket. All sockets that it is asked for
-// must exist before its first call.
+// ownerFunc returns a function that finds the owner of a socket. All sockets that it is asked about must exist before its first
+// call.
 func (n *Network) ownerFunc() func(inode uint32) int {
 	o, pids, looked := &n.owners, n.pids(), n.lookOnce()
 	return func(inode uint32) int {

@@ -12,9 +12,9 @@ import (
 	"github.com/distkit/dist/runtime/network"
 )
 
-// Bypasses are found in two ways: openBypass lists the connections that exist when a fault begins
-// or ends, and observe sees what begins in between. Both identify the process at each end, and
-// never guess from a source address: the test and its probes dial the same addresses as nodes do.
+// Bypasses are found in two ways: openBypass lists the connections that exist when a fault begins or ends, and observe sees the
+// connections that begin in between. Both identify the process at each end, and never guess from a source address: the test and
+// its probes dial the same addresses as nodes do.
 
 // openBypass returns an error if two nodes in the scope of a fault are connected directly.
 func (n *Network) openBypass(faulty scope) error {
@@ -64,7 +64,7 @@ func (n *Network) noteOpenEscapes(t *tap) error {
 	return nil
 }
 
-// peer returns who is at the other end of a socket.
+// peer returns the owner of the other end of a socket.
 func (n *Network) peer(p protocol, s sockets.Socket, owner func(uint32) int) int {
 	if node, ok := n.nodeAt(s.Remote); ok && s.State&(sockets.Established|sockets.SynSent) != 0 {
 		return node
@@ -91,13 +91,13 @@ func (n *Network) listener(p protocol, addr netip.AddrPort) uint32 {
 	return s.Inode
 }
 
-// observe checks a system call of a node, and has the next Set report it if it bypasses a fault.
+// observe checks a system call of a node, and makes the next Set report the call if it bypasses a fault.
 func (n *Network) observe(from int, c nettrace.Call) {
 	n.mu.Lock()
 	conditions, matters := n.conditions, n.observed == nil && n.distinguishes(from)
 	tap := n.tap
 	n.mu.Unlock()
-	if (len(conditions) > 0 || tap != nil) && c.Connects() { // a proxy may soon ask whose it is
+	if (len(conditions) > 0 || tap != nil) && c.Connects() { // a proxy may soon ask which node owns the socket
 		n.finder.note(c.Socket(), from)
 	}
 	if !matters && !n.finder.commands.Load() {

@@ -13,16 +13,15 @@ import (
 	"github.com/distkit/dist/runtime/network"
 )
 
-// ForClient returns a Network without links for nodes that reach each other in another way, so
-// that whoever dials its links is the client. dial connects to an address of a node, by "tcp" or
-// "udp", and returns a *net.TCPConn or a *net.UDPConn.
+// ForClient returns a Network without links for nodes that reach each other in another way, so that every connection to its links
+// comes from the client. dial connects to an address of a node, by "tcp" or "udp", and returns a *net.TCPConn or a *net.UDPConn.
 func ForClient(dial func(ctx context.Context, node int, network, addr string) (net.Conn, error)) (*Network, error) {
 	return newNetwork(func(ctx context.Context, node int, network string, _ netip.Addr, to netip.AddrPort) (net.Conn, error) {
 		return dial(ctx, node, network, to.String())
 	})
 }
 
-// expectClient begins the work that only faults of the client need, if the pair is one of its.
+// expectClient enables the extra work that only faults of the client need, if the client is one end of the pair.
 func (n *Network) expectClient(p network.Pair) {
 	if n.finder != nil && fault.Target(p).OfClient() {
 		n.finder.commands.Store(true)
@@ -32,18 +31,18 @@ func (n *Network) expectClient(p network.Pair) {
 // lately is how long after a node's system call its connection or datagram may reach the proxy.
 const lately = 2 * time.Second
 
-// A dial is a socket with which a traced node has lately connected or sent to a proxy. The kernel
-// does not know who had a socket that is closed, but each dial accounts for only one of them.
+// A dial is a socket with which a traced node has recently connected or sent to a proxy. The kernel does not know which process
+// owned a closed socket, but each dial accounts for only one closed socket.
 type dial struct {
 	protocol protocol
 	node     int
 	at       time.Time
 	open     func() bool
-	arrived  bool // the proxy has had its connection, or its first datagram
-	guessed  bool // that came from a closed socket, which may have been somebody else's
+	arrived  bool // the proxy has received its connection, or its first datagram
+	guessed  bool // that traffic came from a closed socket, which may have belonged to another process
 }
 
-// dials are those to one address, by the inode of the socket.
+// dials holds the dials to one address, by the inode of the socket.
 type dials map[uint32]*dial
 
 // noteDial records that a node connects or sends to a proxy.
@@ -67,8 +66,8 @@ func (n *Network) dialsTo(front netip.AddrPort) dials {
 	return n.dialled[front]
 }
 
-// claim reports whether a dial accounts for traffic from a closed socket, and uses it up. If none
-// does, doubt says that one was used up by a guess, which may have been the wrong way round.
+// claim reports whether a dial accounts for traffic from a closed socket, and uses it up. If no dial does, doubt says that a dial
+// was used up by a guess, so the two senders may have been swapped.
 func (all dials) claim(p protocol) (ok, doubt bool) {
 	for _, d := range all {
 		if d.protocol != p {
@@ -85,9 +84,9 @@ func (all dials) claim(p protocol) (ok, doubt bool) {
 
 var errSenderUnclear = fault.Ineffective(errors.New(`links cannot tell whose traffic was whose, so the client's may have bypassed its fault: wait for a reply before closing, or set faults = "namespaces" in [network]`))
 
-// sender is whence for new traffic. What comes from a socket that is closed already must not
-// escape a fault of the client, nor meet it if a node has sent it. So it is the client's unless a
-// node's dial accounts for it, or a cut between nodes may stop it.
+// sender is like whence, for new traffic. Traffic from a socket that is already closed must not escape a fault of the client, nor
+// be hit by such a fault if a node has sent it. So it counts as the client's traffic, unless a node's dial accounts for it, or a
+// cut between nodes may stop it.
 func (n *Network) sender(to int, p protocol, client, server netip.AddrPort, looked func() *look) int {
 	if n.finder == nil || !n.finder.commands.Load() {
 		return n.whence(to, p, client, server, looked)

@@ -10,17 +10,17 @@ import (
 	"github.com/distkit/dist/runtime/network"
 )
 
-// proxy is what only this module may use of a Network.
+// proxy is the part of a Network that only this module may use.
 type proxy = private.Field[fault.Proxy]
 
-// A direction is what all traffic from one node to another shares besides its condition.
+// A direction holds the state that all traffic from one node to another shares, apart from its condition.
 type direction struct {
 	link   fault.Target
 	meter  *fault.Meter // nil if one end is neither a node nor the client
-	chance *chance      // nil if nothing is left to chance
+	chance *chance      // nil if the condition has no random effects
 }
 
-// direction returns that of a pair under a condition. n.mu is held.
+// direction returns the direction of a pair under a condition. n.mu is held.
 func (n *Network) direction(from, to int, c network.Condition) *direction {
 	d := &direction{link: fault.Target{From: from, To: to}}
 	if source := min(from, to); source >= outside || source == unknown {
@@ -44,7 +44,7 @@ func (n *Network) direct(l *link) (up, down network.Condition) {
 	return up, down
 }
 
-// identifyOpen is the Identify of a fault.Proxy.
+// identifyOpen implements fault.Proxy.Identify.
 func (n *Network) identifyOpen() {
 	n.identifyLinks()
 	n.mu.Lock()
@@ -58,7 +58,8 @@ func (n *Network) identifyOpen() {
 	}
 }
 
-// noteTraffic tells the meter who has dialed a node. A stranger is most likely a command of the test.
+// noteTraffic tells the meter which node or client has dialed a node. A foreign process is most likely a command of the test, so
+// it counts as the client.
 func (n *Network) noteTraffic(from, to int) {
 	if from == foreign {
 		from = outside
@@ -76,16 +77,16 @@ func (h *half) hit(effect fault.Effect) { h.direction.Load().hit(effect, &h.coun
 
 func random(c network.Condition) bool { return c.Loss > 0 || c.Jitter > 0 }
 
-// A chance decides what is lost between two nodes, and how late the rest is. The fate of the
-// first, second and third datagram follows from the seed.
+// A chance decides which datagrams between two nodes are lost, and how much jitter the rest gets. The seed determines the fate of
+// each datagram, by its position in the sequence.
 type chance struct {
 	seed           uint64
 	mu             sync.Mutex
-	losses, delays *rand.Rand // apart, so that connections do not change what is lost
+	losses, delays *rand.Rand // separate, so that jitter on connections does not change which datagrams are lost
 }
 
 func newChance(seed uint64, p network.Pair) *chance {
-	stream := uint64(p.From)<<32 | uint64(uint32(p.To)) // the client is negative
+	stream := uint64(p.From)<<32 | uint64(uint32(p.To)) // the client's index is negative
 	return &chance{seed: seed, losses: rand.New(rand.NewPCG(seed, stream)), delays: rand.New(rand.NewPCG(seed, ^stream))}
 }
 

@@ -14,8 +14,8 @@ import (
 
 var errHidden = fault.Ineffective(errors.New(`/proc hides its descriptors, as it does for a setuid or non-dumpable program: set faults = "namespaces" in [network]`))
 
-// checkHidden has the next Set fail if a socket that seems foreign may be that of a node whose
-// descriptors cannot be read. No fault would ever apply to such a node's connections.
+// checkHidden makes the next Set fail if a socket that seems foreign may belong to a node whose descriptors cannot be read. No
+// fault would ever apply to such a node's connections.
 func (n *Network) checkHidden(p protocol, client, server netip.AddrPort) {
 	containers := slices.Collect(maps.Values(n.hosts))
 	for node, pid := range n.pids() {

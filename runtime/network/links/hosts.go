@@ -10,12 +10,12 @@ import (
 	"github.com/distkit/dist/runtime/network"
 )
 
-// A node that has an address of its own, a container, is in a network namespace of its own, too.
-// Its sockets are in the tables of that.
+// A node that has its own address, which is a container, also has its own network namespace. Its sockets are in the tables of
+// that namespace.
 
-// Relayed says that links reach containers through a relay. ends maps each address at which the
-// relay listens for a node to the one that the node binds. list returns the sockets of a node's
-// network namespace, which may be on another machine. Call it before any fault is set.
+// Relayed says that links reach containers through a relay. ends maps each address at which the relay listens for a node to the
+// address that the node binds. list returns the sockets of a node's network namespace, which may be on another machine. Call it
+// before any fault is set.
 func (n *Network) Relayed(ends map[netip.AddrPort]netip.AddrPort, list func(node int) []sockets.Entry) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -36,12 +36,12 @@ func (n *Network) socketsOf(node int) []sockets.Entry {
 	return nil
 }
 
-// past reports a connection from a node with an address of its own that goes past the links to
-// another one in the scope of a fault.
+// past returns an error if a node with its own address has a connection that bypasses the links to another node, within the scope
+// of a fault.
 func (n *Network) past(faulty scope) error {
 	nodes := slices.Compact(slices.Sorted(maps.Values(n.hosts)))
 	tables := make([][]sockets.Entry, len(nodes))
-	var listing sync.WaitGroup // each takes milliseconds
+	var listing sync.WaitGroup // each listing takes milliseconds
 	for i, node := range nodes {
 		listing.Go(func() { tables[i] = n.socketsOf(node) })
 	}
@@ -71,8 +71,8 @@ func (n *Network) past(faulty scope) error {
 	return nil
 }
 
-// pastBriefly reports what has arrived at a container directly from another one since the last
-// look, if a fault applied to it then. n.setting is held.
+// pastBriefly returns an error if traffic has arrived at a container directly from another container since the last check, and a
+// fault applied to that traffic then. n.setting is held.
 func (n *Network) pastBriefly(nodes []int, tables [][]sockets.Entry) (err error) {
 	then, counts := n.looked.conditions, n.looked.counts
 	n.looked.conditions, n.looked.counts = n.conditions, make(map[sockets.Entry]int)
@@ -96,7 +96,7 @@ func (n *Network) pastBriefly(nodes []int, tables [][]sockets.Entry) (err error)
 
 // receivesAt reports whether a node has a socket for datagrams at an end of its links.
 func (n *Network) receivesAt(end netip.AddrPort) bool {
-	if inner, ok := n.relayed[end]; ok { // the relay has one in any case
+	if inner, ok := n.relayed[end]; ok { // the relay always has such a socket
 		end = inner
 	} else if n.finder.bound(udp, end) {
 		return true

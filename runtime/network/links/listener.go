@@ -11,15 +11,15 @@ import (
 	"github.com/distkit/dist/runtime/network"
 )
 
-// A listener is where connections to a port of a node arrive. A deadline in the past asks its
-// goroutine to say when it has emptied the backlog.
+// A listener is where connections to a port of a node arrive. A deadline in the past asks its goroutine to signal when it has
+// emptied the backlog.
 type listener struct {
 	*net.TCPListener
 	node    int
 	flushed chan struct{}
 }
 
-// accept makes links of a listener's connections until it is closed. to is what the node binds.
+// accept turns a listener's connections into links until the listener is closed. to is the address that the node binds.
 func (n *Network) accept(l *listener, to netip.AddrPort) {
 	owed := -1 // connections to accept before a flush is answered; -1 if none waits
 	for {
@@ -56,8 +56,8 @@ func (n *Network) accept(l *listener, to netip.AddrPort) {
 // flushPatience bounds the wait for a backlog, which cannot be emptied without descriptors.
 const flushPatience = 5 * time.Second
 
-// flush returns when all connections to the nodes of some pairs whose dial has returned are in
-// n.links. The kernel completes a dial before the proxy accepts it. n.setting is held.
+// flush returns when n.links has every connection to the pairs' nodes whose dial has returned. The kernel completes a dial before
+// the proxy accepts it. n.setting is held.
 func (n *Network) flush(pairs []network.Pair) {
 	nodes := make(map[int]bool)
 	for _, p := range pairs {
@@ -69,7 +69,7 @@ func (n *Network) flush(pairs []network.Pair) {
 	var asked []*listener
 	for _, l := range all {
 		select {
-		case <-l.flushed: // the answer to a flush that has given up
+		case <-l.flushed: // the answer to an earlier flush that has timed out
 		default:
 		}
 		if nodes[l.node] && l.SetDeadline(longAgo) == nil {

@@ -8,27 +8,26 @@ import (
 	"time"
 )
 
-// A shortage is the time in which this process has too few descriptors for its links.
-// Each takes two. Connections wait for scarcePatience. If the shortage lasts, they are
-// reset, so that whoever has dialled does not wait for ever. A connection can only be
-// reset once it has been accepted, for which one descriptor is kept.
+// A shortage is a period in which this process has too few descriptors for its links, each of which takes two. Connections wait
+// for scarcePatience. If the shortage lasts longer, they are reset, so that their dialers do not wait forever. A connection can
+// be reset only after it has been accepted, so one spare descriptor is kept for that.
 type shortage struct {
 	mu    sync.Mutex
 	since time.Time // zero: there is none
-	spare *os.File  // nil where it is lent
+	spare *os.File  // nil while it is lent
 }
 
-// While descriptors are missing, each who needs one tries again after scarcePause.
+// scarcePause is the interval between retries during a shortage of descriptors.
 const scarcePause = 10 * time.Millisecond
 
 var scarcePatience = time.Second // a test shortens it
 
-// scarce reports whether an error is about what there is not enough of now.
+// scarce reports whether an error means that no descriptor is available now.
 func scarce(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// lasts is told that a descriptor is missing. It reports whether it is time to give up.
+// lasts records that no descriptor was available, and reports whether it is time to give up.
 func (s *shortage) lasts() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -38,8 +37,7 @@ func (s *shortage) lasts() bool {
 	return time.Since(s.since) > scarcePatience
 }
 
-// lend gives the spare descriptor to the next connection that is accepted. It reports
-// false if that has been done.
+// lend gives the spare descriptor to the next connection that is accepted. It reports false if the descriptor is already lent.
 func (s *shortage) lend() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,8 +49,8 @@ func (s *shortage) lend() bool {
 	return true
 }
 
-// end is told that there have been descriptors for a link. It takes the spare one back,
-// without which the next connection could wait for ever.
+// end records that there were enough descriptors for a link. It reopens the spare descriptor, without which the next connection
+// could wait forever.
 func (s *shortage) end() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -18,7 +18,7 @@ func (n *Network) Prepare(node int) (launch func(start func())) {
 	return n.Tracer(node).Launch
 }
 
-// Tracer returns what the result of [Network.Prepare] traces with. It is for dist's own use.
+// Tracer returns the tracer that the result of [Network.Prepare] uses. It is for dist's own use.
 func (n *Network) Tracer(node int) *nettrace.Tracer {
 	return &nettrace.Tracer{
 		Observe: func(c nettrace.Call) { n.observe(node, c) },
@@ -27,9 +27,9 @@ func (n *Network) Tracer(node int) *nettrace.Tracer {
 	}
 }
 
-// releaseOrphans ends the sockets that a dead process has left behind a cut, if they keep the
-// next one from binding its address: that is so for programs without SO_REUSEADDR. A closed socket
-// answers data with a reset and disappears. What it had sent can still be read.
+// releaseOrphans removes the sockets that a dead process has left behind a cut, if they keep the next process from binding its
+// address: that is so for programs without SO_REUSEADDR. A closed socket answers data with a reset and disappears. What it had
+// sent can still be read.
 func (n *Network) releaseOrphans(node int) {
 	n.mu.Lock()
 	links := maps.Clone(n.links)

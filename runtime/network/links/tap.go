@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/runtime/network"
 )
 
-// A tap is an installed fault.Tap, and what escapes it.
+// A tap is an installed fault.Tap, with a record of the traffic that escapes it.
 type tap struct {
 	fault.Tap
 	// These are guarded by the network's mu.
@@ -23,7 +23,7 @@ const maxElsewhere = 8
 
 func (t *tap) covers(node int) bool { return t != nil && slices.Contains(t.Nodes, node) }
 
-// install is the Tap of a fault.Proxy.
+// install implements fault.Proxy.Tap.
 func (n *Network) install(t fault.Tap) (remove func(), err error) {
 	n.mu.Lock()
 	if n.tap != nil {
@@ -44,7 +44,7 @@ func (n *Network) install(t fault.Tap) (remove func(), err error) {
 	}, nil
 }
 
-// attach shows a link to the tap, if that wants it. n.mu is held.
+// attach passes a link to the tap, if the tap covers it. n.mu is held.
 func (n *Network) attach(l *link) {
 	t := n.tap
 	if t == nil || l.filter.Load() != nil {
@@ -85,7 +85,7 @@ func (t tapped) Abandon() {
 	t.l.client.Close()
 }
 
-// noteEscape records that a node of the tap has dialed an address that is not a proxy's. to is who listens there.
+// noteEscape records that a node of the tap has dialed an address that is not a proxy's. to is the owner of the listener there.
 func (n *Network) noteEscape(t *tap, from, to int, addr netip.AddrPort) {
 	b := n.bypassed(from, to, addr)
 	b.tapped = true
@@ -100,7 +100,7 @@ func (n *Network) noteEscape(t *tap, from, to int, addr netip.AddrPort) {
 	}
 }
 
-// untapped is that of a fault.Proxy.
+// untapped implements fault.Proxy.Untapped.
 func (n *Network) untapped() ([]netip.AddrPort, error) {
 	n.setting.Lock()
 	defer n.setting.Unlock()

@@ -19,8 +19,8 @@ import (
 
 // A Backend is an implementation of [network.Faults] under test.
 type Backend struct {
-	// Open returns a network of three nodes that lasts until the test ends. It skips the test if
-	// this machine cannot have one, or, given shaped, cannot delay and throttle its traffic.
+	// Open returns a network of three nodes that lasts until the test ends. It skips the test if this machine cannot create one
+	// or, if shaped is set, cannot delay and throttle its traffic.
 	Open func(t *testing.T, shaped bool) Network
 
 	// New creates a network without the help of a test, so that it may fail.
@@ -140,7 +140,7 @@ func (b Backend) testReset(t *testing.T) {
 	}
 }
 
-// Running out of descriptors, at whichever step, must not pass for a lack of support.
+// Running out of descriptors, at whichever step, must not be reported as a lack of support.
 func (b Backend) testNoDescriptors(t *testing.T) {
 	b.Open(t, false).Close()
 	var was unix.Rlimit
@@ -203,8 +203,7 @@ func transfer(t *testing.T, from, to net.Conn, size int) time.Duration {
 	return time.Since(begin)
 }
 
-// wantFaster fails unless a transfer beats the limit. It tries several times, since a busy
-// machine delays some.
+// wantFaster fails unless a transfer beats the limit. It tries several times, since a busy machine delays some transfers.
 func wantFaster(t *testing.T, what string, from, to net.Conn, size int, limit time.Duration) {
 	t.Helper()
 	var took time.Duration
