@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/runtime/engine"
 )
 
-// withCopies returns x with the sources of the program's copy among its inputs, and with their
-// fingerprint. If they cannot all be listed, the result has those that are known.
+// withCopies returns x with the sources of the program's copy among its inputs, and with their fingerprint. If the sources cannot
+// all be listed, the result has the ones that are known.
 func withCopies(x Executable, p *config.Program) (*Executable, error) {
 	entries, err := nodefiles.List(p.Copy)
 	x.Inputs = slices.Concat(x.Inputs, slices.Sorted(maps.Values(p.Copy)))

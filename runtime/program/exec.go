@@ -17,13 +17,13 @@ import (
 // An Output is the result of Exec.
 type Output struct {
 	Stdout []byte
-	Stderr []string // its last lines
+	Stderr []string // the last lines of standard error
 	Exit   diagnostics.Exit
 }
 
-// Exec runs a command beside the node, as those of ready and reset run, and returns when it has
-// exited. argv is not expanded. A non-zero exit status is no error. If ctx ends, Exec kills the
-// command, and returns the output so far and ctx's error. Output beyond 256 MiB ends it likewise.
+// Exec runs a command next to the node, in the same way as the commands of ready and reset, and returns when the command has
+// exited. argv is not expanded. A non-zero exit status is not an error. If ctx ends, Exec kills the command, and returns the
+// output so far and ctx's error. It also kills a command whose output exceeds 256 MiB, and returns an error.
 func Exec(ctx context.Context, e engine.Engine, s Spec, argv []string) (Output, error) {
 	if len(argv) == 0 || argv[0] == "" {
 		return Output{}, errors.New("the command has no name")

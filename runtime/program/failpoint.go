@@ -22,8 +22,8 @@ import (
 // failpointTime is how long a program may take to answer about its failpoints.
 const failpointTime = 10 * time.Second
 
-// Failpoints returns the names of a running program's failpoints. It is to be asked before any is
-// set: gofail has a data race there.
+// Failpoints returns the names of a running program's failpoints. Call it before any failpoint is set: otherwise the request
+// causes a data race in gofail.
 func (s *Spec) Failpoints(ctx context.Context) (names []string, err error) {
 	var list string
 	for until := time.Now().Add(attempt); ; {
@@ -51,8 +51,8 @@ func (s *Spec) Failpoints(ctx context.Context) (names []string, err error) {
 	return names, nil
 }
 
-// FindFailpoint returns the one of the names that is meant. What is asked for may lack the path of
-// the package, or have one that the program leaves out.
+// FindFailpoint returns the element of names that name refers to. name may lack the path of the package, or have a path that the
+// program leaves out.
 func FindFailpoint(name string, names []string) (string, error) {
 	if slices.Contains(names, name) {
 		return name, nil
@@ -73,7 +73,7 @@ func FindFailpoint(name string, names []string) (string, error) {
 	return "", fmt.Errorf("several packages have such a failpoint; write one of %s", strings.Join(meant, ", "))
 }
 
-// SetFailpoint has a failpoint, by the name that the program has for it, do what the terms say.
+// SetFailpoint sets the terms of a failpoint. name is the program's own name for the failpoint.
 func (s *Spec) SetFailpoint(ctx context.Context, name, terms string) error {
 	parsed, err := fault.Terms(terms)
 	if err == nil {
@@ -85,9 +85,9 @@ func (s *Spec) SetFailpoint(ctx context.Context, name, terms string) error {
 	return err
 }
 
-// FailpointHits returns how often a failpoint's terms have been evaluated since they were set.
-// race says that the program has the race detector. If it has also brought its own gofail, that
-// is an error: reading the counter would be reported.
+// FailpointHits returns how often a failpoint's terms have been evaluated since they were set. race says that the program has the
+// race detector. If such a program also imports its own gofail, FailpointHits fails: reading the counter would be reported as a
+// race.
 func (s *Spec) FailpointHits(ctx context.Context, name string, race bool) (int64, error) {
 	count, err := s.askGofail(ctx, "GET", name+safeCount, "")
 	if errors.As(err, new(refusal)) && !race {
@@ -99,7 +99,7 @@ func (s *Spec) FailpointHits(ctx context.Context, name string, race bool) (int64
 	return strconv.ParseInt(count, 10, 64)
 }
 
-// A refusal is what gofail answers where it does not do what it is asked for.
+// A refusal is gofail's answer to a request that it rejects.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
@@ -113,7 +113,7 @@ func (s *Spec) askGofail(ctx context.Context, method, path, body string) (string
 		return "", err
 	}
 	defer conn.Close()
-	// In version 1.0 the answer ends with the connection, and has no chunks.
+	// In HTTP/1.0 the answer ends with the connection, and has no chunks.
 	_, err = fmt.Fprintf(conn, "%s /%s HTTP/1.0\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", method, path, s.Gofail, len(body), body)
 	r := textproto.NewReader(bufio.NewReader(conn))
 	var status string
@@ -136,7 +136,7 @@ func (s *Spec) askGofail(ctx context.Context, method, path, body string) (string
 	return string(answer), nil
 }
 
-// EndedByFailpoint reports whether a process that has ended did so by a failpoint's panic.
+// EndedByFailpoint reports whether a process that has exited did so because of a failpoint's panic.
 func EndedByFailpoint(p engine.Node) bool {
 	exit := p.Exit()
 	return (exit.Code == 2 || exit.Signal == "aborted") && strings.HasPrefix(engine.LastPanic(p), "panic: failpoint panic: ")

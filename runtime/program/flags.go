@@ -19,16 +19,15 @@ import (
 	"github.com/distkit/dist/internal/preempt"
 )
 
-// Flags are the flags for go build, so that a program is built like the tests. They follow those of GOFLAGS.
+// Flags are the flags for go build, so that a program is built like the tests. They come after the flags in GOFLAGS.
 type Flags struct {
 	Args []string `json:"args,omitempty"` // "-race", "-tags=integration"
 	Env  []string `json:"env,omitempty"`  // "CGO_ENABLED=0"
 	Dir  string   `json:"dir,omitempty"`  // what paths and patterns in Args and GOFLAGS are relative to; "": Options.Dir
 }
 
-// TestFlags returns the flags to build programs with, as this test binary was built. Its cover
-// mode is testing.CoverMode(). To [OwnFlags] it adds those on the command line of go test, which
-// take a while to find, and are only found on Linux.
+// TestFlags returns the flags to build programs with, as this test binary was built. coverMode is testing.CoverMode(). To
+// [OwnFlags] it adds the flags on the command line of go test, which take a while to find, and are only found on Linux.
 func TestFlags(coverMode string) Flags {
 	variable, _ := goflags.Partition(goflags.Split(os.Getenv("GOFLAGS"))) // Go's test cache notes this read
 	args, dir := commandLine()
@@ -72,8 +71,8 @@ func flagsOf(settings []debug.BuildSetting, coverMode string) Flags {
 	return f
 }
 
-// resolveFlags gathers all that changes the executable in o.Flags.Args and overlay. GOFLAGS keeps only the
-// rest, because the go command would take its paths to be relative to another directory.
+// resolveFlags moves all flags that change the executable into o.Flags.Args and overlay. GOFLAGS keeps only the other flags,
+// because the go command would resolve its paths relative to another directory.
 func (b *build) resolveFlags(ctx context.Context) (err error) {
 	variable := value(append(b.o.env(), b.o.Flags.Env...), "GOFLAGS")
 	if variable == "" { // go env -w may have set it
@@ -86,7 +85,7 @@ func (b *build) resolveFlags(ctx context.Context) (err error) {
 		variable = string(out)
 	}
 	args, others := goflags.Partition(goflags.Split(variable))
-	b.o.Env = append(b.o.env(), "GOFLAGS="+goflags.Join(append(others, "-buildvcs=false"))) // not empty, or go env -w would count
+	b.o.Env = append(b.o.env(), "GOFLAGS="+goflags.Join(append(others, "-buildvcs=false"))) // never empty, or the value of go env -w would apply
 
 	from := cmp.Or(b.o.Flags.Dir, b.o.Dir)
 	args = goflags.Rebase(append(args, b.o.Flags.Args...), from, b.o.Dir)
@@ -110,7 +109,7 @@ func (b *build) resolveFlags(ctx context.Context) (err error) {
 	return nil
 }
 
-// refuse returns the error for flags that cannot be honoured. No machine could, so it never skips a test.
+// refuse returns the error for flags that cannot be honoured. No machine could honour them, so it never skips a test.
 func (b *build) refuse(problem string) error {
 	return b.compileError([]string{problem}, errors.New(problem))
 }
@@ -152,7 +151,7 @@ func (b *build) expire(dir string) {
 	}
 }
 
-// flagInputs returns the inputs that keep Go's test cache from answering for a run with other flags.
+// flagInputs returns the inputs that keep Go's test cache from reusing a result for a run with other flags.
 func (b *build) flagInputs() []string {
 	if len(b.overlay) > 0 || b.isOpaque() {
 		return append(b.flagFiles(), Uncached)
@@ -160,7 +159,7 @@ func (b *build) flagInputs() []string {
 	return b.flagFiles()
 }
 
-// matches reports whether a pattern in a flag matches a package, which is not of the standard library.
+// matches reports whether a pattern in a flag matches a package, which must not be in the standard library.
 func (b *build) matches(pattern string, p *listed) bool {
 	switch pattern {
 	case "":
@@ -206,8 +205,7 @@ func (b *build) checkOverlay(packages []listed) error {
 	return nil
 }
 
-// fits reports whether a -modfile is for the module that dir is in: distributed.toml
-// may be in another one than the tests.
+// fits reports whether a -modfile is for the module that dir is in: distributed.toml may be in a different module than the tests.
 func fits(file, dir string) bool {
 	root := goflags.Root(dir)
 	return root != "" && modulePath(file) == modulePath(filepath.Join(root, "go.mod"))

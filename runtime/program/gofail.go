@@ -23,26 +23,26 @@ import (
 const (
 	gofail        = "go.etcd.io/gofail"
 	gofailVersion = "@v0.2.0"
-	gofailRuntime = gofail + "/runtime" // what the code that gofail writes imports
+	gofailRuntime = gofail + "/runtime" // the package that gofail's generated code imports
 	gofailComment = "// gofail:"
 )
 
-// gofailDir is the directory, in the module that a program is built in, where the go command
-// finds gofail's runtime. So nobody has to require it, and it is of the version that fits.
+// gofailDir is the directory, in the module that a program is built in, where the go command finds gofail's runtime. So the
+// module need not require gofail, and the runtime always has the matching version.
 const gofailDir = "dist_gofail"
 
-// A gofailBuild has the go command compile a program as if gofail had switched on the comments
-// in the files themselves, which nobody writes to.
+// A gofailBuild makes the go command compile a program as if gofail had enabled the failpoint comments in the source files,
+// without modifying those files.
 type gofailBuild struct {
 	*build
 	env     *goEnv
-	source  string          // of gofail: its directory in the module cache
-	dir     string          // for all that is written
-	overlay goflags.Overlay // the user's, and the rewritten files
+	source  string          // gofail's directory in the module cache
+	dir     string          // for all files that the build writes
+	overlay goflags.Overlay // the user's overlay, plus the rewritten files
 }
 
-// switchOn has gofail rewrite the packages that a program is linked of. It returns flags for
-// go build. What they name is below dir.
+// switchOn runs gofail on the packages that a program is linked from. It returns flags for go build. The files that the flags
+// name are below dir.
 func (b *build) switchOn(ctx context.Context, packages []listed, dir string) (flags []string, err error) {
 	env, err := b.environment(ctx)
 	if err != nil {
@@ -68,23 +68,23 @@ func (b *build) switchOn(ctx context.Context, packages []listed, dir string) (fl
 	if err != nil {
 		return nil, b.fail("write the failpoints of program "+b.p.Name, err)
 	}
-	// The tool for coverage reads the files themselves, and the failpoints would be gone.
+	// The coverage tool reads the original files, so the failpoints would be lost.
 	return []string{"-overlay=" + file, "-cover=false"}, nil
 }
 
 // A marked package has gofail comments.
 type marked struct {
 	*listed
-	dir      string            // its files as gofail has rewritten them
-	declares map[string]string // from the files there that declare failpoints to their texts
+	dir      string            // holds its files as gofail has rewritten them
+	declares map[string]string // the text of each file in dir that declares failpoints, by path
 	names    []string          // of the failpoints
 }
 
-// rewrite has gofail rewrite copies of all files with comments.
+// rewrite runs gofail on copies of all files that have gofail comments.
 func (g *gofailBuild) rewrite(ctx context.Context, packages []listed) (all []*marked, err error) {
 	var dirs []string
 	for i := range packages {
-		// gofail takes the name of the directory for that of the package.
+		// gofail uses the directory's name as the package's name.
 		m := &marked{listed: &packages[i], dir: filepath.Join(g.dir, "files", strconv.Itoa(i), packages[i].Name)}
 		copied, err := m.copyMarked(g.overlay)
 		if err != nil {
@@ -112,8 +112,7 @@ func (g *gofailBuild) rewrite(ctx context.Context, packages []listed) (all []*ma
 	return all, nil
 }
 
-// enable runs gofail. go run with a version would ask for newer ones each time, and fail without
-// a network.
+// enable runs gofail. go run with a version would ask for newer versions each time, and fail without a network.
 func (g *gofailBuild) enable(ctx context.Context, dirs []string) error {
 	out, err := g.in(g.dir, "", "off", "").command(ctx, "mod", "download", "-modfile=", "-json", gofail+gofailVersion).Output()
 	var module struct{ Dir, Error string }
@@ -139,7 +138,7 @@ func (m *marked) copyMarked(overlay goflags.Overlay) (copied bool, err error) {
 		if err != nil || !hasComment(text) {
 			continue // the go command says what is wrong with the file
 		}
-		// Errors of the compiler, and the stacks of panics, name the file that people know.
+		// Compiler errors and the stacks of panics should name the original file.
 		text = append(fmt.Appendf(nil, "//line %s:1:1\n", name), text...)
 		if err = os.MkdirAll(m.dir, 0o700); err == nil {
 			err = os.WriteFile(filepath.Join(m.dir, filepath.Base(name)), text, 0o600)
@@ -162,7 +161,7 @@ func hasComment(text []byte) bool {
 	return false
 }
 
-// call is how a failpoint is declared: NewFailpoint("beforeSave").
+// call returns the expression that declares a failpoint: NewFailpoint("beforeSave").
 func call(name string) string { return fmt.Sprintf("NewFailpoint(%q)", name) }
 
 // read finds the failpoints that gofail has declared.
@@ -185,8 +184,8 @@ func (m *marked) read() error {
 	return err
 }
 
-// declare has the declarations import gofail's runtime by a path. Names that several packages
-// have get those of their packages before them: the runtime would panic.
+// declare makes the declarations import gofail's runtime from the path runtime. A name that several packages use gets its
+// package's path as a prefix: otherwise the runtime would panic.
 func declare(all []*marked, runtime string) error {
 	count := make(map[string]int)
 	for _, m := range all {
@@ -210,8 +209,8 @@ func declare(all []*marked, runtime string) error {
 	return nil
 }
 
-// runtime returns the path by which the program imports gofail's runtime. One that does so
-// already must not have a second one: both would listen at the same address.
+// runtime returns the path by which the program imports gofail's runtime. A program that already imports the runtime must not get
+// a second copy: both would listen at the same address.
 func (g *gofailBuild) runtime(ctx context.Context, packages []listed) (path string, err error) {
 	if i := slices.IndexFunc(packages, func(p listed) bool { return p.ImportPath == gofailRuntime }); i >= 0 {
 		if m := packages[i].Module; m != nil && strings.HasPrefix(m.Version, "v0.0.0-") {
@@ -223,7 +222,7 @@ func (g *gofailBuild) runtime(ctx context.Context, packages []listed) (path stri
 	if err != nil {
 		return "", g.failpointsError(said(err), err)
 	}
-	first, _, _ := strings.Cut(strings.TrimSpace(string(out)), "\n") // a workspace has several
+	first, _, _ := strings.Cut(strings.TrimSpace(string(out)), "\n") // a workspace has several modules
 	path, root, _ := strings.Cut(first, "\t")
 	files, err := filepath.Glob(filepath.Join(glob(g.source), "runtime", "*.go"))
 	for _, file := range files {
@@ -258,8 +257,8 @@ func patchRuntime(from, to string) error {
 	return os.WriteFile(to, []byte(strings.NewReplacer(changes...).Replace(string(text))), 0o600)
 }
 
-// replace has the go command see the rewritten files in place of the others. For files in the
-// module cache it refuses that: their module is copied, and the copy replaces it.
+// replace makes the go command see the rewritten files instead of the originals. The go command refuses an overlay for files in
+// the module cache, so their module is copied, and the copy replaces the module.
 func (g *gofailBuild) replace(ctx context.Context, all []*marked) error {
 	copies := make(map[string]string) // of modules, by their directories
 	var edits []string
@@ -310,8 +309,7 @@ func (p *listed) root() string {
 	return p.Module.Dir
 }
 
-// copyModule copies the package's module. One from before there were modules has no go.mod of
-// its own.
+// copyModule copies the package's module. A module that predates Go modules has no go.mod, so the copy gets one.
 func (p *listed) copyModule(to string) error {
 	if err := os.CopyFS(to, os.DirFS(p.root())); err != nil {
 		return err
@@ -322,7 +320,7 @@ func (p *listed) copyModule(to string) error {
 	return os.WriteFile(filepath.Join(to, "go.mod"), []byte("module "+p.Module.Path+"\n"), 0o600)
 }
 
-// failpointsError is buildError of what keeps a program from having failpoints.
+// failpointsError is like buildError, for a problem that keeps a program from having failpoints.
 func (b *build) failpointsError(said []string, err error) error {
 	err = b.buildError(said, err)
 	if e, ok := errors.AsType[*engine.Error](err); ok && e.Code == diagnostics.ProgramBuild {

@@ -2,6 +2,5 @@
 
 package program
 
-// Whose command line started the tests is not asked on this system: what GOFLAGS
-// says is known all the same.
+// goTest returns nothing: on this system, the command line of go test is not read. The flags in GOFLAGS are still known.
 func goTest() (args []string, dir string) { return nil, "" }

@@ -19,7 +19,7 @@ const (
 	pgStartup          = "\x00\x03\x00\x00user\x00postgres\x00\x00" // protocol 3.0, after the length
 	pgCannotConnectNow = "57P03"
 
-	// pgSilence is how long a server may say nothing before it is taken for something else.
+	// pgSilence is how long a server may stay silent before it is assumed not to be PostgreSQL.
 	pgSilence = attempt * 3 / 4
 )
 
@@ -31,7 +31,7 @@ func (s *Spec) isPostgres(addr string) bool {
 	return filepath.Base(s.Executable.Path) == "postgres"
 }
 
-// askPostgres is connect, and also fails if the server answers that it cannot accept sessions now.
+// askPostgres is like connect, but also fails if the server answers that it cannot accept sessions now.
 func (c *check) askPostgres(ctx context.Context, addr string) error {
 	conn, err := c.dial(ctx, addr)
 	if err != nil {

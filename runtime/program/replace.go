@@ -13,8 +13,8 @@ import (
 	"strings"
 )
 
-// A released is the module that a program's package is in, with those directives of its go.mod
-// that the go command honors only in the main module.
+// A released describes the module that a program's package is in, with the directives of its go.mod that the go command honors
+// only in the main module.
 type released struct {
 	path    string
 	Exclude []moduleVersion
@@ -90,7 +90,7 @@ func (r *released) directives() (text string) {
 	return text
 }
 
-// explain says, for a build that failed, what became of the replace directives for the relevant modules.
+// explain says, for a build that failed, what happened to the replace directives for the relevant modules.
 func (r *released) explain(relevant func(path string) bool) (text []string) {
 	var applied, ignored []string
 	for _, d := range r.Replace {

@@ -12,12 +12,12 @@ import (
 	"github.com/distkit/dist/runtime/engine"
 )
 
-// resetTime is how long a server may take to answer a reset. One that answers something else
-// mostly keeps the connection open, and so looks the same until then.
+// resetTime is how long a server may take to answer a reset. A server that gives an unexpected answer usually keeps the
+// connection open, and so looks like a slow server until the timeout.
 const resetTime = 10 * time.Second
 
-// request resets a node as the send and expect of HAProxy's tcp-check do. A command costs a
-// container 60 ms, and some images have none that could do it.
+// request resets a node as the send and expect of HAProxy's tcp-check do. Running a command in a container costs 60 ms, and some
+// images have no command that could do the reset.
 func (s *Spec) request(ctx context.Context) error {
 	r, begin := s.Program.Reset, time.Now()
 	asking, cancel := context.WithTimeout(ctx, resetTime)
@@ -42,7 +42,7 @@ func (s *Spec) request(ctx context.Context) error {
 	}}
 }
 
-// expect reads until all that it has read matches, at most maxAnswer bytes.
+// expect reads until the data so far matches pattern. It reads at most maxAnswer bytes.
 func expect(r io.Reader, pattern *regexp.Regexp) error {
 	answer := make([]byte, 0, maxAnswer)
 	for {

@@ -13,8 +13,7 @@ import (
 	"github.com/distkit/dist/internal/gotest/goflags"
 )
 
-// revision finds the commit of which the package is, in the repository that distributed.toml
-// is in.
+// revision finds the commit that the program's package names, in the repository that distributed.toml is in.
 func (b *build) revision(ctx context.Context) (*version, error) {
 	path, name := b.p.Source()
 	out, err := b.git(ctx, nil, "rev-parse", "--is-shallow-repository", "--show-prefix", "--git-dir", "--git-common-dir", "--quiet", "--verify", name+"^{commit}")
@@ -42,7 +41,7 @@ func (b *build) revision(ctx context.Context) (*version, error) {
 	return v, nil
 }
 
-// unknown says that the repository does not have a revision, and which tags it has.
+// unknown returns lines that say that the repository lacks a revision, and which tags it has.
 func (b *build) unknown(ctx context.Context, name string, shallow bool, err error) []string {
 	text := "the repository has no tag, branch or commit " + name
 	if shallow {
@@ -55,9 +54,9 @@ func (b *build) unknown(ctx context.Context, name string, shallow bool, err erro
 	return lines
 }
 
-// refs are files of which one changes when a name begins to mean another commit. Most of
-// them do not exist. The directories are that of the working tree and that of the
-// repository, which are the same unless git worktree has made the former.
+// refs returns the files of which at least one changes when a name comes to mean another commit. Most of them do not exist. dirs
+// are the git directories of the working tree and of the repository, which are the same unless git worktree has created the
+// working tree.
 func refs(dirs []string, name string) (files []string) {
 	name, _, _ = strings.Cut(name, "~") // HEAD~1
 	name, _, _ = strings.Cut(name, "^")
@@ -73,14 +72,14 @@ func refs(dirs []string, name string) (files []string) {
 	return files
 }
 
-// checkOut writes all files of a commit, because the module of the package may need others
-// of the repository. The path is that of the package from the root of the repository.
+// checkOut writes all files of a commit, because the module of the package may need other modules of the repository. path is the
+// package's path from the root of the repository.
 func (b *build) checkOut(ctx context.Context, dir, commit, path string) (*build, []string, error) {
 	tree := filepath.Join(dir, "tree")
 	if err := os.Mkdir(tree, 0o700); err != nil {
 		return nil, nil, b.fail("create a directory for the sources of program "+b.p.Name, err)
 	}
-	// With an index of its own, this is no working tree that the repository knows of.
+	// With its own index, this tree is not a working tree that the repository knows of.
 	env := []string{"GIT_WORK_TREE=" + tree, "GIT_INDEX_FILE=" + filepath.Join(dir, "index")}
 	_, err := b.git(ctx, env, "-c", "core.hooksPath=/dev/null", "-c", "core.fsmonitor=false", "-c", "core.splitIndex=false",
 		"read-tree", "--reset", "-u", "--no-sparse-checkout", commit)
@@ -91,7 +90,7 @@ func (b *build) checkOut(ctx context.Context, dir, commit, path string) (*build,
 		}
 		return nil, nil, b.absent(said(err), err)
 	}
-	// The go command knows what it has compiled by the directory, too.
+	// The go command's build cache also depends on the directory, so use a fixed one.
 	top := filepath.Join(filepath.Dir(dir), sourceDir)
 	if err := os.Rename(tree, top); err != nil {
 		return nil, nil, b.fail("check out the sources of program "+b.p.Name, err)
@@ -109,9 +108,8 @@ func (b *build) checkOut(ctx context.Context, dir, commit, path string) (*build,
 	return at, []string{how}, nil
 }
 
-// below returns the build of a package in a copy of the repository. The module, the workspace
-// and the vendor directory are those that the go command would take there, without GOFLAGS,
-// which are for the module as it is now.
+// below returns the build of a package in a copy of the repository. The module, the workspace and the vendor directory are the
+// ones that the go command would use there, without GOFLAGS, which are for the module as it is now.
 func (b *build) below(top, path string) (*build, error) {
 	root, err := moduleOf(top, path)
 	if err != nil {
@@ -135,8 +133,7 @@ func (b *build) below(top, path string) (*build, error) {
 	return b.in(root, "./"+filepath.ToSlash(pkg), work, mod), nil
 }
 
-// moduleOf returns the root of the module that a package below tree is in. The error says
-// what there is not.
+// moduleOf returns the root of the module that a package below tree is in. The error says what is missing.
 func moduleOf(tree, path string) (string, error) {
 	dir := filepath.Join(tree, path)
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() || !filepath.IsLocal(path) {
@@ -149,7 +146,7 @@ func moduleOf(tree, path string) (string, error) {
 	return root, nil
 }
 
-// workOf returns the go.work below tree that counts in a directory, "off" if there is none.
+// workOf returns the go.work below tree that applies in a directory, "off" if there is none.
 func workOf(tree, dir string) string {
 	for ; within(tree, dir); dir = filepath.Dir(dir) {
 		if work := existing(dir, "go.work"); work != "" {
@@ -172,7 +169,7 @@ func (b *build) git(ctx context.Context, env []string, args ...string) (string, 
 	}
 	cmd := b.command(ctx, args...)
 	cmd.Path, cmd.Args[0] = path, path
-	// Tests that a hook of git runs have these variables, relative to another directory.
+	// Tests that are run from a git hook have these variables, with paths that are relative to another directory.
 	cmd.Env = slices.DeleteFunc(cmd.Env, func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")
 		return name == "GIT_DIR" || name == "GIT_WORK_TREE" || name == "GIT_INDEX_FILE"
@@ -180,7 +177,7 @@ func (b *build) git(ctx context.Context, env []string, args ...string) (string, 
 	cmd.Env = append(append(cmd.Env, "GIT_TERMINAL_PROMPT=0"), env...)
 	out, err := cmd.Output()
 	if _, ran := errors.AsType[*exec.ExitError](err); err != nil && !ran {
-		err = errors.New(err.Error()) // not an error of the go command's start
+		err = errors.New(err.Error()) // so that it is not diagnosed as a failure to start the go command
 	}
 	return string(out), err
 }

@@ -14,7 +14,7 @@ type overdue string
 func (o overdue) Error() string { return string(o) }
 func (overdue) Unwrap() error   { return context.DeadlineExceeded }
 
-// slow is the cause of a timeout while the engine was doing something, such as "starting".
+// slow returns the cause of a timeout while the engine was doing something, such as "starting".
 func (s *Spec) slow(doing string) overdue {
 	who := "the machine"
 	switch {
@@ -26,8 +26,8 @@ func (s *Spec) slow(doing string) overdue {
 	return overdue(who + " was slow: the time ran out while it was " + doing + " " + s.node().Name)
 }
 
-// timedOut gives the bare error of an expired context a cause, and returns other errors as they
-// are. Callers could not tell which step was slow.
+// timedOut gives the bare error of an expired context a cause, and returns other errors unchanged. Without the cause, callers
+// could not tell which step was slow.
 func (s *Spec) timedOut(err error, cause overdue, log ...string) error {
 	if _, told := errors.AsType[*engine.Error](err); told || !errors.Is(err, context.DeadlineExceeded) {
 		return err

@@ -11,8 +11,8 @@ import (
 	"github.com/distkit/dist/runtime/engine"
 )
 
-// user returns who the program runs as. It is nil if that is the user of this process, since only
-// root can choose, and for a container or a pod, which have users of their own.
+// user returns the user that the program runs as. It returns nil if the program runs as the user of this process, since only root
+// can choose another user. It also returns nil for a container or a pod, which have their own users.
 func (s *Spec) user() (*engine.User, error) {
 	if s.Program.User == "" || s.Program.Image != "" || s.Away != nil || os.Geteuid() != 0 {
 		return nil, nil
@@ -27,8 +27,8 @@ func (s *Spec) user() (*engine.User, error) {
 	return u, nil
 }
 
-// lookUpUser finds a user of this machine. Package os/user would be a part of every test
-// binary, and of the linker's choice whether it needs cgo.
+// lookUpUser finds a user of this machine. It avoids package os/user, which would be linked into every test binary, and would
+// affect whether that binary needs cgo.
 func lookUpUser(name string) (*engine.User, error) {
 	var u engine.User
 	if uid, gid, ok := strings.Cut(name, ":"); ok {

@@ -15,14 +15,14 @@ import (
 	"github.com/distkit/dist/runtime/engine"
 )
 
-// A version is what a package was at the version that its program names: that of a module,
-// or a revision of the repository that distributed.toml is in.
+// A version is the state of a package at the version that its program names: a version of a module, or a revision of the
+// repository that distributed.toml is in.
 type version struct {
-	id     string   // changes if the version begins to mean other sources
-	inputs []string // of the Executable: what tells the id
+	id     string   // changes if the version comes to mean other sources
+	inputs []string // the Executable's inputs: the files that determine id
 
-	// fetch writes the sources to an empty directory, or to sourceDir beside it. It returns
-	// how to build them, and what to say of that if they do not build.
+	// fetch writes the sources to an empty directory, or to sourceDir beside it. It returns the build for them, and lines that
+	// describe that build in case it fails.
 	fetch func(ctx context.Context, dir string) (at *build, how []string, err error)
 }
 
@@ -34,12 +34,11 @@ func (b *build) version(ctx context.Context) (*version, error) {
 	return &version{id: "replace " + strings.Join(b.o.With, " "), fetch: b.getModule}, nil
 }
 
-// fetchEnv are variables of the go command that say where modules come from, and not what
-// is in them. Whoever goes offline does not build again.
+// fetchEnv are variables of the go command that say where modules come from, and not what is in them. Changing them, as when
+// going offline, does not cause a rebuild.
 var fetchEnv = []string{"GOAUTH", "GOINSECURE", "GONOPROXY", "GONOSUMDB", "GOPRIVATE", "GOPROXY", "GOSUMDB", "GOVCS"}
 
-// runVersion is run for a package that names a version. Its sources are only there while
-// they are built.
+// runVersion is like run, for a package that names a version. Its sources exist only while they are being built.
 func (b *build) runVersion(ctx context.Context) (*Executable, error) {
 	v, err := b.version(ctx)
 	x := &Executable{Inputs: v.inputs}
@@ -56,7 +55,7 @@ func (b *build) runVersion(ctx context.Context) (*Executable, error) {
 	if err != nil {
 		return x, b.buildError(said(err), err)
 	}
-	// Of the files that an overlay can replace, a version has only the standard library.
+	// Only the overlay's files in the standard library apply to the build of a version.
 	maps.DeleteFunc(b.overlay, func(seen, _ string) bool { return !within(env.root, seen) })
 	made := sources{Env: env.text + v.id + pinned.flagState()}
 	pinned.expire(dir)
@@ -67,9 +66,9 @@ func (b *build) runVersion(ctx context.Context) (*Executable, error) {
 		}
 	}
 
-	removeSources(dir) // of builds that were killed
+	removeSources(dir) // left over from builds that were killed
 	defer removeSources(dir)
-	// The commands of a build that was killed may still run. They write to another directory.
+	// The commands of a build that was killed may still be running, so each build writes to its own directory.
 	temp, err := os.MkdirTemp(dir, sourceDir+"-*")
 	if err != nil {
 		return x, b.fail("create a directory for the sources of program "+b.p.Name, err)
@@ -98,7 +97,7 @@ func (b *build) runVersion(ctx context.Context) (*Executable, error) {
 	return x, nil
 }
 
-const sourceDir = "tree" // in the directory of a build; what begins so is there meanwhile
+const sourceDir = "tree" // in the directory of a build; entries with this prefix exist only during the build
 
 func removeSources(dir string) {
 	paths, _ := filepath.Glob(filepath.Join(glob(dir), sourceDir+"*"))
@@ -107,11 +106,10 @@ func removeSources(dir string) {
 	}
 }
 
-// in returns the build of a package in another directory, where neither the module nor the
-// workspace of the tests counts. work is the go.work that does, or "off", and mod as in -mod.
+// in returns the build of a package in another directory, where neither the module nor the workspace of the tests applies. work
+// is the go.work that does apply, or "off", and mod is the value for -mod.
 //
-// It is never built for coverage: the lines of another version would be taken for those of
-// the files that have the same names now.
+// Such a build never has coverage: the lines of another version would be attributed to the current files with the same names.
 func (b *build) in(dir, path, work, mod string) *build {
 	p, o := *b.p, *b.o
 	p.Package, o.Dir = path, dir
@@ -120,13 +118,11 @@ func (b *build) in(dir, path, work, mod string) *build {
 	return &build{p: &p, o: &o, gob: b.gob, overlay: b.overlay}
 }
 
-// getModule makes a module that requires the program's and nothing else, and has its replace and
-// exclude directives. So the program has the dependencies that its authors build it with. go install
-// refuses modules with such directives.
+// getModule creates a module that requires only the program's module, and has that module's replace and exclude directives. So
+// the program has the dependencies that its authors build it with. go install refuses modules with such directives.
 func (b *build) getModule(ctx context.Context, dir string) (*build, []string, error) {
 	path, v := b.p.Source()
-	// go get raises the version of Go to what the modules ask for, and no further: it decides
-	// what GODEBUG is.
+	// go get raises the version of Go to what the modules require, and no further: that version decides the defaults of GODEBUG.
 	gomod, args := "module program\n\ngo 1.17\n", []string{"get", "-modfile=", "--", b.p.Package}
 	replaced := make(map[string]string)
 	for _, with := range b.o.With {
@@ -143,20 +139,20 @@ func (b *build) getModule(ctx context.Context, dir string) (*build, []string, er
 		}
 		return nil
 	}
-	if err := write(gomod); err != nil { // or a go.mod above dir would count
+	if err := write(gomod); err != nil { // otherwise a go.mod above dir would apply
 		return nil, nil, err
 	}
 	at := b.in(dir, path, "off", "readonly")
 	own, err := at.findModule(ctx, v, replaced)
 	if err != nil {
-		out, _ := at.command(ctx, args...).CombinedOutput() // go get says best what is wrong with a path
+		out, _ := at.command(ctx, args...).CombinedOutput() // go get gives the best explanation of what is wrong with a path
 		return nil, nil, b.absent(slices.Concat(lines(out), said(err), at.versions(ctx, v)), err)
 	}
 	if err := write(gomod + own.directives()); err != nil {
 		return nil, nil, err
 	}
-	// If the module cache has everything, there is no need to ask for what else the path of
-	// the package could mean, which takes seconds, or a network.
+	// Try offline first. If the module cache has everything, there is no need to ask which other modules could provide the
+	// package's path, which takes seconds and needs a network.
 	offline := at.command(ctx, args...)
 	offline.Env = append(offline.Env, "GOPROXY=off")
 	if offline.Run() != nil {
@@ -172,9 +168,8 @@ func (b *build) getModule(ctx context.Context, dir string) (*build, []string, er
 	return at, append(how, own.explain(func(string) bool { return true })...), nil
 }
 
-// versions says which versions there are of the module that a package is in: at most ten,
-// those like the one that was asked for if there are any. It says nothing if that cannot be
-// learnt soon.
+// versions returns a line that lists at most ten versions of the module that a package is in, preferring versions that resemble
+// the requested one. It returns nil if the versions cannot be listed quickly.
 func (b *build) versions(ctx context.Context, like string) []string {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -193,7 +188,7 @@ func (b *build) versions(ctx context.Context, like string) []string {
 	return []string{"versions of " + module + ": " + strings.Join(all[max(0, len(all)-10):], " ")}
 }
 
-// absent is buildError where there is nothing to build.
+// absent is like buildError, for a version that has nothing to build.
 func (b *build) absent(said []string, err error) error {
 	err = b.buildError(said, err)
 	if e, ok := errors.AsType[*engine.Error](err); ok && e.Code == diagnostics.ProgramBuild {

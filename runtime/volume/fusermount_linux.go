@@ -18,8 +18,8 @@ const opFusermount = "mount with " + fusermount.Name
 // *Unsupported. It returns nil if they are not.
 func Fallback() error { return wayHere().fallback }
 
-// Dir returns the path by which processes reach the disk, and all others the plain directory. It is
-// the argument of [New], unless there is a [Fallback].
+// Dir returns the path by which the node's processes reach the disk, and all other processes reach the plain directory. It is the
+// argument of [New], unless there is a [Fallback].
 func (v *Volume) Dir() string {
 	if Fallback() != nil {
 		return v.layout().Dir()
@@ -45,9 +45,9 @@ func (s *Started) mount() (fds []int, err error) {
 	return []int{disk, router}, nil
 }
 
-// Release ends the file locks of the process, and removes what fusermount3 has mounted for it. Call it
-// after Run, once the process and its descendants have exited: they would reach the plain directory.
-// If unmounting fails, the next Run or [Volume.Close] reports it.
+// Release releases the file locks of the process, and removes what fusermount3 has mounted for it. Call it after Run, once the
+// process and its descendants have exited: they would reach the plain directory. If unmounting fails, the next Run or
+// [Volume.Close] reports it.
 func (s *Started) Release() {
 	s.disconnect()
 	s.v.mounting.Lock()
@@ -69,9 +69,8 @@ func (v *Volume) unmount() error {
 	return err
 }
 
-// probeFusermount mounts and unmounts an empty directory. It runs in a process of its own, which
-// finishes the job if the test is killed. In case both are, the directory is named and locked like
-// that of a run, so that the next run removes it.
+// probeFusermount mounts and unmounts an empty directory. It runs in its own process, which finishes the job if the test is
+// killed. In case both are killed, the directory is named and locked like a run's directory, so that the next run removes it.
 func probeFusermount() (op string, err error) {
 	fd, err := unix.Open(device, unix.O_RDWR|unix.O_CLOEXEC, 0) // fusermount3 opens it as the user, too
 	if err != nil {

@@ -18,14 +18,14 @@ import (
 
 const device = "/dev/fuse"
 
-// mounter mounts a disk and then becomes another program.
+// mounter mounts a disk and then execs another program.
 var mounter = launcher.Role{Env: "DIST_DISK_LAUNCH", Purpose: "to mount a node's disk"}
 
-// A launch is what a process is to do before it becomes the program of a node.
+// A launch says what a process has to do before it execs the program of a node.
 type launch struct {
-	Mount string // where; "": fusermount3 mounts
-	Path  string // of the program; "": it is only tried whether there can be a mount
-	Dir   string // its working directory; "": as it is
+	Mount string // the mount point; "": fusermount3 mounts the disk
+	Path  string // the program; "": only try whether mounting works
+	Dir   string // the program's working directory; "": unchanged
 	User  *syscall.Credential
 }
 
@@ -36,7 +36,7 @@ type mounted struct {
 	Traced bool // the last descriptor is the listener for its syncs
 }
 
-// This runs before the code of any package that knows of us.
+// This runs before the code of any package that imports this package.
 func init() {
 	var l launch
 	socket, ok := mounter.Assume(&l)
@@ -49,7 +49,8 @@ func init() {
 	os.Exit(launcher.ExitLost)
 }
 
-// run returns only if something has failed, and says what, or if nothing is to be run.
+// run mounts the disk and execs the program. It returns only if a step fails, with that step and its error, or if there is no
+// program to run.
 func (l *launch) run(socket int) (op string, err error) {
 	var fds []int
 	switch {
@@ -71,13 +72,13 @@ func (l *launch) run(socket int) (op string, err error) {
 	}
 	passfd.CloseAll(fds)
 	if _, err := passfd.Receive(socket, &struct{}{}); err != nil {
-		os.Exit(launcher.ExitLost) // nobody serves the disk, and nobody wants to know
+		os.Exit(launcher.ExitLost) // the disk has no server, and the parent no longer waits for a report
 	}
 	if err := dropRights(l.User); err != nil {
 		return "become the user of the program", err
 	}
 	if l.Dir != "" {
-		if err := os.Chdir(l.Dir); err != nil { // not where it was before: that is below the mount
+		if err := os.Chdir(l.Dir); err != nil { // change again: the previous working directory is hidden below the mount
 			return "chdir", err
 		}
 	}
@@ -86,7 +87,7 @@ func (l *launch) run(socket int) (op string, err error) {
 
 // mountPrivately mounts in this process's namespace. It returns the descriptor of /dev/fuse, or what has failed.
 func mountPrivately(dir string) (fuse int, op string, err error) {
-	// What is mounted here is to stay here.
+	// Mounts in this namespace must not propagate to others.
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return -1, "make the mounts of a namespace private", err
 	}
@@ -97,7 +98,7 @@ func mountPrivately(dir string) (fuse int, op string, err error) {
 	return fuse, "mount a file system by " + device, unix.Mount("dist", dir, "fuse", unix.MS_NOSUID|unix.MS_NODEV, options)
 }
 
-// dropRights has the program have no more rights than it would have without a disk.
+// dropRights ensures that the program has no more privileges than it would have without a disk.
 func dropRights(user *syscall.Credential) error {
 	if user != nil {
 		return launcher.Become(user)
@@ -108,18 +109,18 @@ func dropRights(user *syscall.Credential) error {
 	return launcher.WithholdCapabilities()
 }
 
-// A Started is a process that is on its way to become a node's program.
+// A Started is a process that is about to exec a node's program.
 type Started struct {
 	v      *Volume
 	ours   int // a socket
 	theirs *os.File
 
-	socket   *os.File      // to the server, for this mount; nil before that
-	released chan struct{} // ends the tracer of its syncs; nil unless it has one of its own
+	socket   *os.File      // to the server, for this mount; nil before the mount
+	released chan struct{} // stops the tracer of its syncs; nil unless it has its own tracer
 }
 
-// Prepare changes a command so that its process has the volume as its disk. When it has been
-// started, Run has it become what it is to be; if it could not be started, call Cancel.
+// Prepare changes a command so that its process has the volume as its disk. After starting the command, call Run to let the
+// process exec its program. If the command could not be started, call Cancel.
 func (v *Volume) Prepare(cmd *exec.Cmd) (*Started, error) {
 	if v.unusable != nil {
 		return nil, v.unusable
@@ -139,13 +140,13 @@ func (v *Volume) Prepare(cmd *exec.Cmd) (*Started, error) {
 	return s, nil
 }
 
-// prepare has a command be one that first does what l says.
+// prepare changes a command so that its process first does what l says.
 func prepare(cmd *exec.Cmd, l launch, namespaces launcher.Namespaces) (*Started, error) {
 	attr := syscall.SysProcAttr{}
 	if cmd.SysProcAttr != nil {
 		attr = *cmd.SysProcAttr
 	}
-	l.User, attr.Credential = attr.Credential, nil // who may not mount
+	l.User, attr.Credential = attr.Credential, nil // that user may not be allowed to mount
 	namespaces.Apply(&attr)
 	ours, theirs, err := mounter.Prepare(cmd, l)
 	if err != nil {
@@ -155,14 +156,14 @@ func prepare(cmd *exec.Cmd, l launch, namespaces launcher.Namespaces) (*Started,
 	return &Started{ours: ours, theirs: theirs}, nil
 }
 
-// Cancel gives up a start.
+// Cancel abandons a start.
 func (s *Started) Cancel() {
 	s.theirs.Close()
 	unix.Close(s.ours)
 }
 
-// Run returns when the process has become the node's program, or why it has not. Then it has
-// to be killed, if it has not ended by itself. Either way, [Started.Release] follows its exit.
+// Run returns when the process has executed the node's program, or with an error that says why it has not. After an error, the
+// process has to be killed unless it has exited by itself. Either way, call [Started.Release] after its exit.
 func (s *Started) Run() error {
 	defer unix.Close(s.ours)
 	s.theirs.Close()
@@ -192,7 +193,7 @@ func (s *Started) Run() error {
 		fds = append([]int{socket}, fds...)
 		_, err = s.v.ask(Request{Op: OpMount, PID: f.PID}, fds...)
 	}
-	passfd.CloseAll(fds) // or the connection would outlast the server, and the process would wait for it
+	passfd.CloseAll(fds) // otherwise the FUSE connection would outlast the server, and the process would wait for it
 	if err != nil {
 		return err
 	}
@@ -201,13 +202,13 @@ func (s *Started) Run() error {
 	}
 	f = mounted{}
 	if _, err := passfd.Receive(s.ours, &f); err != nil {
-		return nil // the socket has ended with the exec; the process may have been killed, which others find out
+		return nil // the exec has closed the socket; if the process was killed instead, its exit is noticed elsewhere
 	}
 	return &os.PathError{Op: "fork/exec", Path: strings.TrimPrefix(f.Op, "fork/exec "), Err: f.error()}
 }
 
-// hasDied reports whether the process has gone before its exec. That says nothing of disks: its exit
-// status, which the caller gets, tells what has happened.
+// hasDied reports whether the process has exited before its exec. That says nothing about disks: its exit status, which the
+// caller gets, tells what has happened.
 func hasDied(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, unix.EPIPE) || errors.Is(err, unix.ECONNRESET)
 }

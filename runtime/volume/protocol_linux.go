@@ -6,14 +6,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Request is what the server of a disk is asked for, one at a time.
+// A Request is a request to the server of a disk, which handles one at a time.
 type Request struct {
 	Op      string
-	Dir     string  `json:",omitempty"` // OpOpen: the directory,
-	Grave   string  `json:",omitempty"` // and another one, for what was removed
+	Dir     string  `json:",omitempty"` // OpOpen: the disk's directory
+	Grave   string  `json:",omitempty"` // OpOpen: the directory for removed files
 	Seed    uint64  `json:",omitempty"` // OpPowerOff
-	Faults  []Fault `json:",omitempty"` // OpFaults: all that there are to be
-	Fault   int     `json:",omitempty"` // OpHits: its ID
+	Faults  []Fault `json:",omitempty"` // OpFaults: the complete new set of faults
+	Fault   int     `json:",omitempty"` // OpHits: the fault's ID
 	PID     int     `json:",omitempty"` // OpMount: the process that has mounted
 	Pattern string  `json:",omitempty"` // OpMatch
 }
@@ -21,13 +21,13 @@ type Request struct {
 const (
 	OpOpen     = "open"
 	OpMount    = "mount" // with descriptors: the mount's own socket (see Volume.Sync), /dev/fuse, and perhaps the router of package fusermount
-	OpAwait    = "await" // the end of all mounts
+	OpAwait    = "await" // waits until all mounts have ended
 	OpPowerOff = "power off"
 	OpFaults   = "faults"
 	OpHits     = "hits"
 	OpMatch    = "match"
 	OpPoints   = "points"
-	OpCrashes  = "crashes" // nothing but what every reply has
+	OpCrashes  = "crashes" // does nothing; only fetches Crashes, which every reply has
 	OpClose    = "close"
 )
 
@@ -41,14 +41,14 @@ type Reply struct {
 	Failed
 }
 
-// Failed is an error on its way between processes.
+// Failed is an error in a form that can be sent between processes.
 type Failed struct {
 	Op    string `json:",omitempty"`
 	Errno int    `json:",omitempty"`
 	Err   string `json:",omitempty"`
 }
 
-// Fail notes an error, if it is one.
+// Fail records an error, unless err is nil.
 func (f *Failed) Fail(op string, err error) {
 	if err == nil {
 		return
@@ -59,7 +59,7 @@ func (f *Failed) Fail(op string, err error) {
 	}
 }
 
-// error is the error as this side has it.
+// error converts f back to an error; nil if nothing has failed.
 func (f *Failed) error() error {
 	switch {
 	case f.Err == "":

@@ -27,7 +27,7 @@ func (v *Volume) Sync(thread, fd int) syscall.Errno {
 		var path string
 		var err error
 		procfs.AsOwner(thread, func() { path, err = os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", thread, fd)) })
-		return errors.Is(err, os.ErrPermission) || strings.HasPrefix(path+"/", root+"/") // in doubt, the store is right
+		return errors.Is(err, os.ErrPermission) || strings.HasPrefix(path+"/", root+"/") // if in doubt, assume that the store has synced its disk
 	}
 	if fd != -1 && !onDisk(fd) {
 		return 0
@@ -67,7 +67,7 @@ func (s *Started) connect() (int, error) {
 	return pair[1], nil
 }
 
-// disconnect ends the tracing, and returns when the server has ended the locks of the mount, or seems to be stuck.
+// disconnect stops the tracing, and returns when the server has released the locks of the mount, or seems to be stuck.
 func (s *Started) disconnect() {
 	s.v.syncing.Lock()
 	defer s.v.syncing.Unlock()
@@ -92,9 +92,9 @@ func (s *Started) disconnect() {
 	s.socket = nil
 }
 
-// writeBack sends the disk what was stored to mappings of the files that a thread has open: closing
-// any copy of a descriptor does that. The kernel's own writeback for the call comes too late, and the
-// server must not ask for it, since it could not be killed while it waits for itself.
+// writeBack writes back the dirty mapped pages of the files that a thread has open: closing any copy of a descriptor does that.
+// The kernel's own writeback for the call comes too late, and the server must not ask for it, since it could not be killed while
+// it waits for itself.
 func writeBack(thread int, onDisk func(fd int) bool) {
 	status, _ := host.Read(fmt.Sprintf("/proc/%d/status", thread))
 	pid, _ := strconv.Atoi(host.Value(status, "Tgid:"))

@@ -17,14 +17,14 @@ import (
 	"github.com/distkit/dist/runtime/passfd"
 )
 
-// A way is how a process gets to mount something.
+// A way says how a process can mount a file system on this machine.
 type way struct {
 	namespaces launcher.Namespaces
 	fallback   error // why fusermount3 mounts instead
-	err        error // there is none
+	err        error // why there is no way to mount; nil if there is one
 }
 
-// wayHere is found out once: what a machine allows it goes on to allow.
+// wayHere is determined once: what a machine allows does not change.
 var wayHere = sync.OnceValue(func() way {
 	var first *Unsupported
 	for _, namespaces := range launcher.Candidates(unix.CLONE_NEWNS, unix.CAP_SYS_ADMIN) {
@@ -36,7 +36,7 @@ var wayHere = sync.OnceValue(func() way {
 			first = err
 		}
 	}
-	if os.Geteuid() == 0 { // fusermount3 would have no more rights
+	if os.Geteuid() == 0 { // fusermount3 would have no more privileges than root
 		return way{err: first}
 	}
 	second := tryMount(launch{}, launcher.Namespaces{})
@@ -48,7 +48,7 @@ var wayHere = sync.OnceValue(func() way {
 
 // neither explains why a namespace and fusermount3 have both failed. Either remedy is enough.
 func neither(namespace, helper *Unsupported) *Unsupported {
-	if helper.Op == "open "+device { // both need it
+	if helper.Op == "open "+device { // both ways need the device
 		return helper
 	}
 	u := &Unsupported{Op: namespace.Op, Err: fmt.Errorf("%w; %s: %w", namespace.Err, helper.Op, helper.Err), Remedy: helper.Remedy}
@@ -59,7 +59,7 @@ func neither(namespace, helper *Unsupported) *Unsupported {
 	return u
 }
 
-// Try says why nodes cannot have disks of their own; nil if they can. The error is an *Unsupported.
+// Try returns an *Unsupported if nodes cannot have their own disks, and otherwise nil.
 func Try() error {
 	if serve == nil {
 		return unlinked()
@@ -67,7 +67,7 @@ func Try() error {
 	return TryMount()
 }
 
-// TryMount is Try for a binary that has no nodes.
+// TryMount is like Try, for a binary that has no nodes.
 func TryMount() error { return wayHere().err }
 
 func tryMount(l launch, namespaces launcher.Namespaces) *Unsupported {
@@ -92,7 +92,7 @@ func tryMount(l launch, namespaces launcher.Namespaces) *Unsupported {
 	return nil
 }
 
-// failed has a failed call be an *Unsupported, with its remedy.
+// failed wraps the error of a failed call in an *Unsupported, with its remedy.
 func failed(op string, err error) *Unsupported {
 	return &Unsupported{Op: op, Err: err, Remedy: remedy(op, err)}
 }
@@ -100,7 +100,7 @@ func failed(op string, err error) *Unsupported {
 // apparmor is a setting of Ubuntu 23.10 and later.
 const apparmor = "kernel.apparmor_restrict_unprivileged_userns"
 
-// inContainer ends a remedy. It has all flags, because each one alone only leads to the next failure.
+// inContainer ends a remedy. It lists all flags, because each flag alone only leads to the next failure.
 const inContainer = "; a container needs --device " + device + " --cap-add SYS_ADMIN --security-opt apparmor=unconfined"
 
 func remedy(op string, err error) string {

@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// An Op is what a disk is asked for.
+// An Op is a set of kinds of file operation.
 type Op uint8
 
 const (
@@ -19,30 +19,30 @@ const (
 	Sync
 )
 
-// A Fault is what a disk does wrong.
+// A Fault is a way in which a disk misbehaves.
 type Fault struct {
-	// Files is a pattern as in [path.Match] for paths below the node's directory. It selects
-	// what is in a directory of that name, too. A pattern without a slash is for names in
-	// any directory. A trailing slash is ignored, and "./" anchors a name at the top. "" is all files.
+	// Files is a pattern as in [path.Match] for paths below the node's directory. It also selects the contents of a directory
+	// that matches. A pattern without a slash matches names in any directory. A trailing slash is ignored, and "./" anchors a
+	// name at the top. "" is all files.
 	Files string        `json:",omitempty"`
 	Ops   Op            `json:",omitempty"` // 0: all
-	Errno syscall.Errno `json:",omitempty"` // with which they fail; 0: they do not
-	Full  bool          `json:",omitempty"` // there is no room for more: ENOSPC for whatever needs some
-	Delay time.Duration `json:",omitempty"` // by which they take longer
-	ID    int           `json:",omitempty"` // under which its hits are counted
+	Errno syscall.Errno `json:",omitempty"` // the error with which the operations fail; 0: they do not fail
+	Full  bool          `json:",omitempty"` // the disk is full: operations that need space fail with ENOSPC
+	Delay time.Duration `json:",omitempty"` // added to each operation
+	ID    int           `json:",omitempty"` // the ID under which the fault's hits are counted
 
 	// At makes the fault a trigger: the node is killed just before the At-th operation that it selects.
 	// Its hits are the operations so far.
 	At       int64  `json:",omitempty"`
-	PowerOff bool   `json:",omitempty"` // the trigger takes the power, too,
-	Seed     uint64 `json:",omitempty"` // with this seed
+	PowerOff bool   `json:",omitempty"` // the trigger also cuts the power
+	Seed     uint64 `json:",omitempty"` // the seed of that power failure
 
 	Reorder bool `json:",omitempty"` // a power failure keeps some of what was not synced
 
 	Point string `json:",omitempty"` // the crash points that a trigger selects, separated by " | "; "": all
 }
 
-// A Crash is the end of a node by a trigger.
+// A Crash describes how a trigger has terminated a node.
 type Crash struct {
 	Fault    int // the trigger's ID
 	PID      int // of the node's main process
@@ -51,7 +51,7 @@ type Crash struct {
 	PowerOff bool
 	Lost     Lost
 	Err      string `json:",omitempty"` // why the rollback has failed
-	Point    string `json:",omitempty"` // that operation as a crash point; "" if it is none
+	Point    string `json:",omitempty"` // that operation as a crash point; "" if it is not a crash point
 }
 
 // Reason says why the node is gone.
@@ -62,7 +62,7 @@ func (c Crash) Reason() string {
 	return fmt.Sprintf("killed before %q", c.Before)
 }
 
-// String is Reason, and what a power failure has undone.
+// String returns Reason, followed by what a power failure has undone.
 func (c Crash) String() string {
 	if c.PowerOff {
 		return c.Reason() + ": " + c.Lost.String()
@@ -70,7 +70,7 @@ func (c Crash) String() string {
 	return c.Reason()
 }
 
-// Matches reports whether the fault is one of a file, by its path below the node's directory.
+// Matches reports whether the fault applies to a file, given its path below the node's directory.
 func (f *Fault) Matches(name string) bool {
 	if f.Files == "" {
 		return true
@@ -92,27 +92,27 @@ func (f *Fault) Matches(name string) bool {
 // Lost is what a power failure has undone.
 type Lost struct {
 	Files []LostFile `json:",omitempty"` // by name
-	Names []string   `json:",omitempty"` // changes of names, in the order in which they had been made: "create a", "rename a to b"; then "size of a", if a has lost only that
+	Names []string   `json:",omitempty"` // changes of names, in the order in which they had been made: "create a", "rename a to b"; then "size of a", if a has lost only its size
 
-	// Kept is what the node had not synced and has survived, because the test changed the same files
-	// from outside, which counts as a sync: "data of a", "create a".
+	// Kept lists the unsynced changes that have survived because the test changed the same files from outside, which counts as a
+	// sync: "data of a", "create a".
 	Kept []string `json:",omitempty"`
 
-	// Survived is what the node had not synced and a disk that reorders has kept: changes of names in
-	// their order, then "512 bytes of a" or "size of a".
+	// Survived lists the unsynced changes that a reordering disk has kept: changes of names in their order, then "512 bytes of a"
+	// or "size of a".
 	Survived []string `json:",omitempty"`
 }
 
-// A LostFile is one that was written and not synced.
+// A LostFile is a file that was written and not synced.
 type LostFile struct {
 	Name  string // below the node's directory
-	Bytes int64  // that were appended or changed, in whole blocks where they were changed
+	Bytes int64  // the bytes that were appended or changed; changes count in whole blocks
 }
 
-// mostTold is how many files and names are told in a line.
+// mostTold is the maximum number of files or names that a line lists.
 const mostTold = 8
 
-// String says it in a line: "lost 4096 bytes of wal/1; undone: create wal/2".
+// String describes the loss in one line: "lost 4096 bytes of wal/1; undone: create wal/2".
 func (l Lost) String() string {
 	var parts []string
 	if len(l.Files)+len(l.Names) == 0 {

@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// An Unsupported is why nodes cannot have disks of their own here.
+// An Unsupported says why nodes cannot have their own disks on this machine.
 type Unsupported struct {
-	Op     string // that has failed
+	Op     string // the operation that has failed
 	Err    error
 	Remedy string
 }
@@ -25,17 +25,17 @@ func (u *Unsupported) Error() string {
 
 func (u *Unsupported) Unwrap() error { return u.Err }
 
-// serve is the life of a process that serves a disk; nil: package disk is not part of this binary.
+// serve is the main function of a process that serves a disk; nil: package disk is not part of this binary.
 var serve func(requests int)
 
-// errUnlinked is of a binary whose bootstrap does not import package disk.
+// errUnlinked is the error for a binary whose bootstrap does not import package disk.
 var errUnlinked = errors.New("package disk is not part of the test binary")
 
 func unlinked() error {
 	return &Unsupported{Op: "find the server of disks", Err: errUnlinked, Remedy: "run go generate, which has the bootstrap import it"}
 }
 
-// aborted is how a disk's server is missed.
+// aborted returns the error for a disk whose server has exited.
 func aborted(dir string, err error) error {
 	return fmt.Errorf("the process that serves the disk %s has ended, and with it what is known of unsynced data: %w", dir, err)
 }

@@ -16,8 +16,8 @@ import (
 
 var diskServer = launcher.Role{Env: "DIST_DISK_SERVER", Purpose: "to serve a node's disk"}
 
-// Link has this binary be able to serve disks. In a process that was started for that it does
-// not return: it calls f, with the socket on which requests come.
+// Link enables this binary to serve disks. In a process that was started as a disk's server, it does not return: it calls f with
+// the socket on which requests arrive.
 func Link(f func(requests int)) {
 	serve = f
 	diskServer.Serve(f)
@@ -28,20 +28,20 @@ type Volume struct {
 	dir      string
 	unusable error // why Dir does not lead to dir
 
-	mounting   sync.Mutex // not mu: a request may be waiting for the unmount
-	mountedFor *Started   // by fusermount3; nil if nothing is mounted
+	mounting   sync.Mutex // separate from mu: a request may be waiting for the unmount
+	mountedFor *Started   // the start for which fusermount3 has mounted; nil if nothing is mounted
 
-	syncing sync.Mutex // nor this: a node exits and syncs whatever request is waiting
+	syncing sync.Mutex // also separate from mu: a node must be able to exit and to sync while a request is waiting
 	socket  *os.File   // of the latest mount
 
 	mu      sync.Mutex
 	server  *launcher.Server // nil: there is none
-	lost    error            // why nobody knows any more what was synced
+	lost    error            // why it is no longer known what was synced
 	faults  []Fault          // without the triggers that have fired: another server would arm them again
 	crashes []Crash
 }
 
-// New returns the disk that a directory is. No process is started before a node is.
+// New returns the disk for a directory. No process is started until a node starts.
 func New(dir string) *Volume {
 	v := &Volume{dir: dir}
 	if Fallback() != nil {
@@ -75,7 +75,8 @@ func (v *Volume) open() error {
 	return err
 }
 
-// grave is where the server has what was removed: beside the directory, so that nobody finds it there.
+// grave returns the directory in which the server keeps removed files. It is next to the disk's directory, so that they do not
+// show up there.
 func (v *Volume) grave() string { return v.dir + ".removed" }
 
 func (v *Volume) stop() {
@@ -116,8 +117,8 @@ func (v *Volume) askLocked(r Request, descriptors ...int) (a Reply, err error) {
 	return a, fmt.Errorf("%s: %w", r.Op, v.lost)
 }
 
-// Abort ends the server at once, and with it whatever a process waits for on the disk. What
-// would be lost without power is not known any more.
+// Abort kills the server at once, which also ends any wait of a process on the disk. Afterwards it is no longer known what a
+// power failure would lose.
 func (v *Volume) Abort() {
 	v.mu.Lock()
 	server := v.server
@@ -127,15 +128,14 @@ func (v *Volume) Abort() {
 	}
 }
 
-// Await returns when no process has the disk any more, and what they had written into memory
-// has arrived; or after some time.
+// Await returns when no process uses the disk any more, and their writes to mapped memory have reached it; or after a timeout.
 func (v *Volume) Await() error {
 	_, err := v.ask(Request{Op: OpAwait})
 	return err
 }
 
-// PowerOff undoes what a power failure would have undone. All processes that had the disk must
-// have ended. Where a disk could have one thing or another, the seed chooses.
+// PowerOff undoes what a power failure would have undone. All processes that used the disk must have exited. Where a disk has
+// several possible outcomes, the seed chooses one.
 func (v *Volume) PowerOff(seed uint64) (Lost, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -146,13 +146,13 @@ func (v *Volume) PowerOff(seed uint64) (Lost, error) {
 	return a.Lost, err
 }
 
-// SetFaults has the disk have these faults and no others.
+// SetFaults replaces the disk's faults.
 func (v *Volume) SetFaults(faults []Fault) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.faults = v.unfired(faults)
 	if v.server == nil {
-		return nil // it gets them when it starts
+		return nil // the server gets the faults when it starts
 	}
 	_, err := v.askLocked(Request{Op: OpFaults, Faults: v.faults})
 	return err
@@ -164,8 +164,8 @@ func (v *Volume) unfired(faults []Fault) []Fault {
 	})
 }
 
-// Crashes returns what the triggers among the faults have done, in order. After a crash it waits
-// for the node's processes to end, and for the rollback.
+// Crashes returns what the triggers among the faults have done, in order. After a crash it waits for the node's processes to
+// exit, and for the rollback.
 func (v *Volume) Crashes() []Crash {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -182,8 +182,8 @@ func (v *Volume) ForgetCrashes() {
 	v.crashes = nil
 }
 
-// Hits returns how many file operations a fault has failed or delayed, by its ID. The count
-// outlasts the fault, until another has that ID. It is lost if the server has died.
+// Hits returns how many file operations a fault has failed or delayed, by its ID. The count outlasts the fault, until another
+// fault has that ID. It is lost if the server has died.
 func (v *Volume) Hits(id int) (int64, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -205,9 +205,8 @@ func (v *Volume) Points() ([]string, error) {
 	return a.Names, err
 }
 
-// Match reports whether a pattern as in [Fault.Files] selects a file that is on the disk or has
-// been since the server started. If not, it returns some of the names that have, for a message.
-// It fails if the server has died.
+// Match reports whether a pattern as in [Fault.Files] selects a file that is on the disk or has been since the server started. If
+// not, it returns some of the names that the disk has had, for a message. It fails if the server has died.
 func (v *Volume) Match(pattern string) (ok bool, names []string, err error) {
 	v.mu.Lock()
 	started, lost := v.server != nil, v.lost
@@ -224,7 +223,7 @@ func (v *Volume) Match(pattern string) (ok bool, names []string, err error) {
 	return a.Matched, a.Names, err
 }
 
-// Close ends the server. The directory stays as it is, and a later server gets the faults.
+// Close stops the server. The directory stays as it is, and a later server gets the faults.
 func (v *Volume) Close() error {
 	v.mounting.Lock()
 	unmounted := v.unmount()
@@ -237,7 +236,7 @@ func (v *Volume) Close() error {
 		if _, err = v.askLocked(Request{Op: OpClose}); v.server != nil {
 			v.stop()
 		} else {
-			err = nil // it had ended already: there is nothing left to give back
+			err = nil // the server had already exited, so there is nothing left to release
 		}
 		v.lost = nil
 	}

@@ -13,25 +13,25 @@ import (
 
 var errNone error = &Unsupported{Op: "mount a file system", Err: errors.New("not on " + runtime.GOOS), Remedy: platform.Remedy}
 
-// Link has this binary be able to serve disks, which it cannot here.
+// Link does nothing: this system cannot serve disks.
 func Link(func(requests int)) {}
 
-// Try says why nodes cannot have disks of their own.
+// Try returns an error that says why nodes cannot have their own disks on this system.
 func Try() error { return errNone }
 
-// TryMount is Try for a binary that has no nodes.
+// TryMount is like Try, for a binary that has no nodes.
 func TryMount() error { return errNone }
 
-// Fallback returns why disks are mounted with fusermount3, which they never are here.
+// Fallback returns nil: disks are never mounted with fusermount3 on this system.
 func Fallback() error { return nil }
 
 // A Volume is the disk of one node. There is none on this system.
 type Volume struct{ dir string }
 
-// New returns the disk that a directory is.
+// New returns the disk for a directory.
 func New(dir string) *Volume { return &Volume{dir} }
 
-// A Started is a process that is on its way to become a node's program.
+// A Started is a process that is about to exec a node's program.
 type Started struct{}
 
 func (*Volume) Prepare(*exec.Cmd) (*Started, error)  { return nil, errNone }

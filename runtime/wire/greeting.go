@@ -12,8 +12,8 @@ import (
 // greetingMost is how long a greeting may be, in bytes.
 const greetingMost = 4 << 10
 
-// Greet writes what one side says before a Conn begins, where the two may be of different
-// versions: two bytes of length, big endian, and JSON, which all versions understand.
+// Greet writes one side's greeting, which precedes a Conn between two sides that may have different versions. It consists of two
+// bytes of length, big endian, and JSON, which all versions understand.
 func Greet(w io.Writer, v any) error {
 	b, err := json.Marshal(v)
 	if err == nil && len(b) > greetingMost {
@@ -26,7 +26,7 @@ func Greet(w io.Writer, v any) error {
 	return err
 }
 
-// Greeted reads what the other side has said by Greet, and nothing beyond that.
+// Greeted reads the greeting that the other side has written with Greet, and nothing beyond it.
 func Greeted(r io.Reader, v any) error {
 	var size [2]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
@@ -45,7 +45,7 @@ func Greeted(r io.Reader, v any) error {
 
 const modulePath = "github.com/distkit/dist"
 
-// ModuleVersion is the version of dist in the program that runs, for greetings.
+// ModuleVersion is the version of dist in the running program, for greetings.
 var ModuleVersion = sync.OnceValue(func() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

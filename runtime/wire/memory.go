@@ -15,25 +15,26 @@ import (
 	"github.com/distkit/dist/runtime/wire/ring"
 )
 
-// A Memory is what two processes have in common: a ring for each direction. Its zero value is none.
+// A Memory is shared between two processes, and has a ring for each direction. The zero Memory means that there is no shared
+// memory.
 type Memory struct {
 	In, Out []byte // see ring.New; what is In on one side is Out on the other
-	Free    func() // is called when nobody uses them any more
+	Free    func() // called when In and Out are no longer used
 }
 
-// A shared stream is memory, beside a socket that wakes whoever sleeps, and that ends with the peer.
+// A shared is a stream over shared memory. A socket next to it, the bell, wakes a sleeping side, and closes when the peer exits.
 type shared struct {
 	bell    net.Conn
 	in, out *ring.Ring
 	room    chan struct{} // tells a writer that the peer has read
 	closed  context.Context
-	wanted  chan<- struct{} // has Serve read, while a writer waits
-	looks   bool            // it is a single answer or request that is read for
-	soon    bool            // the last one came soon
-	backoff backoff         // of look
+	wanted  chan<- struct{} // makes Serve read while a writer waits
+	looks   bool            // the reader waits for a single answer or request, so it may spin
+	soon    bool            // the last wait was short
+	backoff backoff         // for the spins in look
 }
 
-// piece is how much is written before the peer is told, in bytes, so that both sides copy at a time.
+// piece is how many bytes are written before the peer is notified, so that both sides copy concurrently.
 const piece = 64 << 10
 
 // try implements stream.
@@ -54,8 +55,8 @@ func (s *shared) put(b []byte) (n int) {
 	return n
 }
 
-// ring wakes the peer. That this fails is for the reader to notice: the peer may have read, and answered,
-// and ended the connection before.
+// ring wakes the peer. It ignores an error, and leaves that to the reader: the peer may already have read, answered, and closed
+// the connection.
 func (s *shared) ring() { s.bell.Write([]byte{0}) }
 
 // write implements stream.
@@ -84,7 +85,7 @@ func (s *shared) write(ctx context.Context, bodies ...[]byte) (left [][]byte, er
 
 // Read implements io.Reader.
 func (s *shared) Read(b []byte) (int, error) {
-	var begin time.Time // of waiting
+	var begin time.Time // when the wait began
 	for ended := error(nil); ; {
 		n, wake, err := s.in.Read(b)
 		if wake {
@@ -109,15 +110,15 @@ func (s *shared) Read(b []byte) (int, error) {
 	}
 }
 
-// mayLook says whether it is for a single answer or request that is read from now on.
+// mayLook sets whether the following reads wait for a single answer or request, and so may spin.
 func (s *shared) mayLook(yes bool) {
 	if s != nil {
 		s.looks = yes
 	}
 }
 
-// look waits without sleeping, if the last wait was over soon: to wake a process takes longer than most
-// calls. (Erlang's schedulers look for work for a while likewise.)
+// look spins instead of sleeping, if the last wait was short: waking a process takes longer than most calls. (Erlang's schedulers
+// spin in the same way.)
 func (s *shared) look() {
 	if !s.looks || !s.soon || !spare || s.backoff.skip() || !looking.CompareAndSwap(false, true) {
 		return
@@ -128,8 +129,8 @@ func (s *shared) look() {
 	s.backoff.record(!s.in.Empty())
 }
 
-// A backoff makes spinning rare while it does not pay. On a busy machine the peer often waits for the
-// very processor that spins, and then answers soon after the spin has failed.
+// A backoff makes spinning rare while it does not pay. On a busy machine the peer often waits for the very CPU that is spinning,
+// and then answers soon after the spin has failed.
 type backoff struct {
 	failures int // in a row
 	left     int // spins to skip
@@ -160,22 +161,21 @@ func (b *backoff) record(succeeded bool) {
 	b.left = min(4*max(b.failures-freeFailures, 0), maxBackoff)
 }
 
-// soon is how long a wait takes at most before which it is not worth while to sleep.
+// soon is the longest wait for which sleeping is not worthwhile.
 const soon = 100 * time.Microsecond
 
-// tries is how often one looks: for about as long. It is no time, since there may be none that passes, see
-// testing/synctest.
+// tries is the number of iterations of a spin, which take roughly the duration soon. It is a count because time may stand still,
+// as in testing/synctest.
 const tries = 1 << 16
 
-// looking is whether somebody in this process does. A second one would take the processor from those
-// who are to answer.
+// looking says whether a goroutine of this process is spinning. A second one would take the CPU from the processes that have to
+// answer.
 var looking atomic.Bool
 
-// spare is whether this process has a processor for that.
+// spare says whether this process has a CPU to spare for spinning.
 var spare = runtime.NumCPU() > 1 && runtime.GOMAXPROCS(0) > 1
 
-// listen sleeps until the peer has written or read something, and returns why that will not
-// happen any more.
+// listen sleeps until the peer has written or read something. It returns an error if that can no longer happen.
 func (s *shared) listen() error {
 	var b [16]byte
 	n, err := s.bell.Read(b[:])
@@ -183,7 +183,7 @@ func (s *shared) listen() error {
 		return fmt.Errorf("%w: %q, where the other side only wakes this one", ErrProtocol, junk)
 	}
 	if errors.Is(err, syscall.ECONNRESET) {
-		err = io.EOF // the peer has ended before it looked at the bell, which says nothing that memory does not
+		err = io.EOF // the peer exited before it read the bell, which carries no data that the memory lacks
 	}
 	if err == nil || err == io.EOF {
 		wake(s.room)

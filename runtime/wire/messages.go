@@ -12,8 +12,8 @@ import (
 	"github.com/distkit/dist/internal/node/protobuf"
 )
 
-// Package cbor has no hook for a type that lacks its methods. So this file walks whatever leads to a
-// protobuf message, and leaves all other parts of a value to package cbor.
+// Package cbor has no hook for a type that lacks its methods. So this file walks every part of a value that leads to a protobuf
+// message, and leaves all other parts to package cbor.
 
 // Tags that only this package reads.
 const (
@@ -23,16 +23,16 @@ const (
 
 const cborNull = cborSimple<<5 | 22
 
-// isMessage reports whether values of t cross in protobuf's wire format.
+// isMessage reports whether values of t are sent in protobuf's wire format.
 func isMessage(t reflect.Type) bool { return protobuf.Is(t) && !encodesItself(t) }
 
 // A route is how the values of a type are encoded.
 type route int
 
 const (
-	asCBOR    route = iota // there is no message in it
-	asMessage              // it is one
-	byParts                // it has some
+	asCBOR    route = iota // the type contains no protobuf message
+	asMessage              // the type is a message
+	byParts                // the type contains messages
 )
 
 var routes sync.Map // reflect.Type → route
@@ -74,7 +74,8 @@ func hasMessage(t reflect.Type, seen map[reflect.Type]bool) bool {
 	return false
 }
 
-// crossing returns the indexes of a struct's fields that cross. CheckType refuses all others but blank ones.
+// crossing returns the indexes of a struct's fields that are encoded. CheckType rejects a struct with any other fields, except
+// blank ones.
 func crossing(t reflect.Type) (fields []int) {
 	for f := range t.Fields() {
 		if key, _ := KeyOf(f.Tag, f.Name); key != LeftOut && (f.IsExported() || embedsFields(f)) {

@@ -9,11 +9,11 @@ import (
 	"github.com/distkit/dist/internal/node/protobuf"
 )
 
-// A previewer writes the first fields of protobuf messages as CBOR, for Show: their wire format has no
-// names, by which people read a value and secrets are hidden.
+// A previewer writes the first fields of protobuf messages as CBOR, for Show: their wire format lacks the field names, which
+// readers need and by which secrets are recognized.
 type previewer struct{ items int }
 
-// maxPreview is more items than Show has room for. It holds for all messages of a value together.
+// maxPreview is more items than Show has room for. The limit applies to all messages of a value together.
 const maxPreview = shownMost / 2
 
 // wellKnown returns the name of one of protobuf's well-known types, of Google or gogo; "" for any other.
@@ -66,11 +66,11 @@ func (p *previewer) appendMessage(b []byte, m reflect.Value) []byte {
 	known := wellKnown(m.Type())
 	n, body := uint64(0), []byte(nil)
 	for name, v := range protobuf.Fields(m) {
-		if known == "Struct" || strings.HasSuffix(known, "Value") && known != "EnumValue" { // the name that tells a secret is the outer one
+		if known == "Struct" || strings.HasSuffix(known, "Value") && known != "EnumValue" { // the outer field's name is the one that identifies a secret
 			return p.append(b, v)
 		}
 		n, body = n+1, appendText(body, name)
-		if known == "Any" && name == "value" { // it has no names either
+		if known == "Any" && name == "value" { // the embedded message has no field names either
 			body = appendLength(body, v.Len())
 		} else {
 			body = p.append(body, v)
@@ -86,7 +86,7 @@ func appendScalar(b []byte, v reflect.Value) []byte {
 	case v.CanInt():
 		plain = v.Int()
 		if name, ok := reflect.ValueOf(plain).Convert(v.Type()).Interface().(fmt.Stringer); ok {
-			return appendText(b, fmt.Sprint(name)) // which survives a panic
+			return appendText(b, fmt.Sprint(name)) // fmt.Sprint survives a panic in String
 		}
 	case v.CanUint():
 		plain = v.Uint()

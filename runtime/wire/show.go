@@ -8,15 +8,15 @@ import (
 	"unicode/utf8"
 )
 
-// Shown values have at most so many bytes, and so have the strings in them.
+// The maximum size of a shown value, and of each string in it, in bytes.
 const (
 	shownMost   = 160
 	shownString = 60
 )
 
-// Show writes for people what Marshal has made of a value: {Key: order-5, Version: 7}. A long
-// value is cut, and nothing but that part is read. raw is what IsRaw says of its type.
-// hide replaces texts that may have secrets; key is nil for those that are in no field.
+// Show formats a value that Marshal has encoded, for display: {Key: order-5, Version: 7}. A long value is cut, and only the part
+// that is shown is decoded. raw is the result of IsRaw for the value's type. hide replaces texts that may contain secrets; its
+// key is nil for a text that is not in a field.
 func Show(b []byte, raw bool, hide func(key, text []byte) []byte) string {
 	s := shower{rest: b, hide: hide, out: make([]byte, 0, shownMost)}
 	if raw {
@@ -27,7 +27,7 @@ func Show(b []byte, raw bool, hide func(key, text []byte) []byte) string {
 	if s.full() {
 		s.out = append(s.out, "…"...)
 	}
-	if text := string(s.out); text != "{}" { // struct{}, which says nothing
+	if text := string(s.out); text != "{}" { // struct{} carries no information
 		return text
 	}
 	return ""
@@ -53,7 +53,7 @@ const (
 	cborSimple
 )
 
-// value writes the next item. What it cannot read ends everything.
+// value writes the next item. An item that it cannot read ends the output.
 func (s *shower) value(key []byte, level int) {
 	major, info, n, ok := s.head()
 	if !ok || s.full() || level > 20 {
@@ -150,8 +150,7 @@ func (s *shower) simple(info byte, n uint64) {
 	}
 }
 
-// text writes a string, in quotes where its end would not be seen, and of other bytes how many
-// there are.
+// text writes a string, in quotes if its end would otherwise be unclear. For binary data it writes the number of bytes.
 func (s *shower) text(key, b []byte) {
 	part := shownPart(b)
 	readable, plain := looks(part)
@@ -181,7 +180,7 @@ func shownPart(b []byte) []byte {
 	return part
 }
 
-// looks reports whether people can read a text, and whether they see where it ends.
+// looks reports whether a text is readable, and whether it is plain: its end is clear without quotes.
 func looks(b []byte) (readable, plain bool) {
 	plain = true
 	for i := 0; i < len(b); {

@@ -10,21 +10,21 @@ import (
 	"time"
 )
 
-// Deadlines of connections.
+// Deadlines for connections: past interrupts an operation, and never clears the deadline.
 var past, never = time.Unix(1, 0), time.Time{}
 
 // A stream takes the bytes of frames, from one writer at a time.
 type stream interface {
 	// try writes what there is room for, without waiting.
 	try(b []byte) (n int, err error)
-	// write writes all. If ctx ends before that, it returns copies of what is left.
+	// write writes all bodies. If ctx ends before that, it returns copies of the unwritten rest.
 	write(ctx context.Context, bodies ...[]byte) (left [][]byte, err error)
 }
 
-// A plain stream is a connection.
+// A plain is a stream over a network connection.
 type plain struct {
 	net.Conn
-	raw syscall.RawConn // nil where the connection is not a Unix socket
+	raw syscall.RawConn // nil if the connection is not a Unix socket
 }
 
 func newPlain(c net.Conn) plain {

@@ -12,34 +12,31 @@ import (
 	"unsafe"
 )
 
-// A head is at the beginning of the shared memory. What the two sides write is on different
-// cache lines.
+// A head is the header at the beginning of the shared memory. The fields that the two sides write are on different cache lines.
 type head struct {
 	written atomic.Uint64 // bytes, since the beginning
-	begin   atomic.Uint64 // the byte that is first in the memory
+	begin   atomic.Uint64 // the position in the stream of the first byte of data
 	_       [48]byte
 	read    atomic.Uint64
 	_       [56]byte
-	waits   atomic.Uint32 // the reader sleeps until there is something
+	waits   atomic.Uint32 // the reader is sleeping until there is data
 	_       [60]byte
-	full    atomic.Uint32 // the writer sleeps until there is room
+	full    atomic.Uint32 // the writer is sleeping until there is room
 	_       [60]byte
 }
 
-// HeadSize is how much memory a ring has besides that for bytes on their way.
+// HeadSize is how many bytes of memory a ring needs in addition to its data.
 const HeadSize = int(unsafe.Sizeof(head{}))
 
-// A Ring is one side's view of the memory: of the one who writes, or of the one who reads. Neither
-// is safe for concurrent use.
+// A Ring is the writer's or the reader's view of the memory. It is not safe for concurrent use.
 type Ring struct {
 	head *head
 	data []byte
-	at   uint64 // our side has written or read so much. The memory is the peer's, too, and not to be trusted
+	at   uint64 // how many bytes this side has written or read; kept here, since the peer can change the memory
 	from uint64 // head.begin, as the writer has set it
 }
 
-// New returns a view of memory that is zero at first, is aligned to 8 bytes, and has more than
-// [HeadSize] of them.
+// New returns a view of memory, which must initially be zero, be aligned to 8 bytes, and be larger than [HeadSize].
 func New(memory []byte) *Ring {
 	return &Ring{head: (*head)(unsafe.Pointer(&memory[0])), data: memory[HeadSize:]}
 }
@@ -49,12 +46,12 @@ func New(memory []byte) *Ring {
 func (r *Ring) Write(b []byte) (n int, wake bool) {
 	used := r.at - r.head.read.Load()
 	if used == 0 {
-		// The same memory again, which is in the caches, and not ever more of it.
+		// Start over at the beginning of the memory, which is in the CPU caches, instead of touching more and more of it.
 		r.from = r.at
 		r.head.begin.Store(r.from)
 	}
 	if used > uint64(len(r.data)) {
-		return 0, false // the reader makes no sense, and finds nothing more
+		return 0, false // the reader's position is invalid, so it gets no more data
 	}
 	b = b[:min(len(b), len(r.data)-int(used))]
 	place := int((r.at - r.from) % uint64(len(r.data)))
@@ -65,8 +62,7 @@ func (r *Ring) Write(b []byte) (n int, wake bool) {
 	return n, n > 0 && r.head.waits.Load() != 0 && r.head.waits.Swap(0) != 0
 }
 
-// Read copies what has come, and returns how much that is. wake says that the writer sleeps, and
-// has to be woken.
+// Read copies the data that has arrived, and returns how much that is. wake says that the writer sleeps, and has to be woken.
 func (r *Ring) Read(b []byte) (n int, wake bool, err error) {
 	there := r.head.written.Load() - r.at
 	if there == 0 {
@@ -84,11 +80,10 @@ func (r *Ring) Read(b []byte) (n int, wake bool, err error) {
 	return n, r.head.full.Load() != 0 && r.head.full.Swap(0) != 0, nil
 }
 
-// Empty reports, to the reader, whether nothing has come.
+// Empty reports whether there is nothing to read. It is for the reader.
 func (r *Ring) Empty() bool { return r.head.written.Load() == r.at }
 
-// Sleep says that the reader is about to sleep, and reports whether it may: not if something has
-// come meanwhile.
+// Sleep announces that the reader is about to sleep, and reports whether it may: not if data has arrived meanwhile.
 func (r *Ring) Sleep() bool {
 	r.head.waits.Store(1)
 	if r.Empty() {
@@ -98,10 +93,10 @@ func (r *Ring) Sleep() bool {
 	return false
 }
 
-// Wake says that the reader does not sleep.
+// Wake announces that the reader is awake.
 func (r *Ring) Wake() { r.head.waits.Store(0) }
 
-// Full says that the writer is about to sleep, and reports whether it may: not if there is room.
+// Full announces that the writer is about to sleep, and reports whether it may: not if there is room.
 func (r *Ring) Full() bool {
 	r.head.full.Store(1)
 	if r.at-r.head.read.Load() >= uint64(len(r.data)) {
