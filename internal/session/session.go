@@ -114,8 +114,8 @@ func (s *Session) prepare(short bool) {
 	}
 }
 
-// runsOwner returns the registry file of the process that owns this run's clusters; "" if there is none. It unsets the variable
-// which, like that of the report, must affect neither Go's test cache nor a nested go test.
+// runsOwner returns the registry file of the process that owns this run's clusters; "" if there is none. It unsets the
+// environment variable, which must affect neither Go's test cache nor a nested go test. The same goes for the report's variable.
 func runsOwner() string {
 	file := os.Getenv(pool.EnvOwner)
 	os.Unsetenv(pool.EnvOwner)

@@ -33,8 +33,8 @@ type Step struct {
 	Args    fault.Args `json:"args,omitzero"`
 	Reorder bool       `json:"reorder,omitempty"` // a power failure keeps some of what was not synced
 	Sites   []string   `json:"sites,omitempty"`   // of a preemption; nil: any
-	// Rounds repeats an action, a reset, or a preemption at each of its sites in turn. For a preemption, For is then the timeout
-	// of each wait for Until. For a reset, For is the interval.
+	// Rounds repeats an action, a reset, or a preemption at each of its sites in turn. In a preemption, the field For is then the
+	// timeout of each wait for Until. In a reset, For is the interval between rounds.
 	Rounds int `json:"rounds,omitempty"`
 
 	// Aim makes a drawn step wait for the points that have been tried least in this situation. The plan then records the point

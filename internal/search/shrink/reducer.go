@@ -37,7 +37,8 @@ var (
 	siteGrain    = grain{few: faultplan.FewSites, another: 0.3, crowds: true}
 )
 
-// gain returns the value of trying a plan with only kept parts out of of, assuming that they include all needed parts.
+// gain returns the value of trying a plan that is reduced to kept parts, assuming that they include all needed parts. of is the
+// current number of parts.
 func (g grain) gain(kept, of int) float64 {
 	if g.crowds {
 		return float64(of-kept) / math.Sqrt(float64(max(kept, 1)))
