@@ -5,10 +5,12 @@ package e2e
 import (
 	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"io"
 	"io/fs"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -19,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/events"
 
@@ -60,35 +63,91 @@ func TestReleasedTests(t *testing.T) {
 	})
 }
 
+// replayEnv makes a replay save nothing, and run all its tries at once.
+const replayEnv = "DIST_EXPLORE_SHRINK=0 DIST_EXPLORE_PARALLEL=3 "
+
+// replayReleased checks that a saved plan reproduces its failure, and that it passes with the given hits once the bug is fixed.
+func replayReleased(t *testing.T, search *Binary, env, plan, hits string, failure ...string) {
+	t.Helper()
+	NewRun(t, search, env, "-test.run="+plan).Check(t, 1, append(failure, `the saved plan fails`)...)
+	NewRun(t, search, env+" FIXED=1", "-test.run="+plan, "-test.v").Check(t, 0, `--- PASS: `+plan, hits)
+}
+
 // The plans of d7a71d89 mean what they meant.
 func TestReleasedPlans(t *testing.T) {
 	t.Parallel()
 	search := Tests("testdata/released/d7a71d89/search")
-	const env = "DIST_EXPLORE_SHRINK=0 DIST_EXPLORE_PARALLEL=3 " // save nothing, and run all tries at once
-	replay := func(t *testing.T, env, plan, hits string, failure ...string) {
-		t.Helper()
-		NewRun(t, search, env, "-test.run="+plan).Check(t, 1, append(failure, `the saved plan fails`)...)
-		NewRun(t, search, env+" FIXED=1", "-test.run="+plan, "-test.v").Check(t, 0, `--- PASS: `+plan, hits)
-	}
 	t.Run("action", func(t *testing.T) {
 		t.Parallel()
-		replay(t, env, "TestAction/4b916d1f", `hits: tidy 6\n`, `node-1 has lost its value: <nil>`)
+		replayReleased(t, search, replayEnv, "TestAction/4b916d1f", `hits: tidy 6\n`, `node-1 has lost its value: <nil>`)
 	})
 	t.Run("group", func(t *testing.T) {
 		t.Parallel()
-		replay(t, env, "TestGroup/5c9546b4", `hits: kill 3, restart 3\n`, `back-2 has lost its value: <nil>`, `!-1 has lost`)
+		replayReleased(t, search, replayEnv, "TestGroup/5c9546b4", `hits: kill 3, restart 3\n`, `back-2 has lost its value: <nil>`, `!-1 has lost`)
 	})
 	t.Run("preemption", func(t *testing.T) {
 		testenv.NeedExtended(t) // it builds the test binary again
 		t.Parallel()
-		replay(t, env+`DIST_CLUSTER_INSTRUMENT=["."]`, "TestPreemption/166f59b5", `hits: preempt`, `a number was handed out twice`, `preempt node-1 \(search\.increment: `)
+		replayReleased(t, search, replayEnv+`DIST_CLUSTER_INSTRUMENT=["."]`, "TestPreemption/166f59b5", `hits: preempt`, `a number was handed out twice`, `preempt node-1 \(search\.increment: `)
 	})
 	t.Run("known", func(t *testing.T) {
 		t.Parallel()
-		NewRun(t, search, env, "-test.run=TestKnown", "-test.v").Check(t, 0,
+		NewRun(t, search, replayEnv, "-test.run=TestKnown", "-test.v").Check(t, 0,
 			`--- SKIP: TestKnown/0d5b3f2b`, `a restart trips over the lock file`, `1 trial hit a known failure`)
-		NewRun(t, search, env+"OTHER=1", "-test.run=TestKnown").Check(t, 1, `the index is corrupt`)
+		NewRun(t, search, replayEnv+"OTHER=1", "-test.run=TestKnown").Check(t, 1, `the index is corrupt`)
 	})
+}
+
+// The plans of 9bd9a933 have version 3, whose choices and identities quote statements.
+func TestReleasedPlansWithStatements(t *testing.T) {
+	t.Parallel()
+	search := Tests("testdata/released/9bd9a933/search")
+	t.Run("choice", func(t *testing.T) {
+		t.Parallel()
+		replayReleased(t, search, replayEnv, "TestChoice/7e51a944", `hits: kill 3, restart 3\n`, `the value is not in its memory`)
+	})
+	t.Run("known", func(t *testing.T) {
+		t.Parallel()
+		const replay = "-test.run=TestKnown/06c10420"
+		NewRun(t, search, replayEnv, replay, "-test.v").Check(t, 0, `--- SKIP: TestKnown/06c10420`, `a restart trips over the lock file`)
+		// The mark does not cover a panic with the same message, in the same function, at another statement.
+		NewRun(t, search, replayEnv+"OTHER=1", replay).Check(t, 1, `--- FAIL: TestKnown/06c10420`, `search_test.go:57`)
+	})
+}
+
+// The results of a shard of 9bd9a933 are merged, and yield the plan that the shard itself has saved.
+func TestReleasedShard(t *testing.T) {
+	t.Parallel()
+	const plan = "search/testdata/dist/TestChoice/7e51a944.json"
+	// The module that was searched, as it was before the shard found that plan.
+	module := t.TempDir()
+	if err := errors.Join(
+		os.WriteFile(filepath.Join(module, "go.mod"), []byte("module github.com/distkit/dist/testdata/released/9bd9a933\n\ngo 1.26.0\n"), 0o600),
+		os.CopyFS(filepath.Join(module, "search"), os.DirFS(released("9bd9a933/search"))),
+		os.Remove(filepath.Join(module, plan)),
+	); err != nil {
+		t.Fatal(err)
+	}
+	merge := NewRun(t, Distkit, "GITHUB_STEP_SUMMARY=", "merge", "-o", t.TempDir(), released("9bd9a933/shard"))
+	merge.Cmd.Dir = module
+	merge.Check(t, 1, `TestChoice: 3 trials`, `TestKnown: 11 trials`, `hits: kill 20, restart 20`,
+		`new: TestChoice: search_test.go:46: the value is not in its memory`, `known: TestKnown: a restart trips over the lock file`,
+		`failed: 2 searches, 2 shards`, `!problem: `)
+	names, err := fs.Glob(os.DirFS(module), path.Dir(plan)+"/*")
+	if err != nil || len(names) != 1 {
+		t.Fatalf("merge saved %q, %v; want one plan", names, err)
+	}
+	saved, err := faultplan.Read(os.DirFS(module), names[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	want, err := faultplan.Read(os.DirFS(released("9bd9a933")), plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !reflect.DeepEqual(saved, want) {
+		t.Errorf("merge saved\n%s\nwant\n%s", saved.Format(), want.Format())
+	}
 }
 
 func TestReleasedConfigurations(t *testing.T) {
@@ -195,8 +254,8 @@ func TestReleasedFiles(t *testing.T) {
 	}
 	same(strings.Replace(text, `"version": 1`, `"version": 3`, 1), json.RawMessage(plan.Format()))
 
-	plans, err := fs.Glob(os.DirFS(released("")), "d7a71d89/search/testdata/dist/*/*.json")
-	if err != nil || len(plans) != 4 {
+	plans, err := fs.Glob(os.DirFS(released("")), "*/search/testdata/dist/*/*.json")
+	if err != nil || len(plans) != 6 {
 		t.Fatalf("plans %q, %v", plans, err)
 	}
 	for _, name := range plans {
@@ -208,9 +267,20 @@ func TestReleasedFiles(t *testing.T) {
 		same(strings.Replace(text, `"version": 2`, `"version": 3`, 1), json.RawMessage(plan.Format()))
 	}
 
+	for _, test := range []string{"TestChoice", "TestKnown"} {
+		text := readReleased(t, "9bd9a933/shard/"+test+"/search.json")
+		var result shard.Result
+		if err := json.Unmarshal([]byte(text), &result); err != nil {
+			t.Fatal(err)
+		}
+		same(text, result)
+	}
+
 	for history, verdict := range map[string][]string{
 		"34bc0cf8/history.jsonl.gz": {`\Ainvalid \(append, strict-serializable\): G-single-realtime \(4 found\)`, `479 transactions \(325 committed\) on 19 keys`, `node-3 killed`},
 		"d7a71d89/history.jsonl.gz": {`\Ainvalid \(queue, at-least-once\): lost message \(16 found\)`, `dropped without an ack`, `1330 operations, 406 acknowledged messages`},
+		"9bd9a933/stream.jsonl.gz":  {`\Ainvalid \(stream, no-gaps\): lost event \(4 found\)`, `without the event at 10`, `204 events and 0 trims, with 810 deliveries to 6 watches`},
+		"9bd9a933/lock.jsonl.gz":    {`\Ainvalid \(lock, leased\): two holders \(507 found\)`, `overlapping leases \(562 found\), token regression \(16 found\)`, `917 holds of 27 locks`},
 	} {
 		unzipped, err := gzip.NewReader(strings.NewReader(readReleased(t, history)))
 		if err != nil {

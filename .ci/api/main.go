@@ -24,6 +24,7 @@ var dist = policy{
 		{commit: "f3e7fd527c46fb21738e23bb6c88cd0163f4b572"},
 		{commit: "34bc0cf8ff10427a8c030e76af2fc437966c80e9"},
 		{commit: "d7a71d893a163ba9d4de75be6328036782de0bc5"},
+		{commit: "9bd9a933eabe6ca97cebd450ca20cc59d8eae834"},
 	},
 	planned: []string{"analyzer/golangci", "examples/..."},
 }
