@@ -1,4 +1,4 @@
-// Distkit runs distributed tests and answers questions about them.
+// Distkit runs distributed tests, and inspects their clusters and results.
 //
 //	go tool distkit test [flags] [packages] [-- go test flags]
 //	go tool distkit plan [flags] [packages]
@@ -6,12 +6,11 @@
 //	go tool distkit report [flags] [run directory | package]
 //	go tool distkit down, ps, logs, dump, doctor, clean, completion, version, help
 //
-// "distkit test" is go test with everything around it taken care of: it works where
-// no bootstrap has been generated, reports the mistakes that distvet finds, and counts
-// what became of the tests that need clusters. "distkit plan" says what those tests
-// need and what would be done about it here. "distkit up" keeps a cluster of a program
-// for tests to share, and "distkit doctor" looks at the machine. See docs/reference/commands.md for
-// the manual.
+// "distkit test" wraps go test: it works without a generated bootstrap, reports the mistakes that
+// distvet finds, and summarizes the results of the tests that need clusters. "distkit plan" shows
+// what those tests need, and how they would run on this machine. "distkit up" keeps a program's
+// cluster running for tests to share, and "distkit doctor" checks the machine. See
+// docs/reference/commands.md for the manual.
 //
 // The README shows how to add distkit to a module as a tool.
 package main

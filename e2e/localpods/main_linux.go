@@ -1,6 +1,5 @@
-// Localpods is an engine of pods for tests: each of its pods is a process of this machine, with
-// namespaces in place of a container. So all that there is of pods on the test's side is tested
-// where there is no Kubernetes. It needs ip, mount and user namespaces.
+// Localpods is a pod engine for dist's own tests. Each pod is a local process, with namespaces in place of a
+// container, so dist's side of pods can be tested without Kubernetes. It needs ip, mount and user namespaces.
 package main
 
 import (

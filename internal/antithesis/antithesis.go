@@ -1,6 +1,5 @@
-// Package antithesis collects the assertions of programs that use an SDK of Antithesis. Outside that
-// platform, the SDK appends a line of JSON to the file named by [Env] when an assertion first holds, and
-// when it first does not.
+// Package antithesis collects the assertions of programs that use an Antithesis SDK. Outside that platform, the SDK
+// appends a line of JSON to the file named by [Env] when an assertion first holds, and when it first fails.
 package antithesis
 
 import (

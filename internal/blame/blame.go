@@ -1,8 +1,8 @@
-// Package blame says whether a diagnosis counts against the system under test.
+// Package blame reports whether a diagnosis is the fault of the system under test.
 //
-// The code of a diagnosis names a symptom, and one symptom can have either cause: an address is in use
-// because a stranger holds it, or because the server has left its own socket behind. Package diagnostics
-// weighs the evidence. This package carries the result, to keep it out of the public API.
+// A diagnosis code names a symptom, and the same symptom can be caused by the system or by the machine: an address
+// may be in use because an unrelated process holds it, or because the server left its own socket behind. Package
+// diagnostics weighs the evidence. This package carries the result, to keep it out of the public API.
 package blame
 
 import "github.com/distkit/dist/internal/stack"

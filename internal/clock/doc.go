@@ -1,5 +1,5 @@
-// Package clock gives the processes of one node a clock of their own, without privileges and
-// without their help.
+// Package clock gives the processes of one node their own clock. It needs no privileges, and no
+// cooperation from the processes.
 //
 //   - A timeline says what time it is on the node (timeline.go). It is pure.
 //   - Package vdso turns that into a patch for one process.

@@ -1,5 +1,6 @@
-// Package exchange records the exchanges of a service with its dependencies, recognizes one of them in a later
-// run, and breaks it. It parses no protocol, and knows no test: package sweep drives it.
+// Package exchange records the exchanges of a service with its dependencies, recognizes one of them in a later run,
+// and breaks it. It works with any protocol, but uses patterns to recognize the commands of SQL, Redis and HTTP
+// (label.go). It knows nothing about tests: package sweep drives it.
 //
 //	Tap        sees the connections of a group, and makes a Recording of each run
 //	Script     has the Turns that some recordings have in common

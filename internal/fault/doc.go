@@ -1,5 +1,5 @@
-// Package fault says what a fault is: a value that can be counted, undone alone, saved
-// and applied again.
+// Package fault represents faults as values that can be counted, undone individually, saved and
+// applied again.
 //
 //   - An [Op] is one fault, or one repair, as plain data (op.go).
 //   - [Kinds] is the table of what ops there are (kinds.go). The analyzer, doctor, the

@@ -1,5 +1,5 @@
-// Package harness runs one trial in the test's process: it turns a trial.Spec into a trial.Result. It is what
-// is behind explore.T, and collects the trial's messages, choices, steps and exits.
+// Package harness runs one trial in the test's process: it turns a trial.Spec into a trial.Result. It implements
+// explore.T, and collects the trial's messages, choices, steps and exits.
 package harness
 
 import (

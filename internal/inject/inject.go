@@ -1,5 +1,5 @@
-// Package inject has the executors of faults: one for processes, one for the network, one for
-// disks. Package fault has checked an op, and worked out the ledger, before it gets here.
+// Package inject applies faults. It has three executors: for processes, for the network, and for
+// disks. Package fault validates each op and updates the ledger before the op gets here.
 package inject
 
 import (

@@ -1,5 +1,5 @@
-// Package prebuilt stands in for the go command and the sources on a machine that has neither. A directory is
-// filled where a test binary was built, and travels with it.
+// Package prebuilt replaces the go command and the sources on a machine that has neither. It fills a directory on
+// the machine that builds a test binary, and that directory is shipped with the binary.
 package prebuilt
 
 import (

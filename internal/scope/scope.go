@@ -1,9 +1,9 @@
-// Package scope holds what dist knows about one test or trial: its seed, its time, its log, and what
-// other packages keep for it, such as its lease and its recording.
+// Package scope holds the state of one test or trial: its seed, its time, its log, and values that other packages
+// attach to it, such as its lease and its recording.
 //
-// A scope is found by the name of its testing.TB, which survives any wrapping of that. This package
-// alone tells a trial of explore.Run from an ordinary test: [Begin] lists the differences, and callers
-// ask the scope for what they need.
+// A scope is looked up by the name of its testing.TB, so the lookup also works for a wrapped TB. Only this package
+// distinguishes a trial of explore.Run from an ordinary test: [Begin] lists the differences, and callers ask the
+// scope for what they need.
 package scope
 
 import (

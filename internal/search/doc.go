@@ -1,7 +1,7 @@
-// Package search decides which trials to run, and what a series of them has shown.
+// Package search decides which trials to run, and gives a verdict on the whole series.
 //
-// A [Strategy] proposes specs and observes outcomes. The [Searcher] runs them, as many at once as the
-// machine takes, and adds them up in a [Tally], which has the verdict on the whole series.
+// A [Strategy] proposes specs and observes outcomes. The [Searcher] runs them, as many at once as the machine can
+// handle, and accumulates their results in a [Tally], which gives the verdict.
 //
 // The package knows a test only as a [trial.Runner]. It imports neither testing nor dist, so a simulated
 // system in fake time can stand in for real processes.

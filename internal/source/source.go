@@ -1,5 +1,5 @@
-// Package source finds and reads the source files that stack traces name, with or without -trimpath. What it
-// reads is no input of Go's test cache. Sources are optional, so errors yield empty results.
+// Package source finds and reads the source files that stack traces name, with or without -trimpath. The files that
+// it reads do not become inputs of Go's test cache. Sources are optional, so errors yield empty results.
 package source
 
 import (

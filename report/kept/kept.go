@@ -1,4 +1,5 @@
-// Package kept finds the runs of test binaries whose events were kept.
+// Package kept finds the recorded runs of test binaries, and is meant for dist's own commands, not
+// for tests.
 package kept
 
 import (

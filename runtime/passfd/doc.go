@@ -1,3 +1,3 @@
-// Package passfd sends messages with open descriptors over a Unix socket, between a test
-// process and those that serve it: both are the same binary. It is for Linux only.
+// Package passfd sends messages with open file descriptors over a Unix socket, between a test
+// process and its helper processes, which run the same binary. It works only on Linux.
 package passfd

@@ -1,7 +1,7 @@
-// Package distkit is the command that runs distributed tests and answers questions
-// about them. It is built under two names: cmd/distkit, which go tool finds, and
+// Package distkit implements the distkit command, which runs distributed tests and inspects their
+// clusters and results. It is built under two names: cmd/distkit, which go tool finds, and
 // cmd/dist.
 //
-// It has one file for each thing the command does; what is known about tests comes
-// from packages generator and runtime/manager, and none of it is decided here.
+// Each subcommand has its own file. Information about tests comes from packages generator and
+// runtime/manager; this package makes no decisions about them.
 package distkit

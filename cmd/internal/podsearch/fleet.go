@@ -1,7 +1,7 @@
-// Package podsearch runs whole shards of a search in pods, and keeps a copy of their results on this machine.
+// Package podsearch runs the shards of a search in pods, and copies their results to this machine.
 //
-// The pods are those of package away, whose agent is here a test binary. They end with their streams, and the engine
-// deletes them when this process is gone, however it has ended.
+// The pods are managed by package away, with a test binary as the agent. A pod exits when its stream closes, and
+// the engine deletes the pods when this process exits for any reason.
 package podsearch
 
 import (

@@ -1,5 +1,5 @@
-// Package historyfile prepares the histories of packages history and workload for a test's artifacts.
-// It is apart from package recording, which every test binary imports.
+// Package historyfile encodes the histories of packages history and workload for a test's
+// artifacts. It is separate from package recording because every test binary imports that package.
 package historyfile
 
 import (

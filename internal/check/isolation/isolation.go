@@ -1,8 +1,9 @@
 // Package isolation checks transactions that read and append to lists against an isolation level.
 //
-// Since each element is appended once, a read shows who wrote the key and in which order (Kingsbury
-// and Alvaro, Elle, 2020). That gives the dependencies between transactions (keys.go), whose cycles
-// (graph.go, cycles.go) are the anomalies of Adya's thesis. See docs/reference/isolation.md.
+// Since each element is appended once, a read shows which transactions wrote the key and in which
+// order (Kingsbury and Alvaro, Elle, 2020). That gives the dependencies between transactions
+// (keys.go), whose cycles (graph.go, cycles.go) are the anomalies of Adya's thesis. See
+// docs/reference/isolation.md.
 package isolation
 
 import (

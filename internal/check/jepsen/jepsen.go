@@ -1,6 +1,6 @@
 // Package jepsen reads the histories that Jepsen (https://jepsen.io) writes, in EDN and JSON.
 //
-// It has a parser of its own, as Go's EDN libraries give no line for a value and have no limits.
+// It has its own parser, because Go's EDN libraries report no line numbers for values and enforce no limits.
 package jepsen
 
 import (

@@ -1,5 +1,5 @@
-// Package verdict checks the history of any workload with the checker that fits, and words the
-// conclusion for people.
+// Package verdict checks the history of any workload with the matching checker, and formats the
+// result as text.
 package verdict
 
 import (

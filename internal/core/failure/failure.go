@@ -1,4 +1,4 @@
-// Package failure builds the errors that the core returns to be diagnosed.
+// Package failure builds the core's errors, which carry the facts needed for a diagnosis.
 package failure
 
 import (

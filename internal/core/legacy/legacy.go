@@ -1,5 +1,6 @@
-// Package legacy has the released form of a request for a cluster. Package runtime/cluster exports
-// it, and runtime/manager mentions it in a signature without importing that facade.
+// Package legacy defines the request for a cluster in the form that earlier releases exported.
+// Package runtime/cluster exports it, and runtime/manager uses it in a signature without importing
+// that facade.
 package legacy
 
 import (

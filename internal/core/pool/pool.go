@@ -1,8 +1,8 @@
-// Package pool owns the clusters of one process, and decides which one a request gets.
+// Package pool owns the clusters of one process, and decides which cluster a request gets.
 //
-// Clusters of programs stay between leases, because their start takes seconds. There are as many of
-// a kind as tests use at once, within the machine's quota, and idle ones are evicted. A cluster with
-// nodes of the test binary has only one lease.
+// Clusters of programs keep running between leases, because they take seconds to start. The pool
+// keeps as many clusters of each kind as tests use at once, within the machine's quota, and evicts
+// idle clusters. A cluster with nodes of the test binary is leased only once.
 //
 // A request waits in at most three places, all in acquire.go: in the queue of its cluster, for the
 // machine's quota, and for its turn to start nodes.

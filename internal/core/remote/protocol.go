@@ -1,11 +1,13 @@
 // Package remote leases the clusters of a pool to other processes of the same user.
 //
-// A [Server] enters its pool into the registry, a directory that is the user's alone. Its file there
-// is locked as long as it lives; whoever finds one that is not removes it. A [Finder] asks the owners
-// in the registry which of them has a cluster, and a [Client] leases that. Whatever a client holds
-// or waits for ends with its connection.
+// A [Server] lists its pool in the registry, a directory that only the user can access. The server
+// holds a lock on its registry file for as long as it runs, and any process that finds an unlocked
+// file removes it. A [Finder] asks the owners in the registry which of them has a cluster, and a
+// [Client] leases that cluster. A client's leases and pending requests end when its connection
+// closes.
 //
-// The package passes each [lease.Op] on without looking at it, so a new operation needs no code here.
+// The package forwards each [lease.Op] without inspecting it, so a new operation needs no code
+// here.
 package remote
 
 import (

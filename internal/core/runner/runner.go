@@ -1,5 +1,5 @@
-// Package runner has the two kinds of node: a [Program], and the test [Binary]. Everything that
-// differs between them is here, so that nobody else has to ask which kind a node is.
+// Package runner runs the two kinds of node: a [Program], and the test [Binary]. Everything that
+// differs between them is here, so that no other package has to check a node's kind.
 package runner
 
 import (

@@ -5,8 +5,8 @@
 // [Supervisor.Current], changes nothing and takes no lock.
 //
 // One goroutine waits for each process. It collects the [Evidence], has [Classify] judge it, and
-// publishes the [Exit]. Until then the process counts as running, so everybody sees the same verdict.
-// Whether a test has noticed an exit is a matter of its lease, not of this package.
+// publishes the [Exit]. Until then the process counts as running, so every caller sees the same
+// verdict. Whether a test has noticed an exit is tracked by its lease, not by this package.
 package supervisor
 
 import (

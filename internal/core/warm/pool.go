@@ -1,5 +1,5 @@
-// Package warm keeps processes of the test binary that no lease has: those that were started ahead
-// of time, and used ones that are provably clean.
+// Package warm keeps a pool of idle processes of the test binary: processes that were started ahead
+// of time, and used processes that are provably clean.
 package warm
 
 import (

@@ -1,5 +1,5 @@
-// Package sweep is what is behind explore.Crashes: it records the file operations of a workload,
-// verifies every state that a crash could leave, and reports the failures by symptom.
+// Package sweep implements explore.Crashes: it records the file operations of a workload, verifies
+// every state that a crash could leave, and reports the failures by symptom.
 package sweep
 
 import (

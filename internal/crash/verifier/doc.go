@@ -1,11 +1,11 @@
 // Package verifier runs a node function on one crash state, in a new process of the test binary.
 //
 // The process has a mount namespace of its own, in which the state is mounted over the node's
-// directory, so that any number of them see their states at the same path. It speaks the protocol of
-// a node, but belongs to no cluster: that saves a second exec and all bookkeeping for each state.
-// Where fusermount3 has mounted the node's disk there are no namespaces, and the link of package
-// fusermount leads each process to its state.
+// directory, so that any number of verifiers see their states at the same path. It speaks the
+// protocol of a node, but belongs to no cluster: that saves a second exec and all bookkeeping for
+// each state. Where fusermount3 has mounted the node's disk there are no namespaces, and the link
+// of package fusermount directs each process to its state.
 //
-// The kernel kills its process group when the test process exits. What leaves the group has the
-// node's environment, and so is killed with the node.
+// The kernel kills the verifier's process group when the test process exits. A process that leaves
+// the group still has the node's environment, so it is killed with the node.
 package verifier

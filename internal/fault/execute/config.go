@@ -1,8 +1,8 @@
-// Package execute carries out the steps of a plan, each on a goroutine of its own. Every wait of a step has
-// a limit, so all faults end whatever the system does.
+// Package execute carries out the steps of a plan, each on a goroutine of its own. Every wait in a step has a
+// timeout, so all faults end no matter what the system does.
 //
-// It follows the life cycle of each kind in [fault.Kinds]. It knows the cluster, the clients and the test
-// only through a [Config], so it can run in fake time.
+// It follows the life cycle of each kind in [fault.Kinds]. It accesses the cluster, the clients and the test only
+// through a [Config], so it can run in fake time.
 package execute
 
 import (

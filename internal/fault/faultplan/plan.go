@@ -1,6 +1,6 @@
-// Package faultplan describes one trial of explore.Run as data: what the test chose, and which
-// faults it had when. It draws plans, simplifies them, and reads and writes their files. It starts
-// no process and injects no fault.
+// Package faultplan describes one trial of explore.Run as data: the test's choices, and its faults
+// with their timing. It generates random plans, simplifies them, and reads and writes their files.
+// It starts no process and injects no fault.
 package faultplan
 
 // A Plan is everything about a trial that is not left to the scheduling of real processes.

@@ -1,5 +1,5 @@
-// Package goflags reads flags of the go command where nobody passes them on:
-// in GOFLAGS, and on the command line of the go test that runs this process.
+// Package goflags reads the go command's flags from places that are not passed to the test binary
+// as arguments: GOFLAGS, and the command line of the go test that runs this process.
 package goflags
 
 import (

@@ -1,4 +1,4 @@
-// Package protect turns a panic or a t.Fatal in a function of the test into an error.
+// Package protect turns a panic or a t.Fatal in a function that the test supplied into an error.
 package protect
 
 import (

@@ -1,6 +1,6 @@
-// Package protobuf encodes and decodes generated protobuf messages without importing protobuf, which
-// every node would pay for and every user would have to require. A message brings its own codec: the
-// current API returns it from ProtoReflect().ProtoMethods(), and the older ones generate methods.
+// Package protobuf encodes and decodes generated protobuf messages without importing protobuf, which would slow the
+// start of every node and add a dependency for every user. A message brings its own codec: the current API returns
+// it from ProtoReflect().ProtoMethods(), and the older APIs generate methods.
 package protobuf
 
 import (

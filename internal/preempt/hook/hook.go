@@ -1,8 +1,8 @@
 // Package hook is what instrumented code calls at each site. A copy of it is linked into the program
 // under test, so it imports only the standard library, and starts no goroutine.
 //
-// All decisions are the test's. They reach the program through a [Board] in shared memory, which works
-// while the program is paused, and can still be read after it was killed.
+// The test makes all decisions. They reach the program through a [Board] in shared memory, which works while the
+// program is paused, and can still be read after it was killed.
 package hook
 
 import (

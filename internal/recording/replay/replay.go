@@ -1,4 +1,4 @@
-// Package replay reads what a kept trial's directory says about running it again.
+// Package replay reads the instructions for rerunning a trial from the trial's artifact directory.
 package replay
 
 import (

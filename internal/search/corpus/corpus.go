@@ -1,5 +1,5 @@
-// Package corpus keeps the saved plans of a test, as testdata/fuzz keeps the inputs of a fuzz test. The files
-// belong to the user: nothing here loses what somebody has written into one.
+// Package corpus stores the saved plans of a test, as testdata/fuzz stores the inputs of a fuzz test. The files
+// belong to the user, and this package never loses the user's edits.
 package corpus
 
 import (

@@ -1,7 +1,7 @@
-// Package shard has the result of one search on one machine as data, and adds such results up.
+// Package shard represents the result of one search on one machine as data, and merges such results.
 //
-// Shards need no coordinator: each draws its own seeds, and keeps its file current. Merging is a union of sets, so
-// neither the order nor the grouping of its input matters.
+// Shards need no coordinator: each draws its own seeds, and keeps its result file up to date. Merging is a union of
+// sets, so neither the order nor the grouping of its input matters.
 package shard
 
 import (

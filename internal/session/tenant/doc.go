@@ -1,3 +1,3 @@
-// Package tenant describes a test that has a cluster, as plain data without its testing.TB. It is
-// what the session, the recording and the inspector know of a test.
+// Package tenant describes a test that has a cluster, as plain data without its testing.TB. The
+// session, the recording and the inspector see a test only in this form.
 package tenant

@@ -1,5 +1,6 @@
 // Package launch passes the options of a node's process from its supervisor to the process engine.
-// They travel in structs that are released, so their type there is opaque, and they can still grow.
+// The options are carried in released structs, where their type is opaque so that more can be
+// added.
 package launch
 
 import (

@@ -1,6 +1,5 @@
-// Package lineage tells which processes belong to a node: its first process and
-// all descendants, whatever session or process group they move to, and whoever
-// their parent is by now.
+// Package lineage finds the processes that belong to a node: its first process and all descendants,
+// even if they move to another session or process group, or are reparented.
 //
 // Without privileges, Linux has no single way to follow descendants. A process
 // belongs to a node if any of these holds:

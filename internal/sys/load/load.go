@@ -1,9 +1,8 @@
-// Package load tells whether this process and its nodes have had the machine when they needed it.
+// Package load reports whether this process and its nodes were starved of CPU or disk time.
 //
-// The kernel counts how long each thread has waited for a processor. The package samples that for this
-// process and all below it, since a node may be waiting for any of them, together with the throttling
-// of their control group and their waits for disks. Processes that sleep are not starved, however busy
-// the machine is.
+// The kernel counts how long each thread has waited for a processor. The package samples that time for this process
+// and all its descendants, since a node may be waiting for any of them, together with the throttling of their
+// control group and their waits for disks. Processes that sleep are not starved, however busy the machine is.
 package load
 
 import (

@@ -7,8 +7,8 @@
 // privileges, but unless the caller is root, setuid programs do not gain any under the filter.
 // Requests made through io_uring, and programs for another architecture, are not seen.
 //
-// A process can have only one such listener, so this one also reports sync(2) and syncfs(2), which
-// never reach a disk that FUSE serves.
+// A process can have only one such listener, so this package also reports sync(2) and syncfs(2),
+// which never reach a disk that FUSE serves.
 package nettrace
 
 import "syscall"

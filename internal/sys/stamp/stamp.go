@@ -1,4 +1,4 @@
-// Package stamp tells whether files have changed since a build, without reading them.
+// Package stamp reports whether files have changed since a build, without reading them.
 package stamp
 
 import (

@@ -1,9 +1,9 @@
-// Package standby lets a test process go without goroutines of dist while no test has a cluster, so
-// that a test which looks for goroutine leaks finds only its own.
+// Package standby stops dist's goroutines in the test process while no test has a cluster, so that a test that
+// checks for goroutine leaks finds only its own.
 //
-// Whatever outlives a lease, such as the warm pool, waits for its files and channels through this
-// package. Ordinarily, each wait is a goroutine. In standby these goroutines exit, and a timer polls in
-// their place. Nothing is missed then: it is only noticed up to maxPoll later.
+// Anything that outlives a lease, such as the warm pool, waits for its files and channels through this package.
+// Ordinarily, each wait is a goroutine. In standby these goroutines exit, and a timer polls in their place. No
+// event is missed, but an event may be noticed up to maxPoll later.
 package standby
 
 import (

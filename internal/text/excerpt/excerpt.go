@@ -1,4 +1,4 @@
-// Package excerpt cuts texts to what fits into a report.
+// Package excerpt shortens text to fit into a report.
 package excerpt
 
 import (

@@ -1,5 +1,6 @@
-// Package inert keeps text that dist repeats, such as a node's log or a test's name, from acting on
-// whatever reads dist's output. CI services obey commands that they find in a job's log.
+// Package inert escapes text that dist repeats, such as a node's log or a test's name, so that
+// programs that read dist's output do not interpret it. CI services execute commands that they find
+// in a job's log.
 package inert
 
 import (

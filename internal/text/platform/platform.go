@@ -1,4 +1,4 @@
-// Package platform tells users of macOS and Windows how to get what needs Linux.
+// Package platform tells users of macOS and Windows how to use the features that need Linux.
 package platform
 
 // Page is the page of the manual that has the dev container.

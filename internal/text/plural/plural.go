@@ -1,4 +1,4 @@
-// Package plural puts a number before a noun, for messages.
+// Package plural formats a count with the singular or plural of a noun, for messages.
 package plural
 
 import (

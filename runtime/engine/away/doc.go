@@ -1,31 +1,32 @@
-// Package away starts nodes that are not on this machine: in pods of Kubernetes.
+// Package away starts remote nodes, in Kubernetes pods.
 //
 // # The agent
 //
-// The first process in each pod is the test binary run again, as an agent (agent.go). Whoever makes pods,
-// a [Provider], hands its file over and returns one stream to it. So both sides are always of one version, and
-// nothing of dist has to be in an image. The agent starts nodes as the test process does on its own machine, by package
-// [github.com/distkit/dist/runtime/engine/process]. When the stream ends, the agent does, and
-// with it all processes of the pod. The stream has a sign of life every 10 seconds. What the agent writes
-// to it ends up in the pod's log, and is encrypted (cipher.go).
+// The first process in each pod is the test binary, run again as an agent (agent.go). A [Provider] creates the pod,
+// copies the binary into it, and returns one stream to the agent. So both sides always have the same version, and
+// an image needs to contain no part of dist. The agent starts nodes as the test process does on its own machine,
+// with package [github.com/distkit/dist/runtime/engine/process]. When the stream closes, the agent exits, and so do
+// all processes of the pod. The stream carries a heartbeat every 10 seconds. The agent's output on the stream ends
+// up in the pod's log, so it is encrypted (cipher.go).
 //
-// Many streams share this one (internal/sys/mux). The first is a control channel, with the requests of
-// protocol.go. Each node of the test binary has one for its own control channel. The agent relays
-// the frames. What a node prints crosses as it is printed, into a file of the test process.
+// Many streams are multiplexed over that stream (internal/sys/mux). The first is a control channel, which carries
+// the requests in protocol.go. Each node of the test binary has a stream for its own control channel, whose frames
+// the agent relays. A node's output is streamed to a file of the test process as it is printed.
 //
-// Programs, and the files of their copy, are sent to a pod when the first node there needs them, and are known by their hash.
+// Programs, and the files in their copy setting, are sent to a pod when the first node there needs them, and are
+// identified by their hash.
 //
 // # The network
 //
-// Nodes have the addresses that they would have on one machine, of the loopback interface, and so the same text
-// means the same node everywhere. Each pod has links for all nodes of a cluster (mesh.go), by
-// package [github.com/distkit/dist/runtime/network/links]. Behind the link to a node that is
-// elsewhere is a forwarder, which goes on to the agent there: from the test process through the
-// stream, and from another pod directly, with a secret of the run.
+// Nodes have the loopback addresses that they would have on one machine, so an address refers to the same node
+// everywhere. Each pod has links for all nodes of a cluster (mesh.go), from package
+// [github.com/distkit/dist/runtime/network/links]. Behind the link to a node in another pod is a forwarder, which
+// connects to that pod's agent: from the test process through the stream, and from another pod directly,
+// authenticated by a secret of the run.
 //
-// Faults are made where a connection begins, so that each is made once.
+// Faults are injected at the end that opens a connection, so that each is applied only once.
 //
-// # How it grows
+// # Scaling
 //
 // A node costs what it costs on one machine. Beyond that, with N nodes of Q ports each in P pods:
 //
@@ -46,9 +47,9 @@
 // needs one machine, on which 6300 nodes in 394 pods take 165 MB and 5 s of processor time to make,
 // and 1 MB and 2 s to start.
 //
-// For ten thousand nodes in 625 pods this is 400 MB and 15 s. What does not go on like this are the
-// agents: with 93 kB for each node of the cluster, each needs 1 GB and 45,000 descriptors, which is
-// more than its own 16 nodes. So the first limit is P·N·Q. To move it, an agent has to listen once for each
-// port, at all addresses, and to learn from a connection's own address which node it is for. Then the limit is
-// the partition, whose 50 million pairs take 5 GB in the test process.
+// For ten thousand nodes in 625 pods, that extrapolates to 400 MB and 15 s. The agents do not scale as well: at 93
+// kB for each node of the cluster, each agent needs 1 GB and 45,000 descriptors, which is more than its own 16
+// nodes need. So the first limit is P·N·Q. To raise it, an agent would have to listen once per port, on all
+// addresses, and identify the target node from a connection's local address. The next limit is a partition, whose
+// 50 million pairs take 5 GB in the test process.
 package away

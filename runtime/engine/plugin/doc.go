@@ -1,44 +1,46 @@
-// Package plugin starts nodes by a program beside the test binary: an engine that needs a large
-// library, such as a client of Docker. The test binary has only this package of it.
+// Package plugin runs an engine as a separate program, and is meant for the authors of engines. An
+// engine that needs a large library, such as a Docker client, runs this way so that the test binary
+// links only this package.
 //
 // # The program
 //
-// The engine called docker is the package github.com/distkit/dist/engines/docker. The first node
-// that needs an engine has its program built, as the module of the tests requires it, or else at
-// the version of dist that the tests have. DIST_ENGINE_DOCKER names an executable instead.
+// The engine called docker is the package github.com/distkit/dist/engines/docker. Its program is
+// built when the first node needs it, at the version that the tests' module requires, or else at
+// the tests' version of dist. DIST_ENGINE_DOCKER names an executable to use instead.
 //
-// The program leads a session of its own, and a signal from the terminal does not reach it. It
-// removes all that it has made when the test process is gone, whatever ended that, and, once it
-// has containers, what runs have left whose engines were killed, too. So each thing that it makes has
-// the directory of its run as a label. The directory is locked as long as the run lives.
+// The program runs in its own session, so signals from the terminal do not reach it. It removes
+// everything that it created when the test process exits for any reason. Once it has containers, it
+// also removes the leftovers of earlier runs whose engines were killed. For that purpose, it labels
+// each resource with the directory of its run, which stays locked while the run is alive.
 //
 // # The protocol
 //
-// Anybody can write an engine. A program in Go calls [Main]. In any other language it is this:
+// An engine written in Go calls [Main]. An engine in any other language implements the following
+// protocol.
 //
-// Standard input is a Unix stream socket, for both directions. Each side says first who it is,
-// with two bytes of length (big endian) and JSON:
+// Standard input is a Unix stream socket, used in both directions. Each side first sends a
+// handshake: a two-byte length (big endian), followed by JSON:
 //
 //	test    {"protocol": 1, "module": "v1.2.3", "run": "/tmp/dist-…"}
 //	engine  {"protocol": 1, "module": "v1.2.3", "refused": {"code": "…", "text": "…"}}
 //
 // Frames follow, as package [github.com/distkit/dist/runtime/wire] describes them. The test side
-// sends the requests whose names begin with "engine.", and the engine those that begin with
-// "test.". Their bodies are the structs in protocol.go, in CBOR, as maps from the names of the
-// fields. Each answer is a map of Value, and of Problem if there is one.
+// sends the requests whose names begin with "engine.", and the engine sends the requests that begin
+// with "test.". Their bodies are the structs in protocol.go, in CBOR, as maps keyed by field name.
+// Each response is a map with the key Value, and the key Problem if the request failed.
 //
 // An engine of containers that adds "services": true to its first message also answers the
 // requests in services.go. Without them it has no host names, builds, limits or access to files,
 // and its containers have to reach this machine at the Gateway of their network.
 //
-// An engine of pods that adds "scheduling": true heeds the resource requests and the timeout of a
+// An engine of pods that adds "scheduling": true honors the resource requests and the timeout of a
 // [PodRequest]. Without it, a configuration that changes any of them is refused. The same goes for
 // "patching": true and the request's patch.
 //
-// Descriptor 3 is a second socket. Over this the engine passes the streams of pods and connections
-// to containers, by SCM_RIGHTS, each with a message: four bytes of length (native endian)
-// and the JSON {"stream": 1}.
+// Descriptor 3 is a second socket. The engine uses it to pass the streams of pods and connections
+// to containers, by SCM_RIGHTS, each with a message: four bytes of length (native endian) and the
+// JSON {"stream": 1}.
 //
-// When the socket ends, the engine removes what it has made, and exits. What it writes to
-// standard error is in the diagnosis if it ends before that, or fails to make a pod.
+// When the socket is closed, the engine removes everything that it created, and exits. If it exits
+// earlier, or fails to create a pod, the diagnosis includes its standard error.
 package plugin

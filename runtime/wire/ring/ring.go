@@ -1,9 +1,9 @@
-// Package ring carries bytes from one process to another by memory that both have mapped, without
-// a system call.
+// Package ring passes bytes from one process to another through shared memory, without a system
+// call.
 //
-// Each side can say that it sleeps. Whoever finds that has to wake it, by a means of their own.
-// (The indices that only grow, and the flag that saves waking who is awake, are those of virtio's
-// queues.)
+// Each side can announce that it is going to sleep. The other side must then wake it by some other
+// means. (The ever-increasing indices, and the flag that avoids waking a side that is awake, come
+// from virtio's queues.)
 package ring
 
 import (
