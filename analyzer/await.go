@@ -47,8 +47,8 @@ func (c *callsPass) isAwait(call *ast.CallExpr) bool {
 	return isDistPath(path.Dir(fn.Pkg().Path())) && slices.Contains([]string{"history", "workload"}, fn.Pkg().Name())
 }
 
-// awaitFix calls the result with a context from the parameters of the enclosing function. That of an outer one may
-// have ended, as a test's has in its cleanups.
+// awaitFix suggests calling Await's result with a context from the parameters of the innermost enclosing function.
+// An outer function's context may already be done, as a test's context is during its cleanups.
 func (c *callsPass) awaitFix(call *ast.CallExpr, stack []ast.Node) []analysis.SuggestedFix {
 	var params *ast.FieldList
 	for _, n := range stack {

@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist/requirement"
 )
 
-// checkConstrained reports the first test or node function behind a build constraint that this
-// build's generated files have wrong. The digest leaves those out, since it is the same in all builds.
+// checkConstrained reports the first test or node function behind a build constraint for which this build's
+// generated files are out of date. The digest does not cover such functions, because it is the same in all builds.
 func (b *bootstrapPass) checkConstrained() {
 	stale := func(at analysis.Range, name, problem, constraint string) {
 		b.report(StaleBootstrap, at, nil, "stale bootstrap: %s (//go:build %s) %s: run distgen with the -tags and GOOS of this build", name, constraint, problem)
@@ -48,7 +48,7 @@ func (b *bootstrapPass) checkConstrained() {
 		own, named := f.Object.Pkg() == b.pass.Pkg, b.fileOf(f.Pos)
 		switch {
 		case registered[f.key()] || named == nil || f.Constraint == "" && named.constraint == "":
-		case !f.Called && (!own || len(f.TypeArgs) > 0): // distgen skips those that it cannot name
+		case !f.Called && (!own || len(f.TypeArgs) > 0): // distgen skips functions that it cannot name
 		case !own && strings.HasSuffix(b.pass.Pkg.Name(), "_test"): // the package under test may register it
 		default:
 			stale(named.syntax.Name, f.Object.Name(), "is not in it", cmp.Or(f.Constraint, named.constraint))
@@ -57,14 +57,14 @@ func (b *bootstrapPass) checkConstrained() {
 	}
 }
 
-// A plannedTest is a test as a generated file has it.
+// A plannedTest is a test's entry in a generated file.
 type plannedTest struct {
 	requirement.Test
 	at ast.Node
 }
 
-// readGenerated returns the tests that this build plans behind constraints, by name, and all the
-// functions that it registers, by key.
+// readGenerated returns the tests that this build's generated files plan behind build constraints, by name, and all
+// the functions that those files register, by key.
 func (b *bootstrapPass) readGenerated() (planned map[string]plannedTest, registered map[string]bool) {
 	planned, registered = make(map[string]plannedTest), make(map[string]bool)
 	info, test := b.pass.TypesInfo, reflect.TypeFor[requirement.Test]()
@@ -92,7 +92,7 @@ func (b *bootstrapPass) readGenerated() (planned map[string]plannedTest, registe
 	return planned, registered
 }
 
-// decodeLiteral stores a literal of constants, slices and keyed structs in v, and skips all else.
+// decodeLiteral stores a literal of constants, slices and keyed structs in v, and skips everything else.
 func decodeLiteral(info *types.Info, x ast.Expr, v reflect.Value) {
 	if !v.CanSet() {
 		return

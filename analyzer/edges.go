@@ -7,14 +7,14 @@ import (
 	"golang.org/x/tools/go/types/typeutil"
 )
 
-// A use is a call of a function of package dist, of a method Serve or Do, or one node function in a call
-// of explore.Crashes.
+// A use is a call to a function of package dist or to a Serve or Do method, or one of the two node functions in a
+// call to explore.Crashes.
 type use struct {
 	name string // "Call", "Register", ...
 	call *ast.CallExpr
 	file *file
-	fn   *function // around it; nil in a variable's initializer
-	arg  ast.Expr  // the function for the nodes, of Serve and Do; of Crashes, fill or verify
+	fn   *function // the enclosing function; nil in a variable's initializer
+	arg  ast.Expr  // the node function passed to Serve or Do; for Crashes, fill or verify
 }
 
 // callee names the function, for findings.
@@ -25,18 +25,18 @@ func (u *use) callee() string {
 	return "dist." + u.name
 }
 
-// calls reports whether u has nodes run a function, its third argument.
+// calls reports whether u runs a function on nodes. That function is its third argument.
 func (u *use) calls() bool {
 	return (u.name == "Call" || u.name == "CallAll" || u.name == "CallNodes" || u.name == "Restart") && len(u.call.Args) == 4
 }
 
-// registers reports whether u enters its argument into the table of functions.
+// registers reports whether u adds its argument to the table of node functions.
 func (u *use) registers() bool {
 	return (u.name == "Register" || u.name == "RegisterFunc" || u.name == "RegisterFuncArg") && len(u.call.Args) == 1
 }
 
-// servedFunc returns the name of Serve or Do, as a method or as a function, if call calls it, and the
-// function that it gives to nodes.
+// If call is a call to Serve or Do, as a method or as a function, servedFunc returns that name and the node
+// function that is passed to it.
 func (s *source) servedFunc(call *ast.CallExpr) (name string, arg ast.Expr) {
 	fn, ok := typeutil.Callee(s.pass.TypesInfo, call).(*types.Func)
 	if !ok || fn.Pkg() == nil || !isDistPath(fn.Pkg().Path()) || fn.Name() != "Serve" && fn.Name() != "Do" || len(call.Args) < 2 {
@@ -48,16 +48,15 @@ func (s *source) servedFunc(call *ast.CallExpr) (name string, arg ast.Expr) {
 	return fn.Name(), call.Args[len(call.Args)-2]
 }
 
-// An edge leads from a function to what it calls, or names.
+// An edge leads from a function to a function that it calls or references.
 type edge struct {
 	span
 	call   *ast.CallExpr // nil if the function is named without calling it
-	need   *need         // a requirement call
-	callee *types.Func   // otherwise: of any package, not generic
+	need   *need         // set for a call to dist.Require
+	callee *types.Func   // set otherwise: a function of any package, in its uninstantiated form
 }
 
-// readCalls finds what the functions of one file call of package dist and of
-// each other.
+// readCalls records the calls that the functions of one file make to package dist and to each other.
 func (p *planPass) readCalls(f *file) {
 	for _, decl := range f.syntax.Decls {
 		var fn *function
@@ -97,7 +96,7 @@ func (p *planPass) readCalls(f *file) {
 	}
 }
 
-// readIdent notes what a function's name means where it stands.
+// readIdent records a reference to a function, if id is one. call is the call that id is the callee of, or nil.
 func (p *planPass) readIdent(f *file, fn *function, id *ast.Ident, call *ast.CallExpr) {
 	obj, ok := p.pass.TypesInfo.Uses[id].(*types.Func)
 	if !ok || obj.Pkg() == nil {
@@ -122,7 +121,7 @@ func (p *planPass) readIdent(f *file, fn *function, id *ast.Ident, call *ast.Cal
 	}
 	if recv := obj.Signature().Recv(); recv != nil && types.IsInterface(recv.Type()) {
 		p.untraced[obj.Name()] = true
-		return // whose method it is nobody knows
+		return // the concrete method is unknown
 	}
 	if fn == nil || isDistPath(obj.Pkg().Path()) && !isDistPath(p.pass.Pkg.Path()) {
 		return

@@ -11,16 +11,15 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// isNetworkFault reports whether a test that names fn injects network faults:
-// methods of package dist do, and functions of package nemesis.
+// isNetworkFault reports whether a test that references fn injects network faults. Such functions are methods of
+// package dist and functions of package nemesis.
 func isNetworkFault(fn *types.Func) bool { return needsOf(fn)&fault.NeedNetwork != 0 }
 
-// isDiskFault reports whether a test that names fn may take nodes' power, or have their disks
-// fail.
+// isDiskFault reports whether a test that references fn may inject power failures or disk faults.
 func isDiskFault(fn *types.Func) bool { return needsOf(fn)&fault.NeedDisk != 0 }
 
-// damagedDisk returns the name Disk in a call such as n.Disk().Files("db").FlipBits(1), which needs no
-// disk of the node's own; otherwise nil.
+// damagedDisk returns the identifier Disk in a call such as n.Disk().Files("db").FlipBits(1), which does not need a
+// simulated disk. For other calls it returns nil.
 func (p *planPass) damagedDisk(call *ast.CallExpr) *ast.Ident {
 	for last := true; call != nil; last = false {
 		method, ok := call.Fun.(*ast.SelectorExpr)
@@ -39,8 +38,8 @@ func (p *planPass) damagedDisk(call *ast.CallExpr) *ast.Ident {
 	return nil
 }
 
-// needsOf finds a function of package nemesis, or a method of a cluster or a node, in the table of
-// faults. They are listed rather than looked into: distgen loads no source of dist's own module.
+// needsOf looks up a function of package nemesis, or a method of a cluster or a node, in the table of faults, and
+// returns what it needs. The table is used because distgen does not load the source of dist's own module.
 func needsOf(fn *types.Func) fault.Need {
 	if fn.Pkg() == nil {
 		return 0
@@ -55,7 +54,7 @@ func needsOf(fn *types.Func) fault.Need {
 	if exploreName(fn) == "Exchanges" {
 		return fault.NeedNetwork
 	}
-	if exploreName(fn) == "Faults" { // whatever it draws, or a saved plan has
+	if exploreName(fn) == "Faults" { // a search or a saved plan may use any kind of fault
 		return fault.NeedNetwork | fault.NeedDisk
 	}
 	if recv == nil || !isDistPath(fn.Pkg().Path()) || !isHeld(recv.Type()) {
@@ -68,8 +67,8 @@ func needsOf(fn *types.Func) fault.Need {
 // isCrashes reports whether fn is explore.Crashes, which records a node's disk.
 func isCrashes(fn *types.Func) bool { return exploreName(fn) == "Crashes" }
 
-// parts reports whether fn gets to a network fault, whatever that depends on: a
-// cluster is made ready for one before anybody knows.
+// parts reports whether fn can reach a network fault, under any condition: a cluster must be prepared for network
+// faults before the test runs.
 func (p *planPass) parts(fn *function) bool {
 	if p.parting == nil {
 		p.parting = p.gettingTo(func(fn *function) bool { return fn.network }, new(networkFaults))
@@ -77,7 +76,7 @@ func (p *planPass) parts(fn *function) bool {
 	return p.parting[fn]
 }
 
-// spoils reports whether fn gets to a fault of a disk.
+// spoils reports whether fn can reach a disk fault.
 func (p *planPass) spoils(fn *function) bool {
 	if p.spoiling == nil {
 		p.spoiling = p.gettingTo(func(fn *function) bool { return fn.disk }, new(diskFaults))
@@ -85,8 +84,8 @@ func (p *planPass) spoils(fn *function) bool {
 	return p.spoiling[fn]
 }
 
-// gettingTo returns the functions that get to one that is such, or of which another package says so
-// by a fact.
+// gettingTo returns the functions that can reach a function that satisfies is, or a function of another package
+// that has the given fact.
 func (p *planPass) gettingTo(is func(*function) bool, fact analysis.Fact) map[*function]bool {
 	return p.leadingTo(func(fn *function) bool {
 		return is(fn) || slices.ContainsFunc(fn.edges, func(e edge) bool {

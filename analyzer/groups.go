@@ -12,13 +12,13 @@ import (
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
-// isGroupByName reports whether fn is Cluster.Group, or Local.Group, which package dist has
-// from its runtime.
+// isGroupByName reports whether fn is Cluster.Group, or Local.Group, which package dist re-exports
+// from package runtime.
 func isGroupByName(fn *types.Func) bool {
 	return fn.Name() == "Group" && fn.Signature().Recv() != nil && isDistPath(strings.TrimSuffix(fn.Pkg().Path(), "/runtime"))
 }
 
-// checkGroups reports constant names of groups that none of the tests has which get there.
+// checkGroups reports constant group names that are not defined by any test that reaches the call.
 func (c *callsPass) checkGroups(planned []Test) {
 	for _, fn := range c.funcs {
 		if fn.groups == nil {
@@ -55,8 +55,8 @@ func (c *callsPass) reportGroup(arg ast.Expr, name string, tests, groups []strin
 	c.report(NoSuchGroup, arg, fixes, "%s %q; %s", who, name, what)
 }
 
-// groupsAt returns the tests that get to fn, and the names of all their groups. tests is nil
-// if there may be others, or other groups.
+// groupsAt returns the tests that reach fn, and the names of all their groups. tests is nil if
+// other tests may reach fn, or if the tests may have other groups.
 func (c *callsPass) groupsAt(fn *function, planned []Test) (tests, groups []string) {
 	leading := c.leadingTo(func(other *function) bool { return other == fn })
 	for _, from := range c.funcs {

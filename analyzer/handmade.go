@@ -11,9 +11,9 @@ import (
 	"golang.org/x/tools/go/types/typeutil"
 )
 
-// checkHandmade reports each testing.T, B or F that a function on a node makes for
-// itself, if something fails by it and nobody can learn of that. Functions that the
-// test's process may call, too, are left aside: dist.T would panic there.
+// checkHandmade reports each testing.T, B or F that a node function creates itself, if a failure is
+// reported on it and can never be observed. It skips functions that the test's process may also
+// call, because dist.T would panic there.
 func (c *callsPass) checkHandmade() {
 	if len(c.nodeFunctions()) == 0 {
 		return
@@ -40,20 +40,20 @@ func (c *callsPass) checkHandmade() {
 	}
 }
 
-// A handmade is a testing.T, B or F that is made by hand, on its way through the
+// A handmade tracks a testing.T, B or F that user code has created, as it flows through the
 // functions of the package.
 type handmade struct {
 	*callsPass
 	root inspector.Cursor
 	tb   types.Type            // testing.TB
-	seen map[types.Object]bool // variables that hold it, or what it was given to
+	seen map[types.Object]bool // visited variables that hold the value, or the result of a call that received it
 
-	typed bool             // a testing.TB would not do in its place
+	typed bool             // some use needs the concrete type, so a testing.TB cannot replace it
 	refs  []*ast.UnaryExpr // where its address is taken
 }
 
-// made returns what makes a test of the type that stands at name; nil if that makes
-// none, or none by which failures are lost.
+// made returns the expression that creates a value of the testing type at name. It returns nil if
+// no value is created there, or if the value's failures are not lost.
 func (h *handmade) made(name inspector.Cursor) ast.Expr {
 	up := name.Parent()
 	switch name.ParentEdgeKind() {
@@ -70,16 +70,17 @@ func (h *handmade) made(name inspector.Cursor) ast.Expr {
 	return nil
 }
 
-// A fate is what becomes of failures.
+// A fate says what happens to the failures reported on a handmade value.
 type fate int
 
 const (
-	none  fate = iota // there are none
-	lost              // nobody learns of them
-	heard             // somebody may
+	none  fate = iota // no failure is reported
+	lost              // failures are never observed
+	heard             // failures may be observed
 )
 
-// fate follows x, which is the test itself, or the result of a call that was given it.
+// fate follows the uses of x, which is the handmade value if itself is true, and otherwise the
+// result of a call that received it.
 func (h *handmade) fate(x inspector.Cursor, itself bool) fate {
 	up := x.Parent()
 	switch k, i := x.ParentEdge(); k {
@@ -126,10 +127,10 @@ func (h *handmade) fate(x inspector.Cursor, itself bool) fate {
 	return heard
 }
 
-// fateIn follows what the variable v holds to wherever it is used.
+// fateIn follows the value of the variable v to all its uses.
 func (h *handmade) fateIn(v types.Object, itself bool) fate {
 	if v == nil {
-		return heard // not declared here: it may be for others
+		return heard // declared elsewhere, so other code may read it
 	}
 	if h.seen[v] {
 		return none
@@ -147,7 +148,7 @@ func (h *handmade) fateIn(v types.Object, itself bool) fate {
 	return most
 }
 
-// fateAsArg follows the test into a call, whose result nobody takes.
+// fateAsArg follows the handmade value into a call whose result is unused.
 func (h *handmade) fateAsArg(call *ast.CallExpr, i int) fate {
 	sig, ok := h.pass.TypesInfo.TypeOf(call.Fun).(*types.Signature)
 	if !ok || i >= sig.Params().Len() {
@@ -167,7 +168,7 @@ func (h *handmade) fateAsArg(call *ast.CallExpr, i int) fate {
 
 func (h *handmade) takesTB(t types.Type) bool { return types.AssignableTo(h.tb, t) }
 
-// fix has fn use dist.T in the place of made.
+// fix suggests replacing made with dist.T in fn.
 func (h *handmade) fix(fn *function, made ast.Expr) []analysis.SuggestedFix {
 	ctx := h.nodeContext(fn, made.Pos())
 	if h.typed || ctx == "" {
@@ -188,8 +189,8 @@ func (h *handmade) fix(fn *function, made ast.Expr) []analysis.SuggestedFix {
 	return []analysis.SuggestedFix{{Message: "use dist.T", TextEdits: edits}}
 }
 
-// nodeContext returns the name that the context of fn has at pos; "" if it has none
-// there, or if the context may be another than that of the function on the node.
+// nodeContext returns the name of fn's context parameter at pos. It returns "" if no such parameter
+// is visible there, or if the context may not be the one that the node function received.
 func (c *callsPass) nodeContext(fn *function, pos token.Pos) string {
 	params := fn.obj.Signature().Params()
 	if params.Len() == 0 || !isNamed(params.At(0).Type(), "context", "Context") {
@@ -212,8 +213,9 @@ func (c *callsPass) nodeContext(fn *function, pos token.Pos) string {
 	return ctx.Name()
 }
 
-// isAssertion reports whether a function wants a t only to fail it: it is of an interface
-// such as testify's TestingT. With a testing.TB, one can also set up things.
+// isAssertion reports whether a parameter of type t is only used to fail a test, because t is an
+// interface such as testify's TestingT. A testing.TB does not count, because it can also be used
+// for setup.
 func isAssertion(t types.Type) bool {
 	i, ok := t.Underlying().(*types.Interface)
 	if !ok {

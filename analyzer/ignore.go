@@ -8,14 +8,14 @@ import (
 	"github.com/distkit/dist/requirement/directive"
 )
 
-// An ignore is a //dist:ignore comment, with the lines whose findings it is for: its
-// own if there is code before it, else those of the comment that it is in and the
-// first one below.
+// An ignore is a //dist:ignore comment, with the range of lines whose findings it suppresses. If
+// the comment follows code, that is its own line. Otherwise it is the lines of its comment group,
+// and the next line.
 type ignore struct {
 	*directive.Ignore
 	file      *token.File
 	from, to  int
-	elsewhere bool // in a file of other builds, of which most findings are not known here
+	elsewhere bool // in a file excluded from this build, so most of its findings are unknown
 	used      bool
 }
 
@@ -41,7 +41,7 @@ func (s *source) readIgnores(f *file, elsewhere bool) {
 	}
 }
 
-// lineOf leaves //line comments aside.
+// lineOf returns the line number of pos, ignoring //line directives.
 func lineOf(f *token.File, pos token.Pos) int { return f.PositionFor(pos, false).Line }
 
 // afterCode reports whether there is code before c on its line.
@@ -51,7 +51,8 @@ func (s *source) afterCode(f *token.File, c *ast.Comment) bool {
 	return err == nil && to <= len(src) && len(bytes.TrimSpace(src[from:to])) > 0
 }
 
-// silenced reports whether somebody has said that a finding is none.
+// silenced reports whether a //dist:ignore comment suppresses a finding, and marks that comment as
+// used.
 func (s *source) silenced(code Code, pos token.Pos) (found bool) {
 	for _, i := range s.ignores {
 		if i.NearMiss || i.Reason == "" || i.Code != string(code) || i.file != s.pass.Fset.File(pos) {
@@ -64,7 +65,8 @@ func (s *source) silenced(code Code, pos token.Pos) (found bool) {
 	return found
 }
 
-// checkIgnores returns what is wrong with the ignores, once all findings are known.
+// checkIgnores returns findings about invalid or unused ignores. It must be called after all other
+// checks.
 func (s *source) checkIgnores() (wrong findings) {
 	for _, i := range s.ignores {
 		at := span{i.Pos, i.End}
@@ -85,7 +87,7 @@ func (s *source) checkIgnores() (wrong findings) {
 	return wrong
 }
 
-// nearestCode offers the name that must have been meant, if there is one.
+// nearestCode suggests the finding name that was probably meant, if there is one.
 func nearestCode(name string) string {
 	var codes []string
 	for _, f := range Findings {

@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist/requirement"
 )
 
-// A mistake is what a trace has found to be certain to fail.
+// A mistake is an expression that a trace has found to be certain to fail.
 type mistake struct {
 	code Code
 	at   ast.Node
@@ -23,7 +23,7 @@ type mistake struct {
 
 	test  *function
 	port  string
-	parts []part // that lack the port
+	parts []part // the parts that lack the port
 }
 
 // checkCall looks at one call in a trace.
@@ -42,8 +42,9 @@ func (f frame) checkCall(call *ast.CallExpr) {
 	}
 }
 
-// note records a mistake. One in a file of the program is reported where the tests call that: the
-// package without its tests has no such finding, and so could not have an ignore for it.
+// note records a mistake. A mistake in a non-test file is reported at the call in the test file
+// that leads to it. The package without its tests has no such finding, so an ignore in the non-test
+// file would be reported as unused.
 func (f frame) note(m mistake) {
 	if file := f.fileOf(m.at.Pos()); !file.test {
 		m.text += fmt.Sprintf(" (at %s:%d)", file.name, f.pass.Fset.Position(m.at.Pos()).Line)
@@ -95,7 +96,7 @@ func (f frame) checkPort(nodes certainty, x ast.Expr) {
 	}
 	lacking := nodes.parts
 	if slices.ContainsFunc(lacking, func(p part) bool { return !p.lacks(port) }) {
-		// One group is enough, if it is certain to be among the nodes.
+		// One group without the port is enough, if that group is certain to be among the nodes.
 		i := slices.IndexFunc(lacking, func(p part) bool { return p.lacks(port) && !p.late })
 		if i < 0 || !nodes.whole {
 			return
@@ -119,7 +120,7 @@ func (f frame) checkContext(call *ast.CallExpr, name string) {
 	f.note(mistake{code: NotOnNode, at: call.Args[0], text: fmt.Sprintf("dist.%s panics with a context from %s, which belongs to no node: %s", name, from, remedy)})
 }
 
-// reportMistakes reports what the traces of all tests have found, each mistake once.
+// reportMistakes reports the mistakes that the traces of all tests have found, without duplicates.
 func (c *callsPass) reportMistakes(found []mistake, planned []Test) {
 	type key struct {
 		pos  token.Pos
@@ -132,7 +133,7 @@ func (c *callsPass) reportMistakes(found []mistake, planned []Test) {
 		seen[k] = true
 		return again
 	})
-	edited := make(map[token.Pos]bool) // one fix for a place: several would conflict
+	edited := make(map[token.Pos]bool) // at most one fix per position, because several would conflict
 	for _, m := range found {
 		var fixes []analysis.SuggestedFix
 		if m.code == NoSuchPort {
@@ -151,8 +152,8 @@ func (c *callsPass) reportMistakes(found []mistake, planned []Test) {
 	}
 }
 
-// misspelt returns the port that must have been meant; "" if there is none. A name that any test
-// has is no misspelling.
+// misspelt returns the port that was probably meant, or "". A name that any test declares as a port
+// is not a misspelling.
 func (m mistake) misspelt(planned []Test) string {
 	for _, t := range planned {
 		has := func(g requirement.Group) bool { return slices.Contains(g.Ports, m.port) }
@@ -176,7 +177,8 @@ func (c *callsPass) portRemedy(m mistake, all []mistake, planned []Test) (string
 		return "; did you mean " + near + "?", fixes
 	}
 	const remedy = "; add it to ports= in the directive, or to dist.Ports"
-	// A directive has to agree with dist.Ports, and with groups there are several.
+	// Offer no fix if the directive would also have to agree with dist.Ports, or if there are groups,
+	// and so several directives.
 	if m.test.stated == nil || m.test.stated.Groups != nil || m.test.stated.Nodes == 0 ||
 		slices.ContainsFunc(m.test.reached, func(r *reached) bool { return r.Ports != nil }) {
 		return remedy, nil

@@ -7,20 +7,22 @@ import (
 	"github.com/distkit/dist/requirement"
 )
 
-// A part is the most that the nodes of one group can have. A cluster without groups is one part.
+// A part gives upper bounds on the size and the ports of one group of nodes. A cluster without
+// groups is a single part.
 type part struct {
 	group   string
 	size    int  // an upper bound; 0 if the configuration decides
-	fewer   bool // there may be fewer nodes than that
+	fewer   bool // the group may have fewer than size nodes
 	late    bool
 	ports   []string
-	anyPort bool // there may be others: those of a program, or of options that are not constant
+	anyPort bool // there may be other ports, from a program or from options that are not constant
 }
 
 func (p part) lacks(port string) bool { return !p.anyPort && !slices.Contains(p.ports, port) }
 
-// shapeOf returns the parts of the cluster that a test has at a place in its body; nil if nothing
-// is known. As at run time, that is what the plan says together with the options of the call.
+// shapeOf returns the parts of the cluster that a test has at a position in its body, or nil if
+// nothing is known. As at run time, the cluster is defined by the plan together with the options of
+// the Require call.
 func (c *callsPass) shapeOf(test *function, plan requirement.Requirement, at ast.Node) []part {
 	calls := c.callsInScope(test, at)
 	hidden := c.opaque(test)
@@ -54,8 +56,8 @@ func (c *callsPass) shapeOf(test *function, plan requirement.Requirement, at ast
 	return parts
 }
 
-// callsInScope returns the requirement calls whose cluster a test may have at a place in its
-// body: all but those of subtests that have nothing to do with that place.
+// callsInScope returns the Require calls whose cluster a test may be using at a position in its
+// body: all calls except those in subtests that are unrelated to that position.
 func (c *callsPass) callsInScope(test *function, at ast.Node) []*reached {
 	var elsewhere []ast.Node
 	ast.Inspect(test.decl.Body, func(n ast.Node) bool {
@@ -66,7 +68,7 @@ func (c *callsPass) callsInScope(test *function, at ast.Node) []*reached {
 	})
 	var calls []*reached
 	for _, r := range test.reached {
-		// Of several ways to one call in a helper, only the first is kept.
+		// If several paths lead to one call in a helper, only the first path was recorded.
 		if r.next != nil || !slices.ContainsFunc(elsewhere, func(n ast.Node) bool { return contains(n, r.step) }) {
 			calls = append(calls, r)
 		}

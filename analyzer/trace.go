@@ -14,30 +14,30 @@ import (
 	"github.com/distkit/dist/requirement"
 )
 
-// A trace follows one test through the functions of its package, and onto its nodes, to find what
-// is certain to fail (see mistakes.go).
+// A trace follows one test through the functions of its package, and onto its nodes, to find code that is certain
+// to fail (see mistakes.go).
 //
-// A helper or a node function may serve tests with different clusters, and branch on which it has. So
-// only what runs whenever the function does is followed. A test's own body serves no other test: all
-// its branches count.
+// A helper or a node function may be used by tests with different clusters, and may branch on the cluster. So the
+// trace follows only its unconditional code. A test's own body belongs to that test alone, so all its branches are
+// followed.
 type trace struct {
 	*callsPass
 	test    *function
 	plan    requirement.Requirement
 	sends   map[*ast.CallExpr][]ast.Expr // the node functions that a call of dist runs
-	skips   map[*function]bool           // may skip the test
+	skips   map[*function]bool           // the functions that may skip the test
 	adapts  bool                         // the test's branches may depend on the size of its cluster
-	entered map[string]bool              // functions, with what they were given
+	entered map[string]bool              // the functions already visited, with their arguments
 	found   []mistake
 }
 
-// A frame is a place in a trace.
+// A frame is the state of a trace at one point in the code.
 type frame struct {
 	*trace
 	cluster []part
-	self    certainty // the nodes that this runs on; nothing in the test's process
+	self    certainty // the nodes that this code runs on; empty in the test's process
 	args    map[*types.Var]certainty
-	via     ast.Node // the last call on the way here that is in a test file
+	via     ast.Node // the last call on the path to this point that is in a test file
 
 	onNode   bool
 	own      bool // in the test's own body
@@ -45,7 +45,7 @@ type frame struct {
 	expected bool // the test may expect a call on a node to fail here
 }
 
-// traceTests reports what is certain to fail in the package's tests.
+// traceTests reports code in the package's tests that is certain to fail.
 func (c *callsPass) traceTests(planned []Test) {
 	if len(c.uses) == 0 && planned == nil {
 		return
@@ -75,7 +75,7 @@ func (c *callsPass) traceTests(planned []Test) {
 
 func isSkip(name string) bool { return strings.HasPrefix(name, "Skip") }
 
-// mentions reports whether n has an identifier for which is is true.
+// mentions reports whether n contains an identifier whose name satisfies is.
 func mentions(n ast.Node, is func(name string) bool) bool {
 	for n := range ast.Preorder(n) {
 		if id, ok := n.(*ast.Ident); ok && is(id.Name) {
@@ -111,8 +111,8 @@ func (f frame) body(body *ast.BlockStmt) {
 	}
 }
 
-// recovers reports whether a deferred call may recover from a panic. Of functions of other
-// packages, only the name is known.
+// recovers reports whether a deferred call may recover from a panic. For a function of another package, it judges
+// by the name alone.
 func (f frame) recovers(call *ast.CallExpr) bool {
 	is := func(name string) bool {
 		name = strings.ToLower(name)
@@ -154,7 +154,7 @@ func (f frame) expectsError(stmt ast.Stmt) (found bool) {
 	return found
 }
 
-// leaves reports whether what follows stmt may not run for another reason than an error.
+// leaves reports whether the code after stmt may be skipped for a reason other than an error.
 func (f frame) leaves(stmt ast.Stmt) (found bool) {
 	ast.PreorderStack(stmt, nil, func(n ast.Node, stack []ast.Node) bool {
 		switch n := n.(type) {
@@ -183,7 +183,7 @@ func isLoop(n ast.Node) bool {
 	return false
 }
 
-// visit follows what runs when n does.
+// visit follows the code that runs whenever n runs.
 func (f frame) visit(n ast.Node) {
 	if n == nil {
 		return
@@ -244,8 +244,8 @@ func (f frame) visit(n ast.Node) {
 	})
 }
 
-// branch follows what runs or not, depending on cond. A constant one is a switch in the source,
-// and what it turns off may be meant for another cluster.
+// branch follows code that runs depending on cond. A constant condition is a manual switch in the source, and the
+// code that it disables may be meant for another cluster.
 func (f frame) branch(cond ast.Expr, arms ...ast.Node) {
 	if !f.own || f.pass.TypesInfo.Types[cond].Value != nil {
 		return
@@ -309,7 +309,7 @@ func (f frame) runsArguments(call *ast.CallExpr) bool {
 	return false
 }
 
-// send follows the functions that a call has nodes run.
+// send follows the functions that a call runs on nodes.
 func (f frame) send(call *ast.CallExpr, fns []ast.Expr) {
 	if f.expected {
 		return
@@ -329,7 +329,7 @@ func (f frame) send(call *ast.CallExpr, fns []ast.Expr) {
 	}
 }
 
-// resolve returns the function of this package that x names or is, and whether it is a literal.
+// resolve returns the function of this package that x refers to, and whether it is a function literal.
 func (f frame) resolve(x ast.Expr) (_ *types.Signature, body *ast.BlockStmt, literal bool) {
 	x = ast.Unparen(x)
 	if id, ok := x.(*ast.Ident); ok {
@@ -338,7 +338,7 @@ func (f frame) resolve(x ast.Expr) (_ *types.Signature, body *ast.BlockStmt, lit
 		}
 	}
 	if lit, ok := x.(*ast.FuncLit); ok {
-		if sig, ok := f.pass.TypesInfo.TypeOf(lit).(*types.Signature); ok { // distgen bears with some type errors
+		if sig, ok := f.pass.TypesInfo.TypeOf(lit).(*types.Signature); ok { // distgen tolerates some type errors
 			return sig, lit.Body, true
 		}
 	}
@@ -350,7 +350,7 @@ func (f frame) resolve(x ast.Expr) (_ *types.Signature, body *ast.BlockStmt, lit
 	return nil, nil, false
 }
 
-// enter follows the function x, if it is one of this package.
+// enter follows the function x, if it belongs to this package.
 func (f frame) enter(x ast.Expr, args []certainty) {
 	sig, body, literal := f.resolve(x)
 	if body == nil {

@@ -18,10 +18,10 @@ func exploreName(fn *types.Func) string {
 	return fn.Name()
 }
 
-// harmless are the methods of a test that its trials may call.
+// harmless lists the methods of the enclosing test that a trial may call.
 var harmless = []string{"Name", "Log", "Logf", "Output", "Deadline"}
 
-// checkTrial reports what belongs to the enclosing test in a function literal that is given to explore.Run.
+// checkTrial reports uses of the enclosing test, or of its cluster, in a function literal that is passed to explore.Run.
 func (c *callsPass) checkTrial(call *ast.CallExpr) {
 	if exploreName(c.plainFunc(call.Fun)) != "Run" || len(call.Args) < 2 {
 		return

@@ -10,20 +10,21 @@ import (
 	"golang.org/x/tools/go/types/typeutil"
 )
 
-// A certainty is what is certain about the value of an expression. The zero value says nothing.
+// A certainty holds the facts known about the value of an expression. The zero value means that
+// nothing is known.
 type certainty struct {
 	constant constant.Value
 	source   ast.Expr // where the constant is written
 
-	parts []part // of nodes, or of a list with an element for each: they are among these
-	whole bool   // they are all the nodes of these parts
-	list  bool   // a slice with at most one element for each
+	parts []part // for nodes, or for a list with one element per node: the parts that contain those nodes
+	whole bool   // the value covers all nodes of those parts
+	list  bool   // the value is a slice with at most one element per node
 
-	context string // of a context that comes from no call on a node: "t.Context()"
+	context string // for a context that does not come from a call on a node, its source: "t.Context()"
 }
 
-// callee returns the package and the name, such as "Node.Addr", of what call calls. The packages of
-// dist are "dist", which includes its runtime, and "explore".
+// callee returns the package and the name, such as "Node.Addr", of the function that call invokes.
+// The packages of dist are "dist", which includes its runtime, and "explore".
 func (c *callsPass) callee(call *ast.CallExpr) (pkg, name string) {
 	fn, ok := typeutil.Callee(c.pass.TypesInfo, call).(*types.Func)
 	if !ok || fn.Pkg() == nil {
@@ -37,7 +38,7 @@ func (c *callsPass) callee(call *ast.CallExpr) (pkg, name string) {
 	return shortPath(pkg), name
 }
 
-// typeName is callee for a named type, or a pointer to one.
+// typeName is like callee, but for a named type or a pointer to one.
 func typeName(t types.Type) (pkg, name string) {
 	if p, ok := types.Unalias(t).(*types.Pointer); ok {
 		t = p.Elem()
@@ -58,7 +59,7 @@ func shortPath(path string) string {
 	return path
 }
 
-// receiverOf returns x of x.f(); nil for any other call.
+// receiverOf returns x for a method call x.f(), and nil for any other call.
 func (c *callsPass) receiverOf(call *ast.CallExpr) ast.Expr {
 	if sel, ok := ast.Unparen(call.Fun).(*ast.SelectorExpr); ok {
 		if s := c.pass.TypesInfo.Selections[sel]; s != nil && s.Kind() == types.MethodVal {
@@ -68,14 +69,14 @@ func (c *callsPass) receiverOf(call *ast.CallExpr) ast.Expr {
 	return nil
 }
 
-// A definition gives a variable a value.
+// A definition is an assignment of a value to a variable.
 type definition struct {
-	value   ast.Expr // nil if it is unknown; of a call with several results, the variable gets the first
+	value   ast.Expr // nil if unknown; for a call with several results, the variable gets the first
 	element bool     // the variable ranges over the value
 }
 
-// definitions returns all that gives each variable a value, or a part of it, except a call that
-// passes it as an argument.
+// definitions returns all assignments to each variable, or to a part of it. Passing an argument to
+// a parameter does not count.
 func (c *callsPass) definitions() map[*types.Var][]definition {
 	if c.defs != nil {
 		return c.defs
@@ -122,7 +123,7 @@ func (c *callsPass) definitions() map[*types.Var][]definition {
 	return c.defs
 }
 
-// eval returns what is certain about x.
+// eval returns the facts known about x.
 func (f frame) eval(x ast.Expr) certainty {
 	if x == nil {
 		return certainty{}
@@ -146,8 +147,8 @@ func (f frame) eval(x ast.Expr) certainty {
 	return v
 }
 
-// anyOf returns what holds for all values of a type of package dist: wherever a cluster or a node
-// comes from, it is the test's.
+// anyOf returns the facts that hold for every value of a type in package dist: any cluster or node
+// belongs to the test's cluster, wherever it comes from.
 func (f frame) anyOf(typeName string) certainty {
 	switch typeName {
 	case "Cluster", "Node", "LocalGroup":
@@ -194,14 +195,14 @@ func (f frame) evalVar(id *ast.Ident) certainty {
 		if defs[0].element {
 			return elementOf(value, v.Type())
 		}
-		if value.constant == nil || !f.maybe { // the condition may be about this variable
+		if value.constant == nil || !f.maybe { // the branch's condition may test this variable
 			return value
 		}
 	}
 	return certainty{}
 }
 
-// local returns the variable of a function that id names; nil if it names anything else.
+// local returns the local variable or parameter that id refers to, or nil.
 func (f frame) local(id *ast.Ident) *types.Var {
 	v, ok := f.pass.TypesInfo.Uses[id].(*types.Var)
 	if !ok || v.Kind() == types.PackageVar || v.IsField() {
@@ -282,13 +283,14 @@ func (f frame) evalCall(call *ast.CallExpr) certainty {
 	return certainty{}
 }
 
-// isTest reports whether values of type t are tests. A testing.TB may be that of dist.T.
+// isTest reports whether values of type t are tests. A testing.TB does not count, because it may
+// come from dist.T.
 func isTest(t types.Type) bool {
 	pkg, name := typeName(t)
 	return pkg == "testing" && name != "TB" || pkg == "explore" && name == "T"
 }
 
-// comparesError reports whether x is err op nil.
+// comparesError reports whether x has the form "err op nil".
 func (c *callsPass) comparesError(x ast.Node, op token.Token) bool {
 	b, ok := x.(*ast.BinaryExpr)
 	return ok && b.Op == op && c.pass.TypesInfo.Types[b.Y].IsNil() && c.pass.TypesInfo.TypeOf(b.X) == types.Universe.Lookup("error").Type()

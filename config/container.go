@@ -10,9 +10,9 @@ import (
 )
 
 var (
-	runKeys       = []string{"package", "command", "image", "dockerfile"} // a program has one of them
-	buildKeys     = []string{"context", "build_args"}                     // go with dockerfile
-	containerKeys = []string{"entrypoint", "memory", "cpus"}              // go with image or dockerfile
+	runKeys       = []string{"package", "command", "image", "dockerfile"} // a program has exactly one of these keys
+	buildKeys     = []string{"context", "build_args"}                     // allowed only with dockerfile
+	containerKeys = []string{"entrypoint", "memory", "cpus"}              // allowed only with image or dockerfile
 )
 
 // imageKey is the key that makes the program a container.
@@ -55,7 +55,7 @@ func (l *loader) checkDockerfile(p *Program, prefix string, section pos) {
 	} else {
 		locate(prefix+"context", &p.Context, true, "a directory")
 	}
-	// An image's name cannot end in a separator or have several in a row; a program's can.
+	// An image's name cannot end in a separator or have several in a row; a program's name can.
 	words := strings.FieldsFunc(strings.ToLower("dist-"+p.Name), func(r rune) bool { return r == '-' || r == '_' })
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", p.Name, p.Dockerfile, p.Context, p.BuildArgs))
 	p.Image = fmt.Sprintf("localhost/%s:%x", strings.Join(words, "-"), sum[:6])

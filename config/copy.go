@@ -12,7 +12,8 @@ import (
 // useCopy is the remedy for a template that is too large.
 const useCopy = "use copy, which takes files of any size, as they are"
 
-// A copyValue is the table copy: from destinations in a node to sources on this machine.
+// A copyValue is the value of the key copy: a table from destinations on a node to sources on this
+// machine.
 type copyValue struct{ p *map[string]string }
 
 func (v copyValue) set(n *node, r report) {

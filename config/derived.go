@@ -14,7 +14,7 @@ type DerivedPort struct {
 	Offset int    // not 0; may be negative
 }
 
-// parseDerived reads "client + 10000". Names may contain hyphens, so the last sign counts.
+// parseDerived reads "client + 10000". Names may contain hyphens, so the last sign is the operator.
 func parseDerived(text string) (d DerivedPort, ok bool) {
 	i := strings.LastIndexAny(text, "+-")
 	if i < 0 {

@@ -7,8 +7,9 @@ import (
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
-// like returns a [program.NAME] section with the keys of the one that it is like, but for those
-// that it has itself: two versions of a program differ in one line.
+// like returns a [program.NAME] section extended with the keys of the section that its key "like"
+// names. The section's own keys take precedence, so two versions of a program can differ in a
+// single line.
 func (l *loader) like(all, own *node, name string) *node {
 	m := own.member("like")
 	if m == nil {

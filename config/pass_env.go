@@ -13,7 +13,8 @@ func (v passEnvValue) list(names *[]string) listValue {
 	return listValue{names, "a list of names of variables", true, checkEnvPattern}
 }
 
-// update sets the list, unless read leaves it nil, which it does after an error.
+// update sets the list to the names that read stores. After an error, read stores nothing, and the
+// list is unchanged.
 func (v passEnvValue) update(read func(listValue)) {
 	var names []string
 	read(v.list(&names))

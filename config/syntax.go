@@ -12,9 +12,9 @@ import (
 	"github.com/pelletier/go-toml/v2"
 )
 
-// syntaxError is what is wrong with a document of which parse returned err. The
-// parser tells which byte it did not expect. People are helped by what editors,
-// word processors and other languages made them write there.
+// syntaxError explains err, the error from parsing doc. The parser only reports the unexpected
+// byte. It helps more to name the likely cause: a character from an editor or a word processor, or
+// a habit from another language.
 func syntaxError(doc []byte, err error) (at pos, problem, remedy string) {
 	if i := invalidUTF8(doc); i >= 0 {
 		before := doc[:i]
@@ -38,8 +38,7 @@ func syntaxError(doc []byte, err error) (at pos, problem, remedy string) {
 			return at, fmt.Sprintf("there is a control character (%U)", r), "remove it"
 		}
 	}
-	// A word has a letter: 1.2.3 and 5m are better explained by the parser, or as
-	// values of their keys.
+	// Match only words: the parser, or the check of the key's value, explains 1.2.3 and 5m better.
 	bareValue := regexp.MustCompile(`^[^=#"']+=[ \t]*([\p{L}./~$][^\s"'#,\[\]{}]*)[ \t]*(?:#.*)?$`)
 	if m := bareValue.FindStringSubmatch(line); m != nil && at.col > strings.Index(line, "=") {
 		switch strings.ToLower(m[1]) {
@@ -64,7 +63,7 @@ func invalidUTF8(doc []byte) int {
 	return -1
 }
 
-// lineOf returns the n-th line of doc, from 1; "" if there is none.
+// lineOf returns line n of doc, counting from 1, or "" if there is no such line.
 func lineOf(doc []byte, n int) string {
 	for line := range bytes.Lines(doc) {
 		if n--; n == 0 {
@@ -74,7 +73,7 @@ func lineOf(doc []byte, n int) string {
 	return ""
 }
 
-// withoutComment cuts a line at the first # that follows no quotation mark.
+// withoutComment cuts a line at its first # or quotation mark.
 func withoutComment(line string) string {
 	if i := strings.IndexAny(line, "#\"'"); i >= 0 {
 		return line[:i]
@@ -82,8 +81,8 @@ func withoutComment(line string) string {
 	return line
 }
 
-// printable keeps what a parser quotes of a broken file from breaking a
-// terminal too.
+// printable replaces unprintable characters, so that text quoted from a broken file cannot garble
+// the terminal.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {

@@ -14,13 +14,12 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// A mock that is older than its interface keeps a package from compiling, and
-// go generate, which would write it anew, gives up a package at the first command
-// that fails. So errors that have nothing to do with package dist are borne:
-// go test says what they are.
+// A mock that is older than its interface keeps a package from compiling, and go generate, which
+// would regenerate the mock, abandons a package at the first command that fails. So distgen
+// tolerates errors that are unrelated to package dist, and leaves it to go test to report them.
 
-// bearable reports whether what tests need can be told in spite of the errors of p.
-// helpers are the packages through which tests come to package dist.
+// bearable reports whether the tests' requirements can be determined despite the errors in p.
+// helpers are the packages through which tests reach package dist.
 func bearable(p *packages.Package, helpers []string) bool {
 	if p.Types == nil || len(p.Syntax) == 0 {
 		return false
@@ -54,14 +53,14 @@ func bearable(p *packages.Package, helpers []string) bool {
 	return sound && b.understood()
 }
 
-// A bearing is one call of bearable.
+// A bearing holds the state of one call to bearable.
 type bearing struct {
 	p      *packages.Package
 	needed func(path string) bool
 }
 
-// isImport reports whether pos, as the go command gives it, is that of an import
-// that can be done without.
+// isImport reports whether pos, in the go command's format, is the position of an import that the
+// analysis does not need.
 func (b *bearing) isImport(pos string) bool {
 	at := position("", pos)
 	for _, f := range b.p.Syntax {
@@ -80,8 +79,8 @@ func (b *bearing) importsNeeded(spec *ast.ImportSpec) bool {
 	return err != nil || b.needed(path)
 }
 
-// concernsDist reports whether an error at pos is about an import of package dist,
-// or within something of that package: one of its calls, with all arguments.
+// concernsDist reports whether an error at pos is in an import that the analysis needs, or inside a
+// use of package dist, including the arguments of a call.
 func (b *bearing) concernsDist(pos token.Pos) bool {
 	for _, f := range b.p.Syntax {
 		if pos < f.FileStart || f.FileEnd <= pos {
@@ -100,11 +99,11 @@ func (b *bearing) concernsDist(pos token.Pos) bool {
 			return false
 		})
 	}
-	return true // in no file that is known
+	return true // the position is not in any known file
 }
 
-// fromDist reports whether an expression names something of package dist, or would
-// if that had what it says.
+// fromDist reports whether an expression refers to a name in package dist, even if that name does
+// not exist.
 func (b *bearing) fromDist(x ast.Expr) bool {
 	switch x := ast.Unparen(x).(type) {
 	case *ast.IndexExpr:
@@ -126,8 +125,8 @@ func (b *bearing) fromDist(x ast.Expr) bool {
 	return false
 }
 
-// understood reports whether all that calls of package dist are given has a type:
-// what comes from a package that is not there has none, and is no error.
+// understood reports whether every argument in a call to package dist has a valid type. A value
+// from a missing package has no type, but causes no error of its own.
 func (b *bearing) understood() bool {
 	ok := true
 	for _, f := range b.p.Syntax {
@@ -143,8 +142,7 @@ func (b *bearing) understood() bool {
 	return ok
 }
 
-// valid reports whether t is known, and so are the parameters and results of a
-// function.
+// valid reports whether t is a valid type, including the parameters and results of a function type.
 func valid(t types.Type) bool {
 	switch t := t.(type) {
 	case nil:
@@ -169,9 +167,8 @@ func valid(t types.Type) bool {
 
 var plannedRE = regexp.MustCompile(`\{\s*Name:\s*"(\w+)"`)
 
-// loses reports whether a bootstrap would go, or a test that is still there would no
-// longer be planned. It may have come to package dist by something that an error
-// hides.
+// loses reports whether a bootstrap would be deleted, or a test that still exists would no longer
+// be planned. Such a test may reach package dist through code that an error hides.
 func (u *unit) loses(out *Package) bool {
 	for i := range out.Files {
 		if out.Files[i].New == nil {

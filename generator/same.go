@@ -12,9 +12,9 @@ import (
 	"strings"
 )
 
-// sameCode reports whether two sources are the same to the compiler. How they are
-// formatted, in what groups they import, and which comments they have is up to
-// whoever keeps the repository tidy: goimports -local, golines, a licence on top.
+// sameCode reports whether two sources are equivalent to the compiler. It ignores formatting, the
+// grouping of imports, and comments, which a repository's tools may change: goimports -local,
+// golines, a license header.
 func sameCode(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
@@ -24,8 +24,8 @@ func sameCode(a, b []byte) bool {
 	return ok && okToo && slices.Equal(x, y)
 }
 
-// codeOf returns what the compiler reads: the build constraint, the imports in
-// order, and the tokens of all the rest. It reports whether text is whole.
+// codeOf returns the parts of a source that matter to the compiler: the build constraint, the
+// sorted imports, and the remaining tokens. ok is false if text does not parse.
 func codeOf(text []byte) (code []string, ok bool) {
 	fset := token.NewFileSet()
 	f, err := parser.ParseFile(fset, "", text, parser.ParseComments|parser.SkipObjectResolution)
@@ -66,7 +66,7 @@ func codeOf(text []byte) (code []string, ok bool) {
 		case token.EOF:
 			return code, true
 		case token.RPAREN, token.RBRACE, token.RBRACK:
-			// A list that goes on to the next line ends in a comma.
+			// A list that spans several lines has a trailing comma.
 			if last := len(code) - 1; code[last] == "," || code[last] == ";" {
 				code = code[:last]
 			}

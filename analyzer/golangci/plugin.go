@@ -45,7 +45,8 @@ func newPlugin(settings any) (register.LinterPlugin, error) {
 func (plugin) GetLoadMode() string { return register.LoadModeTypesInfo }
 
 func (plugin) BuildAnalyzers() ([]*analysis.Analyzer, error) {
-	// golangci-lint puts an analyzer's name before each message, unless it is the linter's.
+	// golangci-lint prefixes each message with the analyzer's name, unless that is also the linter's
+	// name.
 	a := *analyzer.Analyzer
 	a.Name = "distvet"
 	a.Run = func(pass *analysis.Pass) (any, error) {
@@ -56,8 +57,8 @@ func (plugin) BuildAnalyzers() ([]*analysis.Analyzer, error) {
 	return []*analysis.Analyzer{&a}, nil
 }
 
-// adapt keeps golangci-lint from showing related places as issues of their own, and from hiding a
-// stale bootstrap, as it does all issues in generated files.
+// adapt keeps golangci-lint from showing related locations as separate issues, and from hiding a
+// stale bootstrap, as it hides all issues in generated files.
 func adapt(pass *analysis.Pass, d analysis.Diagnostic) analysis.Diagnostic {
 	d.Related = nil
 	if d.Category != string(analyzer.StaleBootstrap) {

@@ -58,13 +58,13 @@ Exit status: 0 for valid, 1 for invalid, 3 for unknown, 130 if interrupted; 2 fo
 and for a file that is unreadable, damaged, too large or of another workload.
 `
 
-// The exit statuses that only check has.
+// Exit statuses that only distkit check uses.
 const (
 	exitUnknown     = 3
 	exitInterrupted = 130
 )
 
-// The names that Jepsen's tools have for workloads and models.
+// The names that Jepsen's tools use for workloads and models.
 var (
 	workloadAliases = map[string]string{
 		"cas-register": "register", "linearizable-register": "register", "lin-kv": "register",
@@ -97,8 +97,8 @@ type checking struct {
 
 	file   string
 	in     io.Reader
-	read   atomic.Int64 // bytes of in
-	loaded atomic.Int64 // operations, once all are read
+	read   atomic.Int64 // bytes read from in so far
+	loaded atomic.Int64 // the number of operations, once all have been read
 }
 
 func setupCheck(flags *flag.FlagSet) action {
@@ -130,7 +130,8 @@ func (c *checking) run(ctx context.Context, args []string, s streams) error {
 		}
 	}
 
-	// Neither opening a pipe nor reading one ends with ctx, so the work is left behind if ctx ends.
+	// Opening or reading a pipe cannot be canceled, so the work runs in a goroutine that is abandoned
+	// if ctx is done.
 	var (
 		l          *oplog.Log
 		conclusion checker.Conclusion
@@ -211,7 +212,7 @@ func (c *checking) await(ctx context.Context, done <-chan error, foot *footer) e
 	}
 }
 
-// Read counts what is read of the file.
+// Read reads from the file, and counts the bytes.
 func (c *checking) Read(p []byte) (int, error) {
 	n, err := c.in.Read(p)
 	c.read.Add(int64(n))
@@ -233,8 +234,8 @@ func (c *checking) conclude(ctx context.Context, stdin io.Reader) (l *oplog.Log,
 	}
 	c.loaded.Store(int64(len(l.Ops)))
 	conclusion = verdict.Check(ctx, l)
-	// A test that has observed nothing must fail, and its saved history gets the same verdict. Of
-	// Jepsen's the question is only whether it is linearizable, and it is, if anything was answered.
+	// A test that observed nothing must fail, and its saved history gets the same verdict. For a Jepsen
+	// history, the only question is whether it is linearizable, which it is if any operation succeeded.
 	if conclusion.Vacuous && !ours && slices.ContainsFunc(l.Ops, func(o oplog.Op) bool { return o.Outcome == oplog.OK }) {
 		conclusion = checker.Conclusion{Verdict: checker.Valid, Checked: fmt.Sprintf("trivially, since nothing was observed: %s (%s)", conclusion.Reason, conclusion.Checked)}
 	}

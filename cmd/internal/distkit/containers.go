@@ -18,17 +18,19 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// A daemon is what Docker or Podman has said about itself and the containers of dead runs.
+// A daemon holds what Docker or Podman reported about itself, and about the containers left by dead
+// runs.
 type daemon struct {
 	plugin.Survey
 	err    error
 	asked  bool
-	image  string // one that the configuration needs; "": it needs none
+	image  string // an image that the configuration needs; "" if it needs none
 	source plugin.Source
 }
 
-// askDaemon asks if the configuration has an image, or if this user has run containers elsewhere.
-// Nobody else has to wait for a build of the engine. cfg may be nil.
+// askDaemon queries the container daemon, but only if the configuration has an image, or if this
+// user has run containers before. Other users should not have to wait for the engine to be built.
+// cfg may be nil.
 func askDaemon(ctx context.Context, cfg *config.Config) *daemon {
 	d := &daemon{source: plugin.Source{Dir: "."}}
 	if cfg != nil {
@@ -71,7 +73,7 @@ func lastEngine() (path string) {
 }
 
 func (d *daemon) survey(ctx context.Context, remove bool) (plugin.Survey, error) {
-	// Not the directory of a run: making one removes leftovers.
+	// Do not use a run directory, because creating one removes leftovers.
 	dir, lock, err := makeTestDir()
 	if err != nil {
 		return plugin.Survey{}, err
@@ -96,7 +98,7 @@ func (d *daemon) leftovers(ctx context.Context) (found []*leftover) {
 	return found
 }
 
-// check is that of doctor.
+// check is the container check of distkit doctor.
 func (d *daemon) check(c *check) *check {
 	switch {
 	case d.asked && d.err == nil:

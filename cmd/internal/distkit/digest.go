@@ -12,7 +12,8 @@ import (
 	"github.com/distkit/dist/internal/text/inert"
 )
 
-// A digest is what distkit merge shows: as text, as a job summary, and as a page. Its texts come from other machines.
+// A digest is the result that distkit merge shows as text, as a job summary, and as a page. Its strings come from
+// other machines.
 type digest struct {
 	Verdict         string
 	Rows            []digestRow
@@ -23,8 +24,8 @@ type digest struct {
 // A digestRow is one failure.
 type digestRow struct {
 	State, Test, Text string
-	Found             string // how often; "" for a plan that is marked as known
-	Plan, Report      string // files; "" if it has none
+	Found             string // how often it was found; "" for a plan that is marked as known
+	Plan, Report      string // file names; "" if there is no such file
 	Steps             []string
 }
 

@@ -5,7 +5,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// checkClocks tries whether nodes can have clocks of their own, by patching a child process.
+// checkClocks checks whether clock faults work, by patching a child process.
 func checkClocks(c *check) *check {
 	if err := clock.Try(); err != nil {
 		c.Details = append(c.Details, err.Error())

@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// checkDisks tries whether nodes can have disks that lose their power, by mounting one.
+// checkDisks checks whether simulated disks work, by mounting one.
 func checkDisks(c *check) *check {
 	err := volume.TryMount()
 	if err == nil {

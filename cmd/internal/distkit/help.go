@@ -50,7 +50,7 @@ func runHelp(_ context.Context, args []string, s streams) error {
 	return nil
 }
 
-// helpOn is the text on a topic; "" if there is none.
+// helpOn returns the help text for a topic, or "" if there is none.
 func helpOn(topic string) string {
 	if c := lookup(topic); c != nil {
 		return c.long
@@ -164,7 +164,8 @@ func unmark(span string) string {
 	return text
 }
 
-// wrap breaks a paragraph into lines. The first begins with lead, and the others are indented as far.
+// wrap breaks a paragraph into lines. The first begins with lead, and the others are indented by
+// its length.
 func wrap(lead, paragraph string) string {
 	const width = 88
 	var b strings.Builder

@@ -63,7 +63,7 @@ type merger struct {
 	failed       bool
 }
 
-// mergeShards is the command.
+// mergeShards implements distkit merge.
 func mergeShards(dirs []string, out string, s streams) error {
 	results, problems, err := shard.Load(dirs...)
 	if err != nil {
@@ -105,7 +105,7 @@ func mergeResults(results []*shard.Result, problems []string, out string, s stre
 	return failed(status)
 }
 
-// outputDir makes dir or, if that is "", a new directory with a name among the artifacts.
+// outputDir creates dir or, if dir is "", a new directory with the given name among the artifacts.
 func outputDir(dir, name string) (string, error) {
 	if dir != "" {
 		return dir, os.MkdirAll(dir, 0o777)
@@ -181,8 +181,8 @@ func (m *merger) add(s *shard.Search) {
 	}
 }
 
-// save adds the plan of a finding, unless a saved one has that failure. One that has passed on the shards does not: it
-// is the test of an earlier bug with the same symptom.
+// save saves the plan of a finding, unless a saved plan already has that failure. A saved plan that passed on the
+// shards does not count: it is the regression test of an earlier bug with the same symptom.
 func (m *merger) save(plans corpus.Corpus, s *shard.Search, f *shard.Finding) (state, path string) {
 	saved, _ := plans.List() // Add reports the error
 	state = stateNew
@@ -223,7 +223,8 @@ func (m *merger) writeReport(f *shard.Finding) string {
 	return name
 }
 
-// renderForeign renders a run from another machine, whose links must not lead to this one's files.
+// renderForeign renders a run from another machine. Symbolic links in the run must not be followed to this
+// machine's files.
 func renderForeign(dir, page string) error {
 	file := filepath.Join(dir, events.FileName)
 	for path, want := range map[string]fs.FileMode{dir: fs.ModeDir, file: 0} {

@@ -93,7 +93,7 @@ func (c *searchCommand) run(ctx context.Context, patterns []string, s streams) (
 	if err != nil {
 		return err
 	}
-	if total*c.pods > shard.MaxShards/2 { // the rest is for replacements
+	if total*c.pods > shard.MaxShards/2 { // the other half is for replacement pods
 		return fmt.Errorf("%d searches in %d pods are more than %d shards: name fewer packages, or lower -pods", total, c.pods, shard.MaxShards/2)
 	}
 	if c.out, err = outputDir(c.out, "search"); err != nil {
@@ -107,8 +107,8 @@ func (c *searchCommand) run(ctx context.Context, patterns []string, s streams) (
 	return c.searchHere(ctx, packages, share, s)
 }
 
-// resultDir makes a directory for results of a package. It has a problem until its search begins, so that a later merge
-// knows what is missing if this process is killed.
+// resultDir creates a directory for a package's results. The directory is marked with a problem until its search
+// begins, so that a later merge knows what is missing if this process is killed.
 func (c *searchCommand) resultDir(p searchedPackage, what string) (string, error) {
 	dir, err := os.MkdirTemp(c.out, filepath.Base(p.dir)+"-")
 	if err != nil {
@@ -156,28 +156,28 @@ func (c *searchCommand) searchInPods(ctx context.Context, packages []searchedPac
 		return gaveUp
 	}
 	_, problems, err := shard.Load(dirs...)
-	if err = cmp.Or(err, gaveUp); err != nil && problems == nil { // on a full disk, no file says so
+	if err = cmp.Or(err, gaveUp); err != nil && problems == nil { // on a full disk, the problem could not be written to a file
 		problems = []string{err.Error()}
 	}
 	return mergeResults(results, problems, c.out, s)
 }
 
-// A searchedPackage is one with tests that call explore.Run.
+// A searchedPackage is a package with tests that call explore.Run.
 type searchedPackage struct {
 	dir      string
-	tests    []string          // that may get there
-	searches []string          // the tests and subtests that do
+	tests    []string          // the tests that may reach explore.Run
+	searches []string          // the tests and subtests that do reach it
 	bundle   *podsearch.Bundle // nil without -pods
 }
 
-// arguments are those of the go command. Without a package argument, it shows the output as that comes. Searches
-// that ran in parallel would only starve each other.
+// arguments returns the arguments for the go command. Without a package argument, go test streams its output.
+// Searches do not run in parallel, because they would only starve each other.
 func (p searchedPackage) arguments(timeout string) []string {
 	return []string{"test", "-C", p.dir, "-count=1", "-parallel=1", "-timeout=" + timeout, "-run=^(" + strings.Join(p.tests, "|") + ")$"}
 }
 
-// list returns the packages that have searches, and how many those are. It builds each, so that a mistake
-// shows at once.
+// list returns the packages that have searches, and the total number of searches. It builds each package, so that a
+// mistake shows up early.
 func (c *searchCommand) list(ctx context.Context, patterns []string) (packages []searchedPackage, total int, err error) {
 	tests, err := findSearchTests(ctx, patterns)
 	if err != nil {
@@ -220,7 +220,7 @@ func (c *searchCommand) goTest(ctx context.Context, p searchedPackage, dir strin
 	if err != nil || status == exitOK || ctx.Err() != nil {
 		return err
 	}
-	results, _, _ := shard.Load(dir) // merging reports its problems
+	results, _, _ := shard.Load(dir) // the merge reports any problems with the results
 	if slices.ContainsFunc(results, (*shard.Result).FailsTest) {
 		return nil
 	}

@@ -13,10 +13,10 @@ import (
 
 const explorePath = "github.com/distkit/dist/explore"
 
-// findSearchTests returns, by directory, the tests that may get to explore.Run: by way of functions, of variables
-// such as tables, or of a type with such a method, as in a suite.
+// findSearchTests returns, by directory, the tests that may reach explore.Run: through functions, through variables
+// such as tables, or through a type with such a method, as in a suite.
 func findSearchTests(ctx context.Context, patterns []string) (map[string][]string, error) {
-	// Only the packages that lead to explore are worth checking from source.
+	// Only packages that import explore, directly or indirectly, are worth type-checking from source.
 	cfg := &packages.Config{Context: ctx, Tests: true, Mode: packages.NeedName | packages.NeedFiles | packages.NeedImports | packages.NeedDeps}
 	roots, err := packages.Load(cfg, patterns...)
 	if err != nil {
@@ -65,7 +65,7 @@ func findSearchTests(ctx context.Context, patterns []string) (map[string][]strin
 	return tests, nil
 }
 
-// A declaration is one at the top level of a package. That of a type stands for its methods.
+// A declaration identifies a package-level declaration. A type's declaration also stands for its methods.
 type declaration struct{ pkg, name string }
 
 func declarationOf(o types.Object) (d declaration, ok bool) {
@@ -84,7 +84,7 @@ func declarationOf(o types.Object) (d declaration, ok bool) {
 	return declaration{o.Pkg().Path(), o.Name()}, true
 }
 
-// mentions has, for each declaration, those that use it.
+// mentions maps each declaration to the declarations that use it.
 type mentions map[declaration][]declaration
 
 func (g mentions) addPackage(p *packages.Package) {
@@ -107,7 +107,7 @@ func (g mentions) addPackage(p *packages.Package) {
 	}
 }
 
-// mark adds to reaches all that gets to d.
+// mark adds to reaches every declaration that uses d, directly or indirectly.
 func (g mentions) mark(d declaration, reaches map[declaration]bool) {
 	for _, user := range g[d] {
 		if !reaches[user] {

@@ -23,19 +23,20 @@ import (
 	"github.com/distkit/dist/internal/sys/nodefiles"
 )
 
-// A Bundle has all that a pod needs to run the tests of one package. It is a copy, so that a pod which starts late
-// gets the same files as the first, whatever has been edited since.
+// A Bundle holds everything that a pod needs to run the tests of one package. It is a copy, so that a pod that
+// starts late gets the same files as the first pod, even if the originals have been edited since.
 type Bundle struct {
-	dir    string // the same here and in the pods
+	dir    string // the same path on this machine and in the pods
 	pkg    string // the package's directory
 	config *config.Config
 }
 
-// maxCopied limits the bytes of a bundle's files, apart from what was built. Every pod gets them by way of the API server.
+// maxCopied limits the total size of a bundle's files in bytes, not counting executables that were built. The files
+// reach every pod through the API server.
 const maxCopied = 1 << 30
 
-// NewBundle returns an empty bundle for the package in a directory. It fails if the configuration is invalid, or
-// asks for other pods than that of an earlier bundle.
+// NewBundle returns an empty bundle for the package in a directory. It fails if the configuration is invalid, or if
+// its pod settings differ from those of an earlier bundle.
 func (f *Fleet) NewBundle(pkg string) (*Bundle, error) {
 	c, err := config.Load(pkg)
 	if err != nil {
@@ -53,7 +54,7 @@ func (f *Fleet) NewBundle(pkg string) (*Bundle, error) {
 	return b, nil
 }
 
-// FillBy makes a go test command, which lists the searches, leave its executables in the bundle.
+// FillBy modifies the go test command that lists the searches, so that it also writes its executables to the bundle.
 func (b *Bundle) FillBy(goTest *exec.Cmd) {
 	goTest.Args = append(goTest.Args, "-o", b.binary())
 	goTest.Env = append(goTest.Env, prebuilt.EnvFill+"="+b.dir)
@@ -66,10 +67,11 @@ func (b *Bundle) binary() string {
 	return filepath.Join(b.dir, prebuilt.ProgramsName, filepath.Base(b.pkg)+".test")
 }
 
-// copyOf returns where the bundle has a file of this machine. It keeps the whole path, so that relative ones work.
+// copyOf returns the bundle's path for a file of this machine. It keeps the whole path, so that relative paths
+// between files work.
 func (b *Bundle) copyOf(path string) string { return filepath.Join(b.dir, "files", path) }
 
-// Complete adds what the executables read, and some further files or directories.
+// Complete adds the files that the executables read, and the further files or directories given.
 func (b *Bundle) Complete(ctx context.Context, further []string) error {
 	err := errors.Join(
 		b.addFiles(ctx, further), b.addSources(),
@@ -100,7 +102,8 @@ func (b *Bundle) addFiles(ctx context.Context, further []string) error {
 	return nodefiles.Copy(ctx, b.copyOf(""), entries)
 }
 
-// list returns all that is at or below some paths. It adds the targets of symbolic links, and points the links at their copies.
+// list returns all entries at or below the paths. It adds the targets of symbolic links, and points the links at
+// the targets' copies.
 func (b *Bundle) list(paths []string) (entries []nodefiles.Entry, err error) {
 	sources := make(map[string]string)
 	for _, path := range paths {
@@ -123,7 +126,8 @@ func (b *Bundle) list(paths []string) (entries []nodefiles.Entry, err error) {
 	return entries, nil
 }
 
-// inputs returns the package's testdata, its configuration and the files that this names, as far as they exist.
+// inputs returns the package's testdata, its configuration file, and the files that the configuration names,
+// omitting those that do not exist.
 func (b *Bundle) inputs() []string {
 	paths := []string{filepath.Join(b.pkg, "testdata"), filepath.Join(goflags.Root(b.pkg), "go.mod"), b.config.File}
 	for _, p := range b.config.Programs {

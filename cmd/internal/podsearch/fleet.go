@@ -24,7 +24,7 @@ import (
 	"github.com/distkit/dist/runtime/engine/process"
 )
 
-// MaxPods limits a Job. This process has a stream to each pod.
+// MaxPods is the maximum number of pods in a Job. This process keeps a stream open to each pod.
 const MaxPods = 1000
 
 // A Fleet has the bundles and the pods of one command.
@@ -55,26 +55,28 @@ func (f *Fleet) Close() error { return f.local.Close() }
 type Search struct {
 	Bundle  *Bundle
 	Test    string // or subtest
-	Results string // the directory that gets one more for each shard; the first result clears its problem
+	Results string // gets a subdirectory for each shard; the first result clears its problem marker
 }
 
-// A Job has each of its pods run all searches, one after the other.
+// A Job describes the searches to run. Each of its pods runs all searches, one after the other.
 type Job struct {
 	Searches []Search
 	Pods     int
-	Share    time.Duration // of each search in each pod
-	Failures int           // after which a shard stops
-	Env      []string      // of the tests, before pass_env is applied
+	Share    time.Duration // the time for each search in each pod
+	Failures int           // a shard stops after this many failures
+	Env      []string      // the tests' environment, before pass_env is applied
 	Log      *log.Logger
 }
 
-// timeout is that of a test binary. It is generous with replaying and shrinking, and only there to end one that hangs.
+// timeout returns the -timeout for a test binary. It leaves ample time for replaying and shrinking, and only serves
+// to stop a binary that hangs.
 func (j Job) timeout() time.Duration {
 	return j.Share + time.Hour + time.Duration(j.Failures)*10*time.Minute
 }
 
-// Run returns when all pods have finished, or soon after ctx has ended, and deletes them. It returns the last result of
-// each shard, even if the disk had no room for it. The error is that of the first pod which has given up.
+// Run runs the job. It returns when all pods have finished, or soon after ctx is done, and deletes the pods. It
+// returns the last result of each shard, even if the disk had no space to store it. The error comes from the first
+// pod that gave up.
 func (f *Fleet) Run(ctx context.Context, j Job) ([]*shard.Result, error) {
 	maker := plugin.PodMaker{Engine: plugin.New("kubernetes", f.local.Root), Settings: func() plugin.PodRequest { return f.request(j) }}
 	maker.From(plugin.Source{Dir: f.first.pkg})
@@ -91,7 +93,7 @@ func (f *Fleet) Run(ctx context.Context, j Job) ([]*shard.Result, error) {
 	var wg sync.WaitGroup
 	for i := range j.Pods {
 		w := &worker{Job: j, name: fmt.Sprint("pod-", i+1), engine: pods, root: f.root, progress: p}
-		// If the command is stopped early, every search has had some pods.
+		// Rotate the order, so that every search has run in some pods if the command is stopped early.
 		first := i % len(j.Searches)
 		w.Searches = slices.Concat(j.Searches[first:], j.Searches[:first])
 		wg.Go(func() { errs[i] = w.run(ctx) })
@@ -103,8 +105,8 @@ func (f *Fleet) Run(ctx context.Context, j Job) ([]*shard.Result, error) {
 	return p.results(), cmp.Or(errs...)
 }
 
-// request reserves as much as a pod may use, unless the user has chosen otherwise. The default requests are for idle
-// nodes, and would put all shards on one machine.
+// request returns the pod request. It reserves as many resources as a pod may use, unless the user has configured
+// otherwise. The default requests are meant for idle nodes, and would put all shards on one machine.
 func (f *Fleet) request(j Job) plugin.PodRequest {
 	s, defaults := f.first.config.Kubernetes, config.Default().Kubernetes
 	if s.CPURequest == defaults.CPURequest {

@@ -21,7 +21,7 @@ type remoteDir interface {
 	read(ctx context.Context, name string) ([]byte, error)
 }
 
-// maxMirrored is the number of bytes after which a mirror takes no more artifacts of failures.
+// maxMirrored is the number of bytes after which a mirror copies no more artifacts of failures.
 const maxMirrored = 1 << 30
 
 // A mirror copies the result of a shard, and the artifacts of its failures, to a directory of this machine.
@@ -33,7 +33,8 @@ type mirror struct {
 	size   int           // bytes of artifacts
 }
 
-// update copies what is new. The result goes first: it has the plans, and the pod may be lost at any moment.
+// update copies new files. It copies the result first, because the result contains the plans, and the pod may be
+// lost at any moment.
 func (m *mirror) update(ctx context.Context) error {
 	names, err := m.from.list(ctx)
 	if err != nil {
@@ -51,7 +52,7 @@ func (m *mirror) update(ctx context.Context) error {
 		}
 		data, err := m.from.read(ctx, name)
 		if err != nil {
-			continue // shrinking discards the runs that it has improved on; merging names a missing report
+			continue // shrinking deletes the runs that it has improved on; the merge reports a missing run
 		}
 		m.size += len(data)
 		if err := m.write(name, data); err != nil {
@@ -74,7 +75,7 @@ func (m *mirror) copyResult(ctx context.Context, name string) error {
 	return m.write(name, data)
 }
 
-// lacks reports whether a file is a failure's, and still to be copied.
+// lacks reports whether a file belongs to a failure's artifacts, and has not been copied yet.
 func (m *mirror) lacks(name string) bool {
 	if m.result == nil || m.size >= maxMirrored {
 		return false

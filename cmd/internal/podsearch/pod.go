@@ -20,10 +20,11 @@ import (
 type pod struct {
 	engine  *away.Engine
 	at      *engine.Away
-	bundles map[*Bundle]bool // that it has received
+	bundles map[*Bundle]bool // the bundles that the pod has received
 }
 
-// newPod creates one. To the engine it is a cluster of one node, which never leaves, so no other gets the pod.
+// newPod creates a pod. The engine sees it as a cluster of one node that is never released, so no other cluster
+// gets the pod.
 func newPod(ctx context.Context, e *away.Engine) (*pod, error) {
 	network, err := e.Join(ctx, away.Nodes{Cluster: rand.Text(), Count: 1, Pods: math.MaxInt})
 	if err != nil {
@@ -47,7 +48,7 @@ func (p *pod) start(ctx context.Context, c engine.Command) (engine.Node, error) 
 	return p.engine.Run(ctx, c)
 }
 
-// lossOf returns the error of a process that has ended because its pod is gone, or nil.
+// lossOf returns an error if the process exited because its pod is gone, and nil otherwise.
 func lossOf(n engine.Node) error {
 	_, why, lost := strings.Cut(strings.Join(engine.LogTail(n), "\n"), diagnostics.PodGone)
 	if !lost {

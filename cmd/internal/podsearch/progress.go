@@ -17,7 +17,7 @@ import (
 
 const progressEvery = 30 * time.Second
 
-// progress logs each failure as it arrives, and now and then the trials of all pods. It is safe for concurrent use.
+// progress logs each failure as it arrives, and periodically the trial counts of all pods. It is safe for concurrent use.
 type progress struct {
 	log    *log.Logger
 	quoted sync.Once
@@ -51,7 +51,8 @@ func (p *progress) observe(pod string, r *shard.Result) {
 	p.logged = time.Now()
 }
 
-// quoteOnce logs the end of the first output that it is given. A mistake is usually the same in every pod.
+// quoteOnce logs the last lines of an output file, but only on its first call. A mistake is usually the same in
+// every pod.
 func (p *progress) quoteOnce(output string) {
 	p.quoted.Do(func() {
 		p.log.Printf("%s ends with:\n    %s", output, inert.Text(strings.Join(engine.Tail(output, 20), "\n    ")))

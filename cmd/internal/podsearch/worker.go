@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	fetchEvery = 5 * time.Second  // with the five seconds between a shard's writes, what an eviction loses
+	fetchEvery = 5 * time.Second  // an eviction loses this much work, plus the five seconds between a shard's writes
 	lastFetch  = 15 * time.Second // the timeout of the fetch after Ctrl-C
-	maxBarren  = 5                // so many pods in a row may be lost or refused without a trial
+	maxBarren  = 5                // how many pods in a row may be lost or refused without completing a trial
 	retryPause = 5 * time.Second  // a quota still counts a pod that is terminating
 )
 
-// A worker does the share of one pod, and replaces the pod if that is lost.
+// A worker runs the searches of one pod, and replaces the pod if it is lost.
 type worker struct {
 	Job
 	name     string
@@ -34,10 +34,10 @@ type worker struct {
 	progress *progress
 
 	pod       *pod // nil if it has none
-	replacing bool // it has lost one
+	replacing bool // the worker has lost a pod
 }
 
-// run returns the error that has made it give up, which it also stores among the results.
+// run runs all searches. If it gives up, it returns the error, and also stores the error among the results.
 func (w *worker) run(ctx context.Context) error {
 	for _, s := range w.Searches {
 		err := w.search(ctx, s)
@@ -59,11 +59,11 @@ func (w *worker) run(ctx context.Context) error {
 	return nil
 }
 
-// search runs shards of s until one gets to its end. Each has the time that those before it have left.
+// search runs shards of s until one finishes. Each shard gets the time that the earlier shards did not use.
 func (w *worker) search(ctx context.Context, s Search) error {
 	left := w.Share
 	for barren := 1; ; barren++ {
-		result, err := w.shard(ctx, s, max(left, w.Share/10)) // a shorter one might lack evidence
+		result, err := w.shard(ctx, s, max(left, w.Share/10)) // a shorter search might lack evidence
 		if result != nil && result.Totals.Trials() > 0 {
 			left, barren = left-result.Elapsed, 0
 		}
@@ -89,7 +89,7 @@ func (w *worker) search(ctx context.Context, s Search) error {
 	}
 }
 
-// shard runs the test binary once. It returns the last result that has arrived, if any, also with an error.
+// shard runs the test binary once. It returns the last result received, if any, even when it returns an error.
 func (w *worker) shard(ctx context.Context, s Search, budget time.Duration) (_ *shard.Result, err error) {
 	if w.pod == nil {
 		if w.pod, err = newPod(ctx, w.engine); err != nil {
@@ -127,7 +127,7 @@ func (w *worker) shard(ctx context.Context, s Search, budget time.Duration) (_ *
 	return m.result, nil
 }
 
-// follow keeps a mirror current until the test or ctx has ended.
+// follow keeps a mirror up to date until the test exits or ctx is done.
 func (w *worker) follow(ctx context.Context, s Search, test engine.Node, m *mirror) error {
 	fetching, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -147,7 +147,7 @@ func (w *worker) follow(ctx context.Context, s Search, test engine.Node, m *mirr
 		}
 		if err != nil {
 			test.Kill()
-			return cmp.Or(lossOf(test), err) // only the first says why
+			return cmp.Or(lossOf(test), err) // only lossOf explains why a pod was lost
 		}
 	}
 	return nil
