@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// FUSE drops some arguments of system calls. /proc has them while the caller waits for its answer,
-// provided that this process may trace it.
+// FUSE does not pass on some arguments of system calls. They can be read from /proc while the
+// caller waits for its reply, provided that this process may trace the caller.
 
 // A systemCall is the number and the first arguments of a call.
 type systemCall struct {
@@ -18,7 +18,8 @@ type systemCall struct {
 	args   [2]uint64
 }
 
-// callOf returns the call in which a thread waits for the disk, or false if that is unknown.
+// callOf returns the system call in which a thread is waiting for the disk, or false if the call is
+// unknown.
 func callOf(tid uint32) (c systemCall, ok bool) {
 	for pause := 10 * time.Microsecond; pause < time.Second; pause *= 2 {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/syscall", tid))
@@ -28,7 +29,7 @@ func callOf(tid uint32) (c systemCall, ok bool) {
 			}
 			return c, err == nil
 		}
-		time.Sleep(pause) // it has sent its request, and is not asleep yet
+		time.Sleep(pause) // the thread has sent its request, but is not asleep yet
 	}
 	return c, false
 }

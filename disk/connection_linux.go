@@ -16,19 +16,19 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// maxWrite is the most that the kernel writes at a time, in bytes.
+// maxWrite is the maximum size of one write request from the kernel, in bytes.
 const maxWrite = 1 << 20
 
-// A connection is one mount of the disk, with what the kernel knows of it. All work is done
-// on open files and never by a path: somebody else may be renaming what is above.
+// A connection is one mount of the disk, with the inodes and open files that the kernel refers to. All operations
+// use descriptors, never paths, because another process may be renaming a parent directory.
 type connection struct {
-	fuse.RawFileSystem // says of what is not here that there is no such thing
+	fuse.RawFileSystem // returns ENOSYS for the operations that are not implemented here
 	d                  *Disk
 	epoch              int
-	pid                int             // of the node's main process; 0 if unknown
-	main               lineage.Process // that process
-	exiting            atomic.Bool     // that process is
-	crashed            atomic.Bool     // a trigger has fired: nothing may happen any more
+	pid                int             // the PID of the node's main process; 0 if unknown
+	main               lineage.Process // the node's main process
+	exiting            atomic.Bool     // the main process is exiting
+	crashed            atomic.Bool     // a trigger has fired, so no further operation may take effect
 	locks              locks
 
 	mu       sync.RWMutex
@@ -39,27 +39,27 @@ type connection struct {
 	nextFile uint64
 }
 
-// A node is an inode that the kernel knows.
+// A node is an inode that the kernel has looked up.
 type node struct {
 	*inode
 	lookups uint64
 }
 
-// A file is one that is open.
+// A file is an open file or directory.
 type file struct {
 	n       *inode // pinned, with a descriptor that is good for I/O
 	mu      sync.Mutex
-	syncing map[uint32]span // by thread: the synchronous write that it is in
-	entries []fuse.DirEntry // of a directory, as when it was read from its beginning
+	syncing map[uint32]span // by thread: the range of its synchronous write in progress
+	entries []fuse.DirEntry // a directory's entries, as of the last read at offset 0
 }
 
-// Serve answers the kernel on a descriptor of /dev/fuse that has been mounted, which it closes.
-// ready is called when the mount can be used. Serve returns when it is not mounted any more.
+// Serve serves FUSE requests on a mounted descriptor of /dev/fuse, and closes the descriptor. It calls ready when
+// the mount can be used, and returns when the disk is unmounted.
 func (d *Disk) Serve(fd int, ready func()) error {
 	return d.serve(fd, 0, nil, func(*recorder) { ready() })
 }
 
-// serve is Serve for the node with this main process. r is nil for a mount in a namespace.
+// serve is like Serve, for the node whose main process is pid. r is nil for a mount in a namespace.
 func (d *Disk) serve(fd, pid int, r *router, ready func(*recorder)) error {
 	d.survey(".")
 	d.power.Lock()
@@ -97,7 +97,7 @@ func (d *Disk) serve(fd, pid int, r *router, ready func(*recorder)) error {
 	return nil
 }
 
-// end gives back what the kernel does not give back when it is disconnected.
+// end releases the locks, files and inodes that the kernel does not release when it disconnects.
 func (c *connection) end() {
 	c.locks.end()
 	c.mu.Lock()
@@ -112,7 +112,7 @@ func (c *connection) end() {
 	}
 }
 
-// know has the kernel know an inode.
+// know counts a lookup of an inode by the kernel, and returns the inode's node ID.
 func (c *connection) know(n *inode) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,7 +133,7 @@ func (c *connection) Forget(id, lookups uint64) {
 	}
 }
 
-// letGo releases an inode that the kernel no longer knows.
+// letGo releases an inode that the kernel has forgotten.
 func (c *connection) letGo(n *inode) {
 	c.d.change(c.epoch, func() error {
 		c.d.reclaim(n)
@@ -142,7 +142,7 @@ func (c *connection) letGo(n *inode) {
 	c.d.release(n, 1)
 }
 
-// forget returns the inode if these were its last lookups.
+// forget subtracts lookups from an inode's count, and returns the inode if the count has reached zero.
 func (c *connection) forget(id, lookups uint64) *inode {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -158,7 +158,7 @@ func (c *connection) forget(id, lookups uint64) *inode {
 	return n.inode
 }
 
-// at is an inode that the kernel names.
+// at returns the inode with a node ID.
 func (c *connection) at(id uint64) *inode {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -171,7 +171,7 @@ func (c *connection) on(h *fuse.InHeader, f func(n *inode) error) fuse.Status {
 	return fuse.ToStatus(c.d.with(func() error { return f(n) }, n))
 }
 
-// open takes over a descriptor of a pinned inode, and gives the kernel a handle.
+// open takes ownership of a descriptor of a pinned inode, and returns a file handle to the kernel.
 func (c *connection) open(n *inode, fd, access int, out *fuse.OpenOut) error {
 	if err := c.d.openFile(n, fd, access); err != nil {
 		return err
@@ -190,8 +190,8 @@ func (c *connection) file(fh uint64) *file {
 	return c.files[fh]
 }
 
-// write has f change something below a directory, or a file if name is "".
-// Faults also select it by the other entries.
+// write injects faults, and then calls f to modify the entry name in a directory, or the file itself if name is "".
+// Faults also select the request by the entries in others. room says whether the change needs disk space.
 func (c *connection) write(cancel <-chan struct{}, h *fuse.InHeader, name string, room bool, f func(n *inode) error, others ...entry) fuse.Status {
 	return c.on(h, func(n *inode) error {
 		if err := c.inject(request{op: volume.Write, header: h, cancel: cancel, room: room, targets: append(others, entry{dir: n, name: name})}); err != nil {
@@ -201,7 +201,7 @@ func (c *connection) write(cancel <-chan struct{}, h *fuse.InHeader, name string
 	})
 }
 
-// entry tells the kernel of a name.
+// entry looks up a name, and fills in the reply to the kernel.
 func (c *connection) entry(dir *inode, name string, out *fuse.EntryOut) error {
 	n, err := c.d.find(dir, name)
 	if err != nil {
@@ -237,8 +237,8 @@ func (c *connection) Lookup(cancel <-chan struct{}, h *fuse.InHeader, name strin
 func (c *connection) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
 	n := c.at(in.NodeId)
 	err := c.d.with(func() error { return c.attr(n, &out.Attr) }, n)
-	// Before it reads from its cache, the kernel asks by the file's handle whether the file has
-	// changed; stat(2) asks without one. Another time makes it drop the cache, so the read gets here.
+	// Before it reads from its cache, the kernel asks by the file's handle whether the file has changed; stat(2) asks
+	// without one. Reporting a different mtime makes the kernel drop its cache, so the read reaches this server.
 	// Notifying the kernel would do the same, but can deadlock with a request that is stalled.
 	if in.Flags()&fuse.FUSE_GETATTR_FH != 0 && c.failsReads(n) {
 		out.Mtimensec = uint32(in.Unique % 1e9)
@@ -322,7 +322,7 @@ func (d *Disk) dropSetID(n *inode) {
 	if before&unix.S_IXGRP != 0 {
 		after &^= unix.S_ISGID
 	}
-	if after != before { // only an unprivileged server can fail here, and then its own write clears them
+	if after != before { // only an unprivileged server can fail here, and then its own write clears the bits
 		d.amend("mode", n, func() error { return unix.Chmod(n.link(), after) }, func() error { return unix.Chmod(n.link(), before) })
 	}
 }
@@ -344,7 +344,8 @@ func (c *connection) truncate(n *inode, in *fuse.SetAttrIn, size int64) error {
 	return c.d.truncate(n, fd, size)
 }
 
-// own gives what a process has made to the process's user, where that is another. at and name are as for fchownat.
+// own changes the owner of a new file to the user of the process that created it, if that user is not the server's.
+// at and name are as for fchownat.
 func (c *connection) own(dir *inode, at int, name string, h *fuse.InHeader) error {
 	if os.Geteuid() != 0 || h.Uid == 0 && h.Gid == 0 {
 		return nil
@@ -357,7 +358,7 @@ func (c *connection) own(dir *inode, at int, name string, h *fuse.InHeader) erro
 	return unix.Fchownat(at, name, int(h.Uid), gid, unix.AT_SYMLINK_NOFOLLOW|unix.AT_EMPTY_PATH)
 }
 
-// make makes a name, and tells the kernel of it.
+// make calls f to create a name, and fills in the reply to the kernel.
 func (c *connection) make(cancel <-chan struct{}, h *fuse.InHeader, name string, out *fuse.EntryOut, f func(dir *inode) error) fuse.Status {
 	return c.write(cancel, h, name, true, func(dir *inode) error {
 		if err := c.d.make("create", dir, name, func() error { return f(dir) }); err != nil {
@@ -418,7 +419,7 @@ func (c *connection) Readlink(cancel <-chan struct{}, h *fuse.InHeader) ([]byte,
 	return b[:size], status
 }
 
-// fetch is on for a call that returns a size.
+// fetch is like on, for a call that returns a size.
 func (c *connection) fetch(h *fuse.InHeader, f func(n *inode) (int, error)) (uint32, fuse.Status) {
 	size := 0
 	status := c.on(h, func(n *inode) (err error) {
@@ -428,7 +429,8 @@ func (c *connection) fetch(h *fuse.InHeader, f func(n *inode) (int, error)) (uin
 	return uint32(max(size, 0)), status
 }
 
-// access is how a file is opened for a process: whoever writes also reads, for us.
+// access returns the mode in which the server opens a file for a process. A writable file is also opened for
+// reading, because the server reads the old contents before each write.
 func access(flags uint32) int {
 	if flags&unix.O_ACCMODE == unix.O_RDONLY {
 		return unix.O_RDONLY
@@ -444,7 +446,7 @@ func (c *connection) Create(cancel <-chan struct{}, in *fuse.CreateIn, name stri
 			return err
 		})
 		made := err == nil
-		if err == unix.EEXIST && in.Flags&unix.O_EXCL == 0 { // somebody else has made it just now
+		if err == unix.EEXIST && in.Flags&unix.O_EXCL == 0 { // another process has just created the file
 			fd, err = unix.Openat(dir.fd, name, access(in.Flags)|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 		}
 		if err != nil {
@@ -478,7 +480,7 @@ func (c *connection) Tmpfile(cancel <-chan struct{}, in *fuse.CreateIn, out *fus
 	})
 }
 
-// opened takes over the descriptor of a new file, and tells the kernel of both.
+// opened takes ownership of the descriptor of a new file, and returns the file's node ID and handle to the kernel.
 func (c *connection) opened(fd, access int, at location, out *fuse.CreateOut) error {
 	var n *inode
 	path, err := unix.Open(fdPath(fd), unix.O_PATH|unix.O_CLOEXEC, 0)
@@ -524,7 +526,7 @@ func (c *connection) close(fh uint64) {
 	}
 }
 
-// Flush is the end of one of several descriptors of an open file.
+// Flush is called each time one of an open file's descriptors is closed.
 func (c *connection) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status {
 	if f := c.file(in.Fh); f != nil {
 		c.locks.closed(f.n, in.Fh, in.LockOwner)
@@ -557,7 +559,7 @@ func (c *connection) ReadDir(cancel <-chan struct{}, in *fuse.ReadIn, out *fuse.
 
 // list reads a directory from its beginning.
 func (f *file) list() error {
-	f.n.mu.Lock() // all who have it open share the offset
+	f.n.mu.Lock() // all handles of the directory share one offset
 	defer f.n.mu.Unlock()
 	f.entries = nil
 	if _, err := unix.Seek(f.n.fd, 0, 0); err != nil {
@@ -613,9 +615,9 @@ func (c *connection) RemoveXAttr(cancel <-chan struct{}, h *fuse.InHeader, attr 
 	})
 }
 
-// xattr returns what gives an attribute the value that it has now.
+// xattr returns a function that restores an extended attribute to its current value.
 func xattr(n *inode, attr string) func() error {
-	old := make([]byte, 64<<10) // the most there can be
+	old := make([]byte, 64<<10) // the maximum size of a value
 	size, err := unix.Getxattr(n.link(), attr, old)
 	if err != nil {
 		return func() error { return unix.Removexattr(n.link(), attr) }

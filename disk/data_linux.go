@@ -9,43 +9,42 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// blockSize is what the kernel writes of a file at a time: a page.
+// blockSize is the unit in which the kernel writes back a file: a page.
 const (
 	blockSize  = 4096
-	sectorSize = 512 // what a disk writes whole or not at all
+	sectorSize = 512 // the unit that a disk writes atomically
 )
 
-// data is what a file has to be given back after a power failure.
+// data is the undo information that restores a file's contents after a power failure.
 type data struct {
 	dirty    bool            // something has changed since the last sync
-	size     int64           // at that time
-	reserved spans           // at that time
-	blocks   map[int64]block // that have changed, by number; not holes that have stayed holes
+	size     int64           // the size at the last sync
+	reserved spans           // the reserved space at the last sync
+	blocks   map[int64]block // the changed blocks, by number; holes that are still holes are omitted
 
-	// What a journal has, and so becomes durable when any part of the file is synced:
+	// These changes are in the journal, so they become durable when any part of the file is synced:
 	resized int64 // the size without appends
 	cleared spans // truncated, punched or zeroed
 
 	history history
 }
 
-// A block is one as the disk has it.
+// A block describes the durable contents of a block that has unsynced changes.
 type block struct {
 	old     slot
 	intact  int32 // bytes at its start that are durable, if it was only appended to
-	hole    bool  // it took no space
-	written bool  // and not just cleared
-	// lost is set when a sync has failed. The kernel then takes the page for
-	// written, so that the next sync succeeds without writing it. Only a new write
-	// to the page changes that.
+	hole    bool  // the block was a hole
+	written bool  // the block was written, not just cleared
+	// lost is set when a sync has failed. The kernel then marks the page clean, so the next sync
+	// succeeds without writing it. Only a new write to the page clears lost.
 	lost bool
 
-	since tick // of its first write since it was cleared; 0 if there is none
-	needs tick // of its last write that has filled a hole or made the file longer; likewise
-	kept  bool // by a reordering, as it is now
+	since tick // the tick of the first write since the block was cleared; 0 if there is none
+	needs tick // the tick of the last write that filled a hole or extended the file; 0 if there is none
+	kept  bool // a reordering has kept the block's current contents
 }
 
-// markDirty precedes any change of a file's data. n.mu is held, by [Disk.edit].
+// markDirty must be called before any change to a file's data. n.mu is held, by [Disk.edit].
 func (d *Disk) markDirty(n *inode) {
 	a := &n.data
 	n.blank = false
@@ -54,7 +53,7 @@ func (d *Disk) markDirty(n *inode) {
 	}
 	a.dirty, a.size, a.resized, a.reserved = true, n.stamp.size, n.stamp.size, d.reservation(n)
 	a.history = history{}
-	if a.blocks == nil { // else the disk knows it already, for what is lost
+	if a.blocks == nil { // otherwise the file is already in d.dirty, because of lost blocks
 		a.blocks = make(map[int64]block)
 		d.mu.Lock()
 		d.dirty[n] = true
@@ -63,7 +62,8 @@ func (d *Disk) markDirty(n *inode) {
 	}
 }
 
-// save keeps block i of a dirty file, of which a span is about to be written or cleared.
+// save records the durable contents of block i of a dirty file, before span s is written or
+// cleared.
 func (d *Disk) save(n *inode, fd int, i int64, s span, write bool) error {
 	if n.gone {
 		return nil
@@ -99,7 +99,7 @@ func (d *Disk) save(n *inode, fd int, i int64, s span, write bool) error {
 	return nil
 }
 
-// saveCleared keeps the blocks of a span that is about to be cleared. Holes cost nothing.
+// saveCleared saves the blocks of a span that is about to be cleared. It skips holes.
 func (d *Disk) saveCleared(n *inode, fd int, s span) error {
 	for off, ok := nextData(fd, s.off); ok && off < s.end; off, ok = nextData(fd, roundUp(off+1)) {
 		if err := d.save(n, fd, off/blockSize, span{off, s.end}, false); err != nil {
@@ -129,7 +129,8 @@ func (d *Disk) write(n *inode, b []byte, off int64, mapped bool) error {
 	})
 }
 
-// resize is edit for a change of size. open is set if that is made through an open file.
+// resize is like edit, for a change of size. open says whether the change is made through an open
+// file.
 func (d *Disk) resize(n *inode, open bool, f func() error) error {
 	first := false
 	err := d.edit(n, func() error {
@@ -207,7 +208,7 @@ func (d *Disk) allocate(n *inode, mode uint32, s span) error {
 	})
 }
 
-// syncData makes a file's data durable, but for what is lost.
+// syncData makes a file's data durable, except for lost blocks.
 func (d *Disk) syncData(n *inode) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -291,7 +292,7 @@ func (d *Disk) syncCleared(n *inode) error {
 	return nil
 }
 
-// complete notes that no write to a file can be torn any more.
+// complete records that a power failure can no longer tear a write to the file.
 func (d *Disk) complete(n *inode) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -300,7 +301,7 @@ func (d *Disk) complete(n *inode) {
 	}
 }
 
-// clean forgets what is known of a file's data. n.mu is held.
+// clean discards a file's undo information. n.mu is held.
 func (d *Disk) clean(n *inode) {
 	for _, b := range n.data.blocks {
 		d.undo.release(b.old)
@@ -318,7 +319,7 @@ func (d *Disk) clean(n *inode) {
 // wholeFile is the span of fsync.
 var wholeFile = span{0, math.MaxInt64}
 
-// failSync notes that a sync has failed: what has changed in its span since the last one is lost.
+// failSync records a failed sync: the unsynced changes in its span are lost.
 func (d *Disk) failSync(n *inode, s span) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -331,13 +332,13 @@ func (d *Disk) failSync(n *inode, s span) {
 	d.complete(n)
 }
 
-// A lastWrite is the one that a power failure may interrupt.
+// A lastWrite is the most recent write, which a power failure may tear.
 type lastWrite struct {
-	n        *inode // nil: there is none, or it was synced
+	n        *inode // nil if there is no such write, or if it was synced
 	off, end int64
 }
 
-// wrote notes the last write. The kernel may cut one in pieces, at the boundaries of pages.
+// wrote records the last write. The kernel may split one write into pieces at page boundaries.
 func (d *Disk) wrote(w lastWrite) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -350,15 +351,16 @@ func (d *Disk) wrote(w lastWrite) {
 	d.last = w
 }
 
-// tear is how much of the last write reaches the disk: a number of whole sectors, by a seed.
+// tear returns the offset up to which the last write reaches the disk: a random number of whole
+// sectors.
 func (w lastWrite) tear(r *rand.Rand) (end int64) {
 	first, last := w.off/sectorSize, w.end/sectorSize
 	end = (first + r.Int64N(last-first+1)) * sectorSize
 	return max(w.off, end)
 }
 
-// revert gives a file the data that are on the disk, and returns how many bytes it has
-// lost. Of a write that was interrupted, it keeps what comes before torn.
+// revert restores a file's durable contents, and returns the number of bytes lost. It keeps the
+// part of the torn write w that lies before the offset torn.
 func (d *Disk) revert(n *inode, w lastWrite, torn int64) (lost int64, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

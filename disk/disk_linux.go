@@ -13,50 +13,48 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Disk is a directory whose changes can be taken back to what a power failure
-// would have left. Changes made through it are known; what others write into the
-// directory counts as durable.
+// A Disk is a directory that can be rolled back to the state that a power failure would leave. It tracks the
+// changes made through it; changes that other processes make directly in the directory count as durable.
 type Disk struct {
 	dir   string
 	root  *inode // pinned; replaced under both power and mu
-	grave *inode // pinned: the directory for what was removed and may have to come back
+	grave *inode // pinned: the directory that holds removed files, which a rollback may have to restore
 	undo  *undoFile
 
-	// power is held for reading by whoever changes something.
+	// power is held for reading during every change to the disk.
 	power sync.RWMutex
-	epoch int // how often the power has failed: connections of earlier ones change nothing any more
+	epoch int // the number of power failures; connections from earlier epochs can no longer make changes
 
 	faults atomic.Pointer[faultSet] // nil if there are none
-	hits   sync.Map                 // from the ID of a fault to an *atomic.Int64
+	hits   sync.Map                 // maps a fault's ID to its number of hits, an *atomic.Int64
 
 	triggers triggers
 	points   points
 	// clock orders the entries of the journal, which are changes of names and of sizes.
 	clock atomic.Int64
 
-	// Whoever needs several of the locks takes power first, then naming, that of an
-	// inode, and mu.
+	// The lock order is power, naming, an inode's mu, and then mu.
 
 	naming    sync.Mutex
-	names     []change // that are not durable, in order
-	buried    int      // so far: names in the grave
-	now       tick     // of the changes that are being noted: a rename may be two
-	committed tick     // the last one that is durable
+	names     []change // the changes that are not yet durable, in order
+	buried    int      // the number of names moved to the grave so far
+	now       tick     // the tick of the changes being recorded; a rename may record two
+	committed tick     // the last durable tick
 
 	mu        sync.Mutex
 	inodes    map[key]*inode
-	dirty     map[*inode]bool // those with data that are not durable
+	dirty     map[*inode]bool // the inodes with unsynced data
 	last      lastWrite
-	powerless bool      // a trigger has taken the power: no later write is the last one
-	idle      list.List // of the inodes that are open and not pinned, least recently used first
+	powerless bool      // a trigger has cut the power, so later writes do not replace last
+	idle      list.List // the inodes that are open and not pinned, least recently used first
 	locations map[key][]location
-	reserved  map[key]spans   // by fallocate
+	reserved  map[key]spans   // the space reserved by fallocate
 	seen      map[string]bool // all paths that have existed
 	kept      []string        // for the next Lost.Kept
 }
 
-// New returns the disk that a directory is. grave is a directory on the same file
-// system; it is made, and emptied by Close.
+// New returns a Disk for the directory dir. grave must be a path on the same file system. New creates that
+// directory, and Close empties it.
 func New(dir, grave string) (*Disk, error) {
 	if err := os.MkdirAll(grave, 0o700); err != nil {
 		return nil, err
@@ -85,10 +83,10 @@ func New(dir, grave string) (*Disk, error) {
 	return d, nil
 }
 
-// errOff is what a connection gets from whose disk the power was taken.
+// errOff is the error for requests on a connection whose disk has lost power.
 const errOff = unix.EIO
 
-// change has f change something, unless the power has failed since a connection was made.
+// change calls f to make a change, unless the power has failed since the connection's epoch.
 func (d *Disk) change(epoch int, f func() error) error {
 	d.power.RLock()
 	defer d.power.RUnlock()
@@ -98,21 +96,22 @@ func (d *Disk) change(epoch int, f func() error) error {
 	return f()
 }
 
-// Sync makes everything durable, as a kernel that is shut down does.
+// Sync makes everything durable, as a clean shutdown does.
 func (d *Disk) Sync() {
 	d.power.Lock()
 	defer d.power.Unlock()
 	d.syncAll()
 }
 
-// unsynced are the files with data that are not durable.
+// unsynced returns the files with unsynced data.
 func (d *Disk) unsynced() []*inode {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Collect(maps.Keys(d.dirty))
 }
 
-// abandon accepts the directory as it is, even what a failed sync has lost. d.power is held for writing.
+// abandon treats the directory's current state as durable, including data that a failed sync has lost. d.power is
+// held for writing.
 func (d *Disk) abandon() {
 	for _, n := range d.unsynced() {
 		n.mu.Lock()
@@ -122,7 +121,7 @@ func (d *Disk) abandon() {
 	d.commit()
 }
 
-// Close gives back what the disk holds. The directory stays as it is.
+// Close releases the disk's resources. It leaves the directory as it is.
 func (d *Disk) Close() error {
 	d.power.Lock()
 	defer d.power.Unlock()

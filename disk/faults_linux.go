@@ -19,10 +19,10 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// A faultSet is the faults between two calls of SetFaults.
+// A faultSet holds the faults that are active between two calls to SetFaults.
 type faultSet struct {
 	all      []volume.Fault
-	replaced chan struct{} // closed by the second
+	replaced chan struct{} // closed by the next call to SetFaults
 }
 
 func (s *faultSet) list() []volume.Fault {
@@ -32,8 +32,8 @@ func (s *faultSet) list() []volume.Fault {
 	return s.all
 }
 
-// SetFaults has the disk have these faults and no others. The new delays also apply to the
-// operations that are waiting.
+// SetFaults replaces the disk's active faults. The new delays also apply to operations that are
+// already waiting.
 func (d *Disk) SetFaults(faults []volume.Fault) {
 	d.triggers.mu.Lock()
 	defer d.triggers.mu.Unlock()
@@ -52,22 +52,22 @@ func (d *Disk) SetFaults(faults []volume.Fault) {
 	}
 }
 
-// counter returns the hits of a fault.
+// counter returns the hit counter of a fault.
 func (d *Disk) counter(id int) *atomic.Int64 {
 	c, _ := d.hits.LoadOrStore(id, new(atomic.Int64))
 	return c.(*atomic.Int64)
 }
 
-// A request is what the disk is asked for.
+// A request describes one file operation, for matching against faults.
 type request struct {
 	op        volume.Op
 	header    *fuse.InHeader
 	cancel    <-chan struct{}
-	room      bool     // it needs room on the disk
-	writeback bool     // of mapped pages, which no signal interrupts
-	written   span     // if it writes data
-	targets   []entry  // each a name in dir, or dir itself, which may be a file then
-	names     []string // of the targets, once they were needed
+	room      bool     // the operation needs disk space
+	writeback bool     // the operation writes back mapped pages, so no signal interrupts it
+	written   span     // the range written, if the operation writes data
+	targets   []entry  // each is a name in dir or, without a name, dir itself, which may then be a file
+	names     []string // the targets' paths, computed on first use
 	point     string   // see connection.pass; set only for triggers
 }
 
@@ -96,7 +96,8 @@ func (d *Disk) namesOf(r *request) []string {
 	return r.names
 }
 
-// inject has a request take longer, and returns the error that it is to fail with.
+// inject applies the active faults to a request: it delays the request, and returns the error that
+// the request must fail with.
 func (c *connection) inject(r request) (err error) {
 	d, slow := c.d, false
 	for _, f := range d.faults.Load().list() {
@@ -120,15 +121,15 @@ func (c *connection) inject(r request) (err error) {
 	return err
 }
 
-// killedPause is how long it takes at most until a delay notices that nobody waits for it.
+// killedPause is the maximum time until a delayed request notices that its caller was killed.
 const killedPause = 5 * time.Millisecond
 
-// errKilled is of a request that nobody waits for any more, and that has not begun.
+// errKilled is the error for a request that has not begun, and whose caller was killed.
 const errKilled = unix.EINTR
 
-// wait delays a request for as long as the current faults say. It returns false if the caller has
-// been killed: that cannot exit before it has its answer. Other signals also interrupt a request,
-// and the kernel says so only once.
+// wait delays a request for as long as the active faults specify. It returns false if the caller
+// was killed, because a killed process cannot exit until it gets its reply. Other signals also
+// interrupt a request, and the kernel reports only the first interruption.
 func (c *connection) wait(r *request) bool {
 	begin, cancel, interrupted := time.Now(), r.cancel, false
 	for {
@@ -136,7 +137,8 @@ func (c *connection) wait(r *request) bool {
 		if !r.writeback && (interrupted || exiting) && killed(r.header.Pid) {
 			return false
 		}
-		// An exiting process waits until its mapped pages are written, as it would not on a real disk.
+		// An exiting process waits until its mapped pages are written, which it would not do on a real
+		// disk. So do not delay it.
 		if exiting && r.op != volume.Sync {
 			return true
 		}
@@ -167,13 +169,13 @@ func allKilled(pid int) bool {
 	return killed(uint32(pid)) && !slices.ContainsFunc(procfs.Threads(pid), func(tid int) bool { return !killed(uint32(tid)) })
 }
 
-// killed reports whether a thread has ended or is about to.
+// killed reports whether a thread has exited or is about to.
 func killed(tid uint32) bool {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", tid))
 	if err != nil {
 		return !errors.Is(err, unix.EMFILE)
 	}
-	if !bytes.Contains(status, []byte("\nVmSize:")) { // it is releasing its memory, or has
+	if !bytes.Contains(status, []byte("\nVmSize:")) { // the thread is releasing its memory, or has released it
 		return true
 	}
 	for line := range bytes.Lines(status) {

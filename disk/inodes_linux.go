@@ -34,25 +34,25 @@ type inode struct {
 	access int // of fd: O_PATH, or what the open files need, which share it
 	opens  int
 	pins   int
-	refs   int           // including pins
+	refs   int           // references, including pins
 	idle   *list.Element // in Disk.idle
-	buried int           // of its names are in the grave
+	buried int           // the number of its names that are in the grave
 
 	fresh   bool // its creation is not durable; under Disk.naming
-	changed tick // of the last change of its names or attributes; likewise
+	changed tick // the tick of the last change to its names or attributes; under Disk.naming
 
 	mu    sync.Mutex
-	gone  bool  // it has no name any more, and never will: nothing needs to be kept
+	gone  bool  // it has permanently lost its last name, so it needs no undo information
 	stamp stamp // after the last change through the disk
 	data  data
 
-	layout tick // of the last entry of the journal that any sync of the file has to commit
+	layout tick // the tick of the last journal entry that any sync of the file must commit
 	holes  holeSet
 	mapped bool // the kernel has written back a page of a mapping
 
-	// blank is set from a file's creation until it is changed or synced. A size that it gets then becomes
-	// durable as names do: stores such as Badger create a segment, size it and sync only the
-	// directory, after which ext4 never leaves them an empty file.
+	// blank is set from a file's creation until it is changed or synced. A size that the file gets in
+	// that time becomes durable like a name: stores such as Badger create a segment, size it and sync
+	// only the directory, after which ext4 never leaves them an empty file.
 	blank bool
 }
 
@@ -64,7 +64,7 @@ type location struct {
 
 const (
 	maxIdle  = 32               // descriptors that stay open without being pinned
-	maxDepth = unix.PathMax / 2 // ends the cycles that outdated locations can form
+	maxDepth = unix.PathMax / 2 // breaks the cycles that outdated locations can form
 )
 
 func identify(dir int, name string) (key, unix.Statx_t, error) {
@@ -92,7 +92,7 @@ func (d *Disk) findDir(path string) (*inode, error) {
 	return d.intern(fd, location{})
 }
 
-// find returns the inode that a name in a pinned directory leads to, pinned.
+// find returns the inode for a name in a pinned directory, pinned.
 func (d *Disk) find(dir *inode, name string) (*inode, error) {
 	fd, err := openPath(dir.fd, name)
 	if err != nil {
@@ -101,7 +101,7 @@ func (d *Disk) find(dir *inode, name string) (*inode, error) {
 	return d.intern(fd, location{dir.key, name})
 }
 
-// intern takes over an O_PATH descriptor and returns its inode, pinned. at may be zero.
+// intern takes ownership of an O_PATH descriptor and returns its inode, pinned. at may be zero.
 func (d *Disk) intern(fd int, at location) (*inode, error) {
 	k, st, err := identify(fd, "")
 	if err != nil {
@@ -259,7 +259,7 @@ func (d *Disk) rescan() {
 }
 
 // openFile makes the descriptor of a pinned inode usable for O_RDONLY or O_RDWR, and keeps it
-// pinned until closeFile. It takes over fd, which is such a descriptor.
+// pinned until closeFile. It takes ownership of fd, which is open with that access mode.
 func (d *Disk) openFile(n *inode, fd, access int) error {
 	defer unix.Close(fd)
 	d.mu.Lock()
@@ -296,7 +296,7 @@ func (d *Disk) retain(n *inode) {
 	n.refs++
 }
 
-// release gives back references.
+// release drops references.
 func (d *Disk) release(n *inode, refs int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -316,10 +316,11 @@ func (d *Disk) drop(n *inode, refs int) {
 
 func fdPath(fd int) string { return "/proc/self/fd/" + strconv.Itoa(fd) }
 
-// link is a path that leads to the pinned inode, whatever its name is now, and even if it has none.
+// link returns a path to the pinned inode that works regardless of its current name, even if it has
+// no name.
 func (n *inode) link() string { return fdPath(n.fd) }
 
-// open opens the pinned file anew.
+// open opens a new descriptor for the pinned file.
 func (n *inode) open(flags int) (int, error) {
 	for {
 		fd, err := unix.Open(n.link(), flags|unix.O_CLOEXEC, 0)
@@ -329,7 +330,7 @@ func (n *inode) open(flags int) (int, error) {
 	}
 }
 
-// forceOpen opens the pinned file for reading and writing, even if its owner may not.
+// forceOpen opens the pinned file for reading and writing, even if its mode forbids that.
 func (n *inode) forceOpen() (int, error) {
 	fd, err := n.open(unix.O_RDWR)
 	if err == unix.EACCES {
@@ -344,7 +345,8 @@ func (n *inode) forceOpen() (int, error) {
 	return fd, err
 }
 
-// name is the path of the inode below the root, as it is now; "" if it has none there.
+// name returns the inode's current path relative to the root, or "" if it has no path below the
+// root.
 func (d *Disk) name(n *inode) string {
 	if d.pin(n) != nil {
 		return ""
@@ -369,7 +371,7 @@ func (d *Disk) name(n *inode) string {
 	return name
 }
 
-// lastPath is the path below the root at which an inode was seen, or "". d.mu is held.
+// lastPath returns the path below the root at which an inode was seen, or "". d.mu is held.
 func (d *Disk) lastPath(k key, depth int) string {
 	if k == d.root.key {
 		return "."

@@ -10,13 +10,13 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// fileRequest is a request on the contents of an open file.
+// fileRequest returns the request for an operation on the contents of an open file.
 func fileRequest(op volume.Op, cancel <-chan struct{}, h *fuse.InHeader, n *inode) request {
 	return request{op: op, header: h, cancel: cancel, targets: []entry{{dir: n}}}
 }
 
-// misaligned reports whether a block device refuses a transfer. FUSE leaves that to its server, and
-// does not tell it the address of the buffer.
+// misaligned reports whether a block device would reject an O_DIRECT transfer. FUSE leaves that
+// check to the server, but does not pass on the address of the buffer.
 func misaligned(flags uint32, off uint64, size uint32) bool {
 	return flags&unix.O_DIRECT != 0 && (off%sectorSize != 0 || size%sectorSize != 0)
 }
@@ -41,8 +41,9 @@ func (c *connection) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte
 	}
 	r.room = c.d.faults.Load() != nil && c.d.needsSpace(f.n, f.n.fd, s)
 	err := c.inject(r)
-	// A real disk refuses a store to a mapped hole at once, by SIGBUS. Here the store has succeeded
-	// already, so msync gets the error, but dropping the page would lose what no full disk loses.
+	// A real full disk rejects a store to a mapped hole immediately, with SIGBUS. Here the store has
+	// already succeeded, so msync gets the error. The page is still written, because dropping it would
+	// lose data that a full disk never loses.
 	if err == nil || err == unix.ENOSPC && r.writeback && r.room {
 		err = cmp.Or(c.d.change(c.epoch, func() error {
 			if in.WriteFlags&fuse.WRITE_KILL_SUIDGID != 0 {
@@ -60,8 +61,8 @@ func (c *connection) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte
 	return uint32(len(data)), fuse.OK
 }
 
-// expectSync notes a piece of a synchronous write. After the last piece the same thread sends a
-// request that looks like any fsync, since FUSE drops the range.
+// expectSync records one piece of a synchronous write. After the last piece the same thread sends a
+// request that looks like any fsync, because FUSE does not pass on the range.
 func (f *file) expectSync(tid uint32, s span) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -99,15 +100,15 @@ func (c *connection) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fus
 	n, s := c.file(in.Fh).n, span{int64(in.Offset), int64(in.Offset + in.Length)}
 	room := in.Mode&unix.FALLOC_FL_PUNCH_HOLE == 0 && c.d.needsSpace(n, n.fd, s)
 	return c.write(cancel, &in.InHeader, "", room, func(n *inode) error {
-		if in.Uid != 0 { // this request has no flag for it
+		if in.Uid != 0 { // this request has no KILL_SUIDGID flag
 			c.d.dropSetID(n)
 		}
 		return c.d.allocate(n, in.Mode, s)
 	})
 }
 
-// fsync syncs a span of a file, or a directory. What lies below need not be written for that:
-// this machine is not going to lose its power.
+// fsync syncs a span of a file, or a directory. It does not sync the underlying file system,
+// because the real machine is not going to lose power.
 func (c *connection) fsync(cancel <-chan struct{}, in *fuse.FsyncIn, n *inode, s span) fuse.Status {
 	failure := c.inject(fileRequest(volume.Sync, cancel, &in.InHeader, n))
 	if failure == errKilled {
@@ -122,7 +123,8 @@ func (c *connection) fsync(cancel <-chan struct{}, in *fuse.FsyncIn, n *inode, s
 	}))
 }
 
-// syncfs syncs the whole disk for a thread. Faults select it by any file that it has to write.
+// syncfs syncs the whole disk for a thread. A fault applies if it selects any file with unsynced
+// data.
 func (c *connection) syncfs(tid uint32) fuse.Status {
 	h := &fuse.InHeader{Opcode: opSyncfs, Caller: fuse.Caller{Pid: tid}}
 	r, files := request{op: volume.Sync, header: h}, c.d.unsynced()

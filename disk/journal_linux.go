@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file decides how much of the journal a sync commits. Nothing else does: the crash states of
-// a sweep take the answer from the recording.
+// This file decides how much of the journal a sync commits. No other code does: a sweep's crash
+// states use the answer that is stored in the recording.
 //
 // ext4 commits its journal for the sync of a directory. For a file, it waits only for the
 // transaction with that file's last change (ext4_sync_file in Linux), and for fdatasync only the
@@ -56,16 +56,16 @@ func (d *Disk) commitThrough(t tick) {
 	}
 }
 
-// noteResize enters a truncation or an fallocate in the journal. n.mu is held, and n.stamp is that
-// from before.
+// noteResize adds a truncation or an fallocate to the journal. n.mu is held, and n.stamp still has
+// the old size.
 func (d *Disk) noteResize(n *inode, size int64) {
 	n.layout = tick(d.clock.Add(1))
 	n.data.history.resize(size, n.layout)
 	n.holes.add(span{roundUp(n.stamp.size), roundUp(size)})
 }
 
-// presize makes the first size of a blank file, which it has just got, a change like that of a name.
-// The kernel holds the file's lock, so no sync comes between.
+// presize records the first size that a blank file has just been given as a journal change, like a
+// name. The kernel holds the file's lock, so no sync can intervene.
 func (d *Disk) presize(n *inode) {
 	defer d.begin()()
 	n.mu.Lock()
@@ -74,7 +74,7 @@ func (d *Disk) presize(n *inode) {
 	n.mu.Unlock()
 	d.note(change{
 		what: func() string { return "size of " + d.name(n) },
-		undo: func() error { // any sync of the file would have committed this, so it has no durable data
+		undo: func() error { // any sync of the file would have committed this change, so the file has no durable data
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			fd, err := n.forceOpen()
@@ -92,10 +92,10 @@ func (d *Disk) presize(n *inode) {
 	})
 }
 
-// A holeSet is the parts of a file that have never been written, in ascending order. The first write
-// to such a block needs the journal, even if fallocate has reserved it. SEEK_DATA cannot tell: it
-// counts reserved blocks as data once they are cached. A hole that is not in the set only makes a
-// sync commit less.
+// A holeSet is the parts of a file that have never been written, in ascending order. The first
+// write to such a block needs the journal, even if fallocate has reserved it. SEEK_DATA cannot find
+// these holes: it counts reserved blocks as data once they are cached. A hole that is not in the
+// set only makes a sync commit less.
 type holeSet []span
 
 func (h *holeSet) add(s span) {

@@ -17,15 +17,15 @@ import (
 )
 
 // The test and the commands of Exec use the plain directory, so the node's file locks are taken
-// there. Each owner of locks gets an open file of its own, with flock or OFD locks on it: those of
-// POSIX would all belong to this one process. FUSE does not forward locks on directories.
+// there. Each lock owner gets its own open file, with flock or OFD locks on it; POSIX locks would
+// all belong to this one server process. FUSE does not forward locks on directories.
 
-// locks is the file locks of one connection.
+// locks holds the file locks of one connection.
 type locks struct {
 	mu      sync.Mutex
 	holders map[*inode][]*holder
 	waiting map[*fuse.LkIn]*holder // blocked requests
-	freed   chan struct{}          // closed when a lock may have become free; nil if nobody waits
+	freed   chan struct{}          // closed when a lock may have become free; nil if no request is waiting
 	ended   bool
 }
 
@@ -34,7 +34,7 @@ type holder struct {
 	n       *inode
 	owner   uint64 // a process, or an open file for OFD locks and flock; the kernel does not say which
 	flock   bool
-	handle  uint64 // through which it has locked last
+	handle  uint64 // the file handle of its last lock request
 	pid     uint32
 	fd      int
 	closing time.Time // when a descriptor of handle was last closed
@@ -44,8 +44,9 @@ const (
 	// lockPoll is how often a blocked request tries again, for locks that are held outside the node. A
 	// blocking call could not be interrupted.
 	lockPoll = 5 * time.Millisecond
-	// releaseTime is how long a request waits for the end of an open file that is in its way, after a
-	// descriptor of that was closed. The kernel reports the last close only after it has returned.
+	// releaseTime is how long a request waits for a conflicting open file to be released, after one of
+	// that file's descriptors was closed. The kernel reports the last close only after close(2) has
+	// returned.
 	releaseTime = 500 * time.Millisecond
 )
 
@@ -93,7 +94,7 @@ func (c *connection) setLock(cancel <-chan struct{}, in *fuse.LkIn, block bool) 
 	})
 }
 
-// lock calls try, with c.locks.mu held, until no other lock is in its way. Unless block is set, it
+// lock calls try, with c.locks.mu held, until no other lock conflicts. Unless block is set, it
 // waits only for locks whose release may be under way.
 func (c *connection) lock(cancel <-chan struct{}, in *fuse.LkIn, block bool, try func(*holder) (busy bool, err error)) fuse.Status {
 	l, n := &c.locks, c.file(in.Fh).n
@@ -128,7 +129,8 @@ func (c *connection) lock(cancel <-chan struct{}, in *fuse.LkIn, block bool, try
 	}
 }
 
-// holder returns the owner of a request's locks, or nil if the request has to wait for that.
+// holder returns the owner of a request's locks, or nil if the request must wait until an earlier
+// owner with the same ID is released.
 func (l *locks) holder(n *inode, in *fuse.LkIn, mayBeClosed func(*holder) bool) (*holder, error) {
 	if l.ended {
 		return nil, unix.ENOLCK
@@ -216,7 +218,7 @@ func (l *locks) blockers(h *holder, want fuse.FileLock) (all []*holder) {
 }
 
 // deadlocks reports whether a request would close a cycle of owners that wait for each other. Linux
-// refuses that for POSIX locks, and not for OFD locks, whose owners are no processes.
+// refuses that for POSIX locks, and not for OFD locks, whose owners are not processes.
 func (l *locks) deadlocks(h *holder, in *fuse.LkIn) bool {
 	if len(l.waiting) == 0 {
 		return false
@@ -238,7 +240,8 @@ func (l *locks) deadlocks(h *holder, in *fuse.LkIn) bool {
 	return false
 }
 
-// closed follows the close of a descriptor, which ends all POSIX locks of its process on the file.
+// closed handles the close of a descriptor, which releases all of its process's POSIX locks on the
+// file.
 func (l *locks) closed(n *inode, handle, owner uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -250,7 +253,7 @@ func (l *locks) closed(n *inode, handle, owner uint64) {
 	}
 }
 
-// released follows the end of an open file.
+// released handles the last close of an open file.
 func (l *locks) released(n *inode, handle uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,28 +9,28 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A change is one of names, or of what else a journal has: modes, owners, extended
-// attributes.
+// A change is a journal entry: a change to names, or to other metadata such as modes, owners and
+// extended attributes.
 type change struct {
-	what    func() string // as "create a"; asked when all later changes have been undone
+	what    func() string // describes the change, as in "create a"; called after all later changes have been undone
 	undo    func() error
-	uses    []*inode // that are pinned for that
-	grave   string   // the name of what was removed, which is uses[0]; "" if nothing was
-	entries []entry  // as the change has left them
-	creates *inode   // nil unless it is the first name of this
-	sizes   *inode   // nil unless it is the first size of this
+	uses    []*inode // the inodes that must be pinned during undo
+	grave   string   // the grave's name for the removed inode, which is uses[0]; "" if nothing was removed
+	entries []entry  // the directory entries as the change left them
+	creates *inode   // the inode that the change creates, or nil
+	sizes   *inode   // the inode that gets its first size from the change, or nil
 	at      tick
 }
 
-// An entry is a name in a directory, and what it leads to.
+// An entry is a name in a directory, and the inode that it refers to.
 type entry struct {
 	dir  *inode
 	name string
-	n    *inode // nil: nothing
+	n    *inode // nil if the name does not exist
 }
 
-// begin is for whoever is going to change names in pinned directories, and to note it. It returns
-// what ends that.
+// begin must be called before changing names in the pinned directories and recording the change.
+// Call end afterwards.
 func (d *Disk) begin(dirs ...*inode) (end func()) {
 	d.naming.Lock()
 	for _, dir := range dirs {
@@ -45,7 +45,7 @@ func (d *Disk) begin(dirs ...*inode) (end func()) {
 	}
 }
 
-// note has a change be undone by a power failure. d.naming is held.
+// note adds a change to the journal, so that a power failure undoes it. d.naming is held.
 func (d *Disk) note(c change) {
 	d.mu.Lock()
 	for _, n := range c.uses {
@@ -57,7 +57,7 @@ func (d *Disk) note(c change) {
 	d.names = append(d.names, c)
 }
 
-// forget gives back what a change has kept.
+// forget releases the inodes that a change refers to.
 func (d *Disk) forget(c change) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -72,7 +72,7 @@ func (d *Disk) forget(c change) {
 // commit makes all changes of names durable. d.naming is held, or d.power for writing.
 func (d *Disk) commit() { d.commitFirst(len(d.names)) }
 
-// commitFirst is commit for the oldest changes.
+// commitFirst is like commit, but commits only the oldest count changes.
 func (d *Disk) commitFirst(count int) {
 	names := d.names[:count]
 	defer clear(names)
@@ -88,7 +88,7 @@ func (d *Disk) commitFirst(count int) {
 	}
 }
 
-// exhume removes for good what has been removed.
+// exhume permanently deletes the grave's entry for a removal.
 func (d *Disk) exhume(c change) {
 	n := c.uses[0]
 	var st unix.Stat_t
@@ -144,7 +144,7 @@ func (d *Disk) reclaim(n *inode) {
 	d.setReservation(n, nil)
 }
 
-// path is the path of a name below the root.
+// path returns the path of a name, relative to the root.
 func (d *Disk) path(dir *inode, name string) string { return filepath.Join(d.name(dir), name) }
 
 // unlink removes an entry of a pinned directory.
@@ -158,13 +158,13 @@ func (d *Disk) unlink(e entry) error {
 	return unix.Unlinkat(e.dir.fd, e.name, 0)
 }
 
-// swap exchanges what two entries lead to, of which b may be vacant. All inodes are pinned.
+// swap exchanges the inodes of two entries. b may be vacant. All inodes are pinned.
 func (d *Disk) swap(a, b entry) error {
 	flags := uint(unix.RENAME_EXCHANGE)
 	if b.n == nil {
 		flags = 0
 	}
-	d.mu.Lock() // so that nobody reopens an inode by its old location
+	d.mu.Lock() // so that no inode is reopened by its old location
 	defer d.mu.Unlock()
 	if err := unix.Renameat2(a.dir.fd, a.name, b.dir.fd, b.name, flags); err != nil {
 		return err
@@ -179,10 +179,10 @@ func (d *Disk) swap(a, b entry) error {
 	return nil
 }
 
-// holding returns the entry with another inode.
+// holding returns a copy of the entry that refers to another inode.
 func (e entry) holding(n *inode) entry { return entry{e.dir, e.name, n} }
 
-// bury moves an entry to where it can come back from, to the vacant entry home.
+// bury moves an entry to the grave. A rollback restores it to the vacant entry home.
 func (d *Disk) bury(e, home entry) error {
 	n := e.n
 	d.buried++
@@ -270,7 +270,7 @@ func (d *Disk) rename(from *inode, old string, to *inode, name string, flags uin
 			return err
 		}
 	}
-	// At no time is there nothing by the new name, for whoever looks from outside.
+	// Swap first, so that a process outside the node never finds the new name missing.
 	if err := d.swap(a, b); err != nil {
 		return err
 	}
@@ -297,7 +297,7 @@ func (d *Disk) rename(from *inode, old string, to *inode, name string, flags uin
 	return nil
 }
 
-// make has f make a name, and notes it. what is "create" or "link".
+// make calls f to create a name, and records the change. what is "create" or "link".
 func (d *Disk) make(what string, dir *inode, name string, f func() error) error {
 	defer d.begin(dir)()
 	if err := f(); err != nil {
@@ -305,7 +305,7 @@ func (d *Disk) make(what string, dir *inode, name string, f func() error) error 
 	}
 	n, err := d.find(dir, name)
 	if err != nil {
-		os.Remove(filepath.Join(dir.link(), name)) // or it would be durable
+		os.Remove(filepath.Join(dir.link(), name)) // otherwise the name would be durable
 		return err
 	}
 	defer d.unpin(n)
@@ -313,7 +313,7 @@ func (d *Disk) make(what string, dir *inode, name string, f func() error) error 
 	c := change{
 		what: func() string { return what + " " + d.path(dir, name) },
 		undo: func() error {
-			if err := d.unlink(e); err != unix.ENOTEMPTY { // what somebody else has put there stays
+			if err := d.unlink(e); err != unix.ENOTEMPTY { // keep files that were put there from outside
 				return err
 			}
 			return nil
@@ -331,7 +331,7 @@ func (d *Disk) make(what string, dir *inode, name string, f func() error) error 
 	return nil
 }
 
-// amend has f change an inode, and notes how that is undone.
+// amend calls f to change an inode's metadata, and records the change with its undo function.
 func (d *Disk) amend(what string, n *inode, f, undo func() error) error {
 	defer d.begin()()
 	if err := f(); err != nil {

@@ -7,7 +7,8 @@ import (
 )
 
 // The test sees the plain directory, and may restore a backup there or damage a file. Such a change
-// counts as synced: a power failure undoes neither it nor what it builds on.
+// counts as synced: a power failure undoes neither that change nor the earlier changes that it
+// depends on.
 
 // A stamp shows whether a file or directory has been changed.
 type stamp struct {
@@ -21,14 +22,14 @@ func stampOf(fd int) stamp {
 	return stamp{st.Size, st.Mtim}
 }
 
-// restamp follows a change of a pinned inode through the disk.
+// restamp updates the stamp of a pinned inode after a change through the disk.
 func (n *inode) restamp() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.stamp = stampOf(n.fd)
 }
 
-// edit lets f change the data of a pinned file, with n.mu held.
+// edit calls f to change the data of a pinned file, with n.mu held.
 func (d *Disk) edit(n *inode, f func() error) error {
 	if d.keepData(n) {
 		d.naming.Lock()
@@ -53,14 +54,16 @@ func (d *Disk) setTimes(n *inode, times []unix.Timespec) error {
 	return err
 }
 
-// reconcile precedes a change of names that involves a pinned inode. d.naming is held.
+// reconcile accounts for outside changes to a pinned inode. It must be called before a change of
+// names that involves the inode. d.naming is held.
 func (d *Disk) reconcile(n *inode) {
 	if d.keepData(n) {
 		d.keepNames(map[*inode]bool{n: true})
 	}
 }
 
-// reconcileAll precedes a power failure. d.power is held for writing.
+// reconcileAll accounts for all outside changes before a power failure. d.power is held for
+// writing.
 func (d *Disk) reconcileAll() {
 	inodes := d.unsynced()
 	for _, c := range d.names {
@@ -102,8 +105,8 @@ func (d *Disk) keepData(n *inode) bool {
 }
 
 // keepNames commits the log up to the last change that cannot be undone without disturbing a change
-// from outside. Committing that one alone could leave a state that no journal can. Only inodes in
-// the map are examined. d.naming is held, or d.power for writing.
+// from outside. Committing only that change could leave a state that no journal can produce. Only
+// inodes in the map are examined. d.naming is held, or d.power for writing.
 func (d *Disk) keepNames(changed map[*inode]bool) {
 	superseded := make(map[location]bool)
 	for i, c := range slices.Backward(d.names) {
@@ -146,8 +149,8 @@ func (d *Disk) noteKept(what string) {
 	d.kept = append(d.kept, what)
 }
 
-// followRoot starts afresh if another directory has taken the place of the disk's, and leaves the old
-// one as it is. d.power is held for writing.
+// followRoot resets the disk if its directory has been replaced by another, and leaves the old
+// directory as it is. d.power is held for writing.
 func (d *Disk) followRoot() error {
 	root, err := d.findDir(d.dir)
 	if err != nil {

@@ -13,10 +13,11 @@ import (
 type points struct {
 	passed map[string]bool
 	namer  point.Namer
-	of     *connection // whose process the namer follows
+	of     *connection // the connection whose process the namer follows
 }
 
-// pass names the point before a request, and notes it. It returns "" for one that is no crash point.
+// pass returns the name of the crash point before a request, and records that the node has passed it. It returns ""
+// if the request is not a crash point.
 func (c *connection) pass(r *request) string {
 	if r.op == volume.Read || r.header.Opcode == opSyncfs {
 		return ""

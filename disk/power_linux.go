@@ -13,12 +13,13 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// PowerOff takes the directory back to what a disk would have after a power failure at
-// this moment. Connections that there are change nothing any more. Where there are
-// several things that a disk could have, the seed chooses.
+// PowerOff rolls the directory back to what a real disk would hold after a power failure at this
+// moment. Existing connections can no longer make changes. Where several outcomes are possible,
+// seed chooses one.
 func (d *Disk) PowerOff(seed uint64) (volume.Lost, error) { return d.powerOff(seed, d.reordering()) }
 
-// powerOff keeps a part of what was not synced if there are faults that reorder, given by their IDs.
+// powerOff implements PowerOff. reorder holds the IDs of the active reordering faults; if there are
+// any, some unsynced changes survive.
 func (d *Disk) powerOff(seed uint64, reorder []int) (volume.Lost, error) {
 	d.power.Lock()
 	defer d.power.Unlock()

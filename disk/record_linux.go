@@ -13,9 +13,9 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// A recorder stands in front of a connection. While the node has it record, it logs the requests
-// that a trigger counts as writes and syncs, and lets one through at a time, so that the log
-// has the order of their effects.
+// A recorder wraps a connection. While recording, it logs the requests that a trigger counts as
+// writes and syncs. It executes them one at a time, so that the log has them in the order in which
+// they took effect.
 type recorder struct {
 	*connection
 	flusher atomic.Uint32 // the thread whose syncs only write back mapped pages; 0: none
@@ -27,7 +27,7 @@ type recorder struct {
 	log  *record.Writer // nil unless it is recording
 
 	order  sync.Mutex
-	writes triggers // only to tell the pieces of a write from the next one
+	writes triggers // used only to distinguish the pieces of one write from the next write
 	logged tick     // the newest change in the log
 }
 
@@ -110,7 +110,7 @@ func (r *recorder) do(request func() fuse.Status, log func()) fuse.Status {
 	return status
 }
 
-// add logs an op, with what the journal holds after it.
+// add logs an op, with the state of the journal after it.
 func (r *recorder) add(op record.Op) {
 	d := r.d
 	d.naming.Lock()
@@ -127,7 +127,7 @@ func (r *recorder) add(op record.Op) {
 
 func (r *recorder) ino(id uint64) uint64 { return r.at(id).key.ino }
 
-// describe returns an op of a kind, with the present attributes of an inode.
+// describe returns an op of a kind, with the current attributes of an inode.
 func (r *recorder) describe(kind record.Kind, id uint64) (op record.Op) {
 	n := r.at(id)
 	r.log.Fail(r.d.with(func() (err error) {
@@ -266,7 +266,7 @@ func (r *recorder) Fsync(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
 	})
 }
 
-// syncDisk is sync(2) or syncfs(2) by a thread.
+// syncDisk handles a thread's call to sync(2) or syncfs(2).
 func (r *recorder) syncDisk(tid uint32) fuse.Status {
 	return r.do(func() fuse.Status { return r.syncfs(tid) }, func() { r.add(record.Op{Kind: record.SyncAll}) })
 }

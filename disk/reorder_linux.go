@@ -22,10 +22,10 @@ import (
 // A tick is a position in the journal; see Disk.clock. Data has the tick of the last entry before it.
 type tick int64
 
-// A history is when the size of a dirty file has changed since its last sync.
+// A history records the changes to a dirty file's size since its last sync.
 type history struct {
-	first, last tick  // of the truncations, extensions and punched holes; 0 if there is none
-	size        int64 // after the last of them
+	first, last tick  // the ticks of the first and last truncation, extension or punched hole; 0 if there is none
+	size        int64 // the size after the last such change
 	appends     []appended
 }
 
@@ -35,7 +35,8 @@ type appended struct {
 	at tick
 }
 
-// exactAppends is how many appends of a file are told apart. Later ones are merged by block.
+// exactAppends is how many appends to a file are recorded individually. Later appends are merged by
+// block.
 const exactAppends = 1024
 
 func (h *history) append(s span, at tick) {
@@ -46,12 +47,12 @@ func (h *history) append(s span, at tick) {
 	h.appends = append(h.appends, appended{s, at})
 }
 
-// resize notes an entry of the journal that leaves the file with a size.
+// resize records a journal entry that leaves the file with the given size.
 func (h *history) resize(size int64, at tick) {
 	*h = history{first: cmp.Or(h.first, at), last: at, size: size}
 }
 
-// reordering returns the IDs of the faults that have a power failure keep unsynced changes.
+// reordering returns the IDs of the faults that make a power failure keep unsynced changes.
 func (d *Disk) reordering() (ids []int) {
 	for _, f := range d.faults.Load().list() {
 		if f.Reorder {
@@ -70,17 +71,18 @@ const (
 	keepsSome
 )
 
-// A reordering is the choices of one power failure.
+// A reordering holds the random choices of one power failure.
 type reordering struct {
 	seed   uint64
 	cut    tick    // the first entry of the journal that is lost
-	shares []share // of which each file draws one
+	shares []share // each file picks one of these shares at random
 }
 
 // journalEnd is the cut that loses no entry.
 const journalEnd tick = math.MaxInt64
 
-// newReordering draws one of the cuts, which ascend and end with journalEnd.
+// newReordering returns a reordering that picks one of cuts, which must be in ascending order and
+// end with journalEnd.
 func newReordering(seed uint64, cuts []tick) *reordering {
 	r := rand.New(rand.NewPCG(seed, 1))
 	o := &reordering{seed, journalEnd, []share{keepsNone, keepsAll, keepsSome, keepsSome}}
@@ -94,10 +96,11 @@ func newReordering(seed uint64, cuts []tick) *reordering {
 	return o
 }
 
-// cuts returns where the journal can end. d.power is held for writing.
+// cuts returns the ticks at which a power failure can cut off the journal. d.power is held for
+// writing.
 func (d *Disk) cuts() []tick {
-	// Only the durable and the current contents of a file are known, so no cut lies within a
-	// series of truncations, which has discarded those between.
+	// Only the durable and the current contents of a file are known, so no cut lies within a series of
+	// truncations, whose intermediate contents are gone.
 	type interval struct{ first, last tick }
 	var intervals []interval
 	cuts := []tick{journalEnd}
@@ -120,7 +123,8 @@ func (d *Disk) cuts() []tick {
 	})
 }
 
-// keepUnsynced makes a part of a file's unsynced changes durable, and says which; "" if none.
+// keepUnsynced makes some of a file's unsynced changes durable, and returns a description of them,
+// or "" if there are none.
 func (d *Disk) keepUnsynced(n *inode, name string, o *reordering) (string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -134,7 +138,7 @@ func (d *Disk) keepUnsynced(n *inode, name string, o *reordering) (string, error
 		}
 		a.size, a.reserved = h.size, d.reservation(n)
 	}
-	// By name, so that the order in which files are visited decides nothing.
+	// Seed by file name, so that the result does not depend on the order in which files are visited.
 	r := rand.New(rand.NewPCG(o.seed, 2+uint64(crc32.ChecksumIEEE([]byte(name)))))
 	share, base := o.shares[r.IntN(len(o.shares))], a.size
 	if sizes := a.sizes(o.cut); share == keepsAll {

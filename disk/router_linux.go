@@ -20,14 +20,14 @@ import (
 type router struct {
 	fuse.RawFileSystem
 	layout fusermount.Layout
-	pid    int // of the node's main process
+	pid    int // the PID of the node's main process
 	node   *lineage.Census
 }
 
 // linkID is the link's node id.
 const linkID = fuse.FUSE_ROOT_ID + 1
 
-// startRouter serves a descriptor of /dev/fuse, which it takes over, until it is unmounted.
+// startRouter serves a descriptor of /dev/fuse, which it takes ownership of, until it is unmounted.
 func startRouter(fd int, dir string, pid int) (*router, error) {
 	r := &router{fuse.NewDefaultRawFileSystem(), fusermount.Layout{Plain: dir}, pid, lineage.Of(pid)}
 	s, err := fuse.NewServer(r, "/dev/fd/"+strconv.Itoa(fd), &fuse.MountOptions{DisableReadDirPlus: true, Name: "dist"})
@@ -47,7 +47,7 @@ func (r *router) view(tid int) string {
 	if group, _ := unix.Getpgid(tid); group == r.pid {
 		return r.layout.Disk()
 	}
-	// A verifier has the node's environment, so the census would take it for the node.
+	// A verifier has the node's environment, so the census would mistake it for the node.
 	for pid := tid; pid > 1 && pid != os.Getppid(); {
 		if state, ok := host.Variable(pid, fusermount.EnvState); ok && filepath.Base(state) == filepath.Base(r.layout.Plain) {
 			return state
@@ -61,8 +61,8 @@ func (r *router) view(tid int) string {
 	return r.layout.Plain
 }
 
-// Readlink is asked each time the link is followed. The target is absolute because ".." leads
-// nowhere once the router has been detached.
+// Readlink is called each time the link is followed. The target is absolute because ".." leads nowhere once the
+// router has been detached.
 func (r *router) Readlink(_ <-chan struct{}, h *fuse.InHeader) ([]byte, fuse.Status) {
 	dir := r.view(int(h.Pid))
 	if dir == r.layout.Disk() {

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// maxExamples is how many names are shown for a pattern that matches none.
+// maxExamples is how many names are shown for a pattern that matches no file.
 const maxExamples = 30
 
 // see records that a path below the root has existed, or would have but for a fault.
@@ -31,8 +31,9 @@ func (d *Disk) survey(dir string) {
 	})
 }
 
-// match reports whether a pattern selects a path that has ever existed. If not, it returns some that
-// have: first those that its last element matches, then the least deep.
+// match reports whether a pattern matches any path that has ever existed. If not, it returns
+// examples of such paths: first the paths that match the pattern's last element, then the
+// shallowest.
 func (d *Disk) match(pattern string) (ok bool, examples []string) {
 	d.survey(".")
 	d.mu.Lock()

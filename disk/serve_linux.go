@@ -14,17 +14,17 @@ import (
 
 func init() { volume.Link(serve) }
 
-// A server has one disk, and does what a test process asks.
+// A server serves one disk, and executes the requests of a test process.
 type server struct {
 	d *Disk
 
 	mu     sync.Mutex
-	mounts map[chan struct{}]bool // each closed when it has ended
+	mounts map[chan struct{}]bool // each channel is closed when its mount has ended
 }
 
-// serve answers requests until nobody can ask any more.
+// serve answers requests until the other end of the socket is closed.
 func serve(requests int) {
-	syscall.Umask(0) // that of the node is in what it asks for
+	syscall.Umask(0) // the node's umask is already applied to its requests
 	s := &server{mounts: make(map[chan struct{}]bool)}
 	for {
 		var r volume.Request
@@ -34,7 +34,8 @@ func serve(requests int) {
 		}
 		var a volume.Reply
 		if err == nil {
-			// No request finds a crash without its rollback, or disarms a trigger without hearing of one.
+			// Settle before and after each request, so that no request sees a crash without its rollback, or disarms a trigger
+			// without learning that it has fired.
 			crashes := s.settle()
 			a, err = s.answer(r, fds)
 			a.Crashes = append(crashes, s.settle()...)
@@ -101,7 +102,7 @@ func (s *server) settle() []volume.Crash {
 	return s.d.settle(s.await)
 }
 
-// mount returns when a mount can be used.
+// mount starts to serve a mount, and returns when the mount can be used.
 func (s *server) mount(socket, fd, pid int, r *router) error {
 	ended, ready := make(chan struct{}), make(chan error, 1)
 	s.mu.Lock()
@@ -123,9 +124,9 @@ func (s *server) mount(socket, fd, pid int, r *router) error {
 	return <-ready
 }
 
-// serveSyncs answers on the socket of a mount, which it closes. Each message is a thread that syncs the
-// whole disk, with a socket for the errno. The messages end when the node has exited, and so do its
-// locks: the end of the mount may come later than the test's next attempt to take them.
+// serveSyncs answers requests on a mount's socket, and then closes the socket. Each message names a thread that is
+// syncing the whole disk, and carries a socket for the errno. When the messages end, the node has exited, so its
+// locks are released at once: the mount may end later than the test's next attempt to take them.
 func serveSyncs(socket int, c *recorder) {
 	defer unix.Close(socket)
 	defer c.locks.end()
@@ -144,12 +145,12 @@ func serveSyncs(socket int, c *recorder) {
 	}
 }
 
-// awaitTime is how long the end of a mount may take after that of a node. A process that is not
-// recognized as the node's may still have it.
+// awaitTime is how long a mount may outlast its node. A process that is not recognized as part of the node may
+// still be using the mount.
 const awaitTime = 2 * time.Second
 
-// await returns when there are no mounts any more. The kernel has then written what processes
-// had changed in memory only.
+// await waits until all mounts have ended. By then the kernel has written back the pages that processes changed
+// only in memory.
 func (s *server) await() error {
 	over := time.After(awaitTime)
 	s.mu.Lock()

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A span is the bytes of a file from off up to end.
+// A span is the byte range [off, end) of a file.
 type span struct{ off, end int64 }
 
 // blocks yields the numbers of the blocks that the span overlaps.
@@ -54,7 +54,7 @@ func (all spans) cover(s span) bool {
 	return slices.ContainsFunc(all, func(t span) bool { return t.off <= s.off && s.end <= t.end })
 }
 
-// nextData returns the first offset from off on that is not in a hole; false if there is none.
+// nextData returns the first offset at or after off that is not in a hole; false if there is none.
 func nextData(fd int, off int64) (int64, bool) {
 	next, err := unix.Seek(fd, off, unix.SEEK_DATA)
 	if err != nil {
@@ -63,8 +63,8 @@ func nextData(fd int, off int64) (int64, bool) {
 	return next, true
 }
 
-// reservation returns what fallocate has reserved of a file. SEEK_DATA takes that for holes, and
-// not every file system has FIEMAP.
+// reservation returns the ranges of a file that fallocate has reserved. They are tracked here
+// because SEEK_DATA reports them as holes, and not every file system supports FIEMAP.
 func (d *Disk) reservation(n *inode) spans {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -79,9 +79,9 @@ func (d *Disk) setReservation(n *inode, s spans) {
 	}
 }
 
-// needsSpace reports whether writing to an open file takes space that it does not have: in a hole
-// or past its end, unless that was reserved. The slack of the last block does not count as space,
-// since no program can rely on it, and a short test of a full disk would see no error.
+// needsSpace reports whether writing to an open file needs new space: in a hole or past its end,
+// unless that was reserved. The slack of the last block does not count as space, since no program
+// can rely on it, and a short test of a full disk would see no error.
 func (d *Disk) needsSpace(n *inode, fd int, s span) bool {
 	var st unix.Stat_t
 	unix.Fstat(fd, &st)

@@ -20,11 +20,11 @@ import (
 // operations of all threads in one order, and keeps a trigger from firing after it was disarmed.
 type triggers struct {
 	mu     sync.Mutex
-	fired  *firing          // whose rollback is due; nil if none is
-	pieces map[uint32]piece // by thread: its last write, if the kernel may have cut it
+	fired  *firing          // the crash whose rollback is pending, or nil
+	pieces map[uint32]piece // by thread: its last write, if the kernel may have split it
 }
 
-// A firing is a crash with what decides its rollback.
+// A firing is a crash, with the parameters of its rollback.
 type firing struct {
 	volume.Crash
 	trigger volume.Fault
@@ -38,8 +38,9 @@ type piece struct {
 	call int64 // see writeCalls
 }
 
-// count counts a request for the triggers that select it, or fires the one whose turn it is. It
-// returns false if the node has crashed. The caller has SIGKILL pending then, and sees no answer.
+// count counts a request for each trigger that selects it, or fires a trigger that has reached its
+// count. It returns false if the node has crashed. The calling process then has SIGKILL pending,
+// and never sees the reply.
 func (c *connection) count(r *request) bool {
 	d, t := c.d, &c.d.triggers
 	// Stores to mapped pages have happened already: a kill keeps them, and a rollback reports them.
@@ -69,17 +70,18 @@ func (c *connection) count(r *request) bool {
 	if !c.crashed.Load() {
 		return true
 	}
-	// A descendant may have left the group. It waits for this answer, so its id is still its own.
+	// A descendant may have left the process group. It is waiting for this reply, so its ID cannot have
+	// been reused.
 	if tid := int(r.header.Pid); tid > 0 {
 		unix.Kill(tid, unix.SIGKILL)
 	}
 	return false
 }
 
-// fire kills the node's process group. Its engine then ends the other descendants, as after any
-// exit. d.triggers.mu is held.
+// fire kills the node's process group. The node's engine then kills the other descendants, as after
+// any exit. d.triggers.mu is held.
 func (c *connection) fire(f volume.Fault, r *request) {
-	// The end of a process that is exiting already must not be put down to the trigger.
+	// If the process is already exiting, its exit must not be attributed to the trigger.
 	if now, ok := lineage.Find(c.pid); !ok || now != c.main || allKilled(c.pid) {
 		return
 	}
@@ -95,11 +97,11 @@ func (c *connection) fire(f volume.Fault, r *request) {
 	c.crashed.Store(true)
 	c.exiting.Store(true)
 	unix.Kill(-c.pid, unix.SIGKILL)
-	c.main.Signal(unix.SIGKILL) // which may have left its group
+	c.main.Signal(unix.SIGKILL) // the main process may have left its group
 }
 
-// settle completes a crash, if there was one since the last call: once await has returned, the
-// disk loses what the crash loses.
+// settle completes the crash, if any, since the last call: it calls await, and then rolls the disk
+// back if the crash was a power failure.
 func (d *Disk) settle(await func() error) []volume.Crash {
 	d.triggers.mu.Lock()
 	f := d.triggers.fired
@@ -108,7 +110,7 @@ func (d *Disk) settle(await func() error) []volume.Crash {
 	if f == nil {
 		return nil
 	}
-	await() // a process that outlasts it can change nothing any more
+	await() // a process that outlasts the wait can no longer make changes
 	if f.PowerOff {
 		var err error
 		if f.Lost, err = d.powerOff(f.trigger.Seed, f.reorder); err != nil {
@@ -121,8 +123,8 @@ func (d *Disk) settle(await func() error) []volume.Crash {
 // largeWrite is less than any kernel's limit for one request, in bytes.
 const largeWrite = 64 << 10
 
-// continues reports whether a request is a further piece of one system call. The kernel cuts a
-// write that is large, or starts within a page that it has not cached. t.mu is held.
+// continues reports whether a request continues the system call of an earlier request. The kernel
+// splits a write that is large, or starts within a page that it has not cached. t.mu is held.
 func (t *triggers) continues(r *request) bool {
 	if r.written == (span{}) {
 		return false
@@ -157,7 +159,7 @@ func writeCalls(tid uint32) (int64, bool) {
 
 // Opcodes of FUSE.
 const (
-	opSetAttr = 4 // also of a truncation
+	opSetAttr = 4 // also used for a truncation
 	opSyncfs  = 50
 )
 
@@ -169,7 +171,7 @@ var verbs = map[uint32]string{
 }
 
 func (r *request) verb() string {
-	if r.header.Opcode == opSetAttr && (*fuse.SetAttrIn)(unsafe.Pointer(r.header)).Valid&fuse.FATTR_SIZE != 0 { // it begins with its header
+	if r.header.Opcode == opSetAttr && (*fuse.SetAttrIn)(unsafe.Pointer(r.header)).Valid&fuse.FATTR_SIZE != 0 { // the request's struct begins with its header
 		return "truncate"
 	}
 	return verbs[r.header.Opcode]

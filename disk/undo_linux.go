@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// An undoFile stores the durable contents of blocks that were overwritten. Unlike memory it needs no
-// limit, past which unsynced data would have to become durable.
+// An undoFile stores the durable contents of overwritten blocks. In memory they would need a size
+// limit, beyond which unsynced data would have to become durable.
 type undoFile struct {
 	file *os.File
 
