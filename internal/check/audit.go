@@ -7,9 +7,9 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// NeverWorks returns the reason for an unknown verdict if a method, whose steps are among funcs, has never worked
-// although those of another have. Clients mix the two, so faults do not explain 20 errors of one beside
-// 20 answers of the other.
+// NeverWorks returns the reason for an unknown verdict if an adapter's method, whose steps are among funcs, has
+// never succeeded although steps of the kind other have. Clients interleave the two, so faults cannot explain 20
+// errors of one method alongside 20 successes of the other.
 func NeverWorks(l *oplog.Log, other oplog.Func, method, remedy string, funcs ...oplog.Func) (reason string) {
 	calls, answers, failure := 0, 0, ""
 	for i := range l.Ops {

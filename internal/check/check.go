@@ -22,11 +22,11 @@ func (v Verdict) String() string { return [...]string{"unknown", "valid", "inval
 type Op[In, Out comparable] struct {
 	Client int
 	In     In
-	Out    Out           // only if Known
+	Out    Out           // valid only if Known
 	Write  bool          // it may change the state
 	Known  bool          // it was answered; otherwise it takes effect any time after Call, or never
 	Call   time.Duration // since the history began
-	Return time.Duration // only if Known
+	Return time.Duration // valid only if Known
 }
 
 // A History is the input of a checker.
@@ -52,7 +52,7 @@ type Witness[In, Out comparable] struct {
 	Minimal bool // the proof is known to need each of Ops
 }
 
-// maxWitnesses is how many keys get a witness.
+// maxWitnesses is the maximum number of keys that get a witness.
 const maxWitnesses = 5
 
 // Counts are numbers of operations by outcome.
@@ -103,7 +103,7 @@ func (h History[In, Out]) split(key func(In) string) ([]string, map[string][]Op[
 	return slices.Sorted(maps.Keys(parts)), parts
 }
 
-// nothing is the reason for a history that could not have shown a violation.
+// nothing returns the reason for the verdict on a history that could not have shown a violation.
 func nothing(because string) string { return because + nothingToCheck }
 
 const nothingToCheck = ", so there is nothing to check"

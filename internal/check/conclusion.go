@@ -6,9 +6,9 @@ import "github.com/distkit/dist/internal/check/oplog"
 type Conclusion struct {
 	Verdict   Verdict
 	Reason    string          // if Unknown: why, and what to do about it
-	Vacuous   bool            // of registers: Unknown only because no answer says anything about a write
-	Mistake   bool            // Unknown because the test's own code is in doubt
+	Vacuous   bool            // for registers: Unknown only because no result depends on a write
+	Mistake   bool            // Unknown because the test's own code may be wrong
 	Checked   string          // how much: "1204 transactions on 40 keys"
-	Excused   int             // messages that dequeues without an answer may have taken, or holds of a lock under a clock fault
-	Anomalies []oplog.Anomaly // if Invalid: one of each kind that the model forbids, the gravest first
+	Excused   int             // messages that unanswered dequeues may have taken, or holds of a lock during a clock fault
+	Anomalies []oplog.Anomaly // if Invalid: one of each kind that the model forbids, the most severe first
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// findings has the first anomaly of each kind, and counts the others.
+// findings keeps the first anomaly of each kind, and counts the others.
 type findings map[string]*oplog.Anomaly
 
 // add counts an anomaly. It calls prove only for the first of its kind, as there may be millions.
@@ -23,7 +23,7 @@ func (f findings) add(name string, prove func() oplog.Anomaly) {
 	f[name].Count++
 }
 
-// conclude makes c Invalid if anything was found. kinds are all names, the gravest first.
+// conclude makes c Invalid if any anomaly was found. kinds lists all anomaly names, the most severe first.
 func (f findings) conclude(c Conclusion, kinds ...string) Conclusion {
 	for _, name := range kinds {
 		if f[name] != nil {
@@ -37,7 +37,7 @@ func (f findings) conclude(c Conclusion, kinds ...string) Conclusion {
 type access struct {
 	*oplog.Op
 	*oplog.Step
-	index int // of Op
+	index int // the index of Op in the log
 }
 
 // byKey returns the steps of each key in order of call, and the keys in order of their first call.
@@ -62,11 +62,11 @@ func byKey(l *oplog.Log) (keys [][]access) {
 	return keys
 }
 
-// An origin is what is known of the attempts to add or enqueue one value.
+// An origin summarizes the attempts to add or enqueue one value.
 type origin struct {
-	first    access // the first that was not refused, or else the first
-	acked    access // the first to be acknowledged; zero if none was
-	possible int    // how many were not refused
+	first    access // the first attempt that was not refused, or else the first attempt
+	acked    access // the first attempt to be acknowledged; zero if none was
+	possible int    // the number of attempts that were not refused
 }
 
 func (o *origin) attempt(a access) {
@@ -81,8 +81,9 @@ func (o *origin) attempt(a access) {
 	}
 }
 
-// unfounded explains why seen cannot have returned v, whose origin is o; verb is how values get there.
-// It returns nil if it can have. refused says that an attempt was made, but reported as failed.
+// unfounded returns a proof that the operation seen cannot have returned v, whose origin is o, or nil if it can
+// have. verb names the operation that stores values, such as "add". refused is true if there were attempts to store
+// v, but all were reported as failed.
 func (o *origin) unfounded(l *oplog.Log, seen access, v oplog.Value, verb string) (prove func() oplog.Anomaly, refused bool) {
 	switch {
 	case o.first.Op == nil:
@@ -117,13 +118,12 @@ func ofKey(l *oplog.Log, key oplog.Value) string {
 	return " of key " + l.Show(key)
 }
 
-// stopped is the conclusion of a check whose context has ended.
+// stopped returns the conclusion of a check whose context is done.
 func stopped(ctx context.Context) Conclusion {
 	return Conclusion{Reason: fmt.Sprint("the check was stopped: ", context.Cause(ctx))}
 }
 
-// inOrder returns an anomaly that some operations prove, in the order of their calls. It leaves out indexes
-// that are negative or repeated.
+// inOrder returns an anomaly whose proof is ops, sorted by call time. It omits negative and repeated indexes.
 func inOrder(l *oplog.Log, summary string, ops ...int) oplog.Anomaly {
 	ops = slices.DeleteFunc(ops, func(i int) bool { return i < 0 })
 	slices.SortFunc(ops, func(a, b int) int { return cmp.Or(cmp.Compare(l.Ops[a].Call, l.Ops[b].Call), a-b) })

@@ -16,7 +16,7 @@ type Model[S, In, Out comparable] struct {
 	Step func(S, In) (S, Out) // must be pure; called concurrently
 }
 
-// Searches start with firstBudget bytes, and are repeated with budgetGrowth times as much.
+// Searches start with firstBudget bytes, and are repeated with budgetGrowth times as much memory.
 const (
 	firstBudget  = 2 << 20
 	budgetGrowth = 8
@@ -87,7 +87,7 @@ func Linearizable[S, In, Out comparable](ctx context.Context, h History[In, Out]
 	case c.allWritesFailed():
 		r.Reason = nothing("no write was acknowledged or observed")
 	case c.Writes == 0 && slices.ContainsFunc(h.Ops, func(o Op[In, Out]) bool { return o.Known && o.Out != zero }):
-		r.Verdict = Valid // a read-only test of data that the model knows
+		r.Verdict = Valid // a read-only test of preloaded data that the model includes
 	default:
 		r.Reason = nothing("no result depends on a write")
 	}
@@ -107,7 +107,8 @@ func (m Model[S, In, Out]) observes(ops []Op[In, Out]) bool {
 		if !o.Write && written >= 0 && o.Return >= ops[written].Call {
 			return true
 		}
-		// Acquiring a lock or a permit is answered as in the initial state, but would not be forever.
+		// The first acquisition of a lock or a permit gets the same result as in the initial state. But
+		// repeating it would eventually give another result, so the result does depend on writes.
 		const repeats = 64
 		state := m.Init
 		for range repeats {
@@ -129,12 +130,12 @@ type problem[S, In, Out comparable] struct {
 	verdict Verdict
 
 	needsUnseen bool  // there is no order without the unseen writes
-	tooFew      int   // nor with this many guesses
+	tooFew      int   // there is also no order with only this many guesses
 	culprits    []int // answers that refuteLocally proved contradictory
 }
 
-// solve runs searches of at most budget bytes each. Two restricted searches find an order where
-// the full one gets lost among unanswered writes; that they find none proves nothing.
+// solve runs searches of at most budget bytes each. Two restricted searches can find an order when
+// the full search gets lost among unanswered writes. If they find no order, that proves nothing.
 func (p *problem[S, In, Out]) solve(ctx context.Context, budget int) Verdict {
 	if !p.needsUnseen {
 		if likely := p.withoutUnseen(ctx, p.ops); len(likely) < len(p.ops) {
@@ -156,8 +157,8 @@ func (p *problem[S, In, Out]) solve(ctx context.Context, budget int) Verdict {
 	return Unknown
 }
 
-// withoutUnseen leaves out the unanswered writes that probably never happened: no answer is what
-// that write alone would have made it.
+// withoutUnseen omits the unanswered writes that probably never happened. A write is omitted if no
+// result matches the state that this write alone would produce.
 func (m Model[S, In, Out]) withoutUnseen(ctx context.Context, ops []Op[In, Out]) []Op[In, Out] {
 	var telling []Op[In, Out]
 	for _, o := range ops {

@@ -31,7 +31,7 @@ const (
 // Lock checks locks that expire, by the rules in docs/reference/locks.md. Each operation must have one step.
 //
 // A hold does not last from Acquire to Release, since a holder may be paused beyond its lease. The rules use only
-// the time in which it must have held the lock, which delays can only shrink.
+// the interval in which the holder must have held the lock. Delays can only shorten that interval.
 func Lock(ctx context.Context, l *oplog.Log) Conclusion {
 	if l.TTL <= 0 {
 		return Conclusion{Reason: `the history does not say how long a lease lasts: add "ttl" to its header`}
@@ -60,7 +60,8 @@ func Lock(ctx context.Context, l *oplog.Log) Conclusion {
 	return k.found.conclude(k.weigh(len(keys)), twoHolders, overlappingLeases, reusedToken, tokenRegression, lostLease, stuckLock)
 }
 
-// weigh returns the conclusion if there is no anomaly: whether the history of so many locks is evidence enough.
+// weigh returns the conclusion for a history without anomalies, depending on whether it has enough evidence. locks
+// is the number of locks in the history.
 func (k *locks) weigh(locks int) Conclusion {
 	c := Conclusion{Excused: min(k.excused, k.holds), Reason: cmp.Or( // a stuck hold may have been excused twice
 		NeverWorks(k.l, oplog.Acquire, "Renew", "fix", oplog.Renew, oplog.RenewMiss),
@@ -102,24 +103,24 @@ type locks struct {
 
 	holds, tokens, renewals, refusals, handovers, finals, excused int
 
-	abandoned              bool // some lock was
-	reacquired, stillTaken int  // attempts between a release and the end of its lease
+	abandoned              bool // some lock was abandoned
+	reacquired, stillTaken int  // attempts that succeeded, and that were refused, between a release and the end of its lease
 }
 
-// A hold is what one owner has been told of a lock.
+// A hold is one owner's view of a lock, from its successful Acquire on.
 type hold struct {
 	acquire access
 	confirm access // the last successful Acquire or Renew
 	lost    access // the first Renew that returned false; zero if none has
 
-	granted   time.Duration // it has had the lock by then
-	confirmed time.Duration // it has had the lock then or later
-	promised  time.Duration // until when it can count on its lease
+	granted   time.Duration // the owner had acquired the lock by this time
+	confirmed time.Duration // the owner still held the lock at this time or later
+	promised  time.Duration // the owner can count on its lease until this time
 }
 
 // holdsOf returns the holds of one lock in the order of their grants. steps are in the order of their calls.
 func (k *locks) holdsOf(steps []access) (holds []*hold, _ error) {
-	owners := make(map[oplog.Value]*hold) // that have not let go
+	owners := make(map[oplog.Value]*hold) // the owners that have not released or abandoned the lock
 	for _, a := range steps {
 		h := owners[a.Value]
 		switch {
@@ -148,12 +149,13 @@ func (k *locks) holdsOf(steps []access) (holds []*hold, _ error) {
 	return holds, nil
 }
 
-// extend counts a lease from the call that got it. The allowance for drift and rounding is Redlock's.
+// extend starts a new lease at the time of the call that obtained it. The margin for clock drift and rounding is
+// the one that Redlock uses.
 func (h *hold) extend(a access, ttl time.Duration) {
 	h.confirm, h.confirmed, h.promised = a, a.Call, a.Call+ttl-ttl/100-2*time.Millisecond
 }
 
-// greatest returns, for each prefix of holds, the one with the greatest measure.
+// greatest returns, for each prefix of holds, the hold with the greatest measure.
 func greatest[T cmp.Ordered](holds []*hold, measure func(*hold) T) []*hold {
 	best := slices.Clone(holds)
 	for i := 1; i < len(best); i++ {
@@ -169,7 +171,7 @@ func grantedBefore(holds []*hold, t time.Duration) int {
 	return sort.Search(len(holds), func(i int) bool { return holds[i].granted >= t })
 }
 
-// overlaps calls found for each hold b that overlaps an earlier one: each of the two ends after the other's grant.
+// overlaps calls found for each hold b that overlaps an earlier hold a: each of the two ends after the other's grant.
 func overlaps(holds []*hold, end func(*hold) time.Duration, found func(a, b *hold)) {
 	longest := greatest(holds, end)
 	for i, b := range holds {
@@ -270,7 +272,7 @@ func (k *locks) checkFreed(steps []access) {
 		return
 	}
 	k.finals++
-	// The lease may have begun anew with the healing, or with any attempt that was not refused.
+	// The lease may have restarted at the time of healing, or with any attempt that was not refused.
 	leased, taker, refusal := steps[first].Call, -1, steps[first]
 	for _, a := range steps {
 		switch {
@@ -283,7 +285,7 @@ func (k *locks) checkFreed(steps []access) {
 		}
 	}
 	switch name, wait := k.l.Show(refusal.Key), refusal.Call-leased; {
-	case len(k.l.Skews) > 0: // even an earlier one: a hybrid logical clock stands still after a step back
+	case len(k.l.Skews) > 0: // even an earlier clock fault counts: a hybrid logical clock stands still after a step back
 		k.excused++
 	case waitedOut(k.l, wait-k.l.TTL):
 		k.found.add(stuckLock, func() oplog.Anomaly {

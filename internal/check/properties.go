@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Durable checks that every acknowledged write is present. Checked counts those writes, and the one
-// witness has all that are lost.
+// Durable checks that every acknowledged write is present. Checked counts those writes, and the
+// single witness lists all lost writes.
 func Durable[In, Out comparable](h History[In, Out], present func(In) bool) (r Result[In, Out]) {
 	var lost []Op[In, Out]
 	for _, o := range h.Ops {
@@ -29,9 +29,9 @@ func Durable[In, Out comparable](h History[In, Out], present func(In) bool) (r R
 	return r
 }
 
-// Monotonic checks that no answer has an older version than one that was given, for the same key,
-// before its call. key may be nil. Checked counts the answers that have such a predecessor. A witness
-// is the newer answer, then the older one.
+// Monotonic checks that no answer has an older version than an answer for the same key that was
+// given before its call. key may be nil. Checked counts the answers that have such a predecessor. A
+// witness is the newer answer, then the older one.
 func Monotonic[In, Out comparable, V cmp.Ordered](h History[In, Out], key func(In) string, version func(Out) V) (r Result[In, Out]) {
 	var zero V
 	advanced, versioned := false, false
@@ -79,7 +79,7 @@ func Monotonic[In, Out comparable, V cmp.Ordered](h History[In, Out], key func(I
 	return r
 }
 
-// A Replica is how much one node has applied, and its state at that point.
+// A Replica is one node's applied position, and its state at that position.
 type Replica[At, State comparable] struct {
 	At    At
 	State State

@@ -32,11 +32,11 @@ var Guarantees = []string{
 // Queue checks queues against the guarantee l.Model, by steps Enqueue, Dequeue, Receive, Ack and
 // ReadList, which dequeues until the queue is empty.
 //
-// An indeterminate Dequeue may have taken one message at any time after its call, but from an ordered
-// queue only the first. That explains one message that is missing or was overtaken. If only those of
-// the final drain can explain a loss, the verdict is Unknown, and a Mistake if they go on after the
-// queue has run dry. An indeterminate Receive explains no loss.
-// A message that was received is missing until an Ack is attempted, and may come again unless that succeeds.
+// An indeterminate Dequeue may have taken one message at any time after its call, but from an ordered queue only
+// the first. That explains one message that is missing or was overtaken. If only indeterminate dequeues of the
+// final drain can explain a loss, the verdict is Unknown, and it is a Mistake if they continue after the queue was
+// found empty. An indeterminate Receive explains no loss. A message that was received is missing until an Ack is
+// attempted, and may come again unless that succeeds.
 func Queue(ctx context.Context, l *oplog.Log) Conclusion {
 	guarantee, ordered := strings.CutSuffix(cmp.Or(l.Model, Guarantees[0]), "-ordered")
 	var c Conclusion
@@ -82,38 +82,38 @@ type message struct {
 	acks       []time.Duration
 	deliveries int
 	consumed   int           // deliveries after which the queue may forget it
-	settled    int           // deliveries after which it has to
-	settledAt  time.Duration // the last return of those
+	settled    int           // deliveries after which the queue must forget it
+	settledAt  time.Duration // the latest return among the settled deliveries
 	called     access        // the delivery that was called first
 	returned   access        // the delivery that returned first
 	overtaker  *message      // in an ordered queue: a later message, delivered while this one had not been
 	reported   bool
 }
 
-// A queue is the check of one key.
+// A queue holds the state for checking one key.
 type queue struct {
 	l     *oplog.Log
 	found findings
 
 	byValue   map[oplog.Value]*message
-	messages  []*message    // that somebody tried to enqueue
+	messages  []*message    // the messages that some client tried to enqueue
 	refused   int           // dequeues that have failed
-	drains    []access      // successful ones
+	drains    []access      // the successful drains
 	lostDrain time.Duration // the call of the first indeterminate drain, if hasLost
 	hasLost   bool
 	empty     access // the last final dequeue that found nothing
 	nonEmpty  access // the last final dequeue that found something
-	dry       access // the first after that one that found nothing
+	dry       access // the first final dequeue after nonEmpty that found nothing
 
 	// Indeterminate operations: dequeues before the final drain, those of the drain, and receives.
 	dequeues, finalDequeues, receives unanswered
 }
 
-// unanswered are the calls of operations that may each have taken one message. Both lists ascend.
+// unanswered holds the call times of operations that may each have taken one message. Both lists are in ascending order.
 type unanswered struct{ passed, ahead []time.Duration }
 
-// take uses up a call that is not after deadline, and reports whether there was one. Deadlines must
-// ascend until rewind. It takes the latest, because an earlier one can explain more.
+// take uses up a call that is not after deadline, and reports whether there was one. Deadlines must ascend until
+// rewind. It takes the latest such call, because an earlier call can explain more messages.
 func (u *unanswered) take(deadline time.Duration) bool {
 	for len(u.ahead) > 0 && u.ahead[0] <= deadline {
 		u.passed, u.ahead = append(u.passed, u.ahead[0]), u.ahead[1:]
@@ -145,8 +145,8 @@ func (q *queue) replay(steps []access, once bool) {
 		}
 		return q.byValue[v]
 	}
-	received := make(map[int]access)     // by client: what it has yet to acknowledge
-	acks := make(map[*oplog.Step]access) // by the Receive
+	received := make(map[int]access)     // by client: the Receive that it has yet to acknowledge
+	acks := make(map[*oplog.Step]access) // the Ack for each Receive
 	for _, a := range steps {
 		switch a.Func {
 		case oplog.Receive:
@@ -239,7 +239,7 @@ func (q *queue) checkLoss(key oplog.Value) Conclusion {
 	if q.empty.Op == nil || q.nonEmpty.Op != nil && q.empty.Return < q.nonEmpty.Call {
 		return Conclusion{Reason: fmt.Sprintf("the final drain%s did not end with an empty queue, so data loss would go undetected", ofKey(q.l, key))}
 	}
-	var missing, lost []*message // a message once for each copy
+	var missing, lost []*message // a message appears once for each missing copy
 	for _, m := range q.messages {
 		due := 0
 		for _, at := range m.acks {
@@ -281,7 +281,7 @@ func (q *queue) checkLoss(key oplog.Value) Conclusion {
 	return Conclusion{}
 }
 
-// proveLoss explains one of the lost messages, which are those of the missing ones that nothing excuses.
+// proveLoss explains one of the lost messages, which are the missing messages that nothing excuses.
 func (q *queue) proveLoss(lost []*message, missing int) oplog.Anomaly {
 	m := lost[max(0, slices.IndexFunc(lost, func(m *message) bool { return m.deliveries > m.consumed }))]
 	name, emptied := q.l.Show(m.first.Value), returnedBefore+", which left the queue empty"
@@ -307,8 +307,8 @@ func (q *queue) proveLoss(lost []*message, missing int) oplog.Anomaly {
 	return a
 }
 
-// checkOrder finds messages whose first delivery began after a later message had been delivered.
-// It also gives those that were never delivered their overtaker.
+// checkOrder finds messages whose first delivery began after a later message had been delivered. It also sets the
+// overtaker of messages that were never delivered.
 func (q *queue) checkOrder() {
 	// Which of several equal messages was delivered is not known.
 	distinct := func(m *message) bool { return m.possible == 1 && m.deliveries > 0 }
@@ -320,7 +320,7 @@ func (q *queue) checkOrder() {
 			soonest[i] = soonest[i+1]
 		}
 	}
-	for _, d := range q.drains { // within one, the list gives the order
+	for _, d := range q.drains { // within one drain, the list gives the order
 		var latest *message
 		for _, v := range d.List {
 			switch m := q.byValue[v]; {
@@ -346,14 +346,14 @@ func (q *queue) checkOrder() {
 		}
 	}
 
-	// What was seen may have been a redelivery, after a first delivery whose answer was lost.
+	// The observed delivery may have been a redelivery, after a first delivery whose response was lost.
 	slices.SortStableFunc(overtaken, byDeadline)
 	used, reordered := 0, false
 	dequeues, finalDequeues := q.dequeues, q.finalDequeues
 	for _, m := range overtaken {
 		switch by := m.deadline(); {
 		case q.hasLost && q.lostDrain <= by:
-		case q.receives.take(by), q.finalDequeues.take(by), q.dequeues.take(by): // the last are worth most to checkLoss
+		case q.receives.take(by), q.finalDequeues.take(by), q.dequeues.take(by): // use q.dequeues last, because checkLoss needs them most
 			used++
 		default:
 			reordered = true

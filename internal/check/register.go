@@ -31,8 +31,9 @@ func Register(ctx context.Context, l *oplog.Log, memory int) Conclusion {
 	for _, steps := range keys {
 		refuteReads(l, steps, found)
 		for _, a := range steps {
-			// Client is of no use to the search, and leads from a witness back to l. Values are
-			// relative to the initial one, as Linearizable takes zero for "nothing was observed".
+			// The search does not use Client, so it stores the operation's index in l, to map a witness back to
+			// l. Values are relative to the initial value, because Linearizable treats zero as "nothing was
+			// observed".
 			value, old := a.Value-l.Initial, a.Old-l.Initial
 			o := Op[registerCall, oplog.Value]{
 				Client: a.index, In: registerCall{f: a.Func, key: a.Key, value: value},
@@ -107,13 +108,13 @@ func stepRegister(state oplog.Value, in registerCall) (next, out oplog.Value) {
 	return state, 0
 }
 
-// refuteReads finds the violations of one register that need no search, and have a more telling
-// name. A successful CAS counts as a read of the value that it expected.
+// refuteReads finds the violations of one register that need no search, and that have a more
+// specific name. A successful CAS counts as a read of the value that it expected.
 func refuteReads(l *oplog.Log, steps []access, found findings) {
 	type writes struct {
 		origin
-		calls []time.Duration // of those that were not refused, ascending
-		last  []access        // last[i]: which of the first i+1 can have taken effect latest
+		calls []time.Duration // the call times of the writes that were not refused, ascending
+		last  []access        // last[i]: which of the first i+1 writes can have taken effect latest
 	}
 	end := func(a access) time.Duration {
 		if a.Outcome == oplog.OK {
@@ -122,7 +123,7 @@ func refuteReads(l *oplog.Log, steps []access, found findings) {
 		return math.MaxInt64
 	}
 	written := make(map[oplog.Value]writes)
-	var proofs []access // each shows that the register had its Value at some time during it
+	var proofs []access // each shows that the register had its Value at some time during the operation
 	for _, a := range steps {
 		if a.Outcome == oplog.OK && a.Func == oplog.CASMiss {
 			continue
@@ -141,7 +142,8 @@ func refuteReads(l *oplog.Log, steps []access, found findings) {
 		}
 	}
 
-	// Of the proofs that have returned: the last to be called, and the last with another value.
+	// Among the proofs that have returned, newest was called last, and other is the last with a
+	// different value.
 	var newest, other access
 	returned := slices.SortedStableFunc(slices.Values(proofs), func(a, b access) int { return cmp.Compare(a.Return, b.Return) })
 	for _, r := range proofs {

@@ -11,12 +11,12 @@ import (
 
 // A position is a state of the search.
 //
-// To place an unanswered write is a guess, and each possible guess doubles a plain search. But if
-// there is an order, there is one from which no guess can be removed, and in which equal guesses
-// come in order of call. Looking only for such orders loses nothing.
+// Placing an unanswered write is a guess, and each possible guess doubles the cost of a plain
+// search. But if a valid order exists, then so does an order from which no guess can be removed,
+// and in which equal guesses come in call order. So it is safe to look only for such orders.
 type position[S comparable] struct {
 	state   S
-	guesses int    // since an answer last depended on one
+	guesses int    // the number of guesses since an answer last depended on a guess
 	without S      // the state without the last guess; zero if guesses is 0
 	twins   string // a bit for each placed guess that has an equal successor
 	done    bool   // all answered operations are placed; the remaining writes never happened
@@ -25,7 +25,7 @@ type position[S comparable] struct {
 // A move is an operation as the search sees it.
 type move[In, Out comparable] struct {
 	*Op[In, Out]     // nil for the end of the history
-	bit, after   int // its bit in position.twins, and that of its equal predecessor; 0 for none
+	bit, after   int // its bit in position.twins, and the bit of its equal predecessor; 0 for none
 }
 
 const (

@@ -28,9 +28,9 @@ func Set(ctx context.Context, l *oplog.Log) Conclusion {
 	for _, steps := range byKey(l) {
 		type element struct {
 			origin
-			read, times int // the last read that had it, from 1, and how often
+			read, times int // the number of the last read that contained it, from 1, and how often it appeared there
 			reported    bool
-			required    bool // by some final read
+			required    bool // some final read must contain it
 		}
 		elements := make(map[oplog.Value]*element)
 		var added []*element
@@ -140,7 +140,7 @@ type snapshot struct {
 }
 
 // neighbors returns the reads of the same client and node just before and after reads[i], if there
-// are both. Reads of others prove nothing, as their replica may lag.
+// are both. Other clients' reads prove nothing, because their replica may lag.
 func neighbors(reads []access, i int) (before, after snapshot) {
 	r := reads[i]
 	find := func(step int) int {

@@ -43,7 +43,7 @@ const (
 // Stream checks a log that clients publish to and watch, by the rules in docs/reference/streams.md. Each
 // operation must have one step.
 //
-// The final read begins with a Final publish, the sentinel. Every Final watch has to reach that; those that
+// The final read begins with a Final publish, the sentinel. Every Final watch must reach the sentinel; watches that
 // begin after it reread the stream.
 func Stream(ctx context.Context, l *oplog.Log) Conclusion {
 	s := &stream{l: l, found: make(findings)}
@@ -96,34 +96,34 @@ type stream struct {
 	found findings
 
 	events     []*event // one for each write
-	placed     []*event // those with a position, in its order
-	trims      []access // that were not rejected and reach further than earlier ones, in order of call
+	placed     []*event // the events with a known position, in position order
+	trims      []access // the trims that were not rejected and reach further than all earlier trims, in call order
 	watches    []*watch
-	deliveries int // of events
+	deliveries int // the number of events delivered
 
 	sentinel    *event
-	reread      *watch // one that has delivered the sentinel
+	reread      *watch // a reread that has delivered the sentinel
 	rereadAfter uint64 // the position after which rereads begin
 }
 
-// An event is what a write has made, if it took effect.
+// An event is the result of a write, if the write took effect.
 type event struct {
 	write    access
 	position uint64        // 0: unknown
-	rank     int           // in stream.placed
-	source   int           // the operation that first told the position
-	known    time.Duration // when that returned
+	rank     int           // its index in stream.placed
+	source   int           // the operation that first reported the position
+	known    time.Duration // when that operation returned
 
 	delivered, reread bool
-	superseded        time.Duration // from when on the model lets watches skip it for a later event of its key
-	lastWatch         *watch        // to deliver it, of those that have been checked
+	superseded        time.Duration // the time from which watches may skip it, because its key may have a later event
+	lastWatch         *watch        // the last watch checked so far that delivered it
 }
 
 // content identifies a write.
 type content struct{ key, value oplog.Value }
 
-// collect sorts the operations by kind, and gives each delivery to its event and its watch. It returns an error for
-// a history that workload.Stream cannot have made.
+// collect sorts the operations by kind, and assigns each delivery to its event and its watch. It returns an error
+// for a history that workload.Stream cannot have produced.
 func (s *stream) collect() error {
 	watches := make(map[int]*watch) // by client
 	for i := range s.l.Ops {
@@ -178,7 +178,7 @@ func (s *stream) collect() error {
 // accessOf returns the only step of an operation.
 func accessOf(l *oplog.Log, i int) access { return access{&l.Ops[i], &l.Ops[i].Steps[0], i} }
 
-// furthest returns the trims that reach further than all that were called before.
+// furthest returns the trims that reach further than all earlier trims.
 func furthest(trims []access) (kept []access) {
 	slices.SortStableFunc(trims, func(a, b access) int { return cmp.Compare(a.Call, b.Call) })
 	for _, t := range trims {
@@ -241,7 +241,7 @@ func (s *stream) place() {
 
 // checkRealTime checks that no write was put before an event that clients already knew.
 func (s *stream) checkRealTime() {
-	var first *event // to be known, of those behind e
+	var first *event // among the events after e, the first whose position became known
 	for _, e := range slices.Backward(s.placed) {
 		if first != nil && first.known < e.write.Call {
 			s.report(positionRegression, []int{first.source, e.write.index, e.source}, "a write got position %d after the stream had reached %d", e.position, first.position)
@@ -254,7 +254,7 @@ func (s *stream) checkRealTime() {
 
 // findSuperseded notes when each event may first have had a successor with its key.
 func (s *stream) findSuperseded(ctx context.Context) {
-	later := make(map[oplog.Value]time.Duration) // by key: the first call of the events behind e
+	later := make(map[oplog.Value]time.Duration) // by key: the earliest call among the events after e
 	for _, e := range slices.Backward(s.placed) {
 		if call, ok := later[e.write.Key]; ok {
 			e.superseded = call
@@ -262,7 +262,7 @@ func (s *stream) findSuperseded(ctx context.Context) {
 		later[e.write.Key] = min(e.superseded, e.write.Call)
 	}
 
-	// An event without a position may be on either side of another, unless real time tells.
+	// An event without a position may be on either side of another, unless real time decides the order.
 	mayFollow := func(e, successor *event) {
 		if w := successor.write; e != successor && w.Outcome != oplog.Failed && (w.Outcome != oplog.OK || w.Return >= e.write.Call) {
 			e.superseded = min(e.superseded, w.Call)
@@ -285,8 +285,8 @@ func (s *stream) findSuperseded(ctx context.Context) {
 	}
 }
 
-// checkUnplaced finds the lost writes that leave no gap, because the system has not told their positions.
-// A trim explains none of them: clients trim only what has been delivered.
+// checkUnplaced finds the lost writes that leave no gap, because the system has not reported their positions. A
+// trim explains none of them: clients trim only what has been delivered.
 func (s *stream) checkUnplaced() {
 	if s.reread == nil {
 		return

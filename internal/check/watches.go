@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// A watch is an operation Watch, whose Position is the one that it begins after.
+// A watch is a Watch operation with its deliveries. It begins after its Position.
 type watch struct {
 	access
 	deliveries []delivery // in order of time
@@ -24,7 +24,8 @@ type delivery struct {
 	event    *event // nil for a mark
 }
 
-// start stands for the delivery before the first. Only in that role is a watch part of a proof: it may span every fault.
+// start returns a placeholder for the delivery before the first. A proof includes the Watch operation only in that
+// role, because a watch may span every fault.
 func (w *watch) start() delivery { return delivery{op: w.index, at: w.Call, position: w.Position} }
 
 // findRereads notes what the final read has covered.
@@ -85,8 +86,8 @@ func (s *stream) through(position uint64) int {
 	return sort.Search(len(s.placed), func(i int) bool { return s.placed[i].position > position })
 }
 
-// checkGaps checks what a watch has passed without delivering it. A mark is blamed only if no event follows: one
-// that does shows whether the mark was early or events were skipped.
+// checkGaps checks the events that a watch passed without delivering them. A progress mark is blamed only if no
+// event follows it, because a later event shows whether the mark was early or events were skipped.
 func (s *stream) checkGaps(w *watch) {
 	last, mark := w.start(), w.start()
 	next := s.through(w.Position) // the rank of the event that is due
@@ -119,10 +120,10 @@ func (s *stream) checkGap(w *watch, from, to delivery, skipped []*event) {
 	isPublish := func(e *event) bool { return e.write.Func == oplog.Publish }
 	trims := s.trims[:sort.Search(len(s.trims), func(i int) bool { return s.trims[i].Call > to.at })]
 	strict := s.l.Model != SkipsTrimmed && s.l.Model != SkipsSuperseded
-	if strict && !slices.ContainsFunc(skipped, isPublish) { // a trim that has spared the next event is hardly the cause
+	if strict && !slices.ContainsFunc(skipped, isPublish) { // a trim that kept the next event is unlikely to be the cause
 		trims = trims[:sort.Search(len(trims), func(i int) bool { return trims[i].Position >= to.position })]
 	}
-	nearTrim := -1 // one that ends right before what is missing
+	nearTrim := -1 // a trim that ends just before the missing events
 	if len(trims) > 0 {
 		trim := trims[len(trims)-1]
 		trimmed := sort.Search(len(skipped), func(i int) bool { return skipped[i].position > trim.Position })
@@ -177,6 +178,6 @@ func (s *stream) checkEnd(w *watch) {
 		"a watch stayed at position %d for %v after healing: it neither delivered a later event nor failed", last.position, silence.Round(time.Millisecond))
 }
 
-// waitedOut reports whether a wait of the final read was long enough to blame the system. Clients wait for all of
-// the Liveness, but their operations span a little less.
+// waitedOut reports whether a wait of the final read was long enough to blame the system. Clients wait for the full
+// Liveness timeout, but their operations span a little less.
 func waitedOut(l *oplog.Log, wait time.Duration) bool { return wait > l.Liveness*3/4 }

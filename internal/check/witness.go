@@ -14,8 +14,8 @@ const shrinkTime = 5 * time.Second
 // witness returns answered operations, in order of answer, that have no legal order whatever the
 // other operations did. p was found invalid with budget bytes.
 //
-// Deleting operations would not be sound: without its write, any read looks wrong. So only their
-// answers are forgotten, which can never make a legal history illegal.
+// Deleting operations would not be sound: any read looks wrong without the write that it saw. So
+// only the operations' answers are dropped, which can never make a legal history illegal.
 func (p *problem[S, In, Out]) witness(ctx context.Context, budget, memory int) Witness[In, Out] {
 	exact := func(keep []int) Verdict {
 		return (&problem[S, In, Out]{Model: p.Model, ops: p.forget(keep)}).solve(ctx, budget)
@@ -42,15 +42,15 @@ func (p *problem[S, In, Out]) witness(ctx context.Context, budget, memory int) W
 	return w
 }
 
-// approximate returns a cheap judge of a set of answers, whose Invalid is only a suspicion.
+// approximate returns a cheap check for a set of answers. Its verdict Invalid is not a proof.
 func (p *problem[S, In, Out]) approximate(ctx context.Context, budget int) func([]int) Verdict {
 	return func(keep []int) Verdict {
 		return p.search(ctx, p.withoutUnseen(ctx, p.forget(keep)), unlimited, budget)
 	}
 }
 
-// shortestPrefix returns the answered operations, in order of answer, up to the first that makes
-// judge find them invalid; all of them if none does.
+// shortestPrefix returns the answered operations, in order of answer, up to the first one at which
+// judge finds them invalid, or all of them if judge never does.
 func (p *problem[S, In, Out]) shortestPrefix(judge func([]int) Verdict) (keep []int) {
 	for i, o := range p.ops {
 		if o.Known {

@@ -19,7 +19,7 @@ const maxPlain = 20_000
 // Encode returns the file of a history. verdict is "" if it was not checked.
 func Encode(l *oplog.Log, anomalies []oplog.Anomaly, verdict string) recording.History {
 	h := recording.History{Ext: ".jsonl", Verdict: verdict}
-	var b bytes.Buffer // which takes every write
+	var b bytes.Buffer // writes to a Buffer cannot fail
 	if len(l.Ops) <= maxPlain {
 		oplog.WriteTo(&b, l, anomalies)
 	} else {
@@ -29,7 +29,7 @@ func Encode(l *oplog.Log, anomalies []oplog.Anomaly, verdict string) recording.H
 		h.Ext += ".gz"
 	}
 	h.Data = b.Bytes()
-	// The others are usually consequences of the first, which is the one that the test reports.
+	// The test reports the first anomaly. The others are usually its consequences.
 	if len(anomalies) > 0 && len(anomalies[0].Ops) > 0 {
 		a := anomalies[0]
 		from, to := l.Ops[a.Ops[0]].Call, time.Duration(0)
@@ -41,8 +41,8 @@ func Encode(l *oplog.Log, anomalies []oplog.Anomaly, verdict string) recording.H
 	return h
 }
 
-// Faults returns the spans that have held since a history began, in the history's time.
-// Those that still hold end now.
+// Faults returns the faults that have been active since a history began, with times relative to its
+// start. Faults that are still active end at the current time.
 func Faults(spans []fault.Span, began time.Time) (faults []oplog.Fault) {
 	for _, s := range spans {
 		if s.To.IsZero() {

@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// A pattern describes the cycles that a search looks for. What it finds is named by its edges,
-// and may be of another kind that the same view has.
+// A pattern describes the cycles that a search looks for. A cycle that is found is classified by its edges, and may
+// be of another kind in the same view.
 type pattern struct {
 	kind        kind
 	start       state    // 1: the cycle ends with an rw edge
-	first, rest relation // of its edges
+	first, rest relation // the relations allowed for the first edge, and for the remaining edges
 }
 
-// searches has the views, each of which contains the next. A cycle of a view that the next one
-// lacks matches the view's last pattern, in which every start leads to a cycle: so if a view has a
-// cycle, one is found. For real time, the pattern is any path of the view.
+// searches lists the views, each of which contains the next. A cycle of a view that the next one lacks matches the
+// view's last pattern, in which every start leads to a cycle: so if a view has a cycle, one is found. For real
+// time, the pattern is any path of the view.
 var searches = []struct {
 	view     view
 	patterns []pattern
@@ -80,8 +80,8 @@ func (c *checker) findCycles() {
 	}
 }
 
-// search looks near many transactions first, where short cycles are, and then further from fewer.
-// The effort of a round is linear, and the last round follows at least one start to its end.
+// search first looks a short distance from many transactions, to find short cycles, and then further from fewer
+// transactions. Each round takes linear time, and the last round searches exhaustively from at least one start.
 func (f *finder) search(p pattern) {
 	for _, reach := range []int{32, 1024, math.MaxInt} {
 		effort := 1<<18 + len(f.graph.edges)/2
@@ -94,8 +94,8 @@ func (f *finder) search(p pattern) {
 	}
 }
 
-// searchFrom records the shortest cycle that begins at op, if it finds one within reach edges. It
-// returns how many it has looked at, beyond those of op.
+// searchFrom records the shortest cycle that begins at op, if it finds one within reach edges. It returns the
+// number of edges examined, not counting op's own edges.
 func (f *finder) searchFrom(op int32, p pattern, reach int) (effort int) {
 	start, timed, began := state(op)<<1|p.start, p.kind >= g0Realtime, f.log.Ops[op].Call
 	if f.id[start] == 0 || timed && f.earliest[start] >= began {
@@ -153,9 +153,8 @@ func (f *finder) walk(timed bool) []hop {
 	return hops
 }
 
-// simplify returns a cycle of the view that is part of a closed walk. A walk may pass a transaction
-// twice, once in each state. That splits it into two, and at most one of them has a new pair of
-// adjacent rw edges.
+// simplify returns a cycle of the view that is part of a closed walk. A walk may pass a transaction twice, once in
+// each state. That splits the walk into two loops, and at most one of them has a new pair of adjacent rw edges.
 func (f *finder) simplify(walk []hop) []hop {
 	path := walk[:0]
 	leave := func(hops []hop) {
@@ -179,7 +178,7 @@ func (f *finder) simplify(walk []hop) []hop {
 	panic("isolation: a closed walk has no cycle")
 }
 
-// record counts a cycle unless it overlaps a counted one of its kind, and keeps the shortest.
+// record counts a cycle unless it overlaps a counted cycle of the same kind, and keeps the shortest cycle of each kind.
 func (f *finder) record(cycle []hop) {
 	k := classify(cycle)
 	a := &f.found[k]
@@ -192,7 +191,7 @@ func (f *finder) record(cycle []hop) {
 	if a.Ops != nil && len(a.Ops) <= len(cycle) {
 		return
 	}
-	// It reads best from the transaction that began first.
+	// A cycle is easiest to read if it starts with the transaction that began first.
 	first := 0
 	for i, h := range cycle {
 		if f.log.Ops[h.from.op].Call < f.log.Ops[cycle[first].from.op].Call {

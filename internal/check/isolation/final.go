@@ -3,8 +3,8 @@ package isolation
 import "github.com/distkit/dist/internal/check/oplog"
 
 // checkFinal finds committed appends that the final read of their key lacks. Only
-// strict-serializable forbids a stale read, but a workload repeats its final read until it has
-// given up waiting: such an append is lost, which no isolation level allows.
+// strict-serializable forbids a stale read, but a workload repeats its final read until its
+// timeout. So an append that is still missing is lost, which no isolation level allows.
 func (c *checker) checkFinal() {
 	type element struct{ key, value oplog.Value }
 	readers, seen := make(map[oplog.Value]int), make(map[element]bool)

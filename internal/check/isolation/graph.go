@@ -33,7 +33,7 @@ type graph struct {
 type edge struct {
 	to       access
 	step     int32 // of the transaction that the edge leaves
-	next     int32 // of the same node, or none
+	next     int32 // the next edge from the same node, or none
 	relation relation
 }
 
@@ -100,7 +100,7 @@ func (v view) follow(s state, e *edge) (state, bool) {
 	return to, e.relation&v.relations != 0 && (v.adjacent || e.relation != rw || s&1 == 0)
 }
 
-// never is the completion of what has none.
+// never is the completion time of a node that never completes.
 const never = time.Duration(math.MaxInt64)
 
 // completion returns the time by which a node has certainly taken effect.
@@ -113,9 +113,9 @@ func (c *checker) completion(node int32) time.Duration {
 
 // components are the strongly connected components of a view.
 //
-// Real time needs no edges. Of two real-time edges a→b and c→d, also a→d or c→b is one, so if any
-// cycle has such edges, some cycle has just one: a transaction reaches one that completed before it
-// began.
+// Real time needs no stored edges. Given real-time edges a→b and c→d, either a→d or c→b is also a
+// real-time edge. So if any cycle has real-time edges, some cycle has exactly one: a transaction
+// reaches another transaction that completed before it began.
 type components struct {
 	id       []int32         // by state, negative; during the search, its depth on the stack
 	earliest []time.Duration // by state: the first completion that it reaches; nil if real time does not matter
@@ -152,7 +152,8 @@ func (c *checker) decompose(v view, p *components) {
 			p.earliest[s] = c.completion(s.node())
 		}
 	}
-	// Most edges lead to later transactions, so starting with those keeps the search shallow.
+	// Most edges lead to later transactions, so starting with the latest transactions keeps the search
+	// shallow.
 	for op := len(c.log.Ops) - 1; op >= 0; op-- {
 		root := state(op) << 1
 		if p.id[root] == 0 {

@@ -24,7 +24,8 @@ var Models = []string{"read-uncommitted", "read-committed", "snapshot-isolation"
 // DefaultModel is what a Log without a Model is checked against.
 const DefaultModel = "serializable"
 
-// A level is an index into Models. Without predicates, each forbids all that those before it do.
+// A level is an index into Models. Without predicates, each level forbids everything that the
+// earlier levels forbid.
 type level int
 
 const (
@@ -63,11 +64,11 @@ const (
 	g2ItemRealtime
 )
 
-// kinds are the anomalies, the gravest first, each with the weakest level that forbids it.
+// kinds are the anomalies, the most severe first, each with the weakest level that forbids it.
 var kinds = [...]struct {
 	name    string
 	from    level
-	summary string // of a cycle; the others name their key and element
+	summary string // for cycles; the summaries of other anomalies name their key and element
 }{
 	unwritten:    {"unwritten element", readUncommitted, ""},
 	duplicate:    {"duplicate elements", readUncommitted, ""},
@@ -101,8 +102,8 @@ type checker struct {
 	graph graph
 	found [len(kinds)]oplog.Anomaly
 
-	sawAppend bool   // some read has
-	unknown   string // why the check was given up
+	sawAppend bool   // some read has seen an append
+	unknown   string // why the check was abandoned
 	ticks     int
 }
 
@@ -150,7 +151,7 @@ func Check(ctx context.Context, l *oplog.Log) check.Conclusion {
 	return result
 }
 
-// stopped reports whether the check was given up. It is cheap enough for inner loops.
+// stopped reports whether the check was abandoned. It is cheap enough for inner loops.
 func (c *checker) stopped() bool {
 	if c.ticks%1024 == 0 && c.unknown == "" && c.ctx.Err() != nil {
 		c.unknown = fmt.Sprintf("the check did not finish (%v): give it more time", context.Cause(c.ctx))

@@ -16,18 +16,18 @@ func (c *checker) step(a access) *oplog.Step { return &c.log.Ops[a.op].Steps[a.s
 // none stands for a missing index.
 const none = -1
 
-// A write is an append to the key at hand.
+// A write is an append to the key being checked.
 type write struct {
 	access
 	element oplog.Value
 	outcome oplog.Outcome
-	first   bool  // of its transaction to this key
-	last    bool  // likewise
+	first   bool  // its transaction's first write to this key
+	last    bool  // its transaction's last write to this key
 	place   int32 // in key.order, or none
-	seenIn  int   // the last call of resolve that met it
+	seenIn  int   // the last call to resolve that saw this write
 }
 
-// A read is a committed transaction's read of the key at hand.
+// A read is a committed transaction's read of the key being checked.
 type read struct {
 	access
 	list   []oplog.Value
@@ -36,20 +36,20 @@ type read struct {
 	length int   // how much of key.order it saw
 }
 
-// A key is the work on one key. Its slices are reused for the next.
+// A key holds the state for checking one key. Its slices are reused for the next key.
 type key struct {
 	*checker
 	name   oplog.Value
 	writes []write // by transaction and step
-	reads  []read  // likewise
+	reads  []read  // by transaction and step
 
 	// These hold indexes into writes.
 	sorted   []int32 // by element
 	order    []int32 // the order of versions: the longest read
-	unseen   []int32 // the first write of each transaction that is not in order
+	unseen   []int32 // each transaction's first write that is missing from order
 	resolved []int32
 
-	updaters []int32 // by length: the first read of it whose transaction went on to append, or none
+	updaters []int32 // by list length: the first read of that length whose transaction then appended, or none
 	resolves int
 }
 
@@ -119,7 +119,7 @@ func (c *checker) checkKeys() int {
 	return len(ends)
 }
 
-// load turns to the key of the accesses.
+// load resets k for the key that the accesses belong to.
 func (k *key) load(accesses []access) {
 	k.name = k.step(accesses[0]).Key
 	k.writes, k.reads, k.sorted = k.writes[:0], k.reads[:0], k.sorted[:0]
@@ -168,9 +168,9 @@ func (k *key) checkTransactions() {
 			continue
 		}
 		if k.level < snapshotIsolation {
-			continue // others' appends may appear between two steps
+			continue // other transactions' appends may appear between two steps
 		}
-		// The list must be that of the previous read, if any, plus the transaction's appends since.
+		// The list must equal the previous read's list, if any, plus the transaction's appends since then.
 		previous := read{access: access{step: none}}
 		if i > 0 && k.reads[i-1].op == r.op {
 			previous = k.reads[i-1]
@@ -199,8 +199,8 @@ func (k *key) counts(w *write) bool {
 	return w.outcome == oplog.OK || w.outcome == oplog.Indeterminate && k.level > readUncommitted
 }
 
-// resolve returns the writes that r saw and that count, until the next call. With report, it notes
-// the anomalies among the other elements.
+// resolve returns the writes that r saw and that count. The result is valid until the next call. If
+// report is set, resolve also records the anomalies among the other elements.
 func (k *key) resolve(r *read, report bool) []int32 {
 	k.resolves++
 	k.resolved = k.resolved[:0]
@@ -244,8 +244,8 @@ func (k *key) resolve(r *read, report bool) []int32 {
 	return k.resolved
 }
 
-// findOrder sets the order of versions and how much of it each read saw. It reports whether there
-// is one: whether all reads are prefixes of the longest.
+// findOrder sets the order of versions and how much of it each read saw. It reports whether such an
+// order exists, that is, whether all reads are prefixes of the longest.
 func (k *key) findOrder() bool {
 	k.order = k.order[:0]
 	if len(k.reads) == 0 {
@@ -294,7 +294,7 @@ func (k *key) findOrder() bool {
 	return ok && k.unknown == ""
 }
 
-// linkWrites adds the ww edges. Writes that nobody has read follow the last that somebody has.
+// linkWrites adds the ww edges. Writes that were never read follow the last write that was read.
 //
 // An indeterminate transaction needs no proof that it committed: unless one of its writes was read,
 // no edge leaves it, so it is in no cycle.
@@ -352,8 +352,8 @@ func (k *key) linkReads() {
 		}
 
 		// A read of the whole order precedes every unseen write. A hub keeps the number of these edges
-		// linear, but would lead an updater back to itself. So the first updater gets edges of its
-		// own, and further ones need none: they are lost updates, which decides the verdict.
+		// linear, but would lead an updater back to itself. So the first updater gets its own edges, and
+		// later updaters need none: they are lost updates, which decides the verdict.
 		switch {
 		case r.length < len(k.order):
 			k.graph.add(r.access, k.writes[k.order[r.length]].access, rw)

@@ -15,10 +15,10 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// Options say what a file does not.
+// Options supply the information that a file does not contain.
 type Options struct {
 	Workload string // one of Workloads
-	Initial  string // of each register; "": nil
+	Initial  string // the initial value of each register; "" means nil
 	RealTime bool   // the model needs to know when operations began
 }
 
@@ -64,12 +64,12 @@ type reader struct {
 	now     time.Duration
 	epoch   int64
 	pending map[int]invocation // by client
-	names   map[string]int     // the clients of processes that are not numbers
+	names   map[string]int     // the client numbers of processes whose names are not numbers
 	nemesis nemesis
 
-	completionsOnly bool // as in histories that are written by hand for Elle
-	wroteNil        bool // to a register
-	keyed, unkeyed  bool // whether values were seen that are [key value], and that are not
+	completionsOnly bool // the file has no invocations, like the histories that are written by hand for Elle
+	wroteNil        bool // some operation has written nil to a register
+	keyed, unkeyed  bool // whether values of the form [key value], and values of other forms, have been seen
 }
 
 type invocation struct {
@@ -91,7 +91,7 @@ const (
 
 var keys = [...]string{"type", "process", "f", "value", "time", "node", "error", "final?"}
 
-// fields returns the node for each of keys. Those that are missing are a null.
+// fields returns the index of the value's node for each of keys. A missing key gets a null node.
 func (r *reader) fields() (at [len(keys)]int32, err error) {
 	if r.nodes[0].kind != mapping {
 		return at, errors.New("an operation must be a map")
@@ -125,7 +125,7 @@ func (r *reader) fields() (at [len(keys)]int32, err error) {
 // missing is the node that fields has added for the keys that an operation lacks.
 func (r *reader) missing() int32 { return int32(len(r.nodes) - 1) }
 
-// event takes in the invocation or completion that has just been parsed.
+// event processes the invocation or completion that has just been parsed.
 func (r *reader) event(line int) error {
 	at, err := r.fields()
 	if err != nil {
@@ -170,7 +170,7 @@ func (r *reader) event(line int) error {
 		return fmt.Errorf("%.40q completes, but line %d has invoked %.40q", f, r.l.Ops[call.op].Line, call.f)
 	case invoked || waits:
 	case client < 0 && outcome == oplog.Indeterminate:
-		return nil // a note of something that is not a client
+		return nil // a note from a process that is not a client
 	case r.opts.Workload == "append" && !r.opts.RealTime && (len(r.l.Ops) == 0 || r.completionsOnly):
 		r.completionsOnly = true
 	default:
@@ -190,7 +190,7 @@ func (r *reader) event(line int) error {
 	o.Node = cmp.Or(o.Node, r.brief(at[keyNode]))
 	o.Final = o.Final || string(r.bytes(at[keyFinal])) == "true"
 
-	// Only a success has results. What else a completion has in :value may be anything.
+	// Only a successful completion has results. The :value of any other completion may be anything.
 	if !waits || outcome == oplog.OK {
 		return r.steps(o, call.f, at[keyValue])
 	}
@@ -200,13 +200,13 @@ func (r *reader) event(line int) error {
 	return nil
 }
 
-// advance moves r.now on to the time of an event, and by at least a nanosecond.
+// advance moves r.now forward to the time of an event, by at least a nanosecond.
 func (r *reader) advance(text []byte) {
 	r.now++
 	const year = int64(365 * 24 * time.Hour)
 	if t, err := strconv.ParseInt(string(text), 10, 64); err == nil && t > 0 {
 		if r.l.Untimed && t > year {
-			r.epoch = t // a clock, rather than the time since the test began
+			r.epoch = t // a wall-clock time, not the time since the test began
 		}
 		if r.l.Untimed = false; t-r.epoch < year {
 			r.now = max(r.now, time.Duration(t-r.epoch))
@@ -214,7 +214,7 @@ func (r *reader) advance(text []byte) {
 	}
 }
 
-// keyword returns a keyword, also if a converter to JSON has left its colon in.
+// keyword returns a keyword's name, without the colon that a conversion to JSON may have left in.
 func (r *reader) keyword(i int32) []byte {
 	b := r.bytes(i)
 	if len(b) > 0 && b[0] == ':' {

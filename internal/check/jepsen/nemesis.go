@@ -9,16 +9,18 @@ import (
 )
 
 // A nemesis turns the operations of Jepsen's nemesis into faults. A history does not say which
-// operation ends which, so that goes by their customary names. No verdict depends on it.
+// operation ends which, so they are matched by their customary names. No verdict depends on the
+// result.
 type nemesis struct {
-	waits   bool // for the completion of f, which looks like its invocation
+	waits   bool // waiting for the completion of f, which looks like its invocation
 	f       string
-	current int // the fault that f has begun; -1 if it has ended some
+	current int // the index of the fault that f began; -1 if f ended faults instead
 
 	active map[string][]int // by f
 }
 
-// lasting are the faults that go on until another operation ends them, besides "start-…".
+// lasting lists the faults that last until another operation ends them, in addition to those named
+// "start-…".
 var lasting = []string{"start", "kill", "pause", "isolate", "partition"}
 
 func (n *nemesis) event(l *oplog.Log, f, value string, now time.Duration) {

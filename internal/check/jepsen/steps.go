@@ -9,10 +9,11 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// Workloads are those whose histories can be read.
+// Workloads lists the workloads whose histories can be read.
 var Workloads = []string{"register", "set", "append", "queue"}
 
-// functions has what :f may be in each workload but append, whose transactions have any or none.
+// functions lists the valid values of :f for each workload except append, whose transactions may
+// have any :f, or none.
 var functions = map[string]map[string]oplog.Func{
 	"register": {"read": oplog.Read, "write": oplog.Write, "cas": oplog.CAS},
 	"set":      {"add": oplog.Add, "read": oplog.ReadList, "final-read": oplog.ReadList, "strong-read": oplog.ReadList},
@@ -26,7 +27,7 @@ func (r *reader) foreign(format string, args ...any) error {
 // steps sets the steps of o from the :f and :value of its invocation or its successful completion.
 func (r *reader) steps(o *oplog.Op, f string, value int32) (err error) {
 	if r.opts.Workload == "append" {
-		o.Final = false // Elle knows no final read: it may be as stale as any other
+		o.Final = false // Elle has no final read: it may be as stale as any other read
 		return r.transaction(o, value)
 	}
 	fn, ok := functions[r.opts.Workload][f]
@@ -168,7 +169,7 @@ var (
 	otherAtom = regexp.MustCompile(`^([-+]?\d+(/\d+|(\.\d*)?([eE][-+]?\d+)?M?)|[\pL_][\pL\d_./?!*+-]*|\\.+)$`)
 )
 
-// scalar returns a key or a value. All but integers are known by their text.
+// scalar returns a key or a value. Values other than integers are identified by their text.
 func (r *reader) scalar(i int32) (oplog.Value, error) {
 	text := r.bytes(i)
 	switch k := r.nodes[i].kind; {

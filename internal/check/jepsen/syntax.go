@@ -30,17 +30,17 @@ type node struct {
 	next     int32 // the node after its last element
 }
 
-// A parser reads EDN and JSON, one operation at a time. They differ so little that one parser does
-// for both, which gives them the same limits, comments and errors.
+// A parser reads EDN and JSON, one operation at a time. They differ so little that one parser handles both, which
+// gives them the same limits, comments and errors.
 type parser struct {
 	in     io.Reader
 	buf    []byte
-	at     int   // in buf
+	at     int   // the position in buf
 	before int64 // bytes that were read before buf
-	err    error // of in
+	err    error // the error from reading in
 	line   int
 
-	json, decided bool // the first key of the first operation tells
+	json, decided bool // the first key of the first operation determines the format
 
 	start int64 // where the current operation begins; -1 between operations
 	nodes []node
@@ -57,7 +57,7 @@ func (p *parser) peek() int {
 	return p.ahead(0)
 }
 
-// ahead returns the byte that is n after the next, or end.
+// ahead returns the byte n positions after the next byte, or end.
 func (p *parser) ahead(n int) int {
 	for p.at+n >= len(p.buf) {
 		if p.err == nil && p.start >= 0 && p.before+int64(p.at)-p.start > oplog.MaxOpSize {
@@ -195,7 +195,7 @@ func (p *parser) value(depth int) error {
 			p.text = append(p.text, byte(c))
 			p.take(c)
 		}
-	case c == '#' && p.ahead(1) != '#' && p.ahead(1) != '\'': // a tag says nothing that matters here
+	case c == '#' && p.ahead(1) != '#' && p.ahead(1) != '\'': // a tag, which is ignored
 		p.word()
 		p.text = p.text[:n.from]
 		return p.value(depth + 1)
@@ -237,7 +237,7 @@ func (p *parser) quoted() error {
 		p.take(c)
 	}
 	p.at++
-	// Both languages have the same escapes. Others, as in a regular expression, stay as they are.
+	// Both languages have the same escapes. Unknown escapes, as in a regular expression, are left as they are.
 	if s := ""; escaped && json.Unmarshal(fmt.Appendf(nil, `"%s"`, p.text[from:]), &s) == nil {
 		p.text = append(p.text[:from], s...)
 	}
@@ -311,7 +311,7 @@ func (p *parser) operations(f func(line int) error) error {
 		}
 		if err != nil {
 			if p.at >= len(p.buf) && p.err != nil && p.err != io.EOF {
-				err = p.err // which is why the text has ended
+				err = p.err // the read error is why the text ended
 			}
 			return &oplog.LineError{Line: line, Err: err}
 		}

@@ -36,7 +36,8 @@ type header struct {
 	Anomalies  []Anomaly       `json:"anomalies,omitempty"`
 }
 
-// A savedOp is any other line. WriteTo formats it by hand, which is several times faster.
+// A savedOp is an operation in a file, where it takes one line after the header. WriteTo formats it by hand, which
+// is several times faster than encoding/json.
 type savedOp struct {
 	Client, Call, Return       *int64
 	Node, Outcome, Error, Text string
@@ -49,7 +50,7 @@ type savedStep struct {
 	Key, Value, Old, List, Position json.RawMessage
 }
 
-// WriteTo saves a history, with the anomalies that were found in it, as JSON lines. It buffers.
+// WriteTo saves a history, with the anomalies that were found in it, as JSON lines. It buffers its output.
 func WriteTo(w io.Writer, l *Log, anomalies []Anomaly) error {
 	h := header{
 		Format: FormatName, Version: l.version(), Workload: l.Workload, Model: l.Model, Initial: l.appendValue(nil, l.Initial),
@@ -71,7 +72,7 @@ func WriteTo(w io.Writer, l *Log, anomalies []Anomaly) error {
 	return out.Flush()
 }
 
-// version returns the earliest version that can express l, so that older programs read what they can.
+// version returns the earliest version that can express l, so that older releases can read the file if possible.
 func (l *Log) version() int {
 	var newest Func
 	for i := range l.Ops {
@@ -147,7 +148,7 @@ func (l *Log) appendValue(b []byte, v Value) []byte {
 		return append(b, "null"...)
 	case v > Nil+maxSymbols:
 		return strconv.AppendInt(b, int64(v), 10)
-	case !utf8.ValidString(l.Symbols.Text(v)): // as strings, different values would become equal
+	case !utf8.ValidString(l.Symbols.Text(v)): // as JSON strings, different invalid values would become equal
 		return fmt.Appendf(b, `{"hex":"%x"}`, l.Symbols.Text(v))
 	}
 	return appendString(b, l.Symbols.Text(v))
@@ -194,7 +195,7 @@ func ReadFrom(r io.Reader) (*Log, []Anomaly, error) {
 		case len(l.Ops) == *h.Operations:
 			err = fmt.Errorf("there are more than the %d operations that the first line announces", *h.Operations)
 		default:
-			if len(l.Ops) == cap(l.Ops) { // in few steps, but not at once for what a header only claims
+			if len(l.Ops) == cap(l.Ops) { // grow in a few large steps, but do not trust the header's count for one allocation
 				l.Ops = slices.Grow(l.Ops, min(*h.Operations-len(l.Ops), 4*len(l.Ops)+1024))
 			}
 			err = l.readOp(line, nodes)
@@ -216,7 +217,8 @@ func ReadFrom(r io.Reader) (*Log, []Anomaly, error) {
 	return nil, nil, &LineError{max(n, 1), err}
 }
 
-// scanLongLines is bufio.ScanLines in linear time: that searches a line from its start after each read.
+// scanLongLines is like bufio.ScanLines, but takes linear time. ScanLines searches a line from its start again
+// after each read.
 func scanLongLines() bufio.SplitFunc {
 	searched := 0
 	return func(data []byte, atEOF bool) (int, []byte, error) {
@@ -231,7 +233,7 @@ func scanLongLines() bufio.SplitFunc {
 
 func (l *Log) readHeader(line []byte) (*header, error) {
 	var h header
-	// Fields of the wrong type are skipped, so the version is known even if others have changed.
+	// Fields of the wrong type are skipped, so the version is known even if other fields have changed.
 	err := decode(line, &h)
 	switch {
 	case h.Format == FormatName && h.Version > FormatVersion:
@@ -255,7 +257,7 @@ func (l *Log) readHeader(line []byte) (*header, error) {
 	return &h, err
 }
 
-// readOp adds an operation to l. nodes has one copy of each name.
+// readOp adds an operation to l. nodes interns the node names.
 func (l *Log) readOp(line []byte, nodes map[string]string) error {
 	var saved savedOp
 	if !saved.scan(line) {

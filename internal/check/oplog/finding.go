@@ -2,7 +2,7 @@ package oplog
 
 // An Anomaly is a violation that a checker has found in a Log, with its proof.
 type Anomaly struct {
-	Name    string `json:"name"`    // the usual one: "G-single", "lost write", "not linearizable"
+	Name    string `json:"name"`    // the customary name: "G-single", "lost write", "not linearizable"
 	Summary string `json:"summary"` // what it means here, in one line
 	Count   int    `json:"count"`   // how many of its kind were found, this one included
 

@@ -100,7 +100,7 @@ func Unpack(r io.Reader) (*bufio.Reader, error) {
 // A meter enforces the limits of size. Its first error is final, so that Peek cannot lose it.
 type meter struct {
 	r      io.Reader
-	packed *meter // what r decompresses, if it does
+	packed *meter // the meter of the compressed input, if r decompresses it
 	n      int64
 	err    error
 }

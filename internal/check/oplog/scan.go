@@ -6,7 +6,7 @@ import (
 )
 
 // scan decodes the lines that WriteTo usually writes, several times faster than encoding/json: keys
-// in its order, no spaces, and no escapes. It reports false for any other line, right or wrong.
+// in its order, no spaces, and no escapes. It reports false for any other line, valid or not.
 func (o *savedOp) scan(line []byte) bool {
 	s := scanner{rest: line}
 	*o = savedOp{

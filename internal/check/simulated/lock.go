@@ -19,7 +19,7 @@ const ttl = 100 * time.Millisecond
 type locks struct {
 	Lock
 	*world
-	ops    int // at which clients stop
+	ops    int // clients stop after this many operations
 	owners oplog.Value
 	leases [5]lease
 	skew   time.Duration

@@ -8,19 +8,20 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// A Store describes a database and its load. It uses the freedom that its model gives it.
+// A Store describes a database and its load. The database shows the anomalies that its model
+// allows.
 type Store struct {
 	Model   string // one of isolation.Models
 	Clients int    // transactions that run at once
-	Keys    int    // in use at once; each is replaced after 32 appends
+	Keys    int    // keys in use at once; each is replaced after 32 appends
 	Seed    uint64
 }
 
 type list struct {
 	key       oplog.Value
 	issued    oplog.Value   // the last element that was handed out
-	elements  []oplog.Value // the committed ones, then those of owner
-	committed []int         // when, for each committed element
+	elements  []oplog.Value // the committed elements, then the uncommitted elements of owner
+	committed []int         // the commit time of each committed element
 	owner     *transaction  // holds the write lock
 }
 
@@ -33,13 +34,13 @@ func (l *list) at(time int) int {
 type transaction struct {
 	op       *oplog.Op
 	lists    []*list // by step
-	next     int     // step
+	next     int     // the index of the next step
 	snapshot int
 	writes   bool
-	ended    bool // its client has not heard yet
+	ended    bool // it has ended, but its client does not know yet
 }
 
-// History returns what n transactions of one to four steps have seen. Some fail, and some are
+// History returns a history of n transactions, each of one to four steps. Some fail, and some are
 // indeterminate: they commit or abort after their client has stopped waiting.
 func (s Store) History(n int) *oplog.Log {
 	r := rand.New(rand.NewPCG(s.Seed, 0))
@@ -72,7 +73,7 @@ func (s Store) History(n int) *oplog.Log {
 		case t.ended:
 			if t.op.Return = clock; r.IntN(20) == 0 {
 				t.op.Outcome, t.op.Return = oplog.Indeterminate, t.op.Call+1
-				t.op.Client += s.Clients * len(log.Ops) // so that it overlaps no other of its client
+				t.op.Client += s.Clients * len(log.Ops) // so that it overlaps no other operation of its client
 			}
 			running[client] = nil
 			done++

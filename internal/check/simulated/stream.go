@@ -11,21 +11,21 @@ import (
 // A Stream describes a log that skips whatever its model allows.
 type Stream struct {
 	Model       string
-	NoPositions bool // writes do not return theirs
+	NoPositions bool // writes do not return their positions
 	Seed        uint64
 }
 
 type stream struct {
 	Stream
 	*world
-	ops int // at which clients stop
+	ops int // clients stop after this many operations
 
 	events  []oplog.Step
 	latest  map[oplog.Value]uint64 // by key: the position of its last event
 	trimmed uint64
 
 	writes        oplog.Value
-	passed, tried uint64 // by watches, and by trims
+	passed, tried uint64 // the highest position that watches have passed, and that a trim has requested
 }
 
 // History returns a history of a little more than n operations, most of them deliveries.

@@ -25,7 +25,7 @@ type task struct {
 }
 
 const (
-	timeout  = 50 * time.Millisecond // of a client
+	timeout  = 50 * time.Millisecond // a client's timeout
 	maxPause = 300 * time.Millisecond
 )
 
@@ -80,7 +80,7 @@ func (w *world) request(step oplog.Step, serve func(*oplog.Step), then func(oplo
 		op.Outcome, wait = oplog.Indeterminate, timeout
 	default:
 		w.after(there, func() { serve(&step) })
-		if wait > timeout && w.unlucky(2) { // a client that is paused itself misses its deadline
+		if wait > timeout && w.unlucky(2) { // a client that is itself paused may not notice its deadline
 			op.Outcome, wait = oplog.Indeterminate, timeout
 		}
 	}

@@ -26,8 +26,8 @@ const (
 	aftermath = 5 * time.Second
 )
 
-// Explain words a conclusion about l in at most MaxLines lines, without a final newline. Its first
-// word is the verdict. It has no control characters but newlines, whatever l contains.
+// Explain describes a conclusion about l in at most MaxLines lines, without a final newline. Its
+// first word is the verdict. It has no control characters but newlines, whatever l contains.
 func Explain(l *oplog.Log, c check.Conclusion) string {
 	head := fmt.Sprintf("%s (%s, %s): ", c.Verdict, cut(l.Workload, 20), cut(Model(l), 30))
 	if l.Workload == "" {
@@ -95,7 +95,7 @@ func witness(l *oplog.Log, a oplog.Anomaly, room int) []string {
 	}
 }
 
-// describe returns who has done an operation, when, and with what result.
+// describe returns an operation's client, time and result.
 func describe(l *oplog.Log, o *oplog.Op) string {
 	text := fmt.Sprint("client ", o.Client)
 	if o.Node != "" {
@@ -127,7 +127,8 @@ func span(from, to time.Duration) string {
 }
 
 // faults returns lines about the faults that were active during ops or between them, or ended just
-// before. Those nearest to the start of the witness are kept: a final read comes after all faults.
+// before. It keeps the faults nearest to the start of the witness, because a final read comes after
+// all faults.
 func faults(l *oplog.Log, ops []int) (lines []string) {
 	if len(l.Faults) == 0 || len(ops) == 0 {
 		return nil
@@ -144,7 +145,7 @@ func faults(l *oplog.Log, ops []int) (lines []string) {
 	}
 	distance := func(f oplog.Fault) (d time.Duration) {
 		if f.To < from {
-			return to - f.To // behind all that were active
+			return to - f.To // sorts after all faults that were active
 		}
 		return max(0, f.From-from)
 	}

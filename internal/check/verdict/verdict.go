@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// Workloads are those that have a checker.
+// Workloads lists the workloads that have a checker.
 var Workloads = []string{"register", "set", "append", "queue", "stream", "lock"}
 
 // SearchMemory is about how many bytes the search for a linearization may use.
@@ -23,7 +23,7 @@ const SearchMemory = 1 << 30
 type checker struct {
 	models  []string // the default first
 	funcs   []oplog.Func
-	oneStep bool // in each operation
+	oneStep bool // each operation has exactly one step
 	check   func(context.Context, *oplog.Log) check.Conclusion
 }
 
