@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// A band is the time for which a fault has lasted. Cuts have none: they overlap, so the page
-// draws them from the whole state of the network that each event has.
+// A band is the interval for which a fault lasted, as the timeline draws it. Cuts have no bands:
+// they overlap, so the page draws them from the full network state in each event.
 type band struct {
 	Kind  fault.Band    `json:"kind"`
 	Lanes []int         `json:"lanes"`
@@ -85,19 +85,19 @@ func faultsOf(all []Event, lanes map[Lane]int) map[int]*pageFault {
 	return faults
 }
 
-// isFiring reports whether the end of a fault is a crash: that of a trigger which has fired.
+// isFiring reports whether the end of a fault is a crash, because a trigger has fired.
 func isFiring(e *Event) bool {
 	return e.Kind == events.FaultDone && (e.What == fault.KillAt || e.What == fault.PowerOffAt) && e.Hits != nil && *e.Hits > 0
 }
 
-// isLoss reports whether an event is a power failure that has lost data, or a trigger's, whose hits
-// do not tell.
+// isLoss reports whether an event is a power failure that lost data. A triggered power failure
+// always counts, because its hits do not say whether it lost data.
 func isLoss(e *Event) bool {
 	return e.What == fault.PowerOffAt && isFiring(e) || e.Kind == events.Fault && e.What == fault.PowerOff && e.Hits != nil && *e.Hits > 0
 }
 
-// hitsOf says what a fault has touched: "file operations failed: 3". It is "" if the event does
-// not say.
+// hitsOf describes a fault's hits: "file operations failed: 3". It returns "" if the event has no
+// count.
 func hitsOf(e *Event) string {
 	switch k := fault.Lookup(e.What); {
 	case e.Hits == nil:

@@ -9,26 +9,27 @@ import (
 )
 
 const (
-	outcomes       = 3 // values of oplog.Outcome
+	outcomes       = 3 // the number of oplog.Outcome values
 	minBuckets     = 20
 	maxBuckets     = 400
 	opsPerBucket   = 50 // on average, between those limits
 	maxChartFaults = 2000
 )
 
-// A chart is what charts.js plots of a history. Its size does not depend on the number of
-// operations: they are counted in buckets of equal length. Times are in seconds.
+// A chart is the data that charts.js plots for a history. Its size does not depend on the number of
+// operations, because they are counted in buckets of equal length. Times are in seconds.
 type chart struct {
 	From       float64       `json:"from"`
 	To         float64       `json:"to"`
-	Series     []chartSeries `json:"series"` // of the outcomes that occur
+	Series     []chartSeries `json:"series"` // one series for each outcome that occurs
 	Faults     []chartSpan   `json:"faults"`
 	Anomaly    *chartSpan    `json:"anomaly,omitempty"`
 	MoreFaults int           `json:"-"`
 }
 
-// A chartSeries has one number for each bucket. An operation's latency counts where it was called,
-// and 0 stands for a bucket without calls. Its rate, per second, counts where it ended.
+// A chartSeries has one number for each bucket. An operation's latency counts in the bucket of its
+// call, and 0 stands for a bucket without calls. For the rate, per second, an operation counts in
+// the bucket in which it ended.
 type chartSeries struct {
 	Outcome string    `json:"outcome"`
 	Rate    []float32 `json:"rate"`
@@ -43,7 +44,7 @@ type chartSpan struct {
 	To   float64 `json:"to"`
 }
 
-// chartOf aggregates a history. It returns nil for one without operations.
+// chartOf aggregates a history. It returns nil for a history without operations.
 func chartOf(log *oplog.Log) *chart {
 	if len(log.Ops) == 0 {
 		return nil

@@ -14,17 +14,17 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// Limits of one page. What is beyond them is counted in a note.
+// Limits for one page. A note says how much was left out.
 const (
 	maxHistories = 20
-	maxAnomalies = 20 // of one history
+	maxAnomalies = 20 // per history
 )
 
 // A pageHistory is a saved history as the template in history.html shows it.
 type pageHistory struct {
 	Test  int // index in Analysis.Tests; -1: none
 	Event *Event
-	Shift string // what has been added to its times, if another history has set the clock
+	Shift string // the offset added to its times, if another history defines the test's clock
 	Note  string // why it, or a part of it, is not drawn
 
 	Model     string
@@ -73,14 +73,14 @@ func historiesOf(r *Run, a *Analysis, dir string) (histories []pageHistory) {
 		}
 		h.Counts = fmt.Sprintf("%d ok, %d failed, %d indeterminate", n[oplog.OK], n[oplog.Failed], n[oplog.Indeterminate])
 		h.Model, h.Chart = oneLine(log.Model), chartOf(log)
-		if h.Chart != nil && len(anomalies) > 0 { // more would hide the faults
+		if h.Chart != nil && len(anomalies) > 0 { // mark only the first anomaly; more would hide the faults
 			h.Chart.Anomaly = spanOf(log, anomalies[0])
 		}
 	}
 	return histories
 }
 
-// shift moves a history to another clock.
+// shift adds an offset to all times in a history.
 func shift(log *oplog.Log, by time.Duration) {
 	for i := range log.Ops {
 		log.Ops[i].Call += by
@@ -92,8 +92,8 @@ func shift(log *oplog.Log, by time.Duration) {
 	}
 }
 
-// readHistory reads a regular file in dir. The name comes from an events file, which anybody may
-// have written, so neither it nor a symbolic link may lead out of dir.
+// readHistory reads a regular file in dir. The name comes from an events file, which is untrusted,
+// so neither the name nor a symbolic link may lead out of dir.
 func readHistory(dir, name string) (*oplog.Log, []oplog.Anomaly, error) {
 	if dir == "" {
 		return nil, nil, errors.New("the run's directory is not known")

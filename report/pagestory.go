@@ -14,20 +14,21 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// mostStories is how many failed tests have a story on the page. The others are in the list.
+// mostStories is how many failed tests have a story on the page. The others appear only in the list
+// of tests.
 const mostStories = 100
 
 // A pageStory is a Story as the page shows it, by the template in story.html.
 type pageStory struct {
-	Index int // of the test
+	Index int // the index of the test
 	*Test
-	Root  *Failure      // nil where the test has said why it failed
+	Root  *Failure      // nil if the test's own message explains the failure
 	Trial *replay.Trial // nil for an ordinary test
 	Folds []fold
 	Steps []pageStep
 }
 
-// A fold is a list of other failures that is closed at first.
+// A fold is a list of other failures that is initially collapsed.
 type fold struct {
 	Class, Title string
 	Count        int
@@ -49,7 +50,8 @@ func storiesOf(a *Analysis, trial *replay.Trial) (stories []pageStory) {
 		}
 		s := pageStory{Index: i, Test: t, Trial: trial}
 		root := &t.Failures[0]
-		// A message says more than the call or the fault whose error it has, but less than a crash.
+		// The test's message is more informative than the call or the fault whose error it reports, but
+		// less informative than a crash.
 		if k := events.Kind(root.Kind); len(t.Story.Said) == 0 || k == events.Exit || k == events.Diagnose {
 			s.Root = root
 		}
@@ -69,7 +71,7 @@ func storiesOf(a *Analysis, trial *replay.Trial) (stories []pageStory) {
 		for _, step := range t.Story.Steps {
 			who := strings.ReplaceAll(step.Nodes, ",", ", ")
 			text := step.Text
-			if step.Nodes != "" { // the column beside it says that
+			if step.Nodes != "" { // the adjacent column already shows the nodes
 				text = strings.Replace(strings.TrimPrefix(text, step.Nodes+" "), " on "+step.Nodes, "", 1)
 			}
 			s.Steps = append(s.Steps, pageStep{step, instant(step.At-t.Zero, root.At-t.Zero), cmp.Or(who, "test"), t.Story.marked(text)})
@@ -79,7 +81,7 @@ func storiesOf(a *Analysis, trial *replay.Trial) (stories []pageStory) {
 	return stories
 }
 
-// instant writes a time on a test's clock, in the unit that suits the time of the failure.
+// instant formats a time on a test's clock, in the unit that suits the time of the failure.
 func instant(d, failure time.Duration) string {
 	if failure < time.Second {
 		return fmt.Sprintf("%.3f ms", d.Seconds()*1e3)
@@ -87,7 +89,7 @@ func instant(d, failure time.Duration) string {
 	return fmt.Sprintf("%.4f s", d.Seconds())
 }
 
-// brief is a duration in three digits.
+// brief formats a duration with three significant digits.
 func brief(d time.Duration) string {
 	v, unit := float64(d)/1e3, " µs"
 	switch {
@@ -101,7 +103,7 @@ func brief(d time.Duration) string {
 	return strconv.FormatFloat(v, 'g', 3, 64) + unit
 }
 
-// marked is a text in which the words are marked that it has in common with the failure.
+// marked returns text as HTML, highlighting the words that it has in common with the failure.
 func (s *Story) marked(text string) template.HTML {
 	var b strings.Builder
 	for len(text) > 0 {
@@ -122,7 +124,7 @@ func (s *Story) marked(text string) template.HTML {
 	return template.HTML(b.String())
 }
 
-// lanesOf are the lanes of nodes as events.Nodes writes them.
+// lanesOf returns the lanes of nodes, a list in the format of events.Nodes.
 func lanesOf(lanes map[Lane]int, cluster, nodes string) []int {
 	of := []int{}
 	for _, name := range events.Names(nodes) {
@@ -131,5 +133,5 @@ func lanesOf(lanes map[Lane]int, cluster, nodes string) []int {
 		}
 	}
 	slices.Sort(of)
-	return slices.Clone(slices.Compact(of)) // a few bytes can name the same nodes very often
+	return slices.Clone(slices.Compact(of)) // do not keep the large array: a short range can name the same nodes many times
 }

@@ -21,7 +21,7 @@ func releasedOp(e *Event) fault.Op {
 		op.Peers = []string{e.Peer}
 	}
 	if !strings.HasSuffix(e.Text, ": none") {
-		op.Args = fault.Args{Delay: 1, Rate: 1, Fraction: 1} // whichever its kind reads: more than none
+		op.Args = fault.Args{Delay: 1, Rate: 1, Fraction: 1} // nonzero for whichever argument the kind reads
 	}
 	if _, setting, ok := strings.Cut(e.Text, " failpoint "); ok {
 		op.Args.Name, op.Args.Terms, _ = strings.Cut(setting, "=")
@@ -29,24 +29,25 @@ func releasedOp(e *Event) fault.Op {
 	return op
 }
 
-// releasedEnds reports whether one such op ends an earlier one.
+// releasedEnds reports whether a reconstructed op ends an earlier op.
 func releasedEnds(op, earlier fault.Op) bool {
 	same := slices.Equal(op.Nodes, earlier.Nodes) && slices.Equal(op.Peers, earlier.Peers)
 	back := op.Both && slices.Equal(op.Nodes, earlier.Peers) && slices.Equal(op.Peers, earlier.Nodes)
 	return op.Ends(earlier) && (same || back || op.Kind == fault.Heal && op.Nodes == nil)
 }
 
-// releasedText says in a line what such a fault was. what names its kind and its nodes.
+// releasedText describes a fault from an old recording in one line. what names the fault's kind and
+// its nodes.
 func releasedText(e *Event, what string) string {
-	// Some texts are whole sentences, others only say how much.
+	// Some texts are whole sentences; others give only the amount.
 	if line := firstLine(e.Text); strings.Contains(line, cmp.Or(e.Node, e.What)) {
 		return line
 	}
 	return what + suffix(firstLine(e.Text))
 }
 
-// releasedStep reports whether a message is one of a trial's steps, which releases that guessed from
-// the source recorded as failures.
+// releasedStep reports whether a message describes one of a trial's steps. Releases that guessed a
+// message's meaning from the source recorded such messages as failures.
 func releasedStep(e *Event) bool {
 	return e.Kind == "said" && !e.Decisive && strings.HasPrefix(e.Text, "explore: step ")
 }

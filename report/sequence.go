@@ -39,7 +39,7 @@ type sequenceRow struct {
 
 type arrow struct {
 	From, To int
-	Lost     bool // at To
+	Lost     bool // the message was lost at To
 }
 
 // lose ends the arrow halfway, between two lifelines.
@@ -81,7 +81,7 @@ func (s *sequence) place(run []*Event) (x map[string]int) {
 	}
 	x = make(map[string]int)
 	for i, name := range names {
-		x[name] = 4 + i*78/max(len(names)-1, 1) // the last one needs room for notes
+		x[name] = 4 + i*78/max(len(names)-1, 1) // the last lifeline needs room for notes
 		s.Lifelines = append(s.Lifelines, lifeline{oneLine(cmp.Or(name, "test")), x[name]})
 	}
 	return x

@@ -11,9 +11,9 @@ import (
 // maxSource is the size of the largest source file that is read, in bytes.
 const maxSource = 4 << 20
 
-// A sources reads lines of the source that a run was built from.
+// A sources reads lines of the source files that a run was built from.
 type sources struct {
-	start time.Time // of the run; zero: not known
+	start time.Time // when the run started; zero if unknown
 	files map[string][]string
 }
 
@@ -22,9 +22,9 @@ func newSources(r *Run) *sources {
 	return &sources{start: start, files: make(map[string][]string)}
 }
 
-// line returns the line at an absolute file:line, without the space around it. It is "" where
-// there is none, and where the file has changed since the run. Whatever a file of events names,
-// nothing but Go files is read.
+// line returns the source line at an absolute file:line, without surrounding white space. It
+// returns "" if there is no such line, or if the file has changed since the run. It reads only Go
+// files, whatever the events file names.
 func (s *sources) line(at string) string {
 	i := strings.LastIndexByte(at, ':')
 	if i < 0 || !strings.HasSuffix(at[:i], ".go") || !filepath.IsAbs(at[:i]) {

@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// Limits of one witness. What is beyond them is counted below it.
+// Limits for one witness. A note below the drawing says how much was left out.
 const (
 	maxWitnessOps    = 50
 	maxWitnessFaults = 10
@@ -21,7 +21,7 @@ type witness struct {
 	Name, Summary       string
 	Count               int
 	From, To            string // the times at both ends
-	Before              string // the last fault that was over by then, as recovery is a likely cause
+	Before              string // the last fault that had ended by From, because recovery is a likely cause
 	Faults              []witnessFault
 	Ops                 []witnessOp
 	Cycle               bool // the last arrow leads back to the first operation
@@ -41,9 +41,9 @@ type witnessOp struct {
 	Label, Who, When string
 	Text, Error      string
 	Outcome          string
-	Why              string  // it precedes the next operation; "": no arrow
+	Why              string  // why it precedes the next operation; "" for no arrow
 	Next             float64 // the middle of the next operation
-	Lease            *bar    // that it has begun or renewed, as far as the drawing goes
+	Lease            *bar    // the lease that the operation began or renewed, clipped to the drawing
 	Closes           bool    // its arrow closes the cycle
 }
 

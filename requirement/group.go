@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// Part returns what the group needs as a requirement of its own.
+// Part returns the group's needs as a Requirement of their own.
 func (g Group) Part() Requirement {
 	return Requirement{Nodes: g.Nodes, Min: g.Min, Program: g.Program, Ports: g.Ports, Late: g.Late, Args: g.Args, Env: g.Env}
 }
 
-// GroupOf returns the group of a name that needs what r says about nodes.
+// GroupOf returns a group with the given name, and with r's requirements for nodes.
 func GroupOf(name string, r Requirement) Group {
 	return Group{Name: name, Nodes: r.Nodes, Min: r.Min, Program: r.Program, Ports: slices.Clone(r.Ports), Late: r.Late, Args: r.Args, Env: r.Env}
 }
 
-// Group finds the group of a name.
+// Group returns the group with the given name, if there is one.
 func (r Requirement) Group(name string) (Group, bool) {
 	i := slices.IndexFunc(r.Groups, func(g Group) bool { return g.Name == name })
 	if i < 0 {
@@ -45,7 +45,7 @@ func (r Requirement) RunsPrograms() bool {
 	return !slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Program == "" })
 }
 
-// groupNames returns the names of the groups, for texts.
+// groupNames returns the names of the groups, for messages.
 func (r Requirement) groupNames() string {
 	var names []string
 	for _, g := range r.Groups {
@@ -54,17 +54,17 @@ func (r Requirement) groupNames() string {
 	return strings.Join(names, ", ")
 }
 
-// ofTest returns what r says about the test, and not about nodes.
+// ofTest returns the part of r that applies to the whole test, not to nodes.
 func (r Requirement) ofTest() Requirement {
 	r.Groups, r.Nodes, r.Min, r.Program, r.Ports, r.Late, r.Args, r.Env = nil, 0, 0, "", nil, false, nil, nil
 	return r
 }
 
-// ofNodes returns what r says about nodes that are in no group.
+// ofNodes returns the part of r that applies to nodes outside any group.
 func (r Requirement) ofNodes() Requirement { return GroupOf("", r).Part() }
 
-// groupDirectives returns a directive for each group. The first also says what is about
-// the test.
+// groupDirectives returns a directive for each group. The first directive also has the words that
+// apply to the whole test.
 func (r Requirement) groupDirectives() []string {
 	var all []string
 	about := r.ofTest()
@@ -75,8 +75,9 @@ func (r Requirement) groupDirectives() []string {
 	return all
 }
 
-// mergeGroups is Merge where a directive or a call names groups. Both name the same ones,
-// and a call may leave some out. Arguments and variables without a group are for all programs.
+// mergeGroups implements Merge when the directive or the call names groups. Both must name the same
+// groups, but the call may omit some. Arguments and variables without a group apply to all
+// programs.
 func mergeGroups(directive, call Requirement) (Requirement, error) {
 	r, err := Merge(directive.ofTest(), call.ofTest())
 	conflict := func(c *Conflict) {
@@ -116,8 +117,8 @@ func mergeGroups(directive, call Requirement) (Requirement, error) {
 	return r, err
 }
 
-// give has the programs of all groups get arguments and variables, before those of their group. If no
-// group runs a program, r keeps them, and is not valid.
+// give adds arguments and variables to the programs of all groups, before each group's own. If no
+// group runs a program, r keeps them, which makes r invalid.
 func (r *Requirement) give(args, env []string) {
 	given := false
 	for i, g := range r.Groups {

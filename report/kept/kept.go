@@ -16,16 +16,16 @@ import (
 // A Run is one run of a test binary.
 type Run struct {
 	Dir     string
-	Events  string // the file
+	Events  string // the path of the events file
 	Package string // "" if it is not known
 
 	written time.Time // when the events were last written
-	within  string    // the dist test or go test that it is a part of; "" if it is not known
+	within  string    // identifies the distkit test or go test command that the run belongs to; "" if unknown
 	start   time.Time // zero if it is not known
 }
 
-// Runs returns the runs below a directory of artifacts that have events. The run whose
-// events were written last is the first: pages and other files may be added later.
+// Runs returns the runs below an artifact directory that have events, most recent first. It sorts
+// by the time at which the events were written, because pages and other files may be added later.
 func Runs(base string) ([]*Run, error) {
 	all, err := artifacts.Runs(base)
 	if err != nil {
@@ -57,8 +57,8 @@ func Runs(base string) ([]*Run, error) {
 	return runs, nil
 }
 
-// Together returns those of runs that are of the same dist test or go test as r, the
-// oldest first. A process id is another's after a while, so a run of another day is not.
+// Together returns the runs that belong to the same distkit test or go test command as r, oldest
+// first. Process IDs are reused, so runs that started 12 hours or more apart do not count.
 func (r *Run) Together(runs []*Run) (others []*Run) {
 	const most = 12 * time.Hour
 	for _, o := range runs {

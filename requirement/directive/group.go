@@ -9,9 +9,9 @@ import (
 	"github.com/distkit/dist/requirement"
 )
 
-// Together returns what the directives above one test, or above a package clause, say.
-// Several are a group of nodes each, and so is one that names a group. What is about the
-// test may stand in any of them.
+// Together combines the directives above one test, or above a package clause, into one requirement.
+// If there are several directives, or if one names a group, each describes a group of nodes. Words
+// that apply to the whole test may appear in any of them.
 func Together(all []*Directive) (requirement.Requirement, []*Error) {
 	if len(all) == 0 {
 		return requirement.Requirement{}, nil
@@ -61,7 +61,7 @@ func Together(all []*Directive) (requirement.Requirement, []*Error) {
 	return r, errs
 }
 
-// name is that of the group that d is about, by default its program's.
+// name returns the name of the group that d describes, which defaults to the name of its program.
 func (d *Directive) name() string { return cmp.Or(d.Group, d.Requirement.Program) }
 
 // mistake returns an Error about one word of d, or about all of d if it has no such word.

@@ -13,20 +13,20 @@ type Ignore struct {
 	Code     string // names the finding; "" if it is missing
 	Reason   string // "" if it is missing
 	Pos, End token.Pos
-	NearMiss bool // Go takes the comment for prose
+	NearMiss bool // the comment is not in directive form, so Go treats it as an ordinary comment
 }
 
 const ignoreWord = "ignore"
 
 var ignoring = regexp.MustCompile(`(?i)^//\s*` + tool + `\s*:\s*` + ignoreWord + `(?:\s+(\S+))?(?:\s+(.*))?$`)
 
-// ParseIgnore reads one comment, given as [go/ast.Comment.Text] has it, that begins
-// at pos. It returns nil for any other comment.
+// ParseIgnore parses an ignore comment that begins at pos. text has the form of
+// [go/ast.Comment.Text]. ParseIgnore returns nil for any other comment.
 func ParseIgnore(pos token.Pos, text string) *Ignore {
 	if !mayBeDirective(text) {
 		return nil
 	}
-	text, _, _ = strings.Cut(strings.TrimRight(text, "\r\n"), " //") // a comment on the comment
+	text, _, _ = strings.Cut(strings.TrimRight(text, "\r\n"), " //") // drop a trailing comment
 	m := ignoring.FindStringSubmatch(text)
 	if m == nil {
 		return nil

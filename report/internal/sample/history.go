@@ -13,7 +13,8 @@ import (
 )
 
 // History returns n transactions, n >= 3, over ten seconds with a partition, a pause and a kill.
-// The first three form a cycle during the partition, and the anomalies are that and a lost write.
+// The first three form a cycle during the partition, and the anomalies are that cycle and a lost
+// write.
 func History(n int) (*oplog.Log, []oplog.Anomaly) {
 	const ms = time.Millisecond
 	log := &oplog.Log{Workload: "append", Model: "serializable", Faults: []oplog.Fault{
