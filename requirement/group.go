@@ -132,7 +132,7 @@ func (r *Requirement) give(args, env []string) {
 	}
 }
 
-// joinGroups is Join for the groups of two calls: those of both.
+// joinGroups implements Join for the groups of two calls. The result has the groups of both.
 func joinGroups(a, b []Group) []Group {
 	joined := slices.Clone(a)
 	for _, g := range b {
@@ -146,8 +146,8 @@ func joinGroups(a, b []Group) []Group {
 	return joined
 }
 
-// Spread returns how many nodes each group has where there are n nodes in all. If n is less
-// than what the groups ask for, the last one gives up nodes first, down to its Min.
+// Spread returns the size of each group in a cluster of n nodes. If n is less than the groups ask
+// for, the last group gives up nodes first, down to its Min.
 func (r Requirement) Spread(n int) []int {
 	sizes := make([]int, len(r.Groups))
 	missing := -n
@@ -168,7 +168,7 @@ func (r Requirement) Spread(n int) []int {
 	return sizes
 }
 
-// validateGroups tells what is wrong with the groups of r.
+// validateGroups returns an error if r's groups are invalid.
 func (r Requirement) validateGroups() error {
 	if words := r.ofNodes().words(""); words != "" {
 		return fmt.Errorf("%s belongs to none of the groups %s: name its group", words, r.groupNames())
