@@ -32,7 +32,7 @@ func TestManual(t *testing.T) {
 		if effect == "" {
 			t.Errorf("describe the effect of %s in %s", k.Name, file)
 		}
-		want += fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s | %s |\n", k.Name, effect, codeSpans(k.Methods), codeSpans(k.Nemesis), useInSearch[k.Drawn], needs(k), cmp.Or(k.Hits, "(a repair)"))
+		want += fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s | %s |\n", k.Name, effect, codeSpans(k.Methods), codeSpans(k.Nemesis), useInSearch(k), needs(k), cmp.Or(k.Hits, "(a repair)"))
 	}
 	if *updateManual {
 		if err := os.WriteFile(file, []byte(before+begin+want+end+after), 0o666); err != nil {
@@ -50,7 +50,12 @@ func codeSpans(names []string) string {
 	return "`" + strings.Join(names, "`, `") + "`"
 }
 
-var useInSearch = map[fault.Drawn]string{fault.ByDefault: "default", fault.OnRequest: "on request"}
+func useInSearch(k fault.Kind) string {
+	if k.Name == fault.Action { // Only does not exclude actions
+		return "always"
+	}
+	return map[fault.Drawn]string{fault.ByDefault: "default", fault.OnRequest: "on request"}[k.Drawn]
+}
 
 func needs(k fault.Kind) string {
 	var place string
