@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/crash/record"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -164,6 +165,7 @@ func changes(dir string) string {
 }
 
 func TestWhatSyncsCommit(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	needSyncfs(t)
 	b := newBench(t)

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 var lockCalls = flag.Int("lock-calls", 1000, "how many random calls TestLocksAsInAPlainDirectory makes")
@@ -129,6 +131,7 @@ func (all peers) childOf(p *peer) *peer {
 
 // Two processes of a node and one outside get the same answers as three in a plain directory.
 func TestLocksAsInAPlainDirectory(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	b, all, dir := newBench(t), newPeers(t), t.TempDir()
 	main, _ := all.on(b)

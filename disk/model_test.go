@@ -16,6 +16,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // An op is a call. The same list of them is made on a disk, and in a model of it.
@@ -300,6 +302,7 @@ func sketch(b []byte) string {
 
 // TestModel makes random calls, takes the power, and compares what is there with what was synced.
 func TestModel(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	b := newBench(t)
 	seed := rand.Uint64()

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func init() { lives["look"] = look }
@@ -194,6 +196,7 @@ func look(string) error {
 
 // TestSame compares a disk with the directory that it is.
 func TestSame(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	b := newBench(t)
 	got := strings.Split(b.run("look", ""), "\n")

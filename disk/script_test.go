@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -219,6 +220,7 @@ func TestDirectAlignment(t *testing.T) {
 
 // The test changes the directory of a node that is down, which loses its power before or after it has run again.
 func TestChangesFromOutside(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name, node, test, want string
@@ -282,6 +284,7 @@ func init() {
 }
 
 func TestMoreFilesThanDescriptors(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	b := newBench(t)
 	b.run("script", "mkdir d")

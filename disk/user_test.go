@@ -9,10 +9,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // TestOrdinaryUser has somebody without rights run the tests that matter.
 func TestOrdinaryUser(t *testing.T) {
+	testenv.NeedExtended(t)
 	if os.Geteuid() != 0 {
 		t.Skip("all tests here are run by an ordinary user")
 	}

@@ -5,11 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // TestAccessOfAnother has the tests run commands and reach files in a cluster that another process
 // owns. Its templates are large, and it no longer fits once a source of its copy has changed.
 func TestAccessOfAnother(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := t.TempDir()
 	write := func(name, text string) {

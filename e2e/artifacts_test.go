@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/artifacts"
 	"github.com/distkit/dist/runtime/events"
 )
@@ -263,6 +264,7 @@ func TestNothingCanBeKept(t *testing.T) {
 // Faults of the network have the names that docs/reference/events.md lists, and say how much
 // of them there is.
 func TestEventsOfNetworkFaults(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	r := NewRun(t, Programs, "DIST_ARTIFACTS_KEEP=always", "-test.run=^TestDatagrams$")
 	r.Check(t, 0)

@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func TestBypass(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const links = "DIST_NETWORK_FAULTS=links"
 	t.Run("open connections", func(t *testing.T) {

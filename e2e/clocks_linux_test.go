@@ -11,11 +11,13 @@ import (
 
 	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/sys/launcher"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 var clocks = Tests("testdata/clocks")
 
 func TestClocks(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	if err := clock.Check(clock.Setting{Rate: 2}, 0); err != nil {
 		t.Skip(err)

@@ -5,12 +5,14 @@ package e2e
 import (
 	"testing"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/manager"
 )
 
 // TestFailpointsOfAnother has the tests set failpoints in a cluster that another process owns. It
 // serves them all.
 func TestFailpointsOfAnother(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	build := []string{"-ldflags=-s -w"} // as the tests are built
 	if manager.RaceEnabled {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/sys/fusermount"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 var (
@@ -17,6 +18,7 @@ var (
 
 // TestFusermount uses disks as an ordinary user who cannot mount in a user namespace.
 func TestFusermount(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	if info, err := os.Stat(fusermount.Path()); err != nil || info.Mode()&os.ModeSetuid == 0 {
 		t.Skip("no setuid fusermount3 is installed")

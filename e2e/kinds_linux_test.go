@@ -1,6 +1,10 @@
 package e2e
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
+)
 
 var kinds = Tests("testdata/kinds")
 
@@ -13,11 +17,13 @@ func TestKinds(t *testing.T) {
 		NewRun(t, kinds, "DIST_NETWORK_FAULTS=links", "-test.v").Check(t, 0, `network faults by links`, `PASS: TestKinds/loss`)
 	})
 	t.Run("namespaces", func(t *testing.T) {
+		testenv.NeedExtended(t)
 		t.Parallel()
 		needNamespaces(t)
 		NewRun(t, kinds, "DIST_NETWORK_FAULTS=namespaces", "-test.v").Check(t, 0, `network faults by namespaces`, `PASS: TestKinds/cut`)
 	})
 	t.Run("pods", func(t *testing.T) {
+		testenv.NeedExtended(t)
 		t.Parallel()
 		inPods(t, NewRun(t, kinds, "DIST_NETWORK_FAULTS=auto", "-test.v", "-place=pod")).Check(t, 0, `dist.backend kubernetes`, `!SKIP`)
 	})

@@ -4,10 +4,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // TestLifecycle checks which exits and late failures fail a test, and what lasts through restarts.
 func TestLifecycle(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
 		run, needs, env string

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/network/namespaces"
 )
 
@@ -28,6 +29,7 @@ func needNamespaces(t *testing.T) {
 
 // TestNetworkOfPrograms has faults in the network of nodes that run a program.
 func TestNetworkOfPrograms(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, by := range []string{"links", "namespaces"} {
 		t.Run(by, func(t *testing.T) {
@@ -69,6 +71,7 @@ func hostService(t *testing.T) (addr string) {
 // TestHostPorts has nodes in networks of their own reach what this process has on
 // the loopback interface, where that is asked for.
 func TestHostPorts(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	needNamespaces(t)
 	there := hostService(t)
@@ -104,6 +107,7 @@ func TestHostPorts(t *testing.T) {
 // TestAutoFaults has faults be made where links cannot be had, because a process
 // sees no descriptors, and where nothing can.
 func TestAutoFaults(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const noLinks = "mount -t tmpfs none /proc/$$/fd && "
 	const as = `exec "$0" "$@"`

@@ -5,10 +5,13 @@ package e2e
 import (
 	"fmt"
 	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // TestQuota: parallel tests keep to max_nodes_on_machine, and exceed it only to get out of a deadlock.
 func TestQuota(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const over = `over this machine's capacity`
 	for _, test := range []struct {

@@ -35,6 +35,7 @@ func inPods(t *testing.T, r *Run) *Run {
 
 // TestPods has tests as they are run their nodes in pods.
 func TestPods(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
 		name string
@@ -61,6 +62,7 @@ func TestPods(t *testing.T) {
 // TestPodsEnd has nothing run in pods after whoever has died: the test binary, or with it the
 // engine, which would have removed the pods.
 func TestPodsEnd(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, name := range []string{"test binary", "both"} {
 		t.Run(name, func(t *testing.T) {
@@ -123,6 +125,7 @@ func (r *Run) inPods(t *testing.T) (pids []int) {
 
 // TestPodsEnvironment checks which variables reach nodes and commands in pods, and what the log says.
 func TestPodsEnvironment(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const env = "APP_COLOUR=blue CI_TOKEN=hunter2 "
 	const warning = `look like secrets are sent to the pods: [^;]*`
@@ -144,6 +147,7 @@ func TestPodsEnvironment(t *testing.T) {
 
 // TestPodsOldEngine checks that an engine that would ignore a setting is refused.
 func TestPodsOldEngine(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	inPods(t, NewRun(t, Suite, "LOCALPODS_OLD=1 DIST_KUBERNETES_SCHEDULE_TIMEOUT=5m", "-test.run=^TestTwo$")).Check(t, 1, `DIST-ENGINE-VERSION`, `too old for .*schedule_timeout`)
 	inPods(t, NewRun(t, Suite, "DIST_KUBERNETES_PATCH={}", "-test.run=^TestTwo$")).Check(t, 1, `too old for patch`)

@@ -19,6 +19,7 @@ import (
 
 // TestPrograms runs the tests of testdata/programs, whose nodes run a program.
 func TestPrograms(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	if _, err := Programs.Path(); err != nil {
 		t.Fatal(err)
@@ -124,6 +125,7 @@ func TestPrograms(t *testing.T) {
 
 // TestProgramFallbacks has a program fail for real at its first starts.
 func TestProgramFallbacks(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
 		name   string

@@ -44,6 +44,7 @@ func readReleased(t *testing.T, name string) string {
 
 // Tests, bootstraps and plans of earlier releases run as they are.
 func TestReleasedTests(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	t.Run("api", func(t *testing.T) {
 		t.Parallel()
@@ -75,6 +76,7 @@ func replayReleased(t *testing.T, search *Binary, env, plan, hits string, failur
 
 // The plans of d7a71d89 mean what they meant.
 func TestReleasedPlans(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	search := Tests("testdata/released/d7a71d89/search")
 	t.Run("action", func(t *testing.T) {
@@ -179,6 +181,7 @@ func TestReleasedConfigurations(t *testing.T) {
 }
 
 func TestReleasedFlags(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, command := range []string{"distgen", "internal/distkit"} { // for the test cache, too
 		if _, err := os.ReadDir(filepath.Join(root(), "cmd", command)); err != nil {

@@ -8,11 +8,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // No name of a host is looked up: neither that of this machine nor "localhost"
 // can be resolved here.
 func TestNoNamesAreResolved(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	argv := []string{"unshare", "--mount"}
 	if os.Getuid() != 0 {
@@ -42,6 +45,7 @@ func TestNoNamesAreResolved(t *testing.T) {
 
 // What is kept of a failure is where the job of a CI service takes it from.
 func TestArtifactsForCI(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "job artifacts")
 	want := []string{`DIST-NODE-HUNG`, `all goroutines: `}

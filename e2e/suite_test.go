@@ -124,6 +124,7 @@ func TestSuite(t *testing.T) {
 
 // The test binary itself fails to start as a node, some of the time.
 func TestFallbacks(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
 		name   string
@@ -160,6 +161,7 @@ func TestFallbacks(t *testing.T) {
 // A node that is killed just before its test ends may have gone or be about to
 // when it is asked to stop. The test hears of it all the same.
 func TestKilledAtTheEnd(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	count := 10 * *repeat
 	out := NewRun(t, Suite, "", "-test.run=KilledAtTheEnd", "-test.v", fmt.Sprintf("-test.count=%d", count)).Check(t, 1, `DIST-NODE-EXIT-UNNOTICED`, `signal: killed`)
@@ -172,6 +174,7 @@ func TestKilledAtTheEnd(t *testing.T) {
 // A node that is killed just before it is restarted, likewise: each of the tests
 // hears of it.
 func TestKilledBeforeRestart(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	count := 5 * *repeat
 	out := NewRun(t, Suite, "", "-test.run=KilledBeforeRestart", "-test.v", fmt.Sprintf("-test.count=%d", count)).Check(t, 1, `DIST-NODE-EXIT-UNNOTICED`, `signal: killed`)
@@ -232,6 +235,7 @@ func runWithin(limit time.Duration, prepare func(time.Duration) *Run, want ...st
 
 // Where a call has run into its deadline, the test's log says where its function is.
 func TestOverdue(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	want := []string{`call suite.block on node-2: context deadline exceeded`, `still running:\n +node-2: suite.block is at .*suite_test.go:\d+ \[`}
 	// A node has half a second to say so: once more, if it was held up.
@@ -241,6 +245,7 @@ func TestOverdue(t *testing.T) {
 
 // Before -timeout ends the test binary the nodes are asked what they do.
 func TestHungNodes(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
 		name    string
@@ -299,6 +304,7 @@ func TestHungNodes(t *testing.T) {
 
 // A node that does not stop at the end of its lease says where it is.
 func TestHungAtTheEnd(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	want := []string{`DIST-NODE-HUNG`, `node-2 \(pid \d+\) answers`, `a cleanup is at .+suite_test.go:\d+ \[chan receive\], in suite.waitForever`, `!node-1 (does not|is not responding)`}
 	r := runWithin(500*time.Millisecond, func(stop time.Duration) *Run {
@@ -381,6 +387,7 @@ func TestKillTestBinary(t *testing.T) {
 
 // The same if it is only the go command that is killed.
 func TestKillGoCommand(t *testing.T) {
+	testenv.NeedExtended(t)
 	bin := t.TempDir()
 	t.Cleanup(testenv.ReuseBinaries("go test "+Suite.Dir(), bin))
 	r := Prepare(t, "", exec.Command("go", "test", "-ldflags=-s -w", "-o="+bin+"/", "-run=Hang", "."))
@@ -440,6 +447,7 @@ func TestFuzzing(t *testing.T) {
 
 // Four at once do not get in each other's way.
 func TestFourAtOnce(t *testing.T) {
+	testenv.NeedExtended(t)
 	cache, tmp := t.TempDir(), t.TempDir()
 	var wg sync.WaitGroup
 	for range 4 {

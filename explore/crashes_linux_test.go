@@ -25,6 +25,7 @@ import (
 	"github.com/distkit/dist/internal/antithesis"
 	crashsweep "github.com/distkit/dist/internal/crash/sweep"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/volume"
 )
@@ -211,6 +212,7 @@ func hold(ctx context.Context) error {
 //
 //dist:nodes=1
 func TestCrashedProcessIsGone(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Setenv(envChild, t.TempDir())
 	sweep(t, "holds").want()
 }
@@ -267,12 +269,14 @@ func TestSymptoms(t *testing.T) {
 
 //dist:nodes=1
 func TestHangs(t *testing.T) {
+	testenv.NeedExtended(t)
 	crashsweep.Hurry(t, 500*time.Millisecond, time.Hour)
 	sweep(t, "hangs").want(`on 2 states [^\n]*: hang: `)
 }
 
 //dist:nodes=1
 func TestUnusable(t *testing.T) {
+	testenv.NeedExtended(t)
 	for store, want := range map[string]string{
 		"buffers":      `fails even without a crash, and on 2 states .*Either verify is wrong`,
 		"no Ack":       `^explore.Crashes: fill acknowledged nothing`,
@@ -337,6 +341,7 @@ verify it again: DIST_CRASH='[^\n]*' go test -v[^\n]* -run '\^TestReport\$' gith
 //
 //dist:nodes=1
 func TestInitialState(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	n := nodeWith(t, "appends without fsync")
 	must(dist.Call(t.Context(), n, fill, struct{}{})) // in which Ack does nothing
@@ -380,6 +385,7 @@ func TestVictim(t *testing.T) {
 
 // A sweep shows its progress, uses all cores, and leaves nothing if it is killed.
 func TestKilled(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const cores = 2
 	cmd, dir := child(t, "^TestVictim$")
@@ -414,6 +420,7 @@ func TestKilled(t *testing.T) {
 func TestOrdinaryUser(t *testing.T) {
 	t.Parallel()
 	cmd, dir := child(t, "^TestStores$/(all_kinds|sync_a_mapping)")
+	cmd.Env = append(cmd.Env, "DISTKIT_TEST_EXTENDED=1") // for these two rows of TestStores
 	if os.Geteuid() == 0 {
 		const nobody = 65534
 		binary := must(os.ReadFile(cmd.Path))
@@ -454,6 +461,7 @@ func wholeHeader(ctx context.Context, _ []string) (struct{}, error) {
 
 //dist:nodes=2
 func TestTornAtCreation(t *testing.T) {
+	testenv.NeedExtended(t)
 	needDisks(t)
 	c := dist.Require(t)
 	empty := &result{TB: t}

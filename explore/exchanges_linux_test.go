@@ -14,6 +14,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // A shop is the cluster of these tests, and the scenario of a sweep.
@@ -64,6 +65,7 @@ func anything(context.Context, string, []error) error { return nil }
 //dist:nodes=1 group=db ports=http,https
 //dist:nodes=2 group=api ports=http
 func TestExchanges(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Setenv("DIST_EXCHANGE", "all")
 	c := dist.Require(t)
 	const repeated = `fails: lost-reply, kill, held, eof, late, reply-outage\n`
@@ -106,6 +108,7 @@ func TestExchangesReplay(t *testing.T) {
 //dist:nodes=1 group=db ports=http,https
 //dist:nodes=1 group=api ports=http
 func TestExchangesLiveness(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c := dist.Require(t)
 	s := newShop(t, c, "locks")
@@ -135,6 +138,7 @@ func TestExchangesInBackground(t *testing.T) {
 //dist:nodes=1 group=db ports=http,https
 //dist:nodes=2 group=api ports=http
 func TestExchangesWithoutEvidence(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c := dist.Require(t)
 	stub := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "0") }))

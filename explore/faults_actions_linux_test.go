@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func idle(context.Context, *dist.Node) error { return nil }
@@ -69,6 +70,7 @@ func leave(context.Context) error {
 
 //dist:nodes=1
 func TestAnnouncedExitOverlapsTheUndo(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	o := replaySteps(t, `{"kind":"action","action":"remove","nodes":["node-1"],"rounds":5}`, func(t *T) {
 		t.Faults(dist.Require(t), Started(idle), Action("remove", func(ctx context.Context, n *dist.Node) error {
@@ -82,6 +84,7 @@ func TestAnnouncedExitOverlapsTheUndo(t *testing.T) {
 
 //dist:nodes=1
 func TestActionMistakes(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for want, option := range map[string]Option{
 		`cannot be called "kill"`:          Action("kill", idle),

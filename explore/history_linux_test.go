@@ -13,10 +13,12 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
 	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 //dist:nodes=1
 func TestHistoryEarnsItsPass(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	// Each row says how reads and writes go, before and after a restart.
 	for _, test := range []struct {

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/record"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 var scripts = flag.Int("scripts", 1, "how many random workloads TestAgainstLive crashes at each operation")
@@ -88,6 +89,7 @@ func listing(dir string) (text string) {
 //
 //dist:nodes=1
 func TestAgainstLive(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for seed := range uint64(*scripts) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

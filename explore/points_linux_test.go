@@ -55,6 +55,7 @@ func TestSearchVisitsCrashPoints(t *testing.T) {
 }
 
 func TestReplayOfCrashPoint(t *testing.T) {
+	testenv.NeedExtended(t)
 	if err := volume.Try(); err != nil {
 		t.Skip(err)
 	}

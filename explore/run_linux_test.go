@@ -16,6 +16,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"
 )
 
@@ -156,6 +157,7 @@ func TestRunFindsShrinksAndReplays(t *testing.T) {
 }
 
 func TestPlainRunFailsWithoutShrinking(t *testing.T) {
+	testenv.NeedExtended(t)
 	s := newSubject(t)
 	m := s.run("forgets", `--- FAIL.*the write is lost.*plan: +(\S+).*shrink: DIST_EXPLORE_SHRINK=5m go test.*report: go tool distkit report '?([^'\n]+)'?\n`)
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "replay.txt")))), `^go test [^\n]*\n`+m[1]+`\n$`)
@@ -192,6 +194,7 @@ func TestRunReportsOrphans(t *testing.T) {
 }
 
 func TestRunShowsItsOneTrial(t *testing.T) {
+	testenv.NeedExtended(t)
 	s := newSubject(t)
 	m := s.run("fixed", `1 trial, .*\n +1\. .*: kill .*report: go tool distkit report '?([^'\n]+)'?\n.*PASS\n`, "-test.v", "DIST_ARTIFACTS_KEEP=always")
 	if _, err := os.Stat(filepath.Join(m[1], "events.jsonl")); err != nil {
@@ -200,18 +203,21 @@ func TestRunShowsItsOneTrial(t *testing.T) {
 }
 
 func TestRunRefusesFaultsWithoutClients(t *testing.T) {
+	testenv.NeedExtended(t)
 	s := newSubject(t)
 	s.save("kill.json", strings.Replace(planOfLarge, `[]`, `[{"kind": "kill", "nodes": ["node-1"]}]`, 1))
 	s.run("checks too early", `no operation ran during the faults.*\nFAIL\n`, "-test.run=^TestSubject$/kill")
 }
 
 func TestRunRefusesPlanForOtherNodes(t *testing.T) {
+	testenv.NeedExtended(t)
 	s := newSubject(t)
 	s.save("three.json", strings.Replace(planOfLarge, `"steps": []`, `"nodes": ["node-1", "node-2"], "steps": [{"kind": "kill", "nodes": ["all"]}]`, 1))
 	s.run("fixed", `does not fit the test.*generated for the nodes.*\nFAIL\n`)
 }
 
 func TestRunRefusesPlanThatHitsNothing(t *testing.T) {
+	testenv.NeedExtended(t)
 	s := newSubject(t)
 	s.save("renamed.json", strings.Replace(planOfLarge, `[]`, `[{"kind": "flip-bits", "nodes": ["node-1"], "args": {"bits": 1, "files": "gone"}}]`, 1))
 	s.run("fixed", `TestSubject/renamed.*no step of the plan hit anything.*never hit: flip-bits.*\nFAIL\n`)
@@ -318,6 +324,7 @@ func (f *fatal) Fatalf(format string, args ...any) {
 }
 
 func TestRunGoesPastKnownFailures(t *testing.T) {
+	testenv.NeedExtended(t)
 	s := newSubject(t)
 	path := filepath.Join(s.dir, s.run("large fails", `too large.*plan: +(\S+)`, "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=1ms")[1])
 	found := string(must(os.ReadFile(path)))
@@ -352,6 +359,7 @@ func TestRunRenewsReleasedSignatures(t *testing.T) {
 }
 
 func TestRunSavesBrokenEditWithoutSteps(t *testing.T) {
+	testenv.NeedExtended(t)
 	s := newSubject(t)
 	name := s.run("broken edit", `0 steps, shrunk from \d+.*up to 3 times.*--- FAIL: TestSubject/(\w+)`)[1]
 	s.run("broken edit", `the saved plan fails.*0 steps`, "-test.run=^TestSubject$/"+name) // as gotestsum --rerun-fails would

@@ -25,6 +25,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 //go:generate go run github.com/distkit/dist/cmd/distgen
@@ -395,6 +396,7 @@ func verify(ctx context.Context, acked []string) (struct{}, error) {
 
 //dist:nodes=1
 func TestStores(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, s := range stores {
 		t.Run(s.name, func(t *testing.T) {

@@ -51,6 +51,9 @@ func TestGolden(t *testing.T) {
 	}
 	for module, cases := range modules {
 		t.Run(module, func(t *testing.T) {
+			if module != "shared" && !*record {
+				testenv.NeedExtended(t)
+			}
 			t.Parallel()
 			golden(t, cases)
 		})
@@ -117,6 +120,9 @@ func golden(t *testing.T, cases []*goldenCase) {
 		t.Errorf("there is more than of these cases: %v", got)
 	}
 	if *record || t.Failed() || len(opts.Patterns) == 0 {
+		return
+	}
+	if !testenv.Extended() { // go vet first analyzes the standard library
 		return
 	}
 

@@ -11,6 +11,8 @@ import (
 
 	modpath "golang.org/x/mod/module"
 	"golang.org/x/mod/zip"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // asUTF16 is a file as PowerShell writes it.
@@ -25,6 +27,7 @@ func asUTF16(text string) string {
 // TestUnread has packages with a bootstrap whose tests, or the way from there to
 // package dist, cannot be read. Each is a mistake, and no bootstrap goes.
 func TestUnread(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const (
 		uses    = "package p\n\nimport (\n\t\"testing\"\n\n\t\"github.com/distkit/dist\"\n)\n\n//dist:nodes=3\nfunc TestA(t *testing.T) { dist.Require(t) }\n"
@@ -104,6 +107,7 @@ func TestUnread(t *testing.T) {
 // TestNotDownloaded has a helper in a module that this machine has not needed yet:
 // the bootstrap is right, and stays.
 func TestNotDownloaded(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := t.TempDir()
 	addStubModule(t, dir)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 )
 
@@ -77,6 +78,7 @@ func begin(t *testing.T) *dist.Cluster {
 
 //dist:nodes=5
 func TestFaults(t *testing.T) {
+	testenv.NeedExtended(t)
 	c := begin(t)
 	pids := func() (pids []int) {
 		for _, n := range c.Nodes() {
@@ -330,6 +332,7 @@ func TestOnPurpose(t *testing.T) {
 
 // A test that fails says its seed, and has the same schedule with it again.
 func TestFailure(t *testing.T) {
+	testenv.NeedExtended(t)
 	kept := t.TempDir()
 	run := func(how, seed string, want ...string) string {
 		t.Helper()

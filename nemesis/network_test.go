@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 )
 
@@ -74,6 +75,7 @@ func counts(reached [][]bool) (counts []int) {
 
 //dist:nodes=5 ports=tcp
 func TestNetworkFaults(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("who connects is not known here")
@@ -189,6 +191,7 @@ func reachByDatagrams(ctx context.Context, patience time.Duration) ([]bool, erro
 
 //dist:nodes=4 ports=udp
 func TestLinksOfNodes(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("who sends is not known here")

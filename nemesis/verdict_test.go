@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/runtime/network/namespaces"
 )
@@ -97,6 +98,7 @@ func TestDroppedErrors(t *testing.T) {
 //
 //dist:nodes=5
 func TestTwoMinorities(t *testing.T) {
+	testenv.NeedExtended(t)
 	c := dist.Require(t)
 	nemesis.Run(t, c, nemesis.Options{Rounds: 20, Lasting: brief}, nemesis.Together(nemesis.Pause(nemesis.Minority), nemesis.Pause(nemesis.Minority)))
 	if n := len(c.Faults()); n != 40 {

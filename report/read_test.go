@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/report"
 	"github.com/distkit/dist/report/internal/sample"
 )
@@ -131,6 +132,7 @@ func (endless) Read(p []byte) (int, error) {
 
 // What there is too much of is left out, and nothing that went wrong.
 func TestReadMany(t *testing.T) {
+	testenv.NeedExtended(t)
 	var b strings.Builder
 	b.WriteString(header)
 	const n = 400_000

@@ -6,6 +6,7 @@ import (
 
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // generate returns a history of a generator whose operations have the outcomes in turn.
@@ -21,6 +22,7 @@ func generate(g clients.Generator, n int, outcomes ...oplog.Outcome) *oplog.Log 
 }
 
 func TestKeysRetire(t *testing.T) {
+	testenv.NeedExtended(t)
 	for _, test := range []struct {
 		g                  clients.Generator
 		writes, unanswered int

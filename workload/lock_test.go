@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"
 )
 
@@ -120,6 +121,7 @@ func (l *locker) Close() error {
 }
 
 func TestLock(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
 		quirk  string

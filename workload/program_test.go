@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/workload"
 )
@@ -47,6 +48,7 @@ var runs = flag.Int("runs", 1, "how many histories TestNoUnknown checks")
 //
 //dist:nodes=1 program=kv
 func TestNoUnknown(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for i := 0; i < *runs && !t.Failed(); i++ {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
@@ -63,6 +65,7 @@ func TestNoUnknown(t *testing.T) {
 //dist:nodes=1 program=kv group=other
 //dist:nodes=1 program=kv group=spare late
 func TestCheckHeals(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c := dist.Require(t)
 	db, other := c.Group("db"), c.Group("other")

@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"
 )
 
@@ -128,6 +129,7 @@ func (c *classifier) Errorf(format string, args ...any) {
 }
 
 func TestQueueDoubts(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
 		quirk     string

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/workload"
 )
@@ -17,6 +18,7 @@ import (
 //
 //dist:nodes=1 program=kv
 func TestLostReplies(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c, j := dist.Require(t), &judge{TB: t}
 	w := workload.Register(j, c, dialKV, workload.Timeout(20*time.Millisecond))
@@ -33,6 +35,7 @@ func TestLostReplies(t *testing.T) {
 //
 //dist:nodes=1 program=kv
 func TestLostReplyInHistory(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c, h := dist.Require(t), history.New[string, string](t)
 	ask := func(request string, timeout time.Duration) (string, error) {

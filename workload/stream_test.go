@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"
 )
 
@@ -120,6 +121,7 @@ func (f *feed) Watch(ctx context.Context, after uint64, emit func(workload.Event
 var trimming, padding = workload.Seed(6), workload.Seed(18)
 
 func TestStream(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
 		quirk string

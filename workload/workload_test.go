@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/workload"
 )
@@ -51,6 +52,7 @@ func queue(g workload.Guarantee) starter {
 var short = workload.Liveness(time.Second)
 
 func TestVerdicts(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
 		name, bug string
@@ -95,6 +97,7 @@ func TestVerdicts(t *testing.T) {
 
 //dist:nodes=1
 func TestOldData(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c := dist.Require(t)
 	a := adapter{primary: c.Node(0)}
@@ -205,6 +208,7 @@ func (h hooked) Close() error {
 }
 
 func TestNoRecovery(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for bug, want := range map[string]string{"": "the last fault: node-2 paused", "stale read": "node-2 paused"} {
 		t.Run(bug, func(t *testing.T) {
@@ -231,6 +235,7 @@ func TestNoRecovery(t *testing.T) {
 
 //dist:nodes=2
 func TestEveryNode(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c := dist.Require(t)
 	standby := func(n *dist.Node) (workload.RegisterClient, error) {

@@ -16,10 +16,10 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"distvet": main})
 }
 
-// TestScripts runs the sessions in testdata/script. Each is in a module
-// example.com/m that requires a stub of package dist.
-func TestScripts(t *testing.T) {
-	testenv.NeedExtended(t) // go vet runs each new tool over the standard library; package analyzer tests the findings
+// TestScript runs the sessions in testdata/script. Each is in a module
+// example.com/m that requires a stub of package dist. Those that call go vet are
+// extended tests, because it first runs each new tool over the standard library.
+func TestScript(t *testing.T) {
 	stub := filepath.Join(script.Repository(t), "testdata", "src", "github.com", "distkit", "dist")
 	distvet, err := exec.LookPath("distvet") // testscript.Main put it there
 	if err != nil {
@@ -27,7 +27,8 @@ func TestScripts(t *testing.T) {
 	}
 	cache := script.GoEnv(t, "GOCACHE")
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata/script",
+		Dir:       "testdata/script",
+		Condition: script.Condition,
 		Setup: func(env *testscript.Env) error {
 			// The scripts' modules need no network, and share the build cache. Not with
 			// -trimpath: go vet would answer with the file names of an earlier run.

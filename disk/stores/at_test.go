@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 )
 
@@ -169,6 +170,7 @@ func TestPowerOffAt(t *testing.T) {
 //
 //dist:nodes=1 program=recovering
 func TestCrashOfRecovery(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for range 2 {
 		t.Run("", func(t *testing.T) {
@@ -238,6 +240,7 @@ func TestAtAndMappedPages(t *testing.T) {
 //
 //dist:nodes=1
 func TestReorderAndAt(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	n := require(t).Node(0)
 	attempt := func() string {
@@ -310,6 +313,7 @@ func TestReplayAt(t *testing.T) {
 
 //dist:nodes=1
 func TestScheduleOfTriggers(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c := require(t)
 	n, next := c.Node(0), 1
@@ -413,6 +417,7 @@ func TestMisusedTriggers(t *testing.T) {
 }
 
 func TestTriggersThatFailTheTest(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	needDisks(t)
 	cmd := exec.Command(os.Args[0], "-test.run=^TestMisusedTriggers$", "-test.v")

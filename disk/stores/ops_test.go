@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 )
 
@@ -49,6 +50,7 @@ func TestFaultsOverlap(t *testing.T) {
 //
 //dist:nodes=3
 func TestSeedOfTornWrites(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c, ctx := require(t), t.Context()
 	survivors := func(seed uint64) (sizes [3]int64) {

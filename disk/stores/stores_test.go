@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 )
 
@@ -138,6 +139,7 @@ func failures(t *testing.T, n *dist.Node, s store, rounds int) error {
 
 //dist:nodes=1
 func TestStoreThatSyncs(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	if err := failures(t, require(t).Node(0), store{}, 20); err != nil {
 		t.Error(err)
@@ -212,6 +214,7 @@ func TestFullDisk(t *testing.T) {
 //
 //dist:nodes=3
 func TestSchedule(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c := require(t)
 	last := make([]int, c.Size())
@@ -272,6 +275,7 @@ func saveOrEnd(ctx context.Context, j job) (struct{}, error) {
 //
 //dist:nodes=2 ports=any
 func TestPartitionWithoutPower(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c, ctx := require(t), t.Context()
 	if err := c.Isolate(c.Node(0)); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/runtime/host"
 )
@@ -135,6 +136,7 @@ func exchange(t *testing.T, seed uint64, f nemesis.Fault) (got [2][]string, hits
 
 //dist:nodes=2 ports=gossip
 func TestSeedOfLoss(t *testing.T) {
+	testenv.NeedExtended(t)
 	needLinks(t)
 	byHand := nemesis.FaultFunc(func(s *nemesis.Scene) (nemesis.Strike, error) {
 		link := s.Cluster.Link(s.Cluster.Node(0), s.Cluster.Node(1))
@@ -171,6 +173,7 @@ func TestOneWay(t *testing.T) {
 //
 //dist:nodes=3 ports=tcp
 func TestReplay(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	var saved []byte
 	t.Run("record", func(t *testing.T) {

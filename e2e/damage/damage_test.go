@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func write(t testing.TB, n *dist.Node, name, text string) {
@@ -118,6 +119,7 @@ func TestRefused(t *testing.T) {
 }
 
 func TestExcuse(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	damage := func(t testing.TB, n *dist.Node) {
 		add(t, n, "value")
@@ -195,6 +197,7 @@ func TestExcuse(t *testing.T) {
 
 // Even a program that keeps its data between tests does not keep its damage, nor the excuse.
 func TestNextLease(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Run("damage", func(t *testing.T) {
 		n := dist.Require(t, dist.Nodes(1), dist.Program("kept"), dist.Env("ON_DAMAGE=ignore")).Node(0)
 		add(t, n, "value")
@@ -214,6 +217,7 @@ func TestNextLease(t *testing.T) {
 //dist:nodes=1 program=store group=late late
 //dist:nodes=1 group=binary
 func TestReplace(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c, ctx := dist.Require(t), t.Context()
 	for _, n := range c.Nodes() {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/volume"
@@ -19,6 +20,7 @@ import (
 //
 //dist:nodes=1 program=store
 func TestWithDisk(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	if err := volume.Try(); err != nil {
 		t.Skip(err)
@@ -55,6 +57,7 @@ func TestWithDisk(t *testing.T) {
 //
 //dist:nodes=1 program=store
 func TestTriggersOfDamagedNode(t *testing.T) {
+	testenv.NeedExtended(t)
 	if err := volume.Try(); err != nil {
 		t.Skip(err)
 	}
@@ -67,6 +70,7 @@ func TestTriggersOfDamagedNode(t *testing.T) {
 
 //dist:nodes=1 program=store
 func TestDeadDiskIsLogged(t *testing.T) {
+	testenv.NeedExtended(t)
 	if err := volume.Try(); err != nil {
 		t.Skip(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/workload"
 )
@@ -25,6 +26,7 @@ var brief = [2]time.Duration{1, 1}
 //
 //dist:nodes=3
 func TestWorkload(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
 		nodes             int
@@ -62,6 +64,7 @@ func TestWorkload(t *testing.T) {
 //
 //dist:nodes=3 program=store
 func TestLivenessWithDamage(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	j := judged(t, "liveness: no client completed")
 	c := dist.Require(j)
@@ -83,6 +86,7 @@ type replica struct {
 func (r replica) State(context.Context) (uint64, string, error) { return r.applied, r.hash, r.err }
 
 func TestConvergenceWithDamage(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		damaged replica
@@ -114,6 +118,7 @@ func TestConvergenceWithDamage(t *testing.T) {
 //
 //dist:nodes=5 ports=tcp
 func TestMinority(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c := dist.Require(t)
 	fill := func(ctx context.Context, n *dist.Node) error {
@@ -152,6 +157,7 @@ func TestMinority(t *testing.T) {
 
 //dist:nodes=5
 func TestScheduleWithDeadNode(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	o := nemesis.Options{Rounds: 3, Lasting: brief}
 	for nodes, failure := range map[int]string{3: "no kill fault was injected into a live node", 5: ""} {
@@ -178,6 +184,7 @@ func TestScheduleWithDeadNode(t *testing.T) {
 //
 //dist:nodes=1 program=store
 func TestScheduleKillsItsOwnDead(t *testing.T) {
+	testenv.NeedExtended(t)
 	c, j := dist.Require(t), judged(t, "")
 	add(t, c.Node(0), "value")
 	next := nemesis.FlipBits("data", 1, nemesis.Any)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/e2e"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -526,6 +527,7 @@ const sleeper = "package main\n\nimport \"time\"\n\nfunc main() { time.Sleep(tim
 // TestFailures has each failure happen, and looks at what is told first. Then
 // it does as the first remedy says, and the same run has to pass.
 func TestFailures(t *testing.T) {
+	testenv.NeedExtended(t)
 	names := make(map[string]bool)
 	for _, f := range failures {
 		if names[f.name] {

@@ -11,6 +11,9 @@ import (
 )
 
 func TestMarkHidesOnlyItsBug(t *testing.T) {
+	if !*whole {
+		testenv.NeedExtended(t)
+	}
 	p := newProject(t)
 	var all, together []string
 	for name, w := range ways {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/excuse"
-	"github.com/distkit/dist/internal/testenv"
 )
 
 // What the output of a cell says, besides the excuses.
@@ -23,6 +22,7 @@ const (
 
 // TestExits crosses the ways in which a server can end with the moments at which it does.
 func TestExits(t *testing.T) {
+	needExtended(t)
 	t.Parallel()
 	ways := [...]string{"panic", "fatal", "status 0", "signal", "failed start"}
 	type row = [len(ways)]string
@@ -40,14 +40,9 @@ func TestExits(t *testing.T) {
 		"Wait":           {fails, expected, expected, expected, expected},
 	}
 	cells := make(map[cell]string)
-	for m, moment := range slices.Sorted(maps.Keys(moments)) {
+	for _, moment := range slices.Sorted(maps.Keys(moments)) {
 		for w, way := range ways {
-			programs := []string{"", asProgram}
-			if !*whole && !testenv.Extended() {
-				// Served functions and programs take turns, so both meet each moment and each way.
-				programs = []string{programs[(m+w)%2]}
-			}
-			for _, program := range programs {
+			for _, program := range []string{"", asProgram} {
 				cells[cell{Moment: moment, Way: way, Program: program}] = moments[moment][w]
 			}
 		}
@@ -90,6 +85,7 @@ func TestExits(t *testing.T) {
 }
 
 func TestActionHasToWorkInASearch(t *testing.T) {
+	needExtended(t)
 	t.Parallel()
 	c := cell{Condition: "failing action", Search: true}
 	if out, passed := c.run(t); passed || !strings.Contains(out, "action compact never succeeded") {

@@ -26,6 +26,14 @@ func init() { testenv.SetParallel(8) } // cells mostly wait
 
 var whole = flag.Bool("whole", false, "run every cell, with real searches and real overload")
 
+// needExtended is [testenv.NeedExtended], except that -whole also selects the test.
+func needExtended(t *testing.T) {
+	t.Helper()
+	if !*whole {
+		testenv.NeedExtended(t)
+	}
+}
+
 const (
 	smallDisk = 8 << 20 // bytes
 	kill      = `{"kind": "kill", "nodes": ["node-1"]}`
@@ -104,6 +112,7 @@ func (c *cell) run(t *testing.T) (out string, passed bool) {
 var accusation = regexp.MustCompile(`workload: invalid|found a failure|the saved plan fails`)
 
 func TestGauntlet(t *testing.T) {
+	needExtended(t)
 	t.Parallel()
 	var cells []cell
 	for _, condition := range []string{"", "slow election", "standby", "unwrapped errors", "starved", "near -timeout", "full disk"} {
@@ -155,6 +164,7 @@ func TestGauntlet(t *testing.T) {
 
 // Each excuse has a cell that passes only with it, and one that is alike, and has to fail.
 func TestExcuses(t *testing.T) {
+	needExtended(t)
 	t.Parallel()
 	const (
 		failingDisk = `{"kind": "disk-fail", "nodes": ["node-1"], "args": {"errno": 5, "writes": true}, "for": "200ms"}`

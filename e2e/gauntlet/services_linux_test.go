@@ -109,6 +109,7 @@ func loseReplies(t *explore.T, api *dist.Cluster, client, own net.Conn) {
 }
 
 func TestServices(t *testing.T) {
+	needExtended(t)
 	t.Parallel()
 	const (
 		killBoth = killDatabase + `, {"then": true, "kind": "kill", "nodes": ["api-1"]}`

@@ -142,6 +142,7 @@ func TestRaces(t *testing.T) {
 
 // The facts of a test's cluster are attributes of the test.
 func TestAttributes(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	bin := t.TempDir()
 	t.Cleanup(testenv.ReuseBinaries(fmt.Sprint("go test ", e2e.Observed.Dir(), manager.RaceEnabled), bin))
@@ -201,6 +202,7 @@ func checkAttributes(t *testing.T, got, want map[string]string) {
 
 // Profiles that go test is asked for are of the nodes, too.
 func TestProfiles(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := t.TempDir()
 	r := e2e.NewRun(t, e2e.Observed, "OBSERVED_KILL=1", "-test.v", "-test.run=^Test(Profiled|Restarted)$", "-test.outputdir="+dir,
@@ -212,11 +214,7 @@ func TestProfiles(t *testing.T) {
 	} {
 		unpacked(t, filepath.Join(dir, file))
 	}
-	read := unpacked
-	if testenv.Extended() { // go tool pprof is built on first use
-		read = readable
-	}
-	if out := read(t, filepath.Join(dir, "cpu.TestProfiled.node-1.out")); !strings.Contains(out, "observed.Spin") {
+	if out := readable(t, filepath.Join(dir, "cpu.TestProfiled.node-1.out")); !strings.Contains(out, "observed.Spin") {
 		t.Errorf("nobody has seen it spin:\n%s", out)
 	}
 	if b, err := os.ReadFile(filepath.Join(dir, "trace.TestProfiled.node-1.out")); err != nil || !bytes.HasPrefix(b, []byte("go 1.")) {
@@ -259,6 +257,7 @@ func readable(t *testing.T, file string) string {
 
 // Nodes can be looked into while they run.
 func TestInspected(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := t.TempDir()
 	e2e.NewRun(t, e2e.Observed, "OBSERVED_DIR="+dir, "-test.run=^TestInspected").Check(t, 0, `PASS`)

@@ -79,6 +79,7 @@ func TestImportIsLight(t *testing.T) {
 // TestLicences: every module that anything here is built of is listed, with the
 // licence that it comes with.
 func TestLicences(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Chdir(root)
 	light, other := dependencies(t)
 	listed := maps.Clone(light)

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // handles flushes when it is told to stop, in one of the ways that main functions do.
@@ -99,6 +100,7 @@ func handles(ctx context.Context, how string) error {
 }
 
 func TestStopSignals(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, how := range []string{
 		"returns", "only reloads", "exits in the background", "gives up at a second signal", "raises it again",

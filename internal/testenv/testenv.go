@@ -15,15 +15,17 @@ import (
 	"testing"
 )
 
-// Extended reports whether DISTKIT_TEST_EXTENDED asks for the extended tests: those whose
-// subject is the Go toolchain or a maintainers' tool. They spend their time compiling and
-// linking, so plain go test leaves them to .ci/run.
+// Extended reports whether DISTKIT_TEST_EXTENDED selects the extended tests. These are the slow
+// ones: they build binaries, search, or wait for timeouts. Plain go test runs only the unit tests
+// and a few tests on real processes for each feature, and .ci/run runs both tiers.
 func Extended() bool {
 	on, _ := strconv.ParseBool(os.Getenv("DISTKIT_TEST_EXTENDED"))
 	return on
 }
 
-// NeedExtended skips the test unless [Extended] holds.
+// NeedExtended skips the test unless [Extended] is true. Call it first, before t.Parallel and
+// before building a fixture, so that a skipped test costs nothing. Do not call it in a test that
+// a quick test runs as a child process: it would be skipped there, too.
 func NeedExtended(t testing.TB) {
 	t.Helper()
 	if !Extended() {

@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/teardown"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/process"
@@ -34,6 +35,7 @@ func (e *wedging) Discard(dir string) {
 }
 
 func TestTeardownIsBounded(t *testing.T) {
+	testenv.NeedExtended(t)
 	slack := teardown.Slack
 	t.Cleanup(func() { teardown.Slack = slack })
 

@@ -11,11 +11,14 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // TestHoldWhileForking: a child that was forked and does not run its program yet
 // has copies of all descriptors. None of them may keep the port from its node.
 func TestHoldWhileForking(t *testing.T) {
+	testenv.NeedExtended(t)
 	a, err := New(string(PerNode), "")
 	if err != nil {
 		t.Fatal(err)

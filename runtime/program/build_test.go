@@ -114,6 +114,7 @@ func relative(dir string, inputs []string) (rel []string) {
 }
 
 func TestBuild(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	dir := module(t, files())
 	old(t, dir)
@@ -179,6 +180,7 @@ func watchedGo(t *testing.T) (bin, asked string) {
 // TestBuildNothing: where nothing has changed, the go command is not even asked
 // to build.
 func TestBuildNothing(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	bin, asked := watchedGo(t)
 	dir := module(t, files())
@@ -233,6 +235,7 @@ func TestBuildNothing(t *testing.T) {
 // TestBuildBroken: what a program that does not build is made of is known all
 // the same, so that the next run of the test is not answered from the cache.
 func TestBuildBroken(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	tests := []struct {
 		name, pkg string
@@ -383,6 +386,7 @@ func TestBuildAsTests(t *testing.T) {
 }
 
 func TestTestFlags(t *testing.T) {
+	testenv.NeedExtended(t)
 	got := flagsOf([]debug.BuildSetting{
 		{Key: "-buildmode", Value: "exe"}, {Key: "-compiler", Value: "gc"}, {Key: "-race", Value: "true"}, {Key: "-tags", Value: "a,b"}, {Key: "-trimpath", Value: "true"},
 		{Key: "-gcflags", Value: "all=-N -l"}, {Key: "-cover", Value: "true"}, {Key: "DefaultGODEBUG", Value: "x=1"}, {Key: "CGO_ENABLED", Value: "1"}, {Key: "CGO_CFLAGS", Value: ""},
@@ -407,6 +411,7 @@ func TestTestFlags(t *testing.T) {
 // TestBuildTogether has processes that all want the same build, and one that is
 // killed while it builds.
 func TestBuildTogether(t *testing.T) {
+	testenv.NeedExtended(t)
 	builds := ownCache(t)
 	dir := module(t, files())
 	child := func() *exec.Cmd {
@@ -460,6 +465,7 @@ func playBuild(dir string) {
 }
 
 func TestBuildWithoutCache(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	t.Setenv("XDG_CACHE_HOME", "/dev/null/cache")
 	e := newEngine(t)

@@ -55,6 +55,7 @@ func contents(t *testing.T, dir string) map[string]string {
 }
 
 func TestFailpoints(t *testing.T) {
+	testenv.NeedExtended(t)
 	builds := ownCache(t)
 	dir := module(t, failing())
 	old(t, dir)
@@ -93,6 +94,7 @@ func TestFailpoints(t *testing.T) {
 }
 
 func TestFailpointErrors(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	for name, test := range map[string]struct {
 		save string

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func TestParseTestLine(t *testing.T) {
@@ -114,6 +115,7 @@ func TestRunsTests(t *testing.T) {
 // The go command says of a flag that takes a value, and stands alone, that it
 // needs one.
 func TestGoTestFlags(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := t.TempDir()
 	for name := range goflags.Names() {

@@ -94,6 +94,7 @@ func TestHold(t *testing.T) {
 // TestTerminal runs dist test on a terminal: the status line comes and goes, and
 // without it what is there is what go test has printed.
 func TestTerminal(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("builds and runs test binaries")

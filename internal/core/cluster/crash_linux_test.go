@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/host"
 )
 
@@ -40,6 +41,7 @@ func scriptRequest(t *testing.T, script, stop string) lease.Request {
 }
 
 func TestCrashAtStop(t *testing.T) {
+	testenv.NeedExtended(t)
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, _ *pool.Pool) {
 		for _, test := range []struct {
 			script, stop string
@@ -69,6 +71,7 @@ func TestCrashAtStop(t *testing.T) {
 
 // The fault comes as soon as the process exits, often before the engine has noticed.
 func TestExitJustBeforeFault(t *testing.T) {
+	testenv.NeedExtended(t)
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, _ *pool.Pool) {
 		for _, a := range slices.Repeat([]lease.Kind{lease.Kill, lease.Stop}, 5) {
 			l := coretest.Acquire(t, o, scriptRequest(t, `trap 'exit 3' USR1`, "SIGTERM"))
@@ -88,6 +91,7 @@ func TestExitJustBeforeFault(t *testing.T) {
 
 // The lease ends before the process has had a processor to die on.
 func TestKilledAsLeaseEnds(t *testing.T) {
+	testenv.NeedExtended(t)
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, _ *pool.Pool) {
 		for range 10 {
 			l := coretest.Acquire(t, o, scriptRequest(t, ":", "SIGTERM"))

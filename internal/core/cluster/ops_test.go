@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/volume"
@@ -86,6 +87,7 @@ func TestActs(t *testing.T) {
 
 // TestRestartAs has nodes run another program, for as long as the lease lasts.
 func TestRestartAs(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, reset := range []string{"restart", "none"} {
 		t.Run(reset, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -115,6 +116,7 @@ func TestLost(t *testing.T) {
 // TestUnnoticedBefore: that a node has ended by itself is told of, too, where it
 // has been started, killed or stopped since.
 func TestUnnoticedBefore(t *testing.T) {
+	testenv.NeedExtended(t)
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		ended := func() {
 			t.Helper()

@@ -13,12 +13,14 @@ import (
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // TestSlow: what a node takes to start again is none of the time it has to become
 // healthy.
 func TestSlow(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	p := coretest.NewPool(t)
 	a := coretest.Request(t, 2)
@@ -91,6 +93,7 @@ func TestResetFails(t *testing.T) {
 // TestBroken: a lease of a cluster with nodes that are killed, paused, stopped,
 // crashed or deaf is of a healthy one.
 func TestBroken(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	breaks := map[string]func(t *testing.T, l *lease.Lease){
 		"killed":  func(t *testing.T, l *lease.Lease) { coretest.Act(t, l, 0, lease.Kill) },

@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -253,6 +254,7 @@ var scenarios = []struct {
 
 // TestScenarios checks that a lease behaves the same whichever process owns its cluster.
 func TestScenarios(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, tt := range scenarios {
 		t.Run(tt.name, func(t *testing.T) {

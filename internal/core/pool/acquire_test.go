@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/process"
 )
@@ -290,6 +291,7 @@ func TestAbandonedStart(t *testing.T) {
 // TestStuck: nodes that do not become ready on the data that a lease has left them
 // make room for a new cluster, also where they take all the time that a start has.
 func TestStuck(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	e := process.New()
 	t.Cleanup(func() { e.Close() })

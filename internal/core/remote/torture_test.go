@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 var (
@@ -26,12 +27,13 @@ var (
 // process may be left, no lease stay, no file of the registry stand in
 // anybody's way, and the next client has its cluster at once.
 func TestTorture(t *testing.T) {
+	testenv.NeedExtended(t)
 	dir := home(t)
 	seed := *seeded
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	t.Logf("go test -run TestTorture ./internal/core/remote -args -torture.seed=%d -torture.rounds=%d", seed, *rounds)
+	t.Logf("DISTKIT_TEST_EXTENDED=1 go test -run TestTorture ./internal/core/remote -args -torture.seed=%d -torture.rounds=%d", seed, *rounds)
 	r := rand.New(rand.NewPCG(seed, 0))
 	var (
 		owner *child

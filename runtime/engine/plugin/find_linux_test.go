@@ -159,6 +159,7 @@ func TestFindAgain(t *testing.T) {
 }
 
 func TestFindRemedy(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	w := newWorld(t)
 	for _, command := range []string{"go mod tidy", "go mod edit -replace=" + module + "=../dist", "cp app.go go.mod"} {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/engine"
 )
 
@@ -12,6 +13,7 @@ import (
 // replaces itself with a child in a new session again and again. Both loops are
 // bounded, in case they escape.
 func TestForkingDaemons(t *testing.T) {
+	testenv.NeedExtended(t)
 	const script = `
 		env -i HOP='echo hop; [ $0 -lt 9999 ] && exec setsid -f sh -c "$HOP" $(($0+1))' setsid -f sh -c 'exec sh -c "$HOP" 0'
 		env -i setsid -f sh -c 'for i in $(seq 9999); do /bin/echo fork; done'

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/lockfile"
 )
@@ -19,6 +20,7 @@ import (
 // A port that a leftover holds: it is told from a stranger's and from that of a
 // run that is still going, and ending it frees the port.
 func TestAddressHeldByLeftover(t *testing.T) {
+	testenv.NeedExtended(t)
 	cache, _ := state(t)
 	run := nodefiles.NewRunID() // of this test alone: others may run at once, and what a run leaves is looked for on the whole machine
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

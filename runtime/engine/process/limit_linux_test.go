@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -101,6 +102,7 @@ func openNow(most int) (n int) {
 // However few descriptors are left, what is not started says that it is for their
 // limit, and keeps none.
 func TestStartAtLimit(t *testing.T) {
+	testenv.NeedExtended(t)
 	state(t)
 	self, err := os.Executable()
 	if err != nil {

@@ -160,6 +160,7 @@ func (p *portable) awaitNothingLeft() {
 func init() { testenv.SetParallel(6) } // the cases below mostly wait
 
 func TestPortableCleanUp(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	binary := buildPortable(t)
 	run := func(name string, test func(p *portable)) {

@@ -22,6 +22,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"
@@ -290,6 +291,7 @@ func TestPauseAndResume(t *testing.T) {
 // TestPauseWhileItForks: what a child that is stopped before it has become a
 // program of its own keeps from stopping is stopped all the same.
 func TestPauseWhileItForks(t *testing.T) {
+	testenv.NeedExtended(t)
 	state(t)
 	n := start(t, open(t))
 	ask(t, n, "fork")

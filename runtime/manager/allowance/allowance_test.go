@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func open(t *testing.T, dir string, giveUp func()) *Allowance {
@@ -146,6 +148,7 @@ func TestKilledHolderMakesRoom(t *testing.T) {
 // TestKilledAnywhere: whatever a process does when it is killed, the others get what it
 // had, and nothing is left of it.
 func TestKilledAnywhere(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := t.TempDir()
 	var wg sync.WaitGroup

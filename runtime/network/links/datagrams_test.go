@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/network"
 )
 
@@ -106,6 +107,7 @@ func (w *world) until(what string, holds func() bool) {
 // Nodes that send from what they bind see each other's addresses, and nothing of
 // what is in between.
 func TestDatagramsBetweenNodes(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	w := newWorld(t, 3)
 	a, b, c := w.bind(0), w.bind(1), w.bind(2)
@@ -389,6 +391,7 @@ func TestFlowsEnd(t *testing.T) {
 
 // A sender that takes a new socket for each question does not use up the test's.
 func TestFlowsAreBounded(t *testing.T) {
+	testenv.NeedExtended(t)
 	w := newWorld(t, 2)
 	w.bind(0) // or a sender may happen to get its port, and be taken for it
 	b := w.bind(1)

@@ -24,6 +24,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/network"
 )
 
@@ -344,6 +345,7 @@ func TestCutHoldsNewConnections(t *testing.T) {
 
 // A stream is cut and healed again and again, and arrives whole.
 func TestStreamSurvivesCuts(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	w := newWorld(t, 2)
 	var wg sync.WaitGroup
