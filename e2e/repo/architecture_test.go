@@ -36,7 +36,7 @@ var layers = []struct{ name, packages string }{
 	{"cluster", "internal/core/cluster"},
 	{"runners", "internal/core/runner"},
 	{"parts of a cluster", "internal/core/calls internal/core/placement internal/core/warm"},
-	{"lease", "internal/core/lease"},
+	{"lease", "internal/core/lease internal/core/witness"},
 	{"supervisor", "internal/core internal/core/supervisor internal/core/dump internal/core/failure"},
 	{"node side", "internal/node"},
 	{"both sides", "internal/gotest/capture internal/gotest/eventually internal/gotest/protect internal/node/functions internal/node/profile"},
@@ -45,7 +45,7 @@ var layers = []struct{ name, packages string }{
 		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
 	{"strategies", "internal/search internal/search/corpus internal/search/shard internal/search/shrink internal/search/simulated"},
 	{"trials as data", "internal/fault/execute internal/search/judge internal/search/trial"},
-	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/excuse internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
+	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/excuse internal/exit internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
 		runtime/manager/allowance runtime/wire runtime/wire/ring`},
 	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/node/protobuf internal/crashlog internal/inject/damage internal/gotest/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
 		internal/blame internal/prebuilt internal/clock internal/clock/realtime internal/clock/vdso

@@ -220,6 +220,32 @@ func TestNoDetours(t *testing.T) {
 	}
 }
 
+// Every lease has a witness, and what differs between tests and trials is data: exit.Rules and lease.Terms.
+func TestEveryLeaseHasAWitness(t *testing.T) {
+	var asking []string
+	for _, f := range sources(t) {
+		if !f.in("internal/core", "internal/inject", "runtime/manager") {
+			continue
+		}
+		for n := range ast.Preorder(f.File) {
+			if e, ok := n.(*ast.BinaryExpr); ok && types.ExprString(e.Y) == "nil" && isWitness(e.X) {
+				asking = append(asking, f.name)
+			} else if s, ok := n.(*ast.IfStmt); ok && s.Init != nil {
+				if a, ok := s.Init.(*ast.AssignStmt); ok && slices.ContainsFunc(a.Rhs, isWitness) {
+					asking = append(asking, f.name)
+				}
+			}
+		}
+	}
+	if len(asking) != 1 || path.Base(path.Dir(asking[0])) != "witness" {
+		t.Errorf("%q ask whether there is a witness, and only witness.For may: tell the witness, or add a term", asking)
+	}
+}
+
+func isWitness(e ast.Expr) bool {
+	return strings.HasSuffix(strings.ToLower(types.ExprString(e)), "witness")
+}
+
 // isLeaseOrRunner reports whether an assertion is about a lease, a backend or a runner, by its names.
 func isLeaseOrRunner(all map[string]*coreType, f file, n *ast.TypeAssertExpr) bool {
 	operand := strings.ToLower(path.Ext("." + types.ExprString(n.X)))

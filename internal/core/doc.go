@@ -6,6 +6,7 @@
 //	runner             runs one node as a program, or as the test binary
 //	placement          gives nodes their addresses, network and engine
 //	warm, calls        start the test binary ahead of time, and talk to it
+//	witness            records what a test knows of the exits of its nodes
 //	lease              requests, operations and reports, as plain data
 //	supervisor         starts, signals and judges the processes of one node
 //

@@ -22,6 +22,8 @@ type Cluster struct {
 	// Exit returns why a node is down, and AwaitExit waits until it is down. Neither marks the exit as seen by the test.
 	Exit      func(node int) Exit
 	AwaitExit func(ctx context.Context, node int) error
+	// Lost returns the error that explains why a node is down. It does not tell the test either.
+	Lost func(ctx context.Context, node int) error
 	// Inventory returns the files and failpoints of a node, from which ops can select.
 	Inventory func(ctx context.Context, node int) Inventory
 	Points    func(node int) []string // see Injector.Points

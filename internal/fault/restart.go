@@ -50,6 +50,12 @@ func (in *Injector) AwaitExit(ctx context.Context, name string) bool {
 	return in.cluster.AwaitExit(ctx, in.topology().index[name]) == nil
 }
 
+// Lost returns the error that explains why a node is down: a *dist.LostError, unless its owner cannot be asked.
+// The test does not count as having noticed the exit.
+func (in *Injector) Lost(ctx context.Context, name string) error {
+	return in.cluster.Lost(ctx, in.topology().index[name])
+}
+
 // Servers returns the names of the nodes that run a program, or serve a function. Any other node would do nothing after a
 // restart.
 func (in *Injector) Servers() (names []string) {

@@ -7,22 +7,26 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/core/witness"
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// exits is the lease.Witness of a trial. It records every exit and every failed start, and forgives none:
-// that is up to package judge. It is safe for concurrent use.
+// exits is the lease.Witness of a trial. It records every exit and every failed start as it happens, so that
+// a crash can end the trial early. The verdict on each is up to package exit. It is safe for concurrent use.
 type exits struct {
+	witness.Basic
+
 	known    finding.Set                                             // see trial.Spec
 	deprived atomic.Pointer[func(node string, d time.Duration) bool] // see execute.Executor.Deprived; nil before the steps
 
 	mu      sync.Mutex
-	all     []*exit
+	all     []*record
 	latest  map[string]*process // by node
-	moment  trial.Moment
+	moment  exit.Moment
 	stalled time.Time     // since when the trial has been, behind a crash; zero if it is not
 	awaited time.Duration // by awaitKnownCrash
 }
@@ -30,25 +34,24 @@ type exits struct {
 // A process is the latest one of a node.
 type process struct {
 	spawned time.Time
-	exit    *exit   // nil while it runs
-	unbegun []*exit // see execute.Nodes
-	waiters int     // that expect its exit
-	serving int     // functions that are starting on it
+	exit    *record   // nil while it runs
+	unbegun []*record // see execute.Nodes
+	waiters int       // that expect its exit
+	serving int       // functions that are starting on it
 }
 
-// An exit is a trial.Exit that may yet learn more.
-type exit struct {
+// A record is a trial.Exit whose facts may still change.
+type record struct {
 	trial.Exit
 	cluster   string
 	diagnosis *diagnostics.Diagnosis // may be nil
 	final     bool                   // it is too late to expect it
 	raced     bool                   // see lease.Ending
 	reviewed  bool
-	lack      lack
 }
 
 func newExits(known finding.Set) *exits {
-	return &exits{known: known, latest: make(map[string]*process), moment: trial.InSetup}
+	return &exits{Basic: witness.Basic{Rules: exit.Trial}, known: known, latest: make(map[string]*process), moment: exit.InSetup}
 }
 
 // process returns the latest one of a node. x.mu is held.
@@ -69,8 +72,8 @@ func (x *exits) Spawned(node string) {
 
 // Exited implements lease.Witness.
 func (x *exits) Exited(end lease.Ending) {
-	e := newExit(end)
-	e.deprive(x.lackOf(end.Node))
+	e := newRecord(end)
+	e.deprive(x.outageOf(end.Node))
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	p := x.process(end.Node)
@@ -80,7 +83,7 @@ func (x *exits) Exited(end lease.Ending) {
 	p.exit = e
 	e.Moment, e.Down.From = x.moment, finding.Now()
 	e.Start = e.Start || p.serving > 0
-	e.Expected = p.waiters > 0 && e.Cause == trial.Crashed
+	e.Awaited = p.waiters > 0 && e.Cause == exit.Crashed
 	x.all = append(x.all, e)
 }
 
@@ -91,7 +94,7 @@ func (x *exits) Restarting(ctx context.Context, node string, damaged bool) (done
 	before := x.process(node)
 	earlier := before.exit
 	return func(err error) {
-		lack := x.lackOf(node)
+		outage := x.outageOf(node)
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		if err == nil {
@@ -101,11 +104,11 @@ func (x *exits) Restarting(ctx context.Context, node string, damaged bool) (done
 		p := x.process(node)
 		e := p.exit
 		if e == nil || e == earlier || p == before && !e.Start { // the op has not got as far as a start
-			e = &exit{Exit: trial.Exit{Node: node, Cause: trial.NotReady, Moment: x.moment, Down: finding.Span{From: finding.Now()}}}
+			e = &record{Exit: trial.Exit{Facts: exit.Facts{Cause: exit.NotReady, Moment: x.moment}, Node: node, Down: finding.Span{From: finding.Now()}}}
 			x.all, p.unbegun = append(x.all, e), append(p.unbegun, e)
 		}
 		e.failedToStart(err, damaged, ctx.Err())
-		e.deprive(lack)
+		e.deprive(outage)
 	}
 }
 
@@ -119,12 +122,14 @@ func (x *exits) recovered(node string) {
 }
 
 // Serving implements lease.Witness.
-func (x *exits) Serving(node string) (done func(error)) {
+func (x *exits) Serving(node string, current *supervisor.Process) (done func(error)) {
+	served := x.Basic.Serving(node, current)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	p := x.process(node)
 	p.serving++
 	return func(err error) {
+		served(err)
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		p.serving--
@@ -134,13 +139,26 @@ func (x *exits) Serving(node string) (done func(error)) {
 	}
 }
 
-// Expect implements lease.Witness and execute.Nodes.
+// Awaiting implements lease.Witness.
+func (x *exits) Awaiting(node string, p *supervisor.Process) (done func(error)) {
+	awaited := x.Basic.Awaiting(node, p)
+	if x.StoppedAfterExit(p) {
+		return awaited
+	}
+	end := x.Expect(node)
+	return func(err error) {
+		awaited(err)
+		end()
+	}
+}
+
+// Expect implements execute.Nodes.
 func (x *exits) Expect(node string) (done func()) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	p := x.process(node)
 	if p.exit != nil && !p.exit.final {
-		p.exit.Expected = true
+		p.exit.Awaited = true
 	}
 	p.waiters++
 	return func() {
@@ -174,10 +192,10 @@ func (x *exits) Unbegun(node string) (all []trial.Exit) {
 func (x *exits) Leased(cluster string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.moment = trial.InTest
+	x.moment = exit.InTest
 	for _, e := range x.all {
 		if e.cluster == cluster && !e.Start { // it was ready, and has exited while others were starting
-			e.Moment = trial.InTest
+			e.Moment = exit.InTest
 		}
 	}
 }
@@ -185,12 +203,12 @@ func (x *exits) Leased(cluster string) {
 // enterFaults says that the steps run until leave is called.
 func (x *exits) enterFaults(deprived func(node string, d time.Duration) bool) (leave func()) {
 	x.deprived.Store(&deprived)
-	x.advance(trial.InTest, trial.InFaults)
-	return func() { x.advance(trial.InFaults, trial.InTest) }
+	x.advance(exit.InTest, exit.InFaults)
+	return func() { x.advance(exit.InFaults, exit.InTest) }
 }
 
 // advance changes the moment, unless an abandoned body is behind the times.
-func (x *exits) advance(from, to trial.Moment) {
+func (x *exits) advance(from, to exit.Moment) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.moment == from {
@@ -198,24 +216,27 @@ func (x *exits) advance(from, to trial.Moment) {
 	}
 }
 
+// Report implements lease.Witness. Exited has recorded the exit, and Review tells of it.
+func (x *exits) Report(lease.Ending) []lease.Problem { return nil }
+
 // Review implements lease.Witness. It only lets the log and the artifacts tell of exits: the verdict takes
 // them from the result.
 func (x *exits) Review() (problems []lease.Problem) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.moment == trial.InSetup {
+	if x.moment == exit.InSetup {
 		return nil
 	}
-	x.moment = trial.InTeardown
+	x.moment = exit.InTeardown
 	for _, e := range x.all {
-		if e.reviewed || e.Reported || e.diagnosis == nil || e.Moment == trial.InSetup || e.Cause == trial.Unstartable {
+		if e.reviewed || e.Reported || e.diagnosis == nil || e.Moment == exit.InSetup || e.Cause == exit.Unstartable {
 			continue
 		}
 		e.reviewed = true
-		switch _, fails := judge.Exit(e.Exit); {
-		case e.raced && e.Moment != trial.InTeardown:
+		switch fails := e.Verdict().Fails; {
+		case e.raced && e.Moment != exit.InTeardown:
 			e.Reported = true
-		case fails, e.Cause == trial.UncleanStop, e.Cause == trial.Finished:
+		case fails, e.Cause == exit.UncleanStop, exit.Trial.Finished(e.Facts):
 			problems = append(problems, lease.Problem{Node: e.Node, Diagnosis: e.diagnosis, Fails: fails})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
@@ -18,13 +19,17 @@ import (
 
 // This file translates what the cluster knows of an exit into a trial.Exit.
 
-func newExit(end lease.Ending) *exit {
-	e := &exit{Exit: trial.Exit{Node: end.Node, Cause: causeOf(end), Start: end.Start}, cluster: end.Cluster, raced: end.Raced}
-	e.final = e.Cause != trial.Crashed || end.Exit.Request != supervisor.NoRequest
-	if d := end.Diagnosis; d != nil {
+// panicRemedy replaces the remedies of an unnoticed exit, which say to expect it, if the node has panicked.
+const panicRemedy = "fix the crash, or mark its plan as known: in a trial, neither Node.Wait nor ExpectExit excuses a panic"
+
+func newRecord(end lease.Ending) *record {
+	e := &record{Exit: trial.Exit{Facts: end.Facts, Node: end.Node}, cluster: end.Cluster, raced: end.Raced}
+	finished := exit.Trial.Finished(e.Facts)
+	e.final = e.Cause != exit.Crashed || finished || end.Exit.Request != supervisor.NoRequest
+	if d := end.Diagnose(finished); d != nil {
 		e.Panicked = end.Exit != nil && blame.Of(d) == blame.Crash
-		if e.Panicked && d.Code == diagnostics.NodeExitUnnoticed { // whose remedy is to expect the exit
-			d.Remedies = []string{"fix the crash, or mark its plan as known: in a trial, neither Node.Wait nor ExpectExit excuses a panic"}
+		if e.Panicked && d.Code == diagnostics.NodeExitUnnoticed {
+			d.Remedies = []string{panicRemedy}
 		}
 		e.explain(d)
 	}
@@ -33,32 +38,6 @@ func newExit(end lease.Ending) *exit {
 	}
 	return e
 }
-
-func causeOf(end lease.Ending) trial.Cause {
-	e := end.Exit
-	switch {
-	case e == nil:
-		return trial.NotReady
-	case end.Finished:
-		return trial.Finished
-	case e.Verdict == supervisor.Injected:
-		return trial.Injected
-	case e.Verdict == supervisor.Tolerated:
-		return trial.DiskFault
-	case e.Verdict == supervisor.Crashed:
-		return trial.Crashed
-	case e.Verdict == supervisor.CrashedStopping:
-		return trial.CrashedStopping
-	case e.Verdict == supervisor.Overdue && !e.Shutdown.Discarded: // which leaves a node hardly any time
-		return trial.UncleanStop
-	case e.Request == supervisor.StopRequest && e.Status.Code > 0 && !isSignal(e.Status.Code):
-		return trial.UncleanStop
-	}
-	return trial.Requested
-}
-
-// isSignal reports whether an exit status is how shells and JVMs report a signal.
-func isSignal(status int) bool { return status > 128 && status < 160 }
 
 func summarize(e *supervisor.Exit) string {
 	if e.Verdict == supervisor.Overdue {
@@ -71,24 +50,26 @@ func summarize(e *supervisor.Exit) string {
 }
 
 // explain says what the exit means unless it is forgiven.
-func (e *exit) explain(err error) {
+func (e *record) explain(err error) {
 	f := finding.Classify(finding.Unusable, err)
 	e.diagnosis, e.Failure = f.Diagnosis, trial.NewFailure(f, err.Error())
-	if e.Cause == trial.NotReady {
+	// A program may also panic over an accident, such as a stranger on its port.
+	e.Panicked = e.Panicked && f.Kind == finding.Violation
+	if e.Cause == exit.NotReady {
 		e.Summary = excerpt.FirstLine(cmp.Or(e.Failure.Cause, e.Failure.Text))
 	}
 }
 
 // failedToStart adds the error of the op that has started the node. gaveUp is that of its context.
-func (e *exit) failedToStart(err error, damaged bool, gaveUp error) {
+func (e *record) failedToStart(err error, damaged bool, gaveUp error) {
 	begun := e.Start // the op has got past the build
 	e.Start, e.final = true, true
-	if e.Cause == trial.Requested { // its served function did not listen in time
-		e.Cause = trial.NotReady
+	if e.Cause == exit.Requested { // its served function did not listen in time
+		e.Cause = exit.NotReady
 	}
 	if errors.Is(err, fault.ErrExcused) {
-		if damaged && e.Cause != trial.Injected {
-			e.Cause = trial.Damaged
+		if damaged && e.Cause != exit.Injected {
+			e.Cause = exit.Damaged
 		}
 		return
 	}
@@ -96,16 +77,16 @@ func (e *exit) failedToStart(err error, damaged bool, gaveUp error) {
 	// Not every error of a start wraps that of its context.
 	interrupted := gaveUp != nil && (errors.Is(err, gaveUp) || begun)
 	switch {
-	case e.Cause != trial.NotReady:
+	case e.Cause != exit.NotReady:
 	case interrupted && gaveUp == context.Canceled:
-		e.Cause = trial.Requested
+		e.Cause = exit.Requested
 	case !interrupted && !e.mayPass():
-		e.Cause, e.Failure.Kind = trial.Unstartable, finding.Unusable
+		e.Cause, e.Failure.Kind = exit.Unstartable, finding.Unusable
 	}
 }
 
 // mayPass reports whether faults or the machine may be why a start has failed without an exit.
-func (e *exit) mayPass() bool {
+func (e *record) mayPass() bool {
 	return e.Failure.Kind == finding.Timeout || e.Failure.Kind == finding.Accident ||
 		e.diagnosis != nil && e.diagnosis.Code == diagnostics.ProgramInit // which may need other nodes
 }

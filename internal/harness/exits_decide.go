@@ -23,7 +23,7 @@ func (x *exits) decisive() (_ trial.Exit, ok bool) {
 	defer x.mu.Unlock()
 	for _, e := range x.all {
 		atBest := e.Exit
-		atBest.Expected = e.Expected || !e.final
+		atBest.Awaited = e.Awaited || !e.final
 		if judge.Decisive(atBest, x.known) {
 			return e.Exit, true
 		}
@@ -56,7 +56,7 @@ func (x *exits) Confirm(node string) {
 func (x *exits) watch(stalled bool) (known bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	var crashes []*exit
+	var crashes []*record
 	limit := maxOutage
 	for _, p := range x.latest {
 		if p.exit == nil {
@@ -89,7 +89,7 @@ func (x *exits) awaitKnownCrash() {
 	settled := func() bool {
 		x.mu.Lock()
 		defer x.mu.Unlock()
-		if slices.ContainsFunc(x.all, func(e *exit) bool { return e.Down.To == 0 && judge.KnownCrash(e.Exit, x.known) }) {
+		if slices.ContainsFunc(x.all, func(e *record) bool { return e.Down.To == 0 && judge.KnownCrash(e.Exit, x.known) }) {
 			return true
 		}
 		x.awaited += pause

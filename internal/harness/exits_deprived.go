@@ -6,54 +6,40 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// This file finds the exits that a missing dependency explains.
+// This file collects the facts by which the loss of a dependency may explain an exit.
 
-// A lack says when the steps have last kept a process from a node that it needs.
-type lack int
-
-const (
-	noLack lack = iota
-	earlierLack
-	currentLack
-)
-
-// lackOf calls back into x, so x.mu is not held.
-func (x *exits) lackOf(node string) lack {
+// outageOf returns when the steps last cut a node's latest process off from a dependency. The executor calls
+// back into x, so x.mu must not be held.
+func (x *exits) outageOf(node string) exit.Outage {
 	x.mu.Lock()
 	age := time.Since(x.process(node).spawned)
 	x.mu.Unlock()
 	switch deprived := x.deprived.Load(); {
 	case deprived == nil || !(*deprived)(node, age):
-		return noLack
+		return exit.NoOutage
 	case (*deprived)(node, 0):
-		return currentLack
+		return exit.CurrentOutage
 	}
-	return earlierLack
+	return exit.EarlierOutage
 }
 
-// deprive decides whether a lack explains the exit. If a service gives up late, or with status 0,
-// its last words have to blame a connection.
-func (e *exit) deprive(l lack) {
-	e.lack = max(e.lack, l)
-	defect, disconnected, lastLine := e.raced, false, ""
-	if d := e.diagnosis; d != nil {
-		words, crashed := finding.LastWords(d)
-		defect, disconnected, lastLine = defect || crashed, finding.IsNetworkError(words), blame.OriginOf(d).LastLine
+// deprive records an outage, and whether the node's last words fit it.
+func (e *record) deprive(o exit.Outage) {
+	e.Outage, e.Defect = max(e.Outage, o), e.raced
+	d := e.diagnosis
+	if d == nil {
+		e.Disconnected = false
+		return
 	}
-	failed := e.Cause == trial.Crashed || e.Cause == trial.NotReady
-	switch {
-	case defect, e.lack == noLack:
-		e.Deprived = false
-	case disconnected:
-		e.Deprived = failed || e.Cause == trial.Finished
-	default:
-		e.Deprived = failed && e.lack == currentLack
-	}
-	if e.Deprived && lastLine != "" && !strings.Contains(e.Summary, ": ") { // so that the reader can judge the excuse
+	words, defect := finding.LastWords(d)
+	e.Defect, e.Disconnected = e.Defect || defect, finding.IsNetworkError(words)
+	lastLine := blame.OriginOf(d).LastLine
+	if e.Deprived() && lastLine != "" && !strings.Contains(e.Summary, ": ") { // so that the reader can judge the excuse
 		e.Summary += ": " + trial.Text(lastLine)
 	}
 }
@@ -62,7 +48,7 @@ func (e *exit) deprive(l lack) {
 func (x *exits) DownWithin(node string, d time.Duration) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return slices.ContainsFunc(x.all, func(e *exit) bool {
-		return e.Node == node && e.Moment == trial.InFaults && e.Cause != trial.Finished && (e.Down.To == 0 || finding.Now()-e.Down.To < d)
+	return slices.ContainsFunc(x.all, func(e *record) bool {
+		return e.Node == node && e.Moment == exit.InFaults && !exit.Trial.Finished(e.Facts) && (e.Down.To == 0 || finding.Now()-e.Down.To < d)
 	})
 }

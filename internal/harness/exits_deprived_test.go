@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -13,29 +14,26 @@ func TestDeprive(t *testing.T) {
 	for _, test := range []struct {
 		log    string
 		status int
-		lack   lack
+		outage exit.Outage
 		want   bool
 	}{
-		{"cannot migrate", 1, currentLack, true},
-		{"cannot migrate", 1, earlierLack, false},
-		{"read: connection reset by peer", 1, earlierLack, true},
-		{"read: connection reset by peer", 1, noLack, false},
-		{"read: connection reset by peer", 0, currentLack, true},
-		{"all done", 0, currentLack, false},
-		{"panic: no database" + stack, 2, currentLack, true},
-		{"panic: assignment to entry in nil map" + stack, 2, currentLack, false},
-		{"fatal error: concurrent map writes" + stack, 2, currentLack, false},
-		{"recovered: runtime error: index out of range", 1, currentLack, false},
+		{"cannot migrate", 1, exit.CurrentOutage, true},
+		{"cannot migrate", 1, exit.EarlierOutage, false},
+		{"read: connection reset by peer", 1, exit.EarlierOutage, true},
+		{"read: connection reset by peer", 1, exit.NoOutage, false},
+		{"read: connection reset by peer", 0, exit.CurrentOutage, true},
+		{"all done", 0, exit.CurrentOutage, false},
+		{"panic: no database" + stack, 2, exit.CurrentOutage, true},
+		{"panic: assignment to entry in nil map" + stack, 2, exit.CurrentOutage, false},
+		{"fatal error: concurrent map writes" + stack, 2, exit.CurrentOutage, false},
+		{"recovered: runtime error: index out of range", 1, exit.CurrentOutage, false},
 	} {
-		e := exit{Exit: trial.Exit{Cause: trial.Crashed}, diagnosis: diagnostics.Diagnose(diagnostics.Failure{
+		e := record{Exit: trial.Exit{Facts: exit.Facts{Cause: exit.Crashed, Completed: test.status == 0}}, diagnosis: diagnostics.Diagnose(diagnostics.Failure{
 			Code: diagnostics.NodeExitUnnoticed, Exit: &diagnostics.Exit{Code: test.status}, Log: strings.Split(test.log, "\n"),
 		})}
-		if test.status == 0 {
-			e.Cause = trial.Finished
-		}
-		e.deprive(test.lack)
-		if e.Deprived != test.want {
-			t.Errorf("%+v: got %t", test, e.Deprived)
+		e.deprive(test.outage)
+		if e.Deprived() != test.want {
+			t.Errorf("%+v: got %t", test, e.Deprived())
 		}
 	}
 }

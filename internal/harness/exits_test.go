@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -27,7 +27,8 @@ func crashed(nodes ...string) *exits {
 
 func crash(cluster, node string) lease.Ending {
 	d := diagnostics.Diagnose(diagnostics.Failure{Phase: diagnostics.PhaseStop, Exit: &diagnostics.Exit{Code: 1}})
-	return lease.Ending{Cluster: cluster, Node: node, Exit: &supervisor.Exit{Verdict: supervisor.Crashed}, Diagnosis: d}
+	e := &supervisor.Exit{Verdict: supervisor.Crashed}
+	return lease.Ending{Facts: e.Facts(), Cluster: cluster, Node: node, Exit: e, Diagnose: func(bool, ...string) *diagnostics.Diagnosis { return d }}
 }
 
 func TestWhenACrashDecides(t *testing.T) {
@@ -89,7 +90,7 @@ func TestCrashWhileOthersStart(t *testing.T) {
 func TestCrashAsAFunctionStarts(t *testing.T) {
 	for _, err := range []error{nil, errors.New("the node is gone")} {
 		x := crashed()
-		done := x.Serving("a")
+		done := x.Serving("a", nil)
 		x.Exited(crash("cluster", "a"))
 		done(err)
 		if x.Crashed("a") != (err == nil) {
@@ -101,7 +102,7 @@ func TestCrashAsAFunctionStarts(t *testing.T) {
 func TestStartWhoseContextHasEnded(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	for err, want := range map[error]trial.Cause{ctx.Err(): trial.Requested, errors.New("no such program"): trial.Unstartable} {
+	for err, want := range map[error]exit.Cause{ctx.Err(): exit.Requested, errors.New("no such program"): exit.Unstartable} {
 		x := crashed()
 		x.Restarting(ctx, "a", false)(err)
 		if got := x.list()[0].Cause; got != want {

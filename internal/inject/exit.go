@@ -27,3 +27,9 @@ func (l Lease) AwaitExit(ctx context.Context, node int) error {
 	_, err := l.Do(ctx, lease.Op{Kind: lease.Wait, Node: node, Unattended: true})
 	return err
 }
+
+// Lost returns the error that explains why a node is down. The test does not learn of that.
+func (l Lease) Lost(ctx context.Context, node int) error {
+	_, err := l.Do(ctx, lease.Op{Kind: lease.Probe, Node: node, Unattended: true})
+	return err
+}

@@ -22,7 +22,7 @@ type processes struct{ Lease }
 
 func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result, err error) {
 	node, args := c.Node(), c.Op.Args
-	if p.Witness != nil && c.Kind.Life.Fate == fault.Restarted {
+	if c.Kind.Life.Fate == fault.Restarted {
 		done := p.Witness.Restarting(ctx, c.Op.Nodes[0], c.Damaged)
 		defer func() { done(err) }()
 	}

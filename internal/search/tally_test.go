@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/judge"
@@ -80,7 +81,7 @@ func TestCoverageDetails(t *testing.T) {
 	}))
 	c.add(judged(trial.Result{
 		Excuses:  []excuse.Use{excuse.ActionError.Once("drain", "busy"), excuse.ActionError.Once("drain", "no leader")},
-		Exits:    []trial.Exit{{Node: "node-1", Cause: trial.UncleanStop, Summary: "exit status 1"}, {Cause: trial.Requested}},
+		Exits:    []trial.Exit{{Node: "node-1", Facts: exit.Facts{Cause: exit.UncleanStop}, Summary: "exit status 1"}, {Facts: exit.Facts{Cause: exit.Requested}}},
 		Failures: undecided.Failures, Operations: 2, LeftOut: []string{"power-off (no FUSE)"},
 		Hits: map[string]int64{"kill": 1, "cut": 4}, Sometimes: map[string]bool{"a": false, "b": true},
 		Reached: map[string]bool{"node-1": false, "node-2": false},

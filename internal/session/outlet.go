@@ -41,9 +41,11 @@ func (s *Session) outletOf(sc *scope.Scope) *outlet {
 	}
 	o := &outlet{
 		leases: &s.stalls.trials, ask: s.stalls.askAsTrial,
-		terms: lease.Terms{Disposable: true, Preemptible: true, MayMiss: sc.MayMiss, Sinks: new(lease.Sinks), Sometimes: sc.Tally.Sometimes},
+		terms: lease.Terms{
+			Disposable: true, Preemptible: true, AllRaces: true, FinishBuilds: true, MayMiss: sc.MayMiss,
+			Witness: Witness.Get(sc), Sinks: new(lease.Sinks), Sometimes: sc.Tally.Sometimes,
+		},
 	}
-	o.terms.Witness = Witness.Get(sc)
 	if firstChild.Default(sc.Top(), sc) == sc { // it stands for all the trials of its test
 		o.report = s.shared.report
 	}

@@ -42,6 +42,7 @@ func (l *Lease) prepareFaults(info lease.Info) {
 		Serves:    l.held.Calls.Serves,
 		Exit:      l.target().Exit,
 		AwaitExit: l.target().AwaitExit,
+		Lost:      l.target().Lost,
 		Seed:      func() (uint64, error) { return network.SeedOf(l.Test()) },
 		Record:    l.recordOp,
 	})

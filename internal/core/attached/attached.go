@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/core/witness"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
@@ -39,7 +40,7 @@ func (o Owner) Acquire(ctx context.Context, r lease.Request) (*lease.Lease, erro
 	if err := program.BuildProbe(ctx, &o.Attach.Ready, o.Engine.Root); err != nil {
 		return nil, err
 	}
-	l := &lease.Lease{Info: info, Who: r.Who, Backend: b, Calls: lease.NoCalls(info.Nodes), Attached: true}
+	l := &lease.Lease{Info: info, Who: r.Who, Backend: b, Calls: lease.NoCalls(info.Nodes), Witness: witness.For(&r), Attached: true}
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()

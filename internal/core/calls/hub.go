@@ -35,9 +35,6 @@ type Config struct {
 	// Debugged says that nodes may stop at breakpoints, so that no wait for them is too long.
 	Debugged bool
 
-	// Witness, if not nil, judges the exits. The error of a call or a barrier then excuses no crash.
-	Witness lease.Witness
-
 	// Guard makes the engine guard what nodes do outside their process groups. The channel is
 	// closed when it does.
 	Guard func() <-chan struct{}
@@ -50,9 +47,9 @@ type Hub struct {
 	barriers  map[string]*barriers // by group; nil for a program's. Groups do not wait for each other.
 	ctx       context.Context      // ends with the lease
 	cancel    context.CancelFunc
-	noticed   func(*supervisor.Process)
-	watching  atomic.Bool // a timer is going to look for long calls
-	stuck     sync.Map    // has the functions that the test has been told are still running
+	witness   lease.Witness // of the lease
+	watching  atomic.Bool   // a timer is going to look for long calls
+	stuck     sync.Map      // has the functions that the test has been told are still running
 }
 
 // NewHub returns the hub of a cluster whose nodes have not been started.
@@ -78,8 +75,8 @@ func NewHub(c Config) *Hub {
 	return h
 }
 
-// Open begins the lease. noticed is called for each process whose exit the test has been told of.
-func (h *Hub) Open(noticed func(*supervisor.Process)) { h.noticed = noticed }
+// Open begins the lease. Its witness is told of each exit that a call or a barrier reveals to the test.
+func (h *Hub) Open(w lease.Witness) { h.witness = w }
 
 // Close ends the lease, and with it all waits.
 func (h *Hub) Close() { h.cancel() }
@@ -148,8 +145,8 @@ func (h *Hub) send(ctx context.Context, e *endpoint, p *supervisor.Process, c *c
 	switch {
 	case errors.Is(err, wire.ErrClosed):
 		result, err = nil, e.node.Disconnected(ctx, p, c.Op, err)
-		if errors.As(err, new(*supervisor.LostError)) && h.attended(ctx) {
-			h.noticed(p)
+		if errors.As(err, new(*supervisor.LostError)) && attended(ctx) {
+			h.witness.Noticed(p)
 		}
 	case errors.As(err, &panicked):
 		panicked.Stack = stack.Trim(panicked.Stack)
@@ -161,9 +158,7 @@ func (h *Hub) send(ctx context.Context, e *endpoint, p *supervisor.Process, c *c
 }
 
 // attended reports whether the test is going to look at the error of a call or a barrier.
-func (h *Hub) attended(ctx context.Context) bool {
-	return h.config.Witness == nil && unattended.Of(ctx) == nil
-}
+func attended(ctx context.Context) bool { return unattended.Of(ctx) == nil }
 
 // Pending returns the calls on a node that have not returned, the oldest first.
 func (h *Hub) Pending(node int) []dump.Pending { return h.endpoints[node].pendingCalls() }
@@ -210,11 +205,11 @@ func (h *Hub) Barrier(ctx context.Context, group, name string) error {
 	if err == errLeaseOver {
 		return fmt.Errorf("%s: %w", op, lease.Over(h.config.Who))
 	}
-	if failed, ok := errors.AsType[*nodeproto.BarrierError](err); ok && h.attended(ctx) {
+	if failed, ok := errors.AsType[*nodeproto.BarrierError](err); ok && attended(ctx) {
 		for _, m := range failed.Missing {
 			for _, e := range b.members {
 				if p := e.node.Current(); e.node.Name() == m.Node && !p.Running() {
-					h.noticed(p)
+					h.witness.Noticed(p)
 				}
 			}
 		}

@@ -114,11 +114,9 @@ func (h *Hub) Retire(ctx context.Context, node int) bool {
 
 // start starts a service, even if ctx has ended, and waits until it listens.
 func (h *Hub) start(ctx context.Context, e *endpoint, op string, s *service) (err error) {
-	if w := h.config.Witness; w != nil {
-		done := w.Serving(e.node.Name())
-		defer func() { done(err) }()
-	}
 	p := e.node.Current()
+	done := h.witness.Serving(e.node.Name(), p)
+	defer func() { done(err) }()
 	if p.Paused() {
 		return errors.New("the node is paused: resume it first")
 	}
@@ -130,9 +128,7 @@ func (h *Hub) start(ctx context.Context, e *endpoint, op string, s *service) (er
 		_, err = h.call(limited, e, op, nodeproto.MethodReady, nil)
 	}
 	switch {
-	case errors.As(err, new(*supervisor.LostError)):
-		h.noticed(p) // this error fails the test, unless that has asked to judge it
-	case err == nil, h.ctx.Err() != nil:
+	case err == nil, h.ctx.Err() != nil, errors.As(err, new(*supervisor.LostError)):
 	case errors.Is(err, context.DeadlineExceeded):
 		return notListening(e, p, op, s)
 	case ctx.Err() != nil:

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -17,6 +18,8 @@ import (
 	"github.com/distkit/dist/internal/core/runner"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/core/witness"
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/manager/allowance"
@@ -45,8 +48,9 @@ type Cluster struct {
 	spec      Spec
 	placement *placement.Placement
 	groups    []*group
-	nodes     []*node    // of all groups
-	hub       *calls.Hub // nil if no group runs the test binary
+	nodes     []*node       // of all groups
+	hub       *calls.Hub    // nil if no group runs the test binary
+	witness   lease.Witness // of starts and stops outside a lease
 	damaged   atomic.Bool
 
 	mu      sync.Mutex
@@ -68,7 +72,7 @@ func New(ctx context.Context, s Spec) (*Cluster, error) {
 	if r.Pods != nil || r.Containers() > 0 { // no local process will start the guard
 		s.Host.Guard()
 	}
-	c := &Cluster{spec: s}
+	c := &Cluster{spec: s, witness: witness.For(r)}
 	var populated atomic.Bool
 	var err error
 	c.placement, err = s.Host.Place(ctx, placement.Cluster{ID: s.ID, Request: r, Built: s.Built, PIDs: func() []int {
@@ -160,14 +164,14 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 				})
 				n.runner, g.binaries = b, append(g.binaries, b)
 			}
-			n.supervise(c.spec.Recorder, log)
+			n.supervise(c.spec.Recorder, c.witness, log)
 			supervisors = append(supervisors, n.supervisor)
 		}
 	}
 	if r := c.spec.Request; r.Binary != nil {
 		c.hub = calls.NewHub(calls.Config{
 			Who: r.Who, Groups: r.Groups, Nodes: supervisors, Recorder: c.spec.Recorder, Say: r.Binary.Say, Guard: c.spec.Host.Guard,
-			Debugged: len(r.Binary.Debug.Nodes) > 0, Witness: r.Witness,
+			Debugged: len(r.Binary.Debug.Nodes) > 0,
 		})
 	}
 	return reserved, err
@@ -201,9 +205,7 @@ func (c *Cluster) Stop(ctx context.Context) {
 	for _, n := range c.nodes {
 		c.assertions(ctx, n, c.unreported(n), cmp.Or(c.spec.Recorder.Test(), "cluster "+c.spec.ID), &r)
 	}
-	if w := c.spec.Request.Witness; w != nil {
-		r.Problems = append(r.Problems, w.Review()...)
-	}
+	r.Problems = append(r.Problems, c.witness.Review()...)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.crashes = append(r.Problems, c.crashes...)
@@ -222,19 +224,21 @@ func (c *Cluster) Remove() {
 }
 
 // command runs a command of the cluster's own on a node. No lease answers for a process that
-// crashes as the command stops it, so the cluster keeps that, unless a witness does.
+// crashes as the command stops it, so the cluster keeps what its own witness reports.
 func (c *Cluster) command(n *node, f func(*supervisor.Control) error) error {
 	return n.supervisor.Do(func(control *supervisor.Control) error {
 		p := control.Current()
-		if !p.Running() || n.Request.Witness != nil {
+		if !p.Running() {
 			return f(control)
 		}
 		err := f(control)
-		if e := p.Exit(); e != nil && e.Verdict == supervisor.CrashedStopping {
-			problem, _ := problemOf(n.supervisor, e, supervisor.Holder{Test: c.spec.Recorder.Test()})
+		if e := p.Exit(); e != nil && e.Verdict.IsCrash() {
+			end := n.ending(e, supervisor.Holder{Test: c.spec.Recorder.Test()})
+			end.Moment = exit.InTeardown
+			crashes := slices.DeleteFunc(c.witness.Report(end), func(p lease.Problem) bool { return !p.Fails })
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.crashes = append(c.crashes, problem)
+			c.crashes = append(c.crashes, crashes...)
 		}
 		return err
 	})

@@ -17,8 +17,9 @@ import (
 // A node keeps its name, addresses, directory and log while its processes come and go.
 type node struct {
 	runner.Node
-	index      int   // in its group
-	noDisk     error // why Disk is nil
+	cluster    string // its ID
+	index      int    // in its group
+	noDisk     error  // why Disk is nil
 	runner     runner.Runner
 	supervisor *supervisor.Supervisor
 	broken     broken
@@ -26,13 +27,11 @@ type node struct {
 }
 
 // supervise gives the node its supervisor.
-func (n *node) supervise(r *lease.Recorder, log string) {
+func (n *node) supervise(r *lease.Recorder, w lease.Witness, log string) {
+	n.cluster = r.Cluster
 	c := supervisor.Config{
 		Name: n.Name, Cluster: r.Cluster, Dir: n.Dir, Log: log, Runner: n.runner, Late: n.Group.Late, Remote: n.Site.Pod != nil,
-		Listener: nodeRecorder{r, &n.Node},
-	}
-	if n.Request.Witness != nil {
-		c.Listener = witnessed{c.Listener, r.Cluster, n}
+		Listener: witnessed{nodeRecorder{r, &n.Node}, w, n},
 	}
 	if n.Disk != nil {
 		c.Disk = n.Disk

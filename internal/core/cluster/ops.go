@@ -92,12 +92,11 @@ func command(f func(context.Context, *operation, *supervisor.Control) error) fun
 }
 
 // noticing is for an operation that needs a running process, and so tells the test if that has exited.
-// A witness does not take that for an expectation.
 func noticing(f func(context.Context, *operation) error) func(context.Context, *operation) error {
 	return func(ctx context.Context, o *operation) error {
 		err := f(ctx, o)
-		if errors.As(err, new(*supervisor.LostError)) && !o.Unattended && o.tenancy.witness == nil {
-			o.tenancy.notice(o.node.supervisor.Current())
+		if errors.As(err, new(*supervisor.LostError)) && !o.Unattended {
+			o.tenancy.witness.Noticed(o.node.supervisor.Current())
 		}
 		return err
 	}
@@ -145,7 +144,7 @@ func stop(ctx context.Context, o *operation, c *supervisor.Control) error {
 }
 
 func (o *operation) stop(ctx context.Context, c *supervisor.Control, why string) error {
-	o.tenancy.overtake(c.Current(), why)
+	o.tenancy.witness.Stopping(c.Current(), why)
 	return c.Stop(ctx, why)
 }
 
@@ -169,7 +168,7 @@ func restartAs(ctx context.Context, o *operation) error {
 		return errors.New("no program to restart the node as")
 	}
 	building := ctx
-	if o.tenancy.witness != nil { // the timeout of an action must neither hide a build error nor prevent every build
+	if o.node.Request.FinishBuilds {
 		building = o.tenancy.ctx
 	}
 	start, inputs, err := o.node.runner.Successor(building, o.As) // first: if it fails, the node runs on
@@ -186,7 +185,7 @@ func restartAs(ctx context.Context, o *operation) error {
 }
 
 func replace(ctx context.Context, o *operation, c *supervisor.Control) error {
-	o.tenancy.overtake(c.Current(), "replaced by the test")
+	o.tenancy.witness.Stopping(c.Current(), "replaced by the test")
 	if err := kill(ctx, o, c); err != nil {
 		return err
 	}
@@ -219,22 +218,20 @@ func wait(ctx context.Context, o *operation) error {
 	if p == nil {
 		return supervisor.ErrNotStarted
 	}
+	done := func(error) {}
 	if !o.Unattended {
-		defer o.tenancy.expect(o.node.Name, p)()
+		done = o.tenancy.witness.Awaiting(o.node.Name, p)
 	}
-	tell := o.tenancy.notice
 	if p.Running() { // an exit that is known already counts even if ctx has ended
-		tell = o.tenancy.foresaw
 		select {
 		case <-p.Exited():
 		case <-ctx.Done():
+			done(ctx.Err())
 			return ctx.Err()
 		}
 	}
-	if !o.Unattended {
-		tell(p)
-	}
-	o.reply.Exit = o.tenancy.exitOf(p)
+	done(nil)
+	o.reply.Exit = o.tenancy.exitOf(o.node, p)
 	return nil
 }
 

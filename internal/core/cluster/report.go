@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/internal/core/runner"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/core/witness"
 	"github.com/distkit/dist/internal/crashlog"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -65,9 +66,7 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 		r.Problems = append(r.Problems, ends[i].Problems...)
 		t.review(n, t.marks[i], &r)
 	}
-	if t.witness != nil {
-		r.Problems = append(r.Problems, t.witness.Review()...)
-	}
+	r.Problems = append(r.Problems, t.witness.Review()...)
 	return r
 }
 
@@ -86,12 +85,7 @@ func (c *Cluster) retire(ctx context.Context, told map[*supervisor.Process]bool)
 
 // review adds to a report the exits and races of a node since a mark. t.mu is held.
 func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
-	n.reviewed.Store(engine.LogSize(n.supervisor.LogFile()))
-	wanted := 1
-	if t.witness != nil { // a trial needs them all, because the first may be a known one
-		wanted = maxRaces
-	}
-	races := n.raceReports(since.log, wanted) // they are charged to this lease even if the process serves another
+	races := n.newRaces(since.log) // they are charged to this lease even if the process serves another
 	processes := since.cursor.Processes()
 	for i, p := range processes {
 		t.processes = append(t.processes, process{n.Name, p})
@@ -102,18 +96,9 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 		if note := e.Note(); note != "" {
 			r.Notes = append(r.Notes, note)
 		}
-		if t.witness != nil || t.noticed[p] || races != nil && e.Status.Code == nodeproto.ExitRace {
-			continue
-		}
-		var afterwards []string
-		if t.overtaken[p] != "" {
-			afterwards = []string{t.overtaken[p]}
-		} else if i < len(processes)-1 && e.Request == supervisor.NoRequest {
-			afterwards = []string{"it was started again afterwards"}
-		}
-		if problem, ok := problemOf(n.supervisor, e, t.holder, afterwards...); ok {
-			r.Problems = append(r.Problems, problem)
-		}
+		end := n.ending(e, t.holder)
+		end.Raced, end.Restarted = races != nil && e.Status.Code == nodeproto.ExitRace, i < len(processes)-1
+		r.Problems = append(r.Problems, t.witness.Report(end)...)
 	}
 	for _, race := range races {
 		for i, line := range race {
@@ -136,22 +121,25 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 // maxRaces bounds the reports of one node that are read. Each of its processes repeats them.
 const maxRaces = 200
 
+// newRaces returns the race detector's reports after an offset in the node's log, and marks the whole log
+// as reviewed.
+func (n *node) newRaces(from int64) [][]string {
+	if !n.Request.Flags.Has("-race") {
+		return nil
+	}
+	n.reviewed.Store(engine.LogSize(n.supervisor.LogFile()))
+	if n.Request.AllRaces {
+		return n.raceReports(from, maxRaces)
+	}
+	return n.raceReports(from, 1)
+}
+
 // raceReports returns the race detector's first reports after an offset in the node's log, or nil.
 func (n *node) raceReports(from int64, most int) [][]string {
 	if !n.Request.Flags.Has("-race") {
 		return nil
 	}
 	return crashlog.RaceReports(n.supervisor.LogFile(), from, most)
-}
-
-// problemOf returns what a holder has to be told of an exit that it has not noticed, if anything.
-func problemOf(s *supervisor.Supervisor, e *supervisor.Exit, h supervisor.Holder, details ...string) (_ lease.Problem, ok bool) {
-	f, fails := e.Failure(h)
-	if f == nil {
-		return lease.Problem{}, false
-	}
-	f.Details = append(f.Details, details...)
-	return lease.Problem{Node: e.Node, Diagnosis: s.Diagnose(*f), Fails: fails}, true
 }
 
 // Exited returns the processes of a lease that has ended, as far as they have exited by now. Each has
@@ -177,9 +165,7 @@ func CloseWarm(ctx context.Context, pool *warm.Pool, e engine.Engine) (problems 
 		asserted, _ := r.Assertions(ctx) // no test has a log for the error any more
 		found = append(found, problemsOf("a reused node", holder.Who, asserted)...)
 		if exit := s.Current().Exit(); exit != nil {
-			if problem, ok := problemOf(s, exit, holder); ok {
-				found = append(found, problem)
-			}
+			found = append(found, witness.For(new(lease.Request)).Report(endingOf(s, exit, holder))...)
 		}
 		mu.Lock()
 		defer mu.Unlock()

@@ -8,25 +8,24 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/core/witness"
 )
 
-// A Tenancy is the cluster's side of a lease. It executes the lease's operations, and knows which
-// exits its test has noticed. It is safe for concurrent use.
+// A Tenancy is the cluster's side of a lease. It executes the lease's operations, and tells its
+// witness what the test learns and does. It is safe for concurrent use.
 type Tenancy struct {
 	cluster *Cluster
 	holder  supervisor.Holder
 	shared  bool
-	witness lease.Witness // may be nil
-	marks   []mark        // by node
+	witness lease.Witness
+	marks   []mark // by node
 	ctx     context.Context
 	cancel  context.CancelFunc // ends ctx, with the lease
 	active  sync.WaitGroup     // operations
 
 	mu        sync.Mutex
 	ended     bool
-	noticed   map[*supervisor.Process]bool
-	overtaken map[*supervisor.Process]string // what the test did after a crash that it had not noticed
-	processes []process                      // of the whole lease, once that has ended
+	processes []process // of the whole lease, once that has ended
 }
 
 // A mark is where a node was when the lease began.
@@ -40,8 +39,7 @@ type mark struct {
 // lease's Backend, which passes operations on to the Tenancy, and to complete its Info.
 func (c *Cluster) Lease(r *lease.Request) (*lease.Lease, *Tenancy) {
 	t := &Tenancy{
-		cluster: c, holder: supervisor.Holder{Who: r.Who, Test: r.Test}, shared: r.Shared, witness: r.Witness,
-		noticed: make(map[*supervisor.Process]bool), overtaken: make(map[*supervisor.Process]string),
+		cluster: c, holder: supervisor.Holder{Who: r.Who, Test: r.Test}, shared: r.Shared, witness: witness.For(r),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	recorder := c.spec.Recorder
@@ -51,13 +49,11 @@ func (c *Cluster) Lease(r *lease.Request) (*lease.Lease, *Tenancy) {
 		n.supervisor.ForgetDiskFaults()
 		recorder.Logs.Follow(n.supervisor.LogFile(), r.Test, n.Name)
 	}
-	l := &lease.Lease{Info: c.Describe(), Who: r.Who, Witness: r.Witness}
-	if r.Witness != nil {
-		r.Witness.Leased(recorder.Cluster)
-	}
+	l := &lease.Lease{Info: c.Describe(), Who: r.Who, Witness: t.witness}
+	t.witness.Leased(recorder.Cluster)
 	l.Network, l.NoNetwork = c.placement.Faults()
 	if l.Calls = lease.NoCalls(l.Info.Nodes); c.hub != nil {
-		c.hub.Open(t.notice)
+		c.hub.Open(t.witness)
 		l.Calls = c.hub
 	}
 	return l, t
@@ -70,7 +66,7 @@ func (t *Tenancy) Do(ctx context.Context, op lease.Op) (r lease.Reply, err error
 	}
 	n := t.cluster.nodes[op.Node]
 	if op.Kind == lease.Look { // without a WaitGroup or a context, which a synctest bubble would claim
-		r.State, r.Exit = n.state(), t.exitOf(n.supervisor.Current())
+		r.State, r.Exit = n.state(), t.exitOf(n, n.supervisor.Current())
 		return r, nil
 	}
 	h, ok := handlers[op.Kind]
@@ -127,54 +123,12 @@ func (t *Tenancy) begin(ctx context.Context, kind lease.Kind, change bool) (_ co
 	}, nil
 }
 
-// notice records that the test has been told of the exit of p. That excuses a crash, unless the
-// cluster is shared: the test cannot have meant to crash a node that others use.
-func (t *Tenancy) notice(p *supervisor.Process) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if e := p.Exit(); e != nil && e.Request == supervisor.NoRequest && !t.shared && t.overtaken[p] == "" {
-		t.noticed[p] = true
-	}
-}
-
-// expect tells the witness that the test accepts the exit of p, if that comes before done.
-func (t *Tenancy) expect(node string, p *supervisor.Process) (done func()) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.witness == nil || t.overtaken[p] != "" {
-		return func() {}
-	}
-	return t.witness.Expect(node)
-}
-
-// foresaw is notice for a test that was already waiting when p exited. A kill or a restart that has
-// raced with that exit changes nothing then.
-func (t *Tenancy) foresaw(p *supervisor.Process) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if p.Exit().Verdict == supervisor.Crashed && !t.shared {
-		t.noticed[p] = true
-	}
-}
-
 // exitOf describes the exit of p, which may be nil or running.
-func (t *Tenancy) exitOf(p *supervisor.Process) lease.Exit {
+func (t *Tenancy) exitOf(n *node, p *supervisor.Process) lease.Exit {
 	if p == nil || p.Running() {
 		return lease.Exit{}
 	}
 	e := p.Exit()
-	_, fails := e.Failure(t.holder)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return lease.Exit{Status: e.Status, Verdict: e.Verdict, Requested: e.Request != supervisor.NoRequest, Fails: fails && !t.noticed[p]}
-}
-
-// overtake records that the test has stopped or restarted a node, if p has exited already. It is too
-// late to notice that exit then.
-func (t *Tenancy) overtake(p *supervisor.Process, why string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if p != nil && !p.Running() && t.overtaken[p] == "" {
-		t.overtaken[p] = "afterwards it was " + why
-	}
+	unexpected := t.witness.Unexpected(n.ending(e, t.holder))
+	return lease.Exit{Status: e.Status, Verdict: e.Verdict, Requested: e.Request != supervisor.NoRequest, Fails: unexpected}
 }

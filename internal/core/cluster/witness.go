@@ -6,21 +6,46 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
 
-// witnessed is the supervisor.Listener of a node whose request has a lease.Witness.
+// This file describes exits and failed starts to a lease.Witness.
+
+// endingOf describes an exit during a test. Its diagnosis is addressed to h.
+func endingOf(s *supervisor.Supervisor, e *supervisor.Exit, h supervisor.Holder) lease.Ending {
+	end := lease.Ending{Facts: e.Facts(), Node: e.Node, Exit: e}
+	end.Moment = exit.InTest
+	end.Diagnose = func(finished bool, details ...string) *diagnostics.Diagnosis {
+		f := e.Failure(h, finished)
+		if f == nil {
+			return nil
+		}
+		f.Details = append(f.Details, details...)
+		return s.Diagnose(*f)
+	}
+	return end
+}
+
+// ending is endingOf for a node of a cluster.
+func (n *node) ending(e *supervisor.Exit, h supervisor.Holder) lease.Ending {
+	end := endingOf(n.supervisor, e, h)
+	end.Cluster, end.HasPorts = n.cluster, len(n.Group.Ports) > 0
+	return end
+}
+
+// witnessed is the supervisor.Listener that also tells the cluster's witness what happens to a node.
 type witnessed struct {
 	supervisor.Listener
-	cluster string
+	witness lease.Witness
 	node    *node
 }
 
 func (w witnessed) Spawned(p engine.Node) {
 	w.Listener.Spawned(p)
-	w.node.Request.Witness.Spawned(w.node.Name)
+	w.witness.Spawned(w.node.Name)
 }
 
 func (w witnessed) Started(s supervisor.Started, err error) {
@@ -28,19 +53,21 @@ func (w witnessed) Started(s supervisor.Started, err error) {
 	if err == nil || errors.As(err, new(*supervisor.LostError)) { // the exit by a trigger is yet to come
 		return
 	}
-	d := w.node.supervisor.Diagnose(failure.Of(err, diagnostics.Failure{Op: "start " + w.node.Name}))
-	w.node.Request.Witness.Exited(lease.Ending{Cluster: w.cluster, Node: w.node.Name, Exit: s.Exit, Diagnosis: d, Start: true})
+	n := w.node
+	end := lease.Ending{Facts: exit.Facts{Cause: exit.NotReady, Start: true}, Cluster: n.cluster, Node: n.Name, Exit: s.Exit}
+	if s.Exit != nil {
+		end.Cause = s.Exit.Facts().Cause
+	}
+	end.Diagnose = func(bool, ...string) *diagnostics.Diagnosis {
+		return n.supervisor.Diagnose(failure.Of(err, diagnostics.Failure{Op: "start " + n.Name}))
+	}
+	w.witness.Exited(end)
 }
 
 func (w witnessed) Exited(e *supervisor.Exit) {
 	w.Listener.Exited(e)
 	n := w.node
-	end := lease.Ending{Cluster: w.cluster, Node: n.Name, Exit: e}
+	end := n.ending(e, supervisor.Holder{Who: n.Request.Who, Test: n.Request.Test})
 	end.Raced = e.Status.Code == nodeproto.ExitRace && n.raceReports(0, 1) != nil
-	holder := supervisor.Holder{Who: n.Request.Who, Test: n.Request.Test, NeedsServer: len(n.Group.Ports) > 0}
-	if problem, ok := problemOf(n.supervisor, e, holder); ok {
-		end.Diagnosis = problem.Diagnosis
-		end.Finished = e.Verdict == supervisor.Crashed && !problem.Fails
-	}
-	n.Request.Witness.Exited(end)
+	w.witness.Exited(end)
 }

@@ -38,7 +38,7 @@ type Lease struct {
 	Who     string
 	Backend Backend
 	Calls   Calls
-	Witness Witness // of the request; may be nil
+	Witness Witness // the owner has its own if it is another process
 
 	Network   network.Faults // nil if the cluster cannot have network faults
 	NoNetwork error          // why not, if it was asked to

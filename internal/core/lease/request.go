@@ -51,7 +51,12 @@ type Terms struct {
 	MayMiss bool
 	// Preemptible asks for nodes that are instrumented, as far as their configuration says how.
 	Preemptible bool
-	// Witness, if not nil, judges the exits of a disposable cluster.
+	// AllRaces asks for every data race of a node to be reported, because the first may be a known one.
+	AllRaces bool
+	// FinishBuilds lets the build for a RestartAs outlast its context. The timeout of an action must neither
+	// hide a build error nor prevent every build.
+	FinishBuilds bool
+	// Witness replaces the witness of an ordinary test. It needs a disposable cluster. Only witness.For reads it.
 	Witness Witness
 
 	Sinks     *Sinks                       // nil: those of the owner

@@ -4,37 +4,55 @@ import (
 	"context"
 
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// A Witness is told of every exit and every failed start in the clusters of a request, and judges them in
-// place of the lease. Its methods may be called concurrently, and must not use the cluster.
+// A Witness collects the facts about the exits of a cluster's processes, and has package exit judge them. The core
+// only tells it what happens.
+//
+// Each lease has a witness, and so has each cluster, for the exits between its leases. A trial brings one witness
+// for both, in its [Terms]. The methods may be called concurrently, and must not use the cluster.
 type Witness interface {
-	// Spawned is called when a node has a new process, before that is ready.
+	// Spawned tells a cluster's witness that a node has a new process, before that is ready.
 	Spawned(node string)
-	// Exited is called before anybody else can see the exit.
+	// Exited tells a cluster's witness of an exit or a failed start, before any other code can see it.
 	Exited(Ending)
-	// Restarting is called before an op starts a node again, and done with its error afterwards.
-	Restarting(ctx context.Context, node string, damaged bool) (done func(error))
-	// Serving is the same for a function that a running process begins to serve.
-	Serving(node string) (done func(error))
-	// Expect says that the test expects the exit of a node's latest process, if that comes before done.
-	Expect(node string) (done func())
-
-	// Leased is called with the ID of the cluster that the test gets. Any other was given up.
+	// Leased is called with the ID of the cluster that the test gets. Any earlier cluster was given up.
 	Leased(cluster string)
-	// Review returns what the test has yet to be told. It is called at the end of the lease, and again
-	// when the cluster has stopped.
+
+	// Restarting is called before an op starts a node again, and done with the op's error afterwards.
+	Restarting(ctx context.Context, node string, damaged bool) (done func(error))
+	// Serving is like Restarting, for a function that p begins to serve.
+	Serving(node string, p *supervisor.Process) (done func(error))
+	// Awaiting is like Restarting, for the test's wait for the exit of p.
+	Awaiting(node string, p *supervisor.Process) (done func(error))
+	// Noticed says that the error of an operation has told the test of the exit of p.
+	Noticed(p *supervisor.Process)
+	// Stopping says that the test is about to stop or replace p, which may be nil or have exited. why completes
+	// "it was".
+	Stopping(p *supervisor.Process, why string)
+
+	// Unexpected reports whether a node is down after a crash that the test has not accepted so far.
+	Unexpected(Ending) bool
+	// Report returns what the test has to be told of an exit, unless Review is going to tell it. It is called for
+	// each exit of a lease when that ends, and for each process that the cluster itself stops.
+	Report(Ending) []Problem
+	// Review returns what else the test has to be told. It is called at the end of the lease, and again when the
+	// cluster has stopped.
 	Review() []Problem
 }
 
 // An Ending is the exit of a process, or a start that has failed.
 type Ending struct {
-	Cluster, Node string
-	Exit          *supervisor.Exit       // nil if a start has failed, and no process has exited by itself
-	Diagnosis     *diagnostics.Diagnosis // nil if there is nothing to explain
+	exit.Facts // as far as the cluster knows them
 
-	Start    bool // the node had not become ready
-	Finished bool // it ran a program without ports, which has exited with status 0
-	Raced    bool // the race detector has ended it, which the lease reports
+	Cluster, Node string
+	Exit          *supervisor.Exit // nil if a start has failed, and no process has exited by itself
+	Raced         bool             // the race detector has ended the process, which the lease reports
+	Restarted     bool             // the node has had another process since
+
+	// Diagnose explains the ending, or returns nil if there is nothing to explain. finished says that the program
+	// may be done with its work, and details are added to the evidence. It examines the machine, and so is slow.
+	Diagnose func(finished bool, details ...string) *diagnostics.Diagnosis
 }

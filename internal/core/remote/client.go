@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/core/witness"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/usersocket"
@@ -185,7 +186,7 @@ func (c *Client) Acquire(ctx context.Context, r lease.Request) (*lease.Lease, er
 			s.Logs.Follow(n.Log, r.Test, n.Name)
 		}
 	}
-	return &lease.Lease{Info: b.info, Who: r.Who, Backend: b, Calls: lease.NoCalls(b.info.Nodes), Remote: true}, nil
+	return &lease.Lease{Info: b.info, Who: r.Who, Backend: b, Calls: lease.NoCalls(b.info.Nodes), Witness: witness.For(&r), Remote: true}, nil
 }
 
 func (c *Client) offers(ctx context.Context) ([]pool.Offer, error) {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -80,7 +81,7 @@ func TestClassify(t *testing.T) {
 			change(&e.Evidence)
 		}
 		e.Verdict, e.Reason = Classify(e.Evidence)
-		if _, fails := e.Failure(Holder{}); e.Verdict != tt.verdict || e.Reason != tt.reason || fails != tt.fails {
+		if fails := exit.Ordinary.Judge(e.Facts()).Fails; e.Verdict != tt.verdict || e.Reason != tt.reason || fails != tt.fails {
 			t.Errorf("%s: %s, %q, fails: %v; want %s, %q, %v", tt.name, e.Verdict, e.Reason, fails, tt.verdict, tt.reason, tt.fails)
 		}
 	}

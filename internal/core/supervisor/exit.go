@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -32,6 +33,29 @@ func (e *Exit) Cause() string {
 	return crashlog.Find(e.Log).Message
 }
 
+// Facts returns what the exit alone tells the judge. The rest is known to the cluster and to the test's witness.
+func (e *Exit) Facts() exit.Facts {
+	f := exit.Facts{Cause: exit.Requested}
+	switch {
+	case e.Verdict == Injected:
+		f.Cause = exit.Injected
+	case e.Verdict == Tolerated:
+		f.Cause = exit.DiskFault
+	case e.Verdict == Crashed:
+		f.Cause, f.Completed = exit.Crashed, e.Program != "" && e.Status == (diagnostics.Exit{})
+	case e.Verdict == CrashedStopping:
+		f.Cause = exit.CrashedStopping
+	case e.Verdict == Overdue && !e.Shutdown.Discarded: // discarding leaves a node hardly any time
+		f.Cause = exit.UncleanStop
+	case e.Request == StopRequest && e.Status.Code > 0 && !isSignal(e.Status.Code):
+		f.Cause = exit.UncleanStop
+	}
+	return f
+}
+
+// isSignal reports whether an exit status is how shells and JVMs report a signal.
+func isSignal(status int) bool { return status > 128 && status < 160 }
+
 // Note returns a line for the test's log if the exit was tolerated, and otherwise "".
 func (e *Exit) Note() string {
 	if e.Verdict != Tolerated {
@@ -48,14 +72,12 @@ func (e *Exit) Note() string {
 type Holder struct {
 	Who  string // "TestFailover of example.com/kv"
 	Test string // "TestFailover"
-
-	NeedsServer bool // a program that exits with status 0 is not done with its work
 }
 
-// Failure returns what a holder that has not seen the exit has to be told, and whether that fails
-// its test. The result is nil if there is nothing to tell.
-func (e *Exit) Failure(h Holder) (f *diagnostics.Failure, fails bool) {
-	f = &diagnostics.Failure{Node: e.Node, PID: e.PID, Exit: new(e.Status), Log: e.Log, Details: slices.Clone(e.History)}
+// Failure describes the exit to a holder that has not seen it. finished says that the program may be
+// done with its work. The result is nil if there is nothing to tell.
+func (e *Exit) Failure(h Holder, finished bool) *diagnostics.Failure {
+	f := &diagnostics.Failure{Node: e.Node, PID: e.PID, Exit: new(e.Status), Log: e.Log, Details: slices.Clone(e.History)}
 	switch {
 	case e.Verdict == Crashed:
 		f.Phase, f.Code, f.Op = diagnostics.PhaseStop, diagnostics.NodeExitUnnoticed, "trust the result of "+h.Who
@@ -67,27 +89,26 @@ func (e *Exit) Failure(h Holder) (f *diagnostics.Failure, fails bool) {
 		if e.Status.Cause != "" { // the remedies name the program's section
 			f.Name = e.Program
 		}
-		if e.Program != "" && e.Status == (diagnostics.Exit{}) && !h.NeedsServer { // a program may be done with its work
+		if finished {
 			f.Op = "end " + e.Node + " after " + h.Who
-			return f, false
 		}
-		return f, true
+		return f
 
 	case e.Verdict == CrashedStopping && e.Program == "":
 		f.Phase, f.Op = diagnostics.PhaseCall, "end "+e.Node+" after "+h.Test
-		return f, true
+		return f
 
 	case e.Verdict == CrashedStopping:
 		f.Phase, f.Op, f.Name, f.Path = diagnostics.PhaseCall, "stop "+e.Node, e.Program, e.LogFile
 		f.Details = append(f.Details, "it crashed after it had been sent its stop signal")
-		return f, true
+		return f
 
 	case e.Verdict == Overdue && e.Program != "" && !e.Shutdown.Interrupted && !e.Shutdown.Discarded:
 		f.Phase, f.Code, f.Op, f.Name = diagnostics.PhaseStop, diagnostics.ProgramStop, "stop "+e.Node, e.Program
 		f.Exit, f.Limit = nil, e.Shutdown.Grace
-		return f, false
+		return f
 	}
-	return nil, false
+	return nil
 }
 
 // A LostError says that a node was gone before it answered.

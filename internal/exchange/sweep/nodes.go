@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/crashlog"
 	"github.com/distkit/dist/internal/exchange"
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -77,25 +78,35 @@ func (r *run) revive(ctx context.Context) {
 	}
 }
 
-// judgeExit lets a service give up when it loses its database, but not by a runtime error.
+// judgeExit excuses the exit of a node, or fails the run for it.
 func (r *run) judgeExit(ctx context.Context, n *dist.Node) {
 	s := r.s
 	r.note(n.Name(), "exited")
-	status, _ := n.Wait(ctx)       // the verdict on the exit is now the sweep's
-	_, err := n.WaitLog(ctx, `$.`) // no line matches, and the error explains the exit
+	status, _ := n.Wait(ctx) // the lease now leaves the verdict to the sweep
+	// The sweep injects no fault that ends a process, except for its own kills.
+	facts := exit.Facts{Cause: exit.Crashed, Moment: exit.InFaults, Outage: r.outageOf(n), Defect: !status.Success()}
 	var words, log string
-	defect := !status.Success()
-	if lost, ok := errors.AsType[*dist.LostError](err); ok && lost.Diagnosis != nil {
-		words, defect = finding.LastWords(lost.Diagnosis)
+	if lost, ok := errors.AsType[*dist.LostError](s.faults.Lost(ctx, n.Name())); ok && lost.Diagnosis != nil {
+		words, facts.Defect = finding.LastWords(lost.Diagnosis)
+		facts.Disconnected = finding.IsNetworkError(words)
 		cause := crashlog.Find(lost.Log)
 		log = strings.Join(lost.Log[cause.From:cause.To], "\n")
 	}
-	exit := fmt.Errorf("%s exited (%v): %s\n%s", n.Name(), status, excerpt.FirstLine(words), log)
-	deprived := r.caught != nil && r.way != exchange.Held && !r.caught.OfClient() && s.memberAt(r.caught).Name() == n.Name()
-	disconnected := (r.caught != nil || s.hit != nil) && finding.IsNetworkError(words)
-	if !defect && (deprived || disconnected) {
-		s.excused = append(s.excused, exit)
+	err := fmt.Errorf("%s exited (%v): %s\n%s", n.Name(), status, excerpt.FirstLine(words), log)
+	if exit.Sweep.Judge(facts).Fails {
+		r.fail(err)
 	} else {
-		r.fail(exit)
+		s.excused = append(s.excused, err)
 	}
+}
+
+// outageOf returns when the sweep last broke a connection that a node may have needed.
+func (r *run) outageOf(n *dist.Node) exit.Outage {
+	switch {
+	case r.caught != nil && r.way != exchange.Held && !r.caught.OfClient() && r.s.memberAt(r.caught).Name() == n.Name():
+		return exit.CurrentOutage
+	case r.caught != nil || r.s.hit != nil:
+		return exit.EarlierOutage
+	}
+	return exit.NoOutage
 }

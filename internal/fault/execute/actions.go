@@ -221,7 +221,7 @@ func (c *actionCall) undo() error {
 func (x *Executor) reclaim(m *member) {
 	m.lock()
 	defer m.unlock()
-	if e := x.Nodes.Exit(m.name); e.Expected || e.Start {
+	if e := x.Nodes.Exit(m.name); e.Awaited || e.Start {
 		m.stale = true
 	}
 }

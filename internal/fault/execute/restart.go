@@ -67,7 +67,7 @@ func (x *Executor) start(m *member, op fault.Op) {
 	ok := err == nil
 	switch {
 	case fault.UnlessExcused(err) == nil:
-	case x.Nodes.Exit(m.name).Deprived:
+	case x.Nodes.Exit(m.name).Deprived():
 		x.Test.Logf("explore: %s did not start without the nodes that it needs, and will be restarted when they are back", m.name)
 	default:
 		x.Strict.Fail(err)
@@ -92,7 +92,7 @@ func (x *Executor) startWhatRan(ctx context.Context, m *member, damaged bool) {
 	case damaged:
 		x.excuse(excuse.DamagedNode, "", fmt.Errorf("%s: %w", m.name, err))
 		x.Test.Logf("explore: the Started function failed on %s; the trial continues, because the node's files are damaged: %v", m.name, err)
-	case x.Nodes.Exit(m.name).Deprived:
+	case x.Nodes.Exit(m.name).Deprived():
 	case active > 1 || x.Deprived(m.name, 0) || x.begun.Load() > begun:
 		m.unstarted = true
 		x.excuse(excuse.StartDuringFaults, "", fmt.Errorf("%s: %w", m.name, err))

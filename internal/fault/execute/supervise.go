@@ -89,7 +89,7 @@ func (x *Executor) supervise() (dismiss func()) {
 		m := cmp.Or(x.members[n.Name], &member{name: n.Name, turn: newTurn()})
 		wg.Go(func() {
 			for ; x.supervising.Load() && x.ctx.Err() == nil; x.sleep(2 * slowPoll) {
-				if x.Nodes.Exit(m.name).Deprived && !x.deprivedWithin(m.name, 0) {
+				if x.Nodes.Exit(m.name).Deprived() && !x.deprivedWithin(m.name, 0) {
 					x.restartDeprived(m)
 				}
 			}
@@ -108,7 +108,7 @@ func (x *Executor) supervise() (dismiss func()) {
 func (x *Executor) restartDeprived(m *member) {
 	m.lock()
 	defer m.unlock()
-	if (x.Nodes.Exit(m.name).Deprived || m.unstarted) && !x.decided() {
+	if (x.Nodes.Exit(m.name).Deprived() || m.unstarted) && !x.decided() {
 		m.stale = true
 		x.restart(m)
 	}

@@ -51,9 +51,9 @@ func (j Judgment) Resembles(other Judgment) bool {
 func Trial(r trial.Result, known finding.Set) Judgment {
 	forgiven := slices.Clip(r.Excuses)
 	for _, e := range r.Exits {
-		if because, fails := Exit(e); because != nil {
-			forgiven = append(forgiven, because.Once("", e.Node+": "+e.Summary))
-		} else if fails && !e.Reported {
+		if v := e.Verdict(); v.Excuse != nil {
+			forgiven = append(forgiven, v.Excuse.Once("", e.Node+": "+e.Summary))
+		} else if v.Fails && !e.Reported {
 			r.Failures = append(slices.Clip(r.Failures), failureOf(e))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/exit"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sys/load"
@@ -143,30 +144,29 @@ func withAccepted(failures ...finding.Finding) Judgment {
 
 func TestVerdictOnExits(t *testing.T) {
 	const fails, unusable = "failed", "unusable"
-	type exit = trial.Exit
-	moments := [...]trial.Moment{trial.InSetup, trial.InTest, trial.InFaults, trial.InTeardown}
+	moments := [...]exit.Moment{exit.InSetup, exit.InTest, exit.InFaults, exit.InTeardown}
 	always := func(s string) [4]string { return [4]string{s, s, s, s} }
 	for _, test := range []struct {
-		exit exit
-		want [4]string // by moment: the excuse, or else the verdict
+		facts exit.Facts
+		want  [4]string // by moment: the excuse, or else the verdict
 	}{
-		{exit{Cause: trial.Requested}, always("passed")},
-		{exit{Cause: trial.Injected}, always("passed")},
-		{exit{Cause: trial.DiskFault, Panicked: true}, always("disk exit")},
-		{exit{Cause: trial.Damaged, Start: true}, always("damaged node")},
-		{exit{Cause: trial.Finished}, always("finished")},
-		{exit{Cause: trial.UncleanStop}, always("unclean stop")},
-		{exit{Cause: trial.Crashed}, [...]string{"retried start", fails, fails, "unclean stop"}},
-		{exit{Cause: trial.Crashed, Panicked: true}, [...]string{unusable, fails, fails, fails}},
-		{exit{Cause: trial.CrashedStopping}, [...]string{"retried start", fails, fails, fails}},
-		{exit{Cause: trial.Crashed, Expected: true}, [...]string{"retried start", "expected exit", "expected exit", "unclean stop"}},
-		{exit{Cause: trial.Crashed, Expected: true, Panicked: true}, [...]string{unusable, fails, fails, fails}},
-		{exit{Cause: trial.Crashed, Start: true}, [...]string{"retried start", "expected exit", "start in action", "unclean stop"}},
-		{exit{Cause: trial.Crashed, Start: true, Panicked: true}, [...]string{unusable, "expected exit", fails, fails}},
-		{exit{Cause: trial.Unstartable, Start: true}, [...]string{"retried start", fails, fails, fails}},
+		{exit.Facts{Cause: exit.Requested}, always("passed")},
+		{exit.Facts{Cause: exit.Injected}, always("passed")},
+		{exit.Facts{Cause: exit.DiskFault, Panicked: true}, always("disk exit")},
+		{exit.Facts{Cause: exit.Damaged, Start: true}, always("damaged node")},
+		{exit.Facts{Cause: exit.Crashed, Completed: true}, always("finished")},
+		{exit.Facts{Cause: exit.UncleanStop}, always("unclean stop")},
+		{exit.Facts{Cause: exit.Crashed}, [...]string{"retried start", fails, fails, "unclean stop"}},
+		{exit.Facts{Cause: exit.Crashed, Panicked: true}, [...]string{unusable, fails, fails, fails}},
+		{exit.Facts{Cause: exit.CrashedStopping}, [...]string{"retried start", fails, fails, fails}},
+		{exit.Facts{Cause: exit.Crashed, Awaited: true}, [...]string{"retried start", "expected exit", "expected exit", "unclean stop"}},
+		{exit.Facts{Cause: exit.Crashed, Awaited: true, Panicked: true}, [...]string{unusable, fails, fails, fails}},
+		{exit.Facts{Cause: exit.Crashed, Start: true}, [...]string{"retried start", "expected exit", "start in action", "unclean stop"}},
+		{exit.Facts{Cause: exit.Crashed, Start: true, Panicked: true}, [...]string{unusable, "expected exit", fails, fails}},
+		{exit.Facts{Cause: exit.Unstartable, Start: true}, [...]string{"retried start", fails, fails, fails}},
 	} {
 		for i, moment := range moments {
-			e := test.exit
+			e := trial.Exit{Facts: test.facts}
 			e.Moment, e.Failure = moment, trial.NewFailure(finding.New(finding.Violation, "crash"), "")
 			r := trial.Result{Exits: []trial.Exit{e}}
 			j := Trial(r, nil)
@@ -204,7 +204,7 @@ func TestConsequencesOfKnownCrash(t *testing.T) {
 	} {
 		crash := trial.NewFailure(finding.New(finding.Violation, "crash"), "")
 		r := trial.Result{
-			Exits:    []trial.Exit{{Cause: trial.Crashed, Moment: trial.InTest, Down: test.down, Expected: test.expected, Failure: crash}},
+			Exits:    []trial.Exit{{Facts: exit.Facts{Cause: exit.Crashed, Moment: exit.InTest, Awaited: test.expected}, Down: test.down, Failure: crash}},
 			Failures: []trial.Failure{trial.NewFailure(finding.Finding{Kind: finding.Assertion, Unanswered: test.wait}, "")},
 			Unused:   &trial.Failure{Text: "the trial has not got as far as Faults"},
 		}

@@ -24,8 +24,7 @@ func unexplained(r trial.Result, known finding.Set) (rest []trial.Failure) {
 
 // KnownCrash reports whether an exit would fail its trial if it were not known.
 func KnownCrash(e trial.Exit, known finding.Set) bool {
-	_, fails := Exit(e)
-	return fails && known.Has(e.Failure.Identity)
+	return e.Verdict().Fails && known.Has(e.Failure.Identity)
 }
 
 // during reports whether a node was down at some time during a wait.
