@@ -106,7 +106,6 @@ func (o Offer) among(saved []savedChoice) int {
 func (c *choices) report(r *trial.Result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r.Offers = slices.Clone(c.offers)
 	r.Plan.Choices = slices.Concat(r.Plan.Choices, c.drawn)
 	r.Adapted, r.NewChoices = append(r.Adapted, c.adapted...), c.combinations
 	if len(c.unchosen) > 0 {

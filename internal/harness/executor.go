@@ -69,10 +69,7 @@ type clients struct {
 	tally *scope.Tally
 }
 
-func (c clients) Counts() (operations, answers int) {
-	counts := c.tally.Counts()
-	return counts.Operations, counts.Answers
-}
+func (c clients) Counts() (operations, answers int) { return c.tally.Progress() }
 
 func (c clients) AwaitAnswers(ctx context.Context, n int) error { return c.tally.AwaitAnswers(ctx, n) }
 

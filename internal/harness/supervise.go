@@ -46,7 +46,7 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 			alive = time.Now()
 		case t.aborted.Err() == nil:
 			before := answers
-			answers = t.scope.Tally.Counts().Answers
+			_, answers = t.scope.Tally.Progress()
 			stalled := t.scope.IsWaiting(scope.ForCondition) || t.scope.IsWaiting(scope.ForAnswers) && answers == before
 			behindKnown := t.exits.watch(stalled)
 			if behindKnown { // the trial goes on, because its checks may yet find another bug
@@ -65,7 +65,9 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 // when it is released.
 func (t *Trial) abortIfDecided() {
 	if e, ok := t.exits.decisive(); ok && t.ctx.Err() == nil {
-		t.transcript.doom(diskFull())
+		if !t.Failed() { // only the first failure needs the probe of the disk
+			t.transcript.doom(diskFull())
+		}
 		t.Log("", fmt.Sprintf("explore: ending the trial early, because of %s: %s", e.Node, e.Summary))
 		t.abort(errDecided)
 	}

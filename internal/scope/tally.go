@@ -39,6 +39,13 @@ func (t *Tally) Counts() Counts {
 	return c
 }
 
+// Progress returns Operations and Answers of the Counts, without the cost of copying the rest.
+func (t *Tally) Progress() (operations, answers int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.counts.Operations, t.counts.Answers
+}
+
 // Operation counts an operation of a client.
 func (t *Tally) Operation(answered bool) {
 	t.mu.Lock()

@@ -43,15 +43,12 @@ func build(ctx context.Context, r Request, d Decision, try attempt) (l *Lease, t
 		}
 		why := whatIs(err)
 		if ctx.Err() != nil || len(tried) >= r.Config.Fallback.Retries || !why.Retry {
-			if isBroken(err) {
-				return nil, tried, err
-			}
 			// The nodes that did start may be enough, if the test says so.
 			least := r.Requirement.Min
 			if r.Requirement.Groups != nil {
 				_, least, _ = r.Config.Size(r.Requirement)
 			}
-			if have := size - failed; least > 0 && have >= least && have < size && r.Config.Fallback.Reduce && ctx.Err() == nil {
+			if have := size - failed; least > 0 && have >= least && have < size && r.Config.Fallback.Reduce && ctx.Err() == nil && !isBroken(err) {
 				decision.Reason = fmt.Sprintf("%d of %d nodes: %s; the test accepts %d", have, d.Nodes, why.Line(""), least)
 				size = have
 				continue

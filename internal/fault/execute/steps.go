@@ -146,7 +146,7 @@ func (x *Executor) injectAll(s *step, ops []fault.Op) {
 	for _, op := range ops {
 		wg.Go(func() {
 			until := x.expect(s.Until, slowPoll)
-			end := x.outages.begin(op)
+			end := x.beginOutage(op)
 			undo, ok := x.inject(s, op)
 			defer end(ok)
 			defer x.Clients.Refill()

@@ -39,6 +39,14 @@ func (o *outages) begin(op fault.Op) (end func(tookEffect bool)) {
 	}
 }
 
+// beginOutage is outages.begin for a cluster with groups. In any other, no node has a dependency.
+func (x *Executor) beginOutage(op fault.Op) (end func(tookEffect bool)) {
+	if !x.grouped {
+		return func(bool) {}
+	}
+	return x.outages.begin(op)
+}
+
 // between reports whether an op has cut a node off from its dependency in the last d.
 func (o *outages) between(node, dependency string, d time.Duration) bool {
 	o.mu.Lock()

@@ -20,7 +20,6 @@ import (
 type Result struct {
 	// What the trial could have done.
 	Space      faultplan.Space // zero if it has not called Faults
-	Offers     [][]string      // the values of each call of Choose
 	NewChoices int             // the combinations of values in the calls that a replayed plan lacks
 	LeftOut    []string        // faults that it could not inject, each with the reason
 
