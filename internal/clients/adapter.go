@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/gotest/protect"
 )
@@ -102,11 +103,11 @@ func guard[T any](d *Driver, k callKind, ctx, giveUp context.Context, f func(con
 	}
 	results, abandoned := make(chan result), make(chan struct{})
 	d.callers.Go(func() {
-		r, returned := result{err: errors.New("the adapter has not returned")}, false
-		defer func() {
-			if v := recover(); v != nil {
-				d.rec.Break(protect.Panicked("the adapter", v, d.evidence(k)))
-			} else if !returned {
+		r := result{err: errors.New("the adapter has not returned")}
+		catch.Call(func() { r.value, r.err = f(d.callers.Mark(ctx)) }, func(o catch.Outcome) {
+			if o.Panic != nil {
+				d.rec.Break(protect.Panicked("the adapter", o.Panic, d.evidence(k)))
+			} else if o.Goexit {
 				d.rec.Break(errors.New("the adapter exited its goroutine, as t.Fatal does: return an error instead"))
 			} else if r.err == nil {
 				d.worked.Or(uint32(k))
@@ -116,9 +117,7 @@ func guard[T any](d *Driver, k callKind, ctx, giveUp context.Context, f func(con
 			case <-abandoned:
 				late(r.value, r.err)
 			}
-		}()
-		r.value, r.err = f(d.callers.Mark(ctx))
-		returned = true
+		})
 	})
 	select {
 	case r := <-results:

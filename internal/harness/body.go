@@ -3,10 +3,10 @@ package harness
 import (
 	"fmt"
 	"runtime"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 
+	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/stack"
@@ -121,19 +121,16 @@ func (t *Trial) cleanUp(goroutine string) {
 
 // guard calls f, and makes a failure of a panic.
 func (t *Trial) guard(f func()) {
-	returned := false
-	defer func() {
-		if v := recover(); v != nil {
-			text := fmt.Sprintf("%v\n%s", v, debug.Stack())
+	catch.Call(f, func(o catch.Outcome) {
+		if o.Panic != nil {
+			text := fmt.Sprintf("%v\n%s", o.Panic, o.Stack)
 			f := finding.Finding{Kind: finding.Assertion, Identity: finding.Crash("the trial panicked", text)}
 			f.Released = finding.ReleasedPanic()
 			t.fail(t.Caller(), "panic: "+text, f, nil)
-		} else if !returned && !t.goroutines.exiting.Load() {
+		} else if o.Goexit && !t.goroutines.exiting.Load() {
 			t.fail("", "the trial's goroutine exited, probably because it called Fatal or Skip on the enclosing test: inside a trial, use the *explore.T", mistake, nil)
 		}
-	}()
-	f()
-	returned = true
+	})
 }
 
 // FailNow fails the trial unless it has failed, and ends the calling goroutine.

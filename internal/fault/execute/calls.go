@@ -3,11 +3,11 @@ package execute
 import (
 	"cmp"
 	"errors"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/stack"
 )
@@ -75,13 +75,13 @@ var errPanicked = errors.New("it panicked")
 
 // guard calls a function of the test, and turns a panic in it into a failure.
 func (x *Executor) guard(what string, f func() error) (err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			x.fail(finding.Finding{Kind: finding.Unusable}, "%s panicked: %v\n%s", what, v, debug.Stack())
+	catch.Call(func() { err = f() }, func(o catch.Outcome) {
+		if o.Panic != nil {
+			x.fail(finding.Finding{Kind: finding.Unusable}, "%s panicked: %v\n%s", what, o.Panic, o.Stack)
 			err = errPanicked
 		}
-	}()
-	return f()
+	})
+	return err
 }
 
 // nodePanicked is the unattended.Reporter of actions and roles. Their errors do not fail the trial, so a panic on a node must not

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
@@ -135,16 +136,12 @@ type attempt struct {
 
 func (t *attempt) run(f func(testing.TB)) {
 	defer close(t.over)
-	returned := false
-	defer func() {
-		if v := recover(); v != nil {
-			t.panicked = v
-		} else if !returned { // FailNow, or that of another testing.TB
+	catch.Call(func() { f(t) }, func(o catch.Outcome) {
+		t.panicked = o.Panic
+		if o.Goexit { // by FailNow, possibly of another testing.TB
 			t.Fail()
 		}
-	}()
-	f(t)
-	returned = true
+	})
 }
 
 func (t *attempt) said() string {

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/stack"
 )
@@ -15,25 +16,20 @@ import (
 // Go calls the test's code on a goroutine of its own. The result is an error if it does not return normally.
 func Go(name string, f func()) <-chan error {
 	result := make(chan error, 1)
-	go func() {
-		returned := false
-		defer func() {
-			if v := recover(); v != nil {
-				result <- Panicked(name, v, "")
-			} else if !returned {
-				result <- fmt.Errorf("%s exited its goroutine, as t.Fatal does: it has to return", name)
-			}
-			close(result)
-		}()
-		f()
-		returned = true
-	}()
+	go catch.Call(f, func(o catch.Outcome) {
+		if o.Panic != nil {
+			result <- Panicked(name, o.Panic, "")
+		} else if o.Goexit {
+			result <- fmt.Errorf("%s exited its goroutine, as t.Fatal does: it has to return", name)
+		}
+		close(result)
+	})
 	return result
 }
 
-// Panicked returns the error of a panic in the test's code, to the deferred function that recovers it. If such calls
-// have worked, the code has probably met a wrong answer, which a search has to keep: evidence then says so. If that
-// is "", the test is mistaken.
+// Panicked returns the error for a panic in the test's code. Call it from the after function of [catch.Call], while
+// the panic's frames are on the stack. If such calls have worked, the code has probably met a wrong answer, which a
+// search has to keep: evidence then says so. If evidence is "", the test is mistaken.
 func Panicked(who string, v any, evidence string) error {
 	what := who + " panicked in " + panicSite()
 	if evidence == "" {
