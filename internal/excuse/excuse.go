@@ -1,7 +1,8 @@
-// Package excuse is the table of all that dist forgives. What has no row here is not forgiven.
+// Package excuse lists the misbehavior that does not fail a test: in a trial, in a crash state, or when a node
+// exits. What has no row here is not forgiven.
 //
-// Whoever forgives something counts it, and the summary of a search has a line for each row that was
-// used. docs/reference/verdicts.md is generated from the table.
+// A search counts the excuses that it uses, and its summary has a line for each. The tables in
+// docs/reference/verdicts.md are generated from [Table] and [CrashStates].
 package excuse
 
 import (
@@ -13,7 +14,7 @@ type Excuse struct {
 	Name     string
 	Forgives string // what does not fail the test
 	Evidence string // what has to be known for that
-	// Noun and Outcome make the line of the summary: "3 trials" "were cut off".
+	// Noun and Outcome make the line of the summary: "3 trials" "were cut off". CrashStates have neither.
 	Noun, Outcome string
 }
 
@@ -149,9 +150,24 @@ var (
 	}
 )
 
-// Table has all excuses, in the order of the summary.
+// Table has the excuses of a search, in the order of its summary.
 var Table = []*Excuse{
 	Starved, Unrepeated, Accident, Undecided, Known, CutOff,
 	DiskExit, ExpectedExit, Finished, UncleanStop, RetriedStart, Deprived, StartInAction,
 	DamagedMajority, SilentNode, UnprovenRecovery, DamagedNode, StartDuringFaults, ActionError, UnansweredDequeue, SkewedLease, Missed,
 }
+
+// Excuses for a crash state that explore.Crashes has found to fail. The failure is logged instead.
+var (
+	TornAtCreation = &Excuse{
+		Name: "torn at creation", Forgives: "A `torn` or `reorder` state that fails",
+		Evidence: "The directory was empty at first, and the crash precedes the first sync and the first `Ack`.",
+	}
+	UnrelatedSync = &Excuse{
+		Name: "unrelated sync", Forgives: "An `unrelated` state that fails",
+		Evidence: "The state lacks only names that [the sync of another file](crashes.md#unrelated-syncs) has made durable, so ext4 cannot leave it.",
+	}
+)
+
+// CrashStates has the excuses of explore.Crashes.
+var CrashStates = []*Excuse{TornAtCreation, UnrelatedSync}

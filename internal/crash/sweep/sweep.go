@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/nodefiles"
@@ -117,11 +118,12 @@ func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash
 		if r.Hung {
 			s.timeout = max(hungTimeout, slowdown*usual)
 		}
-		switch s.verified++; {
+		s.verified++
+		switch because := s.excuseFor(states[i]); {
 		case r.Symptom == "":
-		case states[i].Model == crash.Unrelated:
+		case because == excuse.UnrelatedSync:
 			s.unrelated.add("", failure{i, states[i], r})
-		case s.timeline.TornAtCreation(states[i]):
+		case because == excuse.TornAtCreation:
 			s.creation.add("", failure{i, states[i], r})
 		default:
 			s.groups.add(cmp.Or(r.Broken, s.normalize(r.Symptom)), failure{i, states[i], r})
@@ -140,6 +142,17 @@ func (s *sweep) verifyAll(ctx context.Context, abort func(error), states []crash
 		})
 	}
 	wg.Wait()
+}
+
+// excuseFor returns why a failure of a state would not fail the test, or nil if it would.
+func (s *sweep) excuseFor(state crash.State) *excuse.Excuse {
+	switch {
+	case state.Model == crash.Unrelated:
+		return excuse.UnrelatedSync
+	case s.timeline.TornAtCreation(state):
+		return excuse.TornAtCreation
+	}
+	return nil
 }
 
 // verifyInTurn verifies a state concurrently with others, until verifiers turn out to compete for a port or a lock outside the
