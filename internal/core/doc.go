@@ -10,6 +10,6 @@
 //	lease              requests, operations and reports, as plain data
 //	supervisor         starts, signals and judges the processes of one node
 //
-// Imports point down this list. No released name reaches a type here that has state, so all of those
-// can change. The tests in e2e/repo keep it that way.
+// Imports point down this list. No stateful type in these packages is reachable from a released
+// name, so those types are free to change. The tests in e2e/repo enforce both rules.
 package core

@@ -1,5 +1,5 @@
-// Package attached leases a cluster that already runs at the addresses in the configuration. dist
-// uses it as it is, and never changes it.
+// Package attached leases a cluster that is already running at the addresses in the configuration.
+// dist uses the cluster as it is, and never changes it.
 package attached
 
 import (

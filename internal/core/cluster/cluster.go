@@ -1,5 +1,6 @@
-// Package cluster puts nodes together: it starts their groups in order, resets and repairs them
-// between leases, and executes the operations of a lease. Package pool decides who gets a cluster.
+// Package cluster manages a set of nodes as a cluster: it starts their groups in order, resets and
+// repairs them between leases, and executes the operations of a lease. Package pool decides which
+// test gets a cluster.
 package cluster
 
 import (

@@ -1,8 +1,8 @@
-// Package lease is a test's view of a cluster, whoever owns that.
+// Package lease defines a test's view of a cluster, regardless of which process owns the cluster.
 //
-// A test sends a [Request] to an [Owner], and gets a [Lease]. Each operation on it is an [Op], which a
-// [Backend] executes: in this process, in another one, or on an attached cluster. Only function
-// calls and network faults go past the Backend, since they need the cluster in the same process.
+// A test sends a [Request] to an [Owner], and gets a [Lease]. Each operation on the lease is an [Op], which a
+// [Backend] executes: in this process, in another process, or on an attached cluster. Only function calls and
+// network faults bypass the Backend, because they need the cluster to be in the same process.
 package lease
 
 import (

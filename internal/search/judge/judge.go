@@ -1,5 +1,5 @@
-// Package judge derives the verdict on a trial from its result. Its functions are pure, and all that they
-// forgive is a row of package excuse.
+// Package judge derives the verdict on a trial from its result. Its functions are pure, and they forgive only what
+// has a row in package excuse.
 package judge
 
 import (
