@@ -22,7 +22,7 @@ func (l Lease) Exit(node int) fault.Exit {
 	return fault.ExitOfItsOwn
 }
 
-// AwaitExit returns nil when a node's current process has exited. The test does not learn of that.
+// AwaitExit returns nil when a node's current process has exited. It does not mark the exit as seen by the test.
 func (l Lease) AwaitExit(ctx context.Context, node int) error {
 	_, err := l.Do(ctx, lease.Op{Kind: lease.Wait, Node: node, Unattended: true})
 	return err

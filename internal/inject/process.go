@@ -26,7 +26,7 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 		done := p.Witness.Restarting(ctx, c.Op.Nodes[0], c.Damaged)
 		defer func() { done(err) }()
 	}
-	before, _ := p.Look(node) // without an owner the op fails, too, and says why
+	before, _ := p.Look(node) // if the owner is gone, the op fails too, and says why
 	switch c.Op.Kind {
 	case fault.Kill:
 		r.Hits = p.count(node, before)
@@ -67,7 +67,7 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 	}
 	after, unknown := p.Look(node)
 	r.PID = after.PID
-	// A restart that fails has still ended the old process, and its faults.
+	// A restart that fails has still terminated the old process, and so ended its faults.
 	r.Anyway = c.Kind.Needs&fault.NeedRunning == 0 && unknown == nil && before.Up && !after.Up
 	// A new node that does not start has replaced the old one all the same.
 	r.Anyway = r.Anyway || c.Op.Kind == fault.Replace && unknown == nil && !after.Up

@@ -12,14 +12,14 @@ import (
 	"github.com/distkit/dist/runtime/artifacts"
 )
 
-// An outlet is where everything about a test goes. Ordinary tests share the session's, and an isolated
-// scope has its own.
+// An outlet receives all output about a test: its recording, artifacts and report. Ordinary tests share the session's outlet, and
+// an isolated scope has its own.
 type outlet struct {
 	recording *recording.Recording // nil if nothing is recorded
 	artifacts artifacts.Store
-	report    *summary.Writer // nil unless distkit test wants to hear of it
+	report    *summary.Writer // nil unless distkit test has asked for a report
 	told      told
-	leases    *atomic.Int32                           // counts those of its kind of scope
+	leases    *atomic.Int32                           // counts the leases of this kind of scope: ordinary tests, or trials
 	ask       func(acquire func(stalled func() bool)) // see stalls
 	terms     lease.Terms
 }
@@ -46,7 +46,7 @@ func (s *Session) outletOf(sc *scope.Scope) *outlet {
 			Witness: Witness.Get(sc), Sinks: new(lease.Sinks), Sometimes: sc.Tally.Sometimes,
 		},
 	}
-	if firstChild.Default(sc.Top(), sc) == sc { // it stands for all the trials of its test
+	if firstChild.Default(sc.Top(), sc) == sc { // the first trial represents all trials of its test in the report
 		o.report = s.shared.report
 	}
 	return ownOutlet.Default(sc, o)
@@ -63,7 +63,7 @@ func (s *Session) recordingOf(h *tenant.Tenant) *recording.Recording {
 	return s.Recording(h.Scope)
 }
 
-// isolate changes a need to new processes and empty directories, and gives its scope a recording.
+// isolate makes a Need ask for new processes and empty directories, and gives its scope a recording.
 func (s *Session) isolate(n *Need) error {
 	sc := n.request.Scope
 	if name := n.merged.Program; n.config.Programs[name] == nil && n.config.Attach[name] != nil {
@@ -84,7 +84,7 @@ func (s *Session) isolate(n *Need) error {
 	return nil
 }
 
-// place has the artifacts of a package go where the configuration says.
+// place directs the artifacts of a package to the configured directory.
 func (o *outlet) place(dir, pkg string) {
 	base, err := artifacts.Base(dir)
 	if err != nil {
@@ -94,8 +94,8 @@ func (o *outlet) place(dir, pkg string) {
 	o.artifacts.Of(base, pkg)
 }
 
-// keep writes a file of stacks, if the setting lets it, and returns a line that says where it is, or
-// why it is not.
+// keep writes a file of stacks, if the keep setting allows it. It returns a line that says where the file is, or why it was not
+// written.
 func (o *outlet) keep(name, setting string, data []byte) string {
 	if setting == "never" {
 		return `    not kept: keep = "never" in [artifacts]`

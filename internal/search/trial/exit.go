@@ -5,7 +5,7 @@ import (
 	"github.com/distkit/dist/internal/finding"
 )
 
-// An Exit is the end of one process of a node, or a start that has failed.
+// An Exit describes the exit of one process of a node, or a start that has failed.
 type Exit struct {
 	exit.Facts
 	Node    string
