@@ -22,7 +22,7 @@ func (h *History[In, Out]) Await(n int) func(context.Context) error {
 	return func(ctx context.Context) error {
 		h.t.Helper()
 		began, before := time.Now(), h.snapshot()
-		caller, _ := stack.Goroutine()
+		caller := stack.ID()
 		var err error
 		var broken bool // a client panicked; Stop reports that
 		switch {

@@ -75,7 +75,7 @@ func New[In, Out comparable](t testing.TB) *History[In, Out] {
 	h.panics.ofClient = make(chan struct{})
 	h.rec = clients.NewRecorder(h.scope, &h.mu)
 	t.Helper()
-	h.owner, _ = stack.Goroutine()
+	h.owner = stack.ID()
 	h.ctx, h.stop = context.WithCancel(context.WithoutCancel(t.Context()))
 	h.offer()
 	t.Cleanup(func() {

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -146,7 +147,7 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 			if what, place, ok := panicked(all, own, k); ok {
 				step.Text, step.Source, step.Bad = what, source.line(place), true
 				step.score = certain
-			} else if isTrace(e.Text) {
+			} else if stack.IsTraceLine(e.Text) {
 				continue
 			}
 		case events.Call, events.CallDone:
@@ -237,7 +238,7 @@ func lastWords(all []Event, own []int, root *Event) map[int]bool {
 		}
 		switch {
 		case e.Node == root.Node:
-			if printed < mostAlike && !isTrace(e.Text) && !strings.HasPrefix(e.Text, "panic: ") && !strings.HasPrefix(e.Text, "exit status") {
+			if printed < mostAlike && !stack.IsTraceLine(e.Text) && !stack.IsPanic(e.Text) && !strings.HasPrefix(e.Text, "exit status") {
 				printed++
 				found[i] = true
 			}
@@ -435,33 +436,30 @@ func (r *relevance) score(e *Event) float64 {
 // of its first frame that is not of the Go runtime. k is the line's place in own.
 func panicked(all []Event, own []int, k int) (what, at string, ok bool) {
 	e := &all[own[k]]
-	if !strings.HasPrefix(e.Text, "panic: ") && !strings.HasPrefix(e.Text, "fatal error: ") {
+	if !stack.IsPanic(e.Text) {
 		return "", "", false
 	}
-	what = e.Text
-	function := ""
+	var lines []string
 	for _, i := range own[k+1:] {
-		l := &all[i]
-		if l.Kind != events.Log || l.Node != e.Node || l.Cluster != e.Cluster {
-			continue
+		if l := &all[i]; l.Kind == events.Log && l.Node == e.Node && l.Cluster == e.Cluster {
+			if stack.IsPanic(l.Text) || len(lines) == maxTrace {
+				break
+			}
+			lines = append(lines, l.Text)
 		}
-		if place, isPlace := strings.CutPrefix(l.Text, "\t"); isPlace && !strings.HasPrefix(function, "runtime.") && function != "panic" {
-			at, _, _ = strings.Cut(place, " +0x")
-			return fmt.Sprintf("%s, at %s in %s", what, path.Base(at), function[strings.LastIndexByte(function, '/')+1:]), at, true
+	}
+	for _, g := range stack.Parse(strings.Join(lines, "\n")) {
+		for _, f := range g.Frames {
+			if !f.IsRuntime() && f.File != "" {
+				return fmt.Sprintf("%s, at %s in %s", e.Text, f.Place(), stack.ShortName(f.Function)), f.Position(), true
+			}
 		}
-		if strings.HasPrefix(l.Text, "created by ") {
+		if g.ID != "0" { // after a signal, the scheduler's stack comes first
 			break
 		}
-		function = l.Text[:max(strings.LastIndexByte(l.Text, '('), 0)] // without its arguments
 	}
-	return what, "", true
+	return e.Text, "", true
 }
 
-// isTrace reports whether a line of a log is one of a panic's stacks.
-func isTrace(line string) bool {
-	if line == "" || line[0] == '\t' || strings.HasPrefix(line, "goroutine ") || strings.HasPrefix(line, "created by ") {
-		return true
-	}
-	name := line[:max(strings.LastIndexByte(line, '('), 0)]
-	return strings.HasSuffix(line, ")") && !strings.Contains(name, " ") && (strings.Contains(name, ".") || name == "panic")
-}
+// maxTrace is how many lines after a panic are searched for its place.
+const maxTrace = 1000

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	goruntime "runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/events"
@@ -186,17 +186,12 @@ func describeNodes(l *manager.Lease) string {
 // deadlineMargin is what is kept of a test's time for telling why it failed.
 const deadlineMargin = time.Second
 
-// caller is the file:line outside this module's API that called Require.
+// caller is the file:line outside dist that called Require.
 func caller() string {
-	pcs := make([]uintptr, 8)
-	frames := goruntime.CallersFrames(pcs[:goruntime.Callers(3, pcs)])
-	for {
-		f, more := frames.Next()
-		if !strings.HasPrefix(f.Function, "github.com/distkit/dist.") && f.File != "" {
-			return fmt.Sprintf("%s:%d", f.File, f.Line)
-		}
-		if !more {
-			return ""
+	for _, f := range stack.Callers() {
+		if !f.IsOwn() && f.File != "" {
+			return f.Position()
 		}
 	}
+	return ""
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/torture/mix"
 )
 
@@ -95,11 +96,10 @@ func judge(s schedule, o outcome, stderr string, ended map[string]bool) (wrong [
 	for _, text := range o.text {
 		whole += text
 	}
-	for _, sign := range []string{"panic: ", "fatal error: ", "WARNING: DATA RACE", "*** Test I/O incomplete"} {
-		for line := range strings.Lines(whole) {
-			if strings.HasPrefix(line, sign) && !excused(s, whole) {
-				wrong = append(wrong, "the test binary says "+strings.TrimSpace(line))
-			}
+	for line := range strings.Lines(whole) {
+		alarming := stack.IsPanic(line) || strings.HasPrefix(line, "WARNING: DATA RACE") || strings.HasPrefix(line, "*** Test I/O incomplete")
+		if alarming && !excused(s, whole) {
+			wrong = append(wrong, "the test binary says "+strings.TrimSpace(line))
 		}
 	}
 	return wrong

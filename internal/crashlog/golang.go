@@ -2,42 +2,36 @@ package crashlog
 
 import (
 	"slices"
-	"strings"
+	"strconv"
 
 	"github.com/distkit/dist/internal/stack"
 )
 
-var (
-	goBanner    = lazy(`^(?:panic: |fatal error: |runtime/cgo: pthread_create failed|SIG(?:ABRT|BUS|FPE|ILL|SEGV|SYS|TRAP): )`)
-	goRecovered = lazy(` \[recovered(?:, repanicked)?\]$`)
-	goroutine   = lazy(`^goroutine (\d+) [^[]*\[.*(?:\]:|\] \{.*)$`) // since Go 1.27, pprof labels follow the state
-	goPosition  = lazy(`^\t(.+):(\d+)(?: |$)`)
-	goRegister  = lazy(`^[a-z]\w{1,6} +0x[0-9a-f]+$`)
-)
+var goRegister = lazy(`^[a-z]\w{1,6} +0x[0-9a-f]+$`)
 
 // goCrash reads a panic, a fatal error or a signal, with the goroutine that it hit.
 func goCrash(lines []string, i int, _ entry) (entry, bool) {
-	if !goBanner().MatchString(lines[i]) {
+	p, ok := stack.ParsePanic(lines[i])
+	if !ok {
 		return entry{}, false
 	}
-	e := entry{Cause: Cause{Message: goRecovered().ReplaceAllString(lines[i], ""), From: i}, rank: fatal, end: i + 1}
-	e.echo = strings.HasPrefix(lines[i], "SIGABRT")
+	e := entry{Cause: Cause{Message: p.Message, From: i}, rank: fatal, end: i + 1, echo: p.Signal == "SIGABRT"}
 	for k := i + 1; k < min(len(lines), i+2*dumpHead); k++ {
 		if k > i+2*maxShown && !inDump(lines[k]) { // the runtime indents a message of many lines
 			break
 		}
-		if goBanner().MatchString(lines[k]) && k > i+1 {
+		if stack.IsPanic(lines[k]) && k > i+1 {
 			break // this one had no stack; right after it, another goroutine has hit the same
 		}
-		m := goroutine().FindStringSubmatch(lines[k])
-		if m == nil {
+		g, ok := stack.Read(lines[k:])
+		if !ok {
 			continue
 		}
-		stack, end := goStack(lines, k+1)
-		if e.To, e.end, e.rank = end, skipGoroutines(lines, end), crash; m[1] == "0" { // the scheduler's, in a crash of C code
+		end := k + len(g.Lines)
+		if e.To, e.end, e.rank = end, skipGoroutines(lines, end), crash; g.ID == "0" { // the scheduler's, in a crash of C code
 			continue
 		}
-		if e.setGoStack(stack); len(stack) > 0 && stack[0].function == "runtime/debug.Stack" {
+		if e.setGoStack(g.Frames); len(g.Frames) > 0 && g.Frames[0].Function == "runtime/debug.Stack" {
 			e.rank = hint // the program has recovered, and printed this itself
 		}
 		break
@@ -48,70 +42,52 @@ func goCrash(lines []string, i int, _ entry) (entry, bool) {
 // goStacks reads goroutines that the runtime has not printed for a crash: those of a recovered
 // panic, of a dump, or of a crash whose beginning is cut off.
 func goStacks(lines []string, i int, before entry) (entry, bool) {
-	if !goroutine().MatchString(lines[i]) {
+	g, ok := stack.Read(lines[i:])
+	if !ok {
 		return entry{}, false
 	}
-	stack, end := goStack(lines, i+1)
+	end := i + len(g.Lines)
 	e := entry{Cause: Cause{From: i, To: end}, end: skipGoroutines(lines, end)}
-	if before.end > 0 && slices.ContainsFunc(stack, isPanicking) {
+	if before.end > 0 && slices.ContainsFunc(g.Frames, stack.Frame.IsPanic) {
 		e.From, e.Message, e.rank = before.From, before.Message, hint
 		if before.rank == fatal || before.final {
 			e.rank = fatal
 		}
-		e.setGoStack(stack)
+		e.setGoStack(g.Frames)
 	}
 	return e, true
 }
 
-func isPanicking(f frame) bool { return f.function == "panic" || f.function == "runtime.gopanic" }
-
 // setGoStack is setStack for a goroutine. If a deferred function has panicked again, the site is that
 // of the first panic, whose message Go prints first.
-func (c *Cause) setGoStack(stack []frame) {
-	c.setStack(stack)
-	for i, f := range stack {
-		if isPanicking(f) {
-			c.setSite(stack[i+1:])
+func (c *Cause) setGoStack(calls []stack.Frame) {
+	frames := goFrames(calls)
+	c.setStack(frames)
+	for i, f := range calls {
+		if f.IsPanic() {
+			c.setSite(frames[i+1:])
 		}
 	}
 }
 
-// goStack reads the frames from lines[i] on. The runtime writes them piece by piece, so it tolerates
-// a line of another goroutine in between.
-func goStack(lines []string, i int) (frames []frame, end int) {
-	for end = i; i < len(lines) && lines[i] != "" && i-end < 2 && !goBanner().MatchString(lines[i]); i++ {
-		line, at := lines[i], goPosition().FindStringSubmatch(lineAt(lines, i+1))
-		switch function := goCall(line); {
-		case strings.HasPrefix(line, "\t"), strings.HasPrefix(line, "created by "), strings.HasPrefix(line, "..."):
-		case function != "":
-			f := frame{function: function, foreign: stack.IsLibrary(function)}
-			if at != nil {
-				f.file, f.line = at[1], at[2]
-			}
-			frames = append(frames, f)
-		default:
-			continue
+// goFrames converts Go's frames to the form that all languages share.
+func goFrames(calls []stack.Frame) (frames []frame) {
+	for _, call := range calls {
+		f := frame{function: call.Function, file: call.File, foreign: stack.IsLibrary(call.Function)}
+		if call.File != "" {
+			f.line = strconv.Itoa(call.Line)
 		}
-		end = i + 1
+		frames = append(frames, f)
 	}
-	return frames, end
-}
-
-// goCall returns the function that a line of a goroutine's stack names; "" if it is no such line.
-func goCall(line string) string {
-	args := strings.LastIndexByte(line, '(')
-	if args <= 0 || !strings.HasSuffix(line, ")") || strings.Contains(line[:args], " ") {
-		return ""
-	}
-	return line[:args]
+	return frames
 }
 
 // skipGoroutines returns the index after the goroutines and registers from lines[i] on.
 func skipGoroutines(lines []string, i int) int {
 	for i < len(lines) {
-		switch {
-		case goroutine().MatchString(lines[i]):
-			_, i = goStack(lines, i+1)
+		switch g, ok := stack.Read(lines[i:]); {
+		case ok:
+			i += len(g.Lines)
 		case lines[i] == "", goRegister().MatchString(lines[i]):
 			i++
 		default:
@@ -123,13 +99,11 @@ func skipGoroutines(lines []string, i int) int {
 
 // GoCalls returns the Calls of the first goroutine that a text quotes; nil if it quotes none.
 func GoCalls(text string) []stack.Frame {
-	lines := strings.Split(text, "\n")
-	header := slices.IndexFunc(lines, goroutine().MatchString)
-	if header < 0 {
+	goroutines := stack.Parse(text)
+	if len(goroutines) == 0 {
 		return nil
 	}
 	var c Cause
-	frames, _ := goStack(lines, header+1)
-	c.setGoStack(frames)
+	c.setGoStack(goroutines[0].Frames)
 	return c.Calls
 }

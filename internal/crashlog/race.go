@@ -48,10 +48,7 @@ func splitRaces(data []byte, atEOF bool) (advance int, token []byte, err error) 
 	return start + len(report), report, nil
 }
 
-var (
-	raceAccess   = lazy(`^(?:Previous )?(?i:(?:atomic )?(?:read|write)) at 0x`)
-	racePosition = lazy(`^ +(.+):(\d+)(?: |$)`)
-)
+var raceAccess = lazy(`^(?:Previous )?(?i:(?:atomic )?(?:read|write)) at 0x`)
 
 // RaceSites returns the sites of the two accesses in the first report of Go's race detector.
 func RaceSites(lines []string) (sites []stack.Frame) {
@@ -60,16 +57,8 @@ func RaceSites(lines []string) (sites []stack.Frame) {
 			continue
 		}
 		accesses++
-		var frames []frame
-		for k := i + 1; isIndented(lineAt(lines, k)); k += 2 {
-			function, at := goCall(strings.TrimSpace(lines[k])), racePosition().FindStringSubmatch(lineAt(lines, k+1))
-			if at == nil {
-				break
-			}
-			frames = append(frames, frame{function, at[1], at[2], stack.IsLibrary(function)})
-		}
-		if frames != nil { // or the detector has lost that stack
-			sites = append(sites, calls(frames)[0])
+		if frames := stack.ReadRace(lines[i+1:]); frames != nil { // or the detector has lost that stack
+			sites = append(sites, calls(goFrames(frames))[0])
 		}
 	}
 	return sites

@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/distkit/dist/internal/stack"
 )
 
 const (
@@ -70,5 +72,5 @@ func nextLine(r *bufio.Reader) (line string, ok bool) {
 
 // inDump reports whether a line may be part of a stack dump.
 func inDump(line string) bool {
-	return line == "" || isIndented(line) || hasPrefix(line, "goroutine ", "created by ", "...") || goCall(line) != ""
+	return isIndented(line) || stack.IsTraceLine(line)
 }

@@ -97,5 +97,6 @@ func dataRace(accesses []stack.Frame) (id Identity) {
 func LastWords(d *diagnostics.Diagnosis) (words string, defect bool) {
 	origin := blame.OriginOf(d)
 	words = strings.TrimSpace(origin.Message + "\n" + origin.LastLine)
-	return words, crashlog.IsRuntimeError(words) || blame.Of(d) == blame.Crash && !strings.HasPrefix(words, "panic: ")
+	p, _ := stack.ParsePanic(words)
+	return words, crashlog.IsRuntimeError(words) || blame.Of(d) == blame.Crash && p.Kind != stack.Unrecovered
 }

@@ -46,14 +46,24 @@ func (m Message) Released(at string) string {
 // ReleasedPanic returns the signature of a trial's panic, to the deferred function that recovers it.
 func ReleasedPanic() string { return "panic at " + append(releasedPlaces(), "")[0] }
 
-var runsTrials = lazy(`^github\.com/distkit/dist/(?:explore|internal/(?:finding|harness|fault/execute))\.`)
+// The packages that call a test's functions in a trial.
+const (
+	explorePackage stack.Symbol = "explore"
+	findingPackage stack.Symbol = "finding"
+	harnessPackage stack.Symbol = "harness"
+	executePackage stack.Symbol = "execute"
+)
+
+func runsTrials(f stack.Frame) bool {
+	return slices.ContainsFunc([]stack.Symbol{explorePackage, findingPackage, harnessPackage, executePackage}, f.Within)
+}
 
 // releasedPlaces returns the "file:line" of each call since the trial has called a function of the test.
 func releasedPlaces() (places []string) {
 	for _, f := range stack.Callers() {
 		switch {
-		case strings.HasPrefix(f.Function, "runtime."), strings.HasPrefix(f.Function, "internal/"):
-		case !runsTrials().MatchString(f.Function) || strings.HasSuffix(f.File, "_test.go"):
+		case f.IsRuntime():
+		case !runsTrials(f):
 			places = append(places, f.Place())
 		case places != nil:
 			return places

@@ -1,16 +1,15 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
-	goruntime "runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/stack"
 )
 
 // A baseline is what a node consisted of when a lease began. A node is clean if
@@ -27,8 +26,8 @@ type baseline struct {
 // newBaseline takes a snapshot of this process.
 func newBaseline() *baseline {
 	b := &baseline{goroutines: make(map[string]bool), sockets: make(map[string]bool), children: make(map[string]bool)}
-	for id := range goroutines() {
-		b.goroutines[id] = true
+	for _, g := range stack.Goroutines() {
+		b.goroutines[g.ID] = true
 	}
 	for _, inode := range sockets() {
 		b.sockets[inode] = true
@@ -66,9 +65,9 @@ func (b *baseline) Restore() error {
 func (b *baseline) Compare(ctx context.Context, r *nodeproto.EndReport) {
 	for pause := 20 * time.Microsecond; ; pause *= 2 {
 		r.Goroutines = r.Goroutines[:0]
-		for id, stack := range goroutines() {
-			if !b.goroutines[id] && !isOurs(stack) {
-				r.Goroutines = append(r.Goroutines, describeGoroutine(stack))
+		for _, g := range stack.Goroutines() {
+			if !b.goroutines[g.ID] && !isOurs(g) {
+				r.Goroutines = append(r.Goroutines, describeGoroutine(g))
 			}
 		}
 		r.Listeners = difference(sockets(), b.sockets)
@@ -105,54 +104,24 @@ func difference(now []string, then map[string]bool) (more []string) {
 	return more
 }
 
-// goroutines returns the stacks of all goroutines by id.
-func goroutines() map[string]string {
-	buf := make([]byte, 64<<10)
-	for {
-		n := goruntime.Stack(buf, true)
-		if n < len(buf) {
-			buf = buf[:n]
-			break
-		}
-		buf = make([]byte, 2*len(buf))
-	}
-	all := make(map[string]string)
-	for stack := range bytes.SplitSeq(buf, []byte("\n\n")) {
-		// goroutine 7 [running]:
-		if rest, ok := bytes.CutPrefix(stack, []byte("goroutine ")); ok {
-			id, _, _ := bytes.Cut(rest, []byte(" "))
-			all[string(id)] = string(stack)
-		}
-	}
-	return all
-}
+const (
+	controlChannel stack.Symbol = "wire"
+	callFrame      stack.Symbol = "node.(*nodeSide).call"
+)
 
 // isOurs recognises the goroutines that serve the control channel. They come and go
 // with requests. One that the test's code has started may be in there, too, at a
 // barrier, and goes on after it.
-func isOurs(stack string) bool {
-	_, by, _ := strings.Cut(stack, "\ncreated by ")
-	return strings.HasPrefix(by, "github.com/distkit/dist/runtime/wire.") && !strings.Contains(stack, "dist/internal/node.(*nodeSide).call")
-}
+func isOurs(g stack.Goroutine) bool { return g.Creator.Within(controlChannel) && !g.In(callFrame) }
 
 // describeGoroutine is where a goroutine is and who started it, in one line.
-func describeGoroutine(stack string) string {
-	lines := strings.Split(stack, "\n")
-	at, created := "", ""
-	if len(lines) > 1 {
-		at, _, _ = strings.Cut(lines[1], "(0x")
-		at = strings.TrimSuffix(at, "(...)")
+func describeGoroutine(g stack.Goroutine) string {
+	text := strings.TrimSuffix(g.Lines[0], ":")
+	if len(g.Frames) > 0 {
+		text += " in " + g.Frames[0].Function
 	}
-	for i, line := range lines {
-		if by, ok := strings.CutPrefix(line, "created by "); ok {
-			by, _, _ = strings.Cut(by, " in goroutine")
-			created = ", started by " + by
-			if i+1 < len(lines) {
-				where, _, _ := strings.Cut(strings.TrimSpace(lines[i+1]), " +0x")
-				created += " (" + where + ")"
-			}
-		}
+	if g.Creator.Function != "" {
+		text += fmt.Sprintf(", started by %s (%s)", g.Creator.Function, g.Creator.Position())
 	}
-	head := strings.TrimSuffix(lines[0], ":") // since Go 1.27, pprof labels have colons too
-	return fmt.Sprintf("%s in %s%s", head, at, created)
+	return text
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/runtime/wire"
 )
 
@@ -35,14 +36,14 @@ func TestIsOurs(t *testing.T) {
 	found := 0
 	for begin := time.Now(); found != 2 && time.Since(begin) < time.Minute; time.Sleep(time.Millisecond) {
 		found = 0
-		for _, stack := range goroutines() {
-			serves, waits := strings.Contains(stack, "wire.(*Conn).serve("), strings.Contains(stack, "wire.(*Conn).Call(")
+		for _, g := range stack.Goroutines() {
+			serves, waits := strings.Contains(g.String(), "wire.(*Conn).serve("), strings.Contains(g.String(), "wire.(*Conn).Call(")
 			if !serves && !waits {
 				continue
 			}
 			found++
-			if isOurs(stack) != serves {
-				t.Errorf("ours: %v\n%s", isOurs(stack), stack)
+			if isOurs(g) != serves {
+				t.Errorf("ours: %v\n%s", isOurs(g), g)
 			}
 		}
 	}
@@ -55,7 +56,7 @@ func TestIsOurs(t *testing.T) {
 
 // Go 1.27 prints a goroutine's pprof labels after its state.
 func TestDescribeWithLabels(t *testing.T) {
-	got := describeGoroutine("goroutine 7 [select] {shard: a}:\nmain.f(0x1)\n\t/x/main.go:3 +0x1d")
+	got := describeGoroutine(stack.Parse("goroutine 7 [select] {shard: a}:\nmain.f(0x1)\n\t/x/main.go:3 +0x1d")[0])
 	if want := "goroutine 7 [select] {shard: a} in main.f"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

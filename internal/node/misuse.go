@@ -2,8 +2,6 @@ package node
 
 import (
 	"fmt"
-	"path"
-	"strings"
 
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/stack"
@@ -18,10 +16,11 @@ func (m Misuse) Error() string { return string(m) }
 // Is reports whether target is nodeproto.ErrMisuse.
 func (m Misuse) Is(target error) bool { return target == nodeproto.ErrMisuse }
 
-// at adds the place of the mistake, by the trace of the panic.
-func (m Misuse) at(trace []byte) error {
-	_, place, _ := strings.Cut(stack.Trim(string(trace)), "\n\t")
-	place, _, _ = strings.Cut(place, "\n")
-	place, _, _ = strings.Cut(place, " +0x")
-	return fmt.Errorf("%s: %w", path.Base(place), m)
+// withPlace adds the user's line that has made the mistake. Call it in the deferred function that recovers m.
+func (m Misuse) withPlace() error {
+	callers := stack.OfUser(stack.Callers())
+	if len(callers) == 0 {
+		return m
+	}
+	return fmt.Errorf("%s: %w", callers[0].Place(), m)
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -30,7 +29,7 @@ type service struct {
 	returned  chan struct{}
 	err       error // once it has returned
 
-	afterNotify bool // the process had a signal handler before the function began
+	afterNotify bool // it is the first service, and the process had a signal handler before it began
 }
 
 // serve starts a function, unless it has been started.
@@ -43,7 +42,8 @@ func (l *Lease) serve(f *functions.Function, argument []byte) error {
 		}
 		return nil
 	}
-	s := &service{function: f, argument: string(argument), returned: make(chan struct{}), afterNotify: isNotified()}
+	s := &service{function: f, argument: string(argument), returned: make(chan struct{})}
+	s.afterNotify = len(l.services) == 0 && isNotified()
 	id := make(chan string)
 	go func() {
 		id <- stack.ID()
@@ -61,7 +61,7 @@ func (l *Lease) run(s *service, argument []byte) {
 	defer func() {
 		v := recover()
 		if m, ok := v.(Misuse); ok {
-			v, err = nil, m.at(debug.Stack())
+			v, err = nil, m.withPlace()
 		}
 		if s.failed.Store(v != nil || err != nil && !l.retired.Load()); v != nil {
 			fmt.Fprintf(os.Stderr, "panic: %v\n\n%s", v, stack.Trim(string(debug.Stack())))
@@ -116,29 +116,28 @@ func (s *service) hasReturned() bool {
 	}
 }
 
-// trace returns the stack of the function; "" if it has returned.
-func (s *service) trace() string {
+// state returns the goroutine of the function, and reports false if the function has returned.
+func (s *service) state() (stack.Goroutine, bool) {
 	if s.hasReturned() {
-		return ""
+		return stack.Goroutine{}, false
 	}
-	return stack.Of(s.goroutine)
+	return stack.Find(s.goroutine)
 }
 
-func (s *service) isBusy() bool { return isBusy(s.trace()) }
+// trace returns the stack of the function without dist's frames; "" if it has returned.
+func (s *service) trace() string {
+	g, _ := s.state()
+	return stack.Trim(g.String())
+}
 
-func isBusy(trace string) bool {
+func (s *service) isBusy() bool {
+	g, _ := s.state()
+	return isBusy(g)
+}
+
+func isBusy(g stack.Goroutine) bool {
 	// Notify waits for a thread of the runtime.
-	return hasState(trace, "runn", "syscall", "preempted", "GC assist") || strings.Contains(trace, "\nos/signal.Notify(")
-}
-
-func hasState(trace string, prefixes ...string) bool {
-	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(stateOf(trace), prefix) })
-}
-
-// stateOf returns a goroutine's trace from its state on.
-func stateOf(trace string) string {
-	_, state, _ := strings.Cut(trace, "[")
-	return state
+	return g.HasState("running", "runnable", "syscall", "preempted", "GC assist") || g.Calls("os/signal.Notify")
 }
 
 // status answers MethodStatus.
@@ -149,7 +148,7 @@ func (l *Lease) status() ([]byte, error) {
 	}
 	for _, s := range l.started() {
 		if status.Serves = true; status.Unbound != nil {
-			status.Stacks += stack.Trim(s.trace())
+			status.Stacks += s.trace()
 		}
 	}
 	return wire.Marshal(status)

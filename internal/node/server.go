@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -218,7 +217,7 @@ func (n *nodeSide) call(ctx context.Context, name string, body []byte) (out []by
 		switch v := recover().(type) {
 		case nil:
 		case Misuse:
-			err = v.at(debug.Stack())
+			err = v.withPlace()
 		default:
 			panic(v) // for package wire, which still finds its frames on the stack
 		}

@@ -97,7 +97,7 @@ func (l *Lease) log() io.Writer { return (&nodeT{ctx: l.ctx, l: l}).Output() }
 func (l *Lease) tellOverdue(grace time.Duration) {
 	for _, s := range l.started() {
 		if s.mayReturn() {
-			fmt.Fprintf(l.log(), "%s has not returned within %v after its context ended:\n%s", stack.ShortName(s.function.Name), grace, stack.Trim(s.trace()))
+			fmt.Fprintf(l.log(), "%s has not returned within %v after its context ended:\n%s", stack.ShortName(s.function.Name), grace, s.trace())
 		}
 	}
 }
@@ -105,17 +105,18 @@ func (l *Lease) tellOverdue(grace time.Duration) {
 // mayReturn reports whether it is worth waiting for the function: it is not over, not in select {}, and not
 // accepting connections, as http.Serve does until its listener is closed.
 func (s *service) mayReturn() bool {
-	trace := s.trace()
-	accepting := strings.HasPrefix(stateOf(trace), "IO wait") && (strings.Contains(trace, ").Accept(") || strings.Contains(trace, "net.(*UDPConn)."))
-	return trace != "" && !accepting && !strings.HasPrefix(stateOf(trace), "select (no cases)")
+	g, running := s.state()
+	accepting := g.HasState("IO wait") && slices.ContainsFunc(g.Frames, func(f stack.Frame) bool {
+		return strings.HasSuffix(f.Function, ").Accept") || strings.HasPrefix(f.Function, "net.(*UDPConn).")
+	})
+	return running && !accepting && !g.HasState("select (no cases)")
 }
 
 // busyGoroutines returns the IDs of the goroutines that wait for nothing.
 func busyGoroutines() (ids []string) {
-	for trace := range strings.SplitSeq(string(stack.All()), "\n\n") {
-		if isBusy(trace) {
-			id, _ := stack.IDs(trace)
-			ids = append(ids, id)
+	for _, g := range stack.Goroutines() {
+		if isBusy(g) {
+			ids = append(ids, g.ID)
 		}
 	}
 	return ids

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bytes"
 	"os"
 	"os/signal"
 	"slices"
@@ -14,7 +13,11 @@ import (
 )
 
 // isNotified reports whether anything in this process has ever called signal.Notify.
-func isNotified() bool { return bytes.Contains(stack.All(), []byte("\ncreated by os/signal.Notify")) }
+func isNotified() bool {
+	return slices.ContainsFunc(stack.Goroutines(), func(g stack.Goroutine) bool {
+		return strings.HasPrefix(g.Creator.Function, "os/signal.Notify")
+	})
+}
 
 // wantsSignal reports whether the services may be waiting for SIGTERM. A handler that is older than they are may be
 // TestMain's, which would exit before they have stopped. Then the signal is sent only if nothing else can reach them.
@@ -84,19 +87,16 @@ type place struct {
 // places returns the place of each goroutine, by its ID.
 func places() map[string]place {
 	all := make(map[string]place)
-	for trace := range strings.SplitSeq(string(stack.All()), "\n\n") {
+	for _, g := range stack.Goroutines() {
 		var lines strings.Builder
-		for line := range strings.SplitSeq(trace, "\n") {
-			if strings.HasPrefix(line, "\t") {
-				lines.WriteString(line)
-			}
+		for _, f := range g.Frames {
+			lines.WriteString(f.Position() + "\n")
 		}
-		id, creator := stack.IDs(trace)
-		all[id] = place{
-			waits:   hasState(trace, "chan receive", "select", "sync.WaitGroup"),
-			runs:    isBusy(trace) && !hasState(trace, "syscall"), // package signal is always in one
+		all[g.ID] = place{
+			waits:   g.HasState("chan receive", "select", "sync.WaitGroup"),
+			runs:    isBusy(g) && !g.HasState("syscall"), // package signal is always in one
 			lines:   lines.String(),
-			creator: creator,
+			creator: g.Parent,
 		}
 	}
 	return all

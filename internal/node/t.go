@@ -1,12 +1,12 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	goruntime "runtime"
 	"strings"
 	"sync"
@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -83,33 +84,24 @@ func lostFailures() (texts []string) {
 	return texts
 }
 
-// isOwn reports whether a function is part of dist's runtime, whose lines mean nothing to a user.
-func isOwn(function string) bool {
-	return strings.HasPrefix(function, "github.com/distkit/dist/runtime.") || strings.HasPrefix(function, "github.com/distkit/dist/internal/")
-}
-
 // place is the file and line that has called a method, without helpers.
 func (t *nodeT) place() string {
-	pcs := make([]uintptr, 32)
-	frames := goruntime.CallersFrames(pcs[:goruntime.Callers(3, pcs)])
+	callers := stack.Callers()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	first := "???"
-	for {
-		f, more := frames.Next()
-		if isOwn(f.Function) && first != "???" || !more {
-			return first // it was called from there: all are helpers
-		}
-		if !isOwn(f.Function) {
-			at := fmt.Sprintf("%s:%d", filepath.Base(f.File), f.Line)
-			if !t.helpers[f.Function] {
-				return at
-			}
-			if first == "???" {
-				first = at
-			}
+	first := ""
+	for _, f := range callers {
+		switch ours := f.IsOwn() || f.IsRuntime(); {
+		case ours && first != "":
+			return first // dist or a go statement has called the function: all its frames are helpers
+		case ours:
+		case !t.helpers[f.Function]:
+			return f.Place()
+		case first == "":
+			first = f.Place()
 		}
 	}
+	return cmp.Or(first, "???")
 }
 
 func (t *nodeT) Helper() {

@@ -69,18 +69,16 @@ func IsStandard(t testing.TB) bool {
 // runningTests returns the top-level tests that run, by the stacks of all goroutines: what
 // package testing has called there. Tests that t.Parallel has paused do not run.
 func runningTests(stacks string) (tests []string) {
-	for goroutine := range strings.SplitSeq(stacks, "\n\n") {
-		lines := strings.Split(goroutine, "\n")
-		runner := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, "testing.tRunner(") })
-		if runner < 2 || strings.Contains(goroutine, "\ntesting.(*T).Parallel(") {
+	for _, g := range stack.Parse(stacks) {
+		runner := slices.IndexFunc(g.Frames, func(f stack.Frame) bool { return f.Function == "testing.tRunner" })
+		if runner < 1 || g.Calls("testing.(*T).Parallel") {
 			continue
 		}
 		// After Skip or Fatal, a test's frames are still there when the next test starts.
-		if strings.Contains(goroutine, "\nruntime.Goexit(") && !strings.Contains(goroutine, "\ntesting.(*common).runCleanup(") {
+		if g.Calls("runtime.Goexit") && !g.Calls("testing.(*common).runCleanup") {
 			continue
 		}
-		// kv.TestPut(0x…), kv.TestPut.func1(0x…)
-		called, _, _ := strings.Cut(lines[runner-2], "(")
+		called := g.Frames[runner-1].Function // kv.TestPut, kv.TestPut.func1
 		if parts := strings.Split(stack.ShortName(called), "."); len(parts) > 1 && strings.HasPrefix(parts[1], "Test") && !slices.Contains(tests, parts[1]) {
 			tests = append(tests, parts[1])
 		}

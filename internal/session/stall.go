@@ -1,7 +1,6 @@
 package session
 
 import (
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,8 +19,10 @@ func (w *stalls) askAsTrial(acquire func(stalled func() bool)) {
 	acquire(func() bool { return w.trials.Load() == 0 && w.tests.Load() > 0 })
 }
 
-// askFrame is on the stack of each goroutine on which an ordinary test asks for a cluster.
-const askFrame = "/internal/session.(*stalls).ask("
+const (
+	askFrame      stack.Symbol = "session.(*stalls).ask" // on each goroutine on which an ordinary test asks for a cluster
+	teardownFrame stack.Symbol = "teardown.Run"
+)
 
 // ask calls acquire. stalled reports whether the tests of this process are deadlocked unless one that
 // waits gets its cluster. It is not safe for concurrent use.
@@ -33,7 +34,7 @@ func (*stalls) ask(acquire func(stalled func() bool)) {
 		if time.Now().Before(next) {
 			return false
 		}
-		if blocked(string(stack.All())) {
+		if blocked(stack.Goroutines()) {
 			return true
 		}
 		next, pause = time.Now().Add(pause), min(2*pause, time.Second)
@@ -47,19 +48,19 @@ func (*stalls) ask(acquire func(stalled func() bool)) {
 //
 // It also reports true if a cluster is asked for on a goroutine that is not a test's, as by Ginkgo or
 // a benchmark, because nothing tells who waits for that goroutine.
-func blocked(stacks string) bool {
+func blocked(goroutines []stack.Goroutine) bool {
 	running := false
-	for i, goroutine := range strings.Split(stacks, "\n\n") {
-		header, frames, _ := strings.Cut(goroutine, "\n")
-		test := strings.Contains(frames, "\ncreated by testing.(*T).Run ")
-		switch asks := strings.Contains(frames, askFrame); {
+	for i, g := range goroutines {
+		test := g.Creator.Function == "testing.(*T).Run"
+		switch asks := g.In(askFrame); {
 		case asks && !test:
 			return true
 		case asks: // the first is the caller; one that builds or starts waits for a WaitGroup, or under a bound
-			waits := strings.Contains(header, "[select") && !strings.Contains(frames, "/internal/core/teardown.Run(")
+			waits := g.HasState("select") && !g.In(teardownFrame)
 			running = running || i > 0 && !waits
 		case test:
-			running = running || !strings.HasPrefix(frames, "testing.") || !strings.Contains(header, "[chan receive")
+			inTesting := len(g.Frames) > 0 && g.Frames[0].Package() == "testing"
+			running = running || !inTesting || !g.HasState("chan receive")
 		}
 	}
 	return !running

@@ -1,26 +1,45 @@
 package stack
 
 import (
-	"runtime"
-	"runtime/debug"
+	"slices"
 	"strings"
 )
 
-// Goroutine returns the id of the calling goroutine, and that of its creator, or "" if it has none.
-func Goroutine() (id, parent string) { return IDs(string(debug.Stack())) }
+// A Goroutine is the stack trace of one goroutine.
+type Goroutine struct {
+	ID     string // decimal; "0" is a thread's scheduler stack
+	Status string // "chan receive, 2 minutes, locked to thread"
+	Labels string // its pprof labels as printed, with the braces; "" if there are none
 
-// IDs is Goroutine for the goroutine whose trace is given.
-func IDs(trace string) (id, parent string) {
-	id, _, _ = strings.Cut(strings.TrimPrefix(trace, "goroutine "), " ")
-	_, creator, _ := strings.Cut(trace, "\ncreated by ")
-	creator, _, _ = strings.Cut(creator, "\n")
-	_, parent, _ = strings.Cut(creator, " in goroutine ")
-	return id, parent
+	Frames  []Frame // innermost first, without those that the runtime has elided
+	Creator Frame   // the go statement; zero for the main goroutine
+	Parent  string  // the ID of the goroutine that ran the go statement; "" if unknown
+
+	Lines []string // as printed, from the header on
 }
 
-// ID returns the id of the calling goroutine.
-func ID() string {
-	var head [32]byte
-	id, _, _ := strings.Cut(strings.TrimPrefix(string(head[:runtime.Stack(head[:], false)]), "goroutine "), " ")
-	return id
+// State returns the first part of the status: "chan receive".
+func (g Goroutine) State() string {
+	state, _, _ := strings.Cut(g.Status, ",")
+	return state
 }
+
+// HasState reports whether the state begins with one of the prefixes. The runtime refines some states with a
+// suffix, as in "select (no cases)".
+func (g Goroutine) HasState(prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(g.Status, prefix) })
+}
+
+// Calls reports whether a function is on the stack, given its full name: "net/http.(*Server).Shutdown".
+// For functions of dist, use [Goroutine.In].
+func (g Goroutine) Calls(function string) bool {
+	return slices.ContainsFunc(g.Frames, func(f Frame) bool { return f.Function == function })
+}
+
+// In reports whether a function of dist is on the stack.
+func (g Goroutine) In(function Symbol) bool {
+	return slices.ContainsFunc(g.Frames, func(f Frame) bool { return f.Is(function) })
+}
+
+// String returns the trace as it was printed, without the final newline.
+func (g Goroutine) String() string { return strings.Join(g.Lines, "\n") }

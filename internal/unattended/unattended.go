@@ -34,8 +34,8 @@ func Of(ctx context.Context) Reporter {
 	if r, ok := ctx.Value(key{}).(Reporter); ok {
 		return r
 	}
-	id, parent := stack.Goroutine()
-	for _, g := range []string{id, parent} {
+	self := stack.Self()
+	for _, g := range []string{self.ID, self.Parent} {
 		if r, ok := goroutines.Load(g); ok {
 			return r.(Reporter)
 		}

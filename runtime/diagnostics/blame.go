@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/stack"
 )
 
 func init() {
@@ -33,6 +34,7 @@ func assignBlame(f *Failure, code Code, log *logTail) blame.Blame {
 func crashed(exit *Exit, log *logTail) bool {
 	const goPanic, goRace, rustPanic, shellAbort, shellSegfault = 2, 66, 101, 128 + 6, 128 + 11
 	message := log.cause.Message
+	p, panicked := stack.ParsePanic(message)
 	switch {
 	case exit.Signal == "illegal instruction":
 		return false
@@ -40,7 +42,7 @@ func crashed(exit *Exit, log *logTail) bool {
 		return true
 	case exit.Code == goRace && log.race != "", exit.Code == rustPanic && strings.HasPrefix(message, "panicked: "):
 		return true
-	case isPanic(message), strings.HasPrefix(message, "SIGBUS: "), strings.HasPrefix(message, "SIGFPE: "):
+	case panicked && p.Signal != "SIGILL" && p.Signal != "SIGSYS": // the latter is a sandbox that forbids a system call
 		return exit.Code == goPanic || exit.Code > 0 && endsInTrace(log.lines) // a wrapper may change the status
 	}
 	return false

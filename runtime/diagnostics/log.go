@@ -9,12 +9,14 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/internal/stack"
 )
 
 // A logTail is what the last lines of a node's log tell, read the way the Go
 // runtime, the race detector and package flag write.
 type logTail struct {
 	lines      []string
+	own        []string       // the lines before it was asked for its stacks, at their full length
 	cause      crashlog.Cause // of the exit; zero if the process still runs, or the log names none
 	panic      string         // "runtime error: index out of range [5]", "fatal error: …"
 	panicFrom  int            // index of the line it begins on, -1 if none
@@ -53,7 +55,10 @@ const (
 // readLog never fails: what it does not recognize it leaves as lines.
 // exit is nil if the process has not exited.
 func readLog(lines []string, exit *Exit) *logTail {
-	l := &logTail{panicFrom: -1, raceFrom: -1}
+	l := &logTail{own: lines, panicFrom: -1, raceFrom: -1}
+	if i := slices.IndexFunc(lines, stack.IsQuit); i >= 0 {
+		l.own, exit = lines[:i], nil // SIGQUIT has ended it
+	}
 	for _, line := range lines {
 		line = strings.TrimRight(line, "\r\n")
 		if len(line) > maxWidth {
@@ -61,16 +66,13 @@ func readLog(lines []string, exit *Exit) *logTail {
 		}
 		l.lines = append(l.lines, line)
 	}
-	l.readCause(lines, exit)
-	asked := false // for its stacks, which are not its own words
+	l.readCause(exit)
 	for i, line := range l.lines {
-		quit := isStackRequest(line)
-		asked = asked || quit
-		if strings.TrimSpace(line) != "" && !asked {
+		if strings.TrimSpace(line) != "" && i < len(l.own) {
 			l.last = strings.TrimSpace(line)
 		}
 		switch {
-		case l.panicFrom < 0 && quit:
+		case l.panicFrom < 0 && stack.IsQuit(line):
 			l.readStacks(i)
 		case l.raceFrom < 0 && strings.HasPrefix(line, "WARNING: DATA RACE"):
 			l.readRace(i)
@@ -202,14 +204,11 @@ func addressIn(text string) string {
 
 // readCause finds the cause of an exit. A panic of Go counts however the process has ended, and even
 // if it has not yet.
-func (l *logTail) readCause(lines []string, exit *Exit) {
-	if i := slices.IndexFunc(lines, isStackRequest); i >= 0 {
-		lines, exit = lines[:i], nil // it was asked for its stacks
-	}
-	c := crashlog.Find(lines)
+func (l *logTail) readCause(exit *Exit) {
+	c := crashlog.Find(l.own)
 	switch {
 	case c.Message == "":
-	case isPanic(lines[c.From]):
+	case stack.IsPanic(l.own[c.From]):
 		l.cause, l.panicFrom, l.panicTo = c, c.From, c.To
 		l.panic = strings.TrimPrefix(c.Message, "panic: ")
 		for _, frame := range c.Frames {
@@ -219,13 +218,6 @@ func (l *logTail) readCause(lines []string, exit *Exit) {
 	case exit != nil && explains(c, exit):
 		l.cause = c
 	}
-}
-
-// isPanic reports whether a cause that begins with this line is a report of the Go runtime.
-func isPanic(line string) bool {
-	return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ") ||
-		strings.HasPrefix(line, "SIGSEGV: ") || strings.HasPrefix(line, "SIGABRT: ") ||
-		strings.HasPrefix(line, "runtime/cgo: pthread_create failed") // and SIGABRT
 }
 
 // explains reports whether what a process has logged can be the reason for how it ended. An error
@@ -272,44 +264,25 @@ func (l *logTail) signature(exit *Exit) string {
 // initialized and TestMain runs.
 func (l *logTail) readStacks(i int) {
 	for k := i + 1; k < len(l.lines); k++ {
-		if !strings.HasPrefix(l.lines[k], "goroutine 1 ") {
+		g, ok := stack.Read(l.lines[k:])
+		if !ok || g.ID != "1" {
 			continue
 		}
-		_, state, _ := strings.Cut(l.lines[k], "[")
-		state, _, _ = strings.Cut(state, "]")
-		state, _, _ = strings.Cut(state, ",") // how long
-		l.panicFrom, l.panicTo = k, len(l.lines)
-		for j := k + 1; j < len(l.lines); j++ {
-			line := l.lines[j]
-			if strings.TrimSpace(line) == "" {
-				l.panicTo = j
-				return
-			}
-			if strings.HasPrefix(line, "\t") || strings.HasPrefix(line, "created by ") {
-				continue
-			}
-			l.readFrame(line)
-			fn := line
-			if n := strings.LastIndexByte(line, '('); n > 0 {
-				fn = line[:n]
-			}
-			if l.blocked == "" && strings.ContainsAny(strings.Split(fn, "/")[0], ".") && !standard().MatchString(fn) {
-				l.blocked = fmt.Sprintf("[%s] in %s", state, fn)
-				if j+1 < len(l.lines) {
-					pos, _, _ := strings.Cut(strings.TrimSpace(l.lines[j+1]), " +0x")
-					l.blocked += " at " + pos
+		l.panicFrom, l.panicTo = k, k+len(g.Lines)
+		for _, f := range g.Frames {
+			l.readFrame(f.Function)
+			// Package unix only waits on behalf of its caller, like package syscall.
+			if l.blocked == "" && !stack.IsLibrary(f.Function) && !strings.HasPrefix(f.Function, "golang.org/x/sys/") {
+				l.blocked = fmt.Sprintf("[%s] in %s", g.State(), f.Function)
+				if f.File != "" {
+					l.blocked += " at " + f.Position()
 				}
 			}
-			l.waits = l.initFunc != "" && state != "running" && state != "runnable" && state != "sleep"
 		}
+		l.waits = l.initFunc != "" && !g.HasState("running", "runnable", "sleep")
 		return
 	}
 }
-
-// standard are functions of the packages that only wait for others'.
-var standard = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^(runtime|time|sync|syscall|os|net|io|bufio|internal|golang\.org/x/sys)[./]`)
-})
 
 // initFrame is how the compiler names init functions (init.0, init.1, …) and
 // the one that initializes package variables.

@@ -1,9 +1,6 @@
 package diagnostics
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/crashlog"
 )
@@ -25,14 +22,7 @@ func findOrigin(f *Failure, code Code, log *logTail) (o blame.Origin) {
 		o = blame.Origin{Message: c.Message, Calls: c.Calls[:min(len(c.Calls), maxCalls)], Status: f.Exit.String()}
 	}
 	if (f.Exit != nil || f.Log != nil) && (o.Message == "" || log.cause.Doubtful) {
-		own := f.Log
-		if i := slices.IndexFunc(own, isStackRequest); i >= 0 {
-			own = own[:i]
-		}
-		o.Doubtful, o.LastLine = true, crashlog.LastLine(own)
+		o.Doubtful, o.LastLine = true, crashlog.LastLine(log.own)
 	}
 	return o
 }
-
-// isStackRequest reports whether a line begins the stacks that a Go program was asked for.
-func isStackRequest(line string) bool { return strings.HasPrefix(line, "SIGQUIT: ") }

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -15,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"
@@ -286,7 +286,7 @@ func LastPanic(n Node) (last string) {
 		if err != nil {
 			return last
 		}
-		if begins && (bytes.HasPrefix(line, []byte("panic: ")) || bytes.HasPrefix(line, []byte("fatal error: "))) {
+		if begins && stack.IsPanic(string(line)) {
 			last = string(line)
 		}
 		begins = !more

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -439,13 +438,6 @@ func (c *Conn) serveAll(r *request) {
 		c.read.slow.Store(time.Since(begin) > quick)
 		r = c.read.request()
 	}
-}
-
-// isLocked reports whether a handler has left this goroutine locked to its thread, which the next one
-// is not to find. Only the goroutine's stack says so.
-func isLocked() bool {
-	var head [64]byte // "goroutine 7 [running, locked to thread]:"
-	return bytes.Contains(head[:runtime.Stack(head[:], false)], []byte("locked"))
 }
 
 // A serving is the context of a handler.

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/runtime/wire/ring"
 )
 
@@ -87,7 +88,7 @@ func TestSharedMemory(t *testing.T) {
 // it, as every goroutine does that is locked to its thread.
 func TestLockedThread(t *testing.T) {
 	a, _ := pair(t, nil, func(_ context.Context, method string, _ []byte) ([]byte, error) {
-		locked := isLocked()
+		locked := stack.IsLockedToThread()
 		if method == "lock" {
 			runtime.LockOSThread()
 		}

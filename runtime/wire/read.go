@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/stack"
 )
 
 // A reader takes frames off the stream. To read is a role that one goroutine has at a time:
@@ -160,7 +161,7 @@ func (r *reader) request() (next *request) {
 	default:
 		return nil
 	}
-	if !isLocked() {
+	if !stack.IsLockedToThread() { // or the next handler would inherit the lock
 		r.readFor(func(q *request) bool {
 			next = q
 			return true

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/distkit/dist/internal/stack"
 )
 
 // patience is how long an answer may take, beyond the time for which a profile is recorded.
@@ -57,7 +59,7 @@ func Ask(ctx context.Context, addr map[string]string, profile string, over time.
 	wg.Wait()
 	var said, others []string
 	for _, a := range answers {
-		if a.err == nil && (profile != "" || bytes.HasPrefix(a.b, []byte("goroutine "))) {
+		if a.err == nil && (profile != "" || isDump(a.b)) {
 			return a.b, nil
 		}
 		if refused := (*refusal)(nil); errors.As(a.err, &refused) {
@@ -123,8 +125,14 @@ func get(ctx context.Context, u string, over time.Duration) ([]byte, error) {
 		}
 		return nil, errors.New(resp.Status)
 	}
-	if disposition := resp.Header.Get("Content-Disposition"); disposition == "" && !bytes.HasPrefix(b, []byte("goroutine ")) {
+	if disposition := resp.Header.Get("Content-Disposition"); disposition == "" && !isDump(b) {
 		return nil, errors.New("it is no answer of net/http/pprof")
 	}
 	return b, nil
+}
+
+// isDump reports whether a response begins with the trace of a goroutine.
+func isDump(body []byte) bool {
+	first, _, _ := bytes.Cut(body, []byte("\n"))
+	return stack.IsHeader(string(first))
 }

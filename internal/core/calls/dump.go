@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -61,7 +61,7 @@ func Inspect(ctx context.Context, node string, p *supervisor.Process, quit time.
 	case <-p.Node.Done():
 	case <-time.After(quit): // on a busy machine, the exit may come long after the stacks
 	}
-	if printed := readFrom(p.Node.LogFile(), before); strings.Contains(printed, "goroutine ") {
+	if printed := readFrom(p.Node.LogFile(), before); len(stack.Parse(printed)) > 0 {
 		d.Stacks = printed
 		d.Silent += "; dist got its stacks by SIGQUIT"
 	}

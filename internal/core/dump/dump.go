@@ -90,12 +90,12 @@ func (s Stuck) String() string {
 
 // Stuck says where the node is: in calls first.
 func (d *Dump) Stuck() []Stuck {
-	all := parseStacks(d.Stacks)
+	all := stack.Parse(d.Stacks)
 	var calls, locks []Stuck
 	for _, g := range all {
-		frames, cleanup, ok := g.called()
+		frames, cleanup, ok := testFrames(g)
 		if !ok {
-			if s, ok := g.locked(); ok {
+			if s, ok := lockWait(g); ok {
 				locks = append(locks, s)
 			}
 			continue
@@ -103,17 +103,17 @@ func (d *Dump) Stuck() []Stuck {
 		called := frames[len(frames)-1]
 		at := called
 		for _, f := range frames {
-			if pkg := packageOf(f.function); pkg == packageOf(called.function) || !isStandard(pkg) && !isPlumbing(pkg) {
+			if f.Package() == called.Package() || f.IsUser() {
 				at = f
 				break
 			}
 		}
-		s := Stuck{Function: stack.ShortName(called.function), At: at.position, State: g.state}
+		s := Stuck{Function: stack.ShortName(called.Function), At: at.Position(), State: g.Status}
 		if cleanup {
 			s.Function = "a cleanup"
 		}
 		if at != called {
-			s.In = stack.ShortName(at.function)
+			s.In = stack.ShortName(at.Function)
 		}
 		calls = append(calls, s)
 	}
@@ -136,14 +136,14 @@ func (d *Dump) Running() []string {
 // CallStacks returns the stacks of the functions that the test has called, without dist's own frames.
 func CallStacks(stacks string) string {
 	var b strings.Builder
-	for _, g := range parseStacks(stacks) {
-		frames, _, ok := g.called()
+	for _, g := range stack.Parse(stacks) {
+		frames, _, ok := testFrames(g)
 		if !ok {
 			continue
 		}
-		fmt.Fprintf(&b, "goroutine [%s]:\n", g.state)
+		fmt.Fprintf(&b, "goroutine [%s]:\n", g.Status)
 		for _, f := range frames {
-			fmt.Fprintf(&b, "%s\n\t%s\n", f.function, f.position)
+			fmt.Fprintf(&b, "%s\n\t%s\n", f.Function, f.Position())
 		}
 	}
 	return b.String()

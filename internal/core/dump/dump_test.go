@@ -152,6 +152,20 @@ github.com/distkit/dist.(*Node).Wait(0x1)
 example.com/kv.wait(0x1)
 	/src/kv/wait.go:5 +0x1
 
+goroutine 10 [sync.WaitGroup.Wait]:
+github.com/distkit/dist/internal/clients.(*Driver).Check(0x1)
+	/dist/internal/clients/check.go:50 +0x1
+github.com/distkit/dist/workload.(*Workload).Check(0x1)
+	/dist/workload/workload.go:61 +0x1
+kv.TestRegister(0x1)
+	/src/kv/kv_test.go:20 +0x1
+
+goroutine 11 [select]:
+github.com/distkit/dist/explore.Exchanges({0x1, 0x2})
+	/dist/explore/exchanges.go:55 +0x1
+github.com/distkit/dist/examples/shop.sweep(0x1)
+	/dist/examples/shop/sweep.go:30 +0x1
+
 goroutine 9 [IO wait]:
 internal/poll.runtime_pollWait(0x1)
 	/go/src/runtime/netpoll.go:351 +0x1
@@ -160,7 +174,10 @@ github.com/distkit/dist/runtime/wire.(*Conn).Serve(0x1)
 created by github.com/distkit/dist/runtime/engine/process.New in goroutine 1
 	/dist/runtime/engine/process/node.go:9 +0x1
 `
-	want := []string{"dist.Events in kv.TestEvents", "dist.(*Node).Wait at /src/kv/wait.go:5"}
+	want := []string{
+		"dist.Events in kv.TestEvents", "dist.(*Node).Wait at /src/kv/wait.go:5",
+		"workload.(*Workload).Check at /src/kv/kv_test.go:20", "explore.Exchanges at /dist/examples/shop/sweep.go:30",
+	}
 	if diff := cmp.Diff(want, dump.Waits(stacks)); diff != "" {
 		t.Error(diff)
 	}

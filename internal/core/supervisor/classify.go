@@ -2,13 +2,12 @@ package supervisor
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -152,10 +151,19 @@ var fatalSignals = map[string]syscall.Signal{
 	"SIGILL": syscall.SIGILL, "SIGSEGV": syscall.SIGSEGV, "SIGTRAP": syscall.SIGTRAP,
 }
 
-// panicReport matches what the runtimes of Go and Rust print before they abort a process.
-var panicReport = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?m)^(panic|fatal error|SIG(?:ABRT|BUS|FPE|ILL|SEGV|TRAP)): (?s:.*)^goroutine \d+ |^thread 'main'.* panicked at `)
-})
+// panicReport finds what the runtimes of Go and Rust print before they abort a process. signal is the one that
+// the report blames, if any.
+func panicReport(log []string) (signal string, found bool) {
+	for i, line := range log {
+		if p, ok := stack.ParsePanic(line); ok && slices.ContainsFunc(log[i:], stack.IsHeader) {
+			return p.Signal, true
+		}
+		if strings.HasPrefix(line, "thread 'main'") && strings.Contains(line, " panicked at ") {
+			return "", true
+		}
+	}
+	return "", false
+}
 
 // aborted reports whether a program has died of a panic, or of a fatal signal other than its stop signal.
 func (e *Evidence) aborted() bool {
@@ -168,9 +176,10 @@ func (e *Evidence) aborted() bool {
 	if e.Status.Code == 0 {
 		return false
 	}
-	if m := panicReport().FindStringSubmatch(strings.Join(e.StopLog, "\n")); m != nil {
-		return stop == "" || m[1] != stop
+	if signal, found := panicReport(e.StopLog); found {
+		return stop == "" || signal != stop
 	}
 	// The report may have begun before the signal, or be longer than the log's tail.
-	return e.Status.Code == 2 && stop != "SIGQUIT" && e.LastPanic != ""
+	p, found := stack.ParsePanic(e.LastPanic)
+	return found && e.Status.Code == 2 && stop != "SIGQUIT" && (stop == "" || p.Signal != stop)
 }

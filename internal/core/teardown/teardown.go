@@ -4,8 +4,6 @@ package teardown
 
 import (
 	"fmt"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -40,37 +38,33 @@ func Run(op string, limit time.Duration, f func()) *Hang {
 		return nil
 	case <-timer.C:
 	}
-	self, _ := stack.Goroutine()
 	stacks := string(stack.All())
 	return &Hang{Stacks: stacks, Failure: diagnostics.Failure{
-		Phase: diagnostics.PhaseStop, Code: diagnostics.ClusterTeardown, Op: op, Limit: limit, Details: waits(stacks, self),
+		Phase: diagnostics.PhaseStop, Code: diagnostics.ClusterTeardown, Op: op, Limit: limit, Details: waits(stack.Parse(stacks), stack.ID()),
 	}}
 }
 
 // framesShown is how many calls of a goroutine a diagnosis names.
 const framesShown = 4
 
+const runFrame stack.Symbol = "teardown.Run"
+
 // waits describes the goroutines that Run has started on goroutine root, and their descendants,
 // by a dump of all. Each distinct one has a line.
-func waits(stacks, root string) (lines []string) {
-	header := regexp.MustCompile(`^goroutine (\d+) \[([^\],]*)`)
-	creator := regexp.MustCompile(`\ncreated by (\S+) in goroutine (\d+)`)
-	frame := regexp.MustCompile(`(?m)^(\S+)\(.*\n\t(.*:\d+)`)
-	goroutines := strings.Split(stacks, "\n\n")
+func waits(goroutines []stack.Goroutine, root string) (lines []string) {
 	for parents := []string{root}; len(parents) > 0; parents = parents[1:] {
 		for _, g := range goroutines {
-			h, by := header.FindStringSubmatch(g), creator.FindStringSubmatch(g)
-			if h == nil || by == nil || by[2] != parents[0] || by[2] == root && !strings.HasSuffix(by[1], "/teardown.Run") {
+			if g.Parent != parents[0] || g.Parent == root && !g.Creator.Is(runFrame) {
 				continue
 			}
-			parents = append(parents, h[1])
+			parents = append(parents, g.ID)
 			var calls []string
-			for _, f := range frame.FindAllStringSubmatch(g, -1) {
-				if len(calls) < framesShown && !strings.HasPrefix(f[1], "sync.") && !strings.HasPrefix(f[1], "internal/") {
-					calls = append(calls, fmt.Sprintf("%s (%s)", stack.ShortName(f[1]), filepath.Base(f[2])))
+			for _, f := range g.Frames {
+				if len(calls) < framesShown && f.Package() != "sync" && !f.IsRuntime() {
+					calls = append(calls, fmt.Sprintf("%s (%s)", stack.ShortName(f.Function), f.Place()))
 				}
 			}
-			if line := fmt.Sprintf("waits [%s] in %s", h[2], strings.Join(calls, ", from ")); !slices.Contains(lines, line) {
+			if line := fmt.Sprintf("waits [%s] in %s", g.State(), strings.Join(calls, ", from ")); !slices.Contains(lines, line) {
 				lines = append(lines, line)
 			}
 		}

@@ -1,8 +1,11 @@
 package verifier
 
 import (
+	"slices"
 	"strings"
 	"sync"
+
+	"github.com/distkit/dist/internal/stack"
 )
 
 // maxOutput is how many bytes are kept of each end of a process's output.
@@ -38,28 +41,28 @@ func (o *output) String() string {
 // lastWords returns the symptom of a process that has exited early, and what it printed about its exit.
 func lastWords(exit, output string) (symptom, detail string) {
 	output = strings.TrimSpace(output)
-	for _, mark := range []string{"WARNING: DATA RACE", "panic: ", "fatal error: "} {
-		if i := strings.Index("\n"+output, "\n"+mark); i >= 0 {
-			line, rest, _ := strings.Cut(output[i:], "\n")
-			return exit + ": " + line, rest
-		}
-	}
 	if output == "" {
 		return exit, ""
 	}
-	// A signal in C code is followed by the goroutines and the registers.
-	if i := strings.Index("\n"+output, "\nSIG"); i >= 0 {
-		line, rest, _ := strings.Cut(output[i:], "\n")
-		return exit + ": " + line, rest
+	lines := strings.Split(output, "\n")
+	i := slices.Index(lines, "WARNING: DATA RACE")
+	if i < 0 {
+		i = slices.IndexFunc(lines, func(line string) bool { return stack.IsPanic(line) || stack.IsQuit(line) })
 	}
-	return exit + ": " + output[strings.LastIndexByte(output, '\n')+1:], ""
+	if i < 0 {
+		i = len(lines) - 1
+	}
+	return exit + ": " + lines[i], strings.Join(lines[i+1:], "\n")
 }
 
-// goroutineIn returns the first stack of a dump that mentions a function; "" if none does.
-func goroutineIn(dump, function string) string {
-	for stack := range strings.SplitSeq(dump, "\n\n") {
-		if strings.HasPrefix(stack, "goroutine ") && strings.Contains(stack, function) {
-			return stack
+// runFrame is on the stack of the goroutine that runs verify.
+const runFrame stack.Symbol = "functions.Run"
+
+// verifyTrace returns the stack of that goroutine in a dump; "" if the dump lacks it.
+func verifyTrace(dump string) string {
+	for _, g := range stack.Parse(dump) {
+		if g.In(runFrame) {
+			return g.String()
 		}
 	}
 	return ""

@@ -80,7 +80,7 @@ func Run(ctx context.Context, j Job) (r Result, err error) {
 	case failure != nil && !errors.Is(failure, wire.ErrClosed):
 		r.Symptom = cmp.Or(strings.TrimSpace(failure.Error()), "an error without text")
 	case r.Hung:
-		r.Symptom, r.Detail = fmt.Sprintf("hang: it did not finish in %v", j.Timeout.Round(100*time.Millisecond)), goroutineIn(r.Output, "internal/node/functions.Run")
+		r.Symptom, r.Detail = fmt.Sprintf("hang: it did not finish in %v", j.Timeout.Round(100*time.Millisecond)), verifyTrace(r.Output)
 	case failure != nil || !exit.Success():
 		r.Symptom, r.Detail = lastWords(exit.String(), r.Output)
 	}
