@@ -14,20 +14,20 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// A Story explains a failed test on one screen: what the test said, and the few events that
-// have to do with that.
+// A Story explains a failed test on one screen: the test's failure messages, and the few events that are relevant
+// to them.
 type Story struct {
-	Said  []Saying `json:"said,omitempty"` // what failed only, the decisive one first
-	More  int      `json:"more,omitempty"` // others that the test said
+	Said  []Saying `json:"said,omitempty"` // only failure messages, the decisive one first
+	More  int      `json:"more,omitempty"` // the number of further failure messages
 	Steps []Step   `json:"steps,omitempty"`
 
 	// Missing says why the test's own messages could not be captured, if so.
 	Missing string `json:"missing,omitempty"`
 
-	telling map[string]bool // words that steps and the failure have in common
+	telling map[string]bool // the distinctive words that steps and the failure have in common
 }
 
-// A Saying is something that the test itself has said.
+// A Saying is a message that the test itself has logged.
 type Saying struct {
 	Event int    `json:"-"`  // index in Run.Events
 	At    string `json:"at"` // file:line
@@ -38,27 +38,27 @@ type Saying struct {
 type Step struct {
 	Events []int         `json:"-"`
 	At     time.Duration `json:"t"`
-	Nodes  string        `json:"nodes,omitempty"` // as events.Nodes writes them; "": the test
+	Nodes  string        `json:"nodes,omitempty"` // in the format of events.Nodes; "" for the test
 	Kind   string        `json:"kind"`
 	Bad    bool          `json:"bad,omitempty"`
 	Text   string        `json:"text"`
-	Source string        `json:"source,omitempty"` // the line of the source that it is about, if that can be read
+	Source string        `json:"source,omitempty"` // the source line that the step refers to, if it can be read
 
 	score float64
-	alone bool // not to be joined with others: their order tells who was the last
+	alone bool // never joined with other steps, because their order shows which came last
 }
 
 const (
 	mostSteps  = 14
 	mostSaid   = 5
 	mostFaults = 8 // steps that are faults
-	mostLosses = 4 // of those, power failures that are preferred to later faults
+	mostLosses = 4 // among those steps, power failures that are preferred to later faults
 	mostAlike  = 3 // steps that differ by numbers only
 
 	mostUnexplained = 4 // operations of clients
 )
 
-// words are the parts of texts that names, keys and numbers consist of.
+// words splits a text into lowercase words: names, keys and numbers.
 func words(s string) []string { return strings.FieldsFunc(strings.ToLower(s), isBetween) }
 
 // isBetween reports whether a character is between words.
@@ -66,7 +66,7 @@ func isBetween(r rune) bool {
 	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '-' && r != '_' && r != '.' && r != '/'
 }
 
-// withoutTime leaves out what package log begins lines with.
+// withoutTime removes the timestamp that package log puts at the start of a line.
 func withoutTime(s string) string {
 	const form = "2006/01/02 15:04:05"
 	if len(s) > len(form) && s[4] == '/' && s[7] == '/' && s[10] == ' ' && s[13] == ':' && s[16] == ':' {
@@ -76,9 +76,9 @@ func withoutTime(s string) string {
 	return s
 }
 
-// tell makes the story of a test that has failed. An event is a part of it if it has words in common
-// with the failure, the more so the fewer others have them; if it fails, or says where a node hangs; or
-// if it is one of the last faults. The story of an anomaly ends with that.
+// tell builds the story of a failed test. It includes an event if the event shares words with the failure, with
+// rare words counting most; if the event is itself a failure, or shows where a node hangs; or if it is one of the
+// last faults. The story of an anomaly ends with the anomaly.
 func (t *Test) tell(all []Event, own []int, source *sources) {
 	s := &t.Story
 	root := &t.Failures[0]
@@ -91,7 +91,7 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 		case e.Outcome != events.Failed:
 		case i == root.Event:
 			s.Said = slices.Insert(s.Said, 0, Saying{i, e.File, e.Text})
-		case !e.Decisive: // or else the root is what it repeats
+		case !e.Decisive: // a decisive message only repeats the root failure
 			s.Said = append(s.Said, Saying{i, e.File, e.Text})
 		}
 	}
@@ -104,7 +104,7 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 	if anomaly >= 0 {
 		since, until = all[anomaly].At, all[anomaly].End()
 	}
-	swept := anomaly >= 0 && all[anomaly].File == "" // by explore.Exchanges, whose other runs explain nothing
+	swept := anomaly >= 0 && all[anomaly].File == "" // found by explore.Exchanges, whose other runs explain nothing
 	// A workload's witness explains its verdict. The verdict's words, such as how many anomalies
 	// there are, match events only by chance.
 	if swept || slices.ContainsFunc(own, func(i int) bool {
@@ -113,7 +113,7 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 		about.Reset()
 	}
 	rootEvent := &all[root.Event]
-	unexplained := make(map[int]bool) // the first ones say most
+	unexplained := make(map[int]bool) // the first few operations are the most informative
 	for _, i := range own {
 		if e := &all[i]; e.Kind == events.Operation && len(unexplained) < mostUnexplained {
 			unexplained[i] = true
@@ -134,7 +134,7 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 			continue
 		case e.At <= until, e.Kind == events.Stuck:
 		case e.Kind == events.Log && e.Cluster == rootEvent.Cluster && e.Node == rootEvent.Node && rootEvent.Kind == events.Exit:
-			step.At = root.At // its last lines are read when it has ended
+			step.At = root.At // a node's last lines are read only after it has exited
 		default:
 			continue
 		}
@@ -176,7 +176,7 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 			}
 			step.score, step.Bad = certain, true
 		case events.Stuck:
-			if anomaly >= 0 { // where the nodes were long after it
+			if anomaly >= 0 { // these stacks were taken long after the anomaly
 				continue
 			}
 			step.score, step.Bad = certain, true
@@ -209,7 +209,7 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 	}
 	besideCalls(all, steps)
 	least := r.least
-	if rootEvent.Kind == events.Exit { // the crash says most
+	if rootEvent.Kind == events.Exit { // the crash itself explains most
 		least *= 2
 	}
 	s.Steps = pickSteps(steps, least)
@@ -224,8 +224,8 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 	}
 }
 
-// lastWords returns, of a node that has crashed, the last that it has printed before, and the last
-// that each other node has printed of it: a message of theirs may have been too much for it.
+// lastWords returns the last lines that a crashed node printed, and the last line in which each other node
+// mentioned that node: a message from one of them may have caused the crash.
 func lastWords(all []Event, own []int, root *Event) map[int]bool {
 	if root.Kind != events.Exit {
 		return nil
@@ -250,14 +250,14 @@ func lastWords(all []Event, own []int, root *Event) map[int]bool {
 	return found
 }
 
-// tellingWeight is that of a word which one event in five has.
+// tellingWeight is the weight of a word that appears in one event in five.
 const tellingWeight = 1.6
 
 // certain is the score of a step that belongs to every story.
 const certain = 1000
 
-// pickSteps joins steps that are the same on several nodes, and returns those with the highest
-// scores by time. steps have the latest first.
+// pickSteps joins steps that are the same on several nodes, and returns the highest-scoring steps in time order.
+// The input is in reverse time order.
 func pickSteps(steps []Step, least float64) []Step {
 	index := make(map[string]int)
 	var joined []Step
@@ -286,7 +286,7 @@ func pickSteps(steps []Step, least float64) []Step {
 		alike[form]++
 		return alike[form] > mostAlike && s.score < certain
 	})
-	for _, s := range joined { // what is much less to the point than others only distracts
+	for _, s := range joined { // steps that are far less relevant than the best only distract
 		if s.score < certain {
 			least = max(least, s.score/4)
 			break
@@ -298,9 +298,9 @@ func pickSteps(steps []Step, least float64) []Step {
 	return joined
 }
 
-// inForce chooses faults, whatever they were done to: power failures that lost data and any other
-// fault next to the time at which the failure began, the last before each step, and then the last
-// of all. faults have the latest first.
+// inForce chooses the faults for a story, regardless of their targets. It prefers power failures that lost data,
+// then the faults closest to the time at which the failure began, then the last fault before each step, and then
+// the latest faults. faults is in reverse time order.
 func inForce(all []Event, faults, steps []Step, began time.Duration) (chosen []Step) {
 	taken := make(map[int]bool)
 	take := func(i int) {
@@ -309,7 +309,7 @@ func inForce(all []Event, faults, steps []Step, began time.Duration) (chosen []S
 			chosen = append(chosen, faults[i])
 		}
 	}
-	// A loss that is noticed much later, as by a final read, happened just after what was lost.
+	// If a loss is noticed much later, as by a final read, its power failure came just after the lost write.
 	before := slices.IndexFunc(faults, func(f Step) bool { return f.At <= began })
 	if before < 0 {
 		before = len(faults)
@@ -338,8 +338,8 @@ func inForce(all []Event, faults, steps []Step, began time.Duration) (chosen []S
 	return chosen
 }
 
-// besideCalls raises the score of what a node has printed while it served a call that has much to do
-// with the failure.
+// besideCalls raises the score of the lines that a node printed while it served a call that is highly relevant to
+// the failure.
 func besideCalls(all []Event, steps []Step) {
 	best := 0.0
 	isCall := func(s *Step) bool { return s.Kind == string(events.CallDone) && s.score < certain }
@@ -362,13 +362,13 @@ func besideCalls(all []Event, steps []Step) {
 	}
 }
 
-// common are words that failures have and that say nothing of them.
+// common lists words that are frequent in failure messages, but say nothing about the failure.
 const common = " a an and at be by did does error expected for from got had has have in is it last nil no not of on or should that the then this to want was were which with "
 
-// A relevance says how much an event has to do with a failure.
+// A relevance scores how closely an event is related to a failure.
 type relevance struct {
-	weight map[string]float64 // of each word of the failure
-	least  float64            // the score of an event that is worth being told
+	weight map[string]float64 // the weight of each word of the failure
+	least  float64            // the minimum score for an event to be shown
 	cache  map[string]float64 // by text
 }
 
@@ -405,7 +405,7 @@ func newRelevance(about string, all []Event, own []int) *relevance {
 	return r
 }
 
-// textOf is what of an event has words: not the names of functions, which all calls have.
+// textOf returns the text of an event that is matched against the failure. It omits function names, which all calls have.
 func textOf(e *Event) string {
 	switch e.Kind {
 	case events.Log, events.Said:

@@ -1,5 +1,6 @@
-// Package unattended marks calls whose errors the test never sees, such as those of a history's
-// clients. Such an error does not excuse a node's crash, and a panic in it has to be reported.
+// Package unattended marks calls whose errors the test never sees, such as the calls of a history's
+// clients. Such an error does not excuse a node's crash, and a panic in such a call must be
+// reported.
 package unattended
 
 import (

@@ -1,5 +1,5 @@
-// Package teardown bounds the time that stopping nodes and removing what they had may take. One
-// bound at the top covers every wait below it, also those that nobody expected to last.
+// Package teardown limits the time spent stopping nodes and removing their resources. One timeout
+// at the top covers every wait below it, including waits that were not expected to block.
 package teardown
 
 import (
