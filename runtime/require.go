@@ -23,13 +23,12 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// Require leases a cluster to t, or returns the lease that t, or the test it is
-// a part of, has already. It ends the test with a diagnosis if there is none to
-// be had: as failed, or as skipped where the test or the configuration says so.
+// Require leases a cluster to t, or returns the lease that t or one of its parents already has. If no cluster is available, it
+// ends the test with a diagnosis: the test fails, or is skipped if the test or the configuration says so.
 func Require(t testing.TB, options requirement.Requirement) *Held {
 	t.Helper()
 	if process.Inherited() != nil {
-		// A TestMain that only sometimes calls dist.Main.
+		// This happens if TestMain calls dist.Main only under some condition.
 		fmt.Fprintln(os.Stderr, "dist: this process was started as a node, but its TestMain has run the tests: dist.Main must be its first statement; this process stops here, because it would otherwise start nodes of its own")
 		os.Exit(97)
 	}
@@ -38,7 +37,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 		t.Fatal(err)
 	}
 
-	// Who asks? The session gets this as data, and never t.
+	// Identify the test. The session receives this as data, and never sees t.
 	r := session.Request{ID: scope.Identify(t), Options: options, At: caller()}
 	if err := s.Check(r); err != nil {
 		return refuse(t, r, err)
@@ -52,7 +51,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 		return h
 	}
 
-	// The wait for a cluster has limits of its own.
+	// The wait for a cluster has its own timeouts.
 	defer r.Scope.Pause()()
 
 	// Merge the plan, the options and the configuration.
@@ -81,7 +80,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 
 	// Tie the lease to the test. Nodes may write to t.TempDir until they exit, so its removal,
 	// which the first call registers, has to be registered before the release.
-	if s.UsesTempDir() && scope.IsStandard(t) { // ginkgo has a new one for each call
+	if s.UsesTempDir() && scope.IsStandard(t) { // Ginkgo returns a new directory for each call
 		disown := func() {}
 		t.Cleanup(func() { disown() }) // after the removal, during which the process may be killed
 		disown = s.AdoptTempDir(leased, filepath.Dir(t.TempDir()))
@@ -96,7 +95,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 		h.alarm = s.Watch(leased, deadline, h.isOver, h.logHang)
 	}
 
-	// Tell the test what it has got.
+	// Tell the test which cluster it has.
 	attributes(t, h.Lease)
 	h.logLease(need.Advice)
 	h.logUnheard()
@@ -121,10 +120,10 @@ func refuse(t testing.TB, r session.Request, err error) *Held {
 	return nil
 }
 
-// announce tells what a test waits for, now: without -v a test's log is shown
-// only when it has ended, and failed.
+// announce immediately reports what a test is waiting for. Without -v, a test's log is shown only after the test has ended and
+// failed.
 func announce(t testing.TB, reason string) {
-	fmt.Fprintf(t.Output(), "dist: waiting: %s\n", reason) // Logf would name a line of ours
+	fmt.Fprintf(t.Output(), "dist: waiting: %s\n", reason) // Logf would prefix a file and line in dist
 	if !testing.Verbose() && !scope.Of(t).Quiet {
 		fmt.Fprintf(os.Stderr, "dist: %s waits: %s\n", t.Name(), reason)
 	}
@@ -148,11 +147,11 @@ func (h *Held) logLease(advice string) {
 	}
 }
 
-// toldUnheard is set once a trial has printed what logUnheard says.
+// toldUnheard is set once a trial has printed the note of logUnheard.
 var toldUnheard atomic.Bool
 
-// logUnheard says which assertions do not count, if a node has shown that the test binary has any.
-// The SDK chooses its file before any code of dist runs.
+// logUnheard logs which Antithesis assertions are not collected, if a node has shown that the test binary links the SDK. The SDK
+// chooses its output file before any code of dist runs.
 func (h *Held) logUnheard() {
 	h.t.Helper()
 	const text = "dist: the test binary links Antithesis' SDK, whose assertions are not collected from the test process itself, nor from pods"
@@ -160,7 +159,7 @@ func (h *Held) logUnheard() {
 	case !antithesis.Linked() || isQuiet(h.t):
 	case !h.request.Scope.Quiet:
 		h.t.Log(text)
-	case !toldUnheard.Swap(true): // nobody sees the log of a trial that passes
+	case !toldUnheard.Swap(true): // the log of a trial that passes is never shown
 		fmt.Fprintln(os.Stderr, text)
 	}
 }
@@ -183,7 +182,7 @@ func describeNodes(l *manager.Lease) string {
 	return verb + " " + strings.Join(names, ", ")
 }
 
-// deadlineMargin is what is kept of a test's time for telling why it failed.
+// deadlineMargin is the part of a test's time that is reserved for reporting why it failed.
 const deadlineMargin = time.Second
 
 // caller is the file:line outside dist that called Require.

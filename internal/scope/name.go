@@ -13,8 +13,8 @@ type ID struct {
 	Name      string // t.Name(), for messages
 	Path      string // "TestX/sub", the key of its lease; differs from Name only for a spec
 	Top       string // the top-level test; "" if unknown
-	FuzzInput bool   // it runs inside f.Fuzz
-	Scope     *Scope // by Path
+	FuzzInput bool   // the test runs inside f.Fuzz
+	Scope     *Scope // the scope named Path
 }
 
 // Identify returns the ID of t. For a spec of Ginkgo or the like, that costs a dump of all goroutines.
@@ -24,15 +24,13 @@ func Identify(t testing.TB) ID {
 	return ID{Name: t.Name(), Path: path, Top: top, FuzzInput: isT && path != top && strings.HasPrefix(top, "Fuzz"), Scope: Named(path)}
 }
 
-// nameOf returns the name of whoever asks for a cluster, and of the top-level test it
-// belongs to.
+// nameOf returns the name of the test or spec that asks for a cluster, and the name of its top-level test.
 //
-// Ginkgo and others pass a testing.TB of their own, whose name is a sentence. Such a spec
-// counts as a subtest of the test that runs it: it has the cluster of that test, if there
-// is one. Without a name, as in BeforeSuite, it counts as that test itself. top is "" if
-// several tests run at once, so that nobody can tell.
+// Ginkgo and other frameworks pass their own testing.TB, whose name is a sentence. Such a spec counts as a subtest of the test
+// that runs it: it uses that test's cluster, if there is one. A spec without a name, as in BeforeSuite, counts as that test
+// itself. top is "" if several tests run at once, because the spec's test cannot be identified then.
 //
-// A TB that only wraps a test, such as a struct that embeds *testing.T, is that test.
+// A TB that only wraps a test, such as a struct that embeds *testing.T, counts as that test.
 func nameOf(t testing.TB) (name, top string) {
 	name = t.Name()
 	if !IsForeign(t) || isTestName(name) {
@@ -47,17 +45,17 @@ func nameOf(t testing.TB) (name, top string) {
 	return strings.TrimSuffix(tests[0]+"/"+spec, "/"), tests[0]
 }
 
-// isTestName reports whether package testing could have made the name. It replaces all spaces.
+// isTestName reports whether package testing could have made the name. Package testing replaces all spaces in names.
 func isTestName(name string) bool {
 	hasPrefix := func(kind string) bool { return strings.HasPrefix(name, kind) }
 	return !strings.Contains(name, " ") && slices.ContainsFunc([]string{"Test", "Benchmark", "Fuzz"}, hasPrefix)
 }
 
-// IsForeign reports whether t is neither of package testing nor a trial. The Errorf of such a t may
-// end the goroutine, as that of ginkgo does.
+// IsForeign reports whether t is neither a type of package testing nor a trial. The Errorf method of such a t may terminate the
+// goroutine, as Ginkgo's does.
 func IsForeign(t testing.TB) bool { return !IsStandard(t) && Of(t).trial == nil }
 
-// IsStandard reports whether t is of package testing.
+// IsStandard reports whether t is a *testing.T, *testing.B or *testing.F.
 func IsStandard(t testing.TB) bool {
 	switch t.(type) {
 	case *testing.T, *testing.B, *testing.F:
@@ -66,8 +64,8 @@ func IsStandard(t testing.TB) bool {
 	return false
 }
 
-// runningTests returns the top-level tests that run, by the stacks of all goroutines: what
-// package testing has called there. Tests that t.Parallel has paused do not run.
+// runningTests returns the top-level tests that are running, given the stacks of all goroutines: it finds the function that
+// package testing has called on each. Tests that t.Parallel has paused do not count.
 func runningTests(stacks string) (tests []string) {
 	for _, g := range stack.Parse(stacks) {
 		runner := slices.IndexFunc(g.Frames, func(f stack.Frame) bool { return f.Function == "testing.tRunner" })

@@ -7,14 +7,14 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// stalls tells those who wait for capacity when nobody is going to free any.
+// stalls tells the tests that wait for capacity when no other test is going to free any.
 type stalls struct {
-	trials atomic.Int32 // the leases that trials have now
-	tests  atomic.Int32 // those of ordinary tests
+	trials atomic.Int32 // the number of leases that trials hold now
+	tests  atomic.Int32 // the number of leases that ordinary tests hold now
 }
 
-// askAsTrial is ask for a trial, which waits as long as another one is going to free capacity. Whoever
-// else has a cluster may be the enclosing test, or be waiting for it. To other tests, that test counts as running.
+// askAsTrial is like ask, for a trial. A trial waits as long as another trial is going to free capacity. An ordinary test that
+// holds a cluster may be the enclosing test, or may be waiting for it. To other tests, the enclosing test counts as running.
 func (w *stalls) askAsTrial(acquire func(stalled func() bool)) {
 	acquire(func() bool { return w.trials.Load() == 0 && w.tests.Load() > 0 })
 }
@@ -24,10 +24,10 @@ const (
 	teardownFrame stack.Symbol = "teardown.Run"
 )
 
-// ask calls acquire. stalled reports whether the tests of this process are deadlocked unless one that
-// waits gets its cluster. It is not safe for concurrent use.
+// ask calls acquire. stalled reports whether the tests of this process are deadlocked unless a waiting test gets its cluster. It
+// is not safe for concurrent use.
 func (*stalls) ask(acquire func(stalled func() bool)) {
-	// A look stops the world, so it is taken less and less often.
+	// Each check stops the world, so checks become less and less frequent.
 	var next time.Time
 	pause := 20 * time.Millisecond
 	acquire(func() bool {
@@ -42,12 +42,12 @@ func (*stalls) ask(acquire func(stalled func() bool)) {
 	})
 }
 
-// blocked reports, by the stacks of all goroutines, whether every test either waits for a cluster or
-// is blocked by package testing. No lease ends then: its holder is paused by t.Parallel, or has
-// parallel subtests whose slots of -parallel are taken by the tests that wait.
+// blocked reports, given the stacks of all goroutines, whether every test either waits for a cluster or is blocked by package
+// testing. No lease can end then: its holder is paused by t.Parallel, or has parallel subtests whose -parallel slots are taken by
+// the waiting tests.
 //
-// It also reports true if a cluster is asked for on a goroutine that is not a test's, as by Ginkgo or
-// a benchmark, because nothing tells who waits for that goroutine.
+// It also reports true if a cluster is requested on a goroutine that is not a test's, as by Ginkgo or a benchmark, because there
+// is no way to know what is waiting for that goroutine.
 func blocked(goroutines []stack.Goroutine) bool {
 	running := false
 	for i, g := range goroutines {
@@ -55,7 +55,7 @@ func blocked(goroutines []stack.Goroutine) bool {
 		switch asks := g.In(askFrame); {
 		case asks && !test:
 			return true
-		case asks: // the first is the caller; one that builds or starts waits for a WaitGroup, or under a bound
+		case asks: // the first goroutine is the caller; a goroutine that builds or starts waits for a WaitGroup, or with a timeout
 			waits := g.HasState("select") && !g.In(teardownFrame)
 			running = running || i > 0 && !waits
 		case test:

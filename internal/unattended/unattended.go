@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// A Reporter is told of a function that panicked on a node. It must be safe for concurrent use.
+// A Reporter receives the error of a function that panicked on a node. It must be safe for concurrent use.
 type Reporter func(error)
 
 type key struct{}
@@ -26,7 +26,7 @@ func Do(ctx context.Context, r Reporter, f func(context.Context)) {
 	f(With(ctx, r))
 }
 
-// With marks only the calls that use the returned context.
+// With returns a context whose calls are unattended. Unlike Do, it marks no other calls.
 func With(ctx context.Context, r Reporter) context.Context { return context.WithValue(ctx, key{}, r) }
 
 // Of returns the Reporter of a call by this goroutine, or nil if the test gets the call's error.

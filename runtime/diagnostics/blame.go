@@ -29,8 +29,8 @@ func assignBlame(f *Failure, code Code, log *logTail) blame.Blame {
 	return blame.None
 }
 
-// crashed tells a crash from an orderly exit with an error. An illegal instruction and an uncaught
-// exception do not count: they often mean that the machine lacks a CPU feature or a library.
+// crashed distinguishes a crash from an orderly exit with an error. An illegal instruction and an uncaught exception do not
+// count: they often mean that the machine lacks a CPU feature or a library.
 func crashed(exit *Exit, log *logTail) bool {
 	const goPanic, goRace, rustPanic, shellAbort, shellSegfault = 2, 66, 101, 128 + 6, 128 + 11
 	message := log.cause.Message
@@ -48,8 +48,8 @@ func crashed(exit *Exit, log *logTail) bool {
 	return false
 }
 
-// endsInTrace reports whether nothing follows a stack trace but what go run says of a panic. A server that
-// has recovered from one goes on logging.
+// endsInTrace reports whether nothing follows a stack trace except the line that go run prints after a panic. A server that has
+// recovered from a panic goes on logging.
 func endsInTrace(lines []string) bool {
 	if len(lines) == 0 {
 		return false
@@ -58,10 +58,10 @@ func endsInTrace(lines []string) bool {
 	return strings.HasPrefix(last, "\t") || last == "exit status 2"
 }
 
-// machineCause reports whether code points to the machine, and whether evidence other than the node's
-// own output confirms that. A server that leaks a resource logs the same error as one that is denied it.
+// machineCause reports whether code points to the machine, and whether evidence other than the node's own output confirms that. A
+// server that leaks a resource logs the same error as a server that is denied the resource.
 func machineCause(f *Failure, code Code, log *logTail) (suspected, confirmed bool) {
-	firsthand := f.Exit == nil // dist itself has got the error
+	firsthand := f.Exit == nil // dist itself received the error
 	switch code {
 	case NodeContainerGone, ExecBusy:
 		return true, true
@@ -101,10 +101,10 @@ func heldByStranger(f *Failure, log *logTail) bool {
 			return true
 		case h.State != "LISTEN" && h.State != "CLOSE": // the node's old connections: it lacks SO_REUSEADDR
 			return answered
-		case h.Self: // or else it is one of dist's proxies
+		case h.Self: // this process holds it; a listener that has not answered is one of dist's proxies
 			return answered || h.State == "CLOSE"
 		}
-		// Runs never share addresses, so a node of a live run has taken one that it was not given.
+		// Runs never share addresses, so a node of a live run has taken an address that it was not given.
 		return h.Run == "" || h.Ended || h.Lost
 	})
 }
@@ -116,11 +116,11 @@ const (
 	scarceFiles = 256 // the limit of open files of one process
 )
 
-// scarce reports whether the limit explains the exit of a node. It is more lenient than full, because
-// the node has released its share by the time of the measurement.
+// scarce reports whether the limit explains the exit of a node. It is more lenient than the method full, because the node has
+// released its share by the time of the measurement.
 func (l Limit) scarce() bool {
 	switch {
-	case l.Name == "RLIMIT_NOFILE": // each process has its own, so the usage of this one is irrelevant
+	case l.Name == "RLIMIT_NOFILE": // each process has its own limit, so this process's usage is irrelevant
 		return l.Max < scarceFiles
 	case l.Name == "RLIMIT_AS": // likewise, and runtimes reserve far more than they use
 		return true

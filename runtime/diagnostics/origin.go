@@ -9,10 +9,10 @@ func init() {
 	blame.OriginOf = func(d error) blame.Origin { return d.(*Diagnosis).origin }
 }
 
-// maxCalls is more than the identity of a crash takes, and keeps a stored diagnosis short.
+// maxCalls is more than the identity of a crash needs, and keeps a stored diagnosis short.
 const maxCalls = 6
 
-// findOrigin returns what a node's log tells of a failure.
+// findOrigin extracts the origin of a failure from a node's log.
 func findOrigin(f *Failure, code Code, log *logTail) (o blame.Origin) {
 	if code == NodeRace {
 		return blame.Origin{Calls: crashlog.RaceSites(f.Log)}

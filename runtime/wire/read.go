@@ -15,62 +15,61 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// A reader takes frames off the stream. To read is a role that one goroutine has at a time:
-// whoever waits for an answer and finds that nobody reads does it, for all others too, and whoever has
-// answered a request reads the next one. So a frame wakes the goroutine that it is for, and not first
-// a reader that then wakes that goroutine. To wake somebody is most of what a call costs. (The role
-// passes on as in Leader/Followers, Schmidt et al., 2000.)
+// A reader takes frames off the stream. Reading is a role that one goroutine holds at a time. A caller that waits for an answer
+// and finds the role free takes it, and reads for all other callers too. A goroutine that has answered a request reads the next
+// one. So a frame directly wakes the goroutine that it is for, instead of first waking a dedicated reader. Wakeups are most of
+// the cost of a call. (The role passes on as in Leader/Followers, Schmidt et al., 2000.)
 //
-// Serve reads while nobody else does: while there is nothing to wait for, when a caller's own answer
-// has come and others wait, and instead of somebody who has read for a while, since who reads does
-// not notice the end of a context. It also reads where much comes at a time.
+// Serve reads while no other goroutine does: while no call is waiting, and when the reading caller has its own answer and others
+// still wait. It takes over from a goroutine that has been reading for a while, since a reading goroutine does not notice that
+// its context has ended. It also reads when many frames arrive at a time.
 type reader struct {
 	conn   *Conn
-	memory *shared // what br reads, if it is that
+	memory *shared // what br reads from, if that is shared memory; otherwise nil
 	br     *bufio.Reader
 	in     incoming      // the frame that is being read: a reader may be interrupted anywhere
-	role   chan struct{} // has a token while nobody reads
-	wanted chan struct{} // tells Serve that others wait, and nobody reads
+	role   chan struct{} // has a token while no goroutine is reading
+	wanted chan struct{} // tells Serve that callers are waiting, and no goroutine is reading
 
-	waiting atomic.Int64  // requests of ours that have no answer yet
-	turns   atomic.Uint64 // frames that were read, and others than Serve that began to read
+	waiting atomic.Int64  // the number of this side's requests that have no answer yet
+	turns   atomic.Uint64 // counts the frames that were read, and the times that a goroutine other than Serve began to read
 	slow    atomic.Bool   // the last request took long
 
-	mu     sync.Mutex // the stream's read deadline, which interrupts
-	ending bool       // it is the connection's last: see end
+	mu     sync.Mutex // guards the stream's read deadline, which interrupts the reader
+	ending bool       // the read deadline is the connection's final one: see end
 }
 
-// An incoming frame may have come in part.
+// An incoming is a frame that may have arrived only in part.
 type incoming struct {
-	kind byte // 0: its head has not come yet
+	kind byte // 0: the header has not arrived yet
 	id   uint64
 	size int
-	body []byte // what has come of it
+	body []byte // the part of the body that has arrived
 }
 
-// restTime is how long Serve leaves reading to others when none has come since, or when one of them
-// waits for long. For so long, a request may wait that comes while an earlier one is being served.
+// restTime is how long Serve leaves reading to other goroutines if none of them starts to read, or if one of them waits for long.
+// A request that arrives while an earlier one is being served may wait this long.
 const restTime = time.Millisecond
 
-// loneFrames is how many in a row, each of them all that there was to wait for or to do, show that
-// calls come one at a time. Several at a time are better served by one who reads for all, and so are
-// requests over a network: the next one takes about as long as Serve rests.
+// loneFrames is how many frames in a row, each the only one that was awaited or in progress, show that calls come one at a time.
+// Concurrent calls are better served by one goroutine that reads for all. So are requests over a network, where the next request
+// takes about as long to arrive as Serve rests.
 const loneFrames = 4
 
-// quick is how long a request takes at most that others may wait for.
+// quick is the longest that a request may take if other requests are to wait for it.
 const quick = restTime / 10
 
 func (r *reader) init(c *Conn, from io.Reader) {
 	r.conn, r.role, r.wanted = c, make(chan struct{}, 1), make(chan struct{}, 1)
 	size := 64 << 10
 	if r.memory, _ = from.(*shared); r.memory != nil {
-		size = 4 << 10 // to read from there costs no system call
+		size = 4 << 10 // reading from shared memory costs no system call
 	}
 	r.br = bufio.NewReaderSize(from, size)
 }
 
-// serve reads, or has others read, until the stream ends. It begins with the role, and keeps it if it
-// returns errInterrupted: it may be called again then.
+// serve reads, or lets other goroutines read, until the stream ends. It begins with the role. If it returns errInterrupted, it
+// keeps the role and may be called again.
 func (r *reader) serve() error {
 	for {
 		lone, last := 0, (*request)(nil)
@@ -95,7 +94,7 @@ func (r *reader) serve() error {
 			return err
 		}
 		if last != nil {
-			go r.conn.serveAll(last) // who is going to read the next one
+			go r.conn.serveAll(last) // that goroutine will read the next request
 		}
 		if !r.rest() {
 			return r.conn.Err()
@@ -103,7 +102,7 @@ func (r *reader) serve() error {
 	}
 }
 
-// rest leaves reading to others. It returns with the role, or false if the connection has ended.
+// rest leaves reading to other goroutines. It returns true once it has the role again, or false if the connection has ended.
 func (r *reader) rest() bool {
 	timer := time.NewTimer(realtime.Local(restTime))
 	defer timer.Stop()
@@ -113,14 +112,14 @@ func (r *reader) rest() bool {
 			select {
 			case <-r.role:
 				return true
-			default: // somebody has come, and reads for all
+			default: // another goroutine has taken the role, and reads for all
 			}
 		case <-timer.C:
-			if now := r.turns.Load(); now != turns { // one call follows the other
+			if now := r.turns.Load(); now != turns { // calls are following each other
 				turns = now
 				continue
 			}
-			r.deadline(past) // for who reads
+			r.deadline(past) // interrupts the goroutine that is reading
 			select {
 			case <-r.role:
 				r.deadline(never)
@@ -134,7 +133,7 @@ func (r *reader) rest() bool {
 	}
 }
 
-// lead reads until an answer is there, unless somebody else reads.
+// lead reads until an answer has arrived, unless another goroutine is reading.
 func (r *reader) lead(answer <-chan reply) {
 	select {
 	case <-r.role:
@@ -142,7 +141,7 @@ func (r *reader) lead(answer <-chan reply) {
 		return
 	}
 	defer r.release()
-	if len(answer) > 0 { // it has come just before
+	if len(answer) > 0 { // the answer has just arrived
 		return
 	}
 	r.readFor(func(q *request) bool {
@@ -153,8 +152,8 @@ func (r *reader) lead(answer <-chan reply) {
 	})
 }
 
-// request reads one frame for this goroutine, which has answered a request. It returns nil if that is
-// not another request, or if somebody else reads.
+// request reads one frame for this goroutine, which has answered a request. It returns nil if the frame is not a request, or if
+// another goroutine is reading.
 func (r *reader) request() (next *request) {
 	select {
 	case <-r.role:
@@ -174,7 +173,7 @@ func (r *reader) request() (next *request) {
 	return next
 }
 
-// readFor reads for somebody who waits for one thing.
+// readFor reads for a goroutine that waits for a single answer or request.
 func (r *reader) readFor(enough func(*request) bool) {
 	r.turns.Add(1)
 	r.memory.mayLook(true)
@@ -184,7 +183,7 @@ func (r *reader) readFor(enough func(*request) bool) {
 	r.memory.mayLook(false)
 }
 
-// release gives the role away. Who has found it taken a moment ago waits now.
+// release gives up the role. A caller that found the role taken a moment ago is now waiting, so Serve is woken for it.
 func (r *reader) release() {
 	r.role <- struct{}{}
 	if r.waiting.Load() > 0 {
@@ -192,7 +191,7 @@ func (r *reader) release() {
 	}
 }
 
-// wake tells who waits for a channel, or is about to, to look again.
+// wake signals a channel without blocking, so that a goroutine that waits on it, or is about to, checks again.
 func wake(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -200,7 +199,7 @@ func wake(c chan<- struct{}) {
 	}
 }
 
-// errInterrupted is why somebody has stopped reading before the end of the stream.
+// errInterrupted means that a reader has stopped before the end of the stream.
 var errInterrupted = errors.New("interrupted")
 
 // end leaves the reader some time to find the end of the stream by itself.
@@ -220,7 +219,7 @@ func (r *reader) deadline(t time.Time) error {
 	return r.conn.rw.SetReadDeadline(t)
 }
 
-// failed is what an error of the stream means to who reads.
+// failed translates an error of the stream for the reading goroutine.
 func (r *reader) failed(err error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -233,8 +232,8 @@ func (r *reader) failed(err error) error {
 	return err
 }
 
-// read reads frames, and hands them to whom they concern, until there are enough after an answer, or
-// after a request, which enough gets.
+// read reads frames and dispatches them until enough returns true. It calls enough after each answer, with nil, and after each
+// request, with that request.
 func (r *reader) read(enough func(*request) bool) error {
 	for {
 		if err := r.next(); err != nil {
@@ -253,7 +252,7 @@ func (r *reader) read(enough func(*request) bool) error {
 	}
 }
 
-// next reads what there is not yet of a frame.
+// next reads the rest of the current frame.
 func (r *reader) next() error {
 	in := &r.in
 	if in.kind == 0 {
@@ -275,7 +274,7 @@ func (r *reader) next() error {
 		r.br.Discard(headerSize)
 	}
 	for len(in.body) < in.size {
-		if len(in.body) == cap(in.body) { // as much again as the peer has kept its word for
+		if len(in.body) == cap(in.body) { // grow only by as much as the peer has actually sent
 			in.body = append(make([]byte, 0, min(in.size, 2*len(in.body))), in.body...)
 		}
 		n, err := r.br.Read(in.body[len(in.body):cap(in.body)])

@@ -6,20 +6,19 @@ import (
 	"github.com/distkit/dist/internal/core/dump"
 )
 
-// What belongs to a test ends before its nodes do: first what it has deferred, then its
-// cleanups, the last one first. The nodes come last, because these may still need them.
-// So nodes must not need what the test has made since its Require.
+// A test's resources are released before its nodes stop: first its deferred calls run, then its cleanups, in reverse order. The
+// nodes stop last, because those functions may still need them. So nodes must not depend on anything that the test has created
+// since its Require.
 
-// patientServers are the functions of servers that wait for those who are connected, each
-// with what a test calls it.
+// patientServers maps the shutdown functions that wait for a server's connected clients to their descriptions.
 var patientServers = map[string]string{
 	"net/http/httptest.(*Server).Close":             "Close of an httptest.Server",
 	"net/http.(*Server).Shutdown":                   "Shutdown of an http.Server",
 	"google.golang.org/grpc.(*Server).GracefulStop": "GracefulStop of a grpc.Server",
 }
 
-// adviseServer says what to do where a test waits for a server to end, which waits for the
-// test's nodes; "" if none does, by the stacks of the test process.
+// adviseServer returns advice if the stacks of the test process show that a test is waiting for a server to shut down, while the
+// server may be waiting for the test's nodes; otherwise "".
 func adviseServer(stacks string) string {
 	for function, name := range patientServers {
 		if dump.IsCalled(stacks, function) {
