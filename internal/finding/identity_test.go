@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -111,5 +112,13 @@ func TestReleasedSignatures(t *testing.T) {
 		if got := (Set{{Signature: test.saved}}).Has(test.failure); got != test.want {
 			t.Errorf("%q covers %+v: %t", test.saved, test.failure, got)
 		}
+	}
+}
+
+func TestReleasedSignaturesOmitTheGuard(t *testing.T) {
+	var signature string
+	catch.Call(func() { signature = Sprintln("wrong").Released("here") }, func(catch.Outcome) {})
+	if strings.Count(signature, "identity_test.go:") != 2 || strings.Contains(signature, "catch.go") {
+		t.Errorf("got %q, want two places in this file and none in package catch", signature)
 	}
 }

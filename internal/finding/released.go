@@ -54,6 +54,9 @@ const (
 	executePackage stack.Symbol = "execute"
 )
 
+// guardPackage is between them and the test. That release had no such frames.
+const guardPackage stack.Symbol = "catch"
+
 func runsTrials(f stack.Frame) bool {
 	return slices.ContainsFunc([]stack.Symbol{explorePackage, findingPackage, harnessPackage, executePackage}, f.Within)
 }
@@ -62,7 +65,7 @@ func runsTrials(f stack.Frame) bool {
 func releasedPlaces() (places []string) {
 	for _, f := range stack.Callers() {
 		switch {
-		case f.IsRuntime():
+		case f.IsRuntime(), f.Within(guardPackage):
 		case !runsTrials(f):
 			places = append(places, f.Place())
 		case places != nil:
