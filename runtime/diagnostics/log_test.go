@@ -45,3 +45,19 @@ func TestCauseOfExit(t *testing.T) {
 	log := slices.Concat([]string{"java.net.BindException: Address already in use"}, stack)
 	check(t, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 1}, Log: log}, AddrInUse, "")
 }
+
+// Go reports each fatal signal like a panic. Those that point to the machine are still not the program's crash.
+func TestFatalSignalsOfGo(t *testing.T) {
+	for signal, want := range map[string]bool{
+		"SIGABRT": true, "SIGBUS": true, "SIGFPE": true, "SIGSEGV": true, "SIGTRAP": true, "SIGILL": false, "SIGSYS": false,
+	} {
+		exit := &Exit{Code: 2}
+		lines := []string{signal + ": description", "PC=0x1 m=0 sigcode=1", "", "goroutine 7 [syscall]:", "main.f()", "\t/src/a.go:3 +0x1"}
+		if code := Diagnose(Failure{Phase: PhaseCall, Exit: exit, Log: lines}).Code; code != NodePanic {
+			t.Errorf("%s: got %s, want %s", signal, code, NodePanic)
+		}
+		if got := crashed(exit, readLog(lines, exit)); got != want {
+			t.Errorf("%s: crashed = %v, want %v", signal, got, want)
+		}
+	}
+}

@@ -26,6 +26,7 @@ func TestClassify(t *testing.T) {
 		forced    = func(e *Evidence) { e.Shutdown.Forced, e.Status = true, signal("killed") }
 		prints    = func(text string) change { return func(e *Evidence) { e.StopLog = strings.Split(text, "\n") } }
 		goPanic   = prints("panic: boom\n\ngoroutine 1 [running]:")
+		lastPanic = func(line string) change { return func(e *Evidence) { e.LastPanic = line } }
 		disk      = func(e *Evidence) { e.DiskFault = "its disk had failed" }
 		trigger   = func(e *Evidence) { e.Trigger, e.Status = "triggered", signal("killed") }
 		failpoint = func(e *Evidence) {
@@ -53,6 +54,8 @@ func TestClassify(t *testing.T) {
 		{"stops by SIGKILL", []change{stopBy("SIGKILL"), ends(signal("killed"))}, Requested, "why", false},
 		{"stops by SIGABRT", []change{stopBy("SIGABRT"), ends(signal("aborted"))}, Requested, "why", false},
 		{"stops by SIGQUIT", []change{stopBy("SIGQUIT"), ends(status(2)), prints("SIGQUIT: quit\ngoroutine 1 [running]:")}, Requested, "why", false},
+		{"Go reports its stop signal", []change{stopBy("SIGABRT"), ends(status(2)), lastPanic("SIGABRT: abort")}, Requested, "why", false},
+		{"Go reports a fault in C code as it stops", []change{stop, ends(status(2)), lastPanic("SIGSEGV: segmentation violation")}, CrashedStopping, "why", true},
 		{"logs a recovered panic, and stops", []change{stop, goPanic, ends(status(0))}, Requested, "why", false},
 		{"outlasts its grace", []change{stop, forced}, Overdue, "why", false},
 		{"panics as it stops", []change{stop, goPanic, ends(status(2))}, CrashedStopping, "why", true},

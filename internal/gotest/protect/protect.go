@@ -3,10 +3,7 @@ package protect
 
 import (
 	"fmt"
-	"path"
-	"runtime"
 	"runtime/debug"
-	"strings"
 
 	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/finding"
@@ -42,13 +39,12 @@ func Panicked(who string, v any, evidence string) error {
 
 // panicSite returns the function and the line that have raised the panic that is being recovered.
 func panicSite() string {
-	pcs := make([]uintptr, 32)
-	frames := runtime.CallersFrames(pcs[:runtime.Callers(0, pcs)])
-	for raised := false; ; {
-		f, more := frames.Next()
-		raised = raised || f.Function == "runtime.gopanic"
-		if !more || raised && !strings.HasPrefix(f.Function, "runtime.") && !strings.HasPrefix(f.Function, "internal/") {
-			return fmt.Sprintf("%s (%s:%d)", stack.ShortName(f.Function), path.Base(f.File), f.Line)
+	var site stack.Frame
+	raised := false
+	for _, site = range stack.Callers() {
+		if raised = raised || site.IsPanic(); raised && !site.IsRuntime() {
+			break
 		}
 	}
+	return fmt.Sprintf("%s (%s)", stack.ShortName(site.Function), site.Place())
 }
