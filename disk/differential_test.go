@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	firstSeed = flag.Uint64("seed", 1, "the first seed of TestDifferential")
+	firstSeed = flag.Uint64("seed", 1, "the first seed of the tests that make random calls")
 	seeds     = flag.Uint64("seeds", 2, "how many seeds TestDifferential tries")
 )
 

@@ -108,7 +108,7 @@ func explains(past []moment, cut int, got map[string]*thing) error {
 func TestReorderModel(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	seed := rand.Uint64()
+	seed := *firstSeed
 	t.Logf("seed %d", seed)
 	m := &model{rand: rand.New(rand.NewPCG(seed, 0))}
 	survivals := 0

@@ -8,7 +8,7 @@
 # run beside each other, which is load enough: a loop that does nothing would only
 # take the time of further passes. The packages are those that start processes,
 # unless named. SKIP is a regular expression of tests to leave out, and RACE= leaves
-# out -race, for more passes.
+# out -race, for more passes. DISTKIT_TEST_EXTENDED=0 leaves out the extended tests.
 # Test binaries are built once; those that tests build, whenever they do.
 #
 # Where cgroups can be had, which takes root, processes of the tests are stopped at
@@ -16,6 +16,7 @@
 # to it is found that way, and hardly ever by load.
 set -uo pipefail
 cd "$(dirname "$0")/.."
+export DISTKIT_TEST_EXTENDED=${DISTKIT_TEST_EXTENDED-1}
 n=30
 if [[ ${1-} =~ ^[0-9]+$ ]]; then
 	n=$1

@@ -41,6 +41,8 @@ jobs:
   macos:
     runs-on: macos-latest
     timeout-minutes: 30
+    env:
+      DISTKIT_TEST_EXTENDED: "1"
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
@@ -68,15 +70,10 @@ jobs:
           script: .ci/run
           artifact: artifacts-checks
 
-  nightly:
+  gates:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
-    strategy:
-      fail-fast: false
-      matrix:
-        # A job may take six hours at most. Split by first letter, each step runs exactly once.
-        steps: ["^a", "^[b-n]", "^[^a-n]"]
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v6
         with:
@@ -84,5 +81,5 @@ jobs:
       - uses: ./.github/actions/as-root
         with:
           script: .ci/nightly
-          argument: ${{ matrix.steps }}
-          artifact: artifacts-nightly-${{ strategy.job-index }}
+          argument: gates
+          artifact: artifacts-gates
