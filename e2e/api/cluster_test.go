@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -22,6 +23,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/runtime/host"
 )
 
 // exitSoon has the node end by itself, after it has answered.
@@ -235,9 +238,8 @@ func leak(ctx context.Context, what string) (struct{}, error) {
 		return struct{}{}, err
 	case "child":
 		return struct{}{}, exec.Command("sleep", "3600").Start()
-	case "dead orphan": // Output waits for it, by the pipe that it has
-		_, err := exec.Command("sh", "-c", "true & true").Output()
-		return struct{}{}, err
+	case "dead orphan":
+		return struct{}{}, leaveDeadOrphan(ctx)
 	case "orphan": // whose parent has ended before it
 		return struct{}{}, exec.Command("sh", "-c", "sleep 3600 >/dev/null 2>&1 &").Run()
 	case "daemon": // which has left the process group, too
@@ -247,6 +249,25 @@ func leak(ctx context.Context, what string) (struct{}, error) {
 		return struct{}{}, err
 	}
 	return struct{}{}, nil
+}
+
+// leaveDeadOrphan starts a process whose parent does not wait for it, and returns when it has exited.
+func leaveDeadOrphan(ctx context.Context) error {
+	out, err := exec.Command("sh", "-c", "true & echo $!").Output()
+	if err != nil {
+		return err
+	}
+	pid, err := strconv.Atoi(strings.TrimSpace(string(out)))
+	if err != nil {
+		return err
+	}
+	// It has closed its output by now, but a busy machine may delay the rest of its exit.
+	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+		if p, ok := host.Stat(pid); !ok || p.Zombie() {
+			return nil
+		}
+	}
+	return ctx.Err()
 }
 
 func zero[T any](context.Context, struct{}) (string, error) {
@@ -624,6 +645,9 @@ func TestEndOfLease(t *testing.T) {
 
 //dist:nodes=2 ports=tcp reuse
 func TestReuse(t *testing.T) {
+	if testenv.RunWithOwnQuota(t) {
+		return
+	}
 	pids := func(c *dist.Cluster) (p []int) {
 		for _, n := range c.Nodes() {
 			p = append(p, n.PID())
@@ -653,12 +677,7 @@ func TestReuse(t *testing.T) {
 	}
 	for _, what := range []string{"nothing", "dead orphan"} {
 		use(what)
-		reused, want := use(what), testing.CoverMode() == ""
-		// Idle nodes are given up whenever another test binary waits for room.
-		for try := 0; want && !reused && try < 50; try++ {
-			reused = use(what)
-		}
-		if reused != want {
+		if reused, want := use(what), testing.CoverMode() == ""; reused != want {
 			t.Errorf("after leaking %s, Reused() = %v, want %v", what, reused, want)
 		}
 	}

@@ -353,18 +353,22 @@ func TestTry(t *testing.T) {
 }
 
 func TestReuse(t *testing.T) {
-	reused := false
-	for i := 0; i < 10 && !reused; i++ { // a node is only kept if its goroutines are quick to exit
+	// A node is reused only if its goroutines exit within about 100 ms. With one thread for Go code, they
+	// run while the node waits for them, however busy the machine is.
+	if testenv.RunWithOwnQuota(t, "GOMAXPROCS=1") {
+		return
+	}
+	for _, want := range []bool{false, testing.CoverMode() == ""} {
 		t.Run("", func(t *testing.T) {
 			c := dist.Require(t, dist.Nodes(1), dist.Ports("http"), dist.Reuse())
 			c.Serve(t.Context(), serve)
-			if reused = c.Reused(); answer(t, c.Node(0)) != "1" {
+			if answer(t, c.Node(0)) != "1" {
 				t.Error("the server of an earlier test answers")
 			}
+			if c.Reused() != want {
+				t.Errorf("Reused() = %t, want %t", c.Reused(), want)
+			}
 		})
-	}
-	if !reused && testing.CoverMode() == "" {
-		t.Error("no node that has served was reused")
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 //go:generate go tool distgen
@@ -41,30 +42,23 @@ func TestPageShowsWhatIsRun(t *testing.T) {
 // twice runs two subtests on one cluster, which is reset between them. No client in this file
 // retries, so each first query also tests the recipe's readiness.
 func twice(t *testing.T, first, second func(*testing.T, *dist.Cluster)) {
-	const attempts = 5 // an idle cluster is evicted if another package is waiting for capacity
-	for range attempts {
-		var id string
-		t.Run("first", func(t *testing.T) {
-			c := dist.Require(t)
-			first(t, c)
-			id = c.ID()
-		})
-		if id == "" {
-			t.SkipNow() // a failure of the first one stays
-		}
-		replaced := false
-		t.Run("after reset", func(t *testing.T) {
-			c := dist.Require(t)
-			if replaced = c.ID() != id; replaced {
-				t.Skipf("cluster %s was replaced", id)
-			}
-			second(t, c)
-		})
-		if !replaced {
-			return
-		}
+	if testenv.RunWithOwnQuota(t) { // or the tests of another package could evict the idle cluster
+		return
 	}
-	t.Fatalf("the cluster was replaced instead of reset, %d times in a row", attempts)
+	var id string
+	t.Run("first", func(t *testing.T) {
+		c := dist.Require(t)
+		first(t, c)
+		id = c.ID()
+	})
+	if id == "" {
+		t.SkipNow() // a failure of the first one stays
+	}
+	t.Run("after reset", func(t *testing.T) {
+		c := dist.Require(t)
+		require.Equal(t, id, c.ID(), "the cluster was replaced instead of reset")
+		second(t, c)
+	})
 }
 
 func open(t *testing.T, driver, source string) *sql.DB {
