@@ -287,36 +287,45 @@ func startGossip(ctx context.Context, n *dist.Node) error {
 //dist:nodes=2 ports=peer
 func TestFaultsLoseDatagrams(t *testing.T) {
 	t.Parallel()
-	// A step ends after two seconds at the latest, in which a busy machine may have sent nothing.
-	for missed := false; !missed; {
-		o := replaySteps(t, `{"kind":"loss","nodes":["node-1"],"peers":["node-2"],"args":{"fraction":0.5},"until":{"new":"gap"}}`, func(t *T) {
-			c := dist.Require(t)
-			if err := errors.Join(startGossip(t.Context(), c.Node(1)), startGossip(t.Context(), c.Node(0))); err != nil {
-				t.Fatal(err)
-			}
-			hasGaps := func(ctx context.Context) bool {
-				n, _ := dist.Call(ctx, c.Node(1), countGaps, struct{}{})
-				return n > 0
-			}
-			t.Faults(c, Started(startGossip), Role("gap", func(ctx context.Context) (*dist.Node, error) {
-				if opsOn(c.Node(0)) != "" && hasGaps(ctx) {
-					return c.Node(1), nil
-				}
-				return c.Node(0), nil
-			}))
-			missed = hasGaps(t.Context())
-			if spans := private.Get(c).Spans(); len(spans) != 1 || spans[0].To.IsZero() {
-				t.Errorf("want one fault that was undone, got %+v", spans)
-			}
-		})
-		if o.Failure.Misfit != nil && os.Getenv("DIST_NETWORK_FAULTS") == "namespaces" {
-			t.Skip(o.Failure.Text)
+	// A step waits two seconds at most, in which a busy machine may send nothing, so the plan has several.
+	// Once node-2 has missed a datagram, the role keeps changing hands, and the remaining steps are short.
+	const step = `{"healed":true,"kind":"loss","nodes":["node-1"],"peers":["node-2"],"args":{"fraction":0.5},"until":{"new":"gap"}}`
+	steps := slices.Repeat([]string{step}, 10)
+	o := replaySteps(t, strings.Join(steps, ","), func(t *T) {
+		c := dist.Require(t)
+		if err := errors.Join(startGossip(t.Context(), c.Node(1)), startGossip(t.Context(), c.Node(0))); err != nil {
+			t.Fatal(err)
 		}
-		wantVerdict(t, o, judge.Passed, "")
-		hits, injected := o.Hits[fault.Loss]
-		if missed = missed && hits != 0; !injected || hits > 100 && !missed {
-			t.Fatalf("the hits are %v, but node-2 has missed nothing:\n%s", o.Hits, o.Log)
+		hasGaps := func(ctx context.Context) bool {
+			n, _ := dist.Call(ctx, c.Node(1), countGaps, struct{}{})
+			return n > 0
 		}
+		var handovers atomic.Int32
+		t.Faults(c, Started(startGossip), Role("gap", func(ctx context.Context) (*dist.Node, error) {
+			if opsOn(c.Node(0)) != "" && hasGaps(ctx) {
+				return c.Node(int(handovers.Add(1) % 2)), nil
+			}
+			return c.Node(0), nil
+		}))
+		if !hasGaps(t.Context()) {
+			t.Error("node-2 has missed nothing")
+		}
+		spans := private.Get(c).Spans()
+		if len(spans) != len(steps) {
+			t.Errorf("want %d faults, got %+v", len(steps), spans)
+		}
+		for _, s := range spans {
+			if s.To.IsZero() {
+				t.Errorf("%+v was not undone", s)
+			}
+		}
+	})
+	if o.Failure.Misfit != nil && os.Getenv("DIST_NETWORK_FAULTS") == "namespaces" {
+		t.Skip(o.Failure.Text)
+	}
+	wantVerdict(t, o, judge.Passed, "")
+	if o.Hits[fault.Loss] == 0 {
+		t.Errorf("the hits are %v, although node-2 has missed datagrams:\n%s", o.Hits, o.Log)
 	}
 }
 

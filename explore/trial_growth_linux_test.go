@@ -29,7 +29,7 @@ import (
 	"github.com/distkit/dist/workload"
 )
 
-var trialCount = flag.Int("trials", 8, "over how many trials TestTrialsDoNotGrow measures")
+var trialCount = flag.Int("trials", 16, "over how many trials TestTrialsDoNotGrow measures")
 
 // usage counts the resources that the test binary holds.
 type usage struct{ heap, descriptors, goroutines, threads, children, mounts, files int }
@@ -54,9 +54,24 @@ func measureUsage(root, artifacts string) usage {
 	return u
 }
 
+// dropStoppedTimers makes the runtime forget all stopped timers, each of which may keep a whole trial reachable.
+// The runtime removes them from a processor's heap only when they expire, or make up a quarter of it.
+func dropStoppedTimers() {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // which leaves one heap
+	timers := make([]*time.Timer, 1000)
+	for i := range timers {
+		timers[i] = time.AfterFunc(time.Hour, func() {})
+	}
+	for _, timer := range timers {
+		timer.Stop()
+	}
+	runtime.Gosched()
+}
+
 // liveObjects counts the objects of the heap profile by the stack that has allocated them. That shows a
 // leak of one small object per trial, which the heap's size hides for hundreds of trials.
 func liveObjects() map[[32]uintptr]int {
+	dropStoppedTimers()
 	runtime.GC()
 	runtime.GC() // the profile lags behind
 	var records []runtime.MemProfileRecord
@@ -177,27 +192,19 @@ ready = { log = "ready" }`), 0o600)); err != nil {
 	}
 	defer func(rate int) { runtime.MemProfileRate = rate }(runtime.MemProfileRate)
 	runtime.MemProfileRate = 1
+	runUpTo(4) // fills the warm pool and the caches with objects that the profile sees
 	objects := liveObjects()
 	before := measureUsage(root, artifacts)
 
-	// A leak grows with the number of trials. Resources held by a cache or a background teardown do not.
-	for n := *trialCount; ; n *= 2 {
-		added := n - done
-		runUpTo(n)
-		found := leaks(objects, min(added/2, 200))
-		if found == "" {
-			break
-		}
-		if n >= 128 && n > *trialCount { // one round shows no growth, however long it is
-			t.Fatalf("%d trials have left %s", n, found)
-		}
-		t.Logf("after %d trials, perhaps not for good: %s", n, found)
-		objects = liveObjects() // a stopped timer may hold on to one trial, with all its operations
-	}
+	runUpTo(done + *trialCount)
+	// Clusters are torn down in the background.
 	dist.Eventually(t, time.Minute, func(t testing.TB) {
+		if found := leaks(objects, min(*trialCount/2, 200)); found != "" {
+			t.Fatalf("%d trials have left %s", *trialCount, found)
+		}
 		after := measureUsage(root, artifacts)
 		runtime.KeepAlive(objects) // objects counts toward both heap measurements
-		t.Logf("before: %+v; after %d trials: %+v", before, done, after)
+		t.Logf("before: %+v; after %d trials: %+v", before, *trialCount, after)
 		// Go never terminates idle threads, so the thread count reflects the busiest moment.
 		if after.heap > before.heap+512<<10 || after.threads > before.threads+64 || after.goroutines > before.goroutines+8 ||
 			after.descriptors > before.descriptors+8 || after.files > before.files+8 || after.children > before.children+2 || after.mounts > before.mounts {

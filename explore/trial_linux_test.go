@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"log"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -27,6 +26,7 @@ import (
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -246,9 +246,6 @@ func TestTrialHangs(t *testing.T) {
 	if !strings.HasPrefix(o.Failure.Signature, "the trial hangs") {
 		t.Fatalf("got %v:\n%s", o.Verdict, o.Log)
 	}
-	if pid == 0 { // a busy machine has used up the limit
-		return
-	}
 	if !strings.Contains(o.Failure.Text, "TestTrialHangs.func") {
 		t.Errorf("want the body's stack, got:\n%s", o.Failure.Text)
 	}
@@ -321,25 +318,24 @@ func TestFaultsWaitForFirstWrite(t *testing.T) {
 	pause := faultplan.Plan{Seed: 1, Steps: []faultplan.Step{{Kind: "pause", Nodes: []faultplan.Target{"all"}}}}
 	o := runTrial(t.Context(), t, trial.Spec{Name: "trial", Plan: pause, Replay: true, Discard: true}, func(t *T) {
 		c, store := dist.Require(t), new(memoryRegister)
-		var dials atomic.Int32
+		var restarted atomic.Bool
+		var dials atomic.Int32 // since the restart
 		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) {
-			if dials.Add(1) < 10 {
+			if !restarted.Load() || dials.Add(1) < 10 {
 				return nil, errors.New("no leader yet")
 			}
 			return store, nil
 		}, workload.Clients(1), workload.Timeout(50*time.Millisecond))
 		c.Node(0).Kill() // the node has no data to lose
 		c.Node(0).Restart(t.Context())
-		early := scope.Of(t).Tally.Counts().Answers == 0
+		restarted.Store(true)
 		t.Faults(c, Started(func(context.Context, *dist.Node) error { return nil }))
 		if scope.Of(t).Tally.Counts().Answers == 0 {
 			t.Error("the steps have come before the first write")
 		}
-		if w.Check(); !early {
-			t.Skip("the machine was slower than the election")
-		}
+		w.Check()
 	})
-	if o.Verdict != judge.Skipped && (o.Verdict != judge.Passed || o.Hits["kill"] != 0 || o.Hits["pause"] != 1) {
+	if o.Verdict != judge.Passed || o.Hits["kill"] != 0 || o.Hits["pause"] != 1 {
 		t.Errorf("got %v with the hits %v:\n%s", o.Verdict, o.Hits, o.Log)
 	}
 }
@@ -476,13 +472,7 @@ func TestTrialsAreApart(t *testing.T) {
 
 //dist:nodes=1
 func TestTrialsWaitForCapacity(t *testing.T) {
-	const limit = "DIST_RESOURCES_MAX_NODES_ON_MACHINE"
-	if os.Getenv(limit) != "1" { // capacity is shared with other test binaries, unless the directories differ
-		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
-		cmd.Env = append(os.Environ(), limit+"=1", "XDG_CACHE_HOME="+t.TempDir(), "XDG_RUNTIME_DIR="+t.TempDir())
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v:\n%s", err, out)
-		}
+	if testenv.RunWithOwnQuota(t, "DIST_RESOURCES_MAX_NODES_ON_MACHINE=1") {
 		return
 	}
 	var wg sync.WaitGroup

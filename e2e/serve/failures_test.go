@@ -213,12 +213,11 @@ func TestFailures(t *testing.T) {
 			t.Parallel()
 			cmd := subject(t, what)
 			if strings.Contains(want, "NOT-LISTENING") {
-				cmd.Env = append(cmd.Env, "DIST_CLUSTER_START_TIMEOUT=2s", "DIST_CI_TIMEOUT_FACTOR=1")
+				// These cases wait for the whole start timeout. It also limits the handshake, which is slow on a busy machine.
+				testenv.NeedExtended(t)
+				cmd.Env = append(cmd.Env, "DIST_CLUSTER_START_TIMEOUT=10s", "DIST_CI_TIMEOUT_FACTOR=1")
 			}
 			out, err := cmd.CombinedOutput()
-			if strings.Contains(string(out), "DIST-NODE-HANDSHAKE-TIMEOUT") {
-				t.Skip("the machine is too busy for a short start timeout")
-			}
 			if err == nil || !regexp.MustCompile("(?s)"+want).Match(out) || strings.Contains(string(out), "dist/internal/") {
 				t.Errorf("%v; want a failure that matches %s, and no frames of dist:\n%s", err, want, out)
 			}

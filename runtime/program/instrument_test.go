@@ -38,9 +38,12 @@ func send[T any](c chan T, v T) { c <- v }
 
 func main() {
 	// gofail: var atStart struct{}
-	println(plain.Name)
-	for c := make(chan int32, 1); ; <-c {
+	c := make(chan int32, 1)
+	for i := 0; ; <-c {
 		send(c, counter.Next())
+		if i++; i == 100 {
+			println(plain.Name)
+		}
 	}
 }
 `,
@@ -80,12 +83,10 @@ func parkAt(t *testing.T, x *Executable, site string) string {
 	}
 	defer cmd.Wait()
 	defer cmd.Process.Kill()
+	// The board counts the first arrivals at each site, and a goroutine that ends such a count could take the
+	// only spot. The program prints its line when all counts are over.
 	bufio.NewReader(stderr).ReadString('\n')
-	// A goroutine that was being counted at another site may take the only spot, and is then let go.
-	var parked []preempt.Parked
-	for try := 0; try < 3 && err == nil && parked == nil; try++ {
-		parked, err = board.Park(t.Context(), preempt.Request{ID: 1, Sites: []string{site}, Window: time.Minute, Limit: 1})
-	}
+	parked, err := board.Park(t.Context(), preempt.Request{ID: 1, Sites: []string{site}, Window: time.Minute, Limit: 1})
 	if err != nil || len(parked) != 1 || parked[0].Name != site {
 		t.Fatalf("parked at %s: %v, %v", site, parked, err)
 	}

@@ -3,6 +3,7 @@
 package remote_test
 
 import (
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -171,22 +172,26 @@ func TestMute(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Remove()
-	// A busy machine may hold up any one of them.
-	for try := 1; ; try++ {
-		begin := time.Now()
-		found, err := new(remote.Finder).Find(t.Context(), &lease.Request{Groups: []lease.Group{coretest.Group(1)}}, "", placement.Builder{})
-		if err != nil || found.Owner != nil || len(found.Passed) != 1 || !strings.Contains(found.Passed[0], "it does not answer") {
-			t.Fatalf("Find() = %+v, %v", found, err)
-		}
-		took := time.Since(begin)
-		if took < helloTime {
-			return
-		}
-		if try == 3 {
-			t.Fatalf("it was waited for for %v", took)
-		}
+	ctx, cancel := context.WithTimeout(t.Context(), coretest.Patience)
+	defer cancel()
+	found, err := new(remote.Finder).Find(shortTimeoutsOnly{ctx, helloTime - time.Second}, &lease.Request{Groups: []lease.Group{coretest.Group(1)}}, "", placement.Builder{})
+	if ctx.Err() != nil {
+		t.Fatal("Find has no timeout that is shorter than that of a greeting")
+	}
+	if err != nil || found.Owner != nil || len(found.Passed) != 1 || !strings.Contains(found.Passed[0], "it does not answer") {
+		t.Fatalf("Find() = %+v, %v", found, err)
 	}
 }
+
+// shortTimeoutsOnly is a context below which timeouts longer than limit never expire. It always claims to
+// expire after limit, so context.WithTimeout starts no timer for a longer one. That shows which timeout
+// ends a wait without measuring the wait, which a busy machine would prolong.
+type shortTimeoutsOnly struct {
+	context.Context
+	limit time.Duration
+}
+
+func (c shortTimeoutsOnly) Deadline() (time.Time, bool) { return time.Now().Add(c.limit), true }
 
 // TestLongPath: the name of a socket is short, that of a home may not be.
 func TestLongPath(t *testing.T) {
