@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
@@ -148,8 +149,7 @@ func (h *History[In, Out]) run(clients []*worker[In, Out]) (pause func()) {
 	var wg sync.WaitGroup
 	for _, w := range clients {
 		h.traffic.running++
-		wg.Go(func() {
-			defer h.leave()
+		work := func() {
 			select {
 			case <-ctx.Done():
 			case c := <-w.idle:
@@ -160,7 +160,8 @@ func (h *History[In, Out]) run(clients []*worker[In, Out]) (pause func()) {
 					}
 				})
 			}
-		})
+		}
+		wg.Go(func() { catch.Call(work, h.leave) })
 	}
 	h.work.Go(wg.Wait)
 	return func() {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/protect"
@@ -38,17 +39,16 @@ func (h *History[In, Out]) nodePanicked(err error) {
 	h.panics.add(fmt.Errorf("a node panicked: %w", err))
 }
 
-// leave is deferred by each client's goroutine. It recovers and records the client's panic, if any.
-func (h *History[In, Out]) leave() {
-	v := recover()
+// leave is called when a client's goroutine ends. It records the client's panic, if any.
+func (h *History[In, Out]) leave(o catch.Outcome) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if v != nil {
+	if o.Panic != nil {
 		evidence := ""
 		if h.rec.Answers > 0 {
 			evidence = "operations had worked before"
 		}
-		err := protect.Panicked("a client", v, evidence)
+		err := protect.Panicked("a client", o.Panic, evidence)
 		h.panics.add(err)
 		if h.panics.firstOwn == nil {
 			h.panics.firstOwn = err

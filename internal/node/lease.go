@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/wire"
 )
@@ -150,16 +150,13 @@ func (l *Lease) cleanUp() (errs []string) {
 
 // protect runs a cleanup and sends its failure, or "". Dumps recognize cleanups by this frame.
 func protect(l *Lease, f func(), result chan<- string) {
-	returned := false
-	defer func() {
+	catch.Call(f, func(o catch.Outcome) {
 		text := ""
-		if v := recover(); v != nil {
-			text = fmt.Sprintf("a cleanup panicked: %v\n\n%s", v, debug.Stack())
-		} else if !returned && !l.failed.Load() {
+		if o.Panic != nil {
+			text = fmt.Sprintf("a cleanup panicked: %v\n\n%s", o.Panic, o.Stack)
+		} else if o.Goexit && !l.failed.Load() {
 			text = "a cleanup called runtime.Goexit"
 		}
 		result <- text
-	}()
-	f()
-	returned = true
+	})
 }

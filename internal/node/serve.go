@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/crashlog"
 	"github.com/distkit/dist/internal/node/functions"
@@ -57,23 +57,26 @@ func (l *Lease) serve(f *functions.Function, argument []byte) error {
 // run calls the function of a service.
 func (l *Lease) run(s *service, argument []byte) {
 	defer close(s.returned)
-	err := errors.New("it has exited its goroutine, as FailNow does")
-	defer func() {
-		v := recover()
-		if m, ok := v.(Misuse); ok {
-			v, err = nil, m.withPlace()
+	call := func() {
+		_, s.err = functions.Run(&callContext{Context: serviceContext{l.ctx, l}, l: l}, s.function, argument)
+	}
+	catch.Call(call, func(o catch.Outcome) {
+		err := s.err
+		if m, ok := o.Panic.(Misuse); ok {
+			o.Panic, err = nil, m.withPlace()
+		} else if o.Goexit {
+			err = errors.New("it has exited its goroutine, as FailNow does")
 		}
-		if s.failed.Store(v != nil || err != nil && !l.retired.Load()); v != nil {
-			fmt.Fprintf(os.Stderr, "panic: %v\n\n%s", v, stack.Trim(string(debug.Stack())))
+		s.failed.Store(o.Panic != nil || err != nil && !l.retired.Load())
+		if o.Panic != nil {
+			fmt.Fprintf(os.Stderr, "panic: %v\n\n%s", o.Panic, stack.Trim(string(o.Stack)))
 			os.Exit(2)
 		}
 		if s.failed.Load() {
 			fmt.Fprintf(os.Stderr, "%s%s: %v\n", crashlog.ServeFailed, stack.ShortName(s.function.Name), l.explainBind(err))
 			os.Exit(1)
 		}
-	}()
-	_, err = functions.Run(&callContext{Context: serviceContext{l.ctx, l}, l: l}, s.function, argument)
-	s.err = err
+	})
 }
 
 // maxBusy is how long the node waits for goroutines to finish what they are computing.

@@ -43,7 +43,9 @@ const (
 	servingFrame   stack.Symbol = "node.(*nodeSide).call"
 	wrapperPackage stack.Symbol = "functions"
 
+	// These enclose a cleanup, the outermost first.
 	cleanupFrame stack.Symbol = "node.protect"
+	guardPackage stack.Symbol = "catch"
 )
 
 // The same frames in the stacks of earlier releases. They name no current code, so they are untyped.
@@ -54,8 +56,11 @@ const (
 )
 
 func isServing(f stack.Frame) bool { return f.Is(servingFrame) || f.Is(oldServingFrame) }
-func isWrapper(f stack.Frame) bool { return f.Within(wrapperPackage) || f.Within(oldWrapperFrame) }
 func isCleanup(f stack.Frame) bool { return f.Is(cleanupFrame) || f.Is(oldCleanupFrame) }
+
+func isWrapper(f stack.Frame) bool {
+	return f.Within(wrapperPackage) || f.Within(guardPackage) || f.Within(oldWrapperFrame)
+}
 
 // testFrames returns the part of a goroutine's stack that belongs to the test: to a function
 // that the test has called, or to a cleanup.
