@@ -21,8 +21,8 @@ const (
 	Build Blame = "build"
 )
 
-// Broken reports whether the system would do no better on another machine, so that no fallback may hide
-// the failure. A mere Exit is also how a correct server says that the machine lacks something.
+// Broken reports whether the system would fail on any machine, in which case no fallback may hide the failure. A plain Exit
+// does not count, because a correct server also exits if the machine lacks something.
 func (b Blame) Broken() bool { return b == Crash || b == Build }
 
 // A BuildError is an error of the go command whose diagnosis gets the blame Build.
@@ -39,13 +39,13 @@ var Of func(diagnosis error) Blame
 // OOM killer has killed it.
 const OverLimit = "dist: the container has exceeded its memory limit"
 
-// An Origin is what a node's log tells of a failure. Package finding makes an identity of it.
+// An Origin is what a node's log says about where a failure came from. Package finding derives an identity from it.
 type Origin struct {
 	Message  string        `json:"message,omitempty"`
-	Calls    []stack.Frame `json:"calls,omitempty"`     // innermost first; of a data race, one for each access
+	Calls    []stack.Frame `json:"calls,omitempty"`     // innermost first; for a data race, one frame for each access
 	Doubtful bool          `json:"doubtful,omitempty"`  // the log names no cause, or one that the node may have survived
-	LastLine string        `json:"last_line,omitempty"` // of such a log
-	Status   string        `json:"status,omitempty"`    // of the exit; "" if there was none
+	LastLine string        `json:"last_line,omitempty"` // the log's last line, if Doubtful
+	Status   string        `json:"status,omitempty"`    // the exit status; "" if the node has not exited
 }
 
 // OriginOf returns the origin of a *diagnostics.Diagnosis. That package sets it.

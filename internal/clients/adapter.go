@@ -67,7 +67,7 @@ func checkMethods(adapter any, own []reflect.Type) error {
 // errAbandoned is the error of a call that has not returned in time.
 var errAbandoned = errors.New("no response, and the adapter ignores its context's deadline")
 
-// A callKind says what the test's code is asked to do: a bit for each oplog.Func, or one of these.
+// A callKind identifies a kind of adapter call: one bit for each oplog.Func, or one of the constants below.
 type callKind uint32
 
 const (
@@ -83,7 +83,7 @@ func kindOf(steps []oplog.Step) (k callKind) {
 	return k
 }
 
-// evidence says why the system may be to blame for a panic in a kind of call; "" if nothing does.
+// evidence returns the reason to blame the system for a panic in a call of kind k, or "" if there is no reason.
 func (d *Driver) evidence(k callKind) string {
 	switch {
 	case k == comparing && len(d.faults.Spans()) > 0:
@@ -94,8 +94,8 @@ func (d *Driver) evidence(k callKind) string {
 	return ""
 }
 
-// guard calls the test's code on a goroutine of its own, and waits for it until giveUp ends. Then it
-// returns errAbandoned, and late is called if f ever returns. A panic breaks the workload.
+// guard calls the test's code on a new goroutine, and waits for it until giveUp is done. In that case it returns errAbandoned,
+// and late is called if f ever returns. A panic breaks the workload.
 func guard[T any](d *Driver, k callKind, ctx, giveUp context.Context, f func(context.Context) (T, error), late func(T, error)) (T, error) {
 	type result struct {
 		value T
@@ -132,8 +132,8 @@ func guard[T any](d *Driver, k callKind, ctx, giveUp context.Context, f func(con
 // maxGrace is how long an adapter may take to notice its deadline. dist.Call takes 300 ms.
 const maxGrace = 500 * time.Millisecond
 
-// invoke calls a method of a client's adapter with a deadline. An adapter that does not return is
-// taken from the client, and closed when it does.
+// invoke calls a method of a client's adapter with a deadline. If the method does not return in time, the adapter is removed
+// from the client, and is closed once the method returns.
 func invoke[T any](ctx context.Context, c *client, k callKind, timeout time.Duration, f func(ctx context.Context, adapter any) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -152,7 +152,7 @@ func call[T any](ctx context.Context, c *client, k callKind, timeout time.Durati
 	return v, err
 }
 
-// dialTimeouts is how many timeouts of an operation a dial may take.
+// dialTimeouts is the timeout of a dial, as a multiple of the timeout of an operation.
 const dialTimeouts = 10
 
 // connect gives a client an adapter, unless it has one.
@@ -187,7 +187,7 @@ func (c *client) disconnect() {
 	c.adapter = nil
 }
 
-// close closes an adapter if it can be. Errors are to be expected of a broken connection.
+// close closes an adapter that is an io.Closer. It ignores errors, which are normal for a broken connection.
 func (d *Driver) close(adapter any) {
 	if closer, ok := adapter.(io.Closer); ok {
 		ctx, cancel := context.WithTimeout(context.Background(), d.Timeout)

@@ -20,8 +20,8 @@ import (
 	"github.com/distkit/dist/internal/unattended"
 )
 
-// enough is the number of operations that Check lets run during faults that are still active, and the number of
-// answers that it wants in all.
+// enough is the number of operations that Check lets run during faults that are still active, and the total number of answers
+// that it waits for.
 const enough = 200
 
 // Check is workload.Workload.Check.
@@ -117,10 +117,10 @@ func (d *Driver) heal() (up []*dist.Node, err error) {
 	return up, nil
 }
 
-// recover runs the clients until they have proved liveness, and the history has something to check.
+// recover runs the clients until they have proved liveness, and the history has enough operations to check.
 func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	d.t.Helper()
-	d.addClients(len(d.nodes)) // the one node that serves may have had none
+	d.addClients(len(d.nodes)) // the only node that serves may have had no client
 	d.run(ctx, recovering)
 	var missing string
 	intact, damaged := d.intact(up), d.damaged(up)
@@ -133,7 +133,8 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 		d.Within(d.Patience(), func() bool {
 			return d.rec.Answers >= enough && d.nodesThat(damaged, func(s *service) bool { return !s.read }) == nil
 		})
-		// A node that is merely the last to come back is not to be named. Trials cannot afford to wait long.
+		// Wait briefly, so that a node is not reported as silent just because it is the last to recover. Trials cannot afford a
+		// long wait.
 		d.Within(d.Timeout/4, func() bool {
 			return !slices.ContainsFunc(d.silent(intact), func(node string) bool { return !d.served[node].refused })
 		})
@@ -153,13 +154,13 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	return late(timeout, "no service", fmt.Errorf("liveness: %s within %s after healing (see workload.Liveness and Timeout)%s", missing, timeout.Within, details))
 }
 
-// silent returns those of some nodes that have served before, but no read in this phase. d.mu is held.
+// silent returns the names of the given nodes that have served before, but have served no read in this phase. d.mu is held.
 func (d *Driver) silent(nodes []*dist.Node) []string {
 	idle := d.nodesThat(nodes, func(s *service) bool { return !s.read })
 	return slices.DeleteFunc(idle, func(node string) bool { return !d.reached[node] })
 }
 
-// excuseSilent names those nodes. They may be former leaders, or deadlocked. d.mu is held.
+// excuseSilent logs the silent nodes, and records an excuse for each. They may be former leaders, or deadlocked. d.mu is held.
 func (d *Driver) excuseSilent(nodes []*dist.Node) {
 	d.t.Helper()
 	for _, node := range d.silent(nodes) {
@@ -184,7 +185,7 @@ func (d *Driver) unserved(up []*dist.Node) string {
 	return ""
 }
 
-// nodesThat returns the names of the nodes whose service is such. d.mu is held.
+// nodesThat returns the names of the nodes whose service satisfies a predicate. d.mu is held.
 func (d *Driver) nodesThat(nodes []*dist.Node, such func(*service) bool) (names []string) {
 	for _, n := range nodes {
 		if such(d.served[n.Name()]) {
@@ -231,7 +232,7 @@ func (d *Driver) readFinally(ctx context.Context, up []*dist.Node) error {
 	if timeout == nil || state != Unfinished { // the system has answered, however overloaded the machine was
 		return nil
 	}
-	for i := range d.log.Ops { // what has not been read is not lost
+	for i := range d.log.Ops { // the final read is incomplete, so unread data must not count as lost
 		d.log.Ops[i].Final = false
 	}
 	timeout.Detail = d.refusals("no progress")

@@ -76,9 +76,9 @@ func Converge[At, State comparable](t testing.TB, panicked unattended.Reporter, 
 	return timeout.Mark(fmt.Errorf("%s within %s:%s", reason, timeout.Within, &s))
 }
 
-// await looks at the nodes until they agree, they differ for certain, or ctx ends.
+// await polls the nodes until they agree, they certainly differ, or ctx is done.
 func (s *survey[At, State]) await(ctx context.Context) (_ check.Verdict, reason string) {
-	const pause = 10 * time.Millisecond // between two looks
+	const pause = 10 * time.Millisecond // between two polls
 	var suspect []check.Replica[At, State]
 	for began := time.Now(); ; {
 		fresh := s.poll(ctx, began)
@@ -86,7 +86,8 @@ func (s *survey[At, State]) await(ctx context.Context) (_ check.Verdict, reason 
 		if slices.ContainsFunc(s.errs, func(err error) bool { return err != nil }) || !fresh && verdict == check.Valid {
 			verdict, reason = check.Unknown, "nodes could not be compared"
 		}
-		// A node may have gone on between its two answers, so one look proves nothing.
+		// A node may have advanced between reading its position and reading its state, so a single poll does not prove a
+		// difference.
 		if verdict == check.Valid || verdict == check.Invalid && slices.Equal(s.replicas, suspect) || ctx.Err() != nil {
 			return verdict, reason
 		}
@@ -101,17 +102,17 @@ func (s *survey[At, State]) await(ctx context.Context) (_ check.Verdict, reason 
 	}
 }
 
-// A survey is what each node said last.
+// A survey holds the latest answer of each node.
 type survey[At, State comparable] struct {
 	nodes    []*dist.Node
 	look     func(context.Context, *dist.Node) (At, State, error)
 	replicas []check.Replica[At, State]
-	answered []bool  // ever
+	answered []bool  // whether each node has ever answered
 	errs     []error // since the last answer
 }
 
-// poll asks the nodes one by one, and reports whether all answered. That the time runs out during a
-// look says nothing about that node, unless it has used a good part of the time since began.
+// poll queries the nodes one by one, and reports whether all answered. If the deadline passes during a query, that is not held
+// against the node, unless the query used a large part of the time since began.
 func (s *survey[At, State]) poll(ctx context.Context, began time.Time) (all bool) {
 	deadline, _ := ctx.Deadline()
 	all = true

@@ -17,16 +17,16 @@ import (
 	"github.com/distkit/dist/internal/gotest/eventually"
 )
 
-// A node with damaged files is asked like any other, and its answers are checked. It only need not answer.
+// A node with damaged files gets requests like any other node, and its answers are checked. It is just not required to answer.
 
 func (d *Driver) isDamaged(n *dist.Node) bool { return d.faults.Harm(n.Name()) == fault.Damaged }
 
-// intact returns those of the nodes whose files are not damaged.
+// intact returns the nodes whose files are not damaged.
 func (d *Driver) intact(nodes []*dist.Node) []*dist.Node {
 	return slices.DeleteFunc(slices.Clone(nodes), d.isDamaged)
 }
 
-// damaged returns the others.
+// damaged returns the nodes whose files are damaged.
 func (d *Driver) damaged(nodes []*dist.Node) []*dist.Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *dist.Node) bool { return !d.isDamaged(n) })
 }
@@ -36,8 +36,8 @@ type unavailable struct{ error }
 
 func (u unavailable) Unwrap() error { return u.error }
 
-// late returns the error of a step of the recovery that has failed. timeout is nil if that was for
-// another reason, which the error may tell.
+// late returns the error for a recovery step that has failed. timeout is nil if the step did not time out, in which case err
+// may give the reason.
 func late(timeout *eventually.Timeout, step string, err error) error {
 	f := finding.Classify(finding.Assertion, err)
 	if timeout != nil && f.Kind != finding.Violation && f.Kind != finding.Accident {
@@ -53,7 +53,7 @@ func late(timeout *eventually.Timeout, step string, err error) error {
 	return unavailable{f.Mark(err)}
 }
 
-// excuse drops the error of a system that does not serve, if it has no intact majority to serve with.
+// excuse drops the error of an unavailable system if no majority of its nodes has intact files.
 func (d *Driver) excuse(err error) error {
 	d.t.Helper()
 	damaged := d.damaged(d.nodes)
@@ -68,11 +68,11 @@ func (d *Driver) excuse(err error) error {
 	return nil
 }
 
-// A stateFunc asks a node how far it is, and for the hash of its data.
+// A stateFunc asks a node for its applied position and the hash of its data.
 type stateFunc func(context.Context, *dist.Node) (applied uint64, hash string, err error)
 
-// tolerating returns look for a comparison in which an intact node is asked first. A damaged node has some
-// time to get as far as that. If it does not, or is down, it is taken to agree.
+// tolerating wraps look for a comparison in which an intact node is queried first. A damaged node gets a grace period to reach
+// the intact node's position. If it does not, or is down, it counts as agreeing.
 func (d *Driver) tolerating(look stateFunc) stateFunc {
 	var intactApplied uint64
 	var intactHash string

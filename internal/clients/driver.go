@@ -32,17 +32,17 @@ type Driver struct {
 	nodes  []*dist.Node
 	faults *fault.Injector
 	began  time.Time
-	ctx    context.Context                 // of the clients until Check
+	ctx    context.Context                 // the clients' context until Check
 	save   func() (file string, err error) // nil if no artifacts are kept
 
-	callers *unattended.Pool // of the goroutines that call adapters
+	callers *unattended.Pool // runs the goroutines that call adapters
 
 	replicas atomic.Bool   // an adapter has had the method State
 	worked   atomic.Uint32 // the kinds of call that adapters have answered without an error
 
 	// Only the test's goroutine uses these.
 	all  []*client
-	stop func() // ends the clients that run, and waits for them
+	stop func() // stops the running clients, and waits for them
 
 	background background
 
@@ -72,13 +72,13 @@ const (
 	finishing               // the final read
 )
 
-// A service is what a node has done for clients in this phase.
+// A service records what a node has done for clients in the current phase.
 type service struct {
 	wrote, read bool
 	idle        int           // writers that a trial holds back
-	failure     string        // the last one
-	refused     bool          // that was a definite answer, such as a follower's
-	returned    time.Duration // the last operation of a writer that is no standby
+	failure     string        // the most recent error
+	refused     bool          // failure was a definite answer, such as a follower's refusal
+	returned    time.Duration // when the last operation of a regular (not standby) writer returned
 }
 
 // Start starts the clients of a workload. It returns once a write is acknowledged, or after one Timeout.
@@ -105,7 +105,7 @@ func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver 
 	}
 	d.run(d.ctx, injecting)
 	d.startBackground()
-	// A fault that follows at once should meet connections and data.
+	// A fault that is injected right after Start should find connections and data.
 	if slices.ContainsFunc(d.nodes, (*dist.Node).Running) {
 		d.Within(d.Timeout, func() bool { return d.anyNode(func(s *service) bool { return s.wrote }) })
 	}
@@ -161,7 +161,7 @@ func (d *Driver) report() bool {
 	return err != nil
 }
 
-// errorf fails the test for a mistake of its own, unless an error among args says otherwise.
+// errorf fails the test and classifies the failure as a mistake in the test, unless an error among args has its own finding.
 func (d *Driver) errorf(format string, args ...any) {
 	d.t.Helper()
 	capture.Errorf(d.t, "workload: %s: %v", d.Name, finding.Classify(finding.Unusable, args...).Text(fmt.Sprintf(format, args...)))

@@ -15,25 +15,25 @@ import (
 	"github.com/distkit/dist/internal/scope"
 )
 
-// ErrNotDone is the one of package history.
+// ErrNotDone is the error that package history exports under the same name.
 var ErrNotDone = errors.New("not done")
 
-// A Recorder judges the outcomes of a set of clients, and lets others wait for them. Its owner keeps the
-// operations themselves. The owner's mutex guards the fields, and is held for each method unless that says otherwise.
+// A Recorder classifies and counts the outcomes of a set of clients, and lets other goroutines wait for them. Its owner stores
+// the operations. The owner's mutex guards the fields, and must be held for each method unless the method says otherwise.
 type Recorder struct {
 	Answers int   // operations that have succeeded
-	Broken  error // what keeps the clients from going on, such as a panic
+	Broken  error // the error that has stopped the clients, such as a panic
 
 	mu      *sync.Mutex
 	tally   *scope.Tally
-	changed chan struct{} // closed at the next Wake; nil if nobody waits
+	changed chan struct{} // closed at the next Wake; nil if no goroutine is waiting
 }
 
 // NewRecorder returns a Recorder that counts in the tally of a scope.
 func NewRecorder(s *scope.Scope, mu *sync.Mutex) *Recorder { return &Recorder{mu: mu, tally: &s.Tally} }
 
-// Outcome says what the error of an operation means. late says that its context had ended. A doubtful
-// operation has failed by its client's word, but may yet take effect.
+// Outcome classifies the error of an operation. late is true if the operation's context was already done. An operation is
+// doubtful if its client reports a definite failure, but it may still take effect.
 func Outcome(err error, late bool) (_ oplog.Outcome, doubtful bool) {
 	switch {
 	case err == nil:
@@ -44,7 +44,7 @@ func Outcome(err error, late bool) (_ oplog.Outcome, doubtful bool) {
 	return oplog.Indeterminate, false
 }
 
-// Record counts an operation that has ended. serves says whether its success shows a trial that the system serves.
+// Record counts an operation that has ended. serves is true if its success proves to a trial that the system is available.
 func (r *Recorder) Record(o oplog.Outcome, serves bool) {
 	if o == oplog.OK {
 		r.Answers++
@@ -53,7 +53,7 @@ func (r *Recorder) Record(o oplog.Outcome, serves bool) {
 	r.Wake()
 }
 
-// Wake has the conditions of Until evaluated again.
+// Wake makes the waiting calls of Until evaluate their conditions again.
 func (r *Recorder) Wake() {
 	if r.changed != nil {
 		close(r.changed)
@@ -90,13 +90,14 @@ func (r *Recorder) look(cond func() bool) (ok bool, changed <-chan struct{}) {
 	return false, r.changed
 }
 
-// Demand is Until for something that the system owes within a limit. It returns nil if the clients break.
+// Demand is Until for a condition that the system must meet within a timeout. It returns nil if the condition is met or the
+// clients break.
 func (r *Recorder) Demand(t testing.TB, limit time.Duration, cond func() bool) *eventually.Timeout {
 	return eventually.Patiently(t, limit, func(ctx context.Context) bool { return r.Until(ctx, cond) || ctx.Err() == nil })
 }
 
-// Await is Until for a wait that the test has asked for, which has no limit. It returns an error that has to fail
-// the test if -timeout is near, or a known crash has made the wait futile.
+// Await is Until for a wait that the test has requested, which has no timeout. It returns an error, which must fail the test,
+// if -timeout is about to expire or a known crash has made the wait futile.
 func (r *Recorder) Await(ctx context.Context, t testing.TB, s *scope.Scope, cond func() bool) (gaveUp error) {
 	defer s.Waiting(scope.ForAnswers)()
 	var late <-chan time.Time
@@ -122,7 +123,7 @@ func (r *Recorder) Await(ctx context.Context, t testing.TB, s *scope.Scope, cond
 	}
 }
 
-// Break ends all waits for good. It takes the mutex, and keeps the first error.
+// Break ends all current and future waits. It takes the mutex, and keeps the first error.
 func (r *Recorder) Break(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -130,6 +131,6 @@ func (r *Recorder) Break(err error) {
 	r.Wake()
 }
 
-// Rest returns how long a client rests after so many errors in a row. There may be nobody to answer, and each
-// write whose outcome is unknown makes the check harder.
+// Rest returns how long a client backs off after a number of consecutive errors. No node may be able to answer, and each write
+// with an unknown outcome makes the check harder.
 func Rest(errors int) time.Duration { return min(firstRest<<min(errors-1, 10), maxRest) }

@@ -48,7 +48,7 @@ func (d *Driver) firstWrite() (at time.Duration, ok bool) {
 	return d.log.Ops[i].Return, true
 }
 
-// lastWords has the last lines of the first nodes' logs, each after a newline.
+// lastWords returns the last log lines of the first few nodes, each preceded by a newline.
 func (d *Driver) lastWords() string {
 	const lines = 3
 	var b strings.Builder
@@ -73,7 +73,7 @@ func (d *Driver) Await(ctx context.Context, n int) error {
 	gaveUp := d.rec.Await(ctx, d.t, d.scope, func() bool { return d.rec.Answers-before >= n || d.checked })
 
 	d.mu.Lock()
-	defer d.mu.Unlock() // which keeps the test from completing
+	defer d.mu.Unlock() // holding d.mu keeps the test from completing
 	err, fails := ctx.Err(), true
 	switch {
 	case d.rec.Broken != nil:
@@ -98,14 +98,15 @@ func (d *Driver) Await(ctx context.Context, n int) error {
 	return err
 }
 
-// Within reports whether a condition comes true within a limit. It is serialized with the methods of the Generator.
+// Within reports whether a condition becomes true within a timeout. The condition is serialized with the methods of the
+// Generator.
 func (d *Driver) Within(limit time.Duration, cond func() bool) bool {
 	ctx, cancel := eventually.Context(d.t, limit)
 	defer cancel()
 	return d.rec.Until(ctx, cond)
 }
 
-// anyNode reports whether the service of some node is such. d.mu is held.
+// anyNode reports whether the service of any node satisfies a predicate. d.mu is held.
 func (d *Driver) anyNode(such func(*service) bool) bool {
 	return slices.ContainsFunc(d.nodes, func(n *dist.Node) bool { return such(d.served[n.Name()]) })
 }
@@ -113,8 +114,8 @@ func (d *Driver) anyNode(such func(*service) bool) bool {
 // shownErrors is the number of nodes whose last error a message shows.
 const shownErrors = 3
 
-// lastErrors has a line, after a newline, for the first nodes on which operations have failed in this
-// phase. d.mu is held.
+// lastErrors returns the last error of the first few nodes on which operations have failed in this phase, each preceded by a
+// newline. d.mu is held.
 func (d *Driver) lastErrors() string {
 	var lines []string
 	for _, idle := range []bool{true, false} {
@@ -136,8 +137,8 @@ func (d *Driver) refusals(missing string) string {
 	return Refusals(missing, errs)
 }
 
-// Refusals returns the detail of a failure of liveness: what is missing, and the errors that the system answers
-// with. Which timeout or network error a client has seen last is chance.
+// Refusals returns the detail of a liveness failure: what is missing, and the errors that the system answers with. Timeouts and
+// network errors are left out, because which of them a client saw last depends on chance.
 func Refusals(missing string, errs []string) string {
 	return finding.Detail(missing+"; errors", slices.DeleteFunc(errs, finding.IsNetworkError)...)
 }

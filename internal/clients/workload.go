@@ -14,24 +14,24 @@ import (
 
 // A Workload is what a Driver runs.
 type Workload struct {
-	Name, Model string // as its history has them
+	Name, Model string // as written in its history
 	Generator   Generator
 	Dial        func(*dist.Node) (adapter any, err error)
 	// Optional has an interface for each optional method of an adapter, besides State and Close.
 	Optional []reflect.Type
-	// NoReaders says that no request only reads, so that every client may write.
+	// NoReaders is true if the workload has no read-only requests, so every client may write.
 	NoReaders bool
 	// Background returns the sessions that run on a node beside the clients. It may be nil.
 	Background func(node string) []Sequel
-	// TTL is how long the system may keep something for a client that is gone. The final read waits that much longer.
+	// TTL is how long the system may hold a resource for a client that is gone. The final read waits that much longer.
 	TTL time.Duration
 
 	Checker Checker
-	// Audit returns why a history has not tested what the adapter offers. It may be nil.
+	// Audit returns an error if a history has not exercised what the adapter offers. It may be nil.
 	Audit func(*oplog.Log) error
-	// NeedsFinalRead says that the checker cannot decide without one.
+	// NeedsFinalRead is true if the checker cannot decide without a final read.
 	NeedsFinalRead bool
-	// Excuse is the one for Conclusion.Excused.
+	// Excuse is the excuse under which Conclusion.Excused is counted.
 	Excuse *excuse.Excuse
 }
 
@@ -39,33 +39,33 @@ type Workload struct {
 type Checker interface {
 	// Check returns the verdict Unknown if ctx ends first.
 	Check(context.Context, *oplog.Log) check.Conclusion
-	// Explain words a conclusion that is Invalid.
+	// Explain describes a conclusion that is Invalid.
 	Explain(*oplog.Log, check.Conclusion) string
-	// Recheck says how to look at the history again, given its file as a word for a shell.
+	// Recheck returns instructions for inspecting the history again. file is already quoted for a shell.
 	Recheck(l *oplog.Log, file string) string
 }
 
-// A Generator makes the operations of a Workload. The Driver serializes all calls but those of Perform.
+// A Generator produces the operations of a Workload. The Driver serializes the calls of all methods except Perform.
 type Generator interface {
 	// Next returns the steps of a client's next operation, or nil if it should ask again later.
 	Next(Turn) []oplog.Step
-	// Perform calls the adapter. It may be abandoned, so it leaves steps alone.
+	// Perform calls the adapter. The call may be abandoned, so it must not modify steps.
 	Perform(ctx context.Context, adapter any, steps []oplog.Step) (Result, error)
-	// Done is told of the operation that has just been appended to l.
+	// Done is called with the operation that has just been appended to l.
 	Done(l *oplog.Log, op *oplog.Op)
 
 	// Finish begins the final read.
 	Finish(Recovery)
 	// Final is Next for the final read.
 	Final(Turn) []oplog.Step
-	// Progress returns how far the final read is: a count that grows while it gets anywhere.
+	// Progress returns the state of the final read, and a count that grows as long as the read makes progress.
 	Progress() (count int, state Finality)
 }
 
 // A Recovery is the state of the cluster before the final read.
 type Recovery struct {
 	Serving []string // the nodes that have answered a read since healing
-	Sound   []string // those that run on intact files, and have answered at any time
+	Sound   []string // the nodes that run on intact files, and have answered at any time
 	Skewed  bool     // some node's clock has been changed
 }
 
@@ -77,7 +77,7 @@ type Turn struct {
 	Rand    *rand.Rand
 	Reader  bool // the client never writes
 	Healed  bool // Check has ended the faults
-	// ReadOwed says that no node has answered a read since healing, so that liveness is worth any read's price.
+	// ReadOwed is true if no node has answered a read since healing, so even an expensive read is worthwhile to prove liveness.
 	ReadOwed bool
 }
 
@@ -92,8 +92,8 @@ const (
 	MustWrite // likewise
 )
 
-// A Result puts an adapter's answer into its operation, and says how the turn goes on. The Driver serializes
-// it with the methods of the Generator. It may be nil.
+// A Result stores an adapter's answer in its operation, and returns what the client does next. The Driver serializes it with
+// the methods of the Generator. It may be nil.
 type Result func(*oplog.Op, *oplog.Symbols) Sequel
 
 // A Sequel is what a client does right after an operation has succeeded; nil ends the turn. The context of that
@@ -114,8 +114,8 @@ type Finality int
 // The states, in their order.
 const (
 	Unfinished Finality = iota
-	Overdue             // like Lacking, but what is missing may take until the Liveness
-	Lacking             // it is fit to be checked, but what is missing may only be late
+	Overdue             // like Lacking, but the missing data gets the whole Liveness timeout to appear
+	Lacking             // the history can be checked, but the missing data may only be late
 	Finished
 )
 
@@ -125,7 +125,7 @@ const DefaultLiveness = 30 * time.Second
 // Options are what package workload lets a test choose.
 type Options struct {
 	Clients   int
-	Standbys  bool // there are two more for each node
+	Standbys  bool // add two standby writers for each node
 	Timeout   time.Duration
 	Liveness  time.Duration
 	EveryNode bool

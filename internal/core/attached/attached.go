@@ -23,7 +23,7 @@ import (
 // An Owner is the [lease.Owner] of one attached cluster.
 type Owner struct {
 	Attach  *config.Attach
-	Engine  engine.Engine // runs the command of its ready
+	Engine  engine.Engine // runs the command of the readiness probe
 	Timeout time.Duration // for its nodes to answer
 }
 

@@ -11,19 +11,19 @@ import (
 	"github.com/distkit/dist/internal/node/nodeproto"
 )
 
-// An absence is a node, or the test, that is missing at a barrier.
+// An absence is a participant, a node or the test, that is missing at a barrier.
 type absence struct {
 	name  string
-	known []string  // without asking it
+	known []string  // what is known without asking the node
 	ask   *endpoint // nil if it has nothing to add
 }
 
-// attendance returns the error of a barrier's round, without Missing, and those whose absence
-// explains it best. b.mu is held.
+// attendance returns the error of a barrier's round, with Missing unset, and the absences that explain the error best. b.mu is
+// held.
 func (b *barriers) attendance(bar *barrier) (*nodeproto.BarrierError, []absence) {
 	r := bar.round
 	e := &nodeproto.BarrierError{Name: bar.name, Arrived: []string{}}
-	var missing, causes, consequences []absence // the last two: their functions have returned
+	var missing, causes, consequences []absence // causes and consequences are nodes whose functions have returned
 	exited := false
 	for i, m := range b.members {
 		name, p := m.node.Name(), r.processes[i]
@@ -61,7 +61,7 @@ func (b *barriers) attendance(bar *barrier) (*nodeproto.BarrierError, []absence)
 		}
 		missing = append(missing, absence{nodeproto.TheTest, known, nil})
 	}
-	switch { // beside a function that has returned, the others might still have come
+	switch { // if a function has returned, report only that: the other nodes might still have arrived
 	case exited:
 	case causes != nil:
 		return e, causes
@@ -71,7 +71,7 @@ func (b *barriers) attendance(bar *barrier) (*nodeproto.BarrierError, []absence)
 	return e, missing
 }
 
-// elsewhere says what the barriers know of somebody who is not at bar. b.mu is held.
+// elsewhere returns what the barriers know about a participant that is not at bar. b.mu is held.
 func (b *barriers) elsewhere(bar *barrier, who int) (known []string) {
 	for _, other := range b.named {
 		if other != bar && other.round != nil && other.round.waiting[who] > 0 {

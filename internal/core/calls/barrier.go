@@ -18,9 +18,9 @@ const theTest = -1
 
 var errLeaseOver = errors.New("the lease has ended")
 
-// barriers are those of one group. They last for the lease.
+// barriers holds the barriers of one group. They last as long as the lease.
 type barriers struct {
-	lease    context.Context // ends with it
+	lease    context.Context // done when the lease ends
 	members  []*endpoint
 	recorder *lease.Recorder
 
@@ -32,16 +32,16 @@ type barriers struct {
 type barrier struct {
 	name     string
 	joined   bool         // the nodes wait for the test; otherwise the test only observes them
-	passed   int          // how often
+	passed   int          // how many times it has been passed
 	observed int          // how many of those times the test has seen
-	round    *round       // nil if nobody waits
-	gaveUp   map[int]bool // who has withdrawn since it was last passed
+	round    *round       // nil if no participant is waiting
+	gaveUp   map[int]bool // the participants that have withdrawn since it was last passed
 }
 
 // A round is one use of a barrier.
 type round struct {
-	processes []*supervisor.Process // that are to arrive, by index; nil for a node that has not been started
-	waiting   map[int]int           // how many goroutines, by index
+	processes []*supervisor.Process // the processes that must arrive, by index; nil for a node that has not been started
+	waiting   map[int]int           // the number of waiting goroutines, by index
 	observers int                   // waits of a test that has not joined
 	steps     []*step               // of the calls that wait
 	testSince time.Time             // zero if the test has not arrived
@@ -71,8 +71,8 @@ func (b *barriers) join(names []string) {
 	}
 }
 
-// wait returns when all have arrived at a barrier, or one of them no longer can. If ctx ends first,
-// the arrival is withdrawn. s is the step of the call that arrives, or nil.
+// wait returns when all participants have arrived at a barrier, or one of them no longer can. If ctx is done first, the arrival
+// is withdrawn. s is the step of the call that arrives, or nil.
 func (b *barriers) wait(ctx context.Context, who int, name string, s *step) (err error) {
 	event := events.Event{Kind: events.Barrier, What: name}
 	if who != theTest {
@@ -116,7 +116,7 @@ func (b *barriers) arrive(ctx context.Context, who int, name string, s *step) (_
 		return bar, nil, true
 	}
 	if bar.round != nil && b.doomed(bar.round) {
-		b.fail(bar) // now: by the time that the exit is noticed, the node may be back
+		b.fail(bar) // fail it now: by the time the exit is noticed, the node may have restarted
 	}
 	if bar.round == nil {
 		bar.round = b.newRound()
@@ -165,7 +165,7 @@ func (b *barriers) newRound() *round {
 	return r
 }
 
-// withdraw takes an arrival back, and returns its error and who was absent; nil if the round is over.
+// withdraw cancels an arrival, and returns its error and the absent participants. It returns nil if the round is over.
 func (b *barriers) withdraw(who int, bar *barrier, r *round, observer bool) (*nodeproto.BarrierError, []absence) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -229,8 +229,8 @@ func (b *barriers) doomed(r *round) bool {
 // goroutine of the test may be about to call the next one.
 const failurePatience = 50 * time.Millisecond
 
-// returned says how a function has returned that a round counts on: one that was called together
-// with a waiting one or, if the test waits, the node's last one if that has failed.
+// returned describes how a function that the round depends on has returned. The round depends on a function that was called
+// together with a waiting function and, if the test is waiting, on the node's last function if that failed.
 func (b *barriers) returned(r *round, index int) (found result) {
 	m := b.members[index]
 	for _, s := range r.steps {
