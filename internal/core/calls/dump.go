@@ -28,8 +28,8 @@ func (e *endpoint) dump(ctx context.Context, quit time.Duration) dump.Dump {
 	return d
 }
 
-// Inspect asks a process of the test binary for its stacks. If there is no answer before ctx ends,
-// and quit is positive, the process gets SIGQUIT and that long to print them.
+// Inspect asks a process of the test binary for its stacks. If there is no answer before ctx is done, and quit is positive,
+// Inspect sends SIGQUIT and waits up to quit for the process to print them.
 func Inspect(ctx context.Context, node string, p *supervisor.Process, quit time.Duration) dump.Dump {
 	d := dump.Dump{Node: node, PID: p.Node.PID()}
 	if p.Paused() {
@@ -49,7 +49,7 @@ func Inspect(ctx context.Context, node string, p *supervisor.Process, quit time.
 	diagnostics.Gather(context.Background(), &f)
 	if info := f.Facts.Process; info != nil {
 		d.Silent += fmt.Sprintf(" (%s, %d threads, %v of processor time)", info.State, info.Threads, info.CPU)
-		if info.Stopped { // a signal would wait
+		if info.Stopped { // a stopped process would not handle SIGQUIT
 			return d
 		}
 	}
@@ -79,7 +79,7 @@ func readFrom(file string, offset int64) string {
 	return string(b)
 }
 
-// whereabouts says what a node is doing, for those who wait for it at a barrier.
+// whereabouts describes what a node is doing, for the participants that wait for it at a barrier.
 func (e *endpoint) whereabouts(ctx context.Context) (where []string, stack string) {
 	p := e.node.Current()
 	switch exit := p.Exit(); {

@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/core/supervisor"
 )
 
-// An endpoint is what the test knows of the code on one node.
+// An endpoint is the test's view of the code that runs on one node.
 type endpoint struct {
 	node     *supervisor.Supervisor
 	program  string // "" for the test binary; otherwise the endpoint is unused
@@ -20,7 +20,7 @@ type endpoint struct {
 	index    int                           // in its group
 	start    time.Duration                 // how long a service may take to listen
 	left     atomic.Bool                   // barriers no longer wait for it
-	starting atomic.Pointer[chan struct{}] // closed when a restart is over; nil without one, or without services
+	starting atomic.Pointer[chan struct{}] // closed when a restart has finished; nil if there is no restart in progress, or no service
 
 	mu       sync.Mutex
 	pending  map[*call]struct{}
@@ -32,14 +32,14 @@ type endpoint struct {
 // A call is a request that the test waits for.
 type call struct {
 	dump.Pending
-	function string // the user's; "" for a request of dist
+	function string // the name of the user's function; "" for dist's own requests
 	argument []byte
-	step     *step  // nil if it was made alone
+	step     *step  // nil if the call is not part of a CallAll
 	eventID  uint64 // 0 until its beginning is recorded; guarded by the endpoint
 	overdue  bool   // it has lasted for stuckCall; guarded by the endpoint
 }
 
-// A failure is the error of a function. The zero value is none.
+// A failure is the error of a function. The zero value means no failure.
 type failure struct {
 	text string
 	at   time.Time

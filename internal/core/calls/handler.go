@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// Handler returns what answers the requests of one process of a node.
+// Handler returns the handler for the requests of one process of a node.
 func (h *Hub) Handler(node int) wire.Handler {
 	e := h.endpoints[node]
 	return (&handler{endpoint: e, barriers: h.barriers[e.group], say: h.config.Say}).handle

@@ -32,11 +32,11 @@ type Config struct {
 	Recorder *lease.Recorder
 	Say      func(node string, w nodeproto.Words) error // may be nil
 
-	// Debugged says that nodes may stop at breakpoints, so that no wait for them is too long.
+	// Debugged is true if nodes may stop at breakpoints, so waits for them have no timeout.
 	Debugged bool
 
-	// Guard makes the engine guard what nodes do outside their process groups. The channel is
-	// closed when it does.
+	// Guard makes the engine clean up what nodes start outside their process groups, even if this process is killed. The
+	// channel is closed once that protection is in place.
 	Guard func() <-chan struct{}
 }
 
@@ -48,8 +48,8 @@ type Hub struct {
 	ctx       context.Context      // ends with the lease
 	cancel    context.CancelFunc
 	witness   lease.Witness // of the lease
-	watching  atomic.Bool   // a timer is going to look for long calls
-	stuck     sync.Map      // has the functions that the test has been told are still running
+	watching  atomic.Bool   // the timer that looks for long calls is armed
+	stuck     sync.Map      // the set of functions that have been reported to the test as still running
 }
 
 // NewHub returns the hub of a cluster whose nodes have not been started.
@@ -81,8 +81,8 @@ func (h *Hub) Open(w lease.Witness) { h.witness = w }
 // Close ends the lease, and with it all waits.
 func (h *Hub) Close() { h.cancel() }
 
-// lastWords is how long after its deadline a call still waits for the function's own error. At a
-// barrier, for example, that error says who was missing.
+// lastWords is how long after its deadline a call still waits for the function's own error. At a barrier, for example, that
+// error says which participants were missing.
 const lastWords = 300 * time.Millisecond
 
 // Call implements [lease.Calls].
@@ -103,8 +103,8 @@ func (h *Hub) call(ctx context.Context, e *endpoint, op, method string, body []b
 	if c.step != nil {
 		method += nodeproto.StepMark + strconv.FormatUint(c.step.id, 10)
 	}
-	// First, so that either the end of the lease sees the call and does not reuse the process, or
-	// the call sees the end.
+	// Register the call first, so that either the end of the lease sees the call and does not reuse the process, or the call
+	// sees that the lease has ended.
 	e.begin(c)
 	p, err := e.node.Current(), error(nil)
 	if strings.HasPrefix(method, nodeproto.MethodFunc) {
@@ -181,7 +181,7 @@ func (h *Hub) Next(ctx context.Context, node int, kind string) (body []byte, ok 
 	case <-h.ctx.Done():
 	case <-exited:
 	}
-	select { // it may have come just before
+	select { // a value may have arrived just before
 	case body = <-values:
 		return body, true
 	default:

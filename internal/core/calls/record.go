@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// longCall is how long a call lasts before its beginning is recorded. Shorter ones get one event.
+	// longCall is how long a call lasts before its beginning is recorded. A shorter call is recorded as a single event.
 	longCall = 100 * time.Millisecond
-	// stuckCall is how long a call lasts before the test is told where it is.
+	// stuckCall is how long a call lasts before the test is told where the call is blocked.
 	stuckCall = 10 * time.Second
 )
 
@@ -32,8 +32,8 @@ func (h *Hub) watchLongCalls() {
 	}
 }
 
-// tellStuck tells the test of calls that have lasted for stuckCall, once for each function, and reports
-// whether there are younger ones. Otherwise a function that never returns is silent until -timeout.
+// tellStuck reports calls that have lasted for stuckCall to the test, once for each function, and returns whether more recent
+// calls are pending. Without it, a function that never returns would produce no output until -timeout.
 func (h *Hub) tellStuck() (younger bool) {
 	for _, e := range h.endpoints {
 		var functions []string

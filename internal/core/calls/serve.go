@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// A service is a function of dist.Serve, which each process of its node runs.
+// A service is a function passed to dist.Serve. Each process of its node runs it.
 type service struct {
 	function string
 	argument []byte
@@ -31,8 +31,9 @@ func (e *endpoint) served() []*service {
 // Serves implements [lease.Calls].
 func (h *Hub) Serves(node int) bool { return len(h.endpoints[node].served()) > 0 }
 
-// serve adds a service to a node, and starts it unless the node is late. One that fails to start by its own
-// fault is forgotten, so that the test can try another. On a node that is down, it changes the argument.
+// serve adds a service to a node, and starts it unless the node is a late node that has not been started. A service that fails
+// to start through its own fault is removed, so that the test can try another. If the node is down and already has the service,
+// serve only replaces its argument.
 func (h *Hub) serve(ctx context.Context, e *endpoint, op string, s *service) error {
 	p := e.node.Current()
 	e.mu.Lock()
@@ -44,7 +45,7 @@ func (h *Hub) serve(ctx context.Context, e *endpoint, op string, s *service) err
 		e.services = append(e.services, s)
 	}
 	e.mu.Unlock()
-	if p = e.node.Current(); p == nil || changes { // again: a restart that has not seen it may be over
+	if p = e.node.Current(); p == nil || changes { // read it again: a restart that missed the new service may have finished
 		return nil
 	}
 	ran := p.Running()
@@ -82,10 +83,10 @@ func (h *Hub) Start(ctx context.Context, node int, op string, c *supervisor.Cont
 	return nil
 }
 
-// process returns the process that a call of a function goes to; nil before the first.
+// process returns the process that a function call goes to, or nil if the node has never been started.
 func (e *endpoint) process(ctx context.Context) (*supervisor.Process, error) {
 	for {
-		p := e.node.Current() // first, so that a new one is either ready, or seen to be starting
+		p := e.node.Current() // read this first, so that a new process is either ready or seen to be starting
 		started := e.starting.Load()
 		if started == nil || !p.Running() {
 			return p, nil
@@ -98,9 +99,9 @@ func (e *endpoint) process(ctx context.Context) (*supervisor.Process, error) {
 	}
 }
 
-// Retire tells a node that the errors of its services no longer count, and reports whether it has any, and
-// has answered. At the end of a lease all nodes have to know that before any is stopped, since a function
-// may fail because another node is gone.
+// Retire tells a node that the errors of its services no longer count. It reports whether the node has services and has
+// answered. At the end of a lease, all nodes must be retired before any is stopped, since a function may fail because another
+// node is gone.
 func (h *Hub) Retire(ctx context.Context, node int) bool {
 	p := h.endpoints[node].node.Current()
 	if !h.Serves(node) || !p.Running() || p.Paused() {
@@ -140,7 +141,7 @@ func (h *Hub) start(ctx context.Context, e *endpoint, op string, s *service) (er
 // statusTimeout is how long a node may take to say what it listens on.
 const statusTimeout = 2 * time.Second
 
-// notListening diagnoses a service whose start timeout has expired. It returns nil if that listens after all.
+// notListening diagnoses a service whose start timeout has expired. It returns nil if the service turns out to be listening.
 func notListening(e *endpoint, p *supervisor.Process, op string, s *service) error {
 	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
 	defer cancel()

@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist/internal/node/nodeproto"
 )
 
-// A step is the calls of one CallAll. Once one of them has returned, the others wait in vain for its
-// node at a barrier.
+// A step is the set of calls of one CallAll. Once one of the calls has returned, its node can no longer arrive at a barrier
+// where the other calls wait.
 type step struct {
 	id uint64
 
@@ -19,7 +19,7 @@ type step struct {
 	results map[string]result // by node
 }
 
-// A result is how a function of a step has returned. The zero value is of one that is still running.
+// A result describes how a function of a step has returned. The zero value means that the function is still running.
 type result struct {
 	text        string
 	consequence bool // it failed at a barrier, because of another node
@@ -39,7 +39,7 @@ func stepOf(ctx context.Context) *step {
 	return s
 }
 
-// returned notes that the function on a node has returned, and says how.
+// returned records that the function on a node has returned, and returns a description of the result.
 func (s *step) returned(node string, err error) string {
 	r := result{"its function returned without reaching the barrier", errors.Is(err, nodeproto.ErrBarrier)}
 	if err != nil {

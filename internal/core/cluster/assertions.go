@@ -10,14 +10,14 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// broken are the assertions of Antithesis' SDK that a node has broken. The cluster guards them.
+// broken holds the assertions of the Antithesis SDK that a node has violated. The cluster's mutex guards it.
 type broken struct {
 	all      []antithesis.Assertion
-	reported int // how many of them some lease has answered for
+	reported int // how many of them have been reported to a lease
 }
 
-// unreported returns the mark from which a new lease answers for a node's assertions. That includes
-// those of the start, and of the time between leases.
+// unreported returns the index of the first of a node's broken assertions that no lease has reported. A new lease is
+// responsible for all from there on, including any broken during the start or between leases.
 func (c *Cluster) unreported(n *node) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -36,7 +36,7 @@ type Spec struct {
 	Request  *lease.Request
 	Built    []*program.Executable // by group
 	Recorder *lease.Recorder
-	Retired  context.Context // ends when the cluster is to be stopped, and cancels what is done to its nodes
+	Retired  context.Context // done when the cluster must stop, which cancels operations on its nodes
 
 	Host  *placement.Host
 	Warm  *warm.Pool       // needed if a group runs the test binary
@@ -58,11 +58,11 @@ type Cluster struct {
 	crashes []lease.Problem // see TakeCrashes
 }
 
-// New places a cluster, and starts no node yet. The caller has to Remove it.
+// New creates and places a cluster, but starts no node. The caller must Remove it.
 func New(ctx context.Context, s Spec) (*Cluster, error) {
 	r := s.Request
 	var reserved []*warm.Process
-	if n := r.Warm(); n > 0 { // first: they go on starting while the cluster is placed
+	if n := r.Warm(); n > 0 { // take them first: they keep starting while the cluster is placed
 		reserved = s.Warm.Take(n, r.Binary.Used, binaryGroup(r).Start, s.Grant)
 	}
 	defer func() {
@@ -115,7 +115,7 @@ func (c *Cluster) layOut() {
 	if r.Pods != nil {
 		noDisk = errors.New(`nodes in pods have no disks that can fail: set engine = "process" in [cluster]`)
 	} else if r.Disks {
-		noDisk = volume.Try() // without disks the cluster starts all the same, and their faults are refused
+		noDisk = volume.Try() // without disks the cluster still starts, and disk faults are refused
 	}
 	for _, spec := range r.Groups {
 		g := &group{Group: spec}
@@ -137,8 +137,8 @@ func (c *Cluster) layOut() {
 	}
 }
 
-// populate gives each node its runner and its supervisor, and returns the processes that it has no
-// use for. The error says what is wrong with the templates of a program, before any node starts.
+// populate gives each node its runner and its supervisor, and returns the reserved processes that it does not need. It returns
+// an error for invalid templates of a program, before any node starts.
 func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, err error) {
 	var supervisors []*supervisor.Supervisor
 	peers := c.peers()
@@ -178,11 +178,11 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 	return reserved, err
 }
 
-// Start starts all nodes but the late ones. After an error the caller has to Abort. The error is a
-// *lease.Incomplete if only nodes of the test binary have failed.
+// Start starts all nodes except the late ones. After an error the caller must call Abort. The error is a *lease.Incomplete if
+// only nodes of the test binary have failed.
 func (c *Cluster) Start(ctx context.Context) error { return c.inOrder(ctx, (*group).start) }
 
-// Abort ends the nodes after Start has failed.
+// Abort stops the nodes after Start has failed.
 func (c *Cluster) Abort(ctx context.Context) {
 	c.commandAll(c.nodes, func(n *node, control *supervisor.Control) error {
 		n.runner.Abort(ctx, control)
@@ -191,7 +191,7 @@ func (c *Cluster) Abort(ctx context.Context) {
 	c.sweep()
 }
 
-// Stop stops all nodes for good. Those that do not exit in time are killed.
+// Stop stops all nodes permanently. Nodes that do not exit in time are killed.
 func (c *Cluster) Stop(ctx context.Context) {
 	const why = "stopped: its cluster has ended"
 	c.commandAll(c.nodes, func(_ *node, control *supervisor.Control) error {
@@ -224,8 +224,8 @@ func (c *Cluster) Remove() {
 	c.spec.Host.Engine.Discard(c.spec.Dir)
 }
 
-// command runs a command of the cluster's own on a node. No lease answers for a process that
-// crashes as the command stops it, so the cluster keeps what its own witness reports.
+// command runs one of the cluster's own commands on a node. No lease is responsible for a process that crashes while such a
+// command stops it, so the cluster keeps the problems that its own witness reports.
 func (c *Cluster) command(n *node, f func(*supervisor.Control) error) error {
 	return n.supervisor.Do(func(control *supervisor.Control) error {
 		p := control.Current()
@@ -251,8 +251,8 @@ func (c *Cluster) commandAll(nodes []*node, f func(*node, *supervisor.Control) e
 	})
 }
 
-// TakeCrashes returns, once, the nodes that have crashed while the cluster itself stopped them, and
-// after Stop the broken assertions that no lease has reported.
+// TakeCrashes returns and clears the crashes that occurred while the cluster itself stopped nodes. After Stop, the result also
+// has the broken assertions that no lease has reported.
 func (c *Cluster) TakeCrashes() (crashes []lease.Problem) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -260,7 +260,7 @@ func (c *Cluster) TakeCrashes() (crashes []lease.Problem) {
 	return crashes
 }
 
-// sweep kills what exited nodes have left outside their process groups, and describes it.
+// sweep kills the processes that exited nodes have left outside their process groups, and describes them.
 func (c *Cluster) sweep() []string {
 	var exited []engine.Node
 	for _, n := range c.nodes {

@@ -62,8 +62,8 @@ func WithLimit(ctx context.Context, timeout time.Duration) (context.Context, con
 	return context.WithTimeout(ctx, timeout)
 }
 
-// inOrder calls f for all groups at once, but for each only when it has succeeded for those that
-// its program names in after. A failure of a program's group cancels the others.
+// inOrder calls f for all groups concurrently, except that a group waits until f has succeeded for the groups in its program's
+// "after" setting. A failure of a program's group cancels the other groups.
 func (c *Cluster) inOrder(ctx context.Context, f func(*group, context.Context) error) error {
 	if len(c.groups) == 1 {
 		return f(c.groups[0], ctx)
@@ -89,7 +89,7 @@ func (c *Cluster) inOrder(ctx context.Context, f func(*group, context.Context) e
 			}
 		}()
 	}
-	missing, complete := 0, true // but for nodes of the test binary
+	missing, complete := 0, true // complete: nothing has failed except nodes of the test binary
 	for i := range c.groups {
 		<-done[i]
 		if e, ok := errors.AsType[*lease.Incomplete](errs[i]); ok {
@@ -105,8 +105,8 @@ func (c *Cluster) inOrder(ctx context.Context, f func(*group, context.Context) e
 	return err
 }
 
-// predecessors returns the groups that have to be ready before one starts, by its program's after.
-// It skips those that the cluster does not have.
+// predecessors returns the groups that must be ready before the group at index starts, according to its program's "after"
+// setting. It skips groups that the cluster does not have.
 func predecessors(groups []lease.Group, index int) (first []int) {
 	if p := groups[index].Program; p != nil {
 		for _, name := range p.After {
@@ -118,7 +118,7 @@ func predecessors(groups []lease.Group, index int) (first []int) {
 	return first
 }
 
-// CheckOrder returns an error if groups wait for each other. It has to precede New.
+// CheckOrder returns an error if groups wait for each other in a cycle. Call it before New.
 func CheckOrder(groups []lease.Group) error {
 	acyclic := make([]bool, len(groups))
 	var cycle func(path []string, i int) []string
@@ -158,7 +158,7 @@ func each(nodes []*node, f func(i int) error) error {
 	return fold(nodes, errs)
 }
 
-// allOrNone is each, but the first error cancels the others.
+// allOrNone is like each, but the first error cancels the other calls.
 func allOrNone(ctx context.Context, nodes []*node, f func(ctx context.Context, i int) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -23,7 +23,7 @@ type node struct {
 	runner     runner.Runner
 	supervisor *supervisor.Supervisor
 	broken     broken
-	reviewed   atomic.Int64 // how many bytes of its log some lease has answered for
+	reviewed   atomic.Int64 // how many bytes of its log have been checked for a lease
 }
 
 // supervise gives the node its supervisor.
@@ -109,7 +109,7 @@ func (r nodeRecorder) Started(s supervisor.Started, err error) {
 	r.Add(e)
 }
 
-// brief returns one line on why a start has failed.
+// brief returns a one-line reason why a start has failed.
 func brief(err error) string {
 	if lost, ok := errors.AsType[*supervisor.LostError](err); ok {
 		return lost.Reason

@@ -20,7 +20,7 @@ import (
 
 // A handler executes one kind of operation.
 type handler struct {
-	// changed completes "a test that has its nodes", for an operation that changes a node.
+	// changed is set for an operation that changes a node. It completes the message "a test that has its nodes ...".
 	changed string
 	run     func(context.Context, *operation) error
 }
@@ -66,7 +66,7 @@ type operation struct {
 	reply   *lease.Reply
 }
 
-// failed returns the error for the test. name is that of the operation: "restart node-1".
+// failed converts err into the error that the test gets. name describes the operation: "restart node-1".
 func (o *operation) failed(name string, err error) error {
 	e, ok := errors.AsType[*engine.Error](err)
 	switch {
@@ -91,7 +91,8 @@ func command(f func(context.Context, *operation, *supervisor.Control) error) fun
 	}
 }
 
-// noticing is for an operation that needs a running process, and so tells the test if that has exited.
+// noticing wraps an operation that needs a running process. If the process has exited, the operation's error tells the test so,
+// and the exit is marked as noticed.
 func noticing(f func(context.Context, *operation) error) func(context.Context, *operation) error {
 	return func(ctx context.Context, o *operation) error {
 		err := f(ctx, o)
@@ -102,7 +103,7 @@ func noticing(f func(context.Context, *operation) error) func(context.Context, *
 	}
 }
 
-// onDisk is for an operation that needs a disk of the node's own.
+// onDisk wraps an operation that needs the node to have its own disk.
 func onDisk(f func(*operation) error) func(context.Context, *operation) error {
 	return func(_ context.Context, o *operation) error {
 		if o.node.Disk == nil {
@@ -112,7 +113,7 @@ func onDisk(f func(*operation) error) func(context.Context, *operation) error {
 	}
 }
 
-// onBoard is for an operation that needs an instrumented node.
+// onBoard wraps an operation that needs an instrumented node.
 func onBoard(f func(context.Context, *operation, *preempt.Board) error) func(context.Context, *operation) error {
 	return func(ctx context.Context, o *operation) error {
 		board, err := o.node.runner.Board()
@@ -171,7 +172,7 @@ func restartAs(ctx context.Context, o *operation) error {
 	if o.node.Request.FinishBuilds {
 		building = o.tenancy.ctx
 	}
-	start, inputs, err := o.node.runner.Successor(building, o.As) // first: if it fails, the node runs on
+	start, inputs, err := o.node.runner.Successor(building, o.As) // build first: if that fails, the node keeps running
 	err = cmp.Or(err, ctx.Err())
 	if o.reply.Inputs = inputs; err == nil {
 		err = o.node.supervisor.Do(func(c *supervisor.Control) error {
@@ -314,7 +315,7 @@ func diskCrash(o *operation) error {
 			o.reply.Crash, o.reply.Found = crash, true
 		}
 	}
-	// The disk knows of a crash first, and whoever hears of it expects the node to be down.
+	// The disk learns of a crash before the supervisor does, and the caller expects the node to be down already.
 	if p := o.node.supervisor.Current(); o.reply.Found && p != nil && p.Node.PID() == o.reply.Crash.PID {
 		select {
 		case <-p.Exited():
@@ -324,7 +325,7 @@ func diskCrash(o *operation) error {
 	return nil
 }
 
-// workspace returns where commands and file operations run in the node's place.
+// workspace returns the engine and the spec with which commands and file operations run in the node's environment.
 func (o *operation) workspace(ctx context.Context) (engine.Engine, program.Spec, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, program.Spec{}, err

@@ -15,14 +15,14 @@ import (
 	"github.com/distkit/dist/runtime/engine"
 )
 
-// A process is one that a node has had during a lease.
+// A process is a process that a node has run during a lease.
 type process struct {
 	node string
 	*supervisor.Process
 }
 
-// End ends the lease, and reports what happened to the nodes. Those of the test binary exit, or with
-// keep may stay for another cluster. Programs keep running. A second End reports nothing.
+// End ends the lease, and reports what happened to the nodes. Nodes of the test binary exit or, if keep is true, may stay for
+// another cluster. Programs keep running. A second End reports nothing.
 func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	t.mu.Lock()
 	again := t.ended
@@ -41,7 +41,7 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 
 	ends := make([]lease.Report, len(c.nodes))
 	if c.hub != nil {
-		c.retire(ctx, retired) // those that an operation has started or resumed since
+		c.retire(ctx, retired) // again, for processes that an operation has started or resumed meanwhile
 		each(c.nodes, func(i int) error {
 			ends[i] = c.nodes[i].runner.EndLease(ctx, c.nodes[i].supervisor, keep)
 			return nil
@@ -49,14 +49,14 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	}
 	var wg sync.WaitGroup
 	for _, n := range c.nodes {
-		// What others do to a shared node is not this test's concern, and the test binary has just answered.
+		// What other tests do to a shared node is not this test's concern, and a node of the test binary has just answered.
 		if !t.shared && n.Group.Program != nil && n.supervisor.Current().Running() {
 			wg.Go(func() { n.supervisor.Settle(ctx) })
 		}
 	}
 	wg.Wait()
 	r.Left = c.sweep()
-	for i, n := range c.nodes { // first: a crash may have followed from one
+	for i, n := range c.nodes { // assertions come first: a broken one may have caused a crash
 		c.assertions(ctx, n, t.marks[i].broken, t.holder.Who, &r)
 	}
 	t.mu.Lock()
@@ -118,7 +118,7 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 	}
 }
 
-// maxRaces bounds the reports of one node that are read. Each of its processes repeats them.
+// maxRaces limits how many race reports of one node are read. Each of the node's processes may repeat the same races.
 const maxRaces = 200
 
 // newRaces returns the race detector's reports after an offset in the node's log, and marks the whole log
@@ -142,8 +142,8 @@ func (n *node) raceReports(from int64, most int) [][]string {
 	return crashlog.RaceReports(n.supervisor.LogFile(), from, most)
 }
 
-// Exited returns the processes of a lease that has ended, as far as they have exited by now. Each has
-// the status that the system has reported.
+// Exited returns the processes of an ended lease that have exited by now, each with the exit status that the operating system
+// reported.
 func (t *Tenancy) Exited() (all []lease.Process) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -155,14 +155,14 @@ func (t *Tenancy) Exited() (all []lease.Process) {
 	return all
 }
 
-// CloseWarm ends the processes of a warm pool, and returns what goes wrong on those that have served tests.
+// CloseWarm stops the processes of a warm pool, and returns the problems of the processes that have served tests.
 func CloseWarm(ctx context.Context, pool *warm.Pool, e engine.Engine) (problems []lease.Problem) {
 	var mu sync.Mutex
 	var exited []engine.Node
 	pool.Close(func(p *warm.Process) {
 		r, s, holder := runner.Idle(p)
 		found := r.EndLease(ctx, s, false).Problems
-		asserted, _ := r.Assertions(ctx) // no test has a log for the error any more
+		asserted, _ := r.Assertions(ctx) // no test is left to log the error to
 		found = append(found, problemsOf("a reused node", holder.Who, asserted)...)
 		if exit := s.Current().Exit(); exit != nil {
 			found = append(found, witness.For(new(lease.Request)).Report(endingOf(s, exit, holder))...)

@@ -10,19 +10,19 @@ import (
 	"github.com/distkit/dist/internal/core/supervisor"
 )
 
-// This file has what happens between leases, so it concerns only clusters of programs.
+// This file handles the time between leases, so it concerns only clusters of programs.
 
-// resetsByRestart reports whether a group gets fresh data by starting over.
+// resetsByRestart reports whether a group is reset by restarting its nodes on empty directories.
 func resetsByRestart(g lease.Group) bool {
 	return g.Program == nil || !slices.Contains([]string{"none", "exec", "send"}, g.Program.Reset.Mode)
 }
 
-// ResetsByRestart reports whether Reset starts all nodes of a cluster over, on empty directories.
+// ResetsByRestart reports whether Reset restarts all nodes of a cluster on empty directories.
 func ResetsByRestart(r *lease.Request) bool {
 	return !slices.ContainsFunc(r.Groups, func(g lease.Group) bool { return !resetsByRestart(g) })
 }
 
-// Reset gives the nodes fresh data, as reset of each program says:
+// Reset gives the nodes fresh data, according to each program's reset setting:
 //
 //   - "restart": all nodes stop, within half a second, and start over on empty directories.
 //   - A command or a request: it is run for one node after the other, and they keep running.
@@ -94,8 +94,8 @@ func (c *Cluster) Probe(ctx context.Context) error {
 // probeInterval is the time between two probes of nodes that are recovering.
 const probeInterval = 50 * time.Millisecond
 
-// Recover repairs the nodes until all are healthy. It gives up when timeout has passed since the
-// first repair: what that takes is a start, and no time to recover.
+// Recover repairs the nodes until all are healthy. The timeout starts after the first repair, because that repair's duration is
+// startup time, not recovery time.
 func (c *Cluster) Recover(ctx context.Context, timeout time.Duration) error {
 	if err := c.Repair(ctx); err != nil {
 		return err
@@ -118,7 +118,7 @@ func (c *Cluster) Recover(ctx context.Context, timeout time.Duration) error {
 	}
 }
 
-// Restart restarts all nodes, on their data.
+// Restart restarts all nodes, and keeps their data.
 func (c *Cluster) Restart(ctx context.Context) error {
 	return c.inOrder(ctx, func(g *group, ctx context.Context) error {
 		return c.commandPrograms(ctx, g, func(_ *runner.Program, ctx context.Context, control *supervisor.Control) error {

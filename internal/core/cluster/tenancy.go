@@ -25,14 +25,14 @@ type Tenancy struct {
 
 	mu        sync.Mutex
 	ended     bool
-	processes []process // of the whole lease, once that has ended
+	processes []process // all processes of the lease; set when the lease ends
 }
 
-// A mark is where a node was when the lease began.
+// A mark records a node's position when the lease began.
 type mark struct {
 	cursor supervisor.Cursor
-	log    int64 // bytes that earlier leases have answered for, so a race during the start counts
-	broken int   // assertions
+	log    int64 // the bytes that earlier leases have checked, so that a race during the start counts
+	broken int   // the broken assertions that earlier leases have reported
 }
 
 // Lease begins a lease, for a request of the same shape as the cluster's. The caller has to set the
@@ -65,7 +65,7 @@ func (t *Tenancy) Do(ctx context.Context, op lease.Op) (r lease.Reply, err error
 		return r, fmt.Errorf("node %d of a cluster of %d", op.Node, len(t.cluster.nodes))
 	}
 	n := t.cluster.nodes[op.Node]
-	if op.Kind == lease.Look { // without a WaitGroup or a context, which a synctest bubble would claim
+	if op.Kind == lease.Look { // uses no WaitGroup or context, which would become tied to a synctest bubble
 		r.State, r.Exit = n.state(), t.exitOf(n, n.supervisor.Current())
 		return r, nil
 	}
@@ -90,12 +90,12 @@ func (t *Tenancy) Do(ctx context.Context, op lease.Op) (r lease.Reply, err error
 	return r, err
 }
 
-// abortTimeout is how long the end of a lease waits for an operation that it has cancelled. A command
-// should be gone before the next test has the node, but an engine may hang.
+// abortTimeout is how long the end of a lease waits for an operation that it has canceled. A command should be gone before the
+// next test gets the node, but an engine may hang.
 const abortTimeout = 5 * time.Second
 
-// begin keeps the lease from ending until done is called. The end of the lease waits for a change of
-// a node, and cancels any other operation.
+// begin keeps the lease from ending until done is called. The end of the lease waits for an operation that changes a node, and
+// cancels any other operation.
 func (t *Tenancy) begin(ctx context.Context, kind lease.Kind, change bool) (_ context.Context, done func(), err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -106,7 +106,7 @@ func (t *Tenancy) begin(ctx context.Context, kind lease.Kind, change bool) (_ co
 	leave := sync.OnceFunc(t.active.Done)
 	ctx, cancel := context.WithCancel(ctx)
 	withCluster, withLease := func() bool { return false }, func() bool { return false }
-	if kind != lease.Wait { // which gets the exit of a node that is stopped with its cluster
+	if kind != lease.Wait { // a Wait is not canceled: it returns the exit of a node that stops with its cluster
 		withCluster = context.AfterFunc(t.cluster.spec.Retired, cancel)
 	}
 	if !change {

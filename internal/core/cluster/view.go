@@ -5,13 +5,13 @@ import (
 	"github.com/distkit/dist/internal/node/nodeproto"
 )
 
-// peers is what nodes are told about the groups of their cluster. It is built once and shared,
-// since it grows with the square of the cluster's size otherwise.
+// peers is the information that nodes get about the groups of their cluster. It is built once and shared, since its size would
+// otherwise be quadratic in the number of nodes.
 type peers struct {
 	cluster    string
 	beside     string // the directory of distributed.toml
 	views      []config.GroupView
-	own        [][]config.NodeView // by group: with what only its own nodes see
+	own        [][]config.NodeView // by group; includes the fields that only the group's own nodes see
 	identities []nodeproto.GroupIdentity
 }
 
@@ -42,7 +42,7 @@ func (p *peers) view(group int, n *node) config.View {
 	return v
 }
 
-// identity returns what a node of the test binary is told.
+// identity returns the identity that is sent to a node of the test binary.
 func (p *peers) identity(group int, n *node) nodeproto.Identity {
 	id := nodeproto.Identity{
 		Cluster: p.cluster, Name: n.Name, Index: n.index, Dir: n.Dir, Test: n.Request.Test, Listen: n.Site.Listen,

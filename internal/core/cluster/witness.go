@@ -50,7 +50,7 @@ func (w witnessed) Spawned(p engine.Node) {
 
 func (w witnessed) Started(s supervisor.Started, err error) {
 	w.Listener.Started(s, err)
-	if err == nil || errors.As(err, new(*supervisor.LostError)) { // the exit by a trigger is yet to come
+	if err == nil || errors.As(err, new(*supervisor.LostError)) { // the exit that a trigger causes is reported separately
 		return
 	}
 	n := w.node

@@ -26,7 +26,7 @@ func Main(m *testing.M) {
 		Roles[role]()
 		os.Exit(1)
 	}
-	os.Setenv("GORACE", "atexit_sleep_ms=0") // or each end of a child takes a second under -race
+	os.Setenv("GORACE", "atexit_sleep_ms=0") // otherwise each exit of a child takes a second under -race
 	// Parallel tests share this registry. At most one of them may have an open owner in it.
 	dir, err := os.MkdirTemp("", "cluster-")
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/runtime/engine/process"
 )
 
-// Patience is for what takes milliseconds on a machine that has time.
+// Patience is a generous timeout for steps that take milliseconds on an idle machine.
 const Patience = 60 * time.Second
 
 // Group returns a group of nodes that run [Program].
@@ -86,8 +86,7 @@ func Dial(t *testing.T, file string) *remote.Client {
 	return c
 }
 
-// BothWays runs a test with a pool itself and with one over a socket, in parallel with
-// other tests.
+// BothWays runs a test twice, in parallel with other tests: directly against a pool, and against a pool behind a socket.
 func BothWays(t *testing.T, test func(t *testing.T, o lease.Owner, p *pool.Pool)) {
 	t.Parallel()
 	t.Run("here", func(t *testing.T) {
@@ -110,7 +109,7 @@ func Clusters(p *pool.Pool) (infos []lease.Info) {
 	return infos
 }
 
-// AllClusters is like [Clusters], but includes those that have no nodes.
+// AllClusters is like [Clusters], but includes clusters that have no nodes.
 func AllClusters(p *pool.Pool) (infos []lease.Info) {
 	p.Down(context.Background(), func(i lease.Info) bool {
 		infos = append(infos, i)
@@ -150,7 +149,8 @@ func Act(t *testing.T, l *lease.Lease, node int, a lease.Kind) lease.State {
 	return s
 }
 
-// Eventually waits for a condition that says what it still lacks.
+// Eventually polls lacks until it returns "". Any other result describes what is still missing, and fails the test after
+// [Patience].
 func Eventually(t *testing.T, lacks func() string) {
 	t.Helper()
 	until := time.Now().Add(Patience)
