@@ -7,7 +7,8 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// Waits says where a test process waits in dist, by its stacks: "dist.(*Node).Wait at crash_test.go:28".
+// Waits returns the places where a test process is blocked in dist, according to its stacks: "dist.(*Node).Wait at
+// crash_test.go:28".
 func Waits(stacks string) (places []string) {
 	for _, g := range stack.Parse(stacks) {
 		for i := range len(g.Frames) - 1 {
@@ -30,7 +31,7 @@ func Waits(stacks string) (places []string) {
 	return places
 }
 
-// IsCalled reports whether a function has not returned, by the stacks of its process.
+// IsCalled reports whether a call of a function appears in a process's stacks.
 func IsCalled(stacks, function string) bool {
 	return slices.ContainsFunc(stack.Parse(stacks), func(g stack.Goroutine) bool { return g.Calls(function) })
 }
@@ -70,14 +71,14 @@ func testFrames(g stack.Goroutine) (frames []stack.Frame, cleanup, ok bool) {
 		return nil, false, false
 	}
 	frames = g.Frames[:end]
-	// A function that has ended by runtime.Goexit is still on the stack while a deferred function answers for it.
+	// A function that has called runtime.Goexit is still on the stack while a deferred function sends its reply.
 	if slices.ContainsFunc(frames, func(f stack.Frame) bool { return f.Within(answeringFrame) }) {
 		return nil, false, false
 	}
 	if i := slices.IndexFunc(frames, isWrapper); i >= 0 {
 		frames = frames[:i]
 	}
-	// Without any it is between two of our own lines.
+	// If no frames are left, the goroutine is in dist's own code.
 	return frames, isCleanup(g.Frames[end]), len(frames) > 0
 }
 

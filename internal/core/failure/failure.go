@@ -23,7 +23,7 @@ func Wrap(err error, f diagnostics.Failure) error {
 	return &engine.Error{Failure: f}
 }
 
-// Of returns the facts in err, or else otherwise with err as its cause.
+// Of returns the Failure in err. If there is none, it returns otherwise, with err as its cause.
 func Of(err error, otherwise diagnostics.Failure) diagnostics.Failure {
 	if e, ok := errors.AsType[*engine.Error](err); ok {
 		return e.Failure

@@ -33,7 +33,7 @@ type Calls interface {
 	Barrier(ctx context.Context, group, name string) error
 	// Join makes the nodes of a group wait for the test at these barriers.
 	Join(group string, names ...string) error
-	// Leave makes barriers no longer wait for these nodes.
+	// Leave removes nodes from the barriers, which then no longer wait for them.
 	Leave(nodes ...int)
 	// HasLeft reports whether Leave was called for a node.
 	HasLeft(node int) bool

@@ -18,7 +18,7 @@ type Info struct {
 	Build   string     `json:"build"`           // identifies the build of its programs
 	Started time.Time  `json:"started"`
 	Leases  []Holder   `json:"leases"`
-	Waiting []string   `json:"waiting,omitempty"` // who has queued for it, in order
+	Waiting []string   `json:"waiting,omitempty"` // the queued requests, in order
 	Over    int        `json:"-" cbor:"over"`     // by how many nodes it exceeds the machine's quota
 }
 
@@ -48,11 +48,11 @@ type State struct {
 	PID    int    `json:"pid"`              // of its latest process
 	Up     bool   `json:"up"`               // that process exists, paused or not
 	Paused bool   `json:"paused,omitempty"` // by Pause
-	Reason string `json:"reason,omitempty"` // why it is not up: "killed by the test", "exit status 2"
-	As     string `json:"as,omitempty"`     // the program that it has been restarted as; "": its group's
+	Reason string `json:"reason,omitempty"` // why it is down: "killed by the test", "exit status 2"
+	As     string `json:"as,omitempty"`     // the program that it has been restarted as; "" for its group's program
 	From   int64  `json:"-" cbor:"from"`    // the offset in the log where that process's output begins, in bytes
 
-	Failpoints []string `json:"failpoints,omitempty"` // that are set: "beforeSave=panic"
+	Failpoints []string `json:"failpoints,omitempty"` // the failpoints that are set: "beforeSave=panic"
 }
 
 // A Report says what happened to the nodes during a lease.
@@ -61,11 +61,11 @@ type Report struct {
 	Left     []string  // processes that had left their process groups, and have been killed
 	Notes    []string  // for the test's log
 	Kept     int       // nodes of the test binary that stay for other tests
-	Replaced int       // those that should have stayed, and could not
+	Replaced int       // nodes that should have stayed, but could not
 	Ended    []Process `json:"-" cbor:"ended"` // the processes of the lease that have exited
 }
 
-// A Process is one that has exited.
+// A Process describes a process that has exited.
 type Process struct {
 	Node string
 	PID  int
@@ -76,7 +76,7 @@ type Process struct {
 type Problem struct {
 	Node      string
 	Diagnosis *diagnostics.Diagnosis `cbor:"-"`
-	Fails     bool                   // the test; otherwise it is only logged
+	Fails     bool                   // it fails the test; otherwise it is only logged
 	Stacks    string                 // of the goroutines that did not stop
 }
 

@@ -38,16 +38,16 @@ type Lease struct {
 	Who     string
 	Backend Backend
 	Calls   Calls
-	Witness Witness // the owner has its own if it is another process
+	Witness Witness // an owner in another process has a separate witness
 
 	Network   network.Faults // nil if the cluster cannot have network faults
-	NoNetwork error          // why not, if it was asked to
+	NoNetwork error          // why Network is nil, if network faults were requested
 
 	Remote   bool // another process has started the nodes
 	Attached bool // dist has not started them, and knows only their addresses
 
-	// Abandon, if not nil, gives up a cluster whose Release does not return, so that nobody waits
-	// for it or its quota. What still runs of it ends with the process.
+	// Abandon, if not nil, gives up a cluster whose Release does not return, so that no request waits for the cluster or its
+	// quota. Nodes that still run are stopped when this process exits.
 	Abandon func()
 
 	released atomic.Bool
@@ -82,8 +82,8 @@ func (l *Lease) Hits(ctx context.Context, op Op) int64 {
 	return r.Hits
 }
 
-// Health probes nodes at once, all of them with nil. It returns an error or nil for each, in order.
-// The second result is for a lease that cannot be asked.
+// Health probes the given nodes concurrently, or all nodes if nodes is nil. It returns an error or nil for each node, in order.
+// The second result is set if the lease has ended or its owner is gone.
 func (l *Lease) Health(ctx context.Context, nodes []int) ([]error, error) {
 	if l.released.Load() {
 		return nil, Over(l.Who)
@@ -111,9 +111,9 @@ func (l *Lease) Health(ctx context.Context, nodes []int) ([]error, error) {
 // ErrOwnerGone marks the error of an operation whose owner has exited or hung up.
 var ErrOwnerGone = errors.New("the owner of the cluster is gone")
 
-// UntilHealthy calls health, which is like [Lease.Health], until all nodes are healthy or ctx ends.
-// It returns what is wrong with each. It keeps waiting for a program that the test has ended, and
-// may restart, but not for a node that has crashed or that ran the test binary.
+// UntilHealthy calls health, which is like [Lease.Health], until all nodes are healthy or ctx is done. It returns each node's
+// error. It keeps waiting for a program that the test has stopped and may restart, but not for a node that has crashed or for
+// an exited node of the test binary.
 func UntilHealthy(ctx context.Context, info Info, nodes []int, health func(context.Context, []int) ([]error, error)) []error {
 	if nodes == nil {
 		for i := range info.Nodes {
@@ -126,7 +126,7 @@ func UntilHealthy(ctx context.Context, info Info, nodes []int, health func(conte
 		if err == nil && errors.Join(errs...) == nil {
 			return errs
 		}
-		// A probe that was cut off says less than the one before. It may time out just before ctx does.
+		// An interrupted probe is less informative than the previous probe. It may time out just before ctx does.
 		if deadline, ok := ctx.Deadline(); last != nil && (ctx.Err() != nil || ok && !time.Now().Before(deadline)) {
 			<-ctx.Done()
 			return last
@@ -161,7 +161,7 @@ func (l *Lease) Look(node int) (State, error) {
 	return r.State, err
 }
 
-// LastExit is like Look, for the exit of the node's current process. That does not count as noticed.
+// LastExit is like Look, but returns the exit of the node's current process. It does not mark the exit as noticed.
 func (l *Lease) LastExit(node int) (Exit, error) {
 	r, err := l.look(node)
 	return r.Exit, err
@@ -177,7 +177,8 @@ func (l *Lease) look(node int) (Reply, error) {
 	return l.Do(ctx, Op{Kind: Look, Node: node})
 }
 
-// Dump says what a node is doing; see [Calls]. A program is not asked: not every one survives that.
+// Dump describes what a node is doing; see [Calls]. A program is not asked for its stacks, because some programs would not
+// survive that.
 func (l *Lease) Dump(ctx context.Context, node int, quit time.Duration) dump.Dump {
 	n := l.Info.Nodes[node]
 	switch {
@@ -196,9 +197,8 @@ func (l *Lease) Dump(ctx context.Context, node int, quit time.Duration) dump.Dum
 // Release ends the lease, and reports what happened to the nodes. With keep, the cluster or its
 // clean processes may serve other tests; an owner in another process decides that by itself.
 //
-// look, if not nil, is called when nothing more happens to the nodes, and while their files are still
-// there. The result has the problems that it saw first, and then those of stopping the cluster.
-// A second Release does nothing.
+// look, if not nil, is called after the last activity on the nodes, while their files still exist. The result lists the
+// problems that look saw, followed by the problems of stopping the cluster. A second Release does nothing.
 func (l *Lease) Release(ctx context.Context, keep bool, look func(Report)) (Report, error) {
 	if l.released.Swap(true) {
 		return Report{}, nil

@@ -33,7 +33,7 @@ const (
 	SetDiskFaults Kind = "make the disk fail of" // replaces its disk's faults with Op.DiskFaults
 	SetFailpoint  Kind = "set a failpoint of"    // Op.Name to Op.Terms, until the process or the lease ends
 	Preempt       Kind = "preempt"               // parks goroutines by Op.Preempt → Parked
-	Unpark        Kind = "release goroutines of" // those of Op.Preempt.ID
+	Unpark        Kind = "release goroutines of" // releases the goroutines that Op.Preempt.ID has parked
 	Clock         Kind = "change the clock of"   // Op.Clock → Clock
 )
 
@@ -67,8 +67,8 @@ type Op struct {
 	Kind Kind
 	Node int // its index over all groups
 
-	// Unattended says that the test does not see the result. Otherwise an exit that the result
-	// tells of counts as noticed, and is not reported at the end of the lease.
+	// Unattended is true if the test does not see the result. Otherwise an exit that the result reveals counts as noticed, and
+	// is not reported at the end of the lease.
 	Unattended bool
 
 	As         As
@@ -102,12 +102,12 @@ type Reply struct {
 	Report Report
 }
 
-// An Exit is how the current process of a node has ended. It is zero while that runs.
+// An Exit describes how the current process of a node has exited. It is zero while the process runs.
 type Exit struct {
 	Status    diagnostics.Exit
 	Verdict   supervisor.Verdict
-	Requested bool // dist was ending the process at the time
-	Fails     bool // as things stand, the end of the lease is going to fail the test for it
+	Requested bool // dist was stopping the process at the time
+	Fails     bool // unless something changes, the exit will fail the test at the end of the lease
 }
 
 // UnknownHits stands for a count that is not available.

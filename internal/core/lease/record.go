@@ -20,7 +20,7 @@ type Sinks struct {
 	Show func(function string, in, out []byte) (string, string)
 }
 
-// A Recorder records the events of one cluster, in the name of the test that had it last.
+// A Recorder records the events of one cluster, and attributes them to the test that leased the cluster last.
 type Recorder struct {
 	Sinks
 	Cluster string
@@ -30,7 +30,7 @@ type Recorder struct {
 // SetTest names the test of later events.
 func (r *Recorder) SetTest(test string) { r.test.Store(&test) }
 
-// Test returns the test that had the cluster last; "" if none of this process has.
+// Test returns the test that leased the cluster last; "" if no test of this process has leased it.
 func (r *Recorder) Test() string {
 	if test := r.test.Load(); test != nil {
 		return *test
@@ -72,8 +72,8 @@ func outcome(err error) string {
 	return events.Error
 }
 
-// RecordRunning records a start for each node of a cluster whose real starts these sinks have not
-// received in the name of this test.
+// RecordRunning records a start event for each node of a running cluster. It is for clusters whose real start events these
+// sinks have not received for this test.
 func (s *Sinks) RecordRunning(test string, info Info) {
 	began := max(s.Events.Since(info.Started), 1)
 	for _, n := range info.Nodes {

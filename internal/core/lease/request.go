@@ -14,8 +14,8 @@ import (
 
 // A Request describes the cluster that a test needs.
 type Request struct {
-	Who     string             // for those who queue behind it: "TestFailover of example.com/kv"
-	Cluster string             // the ID of the only cluster that will do; "": any that fits, or a new one
+	Who     string             // shown to the requests that queue behind this one: "TestFailover of example.com/kv"
+	Cluster string             // the ID of the required cluster; "": any that fits, or a new one
 	Groups  []Group            // one without a name if all nodes are of one kind
 	Dir     string             // of distributed.toml, which the packages of programs are relative to
 	Flags   program.Flags      // of the test binary, to build programs with
@@ -25,7 +25,7 @@ type Request struct {
 	Pods    *config.Kubernetes // nil: the nodes run on this machine
 
 	Quota       int    // how many nodes may run at once on this machine; 0: the owner decides
-	QuotaSource string // the setting that says so
+	QuotaSource string // the setting that Quota comes from
 
 	Local `json:"-" cbor:"-"`
 }
@@ -39,11 +39,11 @@ type Local struct {
 	Binary  *Binary // nil if no group runs the test binary
 	Terms
 
-	Announce func(reason string) // is told why the request waits, after a second; may be nil
+	Announce func(reason string) // called with the reason if the request waits for a second; may be nil
 	Stuck    func() bool         // see allowance.Request
 }
 
-// Terms set a request apart from that of an ordinary test, whose terms are the zero value.
+// Terms are the ways in which a request differs from an ordinary test's request, which has the zero value.
 type Terms struct {
 	// Disposable asks for a new cluster, which is removed afterwards without a long wait for its nodes.
 	Disposable bool
@@ -60,7 +60,7 @@ type Terms struct {
 	Witness Witness
 
 	Sinks     *Sinks                       // nil: those of the owner
-	Sometimes func(name string, held bool) // is told of the nodes' Sometimes assertions; may be nil
+	Sometimes func(name string, held bool) // receives the nodes' Sometimes assertions; may be nil
 }
 
 // A Group is the nodes of one kind in a cluster.
@@ -71,14 +71,14 @@ type Group struct {
 	Ports   []string
 	Late    bool          // its nodes start only when the test restarts them
 	Start   time.Duration // the timeout for all of its nodes to become ready, once it is their turn
-	Ready   time.Duration // the same for one node of a program
+	Ready   time.Duration // the timeout for one node of a program to become ready
 	Grace   time.Duration // how long a node of a program may take to stop
 }
 
 // Binary has the options of nodes that run the test binary.
 type Binary struct {
-	Used     bool          // processes that have served earlier tests will do
-	Reuse    bool          // later tests may have the processes, if they are clean
+	Used     bool          // processes that have served earlier tests are acceptable
+	Reuse    bool          // later tests may reuse the processes, if they are clean
 	Stop     time.Duration // how long a node may take to stop, for its diagnosis
 	CoverDir string        // where nodes write coverage; "": they do not
 	Debug    Debug
@@ -103,8 +103,8 @@ func (r *Request) Containers() int {
 	return r.count(func(g Group) bool { return g.Program != nil && g.Program.Image != "" })
 }
 
-// Warm returns how many nodes can be processes of the test binary that were started ahead of time.
-// Those cannot move to a network of their own, be traced, get a disk, or be instrumented.
+// Warm returns how many nodes can be processes of the test binary that were started ahead of time. Such processes cannot move
+// to their own network, be traced, get a disk, or be instrumented.
 func (r *Request) Warm() int {
 	n := r.count(func(g Group) bool { return g.Program == nil && !g.Late })
 	if n > 0 && (r.Disks || r.Instrumented(nil) != nil || r.Pods != nil || r.Linked() && (backend.Apart(r.Network.Faults) || nettrace.Enabled(r.Network.Trace))) {

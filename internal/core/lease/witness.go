@@ -14,7 +14,7 @@ import (
 // Each lease has a witness, and so has each cluster, for the exits between its leases. A trial brings one witness
 // for both, in its [Terms]. The methods may be called concurrently, and must not use the cluster.
 type Witness interface {
-	// Spawned tells a cluster's witness that a node has a new process, before that is ready.
+	// Spawned tells a cluster's witness that a node has a new process, before the process is ready.
 	Spawned(node string)
 	// Exited tells a cluster's witness of an exit or a failed start, before any other code can see it.
 	Exited(Ending)
@@ -27,18 +27,18 @@ type Witness interface {
 	Serving(node string, p *supervisor.Process) (done func(error))
 	// Awaiting is like Restarting, for the test's wait for the exit of p.
 	Awaiting(node string, p *supervisor.Process) (done func(error))
-	// Noticed says that the error of an operation has told the test of the exit of p.
+	// Noticed is called when the error of an operation has told the test that p has exited.
 	Noticed(p *supervisor.Process)
-	// Stopping says that the test is about to stop or replace p, which may be nil or have exited. why completes
-	// "it was".
+	// Stopping is called when the test is about to stop or replace p, which may be nil or have exited. why completes the
+	// message "it was ...".
 	Stopping(p *supervisor.Process, why string)
 
 	// Unexpected reports whether a node is down after a crash that the test has not accepted so far.
 	Unexpected(Ending) bool
-	// Report returns what the test has to be told of an exit, unless Review is going to tell it. It is called for
-	// each exit of a lease when that ends, and for each process that the cluster itself stops.
+	// Report returns the problems to report to the test for an exit, except those that Review will return. It is called for
+	// each exit of a lease when the lease ends, and for each process that the cluster itself stops.
 	Report(Ending) []Problem
-	// Review returns what else the test has to be told. It is called at the end of the lease, and again when the
+	// Review returns the remaining problems to report to the test. It is called at the end of the lease, and again when the
 	// cluster has stopped.
 	Review() []Problem
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/distkit/dist/runtime/program"
 )
 
-// An Ask describes the cluster that somebody needs.
+// An Ask describes the cluster that a test needs.
 type Ask struct {
-	Who     string         // for those who queue behind it: "TestFailover of example.com/kv"
-	Cluster string         // the ID of the only cluster that will do; "": any that fits, or a new one
+	Who     string         // shown to the requests that queue behind this one: "TestFailover of example.com/kv"
+	Cluster string         // the ID of the required cluster; "": any that fits, or a new one
 	Groups  []lease.Group  // one without a name if all nodes are of one kind
 	Dir     string         // of distributed.toml, which the packages of programs are relative to
 	Flags   program.Flags  // of the test binary, to build programs with
@@ -26,9 +26,9 @@ type Ask struct {
 	Env     []string       // the base of the programs' environment; nil: the owner's own
 	Engine  string         // "kubernetes": its nodes run in pods; "": on this machine
 	AtOnce  int            // how many nodes may run at once on this machine; 0: the owner decides
-	Source  string         // the setting that says so
+	Source  string         // the setting that AtOnce comes from
 
-	Kubernetes config.Kubernetes // its pods, if Engine says so
+	Kubernetes config.Kubernetes // the settings of its pods, if Engine is "kubernetes"
 
 	// Only an owner in the same process receives the rest.
 	Test    string        `json:"-" cbor:"-"`
@@ -37,7 +37,7 @@ type Ask struct {
 	Disks   bool          `json:"-" cbor:"-"` // its nodes need disks that can fail
 	Binary  *lease.Binary `json:"-" cbor:"-"` // nil if no group runs the test binary
 
-	// Announce is told why the request waits, after a second.
+	// Announce is called with the reason if the request waits for a second.
 	Announce func(reason string) `json:"-" cbor:"-"`
 	// Stuck is [allowance.Request.Stuck] for the wait for quota.
 	Stuck func() bool `json:"-" cbor:"-"`
@@ -56,7 +56,7 @@ func (a *Ask) Build(ctx context.Context, root func() (string, error), containers
 	return placement.Builder{Root: root, Images: Images(containers)}.BuildAll(ctx, Request(a))
 }
 
-// Containers runs the programs of one process that are images. A nil *Containers gets no image.
+// Containers is the engine that runs a process's container programs. With a nil *Containers, no image is pulled or built.
 type Containers struct{ engine *plugin.Engine }
 
 // ContainersOf wraps an engine.

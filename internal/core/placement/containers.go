@@ -21,10 +21,10 @@ import (
 
 // A containerNetwork is the part of a cluster's placement that its containers are in.
 //
-// Without links, everybody dials a container at its own address. With links, a container has the
-// same two loopback addresses as a process would, and the engine relays between those and the
-// container's network namespace. So Addr means the same to the test and to every node, even if
-// this machine and the containers cannot reach each other.
+// Without links, the test and the nodes dial a container at the container's own address. With links, a container has the same
+// two loopback addresses that a process would have, and the engine relays between these addresses and the container's network
+// namespace. So Addr means the same to the test and to every node, even if this machine and the containers cannot reach each
+// other.
 type containerNetwork struct {
 	engine  *plugin.Engine
 	joined  plugin.Network
@@ -42,7 +42,7 @@ type container struct {
 	names   []string
 	addr    netip.Addr
 	ports   []string
-	numbers map[string]int // that it binds, by port
+	numbers map[string]int // the port numbers that it binds, by port name
 }
 
 // joinContainers makes the network for the containers of a cluster.
@@ -83,9 +83,8 @@ func joinContainers(ctx context.Context, e *plugin.Engine, r *lease.Request, bui
 	return n, nil
 }
 
-// portNumbers returns the numbers of a container's ports. All of them are free there, so that the program
-// can listen where it does anyhow: on the ports that distributed.toml says, or on the only one that
-// its image does.
+// portNumbers returns the numbers of a container's ports. Every number is free inside a container, so the program can listen on
+// its usual ports: the ports given in distributed.toml, or the only port that its image exposes.
 func portNumbers(g lease.Group, built *program.Executable, chosen *network.Lease) map[string]int {
 	numbers := make(map[string]int)
 	for _, port := range g.Ports {
@@ -101,14 +100,14 @@ func portNumbers(g lease.Group, built *program.Executable, chosen *network.Lease
 	return numbers
 }
 
-// expose adds the ports that an image exposes to those that its program declares. Other containers
-// dial them by name, and so they need links.
+// expose adds the ports that an image exposes to the ports that its program declares. Other containers dial these ports by host
+// name, so they need links too.
 func (n *containerNetwork) expose(c *container, numbers []int) {
 	for _, number := range numbers {
 		if slices.Contains(slices.Collect(maps.Values(c.numbers)), number) {
 			continue
 		}
-		name := fmt.Sprintf("%d/tcp", number) // no valid name of a port
+		name := fmt.Sprintf("%d/tcp", number) // not a valid port name, so it cannot clash
 		c.ports, c.numbers[name] = append(slices.Clip(c.ports), name), number
 		if !slices.Contains(n.exposed, name) {
 			n.exposed = append(n.exposed, name)
@@ -119,7 +118,7 @@ func (n *containerNetwork) expose(c *container, numbers []int) {
 // has reports whether a node is a container. n may be nil.
 func (n *containerNetwork) has(node int) bool { return n != nil && n.nodes[node].addr.IsValid() }
 
-// needsLinks reports whether somebody could not reach a node without them. n may be nil.
+// needsLinks reports whether some node would be unreachable without links. n may be nil.
 func (n *containerNetwork) needsLinks() bool {
 	return n != nil && (n.joined.Remote || len(n.joined.Nodes) < len(n.nodes))
 }
@@ -128,13 +127,13 @@ func (n *containerNetwork) needsLinks() bool {
 func (n *containerNetwork) listen(node int, port string) netip.AddrPort {
 	number, ok := n.nodes[node].numbers[port]
 	if !ok {
-		number = 1 // of another group: nobody asks for it, and nothing listens there
+		number = 1 // a port of another group: it is never dialed, and nothing listens there
 	}
 	return netip.AddrPortFrom(n.nodes[node].addr, uint16(number))
 }
 
-// leaseApart leases addresses whose port numbers no container binds: its relay listens at those
-// addresses, and the program may listen at all. n may be nil.
+// leaseApart leases addresses whose port numbers no container binds, because a container's relay listens on these addresses and
+// the program may listen on all interfaces. n may be nil.
 func (n *containerNetwork) leaseApart(nodes int, ports []string, lease leaser) (*network.Lease, error) {
 	if n == nil {
 		return lease(nodes, ports)
@@ -156,14 +155,14 @@ func (n *containerNetwork) leaseApart(nodes int, ports []string, lease leaser) (
 				clash = clash || bound[int(netip.MustParseAddrPort(l.Addr(node, port)).Port())]
 			}
 		}
-		if !clash || try > len(bound) { // in so small a range the start reports the address in use
+		if !clash || try > len(bound) { // if the range is too small, give up: the start will report the address in use
 			return l, nil
 		}
 		l.Release()
 	}
 }
 
-// source is the address that a container's relayed connections come from, by which links know it.
+// source returns the address that a container's relayed connections come from. Links identify the container by this address.
 func (n *containerNetwork) source(node int, nodes backend.Nodes) netip.Addr {
 	if behind := netip.MustParseAddrPort(nodes.Behind(node, nodes.Ports[0])).Addr(); behind != netip.AddrFrom4([4]byte{127, 0, 0, 1}) {
 		return behind
@@ -196,7 +195,7 @@ func (n *containerNetwork) describe(nodes *backend.Nodes, derived map[string]net
 	return nil
 }
 
-// wire has the engine resolve the nodes' names in the containers, and relay to links if there are any.
+// wire configures the engine to resolve the nodes' names inside the containers, and to relay to links if there are any.
 func (n *containerNetwork) wire(ctx context.Context, r *lease.Request, linked *backend.Network, nodes backend.Nodes) error {
 	if n.joined.Gateway != "" {
 		return nil

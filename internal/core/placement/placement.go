@@ -17,7 +17,7 @@ import (
 
 // A Placement has the addresses and the network of one cluster. Nodes are numbered over all groups.
 type Placement struct {
-	Engine engine.Engine // runs the nodes that are no containers
+	Engine engine.Engine // runs the nodes that are not containers
 
 	request    *lease.Request
 	addrs      *network.Lease    // on this machine
@@ -25,10 +25,10 @@ type Placement struct {
 	pods       *away.Network     // nil if the nodes are on this machine
 	podEnv     func([]string) []string
 	network    *backend.Network // nil if nodes are reached directly
-	noNetwork  error            // why they are, although faults were requested
+	noNetwork  error            // why network is nil although faults were requested
 }
 
-// A Cluster is what a placement is made for.
+// A Cluster describes the cluster to be placed.
 type Cluster struct {
 	ID      string
 	Request *lease.Request
@@ -112,8 +112,8 @@ func (p *Placement) connect(ctx context.Context, h *Host, c Cluster) error {
 	return nil
 }
 
-// derivedPorts returns those of all groups. Groups share the number of a port with the same name,
-// so they must not derive it differently.
+// derivedPorts returns the derived ports of all groups. Ports with the same name have the same number in all groups, so groups
+// must not derive them differently.
 func derivedPorts(groups []lease.Group) (map[string]network.DerivedPort, error) {
 	all := make(map[string]network.DerivedPort)
 	for _, g := range groups {
@@ -130,11 +130,11 @@ func derivedPorts(groups []lease.Group) (map[string]network.DerivedPort, error) 
 	return all, nil
 }
 
-// link creates the network between the nodes. If this machine cannot have one, and the nodes can do
-// without, the cluster starts all the same, and network faults are refused.
+// link creates the network between the nodes. If this machine does not support it and the nodes do not need it, the cluster
+// still starts, and network faults are refused.
 func (p *Placement) link(nodes backend.Nodes) (err error) {
 	by := p.request.Network.Faults
-	if !p.request.Faults { // it is there for containers, which need links
+	if !p.request.Faults { // the network exists only for containers, which need links
 		by = links.Backend
 	}
 	p.network, err = backend.New(by, nodes)
@@ -146,8 +146,8 @@ func (p *Placement) link(nodes backend.Nodes) (err error) {
 	return nil
 }
 
-// Faults returns what injects network faults. If that is nil, the error says why it could not be
-// created, or is nil because nobody has asked for it.
+// Faults returns the injector of network faults. If it is nil, the error says why it could not be created. Both are nil if
+// faults were not requested.
 func (p *Placement) Faults() (network.Faults, error) {
 	if p.network == nil {
 		return nil, p.noNetwork

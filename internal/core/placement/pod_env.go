@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/runtime/engine"
 )
 
-// alwaysPassed are sent to pods whatever pass_env says: dist's own variables, and the Go runtime's.
+// alwaysPassed are the variables that are sent to pods regardless of pass_env: dist's own, and the Go runtime's.
 var alwaysPassed = []string{"DIST_*", "GODEBUG", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GORACE", "GOTRACEBACK"}
 
 // loggedSecrets has the names of the secret-looking variables that have been logged.
@@ -51,8 +51,8 @@ func passed(env, patterns []string) []string {
 	return kept
 }
 
-// secretNames returns the sorted names of the variables that look like secrets: by what diagnoses
-// would mask, or by a word of the name that is too short to look for in arbitrary text.
+// secretNames returns the sorted names of the variables that look like secrets: either diagnoses would mask the value, or the
+// name contains a telltale word that is too short to search for in arbitrary text.
 func secretNames(env []string) (names []string) {
 	isSecretWord := func(word string) bool { return slices.Contains([]string{"AUTH", "KEY", "PASS", "PAT"}, word) }
 	for _, v := range env {

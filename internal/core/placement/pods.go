@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/runtime/network/backend"
 )
 
-// pods are those of one process.
+// pods holds the pod engine of one process.
 type pods struct {
 	plugin   *plugin.Engine
 	engine   *away.Engine
@@ -31,7 +31,7 @@ func (p *pods) request() plugin.PodRequest {
 	return PodRequest(*p.settings.Load(), podDeadline(time.Now(), testflag.Value))
 }
 
-// PodRequest asks for a pod that has to end at a deadline.
+// PodRequest returns the request for a pod that must terminate at a deadline.
 func PodRequest(s config.Kubernetes, deadline time.Time) plugin.PodRequest {
 	return plugin.PodRequest{
 		Image: s.Image, Namespace: s.Namespace, CPU: s.CPU, Memory: s.Memory, Deadline: deadline.Unix(),
@@ -56,7 +56,7 @@ const (
 	maxPodLife = 12 * time.Hour // without a -timeout
 )
 
-// podDeadline returns when a pod that is created now has to end. flag returns a flag of go test.
+// podDeadline returns when a pod that is created now must terminate. flag looks up a flag of go test.
 func podDeadline(now time.Time, flag func(name string) string) time.Time {
 	// -timeout does not apply to benchmarks and fuzzing, which run after the tests.
 	if d, err := time.ParseDuration(flag("timeout")); err == nil && d > 0 && flag("bench") == "" && flag("fuzz") == "" {

@@ -17,14 +17,14 @@ import (
 // A Site is where one node runs.
 type Site struct {
 	Engine engine.Engine
-	Addr   map[string]string // what others dial, by port name
-	Listen map[string]string // what the node binds
+	Addr   map[string]string // the addresses that others dial, by port name
+	Listen map[string]string // the addresses that the node binds
 
 	Namespace *namespaces.Host // nil: the network of this process
 	Pod       *engine.Away     // nil: this machine
-	Container netip.Addr       // zero: it is no container
+	Container netip.Addr       // zero if the node is not a container
 
-	// Dial reaches what a container binds, if this process cannot do that directly.
+	// Dial connects to an address that a container binds, if this process cannot reach it directly.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	index  int
@@ -58,7 +58,8 @@ func (p *Placement) Site(node int, ports []string) Site {
 	return s
 }
 
-// Plain reports whether any process of this machine could be the node, wherever it was started.
+// Plain reports whether the site needs no special setup, so that a process that is already running on this machine can be the
+// node.
 func (s *Site) Plain() bool { return s.Namespace == nil && s.Pod == nil && !s.traced }
 
 // Local reports whether the node's directory is on this machine.

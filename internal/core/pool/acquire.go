@@ -24,27 +24,26 @@ import (
 // EnvOwner is the variable that names the registry file of a run's owner, for its test binaries.
 const EnvOwner = "DIST_OWNER"
 
-// maxNodes is more than any machine carries.
+// maxNodes is a sanity limit: no machine can run this many nodes.
 const maxNodes = 4096
 
-// Acquire implements [lease.Owner]. A request gets an idle cluster that fits or, if it is shared,
-// one that others share. Otherwise it waits for quota for a new one, or until one becomes idle.
+// Acquire implements [lease.Owner]. A request gets an idle cluster that fits or, if it is shared, a cluster that other shared
+// requests are using. Otherwise it waits until there is quota for a new cluster, or until a cluster becomes idle.
 func (p *Pool) Acquire(ctx context.Context, r lease.Request) (*lease.Lease, error) {
 	l, _, err := p.acquire(ctx, &order{Request: &r})
 	return l, err
 }
 
-// AcquireForPeer is Acquire for another process, which knows best when it is deadlocked, and then
-// withdraws. Processes take turns on a cluster whose data lasts, or a test would not find the data of
-// the test before it.
+// AcquireForPeer is Acquire for another process. That process detects its own deadlocks, and then withdraws the request.
+// Processes take turns on a cluster that keeps its data, since otherwise a test would not find the data of the previous test.
 func (p *Pool) AcquireForPeer(ctx context.Context, r lease.Request) (*lease.Lease, error) {
 	r.Stuck = func() bool { return false }
 	l, _, err := p.acquire(ctx, &order{Request: &r, queues: r.KeepsData()})
 	return l, err
 }
 
-// Up starts a cluster unless it is up, and leases it to nobody, so its first lease needs no reset.
-// It is never evicted.
+// Up starts a cluster unless it is already up. It does not lease the cluster, so the first lease needs no reset. The cluster is
+// never evicted.
 func (p *Pool) Up(ctx context.Context, r lease.Request) (lease.Info, error) {
 	if r.Shared = false; r.SingleUse() {
 		return lease.Info{}, fmt.Errorf("keep a cluster up for %s: one with late nodes, or with nodes of the test binary, ends with its only lease", r.Who)
@@ -130,7 +129,7 @@ func (p *Pool) newSlot(o *order) (*slot, error) {
 		id = o.Programs() + "-" + id
 	}
 	s := &slot{id: id, key: o.key, dir: filepath.Join(root, seq), request: *o.Request, created: time.Now()}
-	s.request.Announce, s.request.Stuck = nil, nil // their test may be long gone when they would be called
+	s.request.Announce, s.request.Stuck = nil, nil // their test may have ended before they would be called
 	s.recorder = &lease.Recorder{Sinks: *o.Sinks, Cluster: id}
 	s.retired, s.retire = context.WithCancel(context.Background())
 	s.occupant.busy = make(chan struct{}, 1)
@@ -147,7 +146,7 @@ func (p *Pool) serve(ctx context.Context, c *claim) (*lease.Lease, error) {
 	switch {
 	case err == nil:
 		return l, nil
-	case c.slot.isRetired() && !c.slot.occupant.hung.Load(): // if it hung, so would another
+	case c.slot.isRetired() && !c.slot.occupant.hung.Load(): // if this cluster hung, a new one would hang too
 		return nil, errRetired
 	}
 	return nil, failure.Wrap(err, diagnostics.Failure{
@@ -158,7 +157,7 @@ func (p *Pool) serve(ctx context.Context, c *claim) (*lease.Lease, error) {
 // announceAfter is how long a request waits in a queue before its test is told why.
 const announceAfter = time.Second
 
-// awaitTurn is where a request waits for the tests that have its cluster.
+// awaitTurn waits until the tests that hold the claim's cluster have released it.
 func (p *Pool) awaitTurn(ctx context.Context, c *claim) error {
 	began := time.Now()
 	announce := time.NewTimer(announceAfter)
@@ -176,7 +175,7 @@ func (p *Pool) awaitTurn(ctx context.Context, c *claim) error {
 			}
 		case <-ctx.Done():
 			select {
-			case <-c.ticket.turn: // just now, so the others are not to blame
+			case <-c.ticket.turn: // the turn has just come, so do not report the cluster as busy
 				continue
 			default:
 			}
@@ -188,8 +187,8 @@ func (p *Pool) awaitTurn(ctx context.Context, c *claim) error {
 	}
 }
 
-// awaitCapacity is where a request waits for the machine's quota, and then for awaitStart. It
-// returns errMoved if a cluster of the same key becomes free first.
+// awaitCapacity waits for the machine's quota, and then calls awaitStart. It returns errMoved if a cluster with the same key
+// becomes free first.
 func (p *Pool) awaitCapacity(ctx context.Context, c *claim) (done func(), err error) {
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
@@ -213,7 +212,7 @@ func (p *Pool) awaitCapacity(ctx context.Context, c *claim) (done func(), err er
 	return nil, errMoved
 }
 
-// awaitStart is where a request waits until few enough clusters of programs are starting. done ends its turn.
+// awaitStart limits how many clusters of programs start at once: it waits for a free slot, which done releases.
 func (p *Pool) awaitStart(ctx context.Context, c *claim) (done func(), err error) {
 	if c.Programs() == "" {
 		return func() {}, nil
