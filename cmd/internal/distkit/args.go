@@ -3,139 +3,60 @@ package distkit
 import (
 	"flag"
 	"fmt"
-	"strings"
 
 	"github.com/distkit/dist/internal/gotest/goflags"
 )
 
-// A testLine is the command line of dist test: what is for dist, and what is
-// for go test.
-//
-// Which words name packages depends on which flags take a value, so flags are
-// read by the rules of go test itself, with its flags in a table. A flag that
-// neither knows is, as for go test, the test binary's, and whatever follows it
-// may be its value.
-type testLine struct {
-	packages []string
-	known    []goFlag // flags of go test, as given and in order
-	rest     []string // for the test binary: flags unknown to go test and all that must follow them
-}
-
-// A goFlag is a flag of go test on the command line.
-type goFlag struct {
-	name  string // without dashes and the prefix "test."
-	value string // "true" for a boolean one that is just named
-	raw   []string
-}
+// A testLine is the part of the command line of distkit test that is for go test.
+type testLine struct{ goflags.Line }
 
 // parseTestLine splits a command line. The flags in own are dist's wherever
 // they stand before a "--" or -args; what follows the "--" is go test's alone.
-func parseTestLine(args []string, own *flag.FlagSet) (*testLine, error) {
-	var (
-		line     testLine
-		ours     = true  // no "--" so far
-		listing  = false // the last word that go test will see was a package
-		listed   = false // no more words can be packages
-		valueDue = false // the last word was an unknown flag without a value
-	)
-	for len(args) > 0 {
-		arg := args[0]
-		args = args[1:]
-		if arg == "--" {
-			if ours {
-				ours = false
-				continue
-			}
-			line.rest = append(append(line.rest, arg), args...)
-			return &line, nil
-		}
-		name, value, hasValue, isFlag := splitFlag(arg)
-		if !isFlag {
-			switch {
-			case listing || !listed:
-				listing, listed = true, true
-				line.packages = append(line.packages, arg)
-			case valueDue:
-				valueDue = false
-				line.rest = append(line.rest, arg)
-			default:
-				line.rest = append(append(line.rest, arg), args...)
-				return &line, nil
-			}
-			continue
-		}
-		// next is the value of a flag that takes one.
-		next := func() error {
-			if hasValue {
-				return nil
-			}
-			if len(args) == 0 {
-				return fmt.Errorf("flag needs an argument: -%s (go tool distkit help test lists the flags)", name)
-			}
-			value, args = args[0], args[1:]
-			return nil
-		}
-		if f := own.Lookup(name); ours && f != nil {
-			if b, ok := f.Value.(interface{ IsBoolFlag() bool }); ok && b.IsBoolFlag() {
-				if !hasValue {
-					value = "true"
-				}
-			} else if err := next(); err != nil {
-				return nil, err
-			}
-			if err := own.Set(name, value); err != nil {
-				return nil, fmt.Errorf("invalid value %q for flag -%s: %v (go tool distkit help test lists the flags)", value, name, err)
-			}
-			continue
-		}
-		listing, valueDue = false, false
-		if ours && (name == "h" || name == "help") {
+func parseTestLine(args []string, own *flag.FlagSet) (_ *testLine, err error) {
+	var line testLine
+	for ours := true; len(args) > 0; {
+		switch name, _, _, _ := goflags.SplitFlag(args[0]); {
+		case ours && args[0] == "--":
+			ours, args = false, args[1:]
+		case ours && own.Lookup(name) != nil:
+			args, err = takeOwnFlag(args, own)
+		case ours && (name == "h" || name == "help"):
 			return nil, flag.ErrHelp
+		default:
+			args, err = line.Take(args)
 		}
-		alone, ok := goflags.Lookup(strings.TrimPrefix(name, "test."))
-		if !ok {
-			listed = true
-			line.rest = append(line.rest, arg)
-			if name == "args" && !hasValue {
-				line.rest = append(line.rest, args...)
-				return &line, nil
-			}
-			valueDue = !hasValue
-			continue
+		if err != nil {
+			return nil, fmt.Errorf("%w (go tool distkit help test lists the flags)", err)
 		}
-		f := goFlag{name: strings.TrimPrefix(name, "test."), raw: []string{arg}}
-		switch {
-		case !alone:
-			if err := next(); err != nil {
-				return nil, err
-			}
-			if !hasValue {
-				f.raw = append(f.raw, value)
-			}
-		case !hasValue:
-			value = "true"
-		}
-		f.value = value
-		line.known = append(line.known, f)
 	}
 	return &line, nil
 }
 
-// splitFlag takes a word apart by the rules of package flag.
-func splitFlag(arg string) (name, value string, hasValue, isFlag bool) {
-	if len(arg) < 2 || arg[0] != '-' {
-		return "", "", false, false
+// takeOwnFlag sets the flag of own that args begins with, and returns the words after the flag and its value.
+func takeOwnFlag(args []string, own *flag.FlagSet) (remaining []string, err error) {
+	name, value, hasValue, _ := goflags.SplitFlag(args[0])
+	args = args[1:]
+	switch b, ok := own.Lookup(name).Value.(interface{ IsBoolFlag() bool }); {
+	case hasValue:
+	case ok && b.IsBoolFlag():
+		value = "true"
+	case len(args) == 0:
+		return nil, fmt.Errorf("flag needs an argument: -%s", name)
+	default:
+		value, args = args[0], args[1:]
 	}
-	name, value, hasValue = strings.Cut(strings.TrimPrefix(arg[1:], "-"), "=")
-	return name, value, hasValue, true
+	if err := own.Set(name, value); err != nil {
+		return nil, fmt.Errorf("invalid value %q for flag -%s: %v", value, name, err)
+	}
+	return args, nil
 }
 
 // value returns the value of a flag of go test, the last one given; "" if none is.
 func (l *testLine) value(name string) string {
 	v := ""
-	for _, f := range l.known {
-		if f.name == name {
-			v = f.value
+	for _, f := range l.Known {
+		if f.Name == name {
+			v = f.Value
 		}
 	}
 	return v
@@ -144,27 +65,27 @@ func (l *testLine) value(name string) string {
 // set replaces a flag of go test.
 func (l *testLine) set(name, value string) {
 	l.unset(name)
-	l.known = append(l.known, goFlag{name, value, []string{"-" + name + "=" + value}})
+	l.Known = append(l.Known, goflags.Flag{Name: name, Value: value, Raw: []string{"-" + name + "=" + value}})
 }
 
 func (l *testLine) unset(name string) {
-	var kept []goFlag
-	for _, f := range l.known {
-		if f.name != name {
+	var kept []goflags.Flag
+	for _, f := range l.Known {
+		if f.Name != name {
 			kept = append(kept, f)
 		}
 	}
-	l.known = kept
+	l.Known = kept
 }
 
 // goTest returns the arguments of go test. Packages come before the flags, as a
 // word after a flag might be an argument of the test binary.
 func (l *testLine) goTest() []string {
-	args := append([]string{"test"}, l.packages...)
-	for _, f := range l.known {
-		args = append(args, f.raw...)
+	args := append([]string{"test"}, l.Packages...)
+	for _, f := range l.Known {
+		args = append(args, f.Raw...)
 	}
-	return append(args, l.rest...)
+	return append(args, l.Rest...)
 }
 
 // loading returns the flags, besides -tags, that decide what the go command

@@ -75,7 +75,7 @@ func onlyDistributed(line *testLine, packages []*generator.Package) ([]*testLine
 	var lines []*testLine
 	for _, b := range batches {
 		l := *line
-		l.packages = b.packages
+		l.Packages = b.packages
 		l.set("run", pattern(b.tests))
 		if len(b.benchmarks) > 0 {
 			l.set("bench", pattern(b.benchmarks))

@@ -192,7 +192,7 @@ func (r *testRun) generate(ctx context.Context) error {
 	r.packages, err = generator.Generate(ctx, generator.Options{
 		Env:      env,
 		Tags:     r.line.value("tags"),
-		Patterns: r.line.packages,
+		Patterns: r.line.Packages,
 	})
 	var mistakes generator.Errors
 	if errors.As(err, &mistakes) && !slices.ContainsFunc(mistakes, func(e *generator.Error) bool { return !e.Build }) {
@@ -315,7 +315,7 @@ func (r *testRun) test(ctx context.Context) error {
 		}
 		// One that is left out has no report, as one with a cached result.
 		r.packages = slices.DeleteFunc(r.packages, func(p *generator.Package) bool {
-			return !slices.ContainsFunc(lines, func(l *testLine) bool { return slices.Contains(l.packages, p.Path) })
+			return !slices.ContainsFunc(lines, func(l *testLine) bool { return slices.Contains(l.Packages, p.Path) })
 		})
 	}
 	reports := filepath.Join(r.tmp, "reports")
@@ -393,8 +393,8 @@ func (r *testRun) test(ctx context.Context) error {
 // flag is the test binaries', and they may have it.
 func (r *testRun) tellMistyped() {
 	names := slices.Concat(flagNames(r.own), slices.Sorted(goflags.Names()))
-	for _, word := range r.line.rest {
-		name, _, _, isFlag := splitFlag(word)
+	for _, word := range r.line.Rest {
+		name, _, _, isFlag := goflags.SplitFlag(word)
 		if !isFlag || name == "args" || word == "--" {
 			return // what follows is not for us to read
 		}
@@ -406,7 +406,7 @@ func (r *testRun) tellMistyped() {
 
 // runsTests reports whether go test runs tests, to their end.
 func (r *testRun) runsTests() bool {
-	return !slices.ContainsFunc(r.line.known, func(f goFlag) bool {
-		return (f.name == "c" || f.name == "n") && f.value != "false" || f.name == "list"
+	return !slices.ContainsFunc(r.line.Known, func(f goflags.Flag) bool {
+		return (f.Name == "c" || f.Name == "n") && f.Value != "false" || f.Name == "list"
 	})
 }

@@ -18,41 +18,26 @@ func cut(flag string) (name, value string) {
 
 // OfCommandLine returns the build flags among the arguments that follow "go test", one word each.
 func OfCommandLine(args []string) (flags []string) {
-	var packages []string
-	afterUnknown := -1 // the index of the word that may be the value of a flag of the tests
-	listed := false    // no more packages can follow
-	for i := 0; i < len(args) && args[i] != "--"; i++ {
-		if !strings.HasPrefix(args[i], "-") {
-			if !listed {
-				packages = append(packages, args[i])
-			} else if i != afterUnknown {
-				break
-			}
-			continue
-		}
-		name, value := cut(args[i])
-		if name == "args" {
-			break
-		}
-		isSwitch, known := Lookup(strings.TrimPrefix(name, "test."))
-		known = known || name == "C"
-		listed = listed || packages != nil || !known
-		switch {
-		case isSwitch || strings.Contains(args[i], "="):
-		case !known:
-			afterUnknown = i + 1
-		case i+1 < len(args):
-			i++
-			value = args[i]
-		}
-		if roleOf(name) != irrelevant {
-			flags = append(flags, "-"+name+"="+value)
+	var line Line
+	for len(args) > 0 {
+		switch name, _, hasValue, _ := SplitFlag(args[0]); {
+		case name != "C": // the go command removes -C before go test reads its flags
+			args, _ = line.Take(args) // go test has accepted the line
+		case hasValue || len(args) == 1:
+			args = args[1:]
+		default:
+			args = args[2:]
 		}
 	}
-	if packages == nil {
-		packages = []string{"."}
+	for _, f := range line.Known {
+		if roleOf(f.Name) != irrelevant {
+			flags = append(flags, "-"+f.Name+"="+f.Value)
+		}
 	}
-	return applyTo(packages, flags)
+	if line.Packages == nil {
+		line.Packages = []string{"."}
+	}
+	return applyTo(line.Packages, flags)
 }
 
 // applyTo repeats compiler flags that have no pattern for each of packages. Such flags apply to the packages

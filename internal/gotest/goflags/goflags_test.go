@@ -62,6 +62,7 @@ func TestOfCommandLine(t *testing.T) {
 	for line, want := range map[string]string{
 		"-v -count 1 ./...":                     "",
 		"-C dir --modfile x.mod . -race":        "-modfile=x.mod -race=true",
+		"-C=dir -gcflags=-l ./a":                "-gcflags=-l -gcflags=./a=-l",
 		"-run -race -test.skip -a":              "",
 		"-asmflags=-S":                          "-asmflags=-S -asmflags=.=-S",
 		". -args -mod=mod":                      "",
