@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/distkit/dist/internal/gotest/goflags"
 )
 
 //go:embed hook/hook.go hook/attach_unix.go toolexec/main.go toolexec/sites.go
@@ -33,7 +35,7 @@ func Matches(pattern, base, path, dir string) bool {
 	}
 	if filepath.IsAbs(pattern) {
 		path = dir
-	} else if IsRelative(pattern) {
+	} else if goflags.IsRelative(pattern) {
 		pattern, path = filepath.Join(base, pattern), dir
 	}
 	expr := regexp.QuoteMeta(strings.TrimSuffix(pattern, "/"))
@@ -42,10 +44,4 @@ func Matches(pattern, base, path, dir string) bool {
 	}
 	matched, _ := regexp.MatchString("^"+strings.ReplaceAll(expr, `\.\.\.`, ".*")+"$", path)
 	return matched
-}
-
-// IsRelative reports whether a pattern is a relative path, such as "./..." or "..".
-func IsRelative(pattern string) bool {
-	first, _, _ := strings.Cut(pattern, "/")
-	return first == "." || first == ".."
 }

@@ -92,7 +92,7 @@ func (p *listed) path() string {
 // vendoredBelow reports whether a pattern of directories would reach the package only through a vendor
 // directory, which "./..." leaves out.
 func (p *listed) vendoredBelow(pattern string) bool {
-	return (preempt.IsRelative(pattern) || filepath.IsAbs(pattern)) && p.Module != nil && !p.Module.Main && p.vendored()
+	return (goflags.IsRelative(pattern) || filepath.IsAbs(pattern)) && p.Module != nil && !p.Module.Main && p.vendored()
 }
 
 // isDist reports whether a package is part of dist's library, and not of a server that dist tests itself with.

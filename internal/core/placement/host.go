@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/gotest/goflags"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/plugin"
@@ -147,7 +147,7 @@ var testBinaries sync.Map
 func (b Builder) testBinary(ctx context.Context, r *lease.Request) (*program.Executable, error) {
 	p := &config.Program{Name: path.Base(r.Package) + ".test", Package: r.Package}
 	for _, pattern := range r.Binary.Instrument {
-		if preempt.IsRelative(pattern) { // distributed.toml may be outside the module
+		if goflags.IsRelative(pattern) { // distributed.toml may be outside the module
 			pattern = filepath.Join(r.Dir, pattern)
 		}
 		p.Instrument = append(p.Instrument, pattern)

@@ -113,7 +113,7 @@ func rebaseValue(name, value, from, to string) string {
 
 // rebasePattern keeps a pattern of directories relative, because in a flag an absolute one matches nothing.
 func rebasePattern(pattern, from, to string) string {
-	if first, _, _ := strings.Cut(pattern, "/"); first != "." && first != ".." || from == to {
+	if !IsRelative(pattern) || from == to {
 		return pattern
 	}
 	rel, err := filepath.Rel(to, filepath.Join(from, pattern))
@@ -121,6 +121,12 @@ func rebasePattern(pattern, from, to string) string {
 		return pattern
 	}
 	return "./" + filepath.ToSlash(rel)
+}
+
+// IsRelative reports whether a package pattern is a relative path, such as "./..." or "..".
+func IsRelative(pattern string) bool {
+	first, _, _ := strings.Cut(pattern, "/")
+	return first == "." || first == ".."
 }
 
 func absolute(dir, path string) string {
