@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"golang.org/x/net/http2/hpack"
 
@@ -72,7 +71,7 @@ func (c *check) askGRPC(ctx context.Context, addr, port string) error {
 	switch {
 	case plainErr == nil:
 		return err
-	case errors.As(err, new(*engine.Error)), strings.Contains(err.Error(), "does not look like a TLS handshake"):
+	case errors.As(err, new(*engine.Error)), errors.As(err, new(noTLS)):
 		return fmt.Errorf("%w; then %v", plainErr, err) // the probe cannot be built, or there is no TLS, so plain text decides
 	}
 	return fmt.Errorf("%w; without TLS: %v", err, plainErr)

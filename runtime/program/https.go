@@ -138,14 +138,23 @@ func (c *check) overTLS(ctx context.Context, addr, protocol string, request []by
 		conn.Close() // Wait waits for the relay, too
 		cmd.Wait()
 	}()
-	failure, err := response.ReadString('\n')
+	status, err := response.ReadString('\n')
 	switch {
-	case failure == "\n":
+	case status == "\n":
 		return read(response)
 	case err != nil || ctx.Err() != nil:
 		return fmt.Errorf("%s: %w", addr, errNoAnswer)
-	case strings.Contains(failure, "tls: certificate required"):
-		return hopeless{fmt.Errorf("%s: TLS failed: %s: set ready.cert and ready.key", addr, terse(failure))}
 	}
-	return fmt.Errorf("%s: TLS failed: %s", addr, terse(failure))
+	cause, message, _ := strings.Cut(status, " ")
+	err = fmt.Errorf("%s: TLS failed: %s", addr, terse(message))
+	switch cause {
+	case "certificate-required":
+		return hopeless{fmt.Errorf("%w: set ready.cert and ready.key", err)}
+	case "no-tls":
+		return noTLS{err}
+	}
+	return err
 }
+
+// noTLS is the error of overTLS for a server that answers in another protocol.
+type noTLS struct{ error }

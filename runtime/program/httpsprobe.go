@@ -5,14 +5,15 @@
 //
 // Its arguments are the server's name, the protocol for ALPN, the files of the client's certificate
 // and key, and the request in hexadecimal. Standard input and output are the
-// connection to the server. On standard error it writes one line, which is empty or says why TLS
-// failed, and then the response.
+// connection to the server. On standard error it writes one line, and then the response. The line is
+// empty unless TLS failed: then it has a cause, as returned by function cause, a space, and the error.
 package main
 
 import (
 	"bufio"
 	"crypto/tls"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -29,11 +30,27 @@ func (stdio) Write(b []byte) (int, error) { return os.Stdout.Write(b) }
 func main() {
 	response, err := send(os.Args[1], os.Args[2], os.Args[3], os.Args[4], os.Args[5])
 	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
+		fmt.Fprintln(os.Stderr, cause(err), err)
 		return
 	}
 	fmt.Fprintln(os.Stderr)
 	io.Copy(os.Stderr, response)
+}
+
+// alertCertificateRequired is from RFC 8446, section 6.
+const alertCertificateRequired = tls.AlertError(116)
+
+// cause names the failures that overTLS in https.go acts on, since only this program has their types.
+func cause(err error) string {
+	var header tls.RecordHeaderError
+	var remote *net.OpError
+	switch {
+	case errors.As(err, &header) && header.Conn != nil: // set only if the first record is not TLS
+		return "no-tls"
+	case errors.As(err, &remote) && remote.Err.Error() == alertCertificateRequired.Error(): // a received alert has an unexported type
+		return "certificate-required"
+	}
+	return "other"
 }
 
 func send(server, protocol, certFile, keyFile, request string) (io.Reader, error) {

@@ -76,6 +76,9 @@ func TestHTTPS(t *testing.T) {
 		t.Errorf("plain HTTP to a server with TLS: %v, want an error that ends the wait", err)
 	}
 	wantError(t, attached(t.Context(), clear, "/"), diagnostics.ClusterUnreachable, "TLS failed", "does not look like a TLS handshake")
+	if err := (&check{ready: new(config.Ready), engine: e}).askHTTPS(t.Context(), clear.Listener.Addr().String(), "/"); !errors.As(err, new(noTLS)) {
+		t.Errorf("HTTPS to a server without TLS: %v, want a noTLS", err)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	wantError(t, attached(ctx, secure, "/silent"), diagnostics.ClusterUnreachable, "no response in time")
