@@ -3,7 +3,7 @@ package runner
 import (
 	"bytes"
 	"context"
-	"encoding/json"
+	"fmt"
 	"io/fs"
 	"net"
 	"os"
@@ -92,20 +92,40 @@ func (d *directory) recipe(spec program.Spec) string {
 	if err != nil {
 		return ""
 	}
-	// Only the directory itself and the paths within it are the same in each trial.
-	dir := quote(d.node.Dir)
-	inside := strings.NewReplacer(dir+"/..", dir+"/..", dir+"/", "./", dir+`"`, `."`, dir+" ", ". ", dir+`\`, `.\`)
-	own := inside.Replace(quote([]any{x.Init, x.Env, x.Files}))
-	if strings.Contains(own, dir) || strings.Contains(quote(x.Init), "..") || mentionsOthers(own, spec.View) {
+	reusable := true
+	relative := func(text string) string {
+		text, ok := relativeTo(d.node.Dir, text)
+		reusable = reusable && ok && !mentionsOthers(text, spec.View)
+		return text
+	}
+	for _, command := range x.Init {
+		for i, word := range command {
+			reusable = reusable && !strings.Contains(word, "..")
+			command[i] = relative(word)
+		}
+	}
+	for _, texts := range []map[string]string{x.Env, x.Files} {
+		for name, text := range texts {
+			texts[name] = relative(text)
+		}
+	}
+	if !reusable {
 		return ""
 	}
-	return own + quote([]any{spec.Env, p.Copy, p.User, spec.Executable.Path})
+	return fmt.Sprintf("%q", []any{x.Init, x.Env, x.Files, spec.Env, p.Copy, p.User, spec.Executable.Path})
 }
 
-// quote returns plain data as JSON, without the outer quotes or brackets.
-func quote(v any) string {
-	text, _ := json.Marshal(v)
-	return string(text[1 : len(text)-1])
+// relativeTo replaces dir with "." in a text. Only dir and the paths within it are the same in each trial, so ok is
+// false if the text may name a path beside it, such as dir+".wal" or dir+"/..".
+func relativeTo(dir, text string) (_ string, ok bool) {
+	parts := strings.Split(text, dir)
+	for _, after := range parts[1:] {
+		endsName := after == "" || strings.ContainsAny(after[:1], "/\\ \t\r\n\"<>&")
+		if !endsName || strings.HasPrefix(after, "/..") {
+			return "", false
+		}
+	}
+	return strings.Join(parts, "."), true
 }
 
 // mentionsOthers reports whether a text has the host or the port of another node. Later trials may get the same addresses.

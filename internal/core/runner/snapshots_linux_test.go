@@ -63,3 +63,32 @@ func TestSnapshots(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedReplaceGetsNoSnapshot(t *testing.T) {
+	e := process.New()
+	t.Cleanup(func() { e.Close() })
+	d := &directory{node: Node{Name: "db-1", Dir: filepath.Join(t.TempDir(), "db-1"), Request: &lease.Request{}}}
+	d.node.Site.Engine, d.node.Request.Disposable = e, true
+	spec := program.Spec{
+		Program:    &config.Program{Name: "db", Init: [][]string{{"sh", "-c", "echo $$ >id"}}},
+		Executable: new(program.Executable),
+		View:       config.View{Nodes: []config.NodeView{{Name: "db-1", Dir: d.node.Dir}}},
+	}
+	identity := func() string {
+		err := d.prepare(t.Context(), spec)
+		id, missing := os.ReadFile(filepath.Join(d.node.Dir, "id"))
+		if err := errors.Join(err, missing); err != nil {
+			t.Fatal(err)
+		}
+		return string(id)
+	}
+	old := identity()
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if d.wipe(ended, spec) == nil {
+		t.Fatal("wipe has succeeded although its context had ended")
+	}
+	if identity() == old {
+		t.Error("the restart after a failed Replace has the identity of the old node")
+	}
+}
