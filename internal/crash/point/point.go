@@ -23,34 +23,35 @@ const after = ", after "
 type Namer struct {
 	patterns map[string]string // by path
 	last     map[string]string // by path
-	renamed  map[string]bool   // by directory whose entries have changed: whether a rename awaits its sync
+	dirs     map[string]bool   // the paths known to be directories, because their entries have changed
+	renamed  map[string]bool   // the directories in which a rename awaits its sync
 }
 
 // Name returns the point just before an operation. to is the new path of a rename or a link, and otherwise "".
 func (n *Namer) Name(verb, file, to string) string {
 	if n.last == nil || len(n.last) > Max {
-		n.last, n.renamed = make(map[string]string), make(map[string]bool)
+		n.last, n.dirs, n.renamed = make(map[string]string), make(map[string]bool), make(map[string]bool)
 	}
 	name := verb + " " + n.pattern(file)
 	changesEntry := verb == "create" || verb == "remove"
 	if last := n.last[file]; last != "" && !changesEntry {
 		name += after + last
 	}
-	if _, isDir := n.renamed[file]; isDir {
-		n.renamed[file] = false
+	if n.dirs[file] {
+		delete(n.renamed, file)
 	} else {
 		n.last[file] = verb
 	}
 	if verb == "remove" || verb == "rename" {
 		delete(n.last, file)
-		delete(n.renamed, file)
+		delete(n.dirs, file)
 	}
 	switch {
 	case to != "":
 		n.last[to], n.last[path.Dir(to)] = verb, verb+" "+n.pattern(to)
-		n.renamed[path.Dir(to)] = true
+		n.dirs[path.Dir(to)], n.renamed[path.Dir(to)] = true, true
 	case changesEntry && !n.renamed[path.Dir(file)]:
-		n.last[path.Dir(file)], n.renamed[path.Dir(file)] = name, false
+		n.last[path.Dir(file)], n.dirs[path.Dir(file)] = name, true
 	}
 	return name
 }
