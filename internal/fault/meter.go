@@ -3,6 +3,7 @@ package fault
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // An Effect is a set of things that faults do to traffic.
@@ -20,6 +21,8 @@ const (
 // network knows only the state of each link, which several ops may share. The zero Meter is
 // ready for use, and safe for concurrent use.
 type Meter struct {
+	surveys atomic.Bool // each new connection reads it, so it needs no lock
+
 	mu     sync.Mutex
 	links  map[Target][]*Entry
 	hits   map[int]*int64  // by op
@@ -112,6 +115,7 @@ func (m *Meter) Survey() (dialed func(Target) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.dialed = make(map[Target]bool)
+	m.surveys.Store(true)
 	return func(link Target) bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -120,17 +124,14 @@ func (m *Meter) Survey() (dialed func(Target) bool) {
 }
 
 // Surveys reports whether Survey has been called.
-func (m *Meter) Surveys() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.dialed != nil
-}
+func (m *Meter) Surveys() bool { return m.surveys.Load() }
 
 // Dial notes a connection, or a flow of datagrams.
 func (m *Meter) Dial(link Target) {
+	if !m.Surveys() {
+		return
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.dialed != nil {
-		m.dialed[link] = true
-	}
+	m.dialed[link] = true
 }

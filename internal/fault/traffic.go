@@ -7,6 +7,7 @@ import "slices"
 type Traffic struct {
 	nodes  []Node
 	index  map[string]int
+	groups map[string][]int  // by the name of a node: the indexes of its group; the client is alone in its own
 	dialed func(Target) bool // nil if nobody can tell
 }
 
@@ -15,25 +16,25 @@ func (in *Injector) Nodes() []Node { return in.cluster.Nodes }
 
 // Traffic begins to follow who dials whom, which makes each new connection slower.
 func (in *Injector) Traffic() *Traffic {
-	t := &Traffic{nodes: in.cluster.Nodes, index: in.topology().index}
-	if proxy, err := in.Proxy(); err == nil {
-		t.dialed = proxy.Survey()
-		proxy.Identify()
+	proxy, err := in.Proxy()
+	if err != nil {
+		return in.newTraffic(nil)
 	}
+	t := in.newTraffic(proxy.Survey())
+	proxy.Identify()
 	return t
 }
 
-// groupOf returns the indexes of a node's group, or the client alone.
-func (t *Traffic) groupOf(name string) (group []int) {
-	if name == ClientName {
-		return []int{Client}
-	}
+func (in *Injector) newTraffic(dialed func(Target) bool) *Traffic {
+	t := &Traffic{nodes: in.cluster.Nodes, index: in.topology().index, groups: map[string][]int{ClientName: {Client}}, dialed: dialed}
+	members := make(map[string][]int)
 	for i, n := range t.nodes {
-		if n.Group == t.nodes[t.index[name]].Group {
-			group = append(group, i)
-		}
+		members[n.Group] = append(members[n.Group], i)
 	}
-	return group
+	for _, n := range t.nodes {
+		t.groups[n.Name] = members[n.Group]
+	}
+	return t
 }
 
 // dials reports whether the group of one node may have dialed that of another.
@@ -41,8 +42,8 @@ func (t *Traffic) dials(from, to string) bool {
 	if t.dialed == nil {
 		return true
 	}
-	servers := t.groupOf(to)
-	return slices.ContainsFunc(t.groupOf(from), func(i int) bool {
+	servers := t.groups[to]
+	return slices.ContainsFunc(t.groups[from], func(i int) bool {
 		return slices.ContainsFunc(servers, func(j int) bool { return i != j && t.dialed(Target{i, j}) })
 	})
 }

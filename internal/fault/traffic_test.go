@@ -21,7 +21,7 @@ func TestTraffic(t *testing.T) {
 		if test.dialed != nil {
 			dialed = func(link Target) bool { return slices.Contains(test.dialed, link) }
 		}
-		traffic := &Traffic{nodes, New(Cluster{Nodes: nodes}).topology().index, dialed}
+		traffic := New(Cluster{Nodes: nodes}).newTraffic(dialed)
 		if got := fmt.Sprint(traffic.Dependencies("api-1"), traffic.Needs("api-1")); got != test.want {
 			t.Errorf("after %v: got %s, want %s", test.dialed, got, test.want)
 		}
