@@ -21,14 +21,15 @@ const maxShifts = 4
 
 // Neighbors returns those of a plan, the nearest first. A fix that only moves a bug does not get past them.
 func (p Plan) Neighbors() (all []Neighbor) {
+	seen := map[string]bool{p.Key(): true}
 	add := func(change string, edit func(*Step)) {
 		n := Neighbor{p, change}
 		n.Steps = slices.Clone(p.Steps)
 		for i := range n.Steps {
 			edit(&n.Steps[i])
 		}
-		isSame := func(other Neighbor) bool { return other.Key() == n.Key() }
-		if n.Key() != p.Key() && !slices.ContainsFunc(all, isSame) {
+		if key := n.Key(); !seen[key] {
+			seen[key] = true
 			all = append(all, n)
 		}
 	}
