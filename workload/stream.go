@@ -72,7 +72,10 @@ func Stream(t testing.TB, c *dist.Cluster, gaps Gaps, dial func(*dist.Node) (Str
 	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
 		// Trims hide the bugs of old events, and padding slows the system down, so only some runs have them.
 		r := rand.New(rand.NewPCG(o.Seed, math.MaxUint64))
-		g.trimEvery, g.padded = []int{0, eagerTrims, lazyTrims}[r.IntN(3)], r.IntN(3) == 0
+		g.trimEvery = []int{0, eagerTrims, lazyTrims}[r.IntN(3)]
+		if r.IntN(3) == 0 {
+			g.padding = strings.Repeat(padByte, paddedSize)
+		}
 		return g
 	})
 }
@@ -82,6 +85,7 @@ const (
 	// would fill the disk.
 	paddedSize   = 8 << 10
 	paddedValues = 2000
+	padByte      = "x"
 	// A run trims once in so many writes. Eager trims race with watches. Lazy ones leave events for faults to destroy.
 	eagerTrims = 15
 	lazyTrims  = 60
@@ -92,8 +96,8 @@ const (
 type stream struct {
 	items       // the values; keys have the same prefix
 	gaps        Gaps
-	padded      bool
-	trimEvery   int // writes, on average; 0: never
+	padding     string // paddedSize bytes; "" if this run pads no values
+	trimEvery   int    // writes, on average; 0: never
 	trimWorks   bool
 	firstHealed oplog.Value // to be published after healing; 0 until then
 
@@ -188,13 +192,11 @@ func (g *stream) write(f oplog.Func, key, value oplog.Value) []oplog.Step {
 	return []oplog.Step{{Func: f, Key: key, Value: value}}
 }
 
-var padding = strings.Repeat("x", paddedSize)
-
 // payload returns the text of a value, and its padding.
 func (g *stream) payload(v oplog.Value) (text, pad string) {
 	text = g.text(v)
-	if g.padded && v <= paddedValues {
-		pad = padding[len(text):]
+	if g.padding != "" && v <= paddedValues {
+		pad = g.padding[len(text):]
 	}
 	return text, pad
 }
@@ -204,7 +206,7 @@ func (g *stream) parseValue(got string, symbols *oplog.Symbols) oplog.Value {
 	if got == "" {
 		return oplog.Nil
 	}
-	head, _, _ := strings.Cut(got, padding[:1])
+	head, _, _ := strings.Cut(got, padByte)
 	v, _ := g.parse(head, symbols)
 	if text, pad := g.payload(v); head != text || got[len(head):] != pad {
 		return symbols.Value(fmt.Sprintf("%d bytes: %.100s", len(got), got))

@@ -140,6 +140,12 @@ func (c *client) endSubscription(op *oplog.Op, sub Subscription, failure string)
 
 // awaitSubscriptions returns an error if one hangs although its session has ended.
 func (d *Driver) awaitSubscriptions() error {
+	d.mu.Lock()
+	open := len(d.listening)
+	d.mu.Unlock()
+	if open == 0 { // Demand would begin to measure the machine's load
+		return nil
+	}
 	var method string
 	timeout := d.rec.Demand(d.t, d.Patience(), func() bool {
 		for _, method = range d.listening {
