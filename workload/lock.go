@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/excuse"
@@ -32,8 +33,8 @@ type Tenure string
 
 // The tenures.
 const (
-	Leased    Tenure = "leased"    // for the TTL, from the call that acquired or renewed it
-	Revocable Tenure = "revocable" // not at all: the system may take it away at any time, as when a session breaks
+	Leased    Tenure = check.Leased    // for the TTL, from the call that acquired or renewed it
+	Revocable Tenure = check.Revocable // not at all: the system may take it away at any time, as when a session breaks
 )
 
 // Lock starts clients that compete for a few locks. Some holders release at once, some keep renewing, and some fall

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
 )
@@ -51,9 +52,9 @@ type Gaps string
 
 // The kinds of stream.
 const (
-	NoGaps          Gaps = "no-gaps"          // none, as in etcd
-	SkipsTrimmed    Gaps = "skips-trimmed"    // those that Trim has discarded, as in Redis and JetStream
-	SkipsSuperseded Gaps = "skips-superseded" // also those whose key has a later event, as in a compacted log
+	NoGaps          Gaps = check.NoGaps          // none, as in etcd
+	SkipsTrimmed    Gaps = check.SkipsTrimmed    // those that Trim has discarded, as in Redis and JetStream
+	SkipsSuperseded Gaps = check.SkipsSuperseded // also those whose key has a later event, as in a compacted log
 )
 
 // Stream starts clients that publish events, and three watchers on each node: a steady one, a slow one, and one
