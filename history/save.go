@@ -58,9 +58,9 @@ func (h *History[In, Out]) encode(faults []oplog.Fault) recording.History {
 	index := make(map[identity]int)
 	l := oplog.Log{Workload: "history", Initial: oplog.Nil, Faults: faults}
 	for i, o := range all.Ops {
-		op := oplog.Op{Client: o.Client, Call: o.Call, Return: max(o.Call, o.Return), Text: fmt.Sprintf("%.500s", fmt.Sprintf("%+v", o.In))}
+		op := oplog.Op{Client: o.Client, Call: o.Call, Return: max(o.Call, o.Return), Text: oplog.Show(o.In)}
 		if o.Known {
-			op.Outcome, op.Text = oplog.OK, fmt.Sprintf("%s → %.500s", op.Text, fmt.Sprintf("%+v", o.Out))
+			op.Outcome, op.Text = oplog.OK, op.Text+" → "+oplog.Show(o.Out)
 		}
 		if l.Ops = append(l.Ops, op); found.witnesses != nil {
 			index[identity{o.Client, o.Call}] = i
@@ -69,7 +69,7 @@ func (h *History[In, Out]) encode(faults []oplog.Fault) recording.History {
 	for _, f := range failed {
 		l.Ops = append(l.Ops, oplog.Op{
 			Client: f.client, Outcome: oplog.Failed, Call: f.call, Return: f.returned,
-			Text: fmt.Sprintf("%.500s", fmt.Sprintf("%+v", f.in)), Error: fmt.Sprintf("%.200v", f.err),
+			Text: oplog.Show(f.in), Error: fmt.Sprintf("%.200v", f.err),
 		})
 	}
 	var anomalies []oplog.Anomaly

@@ -137,17 +137,15 @@ func (g *custom[In, Out]) Perform(ctx context.Context, adapter any, steps []oplo
 	if err != nil {
 		return nil, err
 	}
-	text := " = " + show(out) // before the driver's mutex is taken: it may be large
+	text := " = " + oplog.Show(out) // before the driver's mutex is taken: it may be large
 	return func(op *oplog.Op, _ *oplog.Symbols) clients.Sequel {
 		req.out, op.Text = out, text
 		return nil
 	}, nil
 }
 
-func show(v any) string { return fmt.Sprintf("%.500s", fmt.Sprintf("%+v", v)) }
-
 func (g *custom[In, Out]) Done(_ *oplog.Log, op *oplog.Op) {
-	op.Text = fmt.Sprintf("%s(%s)%s", op.Steps[0].Func, show(g.request(op.Steps).in), op.Text)
+	op.Text = fmt.Sprintf("%s(%s)%s", op.Steps[0].Func, oplog.Show(g.request(op.Steps).in), op.Text)
 	switch {
 	case op.Final && op.Outcome == oplog.OK:
 		g.reads[op.Node] = answered

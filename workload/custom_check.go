@@ -39,7 +39,7 @@ func (g *custom[In, Out]) Check(ctx context.Context, l *oplog.Log) check.Conclus
 	case err != nil:
 		c.Reason, c.Mistake = err.Error(), true
 	case !varied:
-		c.Reason = fmt.Sprintf("every read returned %.80s, so no write is known to have had an effect: have reads return the data that writes change", show(reads[0].Out))
+		c.Reason = fmt.Sprintf("every read returned %.80s, so no write is known to have had an effect: have reads return the data that writes change", oplog.Show(reads[0].Out))
 	default:
 		c.Verdict = check.Valid
 	}

@@ -20,6 +20,9 @@ func (l *Log) Show(v Value) string {
 // shownElements is how many of a list's last elements Describe shows.
 const shownElements = 6
 
+// Show formats a request or a result of the test's own type for Op.Text: with %+v, cut to 500 characters.
+func Show(v any) string { return fmt.Sprintf("%.500s", fmt.Sprintf("%+v", v)) }
+
 // Describe returns what an operation has done, in one line: "append(3, 7) read(4) = [1 2]".
 func (l *Log) Describe(o *Op) string {
 	if o.Text != "" {
