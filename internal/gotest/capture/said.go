@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/gotest/untracked"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/runtime/events"
 )
@@ -94,7 +94,6 @@ func Missing(test string, err error) events.Event {
 // Only the test's messages are judged by the source.
 func Parse(test string, log []byte, dir string) (all []events.Event) {
 	const step = 4
-	sources := make(map[string][]string)
 	of, depth := test, step
 	for line := range strings.Lines(string(log)) {
 		line = strings.TrimRight(line, "\n")
@@ -130,7 +129,7 @@ func Parse(test string, log []byte, dir string) (all []events.Event) {
 			e.Outcome, e.Decisive = events.Failed, kind == finding.Violation && !decided
 			decided = decided || e.Decisive
 		} else {
-			e.Outcome = verdictOf(sources, dir, e.File)
+			e.Outcome = verdictOf(dir, e.File)
 		}
 	}
 	// What a helper has said may be anything. It is the failure if nothing else is.
@@ -168,13 +167,9 @@ const perhaps = "?"
 
 // verdictOf says whether the test's source fails at file:line, by what stands there. What a test says
 // does not tell whether it has failed by that.
-func verdictOf(sources map[string][]string, dir, at string) string {
+func verdictOf(dir, at string) string {
 	file, number, _ := strings.Cut(at, ":")
-	lines, ok := sources[file]
-	if !ok {
-		lines = strings.Split(string(untracked.ReadFile(filepath.Join(dir, filepath.Base(file)))), "\n")
-		sources[file] = lines
-	}
+	lines := source.Lines(filepath.Join(dir, filepath.Base(file)))
 	n, err := strconv.Atoi(number)
 	if err != nil || n < 1 || n > len(lines) {
 		return perhaps

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/runtime/events"
 )
 
@@ -26,7 +27,7 @@ func TestSaid(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := Parse(t.Name(), log, ".")
+		got := Parse(t.Name(), log, source.WorkDir)
 		if len(got) != 1 || got[0].Text != "two\nlines" || got[0].Outcome != "" || got[0].File != fmt.Sprintf("said_test.go:%d", line+1) {
 			t.Errorf("package testing keeps what a test says in another way than this Go's: %+v of %q", got, log)
 		}
@@ -35,8 +36,11 @@ func TestSaid(t *testing.T) {
 
 func TestSayings(t *testing.T) {
 	dir := t.TempDir()
-	source := "package x\n\tt.Errorf(\n\tt.Logf(\n\tcheck(t)\n"
-	if err := os.WriteFile(filepath.Join(dir, "x_test.go"), []byte(source), 0o600); err != nil {
+	file, text := filepath.Join(dir, "x_test.go"), "package x\n\tt.Errorf(\n\tt.Logf(\n\tcheck(t)\n"
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chtimes(file, time.Time{}, time.Now().AddDate(-1, 0, 0)); err != nil { // a file edited during the run is not read
 		t.Fatal(err)
 	}
 	log := `    x_test.go:3: put k: no answer
