@@ -12,7 +12,6 @@ import (
 
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/recording/replay"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
@@ -21,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/shellword"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -221,7 +221,7 @@ func reportLine(label, artifacts string) string {
 		return ""
 	}
 	if strings.ContainsAny(artifacts, " \t'\"\\$&;()<>|*?`") {
-		artifacts = rerun.Quote(artifacts)
+		artifacts = shellword.Quote(artifacts)
 	}
 	return "\n" + label + ": go tool distkit report " + artifacts
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
-	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/text/shellword"
 )
 
 const (
@@ -108,7 +108,7 @@ func (d *Driver) saved() string {
 		return "the history was not saved: " + brief(err)
 	}
 	if strings.ContainsAny(file, " \t'\"$&()*;<>?[]`|#") {
-		file = rerun.Quote(file)
+		file = shellword.Quote(file)
 	}
 	return d.Checker.Recheck(&d.log, file)
 }

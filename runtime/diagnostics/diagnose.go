@@ -19,6 +19,7 @@ import (
 
 	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/internal/text/shellword"
 )
 
 // Diagnose says what f means. It reads nothing but f: call Gather before, if
@@ -729,8 +730,8 @@ func signalName(text string) string {
 func commandWords(known map[string]string) map[string]string {
 	m := maps.Clone(known)
 	for _, name := range []string{"path", "dir", "mount"} {
-		if v, ok := m[name]; ok && strings.ContainsAny(v, " \t\"'\\$`*?[]{}()<>|&;#~!") {
-			m[name] = "'" + strings.ReplaceAll(v, "'", `'\''`) + "'"
+		if v := m[name]; v != "" {
+			m[name] = shellword.QuoteIfNeeded(v)
 		}
 	}
 	return m

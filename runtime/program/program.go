@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/sys/launch"
+	"github.com/distkit/dist/internal/text/shellword"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/host"
@@ -368,10 +369,7 @@ func shell(path string, args []string) string {
 		if i > 0 {
 			b.WriteByte(' ')
 		}
-		if word == "" || strings.ContainsAny(word, " \t\r\n\"'\\$`*?[]{}()<>|&;#~!") {
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-		b.WriteString(word)
+		b.WriteString(shellword.QuoteIfNeeded(word))
 		if b.Len() > most {
 			return strings.ToValidUTF8(b.String()[:most], "") + "…"
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/shellword"
 )
 
 // A failure is a state on which verify has failed.
@@ -187,7 +188,7 @@ func (s *sweep) explain(f failure) string {
 	if kept, err := s.keep(f, b.String()); err != nil {
 		fmt.Fprintf(&b, "the directory was not kept: %v\nrun the sweep again: DIST_SEED=%d %s", err, s.seed, rerun.Command(s.t.Name()))
 	} else {
-		fmt.Fprintf(&b, "kept: %s\nverify it again: %s=%s %s", stateIn(kept), envCrash, rerun.Quote(kept), rerun.Command(s.t.Name()))
+		fmt.Fprintf(&b, "kept: %s\nverify it again: %s=%s %s", stateIn(kept), envCrash, shellword.Quote(kept), rerun.Command(s.t.Name()))
 	}
 	return b.String()
 }

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"runtime/debug"
 	"strings"
+
+	"github.com/distkit/dist/internal/text/shellword"
 )
 
 // Command returns the command that runs only the named test or subtest of this binary.
@@ -19,7 +21,7 @@ func Command(test string) string {
 			}
 		}
 	}
-	return command + " -run " + Quote(Pattern(test)) + " " + pkg
+	return command + " -run " + shellword.Quote(Pattern(test)) + " " + pkg
 }
 
 // Pattern returns the value of -run that selects only the named test or subtest.
@@ -30,6 +32,3 @@ func Pattern(test string) string {
 	}
 	return strings.Join(parts, "/")
 }
-
-// Quote makes one word of s for a POSIX shell.
-func Quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
