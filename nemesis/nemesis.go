@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/sys/sleep"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/network"
@@ -334,7 +335,7 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	if err := s.waitHealthy(ctx); err != nil {
 		return unlessEnded(ctx, err)
 	}
-	return sleep(ctx, pause)
+	return sleep.For(ctx, pause)
 }
 
 // strike does a fault, lets it last, and undoes it in any case.
@@ -360,7 +361,7 @@ func (s *schedule) strike(ctx context.Context, strike Strike, targets []targets,
 	if s.o.During != nil {
 		return s.call(ctx, s.o.During)
 	}
-	return sleep(ctx, lasting)
+	return sleep.For(ctx, lasting)
 }
 
 // keepUp restarts those of some nodes that exit by themselves, until stop is called. stop adds
@@ -407,17 +408,6 @@ func (s *schedule) length(r *rand.Rand) time.Duration {
 		from, to = 100*time.Millisecond, time.Second
 	}
 	return from + time.Duration(r.Int64N(int64(to-from)+1))
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // schedules numbers those of a test, so that each draws differently.

@@ -3,6 +3,8 @@ package workload
 import (
 	"context"
 	"time"
+
+	"github.com/distkit/dist/internal/sys/sleep"
 )
 
 // A signal tells the sessions of a generator that something has happened, by being closed.
@@ -19,12 +21,6 @@ func (s signal) fired() bool {
 
 // sleep reports whether a duration has passed before the signal fired or ctx ended.
 func (s signal) sleep(ctx context.Context, d time.Duration) bool {
-	if d > 0 {
-		select {
-		case <-time.After(d):
-		case <-s:
-		case <-ctx.Done():
-		}
-	}
+	sleep.UntilClosed(ctx, s, d)
 	return !s.fired() && ctx.Err() == nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/sys/sleep"
 )
 
 // A client does one operation at a time on one node. One goroutine at a time uses it.
@@ -111,7 +112,7 @@ func (d *Driver) run(ctx context.Context, p phase) {
 	for _, c := range d.all {
 		wg.Go(func() {
 			for c.errors = 0; running.Err() == nil; {
-				sleep(running, c.step(ctx, running))
+				sleep.For(running, c.step(ctx, running))
 			}
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/sys/sleep"
 )
 
 // This file runs the calls that have no deadline, and in which the system pushes data to the client.
@@ -36,14 +37,14 @@ type Subscription struct {
 func (s *Session) Connect() bool {
 	c, d := s.c, s.c.d
 	if c.errors > 0 {
-		sleep(s.ctx, Rest(c.errors))
+		sleep.For(s.ctx, Rest(c.errors))
 	}
 	for mayBegin := false; !mayBegin; {
 		var rest time.Duration
 		d.mu.Lock()
 		rest, mayBegin = d.throttle()
 		d.mu.Unlock()
-		if !sleep(s.ctx, rest) {
+		if sleep.For(s.ctx, rest) != nil {
 			return false
 		}
 	}
@@ -113,7 +114,7 @@ func (s *Session) Listen(ctx context.Context, sub Subscription) {
 		c.errors++
 	}
 	// Many clients notice a context only between two reads, and Close interrupts the read.
-	if failure != "" || sleep(returned, d.Timeout+maxGrace) {
+	if failure != "" || sleep.For(returned, d.Timeout+maxGrace) == nil {
 		c.disconnect()
 	}
 	select { // so that calls that never return do not pile up

@@ -71,17 +71,6 @@ func (s *Session) Detach(f Sequel) {
 	c.id, c.adapter = d.newID(), nil
 }
 
-// sleep reports whether a duration has passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d > 0 {
-		select {
-		case <-time.After(d):
-		case <-ctx.Done():
-		}
-	}
-	return ctx.Err() == nil
-}
-
 // A background has the sessions that go on through healing and the final read, while clients stop between those.
 // They even outlast the test function, since Check may be a cleanup.
 type background struct {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/gotest/protect"
+	"github.com/distkit/dist/internal/sys/sleep"
 	"github.com/distkit/dist/internal/unattended"
 )
 
@@ -99,7 +100,7 @@ const (
 
 // retry repeats the last call, which has failed. The nodes take turns, unless the point is that one has recovered.
 func (r *run) retry(ctx context.Context, timeout time.Duration) {
-	await(ctx, nil, min(time.Duration(len(r.calls)-1)*backoffStep, maxBackoff))
+	sleep.For(ctx, min(time.Duration(len(r.calls)-1)*backoffStep, maxBackoff))
 	n := r.s.first()
 	if r.caught != nil && (r.last().node == n || !r.calls[0].isDone()) {
 		n = r.s.second()
@@ -109,7 +110,7 @@ func (r *run) retry(ctx context.Context, timeout time.Duration) {
 
 // retryUntil retries while a fault lasts. It may leave a call running.
 func (r *run) retryUntil(ctx context.Context, end time.Time) {
-	for await(ctx, r.last().done, time.Until(end)) && !r.isOver(ctx) && time.Now().Before(end) {
+	for sleep.UntilClosed(ctx, r.last().done, time.Until(end)) && !r.isOver(ctx) && time.Now().Before(end) {
 		r.retry(ctx, time.Until(end)+r.s.Lease+r.s.limits.patience)
 	}
 }
@@ -120,7 +121,7 @@ func (r *run) retryBeyond(ctx context.Context, extra time.Duration) {
 	end := expiry.Add(extra)
 	for {
 		for _, c := range r.calls {
-			for !await(context.WithoutCancel(ctx), c.done, maxBackoff) {
+			for !sleep.UntilClosed(context.WithoutCancel(ctx), c.done, maxBackoff) {
 				r.revive(ctx) // the call may be waiting for a worker that has exited
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/sys/sleep"
 )
 
 // A run is the life of one id: its calls, at most one fault, and the check. Its methods return the errors that end
@@ -84,7 +85,7 @@ func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
 		select {
 		case <-trap.Sprung():
 		case <-first.done:
-			await(ctx, trap.Sprung(), 2*s.limits.linger)
+			sleep.UntilClosed(ctx, trap.Sprung(), 2*s.limits.linger)
 		}
 		r.caught = trap.Caught()
 		if r.caught == nil {
@@ -97,9 +98,9 @@ func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
 		r.finish(ctx)
 		switch {
 		case r.turn.Trails > 0: // no call waits for the service to make up for it
-			await(ctx, nil, s.limits.hold)
+			sleep.For(ctx, s.limits.hold)
 		case first.err == nil: // nor may this one have, if a goroutine has always been quicker than the response
-			await(ctx, nil, minLinger)
+			sleep.For(ctx, minLinger)
 		}
 		return nil
 	})
@@ -140,7 +141,7 @@ func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) erro
 		if r.turn.Trails > 0 {
 			returned = nil
 		}
-		await(ctx, returned, r.faultLimit())
+		sleep.UntilClosed(ctx, returned, r.faultLimit())
 		trap.SetOutage(false)
 		r.note(s.nameOf(r.caught.Link.To), "the link is back")
 	case exchange.Held, exchange.Late:
@@ -152,7 +153,7 @@ func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) erro
 		end := time.Now().Add(r.faultLimit())
 		r.retryUntil(ctx, end)
 		if r.turn.Trails > 0 { // the other call's work has only begun
-			await(ctx, nil, time.Until(end))
+			sleep.For(ctx, time.Until(end))
 		}
 		r.note(s.nameOf(r.caught.Link.To), "the "+string(r.way)+" request arrives")
 		trap.Deliver(ctx, s.limits.patience)
@@ -203,7 +204,7 @@ func (r *run) perform(ctx context.Context, trap *exchange.Trap, calls func() err
 		<-c.done
 		err = cmp.Or(err, c.misuse)
 	}
-	await(ctx, nil, s.limits.linger)
+	sleep.For(ctx, s.limits.linger)
 	r.recording = s.tap.End()
 	r.recording.Returned = r.last().ended
 	s.glossary.Learn(r.recording)
@@ -236,7 +237,7 @@ func (r *run) check(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil
 		case starved && r.checkTook < maxRounds*(s.Lease+s.limits.patience), unanswered && disconnected && r.checkTook < s.limits.patience:
-			await(ctx, nil, maxBackoff)
+			sleep.For(ctx, maxBackoff)
 		case starved && unanswered:
 			return fmt.Errorf("%w: check: %v", errOverloaded, c.err)
 		default:
@@ -255,18 +256,4 @@ func (r *run) ownWords(err error) string {
 		}
 	}
 	return text
-}
-
-// await reports whether done, which may be nil, is closed within limit.
-func await(ctx context.Context, done <-chan struct{}, limit time.Duration) bool {
-	if limit <= 0 {
-		return false
-	}
-	select {
-	case <-done:
-		return true
-	case <-time.After(limit):
-	case <-ctx.Done():
-	}
-	return false
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/sys/sleep"
 )
 
 // A Scenario has the arguments of explore.Exchanges.
@@ -190,7 +191,7 @@ func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 	}
 	for try := range tries {
 		if try == regularTries-irregularTries && vanished() { // a worker may be backing off after an earlier fault
-			await(ctx, nil, s.Lease+s.limits.patience)
+			sleep.For(ctx, s.Lease+s.limits.patience)
 		}
 		r := s.newRun()
 		r.target = t

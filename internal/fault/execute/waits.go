@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/sys/sleep"
 )
 
 // expect returns a function that waits for an event. A role's holder is new if it is first seen after
@@ -81,14 +82,7 @@ func (x *Executor) poll(limit, every time.Duration, holds func() bool) {
 	}
 }
 
-func (x *Executor) sleep(d time.Duration) {
-	if d > 0 {
-		select {
-		case <-time.After(d):
-		case <-x.ctx.Done():
-		}
-	}
-}
+func (x *Executor) sleep(d time.Duration) { sleep.For(x.ctx, d) }
 
 // A turn is a lock whose acquisition can time out. Unlike a mutex, it lets fake time advance while a goroutine waits for it.
 type turn chan struct{}
