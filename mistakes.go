@@ -95,7 +95,7 @@ func wasRefused(err error) bool {
 			return false
 		}
 	}
-	return finding.Classify(finding.Unusable, err).Kind == finding.Unusable && !errors.As(err, new(*LostError)) && !errors.Is(err, context.Canceled)
+	return finding.Triage(finding.Unusable, err).Kind == finding.Unusable && !errors.As(err, new(*LostError)) && !errors.Is(err, context.Canceled)
 }
 
 // testOf returns the tester that is responsible for a call on the nodes, or nil if they all come from [Node.Try].

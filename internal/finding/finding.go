@@ -91,27 +91,43 @@ func Stated(args ...any) (f Finding, ok bool) {
 // Classify is for a raiser that fails a test with errors of its own. It returns their meaning or, if
 // none tells, the kind otherwise.
 func Classify(otherwise Kind, args ...any) Finding {
+	f, identify := classify(otherwise, args)
+	if identify != nil {
+		f.Identity = identify()
+	}
+	return f
+}
+
+// Triage is Classify for a caller that needs only the Kind or the Diagnosis. It builds no identity, for which
+// Classify may have to search the repository and read source files.
+func Triage(otherwise Kind, args ...any) Finding {
+	f, _ := classify(otherwise, args)
+	return f
+}
+
+// classify returns the finding, and a function that builds its identity; nil if there is none to build.
+func classify(otherwise Kind, args []any) (_ Finding, identify func() Identity) {
 	found := Finding{Kind: otherwise}
 	for _, arg := range args {
 		err, _ := arg.(error)
 		if m, ok := errors.AsType[*marked](err); ok {
-			return m.finding
+			return m.finding, nil
 		}
 		if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && d != nil {
 			kind := kindOf(d)
-			return Finding{Kind: kind, Identity: identifyDiagnosis(d, kind), Diagnosis: d}
+			return Finding{Kind: kind, Diagnosis: d}, func() Identity { return identifyDiagnosis(d, kind) }
 		}
 		if p, ok := errors.AsType[*wire.PanicError](err); ok {
-			return Finding{Kind: Violation, Identity: Crash("a node panicked", p.Value+"\n"+p.Stack)}
+			return Finding{Kind: Violation}, func() Identity { return Crash("a node panicked", p.Value+"\n"+p.Stack) }
 		}
 		if errors.Is(err, fault.ErrIneffective) {
-			return Finding{Kind: Unusable}
+			return Finding{Kind: Unusable}, nil
 		}
 		if errors.Is(err, context.DeadlineExceeded) {
 			found.Kind = Timeout
 		}
 	}
-	return found
+	return found, nil
 }
 
 // Refusal returns the meaning of an error that has left a trial without a cluster.

@@ -136,7 +136,7 @@ func withPlace(at, text string) string {
 // of a trial, and the reason for it may be in another message, even in one that fails nothing.
 func (s *transcript) noteDiagnoses(args []any) {
 	for _, arg := range args {
-		d := finding.Classify(0, arg).Diagnosis
+		d := finding.Triage(0, arg).Diagnosis
 		s.update(func() {
 			if d != nil && !slices.ContainsFunc(s.diagnoses, d.Same) {
 				s.diagnoses = append(s.diagnoses, d)
