@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/testenv/freeaddr"
 )
 
 var trialLines = []line{{
@@ -88,11 +89,11 @@ func measureTrial(ctx context.Context, _ *place, round int) (sample, error) {
 // time of the servers and of the clients, which run in this process.
 func bareTrial(ctx context.Context, server, temp string, operations int) (time.Duration, error) {
 	const nodes, clients = 3, 9
-	before := cpuTime()
-	addrs, err := freeAddrs(2 * nodes)
+	addrs, err := freeaddr.Reserve(2 * nodes)
 	if err != nil {
 		return 0, err
 	}
+	before := cpuTime()
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	var servers sync.WaitGroup
 	stop := func() {
@@ -153,19 +154,6 @@ func operate(ctx context.Context, client *http.Client, method, url string) error
 			return fmt.Errorf("%s %s: %w", method, url, err)
 		}
 	}
-}
-
-// freeAddrs returns distinct loopback addresses that nobody listens on.
-func freeAddrs(n int) (addrs []string, err error) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close()
-		addrs = append(addrs, l.Addr().String())
-	}
-	return addrs, nil
 }
 
 // cpuTime returns the CPU time of this process and of the children that it has waited for.

@@ -19,7 +19,7 @@ const root = "../.."
 // layers has every library package, from top to bottom. A package may import from its own layer
 // and from those below. See docs/reference/architecture.md.
 var layers = []struct{ name, packages string }{
-	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample internal/testenv/podstory"},
+	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample internal/testenv/freeaddr internal/testenv/podstory"},
 	{"searches", "explore internal/harness internal/crash/sweep internal/crash/verifier internal/exchange/sweep"},
 	{"schedules and workloads", "nemesis workload"},
 	{"checkers", "history internal/clients internal/check internal/check/historyfile internal/check/isolation internal/check/simulated internal/check/jepsen internal/check/verdict"},

@@ -22,6 +22,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/freeaddr"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/process"
@@ -162,28 +163,15 @@ func newEngine(t testing.TB) *process.Engine {
 	return e
 }
 
-// freeAddrs returns a distinct address for each port name. Nobody listens on them. Each is left
-// in TIME_WAIT, so Linux gives it to no other test for a minute, while a listener that names it
-// still gets it. The idea is from Yelp's ephemeral-port-reserve.
+// freeAddrs returns a distinct address for each port name. Nothing listens on them.
 func freeAddrs(t testing.TB, names ...string) map[string]string {
+	reserved, err := freeaddr.Reserve(len(names))
+	if err != nil {
+		t.Fatal(err)
+	}
 	addrs := make(map[string]string)
-	for _, name := range names {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close() // only at the end, or the kernel may pick the port again
-		addrs[name] = l.Addr().String()
-		client, err := net.Dial("tcp", addrs[name])
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer client.Close()
-		server, err := l.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		server.Close() // the side that closes first gets the TIME_WAIT
+	for i, name := range names {
+		addrs[name] = reserved[i]
 	}
 	return addrs
 }
