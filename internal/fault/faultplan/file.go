@@ -34,7 +34,7 @@ const (
 type File struct {
 	Plan
 	Failure string // what it was saved for, in one line; only for the reader
-	Repeats string // how often it repeated that, such as "4 of 5"; only for the reader
+	Repeats string // how often it repeated that, such as "4 of 5"; IsRare reads it
 	Tries   int    // how often a replay runs it before it passes
 
 	Identity finding.Identity // of that failure; zero in a plan of version 1, or one that was written by hand
