@@ -33,11 +33,11 @@ import (
 // the first request.
 type Pool struct {
 	Host  *placement.Host
-	Warm  *warm.Pool  // nil: it has no clusters of the test binary
-	Sinks lease.Sinks // for requests that bring none
+	Warm  *warm.Pool  // nil: the pool has no clusters of the test binary
+	Sinks lease.Sinks // for requests that have no sinks of their own
 
-	// Quota, if not nil, waits until the machine has capacity for a cluster. Without it, nothing
-	// would bound the pool, so requests for the same kind of cluster queue for one.
+	// Quota, if not nil, waits until the machine has capacity for a cluster. Without it, nothing would bound the pool, so
+	// requests for the same kind of cluster queue for a single cluster.
 	Quota func(context.Context, *lease.Request) (*allowance.Grant, error)
 
 	table  table
@@ -48,14 +48,14 @@ type Pool struct {
 
 // New returns a Pool that starts nodes with an engine, which it does not close.
 func New(e engine.Engine) *Pool {
-	// More starts at once would only share the processors, and all time out together.
+	// More concurrent starts would only compete for the CPUs, and all time out together.
 	p := &Pool{Host: placement.NewHost(e), starts: make(chan struct{}, 2*max(runtime.GOMAXPROCS(0), 2))}
 	p.table.leaving, p.table.lastUsed = make(map[*slot]bool), time.Now()
 	p.table.evicted = func(s *slot) { p.boundedStop(s, 0, func() { p.stop(context.Background(), s) }) }
 	return p
 }
 
-// An Offer describes a running cluster to somebody who looks for one that fits.
+// An Offer describes a running cluster to a client that is looking for a matching cluster.
 type Offer struct {
 	Info  lease.Info
 	Shape lease.Shape
@@ -81,17 +81,17 @@ func (p *Pool) describe(s *slot) (info lease.Info) {
 	return info
 }
 
-// IdleFor returns how long nobody has had a lease, or waited for one.
+// IdleFor returns how long the pool has had no lease and no waiting request.
 func (p *Pool) IdleFor() time.Duration { return p.table.idleFor() }
 
-// SetBusy says whether the pool's owner is working with it. IdleFor counts that like a lease.
+// SetBusy records whether the pool's owner is using it. IdleFor treats a busy pool as if it had a lease.
 func (p *Pool) SetBusy(busy bool) { p.table.setBusy(busy) }
 
 // Empty reports whether the pool has no cluster, not even one that is being stopped.
 func (p *Pool) Empty() bool { return p.table.empty() }
 
-// Down stops the clusters that match, and says what became of each, by ID. Without force it leaves
-// those alone that somebody has or waits for.
+// Down stops the clusters that match, and returns the outcome for each, sorted by ID. Without force, it skips clusters that are
+// leased or have waiting requests.
 func (p *Pool) Down(ctx context.Context, match func(lease.Info) bool, force bool) []lease.Ended {
 	slots := slices.DeleteFunc(p.table.list(), func(s *slot) bool { return !match(p.describe(s)) })
 	ended := make([]lease.Ended, len(slots))
@@ -115,7 +115,7 @@ func ByID(ids []string) func(lease.Info) bool {
 	return func(info lease.Info) bool { return ids == nil || slices.Contains(ids, info.ID) }
 }
 
-// users says who has a cluster or waits for it.
+// users describes the holders of a cluster, or else the requests that wait for it.
 func users(info lease.Info) string {
 	var who []string
 	for _, l := range info.Leases {
@@ -130,8 +130,8 @@ func users(info lease.Info) string {
 	return "about to be leased"
 }
 
-// Close stops all clusters, leased or not: gracefully, or by force when ctx ends. It gives up a
-// minute after the longest grace period of a program, and Crash says so then.
+// Close stops all clusters, leased or not: gracefully, or by force when ctx is done. It gives up a minute after the longest
+// grace period of a program, in which case Crash reports the hang.
 func (p *Pool) Close(ctx context.Context) {
 	slots := p.table.close()
 	var grace time.Duration
@@ -151,12 +151,12 @@ func (p *Pool) Close(ctx context.Context) {
 	})
 }
 
-// Crash returns the first problem that no test answers for, or nil: a program that crashed when it
-// was stopped between leases, or a teardown that hung. Ask after Close, which stops the last nodes.
+// Crash returns the first problem that no test is responsible for, or nil: a program that crashed when it was stopped between
+// leases, or a teardown that hung. Call it after Close, which stops the last nodes.
 func (p *Pool) Crash() *lease.Problem { return p.crash.Load() }
 
-// Bounded runs a teardown that no test answers for. If that takes a minute longer than limit, it is
-// given up: Crash reports it, and the error is an *engine.Error.
+// Bounded runs a teardown that no test is responsible for. If the teardown exceeds limit by a minute, it is abandoned: Crash
+// reports it, and the error is an *engine.Error.
 func (p *Pool) Bounded(op string, limit time.Duration, f func()) error {
 	hang := teardown.Run(op, limit, f)
 	if hang == nil {
@@ -175,22 +175,22 @@ func (p *Pool) boundedStop(s *slot, extra time.Duration, f func()) error {
 	return err
 }
 
-// abandon makes nobody wait for a slot any more: no request, no quota, and not Close.
+// abandon gives up a slot, so that requests, the quota and Close no longer wait for it.
 func (p *Pool) abandon(s *slot) {
 	s.occupant.hung.Store(true)
 	p.table.retire(s, true)
 	p.table.forget(s)
 }
 
-// stop stops the cluster of a retired slot, for no test in particular.
+// stop stops the cluster of a retired slot. Any crashes are charged to the run, not to a test.
 func (p *Pool) stop(ctx context.Context, s *slot) {
 	p.vacate(ctx, s, func(crashes []lease.Problem) { p.charge(s, crashes) })
 }
 
-// vacate stops the cluster of a retired slot, and reports the crashes that this has caused. Close
-// waits for that, too.
+// vacate stops the cluster of a retired slot, and passes the resulting crashes to report. Close waits until report has
+// returned.
 func (p *Pool) vacate(ctx context.Context, s *slot, report func(crashes []lease.Problem)) {
-	s.occupant.lock(context.Background()) // whatever has it is being cancelled
+	s.occupant.lock(context.Background()) // the current holder of the lock is being canceled
 	defer s.occupant.unlock()
 	defer p.table.forget(s)
 	report(s.occupant.remove(ctx))
@@ -208,7 +208,7 @@ func (o *occupant) remove(ctx context.Context) []lease.Problem {
 	return c.TakeCrashes()
 }
 
-// charge makes the run fail for crashes that no test answers for.
+// charge fails the run for crashes that no test is responsible for.
 func (p *Pool) charge(s *slot, crashes []lease.Problem) {
 	for _, crash := range crashes {
 		p.crash.CompareAndSwap(nil, &crash)
@@ -224,8 +224,8 @@ func (p *Pool) charge(s *slot, crashes []lease.Problem) {
 	}
 }
 
-// leave ends a claim, and returns the crashes of a cluster that has been stopped for that. What the
-// claim has broken in one that stays is repaired in the background.
+// leave ends a claim. If that stops the cluster, leave returns the cluster's crashes. If the cluster stays, anything that the
+// claim has broken is repaired in the background.
 func (p *Pool) leave(ctx context.Context, c *claim, keep bool) (crashes []lease.Problem) {
 	switch p.table.leave(c, keep && !(c.slot.busyWhenIdle() && standby.Strict())) {
 	case retired:
@@ -236,7 +236,7 @@ func (p *Pool) leave(ctx context.Context, c *claim, keep bool) (crashes []lease.
 	return crashes
 }
 
-// repair starts to repair an idle cluster. The next lease would do it, too, but would have to wait.
+// repair starts repairing an idle cluster in the background, so that the next lease does not have to wait for the repair.
 func (p *Pool) repair(s *slot) {
 	o := &s.occupant
 	c := o.cluster.Load()
@@ -252,7 +252,7 @@ func (p *Pool) repair(s *slot) {
 			return
 		}
 		defer o.unlock()
-		if o.cluster.Load() == c && p.table.holders(s) == 0 { // or it would undo the faults of a lease that came first
+		if o.cluster.Load() == c && p.table.holders(s) == 0 { // otherwise it would undo the faults of a lease that got the lock first
 			o.repairErr = c.Repair(ctx)
 			p.charge(s, c.TakeCrashes())
 		}

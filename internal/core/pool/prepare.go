@@ -11,12 +11,12 @@ import (
 	"github.com/distkit/dist/runtime/engine"
 )
 
-// recoveryTimeout is how long the nodes of a used cluster may take to be healthy again. One that was
-// paused has to find its peers.
+// recoveryTimeout is how long the nodes of a used cluster may take to become healthy again. A node that was paused has to find
+// its peers.
 const recoveryTimeout = 5 * time.Second
 
-// A preparation makes the cluster of a claim what a lease may expect: running, healthy, and for an
-// exclusive one with fresh data.
+// A preparation gets the cluster of a claim ready for a lease: running, healthy and, if the lease is exclusive, with fresh
+// data.
 type preparation struct {
 	pool  *Pool
 	claim *claim
@@ -64,7 +64,7 @@ func (p *preparation) startsOver() bool {
 // hasCompany reports whether other tests are using the cluster, which must then stay as it is.
 func (p *preparation) hasCompany() bool { return p.pool.table.holders(p.claim.slot) > 1 }
 
-// start creates and starts a cluster. Without all of its nodes there is none.
+// start creates and starts a cluster. If any node fails to start, the cluster is removed.
 func (p *preparation) start(ctx context.Context) error {
 	pool, s := p.pool, p.claim.slot
 	if err := cluster.CheckOrder(s.request.Groups); err != nil {
@@ -101,8 +101,8 @@ func (p *preparation) start(ctx context.Context) error {
 	return err
 }
 
-// boundedStart runs a start or a reset. Those of programs have a timeout, but they stop nodes, too: those of
-// the last lease, and those that do not become ready.
+// boundedStart runs a start or a reset, and abandons it if it hangs. For programs, both have a timeout, but they also stop
+// nodes, which can hang: the nodes of the last lease, and nodes that do not become ready.
 func (p *preparation) boundedStart(f func() error) error {
 	timeout := p.claim.StartTimeout()
 	if p.claim.Programs() == "" || timeout == 0 {
@@ -115,7 +115,7 @@ func (p *preparation) boundedStart(f func() error) error {
 	return err
 }
 
-// reuse prepares a cluster that is running. After an error it says whether a new one might do better.
+// reuse prepares a cluster that is running. After an error, replace reports whether a new cluster might succeed.
 func (p *preparation) reuse(ctx context.Context, c *cluster.Cluster) (replace bool, err error) {
 	s := p.claim.slot
 	done := func() {}
@@ -143,10 +143,10 @@ func (p *preparation) reuse(ctx context.Context, c *cluster.Cluster) (replace bo
 			return false, err
 		}
 	}
-	return limited.Err() == nil || p.blockedByData(err), err // after a timeout, a new one would take as long
+	return limited.Err() == nil || p.blockedByData(err), err // after a timeout, a new cluster would take just as long
 }
 
-// blockedByData reports whether a node has not become ready on old data. It may on none.
+// blockedByData reports whether a node failed to become ready on old data. It may succeed on an empty directory.
 func (p *preparation) blockedByData(err error) bool {
 	return hasCode(err, diagnostics.ProgramNotReady) && !p.startsOver()
 }
@@ -167,7 +167,7 @@ func (p *preparation) refresh(ctx context.Context, c *cluster.Cluster) error {
 	if err == nil || ctx.Err() != nil || p.hasCompany() {
 		return err
 	}
-	return c.Restart(ctx) // which may do what patience could not
+	return c.Restart(ctx) // a restart may help where waiting did not
 }
 
 // begin begins the lease of a cluster that is ready.

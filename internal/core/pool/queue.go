@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// A queue gives one cluster to tests in the order of their arrival: to an exclusive one alone, and
-// to consecutive shared ones together.
+// A queue grants one cluster to requests in order of arrival: to an exclusive request alone, and to consecutive shared requests
+// together.
 type queue struct {
 	holders []*ticket
 	waiting []*ticket
@@ -45,12 +45,12 @@ func (q *queue) admit() {
 	}
 }
 
-// admits reports whether the present holders leave room for another one.
+// admits reports whether another request can join the current holders.
 func (q *queue) admits(shared bool) bool {
 	return len(q.holders) == 0 || shared && q.holders[0].Shared
 }
 
-// turnAway ends the wait of all who have not been admitted.
+// turnAway wakes all tickets that have not been admitted, and removes them from the queue.
 func (q *queue) turnAway() {
 	for _, t := range q.waiting {
 		close(t.turn)
@@ -60,7 +60,7 @@ func (q *queue) turnAway() {
 
 func (q *queue) idle() bool { return len(q.holders)+len(q.waiting) == 0 }
 
-// ahead says who is in the way of a ticket.
+// ahead describes the requests that a ticket is waiting for.
 func (q *queue) ahead(t *ticket) string {
 	var who []string
 	for _, h := range q.holders {

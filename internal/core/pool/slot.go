@@ -15,11 +15,11 @@ import (
 type slot struct {
 	id       string
 	key      string        // equal for slots that serve the same requests; "" if it serves only one
-	dir      string        // short, for the sockets in there
-	request  lease.Request // that it was created for
+	dir      string        // kept short, because it contains Unix sockets
+	request  lease.Request // the request that the slot was created for
 	recorder *lease.Recorder
 	created  time.Time
-	retired  context.Context // ends when the slot takes no more requests
+	retired  context.Context // done when the slot takes no more requests
 	retire   context.CancelFunc
 	grant    atomic.Pointer[allowance.Grant]
 	occupant occupant
@@ -57,7 +57,7 @@ func (o *occupant) lock(ctx context.Context) error {
 
 func (o *occupant) unlock() { <-o.busy }
 
-// abortRepair cancels the repair in the background, if there is one.
+// abortRepair cancels the background repair, if there is one.
 func (o *occupant) abortRepair() {
 	if cancel := o.cancelRepair.Swap(nil); cancel != nil {
 		(*cancel)()
@@ -76,8 +76,8 @@ func (s *slot) until(ctx context.Context) (context.Context, context.CancelFunc) 
 
 func (s *slot) isRetired() bool { return s.retired.Err() != nil }
 
-// busyWhenIdle reports whether the cluster needs goroutines between leases, and could be replaced by a
-// new one without the loss of data that tests count on.
+// busyWhenIdle reports whether the cluster needs goroutines between leases, and could be replaced by a new cluster without
+// losing data that tests rely on.
 func (s *slot) busyWhenIdle() bool {
 	c := s.occupant.cluster.Load()
 	return c != nil && s.key != "" && !s.request.KeepsData() && (s.request.Linked() || s.request.Disks || c.NeedsRepair())
@@ -100,7 +100,7 @@ type claim struct {
 	moved     *claim // the same order in a slot that has become free meanwhile
 }
 
-// An order is a request, and how the pool is to treat it.
+// An order is a request together with the pool's options for it.
 type order struct {
 	*lease.Request
 	key    string // see slot

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// maxIdle is how many idle clusters a pool keeps while nobody waits for quota, and as many again
-	// whose data lasts. The quota counts a node as 16 MiB, and a database takes far more.
+	// maxIdle is how many idle clusters a pool keeps while no request waits for quota. The limit applies separately to clusters
+	// that keep their data. It is needed because the quota counts a node as 16 MiB, and a database takes far more.
 	maxIdle = 4
-	// maxOvertaken is how long a request that waits for quota may be overtaken by later ones that
-	// reuse a cluster, which is cheaper than an eviction and a start.
+	// maxOvertaken is how long a request that waits for quota may be overtaken by later requests that reuse a cluster, which is
+	// cheaper than an eviction and a start.
 	maxOvertaken = 30 * time.Second
 )
 
@@ -28,13 +28,13 @@ type table struct {
 	mu       sync.Mutex
 	slots    []*slot        // the oldest first
 	leaving  map[*slot]bool // retired, and not stopped yet
-	starters []*claim       // that wait to start their clusters, in order
+	starters []*claim       // the claims that wait to start their clusters, in order
 	lastUsed time.Time
 	busy     bool // see Pool.SetBusy
 	closed   bool
 }
 
-// enqueue puts an order into the queue of the slot that suits it best, or of one that create returns.
+// enqueue puts an order into the queue of the slot that suits it best, or else of a new slot from create.
 func (t *table) enqueue(o *order, create func() (*slot, error)) (*claim, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -69,8 +69,8 @@ func join(s *slot, o *order) *claim {
 	return &claim{order: o, slot: s, ticket: s.queue.add(o.Request)}
 }
 
-// pick returns a slot that admits an order at once: one that others share, or else the oldest idle
-// one, so that serial tests stay on one cluster. It returns nil if there is none. t.mu is held.
+// pick returns a slot that admits an order at once: a slot that other requests share, or else the oldest idle slot, so that
+// serial tests stay on one cluster. It returns nil if there is none. t.mu is held.
 func (t *table) pick(o *order, eligible func(*slot) bool) (idle *slot) {
 	for _, s := range t.slots {
 		switch {
@@ -88,8 +88,8 @@ func (t *table) pick(o *order, eligible func(*slot) bool) (idle *slot) {
 	return idle
 }
 
-// beginStart moves a claim to a running cluster of the same key, if one is free by now. Otherwise it
-// lists the claim: if one becomes free before endStart, it is moved then, and interrupt is called.
+// beginStart moves a claim to a running cluster with the same key, if one is free by now. Otherwise it adds the claim to
+// t.starters: if such a cluster becomes free before endStart, the claim is moved then, and interrupt is called.
 func (t *table) beginStart(c *claim, interrupt context.CancelFunc) (moved bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -122,13 +122,12 @@ func (t *table) endStart(c *claim) (moved bool) {
 type fate int
 
 const (
-	taken   fate = iota // others have it, or see to it
+	taken   fate = iota // other claims hold it, or it is already being stopped
 	idle                // it stays in the pool
 	retired             // the caller has to stop it
 )
 
-// leave takes a claim out of its queue. If the cluster is idle then, it is recycled with keep, and
-// retired without.
+// leave takes a claim out of its queue. If the cluster is then idle, it is recycled if keep is true, and retired otherwise.
 func (t *table) leave(c *claim, keep bool) fate {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -145,15 +144,15 @@ func (t *table) leave(c *claim, keep bool) fate {
 	return t.recycle(s)
 }
 
-// recycle gives a cluster that has become idle to the first claim that waits to start one like it,
-// or else offers it for eviction. t.mu is held.
+// recycle gives a cluster that has become idle to the first claim that waits to start a cluster with the same key, or else
+// offers it for eviction. t.mu is held.
 func (t *table) recycle(s *slot) fate {
 	grant, lasts := s.grant.Load(), s.request.KeepsData()
 	if i := slices.IndexFunc(t.starters, func(c *claim) bool { return c.key == s.key }); i >= 0 {
 		next := t.starters[i]
 		needsQuota := func(c *claim) bool { return c.slot.grant.Load() == nil }
 		starved := func(c *claim) bool { return needsQuota(c) && time.Since(c.ticket.Since) > maxOvertaken }
-		// A claim that has its quota already gives that back, and so overtakes nobody.
+		// A claim that already has its quota returns it when it moves, so it overtakes no other claim.
 		if grant != nil && !s.pinned && !lasts && needsQuota(next) && (slices.ContainsFunc(t.starters[:i], starved) || grant.Contended()) {
 			t.evict(s)
 			return taken
@@ -188,8 +187,8 @@ func (t *table) evict(s *slot) {
 	}
 }
 
-// retire turns all requests away from a slot, and reports whether it has. Without force it leaves a
-// slot alone that is in use, or already retired. The caller has to stop the cluster, and call forget.
+// retire makes a slot refuse all requests, and reports whether it did. Without force, it skips a slot that is in use or already
+// retired. The caller must stop the cluster, and call forget.
 func (t *table) retire(s *slot, force bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -264,7 +263,7 @@ func (t *table) holders(s *slot) int {
 	return len(s.queue.holders)
 }
 
-// ahead says who is in the way of a claim.
+// ahead describes the requests that a claim is waiting for.
 func (t *table) ahead(c *claim) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

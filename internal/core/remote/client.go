@@ -20,8 +20,8 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// lastWords is how long a client whose context has ended still waits for the owner's answer, which
-// says more than the context's error does.
+// lastWords is how long a client whose context is done still waits for the owner's answer, which is more informative than the
+// context's error.
 const lastWords = 500 * time.Millisecond
 
 // A Client is the [lease.Owner] that leases from the Server of another process. It is safe for
@@ -37,7 +37,7 @@ type Client struct {
 // A wait is a request that has not been granted yet.
 type wait struct {
 	mu       sync.Mutex
-	announce func(string) // nil once nobody listens
+	announce func(string) // nil once the wait has ended
 	reason   string       // the latest
 }
 
@@ -78,7 +78,7 @@ func Dial(ctx context.Context, r Record) (*Client, error) {
 	}
 	code := diagnostics.ClusterGone
 	switch {
-	case errors.Is(err, io.EOF): // it says no more to whoever does not know its secret
+	case errors.Is(err, io.EOF): // the owner hangs up on a client with the wrong secret
 		code, err = diagnostics.ClusterRefused, fmt.Errorf("it hung up on what %s says is its secret", r.File)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		err = fmt.Errorf("it does not answer: %w", err)

@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// surveyTimeout is how long an owner may take to say which clusters it has.
+// surveyTimeout is how long an owner may take to list its clusters.
 const surveyTimeout = 2 * time.Second
 
 // A Finder finds the owner to lease a cluster from, and keeps the connections. The zero value is
@@ -28,11 +28,11 @@ type Finder struct {
 
 // Found says where to lease a cluster.
 type Found struct {
-	Owner   *Client  // nil: nobody has it or would start it, so the caller has to
+	Owner   *Client  // nil: no owner has the cluster or would start it, so the caller must start it
 	Cluster string   // the ID of a running cluster that fits; "" if Owner has to start one
 	Passed  []string // why other clusters and owners are not used, a line for each
 	Err     error    // why an open owner could not be asked, an *engine.Error; nil if all could
-	Notes   []string // what was found in the registry that does not belong there
+	Notes   []string // describes invalid entries in the registry
 }
 
 // Find prefers a running cluster that fits in every respect, and then the owner of this run, whose
@@ -41,7 +41,7 @@ type Found struct {
 func (f *Finder) Find(ctx context.Context, r *lease.Request, run string, b placement.Builder) (found Found, err error) {
 	owners, offers := f.survey(ctx, &found)
 	best, unfit := choose(r, offers, "")
-	if best >= 0 { // only a build tells whether it runs the same programs
+	if best >= 0 { // only the build shows whether the cluster runs the same programs
 		built, err := b.BuildAll(ctx, r)
 		if err != nil {
 			return found, err
@@ -149,7 +149,7 @@ func (f *Finder) Close() {
 	f.clients = nil
 }
 
-// A misfit is a running cluster of the requested programs that will not do.
+// A misfit is a running cluster of the requested programs that does not match the request.
 type misfit struct{ cluster, reason string }
 
 // choose returns the index of the offer to lease, or -1, and the misfits by ID. build is the BuildID

@@ -19,7 +19,8 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// greet reports whether a client is welcome. A stranger is not told why it is sent away.
+// greet performs the handshake, and reports whether the client is accepted. A client with the wrong user or secret is rejected
+// without a reason.
 func greet(stream *net.UnixConn, secret string, full bool) bool {
 	if usersocket.CheckUser(stream) != nil {
 		return false
@@ -48,7 +49,7 @@ type peer struct {
 	leases map[uint64]*grant // by the client's number; nil once it has hung up
 }
 
-// A grant is a lease that a peer has, or waits for.
+// A grant is a lease that a peer holds or waits for.
 type grant struct {
 	withdraw context.CancelFunc
 	grace    time.Duration // of its nodes
@@ -67,7 +68,7 @@ func (p *peer) handle(ctx context.Context, method string, body []byte) ([]byte, 
 		return answer(body, func(r acquireRequest) acquireReply {
 			info, err := p.acquire(ctx, r)
 			if e, ok := errors.AsType[*engine.Error](err); ok && !errors.As(err, new(*diagnostics.Diagnosis)) {
-				err = failure.Diagnose(e.Failure) // here, where the evidence is
+				err = failure.Diagnose(e.Failure) // diagnose in this process, which has the evidence
 			}
 			return acquireReply{info, encodeError(err)}
 		})
@@ -82,7 +83,7 @@ func (p *peer) handle(ctx context.Context, method string, body []byte) ([]byte, 
 		return answer(body, func(struct{}) []pool.Offer {
 			offers := p.pool.Offers()
 			for i := range offers {
-				offers[i].Info.Inputs = nil // many, and only of use with a lease
+				offers[i].Info.Inputs = nil // the list is long, and only a lease needs it
 			}
 			return offers
 		})
@@ -139,7 +140,8 @@ func (p *peer) withdraw(id uint64) {
 	}
 }
 
-// granted returns a lease, and with forget does so for the last time; nil if the peer does not have it.
+// granted returns a lease of the peer, or nil if the peer does not hold it. If forget is true, it also removes the lease from
+// the peer.
 func (p *peer) granted(id uint64, forget bool) *lease.Lease {
 	p.mu.Lock()
 	defer p.mu.Unlock()

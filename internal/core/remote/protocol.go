@@ -24,8 +24,8 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// protocol is the version of what passes between a Client and a Server, which may be of different
-// releases. Any change to the types that cross makes a new one; TestProtocol notices.
+// protocol is the version of the protocol between a Client and a Server, which may be from different releases. Any change to
+// the transmitted types requires a new version; TestProtocol detects such changes.
 const protocol = 15
 
 // Before the wire.Conn begins, each side sends one message; see wire.Greet.
@@ -108,7 +108,7 @@ func (d doReply) decode() (lease.Reply, error) {
 	return d.Reply, d.Err.decode()
 }
 
-// A wireError is an error with all that callers ask of it.
+// A wireError is the encoded form of an error. It preserves what callers check with errors.Is and errors.As.
 type wireError struct {
 	Text      string
 	Is        []string // the texts of the sentinels that it matches

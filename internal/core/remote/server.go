@@ -17,9 +17,9 @@ import (
 
 // Options say what kind of owner a Server is.
 type Options struct {
-	Kind string        // for people: "dist test"
+	Kind string        // for display: "dist test"
 	Open bool          // any test of this user may lease from it, not only those of one run; it exits with its last cluster
-	Idle time.Duration // it exits when nobody has had a lease, or waited for one, for so long; 0: never
+	Idle time.Duration // it exits after this long without a lease or a waiting request; 0: never
 }
 
 // A Server leases the clusters of a pool to other processes.
@@ -37,7 +37,7 @@ type Server struct {
 	streams map[*net.UnixConn]bool
 }
 
-// A gate counts who is inside, until it is shut.
+// A gate counts the goroutines that are inside it, and admits none after it is closed.
 type gate struct {
 	mu     sync.Mutex
 	shut   bool
@@ -54,7 +54,7 @@ func (g *gate) enter() bool {
 	return !g.shut
 }
 
-// close lets nobody else in, and returns a channel that is closed when all have left.
+// close rejects further entries, and returns a channel that is closed when all goroutines have left.
 func (g *gate) close() <-chan struct{} {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -67,7 +67,7 @@ func (g *gate) close() <-chan struct{} {
 	return empty
 }
 
-// Listen enters a pool into the registry. From then on others can find it; Serve answers them.
+// Listen adds a pool to the registry, so that other processes can find it. Serve answers their requests.
 func Listen(p *pool.Pool, o Options) (*Server, error) {
 	fail := func(err error) (*Server, error) {
 		return nil, fmt.Errorf("enter the owner of clusters into the registry: %w", err)
@@ -129,9 +129,9 @@ func (s *Server) Serve(ctx context.Context) (reason string) {
 // Close leaves the registry, stops all clusters, and disconnects all clients.
 func (s *Server) Close() {
 	s.closing.Do(func() {
-		s.listener.Close() // first: nobody is to find an owner that is exiting
+		s.listener.Close() // first, so that no client finds an owner that is exiting
 		s.pool.Close(context.Background())
-		select { // those who have been waiting for a cluster are told
+		select { // let the requests that were waiting for a cluster get their answers
 		case <-s.requests.close():
 		case <-time.After(time.Second): // a client that does not read
 		}
@@ -183,7 +183,7 @@ func (s *Server) serve(stream *net.UnixConn) {
 	p := newPeer(s.pool)
 	p.conn = wire.New(stream, func(ctx context.Context, method string, body []byte) ([]byte, error) {
 		if !s.requests.enter() {
-			<-ctx.Done() // in a moment, with the connection
+			<-ctx.Done() // the connection is about to close, which cancels ctx
 			return nil, ctx.Err()
 		}
 		context.AfterFunc(ctx, s.requests.inside.Done) // ctx ends when the answer is on its way
@@ -196,7 +196,7 @@ func (s *Server) serve(stream *net.UnixConn) {
 		}
 		return reply, err
 	})
-	p.conn.Limit(maxFrame, 4*maxRequests) // beyond maxRequests they are refused, and beyond this not read
+	p.conn.Limit(maxFrame, 4*maxRequests) // requests beyond maxRequests are refused, and requests beyond this limit are not read
 	p.conn.Serve()
 	p.hangUp()
 }

@@ -16,14 +16,14 @@ import (
 // data, and the daemon can read it after an exit.
 const containerOutput = "/tmp/.dist-assertions"
 
-// assertions are those of a program's node.
+// assertions collects the assertions of a program's node.
 type assertions struct {
 	node   Node
 	output *antithesis.Output
 
 	mu        sync.Mutex
-	container *program.Spec   // what has been started there; nil if there is nothing to fetch
-	silent    *config.Program // has written no file in its container, and is not asked again: that is slow
+	container *program.Spec   // the spec of the started container; nil if there is nothing to fetch
+	silent    *config.Program // a program that wrote no file in its container; it is not checked again, because that is slow
 }
 
 // begin returns the SDK's file for a new process; "" if it gets none.
@@ -67,7 +67,7 @@ func (a *assertions) update(ctx context.Context) *antithesis.Output {
 	return a.output
 }
 
-// save has to precede the removal of the node's container.
+// save fetches the assertions from the node's container. It must be called before the container is removed.
 func (a *assertions) save(ctx context.Context) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -29,7 +29,7 @@ import (
 
 // A Channel is the test's end of a node's control channel.
 type Channel struct {
-	Handler func() wire.Handler        // returns what answers a new process
+	Handler func() wire.Handler        // returns the handler for a new process
 	Pending func() []dump.Pending      // returns the calls that have not returned
 	Retire  func(context.Context) bool // reports whether the node has services, whose errors are ignored from now on
 }
@@ -88,8 +88,8 @@ func (r *Binary) Traits() supervisor.Traits {
 	return t
 }
 
-// historyOf names the tests that have had a process. One of them may be why it exits: a clean
-// process can still have a timer.
+// historyOf names the tests that have used a process. One of them may have caused its exit, because a clean process can still
+// have a timer.
 func historyOf(p *warm.Process) []string {
 	if len(p.Served) == 0 {
 		return nil
@@ -158,15 +158,15 @@ func (r *Binary) Probe(ctx context.Context, p *supervisor.Process) error {
 	return err
 }
 
-// Exiting implements [Runner]. The control channel tells of an exit early enough.
+// Exiting implements [Runner]. It returns false, because the control channel reveals an exit early enough.
 func (r *Binary) Exiting(context.Context, *supervisor.Process) bool { return false }
 
-// exitTimeout is how long an exit may take to be seen. This process may be the slow one, or have
-// been suspended.
+// exitTimeout is how long it may take to observe an exit. The delay may be in this process, which may be slow or have been
+// suspended.
 const exitTimeout = 2 * time.Second
 
-// Kill implements [Runner]. A killed process writes no coverage, so one that has some is first asked
-// to call os.Exit. To all others that looks like a kill a few milliseconds later.
+// Kill implements [Runner]. A killed process writes no coverage data, so a process that collects coverage is first asked to
+// call os.Exit. To other processes, this looks like a kill a few milliseconds later.
 func (r *Binary) Kill(p *supervisor.Process) error {
 	r.debugger.detach() // a killed process is gone only when its debugger has noticed
 	if r.node.Request.Binary.CoverDir != "" && !p.Paused() {
@@ -220,7 +220,7 @@ func (r *Binary) Stop(ctx context.Context, p *supervisor.Process, discard bool) 
 	return supervisor.Shutdown{Forced: true, Interrupted: true}, err
 }
 
-// runCleanups ends the lease on the node, by MethodStop or MethodReset, and reports those that panic.
+// runCleanups ends the lease on the node, with MethodStop or MethodReset, and reports the cleanups that panic.
 func (r *Binary) runCleanups(ctx context.Context, p *supervisor.Process, method string, request []byte) (end nodeproto.EndReport, err error) {
 	body, err := p.Node.Conn().Call(ctx, method, request)
 	if err == nil {
@@ -245,7 +245,7 @@ func (r *Binary) report(f diagnostics.Failure, p lease.Problem) {
 	r.problems = append(r.problems, p)
 }
 
-// reportHang finds out what a process is doing that is about to be killed.
+// reportHang reports what a hung process is doing, before it is killed.
 func (r *Binary) reportHang(p *supervisor.Process, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), dump.QuitTime)
 	defer cancel()
@@ -286,7 +286,7 @@ func (r *Binary) EndLease(ctx context.Context, s *supervisor.Supervisor, keep bo
 	return report
 }
 
-// reset ends the lease on a process that stays, and reports whether that is clean.
+// reset ends the lease on a process that is to be reused, and reports whether the process is clean.
 func (r *Binary) reset(ctx context.Context, p *supervisor.Process) bool {
 	if !p.Running() || p.Signaled() || r.process().Dedicated || r.debugger.used.Load() {
 		return false
@@ -328,7 +328,7 @@ func (r *Binary) Abort(_ context.Context, c *supervisor.Control) {
 	}
 }
 
-// Remove implements [Runner]. The directory goes with that of the cluster.
+// Remove implements [Runner]. The node's directory is removed with the cluster's directory.
 func (r *Binary) Remove(log string) {
 	r.preemption.board.Load().Close()
 	r.mu.Lock()
@@ -387,8 +387,8 @@ func (r *Binary) AwaitDebugger(ctx context.Context, c *supervisor.Control) error
 	return r.debugger.await(ctx, p.Node)
 }
 
-// Idle puts a used process that no lease has under supervision, so that it can be stopped and judged
-// like any other. The holder names the tests that it has served.
+// Idle supervises a used process that belongs to no lease, so that it can be stopped and judged like any other process. The
+// holder names the tests that the process has served.
 func Idle(p *warm.Process) (*Binary, *supervisor.Supervisor, supervisor.Holder) {
 	const name = "a reused node"
 	tests := strings.Join(p.Served, ", ")

@@ -32,8 +32,7 @@ type debugger struct {
 	delve  atomic.Pointer[engine.Node]
 }
 
-// await attaches Delve to a process, or waits until somebody else attaches a debugger. It returns
-// when the process has continued.
+// await attaches Delve to a process, or waits until the user attaches a debugger. It returns when the process has continued.
 func (d *debugger) await(ctx context.Context, p engine.Node) error {
 	d.used.Store(true)
 	who := fmt.Sprintf("%s of %s (pid %d)", d.node, d.test, p.PID())
@@ -78,7 +77,7 @@ func (d *debugger) awaitAny(ctx context.Context, who string, p engine.Node) erro
 	}
 }
 
-// attach starts Delve, and returns when that has stopped the process.
+// attach starts Delve, and returns when Delve has stopped the process.
 func (d *debugger) attach(ctx context.Context, dlv, who string, p engine.Node) error {
 	delve, err := d.engine.Run(ctx, engine.Command{
 		Path: dlv, Args: []string{"attach", fmt.Sprint(p.PID()), "--headless", "--accept-multiclient", "--api-version=2", "--listen=127.0.0.1:0"},
@@ -110,7 +109,7 @@ func (d *debugger) attach(ctx context.Context, dlv, who string, p engine.Node) e
 	}
 }
 
-// detach ends Delve, which lets go of the process if that still runs.
+// detach kills Delve, which releases the process if it is still running.
 func (d *debugger) detach() {
 	if delve := d.delve.Swap(nil); delve != nil {
 		(*delve).Kill()

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/runtime/program"
 )
 
-// A directory is that of a program's node. Only commands of the supervisor use it.
+// A directory is the data directory of a program's node. Only commands of the supervisor use it.
 type directory struct {
 	node        Node
 	preparedFor *config.Program // nil: it has to be emptied
@@ -42,8 +42,8 @@ func (d *directory) prepare(ctx context.Context, spec program.Spec) (err error) 
 	return err
 }
 
-// wipe empties the directory, and prepares it. The server of a disk follows to the new directory,
-// with its hits and the names that it has seen.
+// wipe empties the directory, and prepares it. A disk's server moves to the new directory, and keeps its hit counts and the
+// names that it has seen.
 func (d *directory) wipe(ctx context.Context, spec program.Spec) error {
 	d.preparedFor, d.wiped = nil, true
 	err := program.Prepare(ctx, d.node.Site.Engine, spec)

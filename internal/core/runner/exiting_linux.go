@@ -13,18 +13,18 @@ import (
 
 // Exiting implements [Runner].
 func (r *Program) Exiting(_ context.Context, p *supervisor.Process) bool {
-	if p.Node.PID() == 0 { // a container that this machine does not see
+	if p.Node.PID() == 0 { // a container whose process is not visible on this machine
 		return false
 	}
-	if fatalSignalPending(p.Node.PID()) { // first: once that is delivered, the process is exiting
+	if fatalSignalPending(p.Node.PID()) { // check this first: once the signal is delivered, the process is exiting
 		return true
 	}
 	s, ok := host.Stat(p.Node.PID())
 	return !ok || s.Exiting || s.Zombie()
 }
 
-// fatalSignalPending reports whether somebody has sent a process a signal that is likely to end it,
-// and it has not had a processor since, or is dumping core.
+// fatalSignalPending reports whether a process has a pending signal that is likely to kill it, because it has not been
+// scheduled since the signal was sent, or whether it is dumping core.
 func fatalSignalPending(pid int) bool {
 	const fatal = 1<<(syscall.SIGKILL-1) | 1<<(syscall.SIGSEGV-1) | 1<<(syscall.SIGABRT-1) | 1<<(syscall.SIGBUS-1) |
 		1<<(syscall.SIGFPE-1) | 1<<(syscall.SIGILL-1) | 1<<(syscall.SIGQUIT-1) | 1<<(syscall.SIGTERM-1)

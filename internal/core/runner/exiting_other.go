@@ -20,5 +20,5 @@ func (r *Program) Exiting(ctx context.Context, p *supervisor.Process) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET)
 }
 
-// pastSignals cannot be told here.
+// pastSignals returns false, because this platform cannot tell.
 func pastSignals(engine.Node) bool { return false }
