@@ -18,18 +18,18 @@ import (
 	"github.com/distkit/dist/runtime/program"
 )
 
-// Failpoints are those of a program's current process. They end with it.
+// Failpoints holds the failpoints of a program's current process. They are reset for each new process.
 type Failpoints struct {
 	node Node
 
 	// Only commands of the supervisor use these.
-	addr  *network.Lease // at which the program serves gofail's API; nil until one does
-	names []string       // all that the process has; nil until somebody needs them
+	addr  *network.Lease // where the program serves gofail's API; nil until a process needs it
+	names []string       // all failpoints of the process; nil until first needed
 
 	mu    sync.Mutex
 	spec  program.Spec      // of the process
-	terms map[string]string // of those that are set, by name
-	armed map[string]bool   // those that were ever set to panic: one may be unwinding while it is switched off
+	terms map[string]string // the terms of the failpoints that are set, by name
+	armed map[string]bool   // failpoints that were ever set to panic: a panic may be unwinding while its failpoint is turned off
 	hits  map[string]int64  // by name, when the process was last asked
 }
 
@@ -61,7 +61,7 @@ func (f *Failpoints) address() (string, error) {
 		}
 	}
 	addr := f.addr.Addr(0, port)
-	if f.node.Site.Namespace != nil { // which has no other address, but all ports
+	if f.node.Site.Namespace != nil { // a namespace has no other address, but all its ports are free
 		_, number, _ := net.SplitHostPort(addr)
 		addr = net.JoinHostPort("127.0.0.1", number)
 	}
@@ -80,7 +80,7 @@ func (f *Failpoints) process() *program.Spec {
 	return new(f.spec)
 }
 
-// list returns those that are set, as "beforeSave=panic".
+// list returns the failpoints that are set, as "beforeSave=panic".
 func (f *Failpoints) list() (all []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -91,7 +91,7 @@ func (f *Failpoints) list() (all []string) {
 	return all
 }
 
-// mayPanic returns the names of those that are set to panic or, if none is, that ever were.
+// mayPanic returns the names of the failpoints that are set to panic or, if there are none, that ever were.
 func (f *Failpoints) mayPanic() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -107,7 +107,7 @@ func (f *Failpoints) mayPanic() []string {
 	return ever
 }
 
-// Names returns all failpoints of the node's process; nil if that cannot be asked.
+// Names returns all failpoints of the node's process; nil if the process cannot be asked.
 func (f *Failpoints) Names(ctx context.Context, c *supervisor.Control) (_ []string, err error) {
 	if p := c.Current(); f.names == nil && p.Running() && !p.Paused() {
 		f.names, err = f.process().Failpoints(ctx)
@@ -115,7 +115,7 @@ func (f *Failpoints) Names(ctx context.Context, c *supervisor.Control) (_ []stri
 	return slices.Clone(f.names), err
 }
 
-// Set makes a failpoint do what the terms say. "off", or none, ends that.
+// Set sets a failpoint to the given terms. "off" or empty terms turn it off.
 func (f *Failpoints) Set(ctx context.Context, c *supervisor.Control, name, terms string) error {
 	op := "set failpoint " + name + " of " + f.node.Name
 	p, err := c.Running(op)

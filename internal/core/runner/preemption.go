@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/runtime/program"
 )
 
-// preemption has the Board of a node, from its first instrumented process on.
+// preemption holds the Board of a node, which is created for the node's first instrumented process.
 type preemption struct {
 	board atomic.Pointer[preempt.Board]
 }

@@ -66,7 +66,7 @@ func (r *Program) Traits() supervisor.Traits {
 // Start implements [Runner].
 func (r *Program) Start(ctx context.Context, l supervisor.Launch) (s supervisor.Started, err error) {
 	n, spec := &r.node, r.spec()
-	output := r.assertions.begin(ctx, spec) // first: a new directory takes the container with it
+	output := r.assertions.begin(ctx, spec) // first: preparing a new directory removes the container
 	if err := r.dir.prepare(ctx, spec); err != nil {
 		return s, err
 	}
@@ -95,8 +95,8 @@ func (r *Program) Probe(ctx context.Context, p *supervisor.Process) error {
 	return program.Healthy(ctx, r.node.Site.Engine, r.spec(), p.Node)
 }
 
-// discardGrace caps the grace period of a node whose data is about to be removed. Servers wait for
-// each other as they shut down, and nothing comes of it.
+// discardGrace caps the grace period of a node whose data is about to be removed. Servers wait for each other as they shut
+// down, which is pointless in this case.
 const discardGrace = 500 * time.Millisecond
 
 // Stop implements [Runner].
@@ -139,8 +139,7 @@ func (r *Program) Workspace(ctx context.Context, s *supervisor.Supervisor) (engi
 		}
 		return r.dir.prepare(ctx, r.spec())
 	}
-	// A start may need the very file that the test is writing, so it is waited for only until there
-	// is a process.
+	// A start may need the very file that the test is writing, so wait for the start only until there is a process.
 	for r.node.Group.Late && s.Spawned() == nil {
 		if err := s.TryDo(prepare); err != supervisor.ErrBusy {
 			return r.node.Site.Engine, r.spec(), err
@@ -179,14 +178,14 @@ func (r *Program) Successor(ctx context.Context, as lease.As) (func(context.Cont
 	return func(ctx context.Context, c *supervisor.Control) error {
 		before := r.as.Swap(&spec)
 		err := c.Start(ctx)
-		if err != nil { // a Restart is to start what did run
+		if err != nil { // a later Restart must start the program that ran before
 			r.as.Store(before)
 		}
 		return err
 	}, built.Inputs, nil
 }
 
-// canReplace returns why a node of one program cannot run another.
+// canReplace returns an error if a node of the program own cannot run the program p.
 func canReplace(own, p *config.Program) error {
 	if (own.Image == "") != (p.Image == "") {
 		return fmt.Errorf("one of %s and %s is an image, and the other is not: a node stays a container, or a process of this machine", p.Name, own.Name)
@@ -219,7 +218,7 @@ func (r *Program) AwaitDebugger(context.Context, *supervisor.Control) error {
 	return fmt.Errorf("the node runs program %s, and only the test binary waits for a debugger", r.own.Program.Name)
 }
 
-// EndLease implements [Runner]. The program runs on: the cleanups of other nodes may need it.
+// EndLease implements [Runner]. The program keeps running, because the cleanups of other nodes may need it.
 func (r *Program) EndLease(context.Context, *supervisor.Supervisor, bool) lease.Report {
 	return lease.Report{}
 }
@@ -239,8 +238,8 @@ func (r *Program) Remove(log string) {
 	os.Remove(log)
 }
 
-// Repair makes the node run its own program as a new lease expects it, whatever the last one has
-// done. The data stays.
+// Repair makes the node run its own program, in the state that a new lease expects, whatever the previous lease did. The data
+// stays.
 func (r *Program) Repair(ctx context.Context, c *supervisor.Control) error {
 	why := ""
 	switch {
@@ -248,7 +247,7 @@ func (r *Program) Repair(ctx context.Context, c *supervisor.Control) error {
 		why = "stopped: a test had changed its clock"
 	case r.as.Load() != nil:
 		why = "stopped: its cluster runs " + r.own.Program.Name
-	case r.failpoints.list() != nil: // they may have changed it, or keep a part of it asleep
+	case r.failpoints.list() != nil: // they may have changed the process's state, or left a part of it asleep
 		why = "stopped: a test had set failpoints"
 	case r.assertions.output.Broken():
 		why = "stopped: it had broken an assertion, and would not report that again"

@@ -15,30 +15,30 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// A Runner is a supervisor's Runner, with what a lease and a cluster need besides. A method that
-// takes a Control runs as a command of the node's supervisor.
+// A Runner extends supervisor.Runner with the methods that a lease and a cluster need. A method that takes a Control runs as a
+// command of the node's supervisor.
 type Runner interface {
 	supervisor.Runner
 
-	// Workspace returns where commands and file operations run in the node's place.
+	// Workspace returns the engine and the spec with which commands and file operations run in the node's environment.
 	Workspace(ctx context.Context, s *supervisor.Supervisor) (engine.Engine, program.Spec, error)
-	// Wipe gives a node that is down the directory of a new one.
+	// Wipe resets the directory of a node that is down to the state of a new node's directory.
 	Wipe(ctx context.Context, c *supervisor.Control) error
-	// Successor builds another program for the node, and returns the files that it is built from.
-	// start starts it on the node, which must be down, and it stays until the lease ends.
+	// Successor builds another program for the node, and returns the files that the program is built from. start starts the
+	// program on the node, which must be down. The node keeps the program until the lease ends.
 	Successor(ctx context.Context, as lease.As) (start func(context.Context, *supervisor.Control) error, inputs []string, err error)
-	// Failpoints returns those of the node, or why it cannot have any.
+	// Failpoints returns the node's failpoints, or an error if the node cannot have any.
 	Failpoints() (*Failpoints, error)
-	// Board returns what preempts the node's goroutines, or why nothing can.
+	// Board returns the Board that preempts the node's goroutines, or an error if the node has none.
 	Board() (*preempt.Board, error)
 	// AwaitDebugger returns when the node has continued under a debugger.
 	AwaitDebugger(ctx context.Context, c *supervisor.Control) error
 
-	// Assertions returns what the node's processes have asserted since the last call. The error says why
-	// that may not be all.
+	// Assertions returns what the node's processes have asserted since the last call. An error means that the result may be
+	// incomplete.
 	Assertions(ctx context.Context) ([]antithesis.Assertion, error)
 
-	// EndLease ends what a lease has begun on the node. With keep, a process may serve another one.
+	// EndLease cleans up after a lease on the node. If keep is true, the process may serve another lease.
 	EndLease(ctx context.Context, s *supervisor.Supervisor, keep bool) lease.Report
 	// Abort ends the node after its cluster has failed to start.
 	Abort(ctx context.Context, c *supervisor.Control)
@@ -53,6 +53,6 @@ type Node struct {
 	Site    placement.Site
 	Disk    *volume.Volume // nil if it has none of its own
 	Group   lease.Group
-	Request *lease.Request // that the cluster was started for
+	Request *lease.Request // the request that the cluster was started for
 	Host    *placement.Host
 }

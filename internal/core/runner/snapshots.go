@@ -26,18 +26,19 @@ const (
 	maxRecipes      = 4         // of one node, since its templates may expand differently in each trial
 )
 
-// A snapshotOwner is a node in all trials of a run. Other nodes never get its files, which may hold an identity.
+// A snapshotOwner identifies one node across all trials of a run. Other nodes never get its files, which may contain a node
+// identity.
 type snapshotOwner struct{ root, program, node string }
 
-// snapshots has copies of freshly prepared directories, by recipe. They are in the engine's root, and go with that.
-// The path is "" while a copy is being made, or if there can be none.
+// snapshots holds copies of freshly prepared directories, by recipe. The copies are in the engine's root directory, and are
+// removed with it. The path is "" while a copy is being made, or if no copy is possible.
 var snapshots = struct {
 	sync.Mutex
 	paths map[snapshotOwner]map[string]string
 }{paths: make(map[snapshotOwner]map[string]string)}
 
-// prepareFirst prepares the directory of a new node, from a snapshot if it can. A node that is replaced later
-// runs init again, since it has to be a different one.
+// prepareFirst prepares the directory of a new node, from a snapshot if it can. A node that is replaced later runs init again,
+// since it must be a different node.
 func (d *directory) prepareFirst(ctx context.Context, spec program.Spec) error {
 	e := d.node.Site.Engine
 	recipe := d.recipe(spec)
@@ -62,7 +63,8 @@ func (d *directory) prepareFirst(ctx context.Context, spec program.Spec) error {
 	return err
 }
 
-// findSnapshot returns the path of one; or keep, if the caller is to take it; or neither.
+// findSnapshot returns the path of an existing snapshot. If there is none and the caller should take it, findSnapshot returns
+// keep, which stores its path. It may return neither.
 func findSnapshot(owner snapshotOwner, recipe string) (path string, keep func(path string)) {
 	snapshots.Lock()
 	defer snapshots.Unlock()
@@ -81,8 +83,8 @@ func findSnapshot(owner snapshotOwner, recipe string) (path string, keep func(pa
 	}
 }
 
-// recipe returns all that goes into preparing the directory, as a text. It is "" if the result must not be reused,
-// as when init may talk to another node.
+// recipe returns all inputs to the preparation of the directory, as text. It is "" if the result must not be reused, for
+// example if init may talk to another node.
 func (d *directory) recipe(spec program.Spec) string {
 	p := spec.Program
 	if d.wiped || !d.node.Request.Disposable || !d.node.Site.Local() || len(p.Init) == 0 || len(p.After) > 0 {
@@ -148,7 +150,7 @@ func mentionsOthers(text string, v config.View) bool {
 // takeSnapshot copies a directory into root. It returns "" if a copy could behave differently, or fails.
 func takeSnapshot(ctx context.Context, dir, root string, p *config.Program, began time.Time) string {
 	entries, err := nodefiles.List(map[string]string{".": dir})
-	// If init has added nothing here, its work is elsewhere.
+	// If init has added nothing to the directory, it did its work elsewhere.
 	if err != nil || !slices.ContainsFunc(entries, func(e nodefiles.Entry) bool { return isNew(e, p) }) || !isRelocatable(entries, dir, began) {
 		return ""
 	}
@@ -163,7 +165,7 @@ func takeSnapshot(ctx context.Context, dir, root string, p *config.Program, bega
 	return path
 }
 
-// isNew reports whether an entry is a file that neither files nor copy can have put there.
+// isNew reports whether an entry is a file that cannot have come from the "files" or "copy" settings.
 func isNew(e nodefiles.Entry, p *config.Program) bool {
 	for name := e.Name; name != "."; name = path.Dir(name) {
 		if p.Files[name] != "" || p.Copy[name] != "" {
@@ -173,8 +175,8 @@ func isNew(e nodefiles.Entry, p *config.Program) bool {
 	return e.Mode.IsRegular() && p.Copy["."] == ""
 }
 
-// isRelocatable reports whether the entries of a directory are small, and a copy of them elsewhere is as good.
-// A copy has no hard links, and no times but that of its making.
+// isRelocatable reports whether the entries of a directory are small, and a copy in another place is equivalent. A copy
+// preserves neither hard links nor modification times.
 func isRelocatable(entries []nodefiles.Entry, dir string, began time.Time) bool {
 	// The end of the path is the same whether or not symbolic links have been resolved.
 	place := []byte(filepath.Join(filepath.Base(filepath.Dir(dir)), filepath.Base(dir)))

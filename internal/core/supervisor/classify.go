@@ -45,7 +45,7 @@ type Shutdown struct {
 	Discarded   bool          // the node's data was about to be removed
 	Exiting     bool          // it was already exiting when it was asked to
 	Unanswered  bool          // the test binary did not confirm that its cleanups had run
-	Served      bool          // the test binary had functions of Serve, which were sound until then
+	Served      bool          // the test binary ran functions of Serve, which had not failed until then
 	Forced      bool          // it had to be killed
 	Interrupted bool          // the caller's context ended first, and the caller got that error
 }
@@ -56,21 +56,21 @@ type Evidence struct {
 	Program string // "" for the test binary
 
 	Request  Request
-	Why      string   // of the request: "killed by the test"
+	Why      string   // the reason for the request: "killed by the test"
 	Shutdown Shutdown // of a StopRequest
 
 	Trigger   string // how a trigger of its disk has crashed it; "" if none has
 	DiskFault string // "its disk had failed"; "" if no fault has touched its files
 
-	Failpoints     []string // those that the test has set to panic
-	FailpointPanic bool     // it has died of the panic of some failpoint
+	Failpoints     []string // the failpoints that the test has set to panic
+	FailpointPanic bool     // it died of a failpoint's panic
 
 	StopLog   []string // the last lines that it printed after a StopRequest
 	LastPanic string   // the first line of the Go runtime's last crash report, if the status is 2
 }
 
-// Classify returns the verdict on an exit, and why the process was expected to exit. The reason is
-// empty if it was not.
+// Classify returns the verdict on an exit, and the reason why the process was expected to exit. The reason is empty if the exit
+// was unexpected.
 func Classify(e Evidence) (verdict Verdict, reason string) {
 	verdict = e.withoutFaults()
 	switch {
@@ -115,13 +115,13 @@ func (e *Evidence) ofStoppedBinary() Verdict {
 	return Requested
 }
 
-// endedLikeMain reports whether the status is one of a SIGTERM handler that exits or raises the signal again,
-// or that of log.Fatal(http.Serve(…)) on the listener that dist has closed.
+// endedLikeMain reports whether the exit status is typical of a main function that is being stopped: a SIGTERM handler exits or
+// raises the signal again, or log.Fatal(http.Serve(…)) fails on the listener that dist has closed.
 func (e *Evidence) endedLikeMain() bool {
 	if e.Status.Signal != "" {
 		return e.Status.Signal == syscall.SIGTERM.String()
 	}
-	if e.Status.Code == 1 { // after an answer, that is a failure of dist.T
+	if e.Status.Code == 1 { // if the node answered, status 1 means a failure of dist.T
 		return e.Shutdown.Unanswered
 	}
 	return slices.Contains([]int{0, 128 + int(syscall.SIGINT), 128 + int(syscall.SIGTERM)}, e.Status.Code)
@@ -145,14 +145,14 @@ func (e *Evidence) ofStoppedProgram() Verdict {
 
 func (e *Evidence) killed() bool { return e.Status.Signal == syscall.SIGKILL.String() }
 
-// fatalSignals are those that a process brings upon itself.
+// fatalSignals are the signals that a process causes itself.
 var fatalSignals = map[string]syscall.Signal{
 	"SIGABRT": syscall.SIGABRT, "SIGBUS": syscall.SIGBUS, "SIGFPE": syscall.SIGFPE,
 	"SIGILL": syscall.SIGILL, "SIGSEGV": syscall.SIGSEGV, "SIGTRAP": syscall.SIGTRAP,
 }
 
-// panicReport finds what the runtimes of Go and Rust print before they abort a process. signal is the one that
-// the report blames, if any.
+// panicReport finds the report that the Go and Rust runtimes print before they abort a process. signal is the signal that the
+// report names, if any.
 func panicReport(log []string) (signal string, found bool) {
 	for i, line := range log {
 		if p, ok := stack.ParsePanic(line); ok && slices.ContainsFunc(log[i:], stack.IsHeader) {

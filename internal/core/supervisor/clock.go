@@ -11,8 +11,8 @@ import (
 // Clock returns the node's own clock; nil if it has the machine's.
 func (s *Supervisor) Clock() *clock.Clock { return s.node.clock.Load() }
 
-// SetClock changes the node's clock. Calls must not overlap. It is no command, because a start may
-// need the change in order to become ready. If the first change fails, the node stays as it was.
+// SetClock changes the node's clock. Calls must not overlap. It is not a command, because a start in progress may need the
+// change in order to become ready. If the first change fails, the node stays as it was.
 func (s *Supervisor) SetClock(setting clock.Setting) error {
 	n := s.node
 	c := n.clock.Load()
@@ -36,11 +36,11 @@ func (s *Supervisor) SetClock(setting clock.Setting) error {
 	if err := c.Set(setting); err != nil {
 		return err
 	}
-	return follow(c, n.spawned()) // one that has started meanwhile, while the clock looked healed
+	return follow(c, n.spawned()) // a process may have started meanwhile, while the clock looked healed
 }
 
-// checkClock returns why a process that has just become ready cannot run on the node's clock. It
-// lacks the clock only if that was set during its start.
+// checkClock returns an error if a process that has just become ready cannot run on the node's clock. The process lacks the
+// clock only if the clock was set during its start.
 func (n *node) checkClock(p engine.Node) error {
 	c := n.clock.Load().ForStart()
 	if c == nil {

@@ -18,12 +18,11 @@ import (
 type Control struct {
 	node    *node
 	lives   int  // processes so far
-	damaged bool // the node's files are
+	damaged bool // the node's files are damaged
 	closed  bool
 }
 
-// Current returns the node's latest process; nil before the first. If that is gone, its exit has
-// been judged.
+// Current returns the node's latest process; nil before the first. If the process has exited, its exit has been judged.
 func (c *Control) Current() *Process {
 	p := c.node.current()
 	p.awaitVerdict()
@@ -49,15 +48,15 @@ func (c *Control) Explain(ctx context.Context, op string, err error) error {
 	return err
 }
 
-// ErrClosed says that a node is never going to run again.
+// ErrClosed means that a node will never run again.
 var ErrClosed = errors.New("the cluster is gone")
 
 // Closed reports whether Close or Detach has been called.
 func (c *Control) Closed() bool { return c.closed }
 
-// Start starts a process, and returns when that is ready. The node must be down. If a disk trigger
-// cuts the start short, the error is a *LostError, and the process becomes the current one. Any
-// other process that does not become ready is reported by the error, and to Listener.Started.
+// Start starts a process, and returns when it is ready. The node must be down. If a disk trigger interrupts the start, the
+// error is a *LostError, and the process becomes the current one. Any other failure to become ready is returned, and reported
+// to Listener.Started.
 func (c *Control) Start(ctx context.Context) error {
 	n := c.node
 	op := "start " + n.Name
@@ -116,7 +115,7 @@ func (c *Control) Adopt(process engine.Node) {
 	standby.When(func() { n.watch(p) }, process.Done(), p.detached)
 }
 
-// end has act end the current process, if that is running. why completes "the process was".
+// end calls act to terminate the current process, if it is running. why completes the message "the process was ...".
 func (c *Control) end(kind Request, why string, act func(*Process) (Shutdown, error)) (err error) {
 	p := c.node.current()
 	if p == nil || c.closed {
@@ -192,8 +191,8 @@ func (c *Control) signal(verb string, send func(*Process) error) error {
 	return err
 }
 
-// PowerOff kills the node, and undoes the writes that it had not synced. The node must have a disk.
-// Where that could keep one thing or another, the seed chooses.
+// PowerOff kills the node, and undoes the writes that it had not synced. The node must have a disk. Where several outcomes are
+// possible, the seed selects one.
 func (c *Control) PowerOff(why string, seed uint64) (volume.Lost, error) {
 	if err := c.Kill(why); err != nil {
 		return volume.Lost{}, err
@@ -218,7 +217,7 @@ func (c *Control) Quiesce() error {
 		return fmt.Errorf("the node is %s, and only a node that is down can be damaged: call Kill, Stop or PowerOff first", state)
 	}
 	if c.node.Disk != nil {
-		c.node.Disk.Await() // it fails only without a server, and then nothing is under way
+		c.node.Disk.Await() // it fails only if there is no server, in which case no write is in flight
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (w *diskWatch) setFaults(faults []volume.Fault) error {
 	if err := w.disk.SetFaults(faults); err != nil {
 		return err
 	}
-	w.poll() // those that have ended may have hit meanwhile
+	w.poll() // the faults that have just ended may have hit meanwhile
 	failing := make(map[int]int64)
 	for _, f := range faults {
 		if f.Errno != 0 || f.Full {
@@ -55,7 +55,7 @@ func (w *diskWatch) setFaults(faults []volume.Fault) error {
 	return nil
 }
 
-// reset discounts the hits so far.
+// reset disregards the hits so far.
 func (w *diskWatch) reset() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

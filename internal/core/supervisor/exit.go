@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// An Exit is the end of one process, judged once. It does not change.
+// An Exit describes the exit of one process, and the verdict on it. It is immutable.
 type Exit struct {
 	Evidence
 	Verdict Verdict
@@ -33,7 +33,7 @@ func (e *Exit) Cause() string {
 	return crashlog.Find(e.Log).Message
 }
 
-// Facts returns what the exit alone tells the judge. The rest is known to the cluster and to the test's witness.
+// Facts returns the facts that the judge can get from the exit alone. The cluster and the test's witness supply the rest.
 func (e *Exit) Facts() exit.Facts {
 	f := exit.Facts{Cause: exit.Requested}
 	switch {

@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// A node is the state that commands, readers and the judges of exits share.
+// A node is the state that is shared by commands, readers, and the goroutines that judge exits.
 type node struct {
 	Config
 	disk    *diskWatch
@@ -49,7 +49,7 @@ func (n *node) logFile() string {
 	return n.Log
 }
 
-// watch publishes the exit of a process, unless that is detached first.
+// watch publishes the exit of a process, unless the process is detached first.
 func (n *node) watch(p *Process) {
 	select {
 	case <-p.Node.Done():
@@ -64,8 +64,8 @@ func (n *node) watch(p *Process) {
 	close(p.exited)
 }
 
-// judge collects the evidence on a process that is gone, and classifies it. No other process of the
-// node starts meanwhile, so the log, the disk and the runner still tell of this one.
+// judge collects the evidence on a process that has exited, and classifies it. No other process of the node starts meanwhile,
+// so the log, the disk and the runner still describe this process.
 func (n *node) judge(p *Process) *Exit {
 	p.mu.Lock()
 	r := p.request

@@ -15,9 +15,9 @@ type Process struct {
 	damaged  bool          // it was started on damaged files
 	exited   chan struct{} // closed when exit is set
 	exit     *Exit
-	detached chan struct{} // closed when it has left the node alive
+	detached chan struct{} // closed when the process is detached from the node while still alive
 	paused   atomic.Bool
-	signaled atomic.Bool // dist has done anything to it
+	signaled atomic.Bool // dist has paused or resumed it, or tried to terminate it
 	swept    atomic.Bool // see Supervisor.Unswept
 
 	mu      sync.Mutex
@@ -56,7 +56,7 @@ func (p *Process) Paused() bool { return p.Running() && p.paused.Load() }
 // Signaled reports whether dist has paused or resumed the process, or tried to end it.
 func (p *Process) Signaled() bool { return p.signaled.Load() }
 
-// Resume continues the process, even if dist has not paused it: others send signals, too.
+// Resume continues the process, even if dist has not paused it, because another process may have sent SIGSTOP.
 func (p *Process) Resume() error {
 	p.paused.Store(false)
 	return p.Node.Resume()
@@ -70,11 +70,11 @@ func (p *Process) Quit(why string) bool {
 	return p.announce(r) && p.Node.Interrupt("SIGQUIT") == nil
 }
 
-// announce records a request, unless the process is gone already.
+// announce records a request and returns true, unless the process has already exited.
 func (p *Process) announce(r *request) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !engine.Alive(p.Node) { // under the lock, so the judge either sees r or is seen here
+	if !engine.Alive(p.Node) { // under the lock, so either judge sees r, or the exit is seen here
 		return false
 	}
 	p.signaled.Store(true)
@@ -100,8 +100,8 @@ func (p *Process) stillRunning() bool {
 	return p.Running()
 }
 
-// An entry is an element of a node's list of processes. The list is linked forward only, so what
-// no Cursor can reach any more is garbage.
+// An entry is an element of a node's list of processes. The list is linked forward only, so entries that no Cursor can reach
+// are garbage collected.
 type entry struct {
 	process *Process // nil in the first entry
 	next    atomic.Pointer[entry]

@@ -11,7 +11,7 @@ import (
 // A Runner knows how to run one node: a program, or the test binary. It reports what it observes,
 // and judges nothing. Start, Stop and Kill are called one at a time.
 type Runner interface {
-	// Start starts a process, and returns when that is ready. After an error the node has none.
+	// Start starts a process, and returns when it is ready. After an error the node has no process.
 	Start(ctx context.Context, l Launch) (Started, error)
 	// Probe checks once whether a process is healthy.
 	Probe(ctx context.Context, p *Process) error
@@ -36,7 +36,7 @@ type Launch struct {
 
 // Started is the result of a start, successful or not.
 type Started struct {
-	Node   engine.Node   // nil if no process came to be
+	Node   engine.Node   // nil if no process was created
 	Began  time.Time     // zero if the start failed before it had begun
 	Took   time.Duration // until the process was ready, or had failed
 	Reused bool          // the process has served an earlier lease
@@ -47,7 +47,7 @@ type Started struct {
 type Traits struct {
 	Program    string   // "" for the test binary
 	As         string   // the program that it has been restarted as; "" if it runs its own
-	Failpoints []string // those that are set: "beforeSave=panic"
+	Failpoints []string // the failpoints that are set: "beforeSave=panic"
 	MayPanic   []string // the failpoints that would account for a panic of the process
 	History    []string // what the process did before this lease, for diagnoses
 	KillStatus int      // the exit status that stands for SIGKILL after Kill; 0 if there is none

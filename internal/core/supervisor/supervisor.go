@@ -29,8 +29,8 @@ type Config struct {
 	Log     string // its log file; "": that of its first process
 	Runner  Runner
 	Disk    Disk // nil if it has none of its own
-	Late    bool // it is healthy before its first start
-	Remote  bool // it is not on this machine, whose state then explains nothing
+	Late    bool // the node counts as healthy before its first start
+	Remote  bool // the node is not on this machine, so diagnoses ignore this machine's state
 
 	Listener Listener // may be nil
 }
@@ -41,7 +41,7 @@ type Listener interface {
 	Spawned(engine.Node)
 	// Started is called when a start is over.
 	Started(Started, error)
-	// Exited is called once for each Process, before anybody else can see its exit.
+	// Exited is called once for each Process, before any other code can see its exit.
 	Exited(*Exit)
 }
 
@@ -70,7 +70,7 @@ func New(c Config) *Supervisor {
 	return s
 }
 
-// Do runs a command, after those before it. The command must not keep the Control.
+// Do runs a command after the earlier commands have finished. The command must not keep the Control.
 func (s *Supervisor) Do(command func(*Control) error) error {
 	c := <-s.control
 	defer func() { s.control <- c }()
@@ -162,8 +162,8 @@ func (s *Supervisor) Disconnected(ctx context.Context, p *Process, op string, ca
 	return s.node.lost(p, op, cause)
 }
 
-// Settle waits for the verdict on a process that is exiting. The kernel closes its connections a
-// moment before it reports the exit, so a test may have seen the one and not the other.
+// Settle waits for the verdict on a process that is exiting. The kernel closes the process's connections a moment before it
+// reports the exit, so a test may have seen a closed connection but not yet the exit.
 func (s *Supervisor) Settle(ctx context.Context) { s.node.settle(ctx) }
 
 // Diagnose diagnoses a failure of the node.
@@ -177,16 +177,16 @@ func (s *Supervisor) SetDiskFaults(faults []volume.Fault) error { return s.node.
 // DiskFailed reports whether a disk fault would excuse the exit of p, which must be current.
 func (s *Supervisor) DiskFailed(p *Process) bool { return p.damaged || s.node.disk.hasFailed() }
 
-// ForgetDiskFaults makes the faults so far excuse nothing, for the next lease.
+// ForgetDiskFaults resets the record of disk faults, so that they excuse no exit in the next lease.
 func (s *Supervisor) ForgetDiskFaults() {
 	if s.node.disk.reset(); s.node.Disk != nil {
 		s.node.Disk.ForgetCrashes()
 	}
 }
 
-// Unswept returns, once, each process that has exited and whose surviving children would be leaks.
-// Those of a process that had no chance to end them are not, unless it stays down after a kill:
-// otherwise each round of a schedule would list them.
+// Unswept returns each exited process whose surviving children count as leaks. It returns a process only once. If a process had
+// no chance to stop its children, they do not count, unless the node stays down after a kill. Otherwise each round of a fault
+// schedule would list them.
 func (s *Supervisor) Unswept() (exited []engine.Node) {
 	for e := s.node.unswept.Load(); e != nil; e = e.next.Load() {
 		s.node.unswept.Store(e)

@@ -12,8 +12,8 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// Slack is how much longer a teardown may take than its nodes have to stop: enough for a busy
-// machine, and for two requests to an engine at 30 seconds each. Only tests change it.
+// Slack is how much a teardown may exceed its nodes' stop timeout: enough for a busy machine, and for two requests to an engine
+// at 30 seconds each. Only tests change it.
 var Slack = time.Minute
 
 // A Hang is a teardown that was given up.
@@ -49,8 +49,8 @@ const framesShown = 4
 
 const runFrame stack.Symbol = "teardown.Run"
 
-// waits describes the goroutines that Run has started on goroutine root, and their descendants,
-// by a dump of all. Each distinct one has a line.
+// waits describes the goroutines that Run has started from goroutine root, and their descendants, given a dump of all
+// goroutines. It returns one line for each distinct wait.
 func waits(goroutines []stack.Goroutine, root string) (lines []string) {
 	for parents := []string{root}; len(parents) > 0; parents = parents[1:] {
 		for _, g := range goroutines {

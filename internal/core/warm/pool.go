@@ -19,7 +19,7 @@ import (
 
 // A Pool is safe for concurrent use. Its exported fields must be set before it starts a process.
 type Pool struct {
-	Quota *allowance.Allowance // counts its processes; nil: nothing does
+	Quota *allowance.Allowance // counts its processes; may be nil
 	Fit   func() int           // returns how many more nodes fit into the memory that is free now
 
 	engine     engine.Engine
@@ -37,7 +37,7 @@ type Pool struct {
 	closed bool
 }
 
-// A refill is a number of fresh processes to have.
+// A refill is a pending request to have a number of fresh processes.
 type refill struct {
 	want    int
 	quota   int // nodes that may run on this machine at once
@@ -53,8 +53,8 @@ func New(e engine.Engine, env func() []string) *Pool {
 
 var seed = maphash.MakeSeed()
 
-// Fingerprint tells environments apart within this process. It leaves out the variables of the
-// working directory: nodes do not start in that of the test.
+// Fingerprint returns a hash of an environment, valid within this process. It leaves out PWD and OLDPWD, because nodes do not
+// start in the test's working directory.
 func Fingerprint(env []string) uint64 {
 	var h maphash.Hash
 	h.SetSeed(seed)
@@ -70,8 +70,8 @@ func Fingerprint(env []string) uint64 {
 // Env returns the environment that a node gets now.
 func (p *Pool) Env() []string { return p.env() }
 
-// EnvChanged reports whether a test has changed the environment since New. It cannot have a process
-// that was started before the change.
+// EnvChanged reports whether a test has changed the environment since New. Such a test cannot use a process that was started
+// before the change.
 func (p *Pool) EnvChanged() bool { return Fingerprint(p.env()) != p.initialEnv }
 
 // StartDedicated starts a process for one node, in the background. Return discards it.
@@ -103,8 +103,8 @@ func (p *Pool) start(proc *Process, e engine.Engine, s engine.Spec, timeout time
 // refillDelay lets the first calls of a test have the processors to themselves.
 const refillDelay = 5 * time.Millisecond
 
-// Refill starts processes until n are fresh, if no more than quota nodes run on this machine then.
-// With later it waits a moment, or until Flush.
+// Refill starts processes until n are fresh, provided that this machine then runs at most quota nodes. If later is true, the
+// refill happens after a short delay, or at the next Flush.
 func (p *Pool) Refill(n, quota int, timeout time.Duration, later bool) {
 	r := &refill{n, quota, p.env(), timeout}
 	p.mu.Lock()
@@ -136,8 +136,8 @@ func (p *Pool) Flush() {
 	p.publish(nil)
 }
 
-// publish tells the other test binaries on the machine how many processes are idle here. taker, if
-// not nil, is the quota of a cluster that has just taken some. p.mu is held.
+// publish tells the other test binaries on the machine how many processes are idle here. taker, if not nil, is the quota of a
+// cluster that has just taken some of the processes. p.mu is held.
 func (p *Pool) publish(taker *allowance.Grant) {
 	if p.Quota != nil {
 		p.Quota.Idle(len(p.fresh)+len(p.clean)+p.dying, taker)
@@ -195,8 +195,8 @@ func (p *Pool) Clean() int {
 	return len(p.clean)
 }
 
-// Take returns n processes with the present environment: used ones if they will do, then those that
-// are ready, those that are starting, and new ones. grant is the quota of their cluster, or nil.
+// Take returns n processes with the current environment. It prefers used processes if used is true, then ready processes, then
+// starting processes, and starts new ones for the rest. grant is the quota of their cluster, or nil.
 func (p *Pool) Take(n int, used bool, timeout time.Duration, grant *allowance.Grant) (taken []*Process) {
 	env := p.env()
 	p.mu.Lock()
@@ -272,8 +272,8 @@ func (p *Pool) Clear() {
 	p.fresh, p.clean = nil, nil
 }
 
-// Close kills the fresh processes, and has stop end each used one, which may have cleanups to run.
-// It returns when all are gone. Those that are returned later are killed.
+// Close kills the fresh processes, and calls stop for each used process, which may have cleanups to run. It returns when all
+// have exited. Processes that are returned later are killed.
 func (p *Pool) Close(stop func(*Process)) {
 	p.mu.Lock()
 	p.discard(p.fresh...)

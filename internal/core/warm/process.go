@@ -19,7 +19,7 @@ import (
 // A Process runs the test binary, and may become any node. It is starting, ready, or has failed.
 type Process struct {
 	Began      time.Time
-	Dedicated  bool     // it was started for one node, and is of no use to another
+	Dedicated  bool     // it was started for one specific node, and cannot be reused
 	Served     []string // the last tests that had it, after each of which it was clean
 	Assertions *antithesis.Output
 
@@ -72,8 +72,8 @@ func (p *Process) start(ctx context.Context, e engine.Engine, s engine.Spec, don
 	}
 }
 
-// rehearsal is an Identity in which every field has a value. A process takes longer to decode its
-// first than later ones, so it gets one while no test waits for it.
+// rehearsal is an Identity in which every field has a value. A process is slower to decode its first Identity than later ones,
+// so it gets this one while no test is waiting for it.
 var rehearsal = sync.OnceValue(func() []byte {
 	g := nodeproto.GroupIdentity{Group: "g", Size: 1, Addrs: map[string][]string{"p": {"a"}}}
 	body, err := wire.Marshal(nodeproto.Identity{
@@ -153,7 +153,7 @@ func (p *Process) Assign(ctx context.Context, id nodeproto.Identity, h wire.Hand
 	if p.err != nil {
 		return p.err
 	}
-	if err == nil && id.Debug { // it lets debuggers in once it has read its identity
+	if err == nil && id.Debug { // the node allows debuggers to attach once it has read its identity
 		_, err = conn.Call(ctx, nodeproto.MethodPing, nil)
 	}
 	switch {
@@ -171,8 +171,8 @@ func (p *Process) Assign(ctx context.Context, id nodeproto.Identity, h wire.Hand
 	return failed
 }
 
-// timedOut returns the error of an Assign whose context has ended. If the start's own timeout is up
-// too, the engine is finding out why, and has the better error.
+// timedOut returns the error of an Assign whose context is done. If the start's own timeout has expired too, the engine is
+// diagnosing the failure, and its error is more informative.
 func (p *Process) timedOut(ctx context.Context) error {
 	if time.Until(p.deadline) < 100*time.Millisecond {
 		select {
