@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/scope"
 )
 
-// A failure is a read that has failed, or a write that was refused. Checks need only their number.
+// A failure is a failed read or a refused write. The checks need only the number of failures.
 type failure[In any] struct {
 	client         int
 	in             In
@@ -19,12 +19,12 @@ type failure[In any] struct {
 	err            error
 }
 
-// maxFailed is how many of them a saved history has.
+// maxFailed is the maximum number of failures in a saved history.
 const maxFailed = 100_000
 
-// findings are what the checks of a History have concluded.
+// findings holds the results of a History's checks.
 type findings[In, Out comparable] struct {
-	verdict   string // the worst; "" before any check
+	verdict   string // the worst verdict so far; "" before any check
 	witnesses []witness[In, Out]
 }
 
@@ -33,7 +33,8 @@ type witness[In, Out comparable] struct {
 	ops           []check.Op[In, Out]
 }
 
-// offer has the history saved with the test's artifacts, if the test has a cluster by now.
+// offer registers the history to be saved with the test's artifacts, if the test already has a
+// cluster.
 func (h *History[In, Out]) offer() {
 	if h.saved.Load() {
 		return
@@ -44,7 +45,7 @@ func (h *History[In, Out]) offer() {
 	}
 }
 
-// encode returns the history with its operations as texts.
+// encode returns the history in its saved form, with the operations formatted as text.
 func (h *History[In, Out]) encode(faults []oplog.Fault) recording.History {
 	all := h.withPending()
 	h.mu.Lock()

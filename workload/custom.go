@@ -30,8 +30,8 @@ type Spec[In, Out any] struct {
 	// Calls are serialized, and must not block.
 	Next func(r *rand.Rand, write bool) In
 
-	// Check returns the anomalies in a history, if any. ops has the successful reads, and the writes that were not
-	// rejected, in the order of their calls. It must stay in that order. If the system has not recovered, no read is Final.
+	// Check returns the anomalies in a history, if any. ops holds the successful reads and the writes that were not
+	// rejected, in call order. Check must not reorder it. If the system did not recover, no read is Final.
 	Check func(ops []Operation[In, Out]) []Anomaly
 }
 
@@ -44,20 +44,20 @@ type Operation[In, Out any] struct {
 	Known bool // it succeeded; otherwise it is a write that may take effect at any time after Call, or never
 	Final bool // it is a node's last read, after healing and after all writes have returned
 
-	// Call and Return count from the start of the workload. Unless Known, Return is the greatest Duration.
+	// Call and Return are measured from the start of the workload. If Known is false, Return is the maximum Duration.
 	Call, Return time.Duration
 }
 
 // An Anomaly is a violation that [Spec.Check] has found.
 type Anomaly struct {
-	Name    string // of its kind, such as "wrong total"; a search tells failures apart by it, so leave out values
+	Name    string // the kind of anomaly, such as "wrong total"; a search distinguishes failures by it, so omit values
 	Summary string // what is wrong in this case, in one line
 	Ops     []int  // the operations that prove it, as indexes into the argument of Check
 }
 
-// Custom starts clients that perform the requests of spec. They are driven like those of the other workloads: a
-// pass takes an acknowledged write, service after healing, and a final read. [Workload.Check] fails on the anomalies
-// that spec finds, and with "not checked" if all reads have returned the same.
+// Custom starts clients that perform the requests of spec. They run like the clients of the other workloads: to
+// pass, the test needs an acknowledged write, service after healing, and a final read. [Workload.Check] fails on
+// the anomalies that spec finds, and fails with "not checked" if all reads returned the same result.
 //
 // Every request and result stays in memory, and is printed with %+v.
 func Custom[In, Out any](t testing.TB, c *dist.Cluster, spec Spec[In, Out], dial func(*dist.Node) (CustomClient[In, Out], error), opts ...Option) *Workload {
@@ -70,26 +70,27 @@ func Custom[In, Out any](t testing.TB, c *dist.Cluster, spec Spec[In, Out], dial
 	return start(t, c, w, dial, opts, func(clients.Options) clients.Generator { return g })
 }
 
-// custom is the generator of a Spec, and its checker. A step is a Read or a Write whose Value is the number of a request.
+// custom is the generator and the checker for a Spec. Each step is a Read or a Write whose Value is an index into
+// requests.
 type custom[In, Out any] struct {
 	builtIn
 	spec     Spec[In, Out]
-	credit   int       // reads that writes have paid for
-	nextRead time.Time // of the others, which are spaced
+	credit   int       // reads allowed without delay; each acknowledged write adds one
+	nextRead time.Time // the earliest time for the next read without credit
 	serving  []string
 	reads    map[string]finalRead // by node
 
-	mu       sync.Mutex // since Perform runs beside Next
+	mu       sync.Mutex // guards requests, because Perform runs concurrently with Next
 	requests []*request[In, Out]
 }
 
 type request[In, Out any] struct {
 	in  In
 	out Out
-	err error // instead of in, if Next has panicked
+	err error // set instead of in if Spec.Next panicked
 }
 
-// A finalRead is the state of one node's.
+// A finalRead is the state of the final read on one node.
 type finalRead int
 
 const (

@@ -16,13 +16,13 @@ import (
 )
 
 // A LockClient is the adapter for named locks, leases or elections. Each attempt has a new owner. An adapter holds
-// at most one lock at a time, and gets all calls for that hold, even after errors.
+// at most one lock at a time, and receives all calls about that lock while it holds it, even after errors.
 type LockClient interface {
-	// Acquire tries to take a lock for the TTL. If the lock is taken, it returns false well before the deadline of
-	// ctx. token is the fencing token, or 0 if the system has none. The hold must outlast ctx.
+	// Acquire tries to take a lock for the TTL. If the lock is taken, it returns false well before the deadline of ctx.
+	// token is the fencing token, or 0 if the system has none. The lock must stay held after ctx is done.
 	Acquire(ctx context.Context, name, owner string) (token uint64, ok bool, err error)
-	// Renew starts the TTL anew. It reports whether the owner has held the lock ever since Acquire, so it must
-	// never take a free lock. If it cannot tell, it returns an error.
+	// Renew restarts the TTL. It reports whether the owner has held the lock ever since Acquire, so it must never take
+	// a free lock. If it cannot tell, it returns an error.
 	Renew(ctx context.Context, name, owner string) (ok bool, err error)
 	// Release frees a lock if the owner still holds it. It is also called after the lock has expired.
 	Release(ctx context.Context, name, owner string) error
@@ -37,10 +37,10 @@ const (
 	Revocable Tenure = check.Revocable // not at all: the system may take it away at any time, as when a session breaks
 )
 
-// Lock starts clients that compete for a few locks. Some holders release at once, some keep renewing, and some fall
-// silent beyond their lease. [Workload.Check] fails if a lock has two holders, if fencing tokens do not increase,
-// if a lock is still taken ttl plus [Liveness] after healing, or if one that is [Leased] ends early.
-// docs/reference/locks.md has the rules.
+// Lock starts clients that compete for a few locks. Some holders release at once, some keep renewing, and some
+// stall until after their lease has expired. [Workload.Check] fails if a lock has two holders, if fencing tokens do
+// not increase, if a lock is still taken ttl plus [Liveness] after healing, or if a [Leased] lock is lost before
+// its TTL. docs/reference/locks.md has the rules.
 //
 // ttl is the time to live that the adapter asks for, from 1 ms to 24 hours. Keep it short: only a run of several
 // TTLs tests expiry. Names and owners look like "w5f3a09c1-17".
@@ -55,42 +55,42 @@ func Lock(t testing.TB, c *dist.Cluster, tenure Tenure, ttl time.Duration, dial 
 	})
 }
 
-// The numbers of the locks say how they are held.
+// A lock's number determines how its holders behave.
 const (
 	briefLock oplog.Value = 1 + iota
 	renewedLock
-	// A silent holder of the first wakes up to a lock that somebody else holds. One of the second has renewed its
-	// lease, and wakes up to a lock that others have taken and released.
+	// A stalled holder of silentLock wakes up while another client holds the lock. A stalled holder of loneSilentLock
+	// has renewed its lease, and wakes up after other clients have acquired and released the lock.
 	silentLock
 	loneSilentLock
-	// The later ones are brief too, and each is used only for a while. So clients race to create a lock, and
-	// have one to take while the others wait to expire.
+	// Locks from freshLock on are also held briefly, and each is used only for a while. So clients race to create a
+	// lock, and have a lock to acquire while the other locks wait to expire.
 	freshLock
 )
 
 const (
-	freshEvery    = 40 // attempts on any lock
-	maxHolders    = 4  // of a lock in the background, should a system grant every request
+	freshEvery    = 40 // a new fresh lock is used after this many attempts on any lock
+	maxHolders    = 4  // background holders per lock, in case the system grants every request
 	maxFinalLocks = 100
 	finalSpacing  = 20 * time.Millisecond // between two attempts on one lock
 )
 
 type locks struct {
-	items        // the owners; names have the same prefix
+	items        // generates the owners; lock names use the same prefix
 	ttl          time.Duration
-	holders      [freshLock]int  // in the background, by lock
+	holders      [freshLock]int  // the number of background holders, by lock
 	awaitsExpiry bool            // Check can afford to wait for a TTL
-	abandoned    [freshLock]bool // some holder has been told to vanish
+	abandoned    [freshLock]bool // a holder of the lock has been told to vanish
 	finishing    signal
 
 	recovery          clients.Recovery
-	unfreed           []*finalLock // that the final read has yet to acquire
-	renewed, released bool         // some lock, in the final read
-	spare             *finalLock   // a new one to do that with, should the others be stuck
+	unfreed           []*finalLock // locks that the final read has yet to acquire
+	renewed, released bool         // the final read has renewed, or released, some lock
+	spare             *finalLock   // a new lock to renew and release, in case the others stay taken
 }
 
-// A finalLock is one that may have been left behind. One client at a time tries it, since rivals could keep each
-// other from a quorum.
+// A finalLock is a lock that may never have been released. Only one client at a time tries to acquire it, because
+// competing clients could prevent each other from reaching a quorum.
 type finalLock struct {
 	name     oplog.Value
 	busy     bool
@@ -137,7 +137,7 @@ func (g *locks) Perform(ctx context.Context, adapter any, steps []oplog.Step) (c
 	}, err
 }
 
-// hold returns what an owner does with the lock that it has got.
+// hold returns the sequel that an owner runs after acquiring a lock.
 func (g *locks) hold(name, owner oplog.Value) clients.Sequel {
 	h := &holder{locks: g, name: name, owner: owner}
 	if name == briefLock || name >= freshLock || g.finishing.fired() || g.holders[name] == maxHolders || name == loneSilentLock && g.holders[name] > 0 {
@@ -168,7 +168,7 @@ func (g *locks) Done(_ *oplog.Log, op *oplog.Op) {
 			g.unfreed = append(g.unfreed, &finalLock{name: s.Key})
 		}
 	case !op.Final, s.Func != oplog.Acquire && s.Func != oplog.AcquireMiss:
-	case op.Outcome == oplog.OK && (s.Func == oplog.Acquire || g.recovery.Skewed): // the expiry may then be hours away
+	case op.Outcome == oplog.OK && (s.Func == oplog.Acquire || g.recovery.Skewed): // after a clock fault, the expiry may be hours away
 		g.unfreed = slices.Delete(g.unfreed, i, i+1)
 	default:
 		f := g.unfreed[i]
@@ -186,7 +186,7 @@ func (g *locks) Final(turn clients.Turn) []oplog.Step {
 		g.spare = &finalLock{name: freshLock + g.last, notUntil: time.Now().Add(finalSpacing)}
 		g.unfreed = append(g.unfreed, g.spare)
 	}
-	// An attempt without an answer may take the lock anew, so other nodes are only the last resort.
+	// An unanswered attempt may acquire the lock again, so use nodes that are not serving only as a last resort.
 	serves := slices.Contains(g.recovery.Serving, turn.Node)
 	for _, f := range g.unfreed {
 		if !f.busy && (serves || f.failed) && time.Now().After(f.notUntil) {

@@ -7,7 +7,7 @@ import (
 	"github.com/distkit/dist/internal/sys/sleep"
 )
 
-// A signal tells the sessions of a generator that something has happened, by being closed.
+// A signal is a channel that is closed to notify a generator's sessions of an event.
 type signal chan struct{}
 
 func (s signal) fired() bool {
@@ -19,7 +19,7 @@ func (s signal) fired() bool {
 	}
 }
 
-// sleep reports whether a duration has passed before the signal fired or ctx ended.
+// sleep waits for d. It returns false if the signal fired or ctx was done first.
 func (s signal) sleep(ctx context.Context, d time.Duration) bool {
 	sleep.UntilClosed(ctx, s, d)
 	return !s.fired() && ctx.Err() == nil

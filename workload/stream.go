@@ -23,10 +23,10 @@ import (
 //	// Trim lets the system discard the events up to and including a position.
 //	Trim(ctx context.Context, through uint64) error
 type StreamClient interface {
-	// Publish writes an event. It returns the event's position, or 0 if the system does not tell.
+	// Publish writes an event. It returns the event's position, or 0 if the system does not report it.
 	Publish(ctx context.Context, key, value string) (position uint64, err error)
-	// Watch calls emit with each event whose position is greater than after, in order, until ctx is done or the
-	// watch fails. emit may block. An error excuses no missing event: the client watches again.
+	// Watch calls emit with each event whose position is greater than after, in order, until ctx is done or the watch
+	// fails. emit may block. An error does not excuse missing events: the client watches again.
 	//
 	// If Watch has not returned some time after ctx is done, Close is called to interrupt it.
 	Watch(ctx context.Context, after uint64, emit func(Event)) error
@@ -57,12 +57,12 @@ const (
 	SkipsSuperseded Gaps = check.SkipsSuperseded // also those whose key has a later event, as in a compacted log
 )
 
-// Stream starts clients that publish events, and three watchers on each node: a steady one, a slow one, and one
-// that keeps starting over at other positions. [Workload.Check] fails if events are lost, skipped, repeated or
+// Stream starts clients that publish events, and three watchers on each node: one reads steadily, one reads slowly,
+// and one keeps restarting at other positions. [Workload.Check] fails if events are lost, skipped, repeated or
 // reordered, if a progress mark is wrong, or if a watch stalls. docs/reference/streams.md has the rules.
 //
 // Keys and values look like "w5f3a09c1-17"; in some runs, values are padded to 8 KiB. Events of other workloads are
-// ignored. Nothing but this workload may trim the stream, so turn off the system's own retention.
+// ignored. Only this workload may trim the stream, so turn off the system's own retention.
 func Stream(t testing.TB, c *dist.Cluster, gaps Gaps, dial func(*dist.Node) (StreamClient, error), opts ...Option) *Workload {
 	t.Helper()
 	g := newStream(gaps)
@@ -71,7 +71,7 @@ func Stream(t testing.TB, c *dist.Cluster, gaps Gaps, dial func(*dist.Node) (Str
 		NoReaders: true, Background: g.addWatchers, NeedsFinalRead: true,
 	}
 	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
-		// Trims hide the bugs of old events, and padding slows the system down, so only some runs have them.
+		// Trims hide bugs that affect old events, and padding slows the system down, so only some runs use them.
 		r := rand.New(rand.NewPCG(o.Seed, math.MaxUint64))
 		g.trimEvery = []int{0, eagerTrims, lazyTrims}[r.IntN(3)]
 		if r.IntN(3) == 0 {
@@ -82,53 +82,54 @@ func Stream(t testing.TB, c *dist.Cluster, gaps Gaps, dial func(*dist.Node) (Str
 }
 
 const (
-	// Padding fills the buffers between the system and a slow watcher. Only the first values have it, or a long run
-	// would fill the disk.
+	// Padding fills the buffers between the system and a slow watcher. Only the first paddedValues values are padded,
+	// or a long run would fill the disk.
 	paddedSize   = 8 << 10
 	paddedValues = 2000
 	padByte      = "x"
-	// A run trims once in so many writes. Eager trims race with watches. Lazy ones leave events for faults to destroy.
+	// The average number of writes between trims. Eager trims race with watches. Lazy trims leave events for faults to
+	// destroy.
 	eagerTrims = 15
 	lazyTrims  = 60
-	maxRecent  = 1000 // positions that are remembered
+	maxRecent  = 1000 // the maximum length of stream.recent
 )
 
-// stream generates the writes. watchers.go has the reads.
+// stream generates the writes of a Stream workload. The reads are in watchers.go.
 type stream struct {
-	items       // the values; keys have the same prefix
+	items       // generates the values; keys use the same prefix
 	gaps        Gaps
 	padding     string // paddedSize bytes; "" if this run pads no values
-	trimEvery   int    // writes, on average; 0: never
+	trimEvery   int    // the average number of writes between trims; 0 means never
 	trimWorks   bool
-	firstHealed oplog.Value // to be published after healing; 0 until then
+	firstHealed oplog.Value // the first value published after healing; 0 until then
 
 	active   [4]streamKey
 	lastKey  oplog.Value
 	unplaced map[[2]oplog.Value]bool // by key and value: the pending and acknowledged writes whose position is unknown
 
 	// Positions.
-	origin  uint64 // right before the first event, since earlier workloads may have trimmed the stream
-	trimmed uint64 // by the furthest attempt
-	passed  uint64 // up to which each event has been delivered to some watch
+	origin  uint64 // just before the first event; earlier workloads may have trimmed the stream
+	trimmed uint64 // the highest position passed to Trim
+	passed  uint64 // every event up to here has been delivered to some watch
 	newest  uint64
-	recent  []uint64 // of the events that led up to passed
+	recent  []uint64 // the positions of the latest events up to passed
 
 	watchers  map[string][]*watcher // by node
 	begun     signal                // closed at the first acknowledgement
 	finishing signal                // closed by Finish
 	ended     signal                // closed when the sentinel is acknowledged
 
-	// The final read ends at a last event, the sentinel.
+	// The final read ends at the sentinel, which is the last event published.
 	recovery clients.Recovery
-	sentinel oplog.Value // of the last attempt, unless that has failed; 0: none
-	end      uint64      // its position; 0: unknown
-	gained   int         // steps towards it
+	sentinel oplog.Value // the value of the last attempt to publish it; 0 if there was none, or it failed
+	end      uint64      // the sentinel's position; 0 if unknown
+	gained   int         // counts progress toward the sentinel
 }
 
-// A streamKey is deleted at most once, so that a delete is as unique as a value.
+// A streamKey is deleted at most once, so that each delete event is unique, as each value is.
 type streamKey struct {
 	number          oplog.Value
-	writes          int // that it has left
+	writes          int // writes remaining
 	exists, deleted bool
 }
 
@@ -149,7 +150,7 @@ func (g *stream) Next(turn clients.Turn) []oplog.Step {
 	if turn.Healed && g.firstHealed == 0 {
 		g.firstHealed = g.last + 1
 	}
-	// A trim after healing would destroy the evidence of a loss, so it is only for a Trim that has yet to work.
+	// A trim after healing would destroy the evidence of a loss, so trim then only if Trim has never succeeded.
 	if trims && turn.Want == clients.Anything && !(turn.Healed && g.trimWorks) {
 		if through := g.nextTrim(r); through > g.trimmed {
 			g.trimmed = through
@@ -170,10 +171,10 @@ func (g *stream) Next(turn clients.Turn) []oplog.Step {
 	return g.write(oplog.Publish, k.number, g.last)
 }
 
-// nextTrim returns how far to trim now; 0 for not at all. At least one delivered event remains.
+// nextTrim returns the position to trim through, or 0 for no trim. At least one delivered event remains.
 func (g *stream) nextTrim(r *rand.Rand) (through uint64) {
 	every := g.trimEvery
-	if !g.trimWorks { // so that even a short run finds out if it never does
+	if !g.trimWorks { // trim often, so that even a short run notices a Trim that never works
 		every = min(every, 3)
 	}
 	if every == 0 || len(g.recent) < 2 || r.IntN(every) > 0 {
@@ -202,7 +203,7 @@ func (g *stream) payload(v oplog.Value) (text, pad string) {
 	return text, pad
 }
 
-// parseValue is the inverse of payload. Any other text but "" is a symbol.
+// parseValue is the inverse of payload. Any other nonempty string is recorded as a symbol.
 func (g *stream) parseValue(got string, symbols *oplog.Symbols) oplog.Value {
 	if got == "" {
 		return oplog.Nil
@@ -276,8 +277,8 @@ func (g *stream) Finish(r clients.Recovery) {
 	close(g.finishing)
 }
 
-// Final publishes the sentinel, under a key of its own. Nothing follows it, since that would wake a watch that has
-// missed its notification.
+// Final publishes the sentinel, under a key of its own. No event follows it, because another event would wake a
+// watch that has missed its notification.
 func (g *stream) Final(clients.Turn) []oplog.Step {
 	if g.sentinel != 0 {
 		return nil

@@ -1,5 +1,7 @@
-// Package finding says what a failure of a test means, and what tells it from others. Whoever raises a failure
-// states that, so a search never has to infer it from a message.
+// Package finding classifies a test's failures, and gives each an identity that distinguishes it from other
+// failures. The code that reports a failure states both, so a search rarely has to infer them from the message. The
+// exception is errors that survive only as text: [IsNetworkError] and [SaysUnanswered] match phrases such as "EOF",
+// and the result can decide whether a failure or an exit is excused.
 package finding
 
 import (

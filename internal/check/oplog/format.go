@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Show returns a value for people: 7, nil or "text".
+// Show formats a value for display: 7, nil or "text".
 func (l *Log) Show(v Value) string {
 	switch {
 	case v == Nil:

@@ -1,5 +1,5 @@
-// Package oplog is the history of a workload as plain data: what workloads record, what is saved
-// with a failed test, what is read from Jepsen's files, and what checkers and the report take.
+// Package oplog represents a workload's history as plain data. Workloads record it, failed tests save it, package
+// jepsen reads it from Jepsen's files, and the checkers and the report consume it.
 package oplog
 
 import (
@@ -11,33 +11,33 @@ import (
 
 // A Log is one history.
 type Log struct {
-	Workload string // one that package verdict checks, "custom" or "history"
+	Workload string // a workload that package verdict checks, "custom" or "history"
 	Model    string // the isolation level or guarantee that was promised; "": the workload's default
-	Initial  Value  // of each register
-	Untimed  bool   // its times only give the order, as the file of another tool had none
+	Initial  Value  // the initial value of each register
+	Untimed  bool   // the times only give the order, because the imported file had no times
 
 	TTL      time.Duration // of a lock's lease
 	Liveness time.Duration // how long the final read waits for the system
 
 	Ops     []Op    // in any order
 	Faults  []Fault // in order of From
-	Skews   []Fault // in which some node's clock was not the machine's
+	Skews   []Fault // the intervals in which some node's clock differed from the machine's
 	Symbols Symbols
 }
 
 // An Op is one operation of a client: a transaction, or a single step.
 type Op struct {
-	Client   int    // has at most one operation that it still waits for
-	Node     string // that the client is bound to; "": unknown
+	Client   int    // a client waits for at most one operation at a time
+	Node     string // the node that the client is bound to; "" if unknown
 	Outcome  Outcome
 	Final    bool          // it is part of the read after all faults were healed
-	Doubtful bool          // it is Failed by its client's word, but the error is a timeout or a lost connection
-	Line     int32         // of its call in the file of another tool; 0: none
+	Doubtful bool          // the client reported it as Failed, but the error is a timeout or a lost connection
+	Line     int32         // the line of its call in an imported file; 0 otherwise
 	Call     time.Duration // since the history began
 	Return   time.Duration // when the client stopped waiting; no bound on the effect if Indeterminate
 	Steps    []Step
-	Error    string // unless OK
-	Text     string // what it does, if only the test knows the model
+	Error    string // set unless the outcome is OK
+	Text     string // a description of the operation, if only the test knows the model
 }
 
 // MayGoOn reports whether the operation may take effect after its client has stopped waiting.
@@ -63,14 +63,14 @@ func (o Outcome) String() string { return [...]string{"indeterminate", "ok", "fa
 type Step struct {
 	Func  Func
 	Key   Value // Nil if the workload has one object
-	Value Value // that is written, added, appended or enqueued, or that Read, Dequeue or Receive has returned
-	Old   Value // that CAS expects
+	Value Value // the value written, added, appended or enqueued, or returned by Read, Dequeue or Receive
+	Old   Value // the value that CAS expects
 	List  []Value
-	// Position is one in a stream, or a fencing token. As a result, 0 means that the system does not tell.
+	// Position is a position in a stream, or a fencing token. In a result, 0 means that the system does not report it.
 	Position uint64
 }
 
-// Writes reports whether the step gives the system something to keep.
+// Writes reports whether the step changes the system's stored state.
 func (s Step) Writes() bool {
 	return slices.Contains([]Func{Write, CAS, Add, Append, Enqueue, Publish, Delete, Trim, Acquire}, s.Func)
 }
@@ -114,7 +114,7 @@ var funcNames = []string{
 
 func (f Func) String() string { return funcNames[f] }
 
-// A Fault is a span of time in which one was active. From and To are equal for an instant.
+// A Fault is the interval in which a fault was active. From and To are equal for an instantaneous fault.
 type Fault struct {
 	Text string        `json:"text"` // "partition node-1 | node-2, node-3"
 	From time.Duration `json:"from"`
@@ -138,7 +138,8 @@ type Symbols struct {
 	values map[string]Value
 }
 
-// Value returns the value of a text: Nil for "", and the integer if the text is how that is written.
+// Value returns the value of a text: Nil for "", an integer if the text is that integer's canonical form, and
+// otherwise a symbol.
 func (s *Symbols) Value(text string) Value {
 	if text == "" {
 		return Nil

@@ -1,5 +1,5 @@
-// Package point names the places at which a node can be crashed, and keeps count of those that a search has tried.
-// They are few, so a search enumerates them, and draws only the rest of a trial.
+// Package point names the crash points of a node, and counts how often a search has tried each. There are few crash
+// points, so a search enumerates them, and chooses only the rest of a trial at random.
 package point
 
 import (

@@ -1,5 +1,5 @@
-// Package sweep is what is behind explore.Exchanges: it records a request, runs it again for each exchange and
-// each way to break that, and reports the failures by symptom.
+// Package sweep implements explore.Exchanges: it records a request, runs it again for each exchange and each way to
+// break it, and reports the failures by symptom.
 package sweep
 
 import (
