@@ -53,8 +53,8 @@ type Gaps string
 // The kinds of stream.
 const (
 	NoGaps          Gaps = check.NoGaps          // none, as in etcd
-	SkipsTrimmed    Gaps = check.SkipsTrimmed    // those that Trim has discarded, as in Redis and JetStream
-	SkipsSuperseded Gaps = check.SkipsSuperseded // also those whose key has a later event, as in a compacted log
+	SkipsTrimmed    Gaps = check.SkipsTrimmed    // events that Trim has discarded, as in Redis and JetStream
+	SkipsSuperseded Gaps = check.SkipsSuperseded // also events whose key has a later event, as in a compacted log
 )
 
 // Stream starts clients that publish events, and three watchers on each node: one reads steadily, one reads slowly,
