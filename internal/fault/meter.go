@@ -12,8 +12,8 @@ type Effect uint8
 // The effects.
 const (
 	Held    Effect = 1 << iota // stopped at a cut
-	Slowed                     // queued for a delay or a bandwidth
-	Dropped                    // lost by chance
+	Slowed                     // queued because of a delay or a bandwidth limit
+	Dropped                    // dropped at random
 	Broken                     // reset
 )
 
@@ -29,8 +29,8 @@ type Meter struct {
 	dialed map[Target]bool // see Survey; nil until then
 }
 
-// Counted holds the counters that include a connection, so that each counts it once. It is
-// guarded by the Meter.
+// Counted holds the counters that have already counted a connection, so that each counts it only once. The Meter's mutex guards
+// it.
 type Counted struct{ by []*int64 }
 
 // Clear forgets all ops. A network and its connections outlive a test, and the next test uses the
@@ -41,7 +41,7 @@ func (m *Meter) Clear() {
 	m.links, m.hits = nil, nil
 }
 
-// counter returns that of an op. m.mu is held.
+// counter returns the hit counter of an op. m.mu is held.
 func (m *Meter) counter(op int) *int64 {
 	if m.hits == nil {
 		m.hits = make(map[int]*int64)
@@ -65,8 +65,8 @@ func (m *Meter) Watch(active Ledger) {
 	m.links = links
 }
 
-// Hit counts an effect on a connection, or on a datagram if c is nil. An end of the link
-// below Client stands for any node: the sender may be gone before it was identified.
+// Hit counts an effect on a connection, or on a datagram if c is nil. A link end with an index below Client stands for any node:
+// the sender may have closed its socket before it was identified.
 func (m *Meter) Hit(link Target, effect Effect, c *Counted) {
 	if c == nil {
 		c = new(Counted)
@@ -96,7 +96,7 @@ func (m *Meter) Hits(op int) int64 {
 	return *m.counter(op)
 }
 
-// SparesIdle reports whether all ops that break the connections of a link are Busy ones, and there is one.
+// SparesIdle reports whether a link has a Busy op, and no op that resets connections without being Busy.
 func (m *Meter) SparesIdle(link Target) (spares bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -109,8 +109,8 @@ func (m *Meter) SparesIdle(link Target) (spares bool) {
 	return spares
 }
 
-// Survey has the network tell from now on who dials whom, which makes each new connection slower. It returns a
-// function that reports whether the From of a link has dialed its To since.
+// Survey makes the network record from now on which node dials which, at some cost to each new connection. It returns a function
+// that reports whether a link's From has dialed its To since then.
 func (m *Meter) Survey() (dialed func(Target) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

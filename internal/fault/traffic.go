@@ -2,19 +2,19 @@ package fault
 
 import "slices"
 
-// A Traffic tells which nodes have to do with each other. It goes by groups, since a node may turn to any other of a
+// A Traffic reports which nodes communicate with each other. It works with groups, since a node may switch to any other node of a
 // group after a failover. Its answers change as nodes dial. It is safe for concurrent use.
 type Traffic struct {
 	nodes  []Node
 	index  map[string]int
 	groups map[string][]int  // by the name of a node: the indexes of its group; the client is alone in its own
-	dialed func(Target) bool // nil if nobody can tell
+	dialed func(Target) bool // nil if dials cannot be observed
 }
 
-// Nodes returns those of the whole cluster.
+// Nodes returns all nodes of the cluster.
 func (in *Injector) Nodes() []Node { return in.cluster.Nodes }
 
-// Traffic begins to follow who dials whom, which makes each new connection slower.
+// Traffic starts to record which node dials which, at some cost to each new connection.
 func (in *Injector) Traffic() *Traffic {
 	proxy, err := in.Proxy()
 	if err != nil {
@@ -37,7 +37,7 @@ func (in *Injector) newTraffic(dialed func(Target) bool) *Traffic {
 	return t
 }
 
-// dials reports whether the group of one node may have dialed that of another.
+// dials reports whether a node in the group of from may have dialed a node in the group of to.
 func (t *Traffic) dials(from, to string) bool {
 	if t.dialed == nil {
 		return true
@@ -57,7 +57,7 @@ func (t *Traffic) Carries(a, b string) bool {
 	return a != b && (t.follows(a, b) || t.follows(b, a) || t.dials(a, b) || t.dials(b, a))
 }
 
-// Dependencies returns the nodes that any of some others starts after or may have dialed, outside its own group.
+// Dependencies returns the nodes that any of the given nodes starts after or may have dialed, outside its own group.
 func (t *Traffic) Dependencies(of ...string) (names []string) {
 	for _, n := range t.nodes {
 		if slices.ContainsFunc(of, func(user string) bool {
@@ -69,8 +69,8 @@ func (t *Traffic) Dependencies(of ...string) (names []string) {
 	return names
 }
 
-// Needs returns those dependencies of a node that it need not be able to do without. Groups that dial each other
-// are peers, such as the old and the new members of one cluster.
+// Needs returns the dependencies without which a node is allowed to fail. Groups that dial each other are peers and do not count,
+// such as the old and the new members of one cluster.
 func (t *Traffic) Needs(node string) []string {
 	return slices.DeleteFunc(t.Dependencies(node), func(other string) bool {
 		return !t.follows(node, other) && (t.follows(other, node) || t.dials(other, node))

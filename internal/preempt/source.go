@@ -27,8 +27,8 @@ func Module() map[string][]byte {
 	return files
 }
 
-// Matches reports whether a pattern of the go command matches a package, by its import path. A pattern
-// that is a path in the file system goes by its directory, and is relative to base.
+// Matches reports whether a pattern of the go command matches a package, by its import path. A pattern that is a file system path
+// is matched against the package's directory, and is relative to base.
 func Matches(pattern, base, path, dir string) bool {
 	if pattern == "all" {
 		return true

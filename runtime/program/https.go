@@ -45,7 +45,7 @@ func BuildProbe(ctx context.Context, r *config.Ready, root func() (string, error
 func httpsProbe(ctx context.Context, root func() (string, error)) (string, error) {
 	b := &build{
 		p: &config.Program{Name: "https-probe", Package: fmt.Sprintf("%x", sha256.Sum256(probeSource))},
-		// The tests' flags do not apply. An empty GOFLAGS would leave those of go env -w.
+		// The tests' flags do not apply. An empty GOFLAGS would leave the flags of go env -w in effect.
 		o: &Options{Env: append(os.Environ(), "GOWORK=off", "GOFLAGS=-buildvcs=false"), Root: root},
 	}
 	x, err := b.orPrebuilt(ctx, func(ctx context.Context) (*Executable, error) {
@@ -80,7 +80,7 @@ func (b *build) compileProbe(ctx context.Context) (path string, err error) {
 	if path, _, ok := b.kept(dir); ok {
 		return path, nil
 	}
-	// The old version of Go keeps ciphers and certificates acceptable that later ones refuse.
+	// An old go version in go.mod keeps accepting ciphers and certificates that later versions reject.
 	if err := errors.Join(
 		os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module probe\n\ngo 1.21\n"), 0o600),
 		os.WriteFile(filepath.Join(dir, "main.go"), probeSource, 0o600),
@@ -97,14 +97,14 @@ func (b *build) compileProbe(ctx context.Context) (path string, err error) {
 	return path, nil
 }
 
-// askHTTPS is askHTTP over TLS.
+// askHTTPS is like askHTTP, over TLS.
 func (c *check) askHTTPS(ctx context.Context, addr, path string) error {
 	return c.overTLS(ctx, addr, "", []byte(httpRequest(addr, path)), func(response io.Reader) error { return readHTTP(response, addr) })
 }
 
-// overTLS sends a request without verifying the server's certificate, and returns the error of read.
-// protocol is offered by ALPN unless it is empty. The connection is relayed through pipes, because one
-// into a pod is not a socket that the probe could inherit.
+// overTLS sends a request without verifying the server's certificate, and returns the error of read. protocol is offered by ALPN
+// unless it is empty. The connection is relayed through pipes, because a connection into a pod is not a socket that the probe
+// could inherit.
 func (c *check) overTLS(ctx context.Context, addr, protocol string, request []byte, read func(response io.Reader) error) error {
 	conn, err := c.dial(ctx, addr)
 	if err != nil {

@@ -61,7 +61,7 @@ func send(server, protocol, certFile, keyFile, request string) (io.Reader, error
 		if err != nil {
 			return nil, fmt.Errorf("read ready.cert and ready.key: %w", err)
 		}
-		// Certificates would withhold one of an issuer that the server does not list, and hide that cause.
+		// The field Certificates would withhold a certificate whose issuer the server does not list, and so hide that cause.
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &cert, nil }
 	}
 	conn := tls.Client(stdio{}, config)

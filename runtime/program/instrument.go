@@ -26,7 +26,7 @@ var instrumentKey = sync.OnceValue(func() string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, preempt.Module())))
 })
 
-// isTestBinary reports whether the build is that of its package's tests. The name of a program has no dot.
+// isTestBinary reports whether the build is for its package's test binary. The name of a program has no dot.
 func (b *build) isTestBinary() bool { return strings.HasSuffix(b.p.Name, ".test") }
 
 // An instrumentation is the packages of a program that get sites, by the pattern that selects them.
@@ -36,7 +36,7 @@ type instrumentation map[string][]*listed
 func (b *build) selectPackages(packages []listed) (instrumentation, error) {
 	base := b.o.Dir
 	for _, p := range packages {
-		if !p.DepOnly && p.Module != nil && p.Module.Version != "" { // a released program has no place beside distributed.toml
+		if !p.DepOnly && p.Module != nil && p.Module.Version != "" { // a released program has no directory relative to distributed.toml
 			base = p.Module.Dir
 		}
 	}
@@ -55,7 +55,7 @@ func (b *build) selectPackages(packages []listed) (instrumentation, error) {
 	return selected, nil
 }
 
-// suggest returns a clause with the pattern that a misspelt one probably means, or "".
+// suggest returns a clause with the pattern that a misspelled pattern probably means, or "".
 func suggest(pattern, base string, packages []listed) string {
 	stem, recursive := strings.CutSuffix(pattern, "/...")
 	var candidates []string
@@ -127,8 +127,8 @@ func (b *build) checkSites(selected instrumentation, executable string) error {
 	return nil
 }
 
-// instrument returns the flags with which the go command adds sites to the selected packages. What they
-// name is in dir, or in the cache.
+// instrument returns the flags with which the go command adds sites to the selected packages. The files that the flags name are
+// in dir, or in the cache.
 func (b *build) instrument(ctx context.Context, env *goEnv, selected instrumentation, dir string) (flags []string, err error) {
 	if goflags.Value(b.o.Flags.Args, "compiler") == "gccgo" || goflags.IsOn(b.o.Flags.Args, "linkshared") {
 		return nil, b.refuse("instrument works with neither -compiler=gccgo nor -linkshared: remove the flag or the setting")

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Max bounds the points and the files that anybody remembers, for a store whose names fit no pattern.
+// Max limits the number of points and files that are remembered, for a store whose file names fit no pattern.
 const Max = 1000
 
 // Or separates the points of a trigger that fires at any of them.
@@ -17,9 +17,9 @@ const after = ", after "
 
 // A Namer names the file operations of one process: "rename wal.tmp, after sync". Saved plans have these names.
 //
-// An operation's place in a sequence is given by the previous one on the same file, since threads interleave the
-// others. For a directory, that is its last unsynced rename, or else the last change of its entries: what other
-// threads do in between would make points that are hardly ever passed again. The zero Namer is ready.
+// An operation's place in a sequence is given by the previous operation on the same file, since threads interleave the operations
+// on other files. For a directory, the previous operation is its last unsynced rename, or else the last change of its entries:
+// the work of other threads in between would create points that are hardly ever passed again. The zero Namer is ready for use.
 type Namer struct {
 	patterns map[string]string // by path
 	last     map[string]string // by path
@@ -66,7 +66,7 @@ func (n *Namer) pattern(file string) string {
 	return n.patterns[file]
 }
 
-// File returns the pattern of a point's file, or of the first one's.
+// File returns the file pattern of a point. If several points are joined by Or, it uses the first.
 func File(point string) string {
 	first, _, _ := strings.Cut(point, Or)
 	operation, _, _ := strings.Cut(first, after)

@@ -33,17 +33,17 @@ const (
 // A File is a saved plan: JSON, with one line for each choice and each step.
 type File struct {
 	Plan
-	Failure string // what it was saved for, in one line; only for the reader
+	Failure string // the failure that the plan was saved for, in one line; only for the reader
 	Repeats string // how often it repeated that, such as "4 of 5"; IsRare reads it
-	Tries   int    // how often a replay runs it before it passes
+	Tries   int    // how many times a replay runs the plan before it counts as passed
 
-	Identity finding.Identity // of that failure; zero in a plan of version 1, or one that was written by hand
+	Identity finding.Identity // of the failure; zero in a plan of version 1, and in a plan that was written by hand
 	Known    string           // why the user accepts that failure for now; "" if not
 	Unshrunk bool             // shrinking has not begun, or was interrupted
 	Checksum string           // see Sum; "" in a file that a user has written or edited
-	Partial  bool             // of version 2, where it allowed new choices; any plan does now
+	Partial  bool             // from version 2, where it allowed new choices; now every plan allows them
 
-	// Where Parse found the choices and the steps, from 1.
+	// The lines on which Parse found the choices and the steps, from 1.
 	ChoiceLines, StepLines []int
 }
 
@@ -79,7 +79,7 @@ func IdentityFields(id finding.Identity) []string {
 	return append(lines, textField("detail", id.Detail)...)
 }
 
-// textField returns the line of a field, or none if that is empty.
+// textField returns the line of a field, or nil if text is empty.
 func textField(key, text string) []string {
 	if text == "" {
 		return nil
@@ -87,7 +87,7 @@ func textField(key, text string) []string {
 	return []string{fmt.Sprintf("%q: %s,", key, oneLine(text))}
 }
 
-// text returns a field that is a string.
+// text returns a pointer to the string field with a key.
 func (f *File) text(key string) *string {
 	return map[string]*string{
 		"known": &f.Known, "failure": &f.Failure, "signature": &f.Identity.Signature, "detail": &f.Identity.Detail, "checksum": &f.Checksum, "repeats": &f.Repeats,
@@ -136,8 +136,8 @@ func Read(dir fs.FS, path string) (File, error) {
 	return Parse(path, data)
 }
 
-// Parse is [Read] for contents that are at hand. Errors have the form "name:line: problem: remedy".
-// It accepts a byte order mark, CRLF, and the comma that deleting a list's last line leaves.
+// Parse is like [Read], for contents that are already in memory. Errors have the form "name:line: problem: remedy". Parse accepts
+// a byte order mark, CRLF, and the trailing comma that remains when a list's last line is deleted.
 func Parse(name string, data []byte) (File, error) {
 	p := &parser{data: withoutTrailingCommas(bytes.TrimPrefix(data, []byte("\ufeff")))}
 	f, err := p.file()
@@ -172,12 +172,12 @@ const (
 
 var fields = []string{"version", "known", "failure", "signature", "code", "detail", "checksum", "repeats", "tries", "seed", "unshrunk", "nodes", "choices", "steps"}
 
-// A parser walks through the tokens of a file, because package json tells no lines.
+// A parser walks through the tokens of a file, because package json does not report line numbers.
 type parser struct {
 	data    []byte
 	dec     *json.Decoder
 	version int
-	at      int // the offset of what is being read
+	at      int // the offset of the token that is being read
 }
 
 func (p *parser) line() int { return 1 + bytes.Count(p.data[:p.at], []byte("\n")) }
@@ -333,19 +333,19 @@ func elements[E any](p *parser, noun string, validate func(E) error) (all []E, l
 	return all, lines, nil
 }
 
-// Sum returns a hash of all that dist writes. If it differs from Checksum, a user has edited the file.
+// Sum returns a hash of all fields that dist writes. If it differs from Checksum, a user has edited the file.
 func (f File) Sum() string {
 	f.Known, f.Checksum = "", ""
 	sum := sha256.Sum256(f.Format())
 	return hex.EncodeToString(sum[:4])
 }
 
-// IsRare reports whether the plan has repeated its failure so seldom that a replay which passes says little.
+// IsRare reports whether the plan has reproduced its failure so seldom that a passing replay proves little.
 func (f File) IsRare() bool {
 	var failures, runs float64
 	_, err := fmt.Sscanf(f.Repeats, "%g of %g", &failures, &runs)
 	return err == nil && math.Pow(1-failures/runs, float64(f.Tries)) > 0.05
 }
 
-// Key is equal for equal plans.
+// Key returns a string that is equal for equal plans.
 func (p Plan) Key() string { return string(File{Plan: p}.Format()) }

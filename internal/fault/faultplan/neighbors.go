@@ -9,17 +9,18 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// A Neighbor is a plan that differs from another in something that an edit of the system moves.
+// A Neighbor is a variant of a plan. It differs in a detail that an edit of the system under test may shift, such as the position
+// of a file operation.
 type Neighbor struct {
 	Plan
 	Change string // "crashed 1 file operation later"
 }
 
-// maxShifts is how many other crash points are neighbors. File operations come in cycles, such as create, write,
-// sync, rename and sync. Five in a row meet each part of such a cycle, however far an edit has moved it.
+// maxShifts is how many other crash points are neighbors. File operations come in cycles, such as create, write, sync, rename and
+// sync. Five in a row cover each part of such a cycle, however far an edit has moved it.
 const maxShifts = 4
 
-// Neighbors returns those of a plan, the nearest first. A fix that only moves a bug does not get past them.
+// Neighbors returns the neighbors of a plan, nearest first. They catch a fix that only moves a bug.
 func (p Plan) Neighbors() (all []Neighbor) {
 	seen := map[string]bool{p.Key(): true}
 	add := func(change string, edit func(*Step)) {
