@@ -34,7 +34,7 @@ const (
 type File struct {
 	Plan
 	Failure string // the failure that the plan was saved for, in one line; only for the reader
-	Repeats string // how often it repeated that, such as "4 of 5"; IsRare reads it
+	Repeats string // how often the plan reproduced the failure, such as "4 of 5"; IsRare reads it
 	Tries   int    // how many times a replay runs the plan before it counts as passed
 
 	Identity finding.Identity // of the failure; zero in a plan of version 1, and in a plan that was written by hand
