@@ -23,10 +23,10 @@ type Cause struct {
 	// Frames is the stack, innermost first, each as "function at file:line" or a part of that.
 	// A log line has none.
 	Frames []string
-	// Calls has the site as data, and then its callers in the program's own code. It lacks whatever is chance,
-	// such as the line at which a stack overflows.
+	// Calls is the site as a stack frame, followed by its callers in the program's own code. It omits details that vary between
+	// runs, such as the line at which a stack overflows.
 	Calls []stack.Frame
-	// Doubtful says that the program may have survived the cause: that is not fatal, and the log goes on.
+	// Doubtful is true if the program may have survived the cause: the cause is not fatal, and the log continues after it.
 	Doubtful bool
 	// lines[From:To] is what to show of the log.
 	From, To int
@@ -67,7 +67,7 @@ func (c Cause) Signature() string {
 		return ""
 	}
 	words := cmp.Or(Gist(c.Message), "?")
-	if c.Site == "" || outOfMemory().MatchString(c.Message) { // which hits whoever allocates next
+	if c.Site == "" || outOfMemory().MatchString(c.Message) { // running out of memory hits whichever code allocates next
 		return words
 	}
 	return words + " @ " + c.Site
@@ -86,11 +86,12 @@ const (
 	crash          // a runtime's report before it ends the process
 )
 
-// reach is how many entries may follow one of each rank. An orderly shutdown logs a lot.
+// reach is how many entries may follow an entry of each rank before it no longer counts as the cause. An orderly shutdown logs
+// a lot.
 var reach = [...]int{weak: 2, hint: 2, failure: 20, exception: 30, fatal: 200, crash: 200}
 
 const (
-	survived = 30 * time.Second // a server that logs this long after an error has got over it
+	survived = 30 * time.Second // a server that still logs this long after an error has survived it
 	maxShown = 30               // lines between From and To
 	maxPart  = 300              // bytes of one exception's message
 )
@@ -152,7 +153,7 @@ func readReport(lines []string, i int, before entry) (entry, bool) {
 	return entry{}, false
 }
 
-// demoteRepeats takes the rank from errors that the server has logged before and outlived.
+// demoteRepeats removes the rank of errors that the server has logged before and survived.
 func demoteRepeats(entries []entry) {
 	first := make(map[string]int)
 	for i := range entries {
@@ -191,8 +192,8 @@ func (e entry) beats(later entry) bool {
 	return e.rank > later.rank
 }
 
-// loggedBy completes an exception that is caught and printed, or that ends only its thread. The log
-// line before it, if there is one, says how serious it is.
+// loggedBy ranks an exception that is caught and printed, or that ends only its thread. The log line before it, if there is
+// one, says how serious it is.
 func (e entry) loggedBy(before entry, lines []string) entry {
 	e.rank = exception
 	switch {
@@ -256,7 +257,7 @@ func calls(frames []frame) (all []stack.Frame) {
 	return all
 }
 
-// ownFrames returns those that are not foreign, or else all.
+// ownFrames returns the frames that are not foreign, or all frames if every frame is foreign.
 func ownFrames(stack []frame) []frame {
 	if own := slices.DeleteFunc(slices.Clone(stack), func(f frame) bool { return f.foreign }); len(own) > 0 {
 		return own

@@ -21,7 +21,7 @@ func goCrash(lines []string, i int, _ entry) (entry, bool) {
 			break
 		}
 		if stack.IsPanic(lines[k]) && k > i+1 {
-			break // this one had no stack; right after it, another goroutine has hit the same
+			break // this panic had no stack; one on the very next line would be another goroutine with the same panic
 		}
 		g, ok := stack.Read(lines[k:])
 		if !ok {
@@ -39,8 +39,8 @@ func goCrash(lines []string, i int, _ entry) (entry, bool) {
 	return e, true
 }
 
-// goStacks reads goroutines that the runtime has not printed for a crash: those of a recovered
-// panic, of a dump, or of a crash whose beginning is cut off.
+// goStacks reads goroutine stacks that do not follow a crash message: the stacks of a recovered panic, of a dump, or of a crash
+// whose beginning is cut off.
 func goStacks(lines []string, i int, before entry) (entry, bool) {
 	g, ok := stack.Read(lines[i:])
 	if !ok {
@@ -58,8 +58,8 @@ func goStacks(lines []string, i int, before entry) (entry, bool) {
 	return e, true
 }
 
-// setGoStack is setStack for a goroutine. If a deferred function has panicked again, the site is that
-// of the first panic, whose message Go prints first.
+// setGoStack is setStack for a goroutine. If a deferred function has panicked again, it uses the site of the first panic, whose
+// message Go prints first.
 func (c *Cause) setGoStack(calls []stack.Frame) {
 	frames := goFrames(calls)
 	c.setStack(frames)

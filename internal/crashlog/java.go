@@ -13,7 +13,7 @@ var (
 // maxMessageLines is how many lines the message of an exception or a panic may have.
 const maxMessageLines = 8
 
-// javaException reads a stack trace. Its site is that of the root cause.
+// javaException reads a stack trace. It uses the site of the root cause.
 func javaException(lines []string, i int, before entry) (entry, bool) {
 	m := javaThrowable().FindStringSubmatch(lines[i])
 	if m == nil {
@@ -69,7 +69,7 @@ func javaFirstFrame(lines []string, i int) int {
 			return k
 		}
 		if m := javaThrowable().FindStringSubmatch(lines[k]); m != nil && strings.Contains(strings.Split(m[2], ":")[0], ".") {
-			break // the frames belong to that one
+			break // the frames belong to this later exception
 		}
 	}
 	return i + 1

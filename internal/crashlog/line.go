@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// ServeFailed begins the last words of a node whose function of dist.Serve has returned an error.
+// ServeFailed begins the last log line of a node whose function of dist.Serve has returned an error.
 const ServeFailed = "FATAL: error from the served function "
 
 // A level is the severity that a log line gives itself.
@@ -88,7 +88,7 @@ func readLine(lines []string, i int) entry {
 	case leaving().MatchString(text):
 		e.rank, e.final = exception, e.level == levelError
 	case transient().MatchString(text):
-		// Which of these comes last is chance.
+		// Which of these errors comes last depends on chance.
 	case e.level == levelError:
 		e.rank = failure
 	case e.end == len(lines) && goLogStamp().MatchString(lines[i]):
@@ -108,7 +108,7 @@ func split(line string) (name, text, where string) {
 		if m[1] != "#" || strings.HasPrefix(m[2], "WARNING") {
 			return "INFO", m[2], ""
 		}
-		return "", m[2], "" // its highest level is also that of the greeting
+		return "", m[2], "" // Redis also logs its greeting at its highest level
 	}
 	if name, text, where = splitFields(line); name != "" {
 		return name, text, where
@@ -149,7 +149,7 @@ func splitFields(line string) (name, text, where string) {
 		}
 	}
 	if _, err := strconv.Atoi(name); err == nil && !strings.HasPrefix(line, "{") {
-		return "", "", "" // of an LSM tree
+		return "", "", "" // a numeric level in logfmt is the level of an LSM tree
 	}
 	if text != "" && reason != "" {
 		text += ": "

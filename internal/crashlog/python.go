@@ -15,8 +15,8 @@ var (
 
 const pythonHeader = "Traceback (most recent call last):"
 
-// pythonTraceback reads a traceback and those that are chained to it. The site is that of the root
-// cause, unless its handler has raised an exception of its own.
+// pythonTraceback reads a traceback and the tracebacks that are chained to it. It uses the site of the root cause, unless that
+// exception's handler has raised a new exception.
 func pythonTraceback(lines []string, i int, before entry) (entry, bool) {
 	// A syntax error in the main script has no header.
 	if !strings.HasSuffix(lines[i], pythonHeader) && !pythonFrame().MatchString(lines[i]) {
@@ -38,7 +38,7 @@ func pythonTraceback(lines []string, i int, before entry) (entry, bool) {
 			stack = outerStack
 		}
 	}
-	// Of a group, the first member counts.
+	// In an exception group, the first member counts.
 	if strings.HasSuffix(lineAt(lines, e.end+1), "| "+pythonHeader) {
 		root, stack, e.end = pythonException(lines, e.end+1)
 		e.Message = chain(e.Message, root)

@@ -35,7 +35,7 @@ func RaceReports(file string, from int64, n int) (reports [][]string) {
 	return reports
 }
 
-// splitRaces is a [bufio.SplitFunc] for those reports.
+// splitRaces is a [bufio.SplitFunc] for race reports.
 func splitRaces(data []byte, atEOF bool) (advance int, token []byte, err error) {
 	start := bytes.Index(data, []byte(raceBanner))
 	if start < 0 {
@@ -57,7 +57,7 @@ func RaceSites(lines []string) (sites []stack.Frame) {
 			continue
 		}
 		accesses++
-		if frames := stack.ReadRace(lines[i+1:]); frames != nil { // or the detector has lost that stack
+		if frames := stack.ReadRace(lines[i+1:]); frames != nil { // nil if the detector has lost that stack
 			sites = append(sites, calls(goFrames(frames))[0])
 		}
 	}

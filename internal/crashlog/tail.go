@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// Of a dump, so many lines are kept from its start and from its end. Go and Java begin with the frame
-	// that has failed, and Python ends with it.
+	// dumpHead and dumpTail are how many lines are kept from the start and from the end of a dump. Go and Java begin with the
+	// frame that has failed, and Python ends with it.
 	dumpHead, dumpTail = 300, 60
 	// maxLine is the length at which a line is cut, in bytes.
 	maxLine = 1000

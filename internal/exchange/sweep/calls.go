@@ -12,11 +12,11 @@ import (
 	"github.com/distkit/dist/internal/unattended"
 )
 
-// This file plays the service's client.
+// This file acts as the service's client.
 
-// A call is one of a function of the test.
+// A call is one invocation of a function that the test has supplied.
 type call struct {
-	node  *dist.Node // of a request
+	node  *dist.Node // the target, if the call is a request
 	began time.Time
 	done  chan struct{}
 
@@ -98,7 +98,8 @@ const (
 	maxBackoff  = 100 * time.Millisecond
 )
 
-// retry repeats the last call, which has failed. The nodes take turns, unless the point is that one has recovered.
+// retry repeats the last call, which has failed. Retries alternate between two nodes. If nothing was broken, they all go to the
+// first node, to check that it has recovered.
 func (r *run) retry(ctx context.Context, timeout time.Duration) {
 	sleep.For(ctx, min(time.Duration(len(r.calls)-1)*backoffStep, maxBackoff))
 	n := r.s.first()
@@ -115,7 +116,8 @@ func (r *run) retryUntil(ctx context.Context, end time.Time) {
 	}
 }
 
-// retryBeyond retries until the lease is over, and then at least once, and for an extra time. It leaves no call running.
+// retryBeyond retries until the service's lease has expired, then at least once more, and until extra has passed since the
+// expiry. It leaves no call running.
 func (r *run) retryBeyond(ctx context.Context, extra time.Duration) {
 	expiry := time.Now().Add(r.s.Lease)
 	end := expiry.Add(extra)

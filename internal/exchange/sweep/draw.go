@@ -38,7 +38,7 @@ func (s *sweep) draw(r *run) {
 			e.What, e.Reason = string(r.way), excerpt.FirstLine(r.failure.Error())
 		case x.Refused:
 			e.What = string(exchange.Outage)
-		case x.OfClient(): // its call stands for it
+		case x.OfClient(): // the event of its call represents it
 			continue
 		}
 		add(x.At, e)

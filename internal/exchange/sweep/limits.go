@@ -4,22 +4,22 @@ import (
 	"time"
 )
 
-// limits bound the waits of a run. A withheld request may own a lock, and a service may retry for ever.
-// docs/reference/exchanges.md states them.
+// limits bound the waits of a run. A withheld request may hold a lock, and a service may retry forever.
+// docs/reference/exchanges.md documents them.
 type limits struct {
-	hold     time.Duration // of a held or late request
+	hold     time.Duration // how long a held or late request is withheld
 	outage   time.Duration
-	patience time.Duration // for a call or a check, once leases have run out
+	patience time.Duration // the timeout of a call or a check, once leases have expired
 	linger   time.Duration // between the last call and the check
 }
 
 const (
-	firstPatience = time.Minute // before anything is known of the request
+	firstPatience = time.Minute // the timeout before the request's duration is known
 	minLinger     = 20 * time.Millisecond
 	maxLinger     = 5 * time.Second
 	// grace is how long the test's functions may take to notice the end of their context.
 	grace = time.Second
-	// enough is the age by which a sweep that has found something stops.
+	// enough is how long a sweep runs before it stops early, if it has found a failure.
 	enough = 5 * time.Second
 
 	minHold       = 200 * time.Millisecond
@@ -28,7 +28,7 @@ const (
 	progressEvery = 5 * time.Second
 )
 
-// limitsFor returns those of a scenario that usually takes so long.
+// limitsFor returns the limits for a scenario whose usual duration is given.
 func limitsFor(usual, lease, linger time.Duration) limits {
 	hold := lease + max(minHold, 3*usual)
 	return limits{hold: hold, outage: max(minOutage, hold), patience: max(minPatience, 10*usual), linger: linger}

@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/text/excerpt"
 )
 
-// This file plays the service's supervisor.
+// This file acts as the service's supervisor.
 
 // nameOf returns the name of one end of a link.
 func (s *sweep) nameOf(end int) string {
@@ -72,7 +72,7 @@ func (r *run) revive(ctx context.Context) {
 	}
 	for _, n := range r.s.members {
 		if why := r.s.faults.Exit(n.Name()); why != fault.NoExit && why != fault.ExitByOp && ctx.Err() == nil {
-			cmp.Or(r.after, r).judgeExit(ctx, n) // a retry may be quicker than the news of an exit
+			cmp.Or(r.after, r).judgeExit(ctx, n) // a retry may finish before the exit is noticed
 			r.restart(ctx, n)
 		}
 	}

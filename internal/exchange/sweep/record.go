@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/exchange"
 )
 
-// recordings is how many runs make the script.
+// recordings is how many recorded runs the script is built from.
 const recordings = 5
 
 // record warms the nodes up, and makes the script.
@@ -32,7 +32,8 @@ func (s *sweep) record(ctx context.Context) (err error) {
 		}
 	}
 
-	// A slow check may have waited for work in the background, which belongs in the recordings. The first was cold.
+	// A slow check may have waited for background work, which belongs in the recordings. Skip the first check, which ran on
+	// cold nodes.
 	s.limits.linger = min(minLinger+2*slices.Max(checks[1:]), maxLinger)
 	var recorded []*exchange.Recording
 	var slowest time.Duration

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/gotest/rerun"
 )
 
-// envExchange is everything, or names one target as WAY:KEY:SWEEP.
+// envExchange is the variable that selects targets: "all", or one target as WAY:KEY:SWEEP.
 const (
 	envExchange = "DIST_EXCHANGE"
 	everything  = "all"
@@ -26,7 +26,7 @@ type selection struct {
 
 func (s selection) isReplay() bool { return s.way != "" }
 
-// selectionOf returns that of a test's nth sweep.
+// selectionOf returns the selection for a test's nth sweep.
 func selectionOf(n int) (selection, error) {
 	value := os.Getenv(envExchange)
 	if value == "" || value == everything {

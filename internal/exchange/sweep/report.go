@@ -22,12 +22,12 @@ import (
 // results are what a sweep has found so far.
 type results struct {
 	hit, missed []target
-	hung        []target       // whose first call has run into its deadline
-	vanished    *exchange.Turn // the first that should not have been missed; nil if there is none
+	hung        []target       // targets whose first call timed out
+	vanished    *exchange.Turn // the first turn that was missed although it should have occurred; nil if there is none
 	failures    []*run
 	excused     []error          // exits
 	elsewhere   []netip.AddrPort // see fault.Proxy.Untapped
-	stopped     string           // why targets are left; "" if none is
+	stopped     string           // why the sweep stopped with targets left; "" if it did not
 }
 
 // How much is shown.
@@ -53,7 +53,8 @@ func (s *sweep) showProgress() (stop func()) {
 
 var zero = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(^|[ =])0($|[ ,;])`) })
 
-// symptom is the same for the failures of one cause. Numbers vary, but none is not the same as too many.
+// symptom returns a key that is equal for failures with the same cause. It ignores numbers, except that it distinguishes zero
+// from other numbers: "none" is a different failure from "too many".
 func (r *run) symptom() string {
 	return finding.Gist(zero().ReplaceAllString(r.ownWords(r.failure), " zero "))
 }
@@ -90,7 +91,7 @@ func (s *sweep) headline(r *run) string {
 		s.numberOf(r.turn), s.glossary.Label(r.turn.Exchange), r.way.Explain(), excerpt.Lines(r.failure.Error(), "  "))
 }
 
-// table lists the turns. It marks that of the first failure, and says in which ways each has failed.
+// table lists the turns. It marks the turn of the first failure, and says in which ways each turn has failed.
 func (s *sweep) table(failures []*run) string {
 	var b strings.Builder
 	var failed []target
@@ -201,7 +202,7 @@ func (s *sweep) untappedLine() string {
 	return fmt.Sprintf("\nnote:   the group also dials %v, which is not a node, so those exchanges cannot be broken", s.elsewhere)
 }
 
-// lackOfEvidence returns why a sweep without failures is not a pass.
+// lackOfEvidence returns an error if a sweep without failures has tested too little to count as a pass.
 func (s *sweep) lackOfEvidence() error {
 	if s.failures != nil {
 		return nil

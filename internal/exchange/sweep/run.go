@@ -17,25 +17,25 @@ import (
 	"github.com/distkit/dist/internal/sys/sleep"
 )
 
-// A run is the life of one id: its calls, at most one fault, and the check. Its methods return the errors that end
-// the sweep; what the service does wrong goes into failure.
+// A run covers one request ID: its calls, at most one fault, and the check. Its methods return the errors that end the sweep;
+// the service's misbehavior is stored in failure.
 type run struct {
 	s  *sweep
 	id string
 	target
-	after *run // the broken one that it follows; nil for any other run
+	after *run // the broken run that this run follows; nil for any other run
 
 	calls     []*call
 	caught    *exchange.Exchange // nil if nothing was broken
 	notes     []note
-	restarted bool // some node was
+	restarted bool // a node was restarted during the run
 	recording *exchange.Recording
 	checkTook time.Duration
 
-	panics  chan error // has the first of a function on a node
+	panics  chan error // holds the first panic of a function on a node
 	failure error
-	starved bool // it is a timeout on an overloaded machine
-	lasting bool // the failure is that of the next run
+	starved bool // the failure is a timeout on an overloaded machine
+	lasting bool // the failure showed only in the next run
 }
 
 // A note is something that has happened to a node during a run.
@@ -45,7 +45,7 @@ type note struct {
 }
 
 func (s *sweep) newRun() *run {
-	// Its digit makes it no word for finding.Gist.
+	// The ID contains a digit, so that finding.Gist drops it.
 	id := fmt.Sprintf("%c%d%010x", 'g'+rand.N(20), rand.N(10), rand.Uint64N(1<<40))
 	return &run{s: s, id: id, panics: make(chan error, 1)}
 }
@@ -55,7 +55,7 @@ func (r *run) note(node, text string) { r.notes = append(r.notes, note{time.Now(
 // fail keeps the first failure.
 func (r *run) fail(err error) { r.failure = cmp.Or(r.failure, err) }
 
-// once is a run without a fault or a retry.
+// once performs a run without a fault or a retry.
 func (r *run) once(ctx context.Context, n *dist.Node) error {
 	return r.perform(ctx, nil, func() error {
 		c := r.call(ctx, n, r.s.limits.patience)
@@ -67,7 +67,7 @@ func (r *run) once(ctx context.Context, n *dist.Node) error {
 	})
 }
 
-// persistent is a run without a fault that allows for the aftermath of an earlier one.
+// persistent performs a run without a fault. It retries, to allow for the aftereffects of an earlier fault.
 func (r *run) persistent(ctx context.Context) error {
 	return r.perform(ctx, nil, func() error {
 		r.call(ctx, r.s.first(), r.s.Lease+r.s.limits.patience)
@@ -76,7 +76,7 @@ func (r *run) persistent(ctx context.Context) error {
 	})
 }
 
-// broken is a run with the fault of its target, unless the selector picks nothing.
+// broken performs a run with the fault of its target, unless the selector matches no exchange.
 func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
 	s := r.s
 	trap := s.tap.NewTrap(selector, r.way)
@@ -97,9 +97,9 @@ func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
 		}
 		r.finish(ctx)
 		switch {
-		case r.turn.Trails > 0: // no call waits for the service to make up for it
+		case r.turn.Trails > 0: // the exchange follows the response, so no call waits for the service to recover
 			sleep.For(ctx, s.limits.hold)
-		case first.err == nil: // nor may this one have, if a goroutine has always been quicker than the response
+		case first.err == nil: // the call may not have waited either, if a background goroutine has always finished before the response
 			sleep.For(ctx, minLinger)
 		}
 		return nil
@@ -161,7 +161,7 @@ func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) erro
 	return nil
 }
 
-// maxRounds is how many times its limit a wait gets on an overloaded machine.
+// maxRounds is the multiple of its timeout that a wait may take on an overloaded machine.
 const maxRounds = 2
 
 var errOverloaded = finding.Finding{Kind: finding.Unknown}.Mark(errors.New("not checked: a timeout on an overloaded machine"))
@@ -215,7 +215,7 @@ func (r *run) perform(ctx context.Context, trap *exchange.Trap, calls func() err
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// check calls the invariant. It does so again if that could not reach the service: its client may still be
+// check calls the invariant. It retries if the check could not reach the service, because the check's client may still be
 // backing off.
 func (r *run) check(ctx context.Context) error {
 	s, began := r.s, time.Now()

@@ -61,8 +61,8 @@ type target struct {
 // sweeps numbers the calls of Exchanges in a test.
 var sweeps scope.Counter
 
-// Run does what explore.Exchanges describes, until ctx ends. It fails t for what it finds, and returns whatever has
-// kept it from a verdict.
+// Run implements explore.Exchanges, and stops when ctx is done. It fails t for each failure that it finds, and returns any
+// error that has prevented a verdict.
 func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 	t.Helper()
 	s := &sweep{Scenario: scenario, t: t, number: sweeps.Next(t), began: time.Now(), glossary: make(exchange.Glossary)}
@@ -85,7 +85,7 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 		return err
 	}
 	err = s.breakAll(ctx, targets, chosen)
-	err = cmp.Or(err, s.findUntapped()) // a retry may take another way
+	err = cmp.Or(err, s.findUntapped()) // a retry may dial other addresses
 	s.report(len(targets))
 	return cmp.Or(err, s.lackOfEvidence())
 }
@@ -116,7 +116,7 @@ func (s *sweep) install() (remove func(), err error) {
 	return s.proxy.Tap(fault.Tap{Nodes: indexes, Open: s.tap.Open})
 }
 
-// first gets each request, and second its retry.
+// first returns the node that gets each request, and second the node that gets its retry.
 func (s *sweep) first() *dist.Node  { return s.members[0] }
 func (s *sweep) second() *dist.Node { return s.members[1%len(s.members)] }
 
@@ -165,7 +165,7 @@ func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection
 	return nil
 }
 
-// hasEnough reports whether the user would rather see a failure now than wait for another like it.
+// hasEnough reports whether the sweep should stop and show the failures it has, instead of making the user wait for more.
 func (s *sweep) hasEnough() bool {
 	return slices.ContainsFunc(s.failures, func(r *run) bool {
 		return time.Since(s.began)+r.took() > enough
@@ -213,8 +213,8 @@ func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 	return nil
 }
 
-// conclude follows a broken run with one that is not. That refills the pools, so that the next run has the recorded
-// turns, and shows lasting damage while its cause is known.
+// conclude follows a broken run with a run without a fault. The second run refills the connection pools, so that the next run
+// has the recorded turns. It also reveals lasting damage while the cause is still known.
 func (s *sweep) conclude(ctx context.Context, r *run) error {
 	s.hit = append(s.hit, r.target)
 	if r.calls[0].timedOut {
