@@ -1,5 +1,5 @@
-// Package excuse lists the misbehavior that does not fail a test: in a trial, in a crash state, or when a node
-// exits. What has no row here is not forgiven.
+// Package excuse lists the misbehavior that does not fail a test: in a trial, in a crash state, or when a node exits. Anything
+// without a row here fails the test.
 //
 // A search counts the excuses that it uses, and its summary has a line for each. The tables in
 // docs/reference/verdicts.md are generated from [Table] and [CrashStates].
@@ -13,8 +13,8 @@ import (
 type Excuse struct {
 	Name     string
 	Forgives string // what does not fail the test
-	Evidence string // what has to be known for that
-	// Noun and Outcome make the line of the summary: "3 trials" "were cut off". CrashStates have neither.
+	Evidence string // what must be known for the excuse to apply
+	// Noun and Outcome form the line in the summary: "3 trials" "were cut off". The excuses in CrashStates have neither.
 	Noun, Outcome string
 }
 

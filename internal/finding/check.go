@@ -58,7 +58,7 @@ type multiError interface {
 // unjoin returns the text of each error that errors.Join has put into err, after the text of what wraps it.
 func unjoin(err error) (texts []string) {
 	text := fmt.Sprint(err)
-	if !strings.Contains(text, "\n") { // also of a nil pointer, whose Unwrap would panic
+	if !strings.Contains(text, "\n") { // also covers a nil pointer, whose Unwrap would panic
 		return []string{text}
 	}
 	multi, ok := errors.AsType[multiError](err)
@@ -94,7 +94,7 @@ func (m Message) check() blame.Check {
 	return c
 }
 
-// gist returns that of the format, and of the errors and sentences among the arguments.
+// gist returns the gist of the format, and of the errors and sentences among the arguments.
 func (m Message) gist() string {
 	parts := []string{Gist(verb().ReplaceAllString(m.Format, "0"))}
 	for _, text := range m.prose() {
@@ -118,8 +118,8 @@ func (m Message) prose() (texts []string) {
 	return texts
 }
 
-// words returns the arguments that may say what is wrong, or be data: bare words and quoted sentences. A word
-// that is quoted, or very short, is a key or a value.
+// words returns the arguments that may either describe the failure or be data: bare words and quoted sentences. A word that is
+// quoted, or very short, is taken to be a key or a value.
 func (m Message) words() (all []string) {
 	for _, arg := range m.Args {
 		if word, _ := arg.(string); len(word) > 2 && Gist(word) != "" && !strings.Contains(word, " ") && !m.quotes(word) {
@@ -136,13 +136,13 @@ func (m Message) words() (all []string) {
 
 func (m Message) quotes(text string) bool { return strings.Contains(m.Text, strconv.Quote(text)) }
 
-// OfChecks returns the meaning of a message that reports some checks.
+// OfChecks returns the finding for a message that reports the given checks.
 func OfChecks(checks []blame.Check) Finding {
 	return Finding{Kind: Assertion}.Because("a check failed", checks)
 }
 
-// Because returns f with the identity of the first of some checks, and with the others in Also. All the calls of
-// a check count, because one helper may report many different failures.
+// Because returns f with the identity of the first check, and with the other checks in Also. All stack frames of a check count,
+// because one helper may report many different failures.
 func (f Finding) Because(what string, checks []blame.Check) Finding {
 	var all []Finding
 	for _, c := range checks {
@@ -161,7 +161,7 @@ func (f Finding) Because(what string, checks []blame.Check) Finding {
 	return f
 }
 
-// Said returns the meaning of a failure that a node has reported by dist.T. Its text begins with the place. checks
+// Said returns the finding for a failure that a node has reported through dist.T. text begins with the file and line. checks
 // may be nil.
 func Said(text string, checks *[]blame.Check) Finding {
 	f := OfChecks(*cmp.Or(checks, new([]blame.Check)))

@@ -20,10 +20,10 @@ import (
 // A Kind says what a failure means.
 type Kind int
 
-// The kinds, from the one that says least.
+// The kinds, from the least conclusive to the most.
 const (
 	Unknown   Kind = iota + 1 // a check could not decide
-	Accident                  // the machine has taken a node away
+	Accident                  // a problem of the machine has taken a node down
 	Timeout                   // something did not happen in time, which a busy machine may explain
 	Unusable                  // the test is mistaken, or the machine lacks something
 	Assertion                 // the test's own code has failed it, or has panicked
@@ -33,21 +33,22 @@ const (
 // A Finding is the meaning of a failure.
 type Finding struct {
 	Kind Kind
-	// Without a Signature, the failure is taken for a check at the place that reports it.
+	// Without a Signature, the failure is treated as a failed check at the place that reports it.
 	Identity
-	// Also has what else the same message reports. It counts if this failure is a known one.
+	// Also holds the other failures that the same message reports. They matter if this failure is a known failure.
 	Also []Finding
 
-	// Unanswered is set if the failure says only that the system did not answer at that time. A crash explains it.
+	// Unanswered is set if the failure says only that the system did not answer during this span. A crash during the span
+	// explains it.
 	Unanswered Span
-	// Quote is set if the test has got the failure as an error, too. A later message with this text repeats it.
+	// Quote is set if the test has also received the failure as an error. A later message that contains this text is a repeat.
 	Quote string
 
-	// These are of a Timeout.
-	Load     load.State // during the wait; 0 if the raiser has not measured it
+	// These fields apply to a Timeout.
+	Load     load.State // during the wait; 0 if it was not measured
 	Unserved bool       // no write has ever been acknowledged
 
-	Diagnosis *diagnostics.Diagnosis // that it is about; may be nil
+	Diagnosis *diagnostics.Diagnosis // the diagnosis that the failure is about; may be nil
 }
 
 // New returns a finding whose identity is only a signature.
@@ -71,16 +72,16 @@ type marked struct {
 
 func (m *marked) Unwrap() error { return m.error }
 
-// Text returns a message that states its meaning. As an argument of Errorf or Fatal, it reads like text
-// in any test, and tells a trial what the failure means. Never return it to the test as it is.
+// Text returns an error with the given text that carries the finding. As an argument of Errorf or Fatal, it prints as plain
+// text in any test, and tells a trial what the failure means. Never return it to the test as it is.
 func (f Finding) Text(text string) error { return &statement{marked{errors.New(text), f}} }
 
 type statement struct{ marked }
 
 func (s *statement) Unwrap() error { return &s.marked }
 
-// Stated returns the meaning of a failure that dist has raised with these arguments. ok is false for a
-// failure of the test's own, whatever errors it quotes.
+// Stated returns the finding of a failure that dist has raised with these arguments. ok is false for the test's own failures,
+// whatever errors they quote.
 func Stated(args ...any) (f Finding, ok bool) {
 	for _, arg := range args {
 		if s, ok := arg.(*statement); ok {
@@ -90,8 +91,8 @@ func Stated(args ...any) (f Finding, ok bool) {
 	return f, false
 }
 
-// Classify is for a raiser that fails a test with errors of its own. It returns their meaning or, if
-// none tells, the kind otherwise.
+// Classify is for code that fails a test with its own errors. It returns the finding of the errors among args or, if none has
+// one, a finding of the kind otherwise.
 func Classify(otherwise Kind, args ...any) Finding {
 	f, identify := classify(otherwise, args)
 	if identify != nil {

@@ -23,8 +23,8 @@ var (
 // gistWords is the length of a gist. Wrapped errors differ at their ends.
 const gistWords = 48
 
-// Gist returns the words of a message's first line that are the same each time. It drops numbers, dates, paths,
-// quoted words, and what is in brackets. If the line ends in a colon, the next one belongs to it.
+// Gist returns the words of a message's first line that are the same each time. It drops numbers, dates, paths, quoted words,
+// and text in brackets. If the line ends in a colon, the next line is included.
 func Gist(message string) string {
 	line, rest, _ := strings.Cut(strings.TrimSpace(message), "\n")
 	if strings.HasSuffix(strings.TrimSpace(line), ":") {
@@ -41,7 +41,7 @@ func Gist(message string) string {
 	return strings.Join(words[:min(len(words), gistWords)], " ")
 }
 
-// fileNames returns those of the paths in a message.
+// fileNames returns the last element of each path in a message.
 func fileNames(message string) (names []string) {
 	for _, m := range fileName().FindAllStringSubmatch(message, -1) {
 		names = append(names, m[1])

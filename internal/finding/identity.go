@@ -10,9 +10,9 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// An Identity tells one failure from others. It is the same on any node, with any seed, in any build, and
-// after edits elsewhere. Saved plans keep identities for years, so the way in which they are made is a stored
-// format: see TestIdentitiesAreStable.
+// An Identity distinguishes one failure from others. It is the same on any node, with any seed, in any build, and after
+// unrelated edits. Saved plans keep identities for years, so the way they are computed is a stored format: see
+// TestIdentitiesAreStable.
 type Identity struct {
 	// Signature has the kind of failure, the gist of its message, and its functions:
 	// "a node exited: panic no quorum, in raft.(*Node).elect".
@@ -22,12 +22,12 @@ type Identity struct {
 	// Detail is a symptom that may or may not belong to the failure, such as the last line of a log. It is
 	// dropped from a finding whose reruns do not repeat it.
 	Detail string
-	// Released is the signature that release d7a71d89 gave the failure, if that was another, and told it from
-	// other bugs. It is never saved.
+	// Released is the signature that release d7a71d89 gave the failure, if that signature was different and distinguished the
+	// failure from other bugs. It is never saved.
 	Released string
 }
 
-// Covers reports whether a failure is the one that id, which may be that of a saved plan, stands for.
+// Covers reports whether id, which may come from a saved plan, matches a failure.
 func (id Identity) Covers(failure Identity) bool {
 	if id.Signature == "" || id.Signature != failure.Signature {
 		return id.Signature != "" && id.Signature == failure.Released
@@ -60,7 +60,7 @@ func (id Identity) Title() string {
 // A Set is the identities of some failures, such as the known ones.
 type Set []Identity
 
-// Has reports whether one of them covers a failure.
+// Has reports whether an identity in the set covers a failure.
 func (s Set) Has(failure Identity) bool {
 	return slices.ContainsFunc(s, func(id Identity) bool { return id.Covers(failure) })
 }
@@ -68,8 +68,8 @@ func (s Set) Has(failure Identity) bool {
 // maxCalls is how many functions an identity has at most.
 const maxCalls = 5
 
-// Identify returns the identity of a failure. what names its kind, gist is that of its message and may be "",
-// and calls have led to it, innermost first.
+// Identify returns the identity of a failure. what names its kind, gist is the gist of its message and may be "", and calls is
+// its stack, innermost first.
 func Identify(what, gist string, calls []stack.Frame) Identity {
 	id := Identity{Signature: what}
 	if gist != "" {
@@ -104,9 +104,9 @@ var (
 func functionOf(f stack.Frame) string {
 	name := stack.ShortName(strings.ReplaceAll(f.Function, "[...]", ""))
 	if outer := goLiteral().ReplaceAllString(name, ""); outer != name {
-		// If the outer function is inlined, the name begins with that of its caller, and lacks its own package.
+		// If the outer function is inlined, the name begins with its caller's name, and lacks its own package.
 		name = outer[strings.LastIndexByte(outer, '.')+1:]
-		if strings.HasPrefix(name, "Test") { // its plans can follow it to a new name
+		if strings.HasPrefix(name, "Test") { // leave out the name, so that plans survive renaming the test
 			return "the test"
 		}
 	}
@@ -116,8 +116,8 @@ func functionOf(f stack.Frame) string {
 // raiser matches functions that crash on behalf of their callers. ClusterFuzz and syzkaller skip such frames, too.
 var raiser = lazy(`(?i)(?:^|[.:])_*(?:(?:must|assert|panic|fatal|invariant|ensure|require)\w*|(?:check|fail|die|bug|crash|abort|unreachable)(?:f|on|if|err|error)?)$`)
 
-// site returns the calls that tell one crash from another: the innermost, and the callers of assertion helpers.
-// The rest depends on which request has got there first.
+// site returns the frames that distinguish one crash from another: the innermost frame, and the callers of assertion helpers.
+// The rest of the stack depends on which request got there first.
 func site(calls []stack.Frame) []stack.Frame {
 	for i, f := range calls {
 		if !raiser().MatchString(functionOf(f)) {

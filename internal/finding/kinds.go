@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// This file says what the identity of each kind of failure is made of. check.go has the test's own.
+// This file defines the identity of each kind of failure. The test's own failures are in check.go.
 
 // Anomaly returns the finding of a checker that the calling goroutine runs. A test may check several histories,
 // so the statement that has called the checker counts.
@@ -92,8 +92,8 @@ func dataRace(accesses []stack.Frame) (id Identity) {
 	return id
 }
 
-// LastWords returns what a node has said as it exited. A service may give up by log.Fatal or panic(err): defect
-// reports whether it was a runtime error, a fatal signal or a data race instead.
+// LastWords returns what a node logged as it exited. A correct service may give up with log.Fatal or panic(err). defect reports
+// whether the cause was a runtime error, a fatal signal or a data race instead.
 func LastWords(d *diagnostics.Diagnosis) (words string, defect bool) {
 	origin := blame.OriginOf(d)
 	words = strings.TrimSpace(origin.Message + "\n" + origin.LastLine)

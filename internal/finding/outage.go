@@ -19,14 +19,14 @@ func Now() time.Duration { return time.Since(began) + 1 } // never the zero of a
 // Since returns the span from a value of Now until now.
 func Since(from time.Duration) Span { return Span{from, Now()} }
 
-// IsNetworkError reports whether an error reads like that of a peer of a node that is gone. Only its text
-// survives a call on a node, or an assertion library.
+// IsNetworkError reports whether the text of an error looks like the result of talking to a node that is down. It matches text,
+// because only the text survives a call on a node or an assertion library.
 func IsNetworkError(text string) bool {
 	return containsAny(text, "connection refused", "connection reset", "broken pipe", "i/o timeout", "EOF", "no route to host",
 		"use of closed network connection", "deadline exceeded", "actively refused", "forcibly closed")
 }
 
-// SaysUnanswered reports whether a message may say no more than that a node has not answered.
+// SaysUnanswered reports whether a message may only mean that a node did not answer.
 func SaysUnanswered(text string) bool {
 	return IsNetworkError(text) || testify.GaveUp(text) || containsAny(text, "[DIST-NODE-", "Unavailable", "Bad Gateway", "server closed", "bad connection")
 }

@@ -23,7 +23,8 @@ func ReleasedGist(message string) string {
 	return strings.Join(words[:min(len(words), 16)], " ")
 }
 
-// releasedExit returns the signature of an exit, unless that was a mere status although the log says more.
+// releasedExit returns the old signature of an exit. It returns "" if that signature was only an exit status although the log
+// says more.
 func releasedExit(d *diagnostics.Diagnosis, o blame.Origin) string {
 	if d.Signature == "" || o.Message == "" && o.LastLine != "" {
 		return ""
@@ -31,9 +32,9 @@ func releasedExit(d *diagnostics.Diagnosis, o blame.Origin) string {
 	return "a node exited: " + d.Signature
 }
 
-// Released returns the signature of a message with which the calling goroutine fails a trial. at heads it.
+// Released returns the old signature of a message with which the calling goroutine fails a trial. The signature begins with at.
 func (m Message) Released(at string) string {
-	if strings.Contains(m.Text, "Error Trace:") { // which was all that it had of a message of testify
+	if strings.Contains(m.Text, "Error Trace:") { // the old signature of a testify message had nothing but this heading
 		return ""
 	}
 	parts := append([]string{at}, releasedPlaces()...)
@@ -43,7 +44,7 @@ func (m Message) Released(at string) string {
 	return strings.Join(parts, "; ")
 }
 
-// ReleasedPanic returns the signature of a trial's panic, to the deferred function that recovers it.
+// ReleasedPanic returns the old signature of a trial's panic. Call it from the deferred function that recovers the panic.
 func ReleasedPanic() string { return "panic at " + append(releasedPlaces(), "")[0] }
 
 // The packages that call a test's functions in a trial.
@@ -54,7 +55,7 @@ const (
 	executePackage stack.Symbol = "execute"
 )
 
-// guardPackage is between them and the test. That release had no such frames.
+// guardPackage has frames between those packages and the test. Release d7a71d89 had no such frames.
 const guardPackage stack.Symbol = "catch"
 
 func runsTrials(f stack.Frame) bool {
@@ -78,10 +79,10 @@ func releasedPlaces() (places []string) {
 // executorFrames matches the calls that led to an action, a role or a Started function in that release.
 var executorFrames = lazy(`; faults_(actions|nodes|roles)\.go:\d+(; \w+\.go:\d+)*`)
 
-// Saved returns a signature of that release as Identity.Released has it: without dist's own lines.
+// Saved converts a signature that release d7a71d89 has saved to the form of Identity.Released, by removing dist's own lines.
 func Saved(signature string) string { return executorFrames().ReplaceAllString(signature, "") }
 
-// WithReleased returns f with the signature that release d7a71d89 gave all that its message reports.
+// WithReleased returns f with Released set to signature, in f and in each finding of f.Also.
 func (f Finding) WithReleased(signature string) Finding {
 	f.Released, f.Also = signature, slices.Clone(f.Also)
 	for i := range f.Also {

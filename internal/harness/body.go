@@ -12,12 +12,12 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// goroutines are those that run a trial's body and its cleanups: more than one if some were abandoned.
+// goroutines tracks the goroutines that run a trial's body and its cleanups. There is more than one if some were abandoned.
 type goroutines struct {
 	exiting atomic.Bool // FailNow or Skip has been called
 
 	mu       sync.Mutex
-	latest   string // its ID
+	latest   string // the ID of the newest goroutine
 	users    int    // of the trial's name and directory
 	cleanups []cleanup
 	closed   bool // the trial has its result
@@ -48,8 +48,8 @@ func (g *goroutines) current() string {
 	return g.latest
 }
 
-// nextCleanup takes the last cleanup. A goroutine that was abandoned leaves them to its successor until the
-// trial is over.
+// nextCleanup removes and returns the last cleanup. An abandoned goroutine leaves the cleanups to its successor until the trial
+// is over.
 func (g *goroutines) nextCleanup(goroutine string) (c cleanup, ok bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -61,7 +61,7 @@ func (g *goroutines) nextCleanup(goroutine string) (c cleanup, ok bool) {
 	return c, true
 }
 
-// close says that the trial is over.
+// close marks the trial as over.
 func (g *goroutines) close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -119,7 +119,7 @@ func (t *Trial) cleanUp(goroutine string) {
 	t.guard(c.f)
 }
 
-// guard calls f, and makes a failure of a panic.
+// guard calls f, and turns a panic into a failure.
 func (t *Trial) guard(f func()) {
 	catch.Call(f, func(o catch.Outcome) {
 		if o.Panic != nil {

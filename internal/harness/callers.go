@@ -11,8 +11,8 @@ import (
 // callers finds the line of the test that a message belongs to.
 type callers struct {
 	helpers sync.Map // the names of functions that have called Helper
-	// behalf is the stack of the call that the trial's goroutines now work for: that of Faults, or the one
-	// that has registered the running cleanup. It may be nil.
+	// behalf is the stack of the call on whose behalf the trial's goroutines now run: the call of Faults, or the call that
+	// registered the running cleanup. It may be nil.
 	behalf atomic.Pointer[[]stack.Frame]
 }
 
@@ -22,8 +22,8 @@ func (t *Trial) Helper(pc uintptr) {
 	t.callers.helpers.Store(f.Function, true)
 }
 
-// Caller returns the "file:line" of the user's first caller that is not a helper; "" if the calling goroutine
-// has none, and works for none.
+// Caller returns the "file:line" of the first caller in the user's code that is not a helper. It returns "" if neither the
+// calling goroutine's stack nor the stack in callers.behalf has user code.
 func (t *Trial) Caller() string {
 	frames := stack.Callers()
 	if behalf := t.callers.behalf.Load(); behalf != nil {

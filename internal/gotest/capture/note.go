@@ -11,9 +11,9 @@ import (
 	"github.com/distkit/dist/internal/text/inert"
 )
 
-// own holds the finding.Kind of each of dist's own messages, in the root of its scope; 0 for a note.
-// The key is the first line. Further lines do not identify a message: in a log, what is written to
-// t.Output looks like a continuation of the message before.
+// own holds the finding.Kind of each of dist's own messages, in the root of its scope; 0 for a note. The key is the first line.
+// Further lines cannot identify a message, because in a log, text written to t.Output looks like a continuation of the previous
+// message.
 var own scope.Key[*sync.Map]
 
 func ownOf(test string) *sync.Map { return own.Default(scope.Named(test).Root(), new(sync.Map)) }
@@ -41,7 +41,7 @@ func Notef(t testing.TB, format string, args ...any) {
 	t.Logf("%s", text)
 }
 
-// Errorf is t.Errorf for dist's own failures, which [Parse] then knows without a look at the source.
+// Errorf is t.Errorf for dist's own failures, which [Parse] then recognizes without reading the source.
 func Errorf(t testing.TB, format string, args ...any) {
 	t.Helper()
 	t.Errorf("%v", failure(t, format, args...))

@@ -17,8 +17,8 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// Messages returns what an ordinary test has logged so far, without dist's routine lines. dir has its
-// source. A trial has none here: see [Trial].
+// Messages returns what an ordinary test has logged so far, without dist's routine lines. dir contains the test's source. For a
+// trial it returns nil: see [Trial].
 func Messages(t testing.TB, test, dir string) (all []events.Event) {
 	if scope.Of(t).Isolated {
 		return nil
@@ -47,7 +47,7 @@ func Trial(s *scope.Scope, r *events.Recorder) (all []events.Event) {
 	return all
 }
 
-// isRoutine reports whether a message that is no failure repeats an event.
+// isRoutine reports whether a message that is not a failure merely repeats an event.
 func isRoutine(text string) bool { return strings.HasPrefix(text, "dist: ") }
 
 // Output returns a test's log so far, as package testing prints it without -v. The error says why
@@ -88,10 +88,9 @@ func Missing(test string, err error) events.Event {
 	}
 }
 
-// Parse takes a test's log apart, as package testing prints it: each call of Log or Error begins
-// with its place, its further lines are indented by more, and so is all that subtests have said.
-// dist knows which of its own messages are failures, and the first violation among them is decisive.
-// Only the test's messages are judged by the source.
+// Parse splits a test's log, as package testing prints it, into events. Each call of Log or Error begins with its file and
+// line. Its further lines are indented more, and so is the output of subtests. dist knows which of its own messages are
+// failures, and the first violation among them is decisive. Only the test's messages are classified by reading the source.
 func Parse(test string, log []byte, dir string) (all []events.Event) {
 	const step = 4
 	of, depth := test, step
@@ -132,7 +131,7 @@ func Parse(test string, log []byte, dir string) (all []events.Event) {
 			e.Outcome = verdictOf(dir, e.File)
 		}
 	}
-	// What a helper has said may be anything. It is the failure if nothing else is.
+	// A helper's message may or may not be a failure. Treat it as the failure if there is no other.
 	sure := slices.ContainsFunc(all, func(e events.Event) bool { return e.Outcome == events.Failed })
 	for i := range all {
 		e := &all[i]
@@ -146,7 +145,7 @@ func Parse(test string, log []byte, dir string) (all []events.Event) {
 	return all
 }
 
-// saidAt takes "x_test.go:12: text" apart.
+// saidAt splits "x_test.go:12: text" into the position and the text.
 func saidAt(s string) (at, text string, ok bool) {
 	i := strings.Index(s, ".go:")
 	if i < 0 {
@@ -162,11 +161,11 @@ func saidAt(s string) (at, text string, ok bool) {
 	return s[:end], strings.TrimPrefix(s[end+1:], " "), true
 }
 
-// perhaps is the outcome of a line of the source that neither logs nor fails, as far as one can see.
+// perhaps is the outcome for a source line that does not visibly log or fail.
 const perhaps = "?"
 
-// verdictOf says whether the test's source fails at file:line, by what stands there. What a test says
-// does not tell whether it has failed by that.
+// verdictOf returns the outcome of a message, judging by the source code at file:line. The log itself does not show whether a
+// message has failed the test.
 func verdictOf(dir, at string) string {
 	file, number, _ := strings.Cut(at, ":")
 	lines := source.Lines(filepath.Join(dir, filepath.Base(file)))

@@ -42,16 +42,16 @@ const (
 	markEscape     = 0x1b // ^[, since Go 1.27: precedes any of these four in a test's own text
 )
 
-// mostHeard is how much of a test's output is kept, in bytes: the last.
+// mostHeard is how many bytes are kept from the end of a test's output.
 const mostHeard = 256 << 10
 
-// A listener hands on the output of tests that run with -v, and keeps it by test.
+// A listener forwards the output of tests that run with -v, and keeps a copy for each test.
 type listener struct {
 	to          io.Writer
 	marksErrors bool
 
 	mu   sync.Mutex
-	test string // whose output it is
+	test string // the test that the current output belongs to
 	said map[string][]byte
 }
 
@@ -95,7 +95,7 @@ func listen(t reflect.Value) (*listener, error) {
 	if !ok || !ok2 || !ok3 || !ok4 || !ok5 {
 		return nil, errLayout()
 	}
-	// Who prints has one of these, and who compares the other.
+	// Package testing holds one of these locks when it prints, and the other when it compares the writers.
 	mu.Lock()
 	defer mu.Unlock()
 	names.Lock()
@@ -115,13 +115,13 @@ func errLayout() error {
 	return fmt.Errorf("package testing of %s does not have the private fields that dist expects; upgrade dist", goVersion)
 }
 
-// replace is not looked at by the race detector: a subtest that ends compares its parent's writer with
-// the second without a lock. These differ before and after.
+// replace is exempt from the race detector: a subtest that ends compares its parent's writer with the second writer without a
+// lock. The two differ both before and after the replacement, so the race is harmless.
 //
 //go:norace
 func replace(first, second *io.Writer, w io.Writer) { *first, *second = w, w }
 
-// place is where a field is, if it has this type.
+// place returns a pointer to the named field, if the field has type T.
 func place[T any](v reflect.Value, name string) (*T, bool) {
 	f := v.FieldByName(name)
 	if !f.IsValid() || f.Type() != reflect.TypeFor[T]() || !f.CanAddr() {
@@ -174,8 +174,8 @@ func unmark(line []byte) []byte {
 	return plain
 }
 
-// heard returns what a test and its subtests have said, in the form in which package testing prints
-// it without -v, and forgets it.
+// heard returns the output of a test and its subtests, formatted as package testing prints it without -v, and discards the
+// stored copy.
 func (l *listener) heard(test string) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()

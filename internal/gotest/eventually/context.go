@@ -11,10 +11,9 @@ import (
 	"github.com/distkit/dist/internal/scope"
 )
 
-// Context returns the context of a helper that waits up to limit. Unlike t.Context, it works during
-// cleanups, too. It expires sooner only if the limit cannot be reached: inside a try of Eventually
-// that has less time, or because of -timeout. Its cause then completes the words "not within".
-// In a trial of explore.Run, it also ends when that is aborted.
+// Context returns the context for a helper that waits up to limit. Unlike t.Context, it also works during cleanups. It expires
+// sooner only if the limit cannot be reached: inside an attempt of Eventually that has less time, or because of -timeout. Its
+// cause completes the message "not within ...". In a trial of explore.Run, it is also canceled when the trial is aborted.
 func Context(t testing.TB, limit time.Duration) (context.Context, context.CancelFunc) {
 	cause := errors.New(limit.String())
 	if left, ok := timeLeft(t, scope.Timeout); ok && left <= limit {

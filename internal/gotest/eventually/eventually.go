@@ -27,12 +27,12 @@ const (
 	mostPause  = 100 * time.Millisecond
 )
 
-// Run is what dist.Eventually does.
+// Run implements dist.Eventually.
 func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	t.Helper()
 	r := retrier{t: t, f: f}
 	var timeout *Timeout
-	if scope.Of(t).Isolated { // it competes with the others of its search
+	if scope.Of(t).Isolated { // a trial competes for CPU with the other trials of its search
 		timeout = Patiently(t, limit, r.until)
 	} else {
 		ctx, cancel := Context(t, limit)
@@ -60,9 +60,9 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 type retrier struct {
 	t        testing.TB
 	f        func(testing.TB)
-	running  *attempt      // that has not returned; nil if all have
-	last     string        // what the last one has said
-	failures []blame.Check // of that one
+	running  *attempt      // the attempt that has not returned; nil if all have
+	last     string        // the output of the last attempt
+	failures []blame.Check // the failures of the last attempt
 }
 
 // reasons returns the checks that have kept Run from passing, with the calls that have led to Run.
@@ -101,7 +101,7 @@ func (r *retrier) until(ctx context.Context) bool {
 			r.last = try.said()
 			return true
 		}
-		if r.last == "" || try.ctx.Err() == nil { // one that was cut off says less than the one before
+		if r.last == "" || try.ctx.Err() == nil { // an interrupted attempt is less informative than the previous one
 			r.last, r.failures = try.said(), try.failures()
 		}
 		select {
@@ -119,8 +119,7 @@ func before(last string) string {
 	return "; previous attempt:\n" + last
 }
 
-// An attempt is the testing.TB of one try. It keeps what is said until it is known whether that
-// matters.
+// An attempt is the testing.TB of one try. It buffers the output until it is known whether the output matters.
 type attempt struct {
 	testing.TB
 	ctx      context.Context

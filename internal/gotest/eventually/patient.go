@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/sys/load"
 )
 
-// MaxRounds is how many times its limit a wait gets on an overloaded machine.
+// MaxRounds is the multiple of its timeout that a wait may take on an overloaded machine.
 const MaxRounds = 4
 
 // A Timeout is a wait that has not ended in time.
@@ -20,9 +20,9 @@ type Timeout struct {
 	Within string // completes the words "not within"
 }
 
-// Patiently is for a wait whose timeout would accuse the system. It calls wait with a [Context] of the
-// limit, and again if that has expired on an overloaded machine. wait returns false only if its context
-// has ended. The result is nil once it returns true.
+// Patiently is for a wait whose timeout would be blamed on the system. It calls wait with a [Context] for limit, and calls it
+// again if that context expired on an overloaded machine. wait must return false only if its context is done. The result is nil
+// once wait returns true.
 func Patiently(t testing.TB, limit time.Duration, wait func(context.Context) (done bool)) *Timeout {
 	defer scope.Of(t).Waiting(scope.ForCondition)()
 	watch := scope.Of(t).Measure(limit)

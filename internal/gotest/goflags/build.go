@@ -40,8 +40,8 @@ func OfCommandLine(args []string) (flags []string) {
 	return applyTo(line.Packages, flags)
 }
 
-// applyTo repeats compiler flags that have no pattern for each of packages. Such flags apply to the packages
-// on the command line, and that of a program's build names only its main package.
+// applyTo repeats the compiler flags that have no pattern, once for each of packages. Such flags apply only to the packages on
+// the command line, and the command line that builds a program names only its main package.
 func applyTo(packages, flags []string) (all []string) {
 	for _, flag := range flags {
 		all = append(all, flag)
@@ -67,8 +67,8 @@ func Partition(flags []string) (build, others []string) {
 	return build, others
 }
 
-// Rebase returns flags that mean in the directory to what the given ones mean in from. Both directories
-// are absolute. Flags that a later one overrides are left out.
+// Rebase rewrites flags that are relative to the directory from, so that they mean the same in the directory to. Both
+// directories are absolute. Flags that a later flag overrides are left out.
 func Rebase(flags []string, from, to string) (rebased []string) {
 	for _, flag := range flags {
 		name, value := cut(flag)
@@ -148,8 +148,8 @@ func cutPattern(value string) (pattern, args string) {
 	return strings.TrimSpace(pattern), args
 }
 
-// ForPackage returns the arguments that a flag such as -gcflags gives to a package: those of the last
-// one whose pattern matches. The pattern "" stands for the packages on the command line.
+// ForPackage returns the arguments that a flag such as -gcflags gives to a package, taken from the last such flag whose pattern
+// matches. The pattern "" stands for the packages on the command line.
 func ForPackage(flags []string, name string, matches func(pattern string) bool) string {
 	for _, flag := range slices.Backward(flags) {
 		n, value := cut(flag)

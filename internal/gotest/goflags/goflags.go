@@ -43,9 +43,9 @@ func Value(flags []string, name string) string {
 	return value
 }
 
-// Loadable returns a value of GOFLAGS, for the go command in dir, that go/packages can
-// use: it asks the go command for its version with modules switched off, and that
-// refuses a -modfile without a -mod beside it. The -mod that is added is the default.
+// Loadable returns a value of GOFLAGS, for the go command in dir, that go/packages can use. That package runs the go command
+// with modules turned off to get its version, and the go command then refuses -modfile without -mod. So Loadable adds -mod with
+// its default value.
 func Loadable(goflags, dir string) string {
 	flags := Split(goflags)
 	if Value(flags, "modfile") == "" || Value(flags, "mod") != "" {

@@ -6,8 +6,8 @@ import (
 	"os"
 )
 
-// An Overlay is the content of an -overlay file. It maps the absolute path of each file that the go command
-// is to see to that of the file that it reads instead, or to "" if the file is to be missing.
+// An Overlay is the content of an -overlay file. It maps the absolute path of a file to the path of the file that the go
+// command reads instead, or to "" if the file is treated as missing.
 type Overlay map[string]string
 
 type overlayFile struct{ Replace Overlay }

@@ -47,7 +47,7 @@ var options = map[string]role{
 
 func roleOf(name string) role { return max(switches[name], options[name]) }
 
-// Lookup reports whether go test has a flag, and whether that takes no separate value.
+// Lookup reports whether go test has a flag, and whether the flag is a switch, which takes no separate value.
 func Lookup(name string) (isSwitch, known bool) {
 	_, isSwitch = switches[name]
 	_, isOption := options[name]

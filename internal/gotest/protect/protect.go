@@ -24,9 +24,9 @@ func Go(name string, f func()) <-chan error {
 	return result
 }
 
-// Panicked returns the error for a panic in the test's code. Call it from the after function of [catch.Call], while
-// the panic's frames are on the stack. If such calls have worked, the code has probably met a wrong answer, which a
-// search has to keep: evidence then says so. If evidence is "", the test is mistaken.
+// Panicked returns the error for a panic in the test's code. Call it from the after function of [catch.Call], while the panic's
+// frames are on the stack. If such calls have worked before, the code has probably received a wrong answer, and a search must
+// keep the failure: evidence then gives that reason. If evidence is "", the panic counts as a mistake in the test.
 func Panicked(who string, v any, evidence string) error {
 	what := who + " panicked in " + panicSite()
 	if evidence == "" {

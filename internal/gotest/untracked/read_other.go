@@ -4,7 +4,7 @@ package untracked
 
 import "time"
 
-// These are for systems that have nodes.
+// These are stubs: the functions are needed only on systems that can run nodes.
 func ReadFile(string) []byte   { return nil }
 func List(string) []string     { return nil }
 func ModTime(string) time.Time { return time.Time{} }

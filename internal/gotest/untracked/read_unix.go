@@ -12,9 +12,8 @@ import (
 // maxUnnoticed is how much of a file is read at most, in bytes.
 const maxUnnoticed = 16 << 20
 
-// ReadFile reads a file without Go's test cache taking what it says for
-// something that the tests depend on: it keeps no result of tests that have read
-// what was written just before.
+// ReadFile reads a file without making it an input of Go's test cache. The cache would not keep the result of a test that has
+// read a recently written file.
 func ReadFile(name string) []byte {
 	f := openUnnoticed(name)
 	if f == nil {
@@ -27,13 +26,13 @@ func ReadFile(name string) []byte {
 	}
 	b := make([]byte, min(info.Size(), maxUnnoticed))
 	n, err := io.ReadFull(f, b)
-	if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF { // it was longer a moment ago
+	if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF { // the file may have shrunk since Stat
 		return nil
 	}
 	return b[:n]
 }
 
-// List returns the names in a directory, with the same care.
+// List returns the names in a directory, also bypassing the test cache.
 func List(dir string) []string {
 	f := openUnnoticed(dir)
 	if f == nil {
@@ -44,7 +43,7 @@ func List(dir string) []string {
 	return names
 }
 
-// ModTime returns when a file or directory was last modified, with the same care.
+// ModTime returns when a file or directory was last modified, also bypassing the test cache.
 func ModTime(name string) time.Time {
 	f := openUnnoticed(name)
 	if f == nil {
