@@ -18,18 +18,18 @@ import (
 type Offer struct {
 	Texts  []string // of the values; plans of version 1 have only these
 	Names  []string // the same, but with the names of functions
-	Code   string   // the line of the call; "" if the source is not there
+	Code   string   // the source line of the call; "" if the source is unavailable
 	Source []string // the lines of its file
 }
 
-// choices are those of a trial.
+// choices holds the calls of Choose in a trial.
 type choices struct {
 	mu           sync.Mutex
 	offers       [][]string
 	drawn        []faultplan.Choice
-	unchosen     []savedChoice // of a replay, that no call has taken yet
-	unplanned    []string      // the values of the calls for which a replay has drawn
-	combinations int           // of those
+	unchosen     []savedChoice // in a replay, the saved choices that no call has taken yet
+	unplanned    []string      // the offered values of the calls for which a replay had to draw
+	combinations int           // the number of combinations of those values
 	adapted      []string
 }
 
@@ -60,7 +60,7 @@ func (t *Trial) Choose(o Offer) int {
 
 	// Each call has its own stream, so that what Faults draws does not depend on the choices.
 	drawn := rand.New(rand.NewPCG(plan.Seed, uint64(len(c.offers)))).IntN(len(o.Names))
-	i := (drawn + t.spec.Try/c.combinations) % len(o.Names) // the tries count through all of them
+	i := (drawn + t.spec.Try/c.combinations) % len(o.Names) // successive tries enumerate all combinations
 	if t.spec.Replay {
 		c.combinations = min(c.combinations*len(o.Names), math.MaxInt16)
 		c.unplanned = append(c.unplanned, o.Names...)
@@ -78,7 +78,7 @@ func (c *choices) isValue(arg any) bool {
 	return ok && slices.ContainsFunc(c.offers, func(values []string) bool { return slices.Contains(values, word) })
 }
 
-// indexOf returns that of a saved value, or -1.
+// indexOf returns the index of a saved value among the offered values, or -1.
 func (o Offer) indexOf(saved faultplan.Choice) int {
 	if i := saved.Index; i < len(o.Names) && (o.Names[i] == saved.Value || o.Texts[i] == saved.Value) {
 		return i // several values may have this text
@@ -86,8 +86,8 @@ func (o Offer) indexOf(saved faultplan.Choice) int {
 	return slices.Index(o.Names, saved.Value)
 }
 
-// among returns the index of the choice that was saved for this call, or -1. A call whose line has been
-// edited takes the first choice that does not belong to another line. No call takes a value that it lacks.
+// among returns the index of the choice that was saved for this call, or -1. A call whose line has been edited takes the first
+// choice that does not belong to another line. A call never takes a value that it does not offer.
 func (o Offer) among(saved []savedChoice) int {
 	before := func(code string) string { s, _, _ := strings.Cut(code, "Choose"); return s }
 	for _, matches := range []func(code string) bool{

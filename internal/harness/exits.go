@@ -27,16 +27,16 @@ type exits struct {
 	all     []*record
 	latest  map[string]*process // by node
 	moment  exit.Moment
-	stalled time.Time     // since when the trial has been, behind a crash; zero if it is not
-	awaited time.Duration // by awaitKnownCrash
+	stalled time.Time     // since when the trial has been stalled after a crash; zero if it is not stalled
+	awaited time.Duration // the total time spent in awaitKnownCrash
 }
 
-// A process is the latest one of a node.
+// A process is the latest process of a node.
 type process struct {
 	spawned time.Time
 	exit    *record   // nil while it runs
 	unbegun []*record // see execute.Nodes
-	waiters int       // that expect its exit
+	waiters int       // the number of waiters that expect its exit
 	serving int       // functions that are starting on it
 }
 
@@ -54,7 +54,7 @@ func newExits(known finding.Set) *exits {
 	return &exits{Basic: witness.Basic{Rules: exit.Trial}, known: known, latest: make(map[string]*process), moment: exit.InSetup}
 }
 
-// process returns the latest one of a node. x.mu is held.
+// process returns the latest process of a node. x.mu is held.
 func (x *exits) process(node string) *process {
 	if x.latest[node] == nil {
 		x.latest[node] = new(process)
@@ -200,14 +200,15 @@ func (x *exits) Leased(cluster string) {
 	}
 }
 
-// enterFaults says that the steps run until leave is called.
+// enterFaults records that the steps are running, until leave is called.
 func (x *exits) enterFaults(deprived func(node string, d time.Duration) bool) (leave func()) {
 	x.deprived.Store(&deprived)
 	x.advance(exit.InTest, exit.InFaults)
 	return func() { x.advance(exit.InFaults, exit.InTest) }
 }
 
-// advance changes the moment, unless an abandoned body is behind the times.
+// advance changes the moment from one value to another. It does nothing if the moment has moved on, as it has for an abandoned
+// body.
 func (x *exits) advance(from, to exit.Moment) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -216,11 +217,11 @@ func (x *exits) advance(from, to exit.Moment) {
 	}
 }
 
-// Report implements lease.Witness. Exited has recorded the exit, and Review tells of it.
+// Report implements lease.Witness. It returns nil, because Exited has recorded the exit, and Review reports it.
 func (x *exits) Report(lease.Ending) []lease.Problem { return nil }
 
-// Review implements lease.Witness. It only lets the log and the artifacts tell of exits: the verdict takes
-// them from the result.
+// Review implements lease.Witness. Its problems only make exits appear in the log and the artifacts: the verdict takes the
+// exits from the result.
 func (x *exits) Review() (problems []lease.Problem) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -243,7 +244,7 @@ func (x *exits) Review() (problems []lease.Problem) {
 	return problems
 }
 
-// reported says that a failure of the trial is about d, which may be nil.
+// reported marks the exit with the diagnosis d, which may be nil, as reported by a failure of the trial.
 func (x *exits) reported(d *diagnostics.Diagnosis) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -49,18 +49,18 @@ func summarize(e *supervisor.Exit) string {
 	return e.Status.String()
 }
 
-// explain says what the exit means unless it is forgiven.
+// explain sets the failure that the exit causes unless it is excused.
 func (e *record) explain(err error) {
 	f := finding.Classify(finding.Unusable, err)
 	e.diagnosis, e.Failure = f.Diagnosis, trial.NewFailure(f, err.Error())
-	// A program may also panic over an accident, such as a stranger on its port.
+	// A program may also panic because of an accident, such as another process on its port.
 	e.Panicked = e.Panicked && f.Kind == finding.Violation
 	if e.Cause == exit.NotReady {
 		e.Summary = excerpt.FirstLine(cmp.Or(e.Failure.Cause, e.Failure.Text))
 	}
 }
 
-// failedToStart adds the error of the op that has started the node. gaveUp is that of its context.
+// failedToStart adds the error of the op that started the node. gaveUp is the error of the op's context.
 func (e *record) failedToStart(err error, damaged bool, gaveUp error) {
 	begun := e.Start // the op has got past the build
 	e.Start, e.final = true, true
@@ -74,7 +74,7 @@ func (e *record) failedToStart(err error, damaged bool, gaveUp error) {
 		return
 	}
 	e.explain(err)
-	// Not every error of a start wraps that of its context.
+	// Not every start error wraps the context's error.
 	interrupted := gaveUp != nil && (errors.Is(err, gaveUp) || begun)
 	switch {
 	case e.Cause != exit.NotReady:
@@ -85,7 +85,7 @@ func (e *record) failedToStart(err error, damaged bool, gaveUp error) {
 	}
 }
 
-// mayPass reports whether faults or the machine may be why a start has failed without an exit.
+// mayPass reports whether faults or the machine may explain a start that failed without an exit.
 func (e *record) mayPass() bool {
 	return e.Failure.Kind == finding.Timeout || e.Failure.Kind == finding.Accident ||
 		e.diagnosis != nil && e.diagnosis.Code == diagnostics.ProgramInit // which may need other nodes

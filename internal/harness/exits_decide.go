@@ -11,7 +11,7 @@ import (
 // This file finds the moment at which a crash has decided its trial. That is not always the moment of the
 // crash: a test may make a node exit, and call Node.Wait only afterwards.
 
-// How long one of dist's waits may make no progress behind a crash, before it is too late to expect that crash.
+// How long one of dist's waits may stall after a crash, before it is too late for the test to expect that crash.
 const (
 	maxStall  = 5 * time.Second // covers a failover
 	maxOutage = time.Second     // if no node is running
@@ -51,8 +51,8 @@ func (x *exits) Confirm(node string) {
 	}
 }
 
-// watch confirms the crashes behind which the trial has stalled. It is to be called often, with whether dist
-// is waiting for the system without progress. It reports whether one of those crashes is known.
+// watch confirms the crashes after which the trial has stalled. Call it often, with stalled true if dist is waiting for the
+// system without progress. It reports whether one of those crashes is a known failure.
 func (x *exits) watch(stalled bool) (known bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -79,11 +79,11 @@ func (x *exits) watch(stalled bool) (known bool) {
 	return known
 }
 
-// noticeTime is how long a trial waits, in all, to learn of exits that clients may have noticed first.
+// noticeTime is how long a trial waits, in total, to learn of exits that clients may have noticed first.
 const noticeTime = time.Second
 
-// awaitKnownCrash holds up a test that is about to fail for a network error, until a known crash explains that.
-// Afterwards such a crash could not be told from one that the test, or its teardown, has gone on to cause.
+// awaitKnownCrash delays a test that is about to fail with a network error, until a known crash explains the error. Later, such
+// a crash could not be distinguished from a crash that the test or its teardown caused afterwards.
 func (x *exits) awaitKnownCrash() {
 	const pause = 5 * time.Millisecond
 	settled := func() bool {

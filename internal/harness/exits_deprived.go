@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// This file collects the facts by which the loss of a dependency may explain an exit.
+// This file collects the evidence that the loss of a dependency may explain an exit.
 
 // outageOf returns when the steps last cut a node's latest process off from a dependency. The executor calls
 // back into x, so x.mu must not be held.
@@ -28,7 +28,7 @@ func (x *exits) outageOf(node string) exit.Outage {
 	return exit.EarlierOutage
 }
 
-// deprive records an outage, and whether the node's last words fit it.
+// deprive records an outage, and whether the node's last log message is consistent with it.
 func (e *record) deprive(o exit.Outage) {
 	e.Outage, e.Defect = max(e.Outage, o), e.raced
 	d := e.diagnosis
@@ -44,7 +44,7 @@ func (e *record) deprive(o exit.Outage) {
 	}
 }
 
-// DownWithin implements execute.Nodes. A job that has finished is not missed.
+// DownWithin implements execute.Nodes. A job that has finished does not count as down.
 func (x *exits) DownWithin(node string, d time.Duration) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -21,10 +21,10 @@ import (
 // mistake is the meaning of a misuse of dist.
 var mistake = finding.Finding{Kind: finding.Unusable}
 
-// unknownLimit stands for the limit of a wait whose raiser has not measured the load.
+// unknownLimit is the timeout that is assumed for a wait that has not measured the load.
 const unknownLimit = 30 * time.Second
 
-// Log adds a message to the trial's log. at is "file:line", or "". args are what the text was made of.
+// Log adds a message to the trial's log. at is "file:line", or "". args are the arguments that the text was formatted from.
 func (t *Trial) Log(at, text string, args ...any) {
 	t.transcript.noteDiagnoses(args)
 	t.transcript.log(at, text)
@@ -37,9 +37,9 @@ func (t *Trial) Error(m finding.Message) {
 	t.fail(at, m.Text, t.meaning(at, m), nil)
 }
 
-// fail logs a failure. misfit is nil unless that is about the replayed plan.
+// fail logs a failure. misfit is nil unless the failure is that the replayed plan does not fit.
 func (t *Trial) fail(at, text string, f finding.Finding, misfit *trial.Misfit) {
-	// An abort may cause any failure but what the runtime finds on the nodes.
+	// An abort may cause any failure, except a violation that the runtime finds on the nodes.
 	if t.aborted.Err() != nil && (f.Kind != finding.Violation || f.Diagnosis == nil) {
 		t.transcript.noteAbort()
 		t.transcript.doom("")
@@ -66,7 +66,7 @@ func (t *Trial) fail(at, text string, f finding.Finding, misfit *trial.Misfit) {
 	}
 }
 
-// meaning returns that of a call of Error. Unless dist has stated another, the test has failed its trial.
+// meaning returns the finding for a call of Error. Unless dist has stated a finding, it is a failed check of the test.
 func (t *Trial) meaning(at string, m finding.Message) finding.Finding {
 	if f, ok := finding.Stated(m.Args...); ok {
 		return t.withoutEchoes(f)
@@ -90,7 +90,7 @@ func (t *Trial) meaning(at string, m finding.Message) finding.Finding {
 		}
 	}
 	released := m.Released(at)
-	m.Args = slices.DeleteFunc(slices.Clone(m.Args), t.choices.isValue) // which varies with the seed
+	m.Args = slices.DeleteFunc(slices.Clone(m.Args), t.choices.isValue) // chosen values vary with the seed
 	f := finding.OfChecks(m.Checks()).WithReleased(released)
 	f.Diagnosis = quoted.Diagnosis
 	if quoted.Kind == finding.Timeout {
@@ -99,7 +99,8 @@ func (t *Trial) meaning(at string, m finding.Message) finding.Finding {
 	return f
 }
 
-// withoutEchoes gives the error of a call the identity of the check on the node that has ended that call.
+// withoutEchoes handles the error of a call that a failed check on the node has ended: it gives the error the identity of that
+// check.
 func (t *Trial) withoutEchoes(f finding.Finding) finding.Finding {
 	check, ok := t.transcript.find(func(earlier finding.Finding) bool {
 		return earlier.Quote != "" && strings.HasSuffix(f.Quote, " "+earlier.Quote)
@@ -131,7 +132,7 @@ func diskFull() string {
 	return "the machine's disk is full, so this failure says nothing about the system under test: free some space in " + os.TempDir() + ", or set TMPDIR"
 }
 
-// messages returns the last ones, and marks the one that the verdict would now rest on.
+// messages returns the most recent messages, and marks the message that the verdict would be based on now.
 func (t *Trial) messages() []scope.Message {
 	var r trial.Result
 	t.transcript.report(&r)

@@ -21,11 +21,11 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// FaultOptions are those of a call of Faults.
+// FaultOptions are the options of a call of Faults.
 type FaultOptions struct {
 	execute.Functions
-	Kinds []string      // of the faults to draw, each once
-	Named []string      // those of them that the test has asked for by name
+	Kinds []string      // the kinds of fault to draw, without duplicates
+	Named []string      // the kinds that the test has asked for by name
 	Lease time.Duration // 0 if it has stated none
 }
 
@@ -72,18 +72,18 @@ func (t *Trial) Faults(tb testing.TB, c *dist.Cluster, o FaultOptions) {
 	}
 
 	t.abortIfDecided()
-	if t.Failed() || t.ctx.Err() != nil { // nothing more is worth checking
+	if t.Failed() || t.ctx.Err() != nil { // there is no point in checking anything else
 		t.FailNow()
 	}
-	if err := x.Vacancy(); err != nil { // if that is the rule, the search fails for its unknown verdicts
+	if err := x.Vacancy(); err != nil { // if most trials end this way, the search fails for its unknown verdicts
 		x.Test.Fail(finding.Finding{Kind: finding.Unknown}, "explore: not checked: "+err.Error())
 	}
 	t.phases.enter(trial.Checking)
 	t.awaitRecovery(x)
 }
 
-// awaitRecovery fails the trial if some clients are not served again. It goes on, because their history may
-// have the graver failure.
+// awaitRecovery fails the trial if some clients are not served again. The trial continues, because the clients' history may
+// show a more serious failure.
 func (t *Trial) awaitRecovery(x *execute.Executor) {
 	damaged := slices.ContainsFunc(x.Targets, func(node string) bool { return x.Lenient.Harm(node) == fault.Damaged })
 	for _, gate := range t.scope.Tally.Gates() {
@@ -165,7 +165,7 @@ func (f *faults) noteChanges(changes []string) {
 	f.adapted = append(f.adapted, changes...)
 }
 
-// beginSteps records that an executor is about to run its steps. end follows them.
+// beginSteps records that an executor is about to run its steps. Call end after the steps.
 func (t *Trial) beginSteps(x *execute.Executor, space faultplan.Space, leftOut []string) (end func()) {
 	f := &t.faults
 	before, _ := x.Clients.Counts()

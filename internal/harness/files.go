@@ -21,7 +21,7 @@ const (
 	logArtifact  = "trial.log"
 )
 
-// files is the directory that holds those of TempDir and ArtifactDir.
+// files is the parent directory of the directories of TempDir and ArtifactDir.
 type files struct {
 	mu  sync.Mutex
 	dir string // "" until one is needed

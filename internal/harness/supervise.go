@@ -15,12 +15,12 @@ import (
 	"github.com/distkit/dist/internal/sys/load"
 )
 
-// tickEvery is the time between two looks at a running trial.
+// tickEvery is the interval at which a running trial is checked.
 const tickEvery = 100 * time.Millisecond
 
-// supervise runs the body and the cleanups. It aborts them when ctx ends, at the trial's deadline, or when an
-// exit has decided the trial. Whatever is still stuck abortGrace later is left behind, and a new goroutine
-// runs the remaining cleanups. The result has only what a trial that was cut off was doing.
+// supervise runs the body and the cleanups. It aborts them when ctx is done, at the trial's deadline, or when an exit has
+// decided the trial. A goroutine that is still stuck abortGrace later is abandoned, and a new goroutine runs the remaining
+// cleanups. The result is filled in only for a trial that was cut off, with what the trial was doing.
 func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Result) {
 	hang := hangWatch{load: t.scope.Measure(t.spec.Limit), rounds: 1}
 	defer hang.load.Stop()
@@ -42,7 +42,7 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 		_, inRuntime := t.scope.Due()
 		t.phases.update(inRuntime)
 		switch {
-		case inRuntime: // which has its own limits
+		case inRuntime: // the runtime has its own timeouts
 			alive = time.Now()
 		case t.aborted.Err() == nil:
 			before := answers
@@ -73,7 +73,7 @@ func (t *Trial) abortIfDecided() {
 	}
 }
 
-// A hangWatch gives a trial its limit again if the machine was overloaded.
+// A hangWatch extends a trial's timeout by another period if the machine was overloaded.
 type hangWatch struct {
 	load   *load.Watch
 	rounds int
@@ -117,7 +117,7 @@ type phases struct {
 	inRuntime bool
 }
 
-// enter says that the body has begun a phase.
+// enter records that the body has begun a phase.
 func (p *phases) enter(phase trial.Phase) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -125,7 +125,7 @@ func (p *phases) enter(phase trial.Phase) {
 	p.tell(phase)
 }
 
-// update says whether the runtime is starting or stopping the cluster.
+// update records whether the runtime is starting or stopping the cluster.
 func (p *phases) update(inRuntime bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

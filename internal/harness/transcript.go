@@ -14,19 +14,19 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// maxLog is about how many bytes of a trial's log are kept: the last.
+// maxLog is roughly how many bytes are kept from the end of a trial's log.
 const maxLog = 1 << 20
 
 // maxMessages is how many messages of a trial are kept as data, and how many failures.
 const maxMessages = 1000
 
-// A transcript is what a trial has said. It is safe for concurrent use.
+// A transcript is the captured output of a trial. It is safe for concurrent use.
 type transcript struct {
 	mu       sync.Mutex
 	text     []byte
 	messages []scope.Message // the last ones
 	dropped  int             // messages before them
-	closed   bool            // what an abandoned body says is ignored
+	closed   bool            // further output, from an abandoned body, is ignored
 
 	failures  []trial.Failure
 	findings  []finding.Finding // of each failure
@@ -89,7 +89,7 @@ func (s *transcript) doom(diskFull string) {
 	})
 }
 
-// fail logs a failure, and reports whether that is going to be in the result.
+// fail logs a failure, and reports whether the failure will be in the result.
 func (s *transcript) fail(at, text string, f finding.Finding, misfit *trial.Misfit) (kept bool) {
 	s.update(func() {
 		s.add(at, text, true)
@@ -132,8 +132,8 @@ func withPlace(at, text string) string {
 	return strings.TrimSuffix(text, "\n")
 }
 
-// noteDiagnoses keeps the diagnoses among the arguments of a message. The search shows only one failure
-// of a trial, and the reason for it may be in another message, even in one that fails nothing.
+// noteDiagnoses keeps the diagnoses among the arguments of a message. The search shows only one failure of a trial, and its
+// cause may be in another message, even in a message that is not a failure.
 func (s *transcript) noteDiagnoses(args []any) {
 	for _, arg := range args {
 		d := finding.Triage(0, arg).Diagnosis
@@ -145,7 +145,7 @@ func (s *transcript) noteDiagnoses(args []any) {
 	}
 }
 
-// find returns the meaning of the first failure that is such.
+// find returns the first finding that satisfies a predicate.
 func (s *transcript) find(such func(finding.Finding) bool) (_ finding.Finding, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,7 +157,7 @@ func (s *transcript) find(such func(finding.Finding) bool) (_ finding.Finding, o
 	return finding.Finding{}, false
 }
 
-// lastAt returns the meaning of the latest failure, if that was at a place.
+// lastAt returns the finding of the latest message, if that message is a failure at the given position.
 func (s *transcript) lastAt(at string) (_ finding.Finding, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -167,7 +167,7 @@ func (s *transcript) lastAt(at string) (_ finding.Finding, ok bool) {
 	return finding.Finding{}, false
 }
 
-// last returns the messages that are kept. decisive is the number of one, from 1, or 0.
+// last returns the messages that are kept. decisive is the 1-based number of the message to mark as decisive, or 0.
 func (s *transcript) last(decisive int) []scope.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()

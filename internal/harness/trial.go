@@ -49,7 +49,7 @@ const (
 	defaultLimit = 5 * time.Minute
 	// abortGrace is how long a body or cleanup may go on after its trial was aborted.
 	abortGrace = time.Second
-	// abortMargin is what a trial leaves of -timeout for its cleanups and the report.
+	// abortMargin is how much of -timeout a trial reserves for its cleanups and the report.
 	abortMargin = 2 * time.Second
 )
 

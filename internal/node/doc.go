@@ -2,5 +2,5 @@
 // the functions that the test calls, keeps the state of the current lease, and sends log
 // messages, emitted values and barrier arrivals back.
 //
-// Packages cluster and leak recognize nodeSide.call and protect in stack dumps by name.
+// Package dump recognizes nodeSide.call and protect in stack dumps by name.
 package node

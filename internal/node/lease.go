@@ -20,7 +20,7 @@ type Lease struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	failed  atomic.Bool // by dist.T
-	watched atomic.Bool // a function has asked for the end of the context
+	watched atomic.Bool // a function has called Done or Err of the context, or asked for the context
 	retired atomic.Bool // the errors of services no longer count
 
 	serving  sync.Mutex
@@ -98,7 +98,7 @@ func (l *Lease) hasCleanups() bool {
 	return len(l.cleanups) > 0
 }
 
-// begin counts a call in, unless the lease has ended.
+// begin counts a new call and returns true, unless the lease has ended.
 func (l *Lease) begin() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,7 +141,7 @@ func (l *Lease) cleanUp() (errs []string) {
 		l.cleanups = l.cleanups[:n-1]
 		l.mu.Unlock()
 		result := make(chan string)
-		go protect(l, f, result) // a Fatal there is not to skip the other cleanups
+		go protect(l, f, result) // on its own goroutine, so that a Fatal does not skip the other cleanups
 		if err := <-result; err != "" {
 			errs = append(errs, err)
 		}

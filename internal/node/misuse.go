@@ -7,8 +7,8 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// A Misuse is the value of a panic by which dist refuses what a function asks of its node. The test gets
-// its text and its place, and no stack.
+// A Misuse is the panic value with which dist rejects an invalid request of a function on a node. The test gets its text and
+// its position, but no stack.
 type Misuse string
 
 func (m Misuse) Error() string { return string(m) }

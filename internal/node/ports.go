@@ -27,10 +27,10 @@ func (l *Lease) unbound() (ports []string) {
 	return ports
 }
 
-// explainBind adds the cause to the error of a function that has tried to bind the address of a link.
-// It goes by the text, because servers seldom wrap the errors of package net.
+// explainBind adds an explanation to the error of a function that has tried to bind the address of a link. It matches the text,
+// because servers seldom wrap the errors of package net.
 func (l *Lease) explainBind(err error) error {
-	text := fmt.Sprint(err) // which survives a nil pointer as an error
+	text := fmt.Sprint(err) // Sprint, unlike Error, survives a nil pointer
 	for port, listen := range l.id.Listen {
 		if addr := l.id.Addrs[port][l.id.Index]; addr != "" && addr != listen && strings.Contains(text, addr+": bind: ") {
 			return fmt.Errorf("%w: in a test with network faults dist holds Addr(%q), for others to dial: bind ListenAddr(%[2]q)", err, port)

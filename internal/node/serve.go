@@ -19,8 +19,8 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// A service is a function of dist.Serve. It is to the node what main is to a program, so its failure
-// ends the process, and the supervisor judges that like any exit.
+// A service is a function passed to dist.Serve. It is to the node what main is to a program, so its failure makes the process
+// exit, and the supervisor judges that exit like any other.
 type service struct {
 	function  *functions.Function
 	argument  string

@@ -23,7 +23,7 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// A Parent is the test side, as a process that it has started sees it. [process.Child] is one.
+// A Parent is a node's view of the test process that started it. [process.Child] implements it.
 type Parent interface {
 	Serve(h wire.Handler, ready func(*wire.Conn)) error
 	Abandoned()
@@ -33,7 +33,7 @@ type Parent interface {
 // started it.
 var Adopted Parent
 
-// Divert returns only if this process is to run the tests.
+// Divert serves calls and exits if this process is a node. It returns only if this process is to run the tests.
 func Divert() {
 	if c := process.Inherited(); c != nil {
 		Serve(c)
@@ -42,9 +42,8 @@ func Divert() {
 	}
 }
 
-// Serve serves the test side until it lets go of this process, and
-// exits. It does not return: what follows dist.Main in a TestMain is for the
-// test side.
+// Serve answers the test side until the control channel closes, and then exits. It does not return, because the code after
+// dist.Main in a TestMain is only for the test side.
 func Serve(c Parent) {
 	if !flag.Parsed() {
 		parseFlags(flag.CommandLine, os.Args[1:])
@@ -74,7 +73,7 @@ func parseFlags(f *flag.FlagSet, args []string) {
 	f.SetOutput(io.Discard)
 	f.Init(f.Name(), flag.ContinueOnError)
 	for f.Parse(args) != nil {
-		// What follows an unknown one may be its value.
+		// The word after an unknown flag may be its value.
 		if args = f.Args(); len(args) > 0 && !strings.HasPrefix(args[0], "-") {
 			args = args[1:]
 		}
@@ -83,7 +82,7 @@ func parseFlags(f *flag.FlagSet, args []string) {
 	f.SetOutput(out)
 }
 
-// nodeSide is what a node has to say to the test side.
+// nodeSide answers the requests of the test side.
 type nodeSide struct {
 	conn    *wire.Conn // to the test side
 	mu      sync.Mutex
@@ -155,11 +154,11 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 	return nil, fmt.Errorf("a node does not know the request %q", method)
 }
 
-// hear is told who the node is from now on.
+// hear handles the message that assigns the node its identity.
 func (n *nodeSide) hear(method string, body []byte) {
 	id, err := wire.Unmarshal[nodeproto.Identity](body)
 	if method != nodeproto.MethodAssign || err != nil {
-		panic(fmt.Sprintf("a node was told %q, which it does not understand: %v", method, err)) // by the same binary: cannot happen
+		panic(fmt.Sprintf("a node was told %q, which it does not understand: %v", method, err)) // cannot happen: the sender is the same binary
 	}
 	n.assign(id)
 }
@@ -173,8 +172,8 @@ func (n *nodeSide) assign(id nodeproto.Identity) {
 	case n.base == nil:
 		n.base = newBaseline()
 	default:
-		// What was found clean at the end of a lease still is what it was at its
-		// beginning.
+		// Keep the baseline: a node that was found clean at the end of a lease is still in the state that it began the lease
+		// with.
 	}
 	if id.Debug {
 		allowTracer()
@@ -184,19 +183,18 @@ func (n *nodeSide) assign(id nodeproto.Identity) {
 	n.profile = profile.Start(id)
 }
 
-// lease returns the current one; nil before the first.
+// lease returns the current lease; nil before the first.
 func (n *nodeSide) lease() *Lease {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.local
 }
 
-// begin counts a call of a function in. Unless it fails, the caller has to call done of the lease.
+// begin counts a new call of a function. Unless it fails, the caller must call the lease's done method.
 func (n *nodeSide) begin(name string) (*functions.Function, *Lease, error) {
 	f, l := functions.Named(name), n.lease()
 	if f == nil {
-		// Both sides are the same binary: the tables can only differ if a
-		// Register depends on something.
+		// Both sides are the same binary, so the tables can differ only if a call of Register is conditional.
 		return nil, nil, fmt.Errorf("function %s is registered in the test process, but not on the node: call dist.Register in an init, unconditionally", name)
 	}
 	if l == nil || !l.begin() {
@@ -257,7 +255,7 @@ func (n *nodeSide) end(e ending) nodeproto.EndReport {
 	n.profile = nil
 	n.mu.Unlock()
 	if l == nil {
-		return nodeproto.EndReport{} // a spare that nobody used
+		return nodeproto.EndReport{} // a warm process that was never used
 	}
 	defer profiler.Finish()
 	report := nodeproto.EndReport{Errors: l.end(e)}

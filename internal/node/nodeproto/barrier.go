@@ -39,11 +39,11 @@ var ErrBarrier = errors.New("a barrier was not passed")
 
 func init() { wire.Carry(ErrBarrier) }
 
-// A BarrierError says that a barrier was not passed, who had arrived, and where the others are.
+// A BarrierError reports that a barrier was not passed, which participants had arrived, and where the others are.
 type BarrierError struct {
 	Name    string
 	Arrived []string  // names of nodes, and TheTest
-	Missing []Missing // those who had not arrived, or have exited since
+	Missing []Missing // the participants that had not arrived, or have exited since
 	Err     error     // of the context that ended the wait; nil if a node can no longer arrive
 }
 

@@ -124,7 +124,7 @@ type ProfileRequest struct {
 	For  time.Duration // how long to record; 0 takes a snapshot
 }
 
-// An EndReport lists what a node has leaked during a lease, and what failed as that ended.
+// An EndReport lists what a node has leaked during a lease, and what failed when the lease ended.
 type EndReport struct {
 	Errors     []string // cleanups that panicked
 	Goroutines []string // each with the place that created it

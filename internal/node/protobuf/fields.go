@@ -6,10 +6,10 @@ import (
 	"sync"
 )
 
-// A layout is what the struct of a message has besides the state of protobuf's runtime.
+// A layout describes the fields of a message's struct, without the internal state of protobuf's runtime.
 type layout struct {
 	fields     []field
-	extensions []int // where an extendable message of the current API keeps them, known and unknown
+	extensions []int // the fields in which an extendable message of the current API keeps extensions, known and unknown
 }
 
 type field struct {
@@ -36,8 +36,8 @@ func layoutOf(t reflect.Type) *layout {
 	return l
 }
 
-// Fields yields the fields of a message that are set, by their names in the .proto file, for people to
-// read. Those of the opaque API are unexported, and it misses the ones that are not decoded yet.
+// Fields yields the fields of a message that are set, by their names in the .proto file, for display. With the opaque API the
+// fields are unexported, and Fields misses those that are not decoded yet.
 func Fields(m reflect.Value) iter.Seq2[string, reflect.Value] {
 	return func(yield func(string, reflect.Value) bool) {
 		for _, f := range layoutOf(m.Type()).fields {

@@ -11,9 +11,9 @@ import (
 	"strings"
 )
 
-// IsGenerated decides for Is, and for distvet, by the Name, Tag and Anonymous of a struct's fields.
-// current says that a pointer to the struct has ProtoReflect, as with google.golang.org/protobuf. legacy
-// says that it has XXX_Size, XXX_Marshal and XXX_Unmarshal, as with gogo and golang/protobuf v1.3.
+// IsGenerated reports whether a struct is a generated message, judging by the Name, Tag and Anonymous of its fields. Is and
+// distvet both use it. current is true if a pointer to the struct has ProtoReflect, as with google.golang.org/protobuf. legacy
+// is true if it has XXX_Size, XXX_Marshal and XXX_Unmarshal, as with gogo and golang/protobuf v1.3.
 //
 // A legacy message with nothing but ordinary fields does not count: it is plain data as it is.
 func IsGenerated(fields []reflect.StructField, current, legacy bool) bool {
@@ -130,8 +130,8 @@ func call(m reflect.Value, name string, buf []byte) (_ reflect.Value, err error)
 // maxDepth is how deep messages may nest, as in proto.Unmarshal.
 const maxDepth = 10000
 
-// check returns why a part of a message cannot cross. It has to be asked first: protobuf follows a
-// cycle until the stack overflows, and cannot decode an extension without its registry.
+// check returns an error if a part of a message cannot be sent. It must run before encoding: protobuf follows a cycle until the
+// stack overflows, and cannot decode an extension without its registry.
 func check(v reflect.Value, depth int) error {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
