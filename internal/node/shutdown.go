@@ -14,11 +14,11 @@ import (
 	"github.com/distkit/dist/internal/stack"
 )
 
-// This file ends services. A program is told by a signal, and the kernel knows whether it has a handler. A
-// function may handle SIGTERM, watch its context, only end when its listener is closed, or never: so the node
-// looks at what its goroutines do.
+// This file stops services. A program is stopped with a signal, and the kernel knows whether it has a handler. A function may
+// handle SIGTERM, watch its context, return only when its listener is closed, or never return. So the node inspects what the
+// function's goroutines do.
 
-// A serviceContext notes whether a function has ever looked out for its end.
+// A serviceContext records whether a function has ever checked for cancellation.
 type serviceContext struct {
 	context.Context
 	l *Lease
@@ -27,7 +27,8 @@ type serviceContext struct {
 func (c serviceContext) Done() <-chan struct{} { return c.l.Context().Done() }
 func (c serviceContext) Err() error            { return c.l.Context().Err() }
 
-// retire makes the errors of services count no longer. One that is failing just now still exits.
+// retire makes the node ignore the errors of services from now on. A service that is already failing still makes the process
+// exit.
 func (l *Lease) retire() {
 	if all := l.started(); len(all) > 0 && !l.retired.Load() {
 		poll(maxBusy, func() bool {
@@ -43,9 +44,8 @@ type ending struct {
 	keepsData bool          // the test goes on, and may look at what the services have left
 }
 
-// shutDown signals the services, calls cancel, and then cleanUp, which closes the listeners.
-// Services get time to return, if they can: before cleanUp, since a server takes a listener that is closed
-// under it for a failure.
+// shutDown signals the services, calls cancel, and then calls cleanUp, which closes the listeners. Services that can return get
+// time to do so before cleanUp, since a server treats an unexpectedly closed listener as a failure.
 func (l *Lease) shutDown(e ending, cancel, cleanUp func()) {
 	l.retire()
 	all, deadline, overdue := l.started(), time.Now().Add(realtime.Local(e.grace)), false
@@ -53,7 +53,7 @@ func (l *Lease) shutDown(e ending, cancel, cleanUp func()) {
 	if l.wantsSignal() {
 		handling = l.terminate(e.grace)
 	}
-	unfinished := handling() // before the context wakes workers, which would pass for handlers
+	unfinished := handling() // before the context wakes workers, which would be mistaken for handlers
 	after := func(step func(), told bool) {
 		if len(all) == 0 || overdue || !told {
 			step()
@@ -102,7 +102,7 @@ func (l *Lease) tellOverdue(grace time.Duration) {
 	}
 }
 
-// mayReturn reports whether it is worth waiting for the function: it is not over, not in select {}, and not
+// mayReturn reports whether it is worth waiting for the function: it has not returned, is not in select {}, and is not
 // accepting connections, as http.Serve does until its listener is closed.
 func (s *service) mayReturn() bool {
 	g, running := s.state()
@@ -112,7 +112,7 @@ func (s *service) mayReturn() bool {
 	return running && !accepting && !g.HasState("select (no cases)")
 }
 
-// busyGoroutines returns the IDs of the goroutines that wait for nothing.
+// busyGoroutines returns the IDs of the goroutines that are not blocked.
 func busyGoroutines() (ids []string) {
 	for _, g := range stack.Goroutines() {
 		if isBusy(g) {
@@ -122,7 +122,7 @@ func busyGoroutines() (ids []string) {
 	return ids
 }
 
-// poll returns when done does, or after limit of the machine's time.
+// poll waits until done returns true, or until limit has passed on the machine's real clock.
 func poll(limit time.Duration, done func() bool) {
 	deadline := time.Now().Add(realtime.Local(limit))
 	for pause := firstPause; !done() && time.Now().Before(deadline); pause = nextPause(pause) {

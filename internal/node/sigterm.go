@@ -19,8 +19,9 @@ func isNotified() bool {
 	})
 }
 
-// wantsSignal reports whether the services may be waiting for SIGTERM. A handler that is older than they are may be
-// TestMain's, which would exit before they have stopped. Then the signal is sent only if nothing else can reach them.
+// wantsSignal reports whether the services may be waiting for SIGTERM. A handler that was installed before the services started
+// may be TestMain's, which would exit before they have stopped. In that case the signal is sent only if there is no other way
+// to stop them.
 func (l *Lease) wantsSignal() bool {
 	all := l.started()
 	if len(all) > 0 && all[0].afterNotify {
@@ -32,8 +33,9 @@ func (l *Lease) wantsSignal() bool {
 // terminate sends SIGTERM to the services, as an init system would to main, and waits up to grace while they
 // handle it. It returns a function that reports whether they still do.
 //
-// Their context outlives the signal, since a handler often passes it to Shutdown or Flush. Package signal
-// does not say who listens for what, so a handler is recognized by leaving the place where it has waited.
+// The services' context outlives the signal, since a handler often passes it to Shutdown or Flush. Package signal does not
+// reveal which goroutines listen for which signal, so a goroutine counts as a handler if it leaves the place where it was
+// waiting.
 func (l *Lease) terminate(grace time.Duration) (handling func() bool) {
 	all, before := l.started(), settledPlaces()
 	inBackground := slices.ContainsFunc(all, (*service).hasReturned)
@@ -79,7 +81,7 @@ func raise() {
 // A place is where a goroutine is.
 type place struct {
 	waits   bool   // for a channel or a WaitGroup
-	runs    bool   // or is ready to
+	runs    bool   // it is running or runnable
 	lines   string // the files and lines of its stack
 	creator string // the ID of the goroutine that has started it
 }
@@ -94,7 +96,7 @@ func places() map[string]place {
 		}
 		all[g.ID] = place{
 			waits:   g.HasState("chan receive", "select", "sync.WaitGroup"),
-			runs:    isBusy(g) && !g.HasState("syscall"), // package signal is always in one
+			runs:    isBusy(g) && !g.HasState("syscall"), // package signal always has a goroutine in a system call
 			lines:   lines.String(),
 			creator: g.Parent,
 		}
@@ -102,8 +104,8 @@ func places() map[string]place {
 	return all
 }
 
-// settledPlaces returns the place at which each other goroutine was last seen at rest. It waits for that, since a
-// new handler may not have got to its wait yet. On a busy server they are never all at rest at once.
+// settledPlaces returns the place at which each other goroutine was last seen blocked. It waits until each has been seen
+// blocked, since a new handler may not have reached its wait yet. On a busy server they are never all blocked at once.
 func settledPlaces() (all map[string]place) {
 	poll(maxBusy, func() bool {
 		now, restless := places(), 0

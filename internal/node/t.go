@@ -20,7 +20,7 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// T is what dist.T does.
+// T implements dist.T.
 func T(ctx context.Context) testing.TB {
 	c, ok := ctx.Value(callKey{}).(*callContext)
 	if !ok {
@@ -31,22 +31,22 @@ func T(ctx context.Context) testing.TB {
 	return c.t
 }
 
-// A nodeT is the testing.TB of a function on a node. The test hears of what it says at once.
+// A nodeT is the testing.TB of a function on a node. Its messages are sent to the test at once.
 type nodeT struct {
-	testing.TB // nil: only for the method that package testing keeps to itself
+	testing.TB // nil; embedded only for the unexported method of testing.TB
 
 	ctx context.Context // of the function
 	l   *Lease
 
 	mu      sync.Mutex
-	helpers map[string]bool // functions that are no place to name
-	failed  string          // what it has failed with first
+	helpers map[string]bool // functions that have called Helper
+	failed  string          // the text of the first failure
 }
 
 // fail is say for a failure.
 func (t *nodeT) fail(m finding.Message) { t.say(m.Text, new(m.Checks())) }
 
-// say has the test's log say something, with the place of the caller. checks is nil unless it is a failure.
+// say writes a message to the test's log, with the caller's position. checks is nil unless the message is a failure.
 func (t *nodeT) say(text string, checks *[]blame.Check) {
 	place, fails := t.place()+": ", checks != nil
 	t.mu.Lock()
@@ -157,7 +157,7 @@ func (t *nodeT) Fatalf(format string, args ...any) {
 	t.FailNow()
 }
 
-// noSkip is why a node does not skip: the test may have done half of its work.
+// noSkip is the error for a skip on a node. Skipping is not allowed, because the test may have done half of its work.
 const noSkip = "a function on a node cannot skip the test: find out before, in the test itself"
 
 func (t *nodeT) Skip(args ...any) {
@@ -177,11 +177,11 @@ func (t *nodeT) SkipNow() {
 
 func (t *nodeT) Skipped() bool { return false }
 
-// Name is the test's.
+// Name returns the test's name.
 func (t *nodeT) Name() string { return t.l.id.Test }
 
-// Cleanup is that of the node, which outlives the function: what the function has started may
-// go on.
+// Cleanup registers f for the end of the node's lease, not the end of the function, because what the function has started may
+// keep running.
 func (t *nodeT) Cleanup(f func()) { t.l.Cleanup(f) }
 
 func (t *nodeT) Context() context.Context { return t.l.Context() }
@@ -211,7 +211,7 @@ func (t *nodeT) Chdir(dir string) {
 	t.l.Cleanup(func() { os.Chdir(before) })
 }
 
-// TempDir is beside the node's own directory, and goes with the cluster.
+// TempDir returns a new directory next to the node's own directory. It is removed with the cluster.
 func (t *nodeT) TempDir() string {
 	parent := t.l.id.Dir + ".tmp"
 	err := os.MkdirAll(parent, 0o700)

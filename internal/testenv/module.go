@@ -16,7 +16,7 @@ import (
 // A Dependency is a module that dist's go.mod requires.
 type Dependency struct{ Path, Version, Sum, GoModSum string }
 
-// Dependencies returns those of the dist in repository, at the versions that the tests are built with.
+// Dependencies returns the dependencies of the dist module in repository, at the versions that the tests are built with.
 //
 // In the workspace these are newer than go.mod says. A module that a test makes requires them, or
 // the go command would download the older ones, and compile dist a second time.

@@ -33,9 +33,9 @@ func (v Verdict) String() string {
 type Judgment struct {
 	Verdict  Verdict
 	Excuse   *excuse.Excuse // of an Unknown or Known verdict
-	Failure  trial.Failure  // that decided the verdict
+	Failure  trial.Failure  // the failure that decided the verdict
 	TimedOut bool           // it failed by a timeout under an unknown load, so only a rerun can tell
-	Forgiven []excuse.Use   // parts of the trial
+	Forgiven []excuse.Use   // the excuses used for parts of the trial
 
 	symptoms finding.Set // the violations that Failure reports, unless they are known
 }
@@ -46,8 +46,8 @@ func (j Judgment) Resembles(other Judgment) bool {
 	return j.Failure.Reports(other.Failure.Identity) || slices.ContainsFunc(j.symptoms, other.symptoms.Has)
 }
 
-// Trial returns the judgment on a result. known are the failures that the user has accepted; beside one of
-// them, any other failure counts, unless it is a consequence.
+// Trial returns the judgment on a result. known are the failures that the user has accepted. If a trial has a known failure,
+// any other failure still counts, unless it is a consequence of the known one.
 func Trial(r trial.Result, known finding.Set) Judgment {
 	forgiven := slices.Clip(r.Excuses)
 	for _, e := range r.Exits {

@@ -7,8 +7,8 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// unexplained returns a failure for each thing that a trial has reported, unless that is known, or is the
-// consequence of a known crash.
+// unexplained returns a failure for each problem that a trial has reported, unless the problem is known or is the consequence
+// of a known crash.
 func unexplained(r trial.Result, known finding.Set) (rest []trial.Failure) {
 	for _, f := range r.Failures {
 		for _, m := range append([]trial.Meaning{f.Meaning}, f.Also...) {

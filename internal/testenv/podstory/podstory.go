@@ -23,7 +23,7 @@ var project embed.FS
 // A Cluster is where the pods are.
 type Cluster struct {
 	Env    []string         // selects it
-	Pods   func() []string  // returns those of the command
+	Pods   func() []string  // returns the pods that the command has created
 	Delete func(pod string) // does not wait
 }
 
