@@ -42,7 +42,7 @@ func main() {
 		"--cert-dir=" + dir, "--service-account-issuer=test",
 		"--service-account-key-file=" + dir + "/apiserver.key", "--service-account-signing-key-file=" + dir + "/apiserver.key",
 		"--token-auth-file=" + dir + "/token", "--kubelet-preferred-address-types=Hostname", "--allow-privileged",
-		// What these two wait for is done by the controller manager, which isn't here.
+		// These two plugins depend on the controller manager, which does not run here.
 		"--disable-admission-plugins=ServiceAccount,TaintNodesByCondition"})
 	go func() { must(api.Execute()) }()
 

@@ -24,8 +24,8 @@ type subject struct {
 	want    check.Verdict
 }
 
-// database has the histories of a store with an isolation level. They are checked as strict serializable, which
-// is the most work.
+// database returns a subject with the histories of a store at an isolation level. They are checked as strict serializable,
+// which is the most expensive check.
 func database(level string, want check.Verdict) subject {
 	return subject{want: want, history: func(n int, seed uint64) *oplog.Log {
 		l := simulated.Store{Model: level, Clients: 10, Keys: 50, Seed: seed}.History(n)
@@ -98,7 +98,7 @@ func (d subject) measureTime(ctx context.Context, _ *place, round int) (s sample
 }
 
 func (d subject) measureGrowth(ctx context.Context, _ *place, round int) (s sample, err error) {
-	for i := range 10 { // as much work as on the other side, so that both meet as much noise
+	for i := range 10 { // do as much work as for the measured side, so that both get as much noise
 		took, err := d.check(ctx, d.history(operations/10, uint64(10*round+i)))
 		if err != nil {
 			return s, err
@@ -109,8 +109,8 @@ func (d subject) measureGrowth(ctx context.Context, _ *place, round int) (s samp
 	return s, err
 }
 
-// memory returns the bytes of a history of n operations, and those that its check allocates. Their sum is a bound
-// that holds even if no garbage is collected.
+// memory returns the size of a history of n operations, and the bytes that its check allocates. Their sum is a bound that holds
+// even if no garbage is collected.
 func (d subject) memory(ctx context.Context, n, round int) (history, allocated float64, err error) {
 	l := d.history(n, uint64(round))
 	var before, after runtime.MemStats

@@ -125,7 +125,7 @@ func qualifier(p *packages.Package) string {
 	return strings.TrimPrefix(p.PkgPath, mainModule+"/")
 }
 
-// typeCheck sets p.Types. The imports of p must have theirs.
+// typeCheck sets p.Types. The imports of p must be type-checked already.
 func (l *loader) typeCheck(p *packages.Package) (err error) {
 	if len(p.Errors) > 0 {
 		return fmt.Errorf("%w; every module must build and be listed in go.work", p.Errors[0])

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// futex is what two processes need at least that sleep until the other one has something for them.
+// futex is the cheapest way for two processes to sleep until one has a message for the other.
 var futex = kind{
 	serve: func(name string) error {
 		s, err := mapSlot(name, os.O_CREATE)
@@ -39,7 +39,7 @@ var futex = kind{
 	},
 }
 
-// A slot is the memory that both have: whose turn it is, and a message.
+// A slot is the memory that both processes share: whose turn it is, and a message.
 type slot struct {
 	turn atomic.Uint32
 	body [1 << 20]byte

@@ -2,4 +2,4 @@
 
 package main
 
-var futex kind // there is none here
+var futex kind // not available on this platform

@@ -19,7 +19,7 @@ import (
 	"github.com/distkit/dist/explore"
 )
 
-// The store of these lines is one file of job.Size bytes, in which a counter is overwritten.
+// These benchmarks use a store with one file of job.Size bytes, in which a counter is overwritten.
 
 func fillTable(ctx context.Context, _ struct{}) (struct{}, error) {
 	f, err := os.OpenFile(filepath.Join(dist.Self(ctx).Dir(), "table"), os.O_RDWR, 0)
@@ -52,8 +52,8 @@ func readTable(dir string, want int) error {
 	return nil
 }
 
-// crashes measures a sweep, recording included. Unless the job is CrashSweep, that is divided by its
-// states, and compared with as many bare processes that read the table, one on each core at a time.
+// crashes measures a sweep, including the recording. Unless the job is CrashSweep, the time is divided by the number of states,
+// and compared with as many bare processes that read the table, one on each core at a time.
 func crashes(t *testing.T) {
 	n := dist.Require(t).Node(0)
 	dir := n.Dir()

@@ -16,7 +16,7 @@ import (
 type Writes struct {
 	Dir         string // "": the node's own
 	Size, Count int    // of blocks
-	Each        bool   // they are synced one by one, and not in the end
+	Each        bool   // sync after each block, instead of once at the end
 }
 
 // write returns how long the writes took, in nanoseconds: each, or all together.
@@ -50,7 +50,7 @@ func write(ctx context.Context, w Writes) ([]float64, error) {
 	return times, err
 }
 
-// disks has a node write to its disk, and to one that it does not see through a server.
+// disks has a node write to its own disk, and to a directory that bypasses the disk's FUSE server.
 func disks(t *testing.T) {
 	n := dist.Require(t).Node(0)
 	if err := n.Disk().Heal(); err != nil { // it has a disk of its own

@@ -38,8 +38,8 @@ type suite struct {
 	ready, teardown, whole []time.Duration
 }
 
-// measure runs the suite once. Its ready is the time until the last test has its servers, and its
-// teardown that from then until the binary has exited.
+// measure runs the suite once. It records as ready the time until the last test has its servers, and as teardown the time from
+// then until the binary has exited.
 func (s *suite) measure(binaries, root string) error {
 	cmd := exec.Command(filepath.Join(binaries, s.peer+".test"), "-test.run=^"+s.test+"$")
 	cmd.Dir, cmd.Env = filepath.Join(root, s.peer), append(os.Environ(), fmt.Sprint(redis.EnvTests, "=", s.tests))

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// This file has the code with planted races. Each window is a few instructions wide. Two requests that run
-// on two cores meet in such a window within seconds, so those races that need no fault take several
-// whole requests to pass through it.
+// This file has the code with planted races. Each window is a few instructions wide. Two requests on two cores
+// would meet in such a window within seconds, so the races that need no fault are triggered only if several
+// whole requests pass through the window.
 
 // auditEvery says which requests get a ticket and an arena.
 const auditEvery = 8
@@ -72,7 +72,7 @@ type arena struct {
 // arenas hands them out.
 type arenas struct {
 	mu   sync.Mutex
-	half *arena // that has only one user so far
+	half *arena // an arena that has only one user so far
 }
 
 func (all *arenas) acquire() *arena {
@@ -97,7 +97,7 @@ func (a *arena) release() {
 	}
 }
 
-// A tenure is the time for which a node leads, as goroutines beside its loop see it.
+// A tenure is a node's term as leader, as seen by the goroutines outside its loop.
 type tenure struct {
 	mu      sync.Mutex
 	beats   atomic.Pointer[chan struct{}] // nil unless it leads; closed when it steps down

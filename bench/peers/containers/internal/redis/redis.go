@@ -1,4 +1,4 @@
-// Package redis has the test that is measured, but for where its three servers come from.
+// Package redis has the test that is measured. The caller supplies its three servers.
 package redis
 
 import (
