@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// inside is set in the process that has a network for pods.
+// inside is the variable that is set in the child process, which has its own network namespace for pods.
 const inside = "LOCALPODS_INSIDE"
 
 func main() {
@@ -31,7 +31,7 @@ func main() {
 	plugin.Main("localpods", open)
 }
 
-// enter runs this program again, where it may make networks.
+// enter runs this program again, in a user namespace where it may create networks.
 func enter() error {
 	c := exec.Command("/proc/self/exe")
 	c.Env = append(os.Environ(), inside+"=1")
@@ -48,7 +48,7 @@ func enter() error {
 type pods struct {
 	mu    sync.Mutex
 	count int
-	ended map[string]error // by name, of those that have
+	ended map[string]error // the result of each pod that has exited, by name
 	all   []*exec.Cmd
 }
 
@@ -76,8 +76,9 @@ func ip(ctx context.Context, args string) error {
 	return nil
 }
 
-// script is what a pod does before its program starts. Arguments are the address, the directory that is the pod's own, and the
-// program, which may be in what the directory hides: so it is descriptor 3. Descriptor 4 ends when there is an interface.
+// script is what a pod does before its program starts. Its arguments are the address, the pod's own directory, and the
+// program's arguments. Mounting the directory may hide the program, so the program is passed as descriptor 3. Descriptor 4
+// reaches EOF when the pod has its network interface.
 const script = `read -r _ <&4; addr=$1 dir=$2; shift 2
 ip link set lo up && ip addr add "$addr/16" dev eth0 && ip link set eth0 up &&
 mount --make-rprivate / && mount -t proc proc /proc && mount -t tmpfs tmpfs "$dir" && exec /proc/self/fd/3 "$@" 4<&-`
@@ -149,7 +150,7 @@ func (p *pods) Close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range p.all {
-		c.Process.Kill() // and with the first process all others of its namespace
+		c.Process.Kill() // killing PID 1 kills all other processes of its namespace
 	}
 	return nil
 }

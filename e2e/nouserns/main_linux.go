@@ -100,8 +100,8 @@ func setUp(dir string) error {
 	return nil
 }
 
-// refuse makes a system call fail if an argument has a flag, or always if the flag is 0. Root needs
-// no no_new_privs for that, so setuid programs keep working.
+// refuse makes a system call fail if an argument has a flag, or always if the flag is 0. Root can install the filter without
+// no_new_privs, so setuid programs keep working.
 func refuse(call, argument, flag uint32, errno unix.Errno) error {
 	const load, jump, ret = unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, unix.BPF_JMP | unix.BPF_K, unix.BPF_RET | unix.BPF_K
 	var matches uint16 = unix.BPF_JSET
@@ -141,7 +141,7 @@ func run(dir string, args []string) (status int, err error) {
 		return 1, err
 	}
 	disk := regexp.MustCompile(regexp.QuoteMeta(strings.ReplaceAll(filepath.Base(dir), " ", `\040`)) + `/.* - fuse\.dist `)
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) { // a reaper may be at work
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) { // a reaper may still be unmounting
 		mounts, err := os.ReadFile("/proc/thread-self/mountinfo")
 		if !disk.Match(mounts) {
 			return cmd.ProcessState.ExitCode(), err

@@ -15,7 +15,7 @@ type entry struct {
 	data []byte
 }
 
-// streamTar returns the archive of entries, whose files are read as it is.
+// streamTar returns the archive of entries. Their files are read as the archive is read.
 func streamTar(entries []entry) io.ReadCloser {
 	r, w := io.Pipe()
 	go func() {

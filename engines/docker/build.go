@@ -59,8 +59,8 @@ func (r *run) Build(ctx context.Context, b plugin.BuildRequest, say func(string)
 	return built, nil
 }
 
-// mayBeLocal reports whether an image may have been built on this machine, and so can be again under
-// the same name. Docker's containerd image store, which alone has descriptors, gives all a digest.
+// mayBeLocal reports whether an image may have been built on this machine, and so may be rebuilt under the same name. Docker's
+// containerd image store, the only store with descriptors, gives every image a digest.
 func mayBeLocal(name string, image client.ImageInspectResult) bool {
 	return len(image.RepoDigests) == 0 || strings.HasPrefix(name, "localhost/") || image.Descriptor != nil && !strings.Contains(name, "@")
 }
@@ -68,7 +68,7 @@ func mayBeLocal(name string, image client.ImageInspectResult) bool {
 // build returns the id of the image. The tag only keeps "docker image prune" from removing it:
 // another test binary may move it at any time.
 func (r *run) build(ctx context.Context, b plugin.BuildRequest, src source, say func(string)) (id string, err error) {
-	// Not by name: programs that share a Dockerfile make the same image.
+	// Lock by the Dockerfile's contents, not by name: programs that share a Dockerfile build the same image.
 	unlock, err := lockImage(ctx, string(src.recipe), b.Dockerfile, say)
 	if err != nil {
 		return "", err
@@ -91,7 +91,8 @@ func (r *run) build(ctx context.Context, b plugin.BuildRequest, src source, say 
 	case err == nil && id == "":
 		return "", errors.New("the daemon has not said which image it has built")
 	case err == nil:
-		// Not by the build: with the containerd store, that deletes the tag's last image, which may be in use.
+		// Tag it separately: with the containerd store, tagging in the build deletes the tag's previous image, which may be in
+		// use.
 		_, err = r.client.ImageTag(ctx, client.ImageTagOptions{Source: id, Target: b.Name})
 		return id, unreachable(err)
 	case isUnreachable(err):
@@ -107,7 +108,7 @@ func (r *run) buildFromArchive(ctx context.Context, src source, args map[string]
 	const dockerfile = ".dist.Dockerfile" // the user's may be ignored, or outside the context
 	content := streamTar(append(src.entries,
 		entry{Header: &tar.Header{Name: dockerfile, Mode: 0o644}, data: src.recipe},
-		// So that COPY . copies neither. The user's patterns have been applied.
+		// So that COPY . copies neither of these two files. The user's patterns have already been applied.
 		entry{Header: &tar.Header{Name: ".dockerignore", Mode: 0o644}, data: []byte(".dockerignore\n" + dockerfile + "\n")},
 	))
 	defer content.Close()

@@ -27,7 +27,7 @@ import (
 // buildWithBuildKit builds as "docker build" does. The daemon fetches the files and credentials that it
 // needs through a session, and applies .dockerignore itself.
 //
-// It speaks BuildKit's own API. With the daemon's, a registry's image would win over a local one.
+// It uses BuildKit's own API. With the daemon's API, a registry's image would take precedence over a local image.
 func (r *run) buildWithBuildKit(ctx context.Context, src source, args map[string]*string, log *buildLog) (id string, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -36,7 +36,7 @@ func (r *run) buildWithBuildKit(ctx context.Context, src source, args map[string
 		return "", err
 	}
 	defer s.Close()
-	conn, err := grpc.NewClient("passthrough:///daemon", grpc.WithTransportCredentials(insecure.NewCredentials()), // TLS is the dialer's
+	conn, err := grpc.NewClient("passthrough:///daemon", grpc.WithTransportCredentials(insecure.NewCredentials()), // the dialer handles TLS
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return r.client.DialHijack(ctx, "/grpc", "h2c", nil)
 		}))
@@ -114,7 +114,7 @@ func ownedByRoot(dir string) (fsutil.FS, error) {
 	}})
 }
 
-// logins gives BuildKit what "docker login" has stored. The daemon trades that for tokens itself.
+// logins gives BuildKit the credentials that "docker login" has stored. The daemon exchanges them for tokens itself.
 type logins struct{ auth.UnimplementedAuthServer }
 
 func (l logins) Register(server *grpc.Server) { auth.RegisterAuthServer(server, l) }
@@ -127,8 +127,8 @@ func (logins) Credentials(_ context.Context, request *auth.CredentialsRequest) (
 	return &auth.CredentialsResponse{Username: login.Username, Secret: login.Password}, nil
 }
 
-// follow reports the progress of a build, whose steps run in parallel, and leaves the one that failed in
-// the log. It returns when the build or ctx has ended.
+// follow reports the progress of a build, whose steps run in parallel, and records the step that failed in the log. It returns
+// when the build has ended or ctx is done.
 func follow(ctx context.Context, control controlapi.ControlClient, ref string, log *buildLog) {
 	updates, err := control.Status(ctx, &controlapi.StatusRequest{Ref: ref})
 	steps := make(map[string]*step) // by digest

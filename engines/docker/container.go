@@ -14,7 +14,7 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// specOf describes the container for a command of a node, but for its network.
+// specOf describes the container for a command of a node, except for its network.
 func specOf(n *directory, c plugin.Command) client.ContainerCreateOptions {
 	// Without this, or "multi on" in /etc/host.conf, glibc resolves a group's name to its first node only.
 	env := append([]string{"RESOLV_MULTI=on"}, c.Env...)
@@ -42,14 +42,14 @@ func (e endpoint) attach(spec *client.ContainerCreateOptions) {
 	}}
 }
 
-// hardware is the MAC address of a container. It is the same after each start, as that of a machine:
-// others remember it, and Podman would choose another one and tell nobody.
+// hardware returns the MAC address of a container. It is the same after each start, like a machine's: peers cache the address,
+// and Podman would otherwise choose a new one without announcing it.
 func hardware(addr netip.Addr) network.HardwareAddr {
 	return append(network.HardwareAddr{0x02, 0x42}, addr.AsSlice()...)
 }
 
-// create runs a request that creates something to its end, even if ctx ends: the daemon would go on
-// with it, and Close has to find the result.
+// create runs a request that creates something, and waits for it even if ctx is done: the daemon would complete the request
+// anyway, and Close has to find the result.
 func (r *run) create(ctx context.Context, request func(context.Context) error) error {
 	r.making.RLock()
 	defer r.making.RUnlock()
@@ -74,7 +74,7 @@ func (r *run) createContainer(ctx context.Context, spec client.ContainerCreateOp
 	}
 	err = ctx.Err()
 	for _, warning := range made.Warnings {
-		// A test of what happens at the limit would pass without one.
+		// Without the limit, a test of what happens at the limit would pass vacuously.
 		if spec.HostConfig.Memory > 0 && strings.Contains(warning, "memory limit capabilities") {
 			err = refused(errors.New("the daemon cannot limit memory: " + warning))
 		}
@@ -86,7 +86,7 @@ func (r *run) createContainer(ctx context.Context, spec client.ContainerCreateOp
 	return made.ID, nil
 }
 
-// discardContainer removes a container for somebody who has no time limit, or none left.
+// discardContainer removes a container, for callers whose context has no deadline or has expired.
 func (r *run) discardContainer(id string) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()

@@ -10,8 +10,8 @@ import (
 	"github.com/moby/moby/api/types/registry"
 )
 
-// credentials returns what "docker login" has stored for a registry. The result is zero if there is
-// nothing; an error then says why there may have been something.
+// credentials returns what "docker login" has stored for a registry. The result is zero if nothing is found; an error then
+// means that the lookup failed, so credentials may exist.
 func credentials(domain string) (registry.AuthConfig, error) {
 	settings, err := config.Load("")
 	if err != nil {
@@ -26,7 +26,7 @@ func credentials(domain string) (registry.AuthConfig, error) {
 		err = fmt.Errorf("the credential helper docker-credential-%s has failed: %w", cmp.Or(settings.CredentialHelpers[domain], settings.CredentialsStore), err)
 	}
 	if auth.Password == "" && auth.IdentityToken == "" && auth.RegistryToken == "" {
-		// CI systems write config.json themselves, often beside a helper that knows nothing of it.
+		// CI systems write config.json themselves, often alongside a credential helper that ignores those entries.
 		if auth, _ = clicredentials.NewFileStore(settings).Get(domain); auth.Password == "" && auth.IdentityToken == "" {
 			return registry.AuthConfig{}, err
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// getJSON asks the daemon for what the client has no method for, or leaves out.
+// getJSON queries the daemon directly, for data that the client has no method for, or leaves out.
 func getJSON(ctx context.Context, c *client.Client, path string, v any) error {
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return c.Dialer()(ctx) }}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://daemon"+path, nil)
@@ -37,8 +37,8 @@ func getJSON(ctx context.Context, c *client.Client, path string, v any) error {
 	return json.NewDecoder(answer.Body).Decode(v)
 }
 
-// reason is what a daemon says, or what keeps it from being asked, without the words that say
-// nothing to those who use it.
+// reason returns the daemon's error message, or why the daemon cannot be reached, without the prefixes that mean nothing to
+// users.
 func reason(err error) string {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno.Error()
@@ -57,7 +57,7 @@ func isUnreachable(err error) bool {
 	return client.IsErrConnectionFailed(err) || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET)
 }
 
-// unreachable gives such an error its cause, and returns others as they are.
+// unreachable explains an error that satisfies isUnreachable, and returns other errors unchanged.
 func unreachable(err error) error {
 	if !isUnreachable(err) {
 		return err
@@ -65,9 +65,8 @@ func unreachable(err error) error {
 	return &plugin.Problem{Code: diagnostics.EngineUnavailable, Text: "the daemon has stopped answering: it was stopped or restarted during the run", Details: []string{err.Error()}}
 }
 
-// here tells this view of the file system from others that share the daemon: another machine's,
-// or that of a container with the daemon's socket. Whether the directory of a run is locked can
-// be said only of runs from here.
+// here identifies this view of the file system among all that share the daemon, such as another machine, or a container with
+// the daemon's socket. Whether a run's directory is locked can be checked only for runs with the same view.
 func here() string {
 	root, err := os.Stat("/")
 	if err != nil {

@@ -36,7 +36,7 @@ func readSource(dir, dockerfile string) (src source, err error) {
 		return src, err
 	}
 	src.entries, src.inputs, err = readContext(dir, src.dockerfile)
-	// Go's test cache heeds only the paths under the module's root, as that is spelled.
+	// Go's test cache tracks only paths under the module's root, as that root is spelled.
 	src.inputs = append(src.inputs, dockerfile, dockerfile+".dockerignore")
 	return src, err
 }
@@ -103,8 +103,8 @@ type stage struct {
 	downloads bool
 }
 
-// references returns the images that the last stage of a Dockerfile depends on, and whether it also has
-// the builder download something. It leaves reporting errors to the build.
+// references returns the images that the last stage of a Dockerfile depends on, and whether the build also downloads something.
+// It leaves reporting errors to the build.
 func references(recipe []byte, args map[string]string) (images []string, downloads bool) {
 	stages := parseStages(recipe, args)
 	needed := map[string]bool{strconv.Itoa(len(stages) - 1): true}

@@ -16,12 +16,12 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// A beside is a command in a container that runs.
+// A beside is a command that runs in a node's running container, as with docker exec.
 type beside struct {
 	client    *client.Client
 	id        string
 	container string
-	podman    bool               // which forgets the process id of a command that has exited
+	podman    bool               // Podman forgets the process ID of a command that has exited
 	abandon   context.CancelFunc // stops waiting for it
 	done      chan struct{}
 	exit      diagnostics.Exit // set before done is closed
@@ -29,12 +29,12 @@ type beside struct {
 
 // besides are the commands in the container of a node.
 type besides struct {
-	asking sync.RWMutex // read while the daemon is asked to start one
+	asking sync.RWMutex // read-locked while the daemon is asked to start a command
 	live   sync.Map     // of *beside
 }
 
-// whileNoneStarts calls pause when all commands have started, and lets no other one start meanwhile.
-// The runtime waits for a command that is frozen halfway, and so never gets to thaw the container.
+// whileNoneStarts calls pause once all commands have started, and blocks new commands meanwhile. The container runtime would
+// wait for a command that is frozen during its start, and so would never thaw the container.
 func (s *besides) whileNoneStarts(ctx context.Context, pause func() error) error {
 	s.asking.Lock()
 	defer s.asking.Unlock()
@@ -103,7 +103,7 @@ func (b *beside) kill() {
 	b.Act(ctx, "kill")
 }
 
-// await returns how the command has ended. One whose status cannot be had has not succeeded.
+// await returns how the command has exited. If its status is unavailable, it counts as failed.
 func (b *beside) await(ctx context.Context, c plugin.Command) diagnostics.Exit {
 	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
 		info, err := b.client.ExecInspect(ctx, b.id, client.ExecInspectOptions{})
@@ -136,8 +136,8 @@ func (b *beside) await(ctx context.Context, c plugin.Command) diagnostics.Exit {
 	}
 }
 
-// checkStarted returns an error if the command has no exit status, which the client turns into 0.
-// Docker writes a late refusal to start a command into its output, and sets none.
+// checkStarted returns an error if the command has no exit status, which the client turns into 0. If Docker refuses late to
+// start a command, it writes the error to the command's output, and sets no status.
 func (b *beside) checkStarted(ctx context.Context) error {
 	var info struct{ ExitCode *int }
 	err := getJSON(ctx, b.client, "/v"+b.client.ClientVersion()+"/exec/"+b.id+"/json", &info)
@@ -154,8 +154,8 @@ func (b *beside) Wait() diagnostics.Exit {
 	return b.exit
 }
 
-// Act implements plugin.Process. A daemon cannot signal a command. So it is killed only if this
-// user may do that on this machine, and otherwise runs on unheeded until its container exits.
+// Act implements plugin.Process. A daemon cannot signal a command. So the command is killed only if this user may kill it on
+// this machine. Otherwise it keeps running, ignored, until its container exits.
 func (b *beside) Act(ctx context.Context, act string) error {
 	if act != "kill" {
 		return errors.New("a command beside the node cannot be paused, and gets no signals")

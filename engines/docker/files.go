@@ -23,20 +23,20 @@ import (
 
 // A file is something to put into a container.
 type file struct {
-	path string // there, absolute
+	path string // its absolute path in the container
 	from string // a file or directory on this machine; "": data
 	data []byte
-	perm *fs.FileMode // of data; nil: as the owner says
+	perm *fs.FileMode // the mode for data; nil: the owner's default
 }
 
 // contents are the files of a node.
 type contents struct {
-	files []file // for each new container; those in volumes only for the first
+	files []file // written to each new container; files in volumes only to the first
 	added []file // to write before the next start, if they are missing
 	owner *owner // of the volumes' files; nil: they have not been written
 }
 
-// filesOf lists what a Directory is to have. Later files replace earlier ones.
+// filesOf lists the files that a Directory must have. Later files replace earlier ones.
 func filesOf(d plugin.Directory) (files []file) {
 	for _, name := range slices.Sorted(maps.Keys(d.Copy)) {
 		files = append(files, file{path: inside(d.Dir, name), from: d.Copy[name]})
@@ -69,7 +69,7 @@ func (n *directory) inVolume(path string) bool {
 // populate writes the files that a new container is to have.
 func (r *run) populate(ctx context.Context, n *directory, id string, c plugin.Command) error {
 	if n.owner == nil {
-		// Writing anything takes a sixth as long as the start, and most programs never hear of their directory.
+		// Writing anything takes a sixth as long as the start, and most programs are never told their directory.
 		knowsDir := slices.ContainsFunc(slices.Concat(c.Args, c.Env), func(s string) bool { return strings.Contains(s, n.Dir) })
 		if len(n.files) == 0 && !knowsDir && !c.Beside {
 			return nil
@@ -89,8 +89,8 @@ func (r *run) populate(ctx context.Context, n *directory, id string, c plugin.Co
 	return r.write(ctx, n, id, o, slices.DeleteFunc(slices.Clone(n.files), func(f file) bool { return n.inVolume(f.path) }), false)
 }
 
-// fill gives the node's directory to its user and writes its files, unless that has been done.
-// Those in volumes are the node's from then on.
+// fill gives the node's directory to its user and writes its files, unless that has been done. From then on, the files in
+// volumes belong to the node.
 func (r *run) fill(ctx context.Context, n *directory, id string, c plugin.Command) error {
 	if n.owner != nil {
 		return nil
@@ -105,8 +105,8 @@ func (r *run) fill(ctx context.Context, n *directory, id string, c plugin.Comman
 	return err
 }
 
-// write puts files into a container. Missing directories are created for the owner, and existing
-// ones stay as they are. So do existing files in volumes, if keep is set.
+// write puts files into a container. Missing directories are created for the owner, and existing directories are left
+// unchanged. If keep is set, existing files in volumes are left unchanged too.
 func (r *run) write(ctx context.Context, n *directory, id string, o owner, files []file, keep bool) error {
 	fresh := n.owner == nil // the node's directory is root's, and empty
 	var entries []entry
@@ -151,7 +151,7 @@ func (r *run) write(ctx context.Context, n *directory, id string, o owner, files
 	if err == nil {
 		return nil
 	}
-	// Only now, because asking about every file would slow down each start.
+	// Look for the cause only after a failure, because checking every file would slow down each start.
 	for _, e := range entries {
 		name := "/" + e.Name
 		if e.Typeflag == tar.TypeDir || !slices.ContainsFunc(files, file{path: name}.isAt) {
@@ -206,7 +206,7 @@ func (f file) each(o owner, add func(entry)) error {
 	return err
 }
 
-// AddFiles has the node's next start write those files that it lacks.
+// AddFiles makes the node's next start write any of the given files that the node lacks.
 func (r *run) AddFiles(_ context.Context, d plugin.Directory) error {
 	n, err := r.directory(d.Dir)
 	if err != nil {
@@ -232,7 +232,7 @@ func (r *run) writeAdded(ctx context.Context, n *directory) error {
 	return err
 }
 
-// put writes files into the node's container, and has later containers get those outside volumes.
+// put writes files into the node's container, and records the files outside volumes so that later containers get them too.
 func (r *run) put(ctx context.Context, n *directory, files []file, keep bool) error {
 	err := r.fill(ctx, n, n.container, n.command)
 	if err == nil {

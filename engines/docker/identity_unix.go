@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// identity tells one file from all others of this machine.
+// identity returns a string that uniquely identifies a file on this machine.
 func identity(info fs.FileInfo) string {
 	s, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {

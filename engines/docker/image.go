@@ -57,7 +57,7 @@ func (r *run) obtain(ctx context.Context, name string, say func(string)) (client
 	return r.images.get(image.ID, func() (client.ImageInspectResult, error) { return r.complete(ctx, image) })
 }
 
-// lockImage takes the lock for making an image, and says so if that takes a while.
+// lockImage takes the lock for building or pulling an image, and tells the user if it has to wait for long.
 func lockImage(ctx context.Context, key, name string, say func(string)) (unlock func(), err error) {
 	say = throttled(say)
 	return imagelock.Lock(ctx, key, func() { say("another test is making the image of " + name) })
@@ -113,7 +113,7 @@ func (r *run) pull(ctx context.Context, name string, say func(string)) error {
 	}
 	say("pulling the image " + name)
 	say = throttled(say)
-	// Without credentials the registry may give it to everybody, or say why not.
+	// Without credentials, the pull may still succeed for a public image, or the registry says why not.
 	login, authErr := credentials(reference.Domain(ref))
 	auth, err := authconfig.Encode(login)
 	if err != nil {
@@ -167,7 +167,7 @@ func readMessages(answer io.Reader, f func(message)) error {
 	}
 }
 
-// throttled passes on what is said at most once a second, and nothing in the first second.
+// throttled returns a function that forwards messages to say at most once a second, and none in the first second.
 func throttled(say func(string)) func(string) {
 	last := time.Now()
 	return func(text string) {

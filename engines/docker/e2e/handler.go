@@ -1,4 +1,4 @@
-// Package e2e has the tests of nodes that are containers. Handler is what their server does.
+// Package e2e has the tests of nodes that are containers. Handler implements their server.
 package e2e
 
 import (
@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Handler tells what the process sees of its surroundings, and does there what it is asked to.
+// Handler reports what the process sees of its environment, and performs actions there on request.
 func Handler() http.Handler {
 	mux := http.NewServeMux()
 	tell := func(pattern string, f func(*http.Request) (string, error)) {
@@ -44,7 +44,7 @@ func Handler() http.Handler {
 	})
 	tell("GET /stat/{name...}", func(r *http.Request) (string, error) { return stat("/" + r.PathValue("name")) })
 	tell("GET /lookup/{name}", func(r *http.Request) (string, error) {
-		// Only in /etc/hosts: a name server would be asked for what is not there.
+		// Look only in /etc/hosts: otherwise a name server would be asked for missing names.
 		resolver := net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.ErrUnsupported }}
 		addrs, _ := resolver.LookupHost(r.Context(), r.PathValue("name"))
 		return strings.Join(addrs, " "), nil
@@ -83,7 +83,7 @@ func Handler() http.Handler {
 	return mux
 }
 
-// ask asks a Handler, over a connection that stays.
+// ask sends a request to a Handler, over a persistent connection.
 func ask(ctx context.Context, method, addr, path, body string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()

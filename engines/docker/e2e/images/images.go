@@ -30,8 +30,8 @@ import (
 //go:embed Dockerfile
 var recipe []byte
 
-// Make makes localhost/dist-tests:one, :two, :broken and :database, once. The daemon is the one that
-// DOCKER_HOST names, or nil if that names none and there is none.
+// Make builds localhost/dist-tests:one, :two, :broken and :database, once. It returns the daemon that DOCKER_HOST names, or nil
+// if DOCKER_HOST is unset and no daemon answers.
 var Make = sync.OnceValues(func() (daemon *client.Client, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // it may compile the standard library, on a busy machine
 	defer cancel()
@@ -138,8 +138,8 @@ func archive(files fstest.MapFS) ([]byte, error) {
 // labelSource is the label that holds the digest of an image's build context.
 const labelSource = "source-digest"
 
-// build has the daemon make the image of one stage of the recipe, unless it is up to date. That is not
-// left to the classic builder's cache, whose lookup fails if another package's test removes an image.
+// build has the daemon build the image of one stage of the recipe, unless the image is up to date. It does not rely on the
+// classic builder's cache, whose lookup fails if another package's test removes an image.
 func build(ctx context.Context, daemon *client.Client, target string, files []byte) error {
 	context, err := archive(fstest.MapFS{"Dockerfile": {Data: recipe, Mode: 0o644}, "root.tar": {Data: files, Mode: 0o644}})
 	if err != nil {
