@@ -2,8 +2,8 @@ package main
 
 import "sync"
 
-// A memo computes the value of each key once, while others who want it wait. After an error the
-// next one tries again.
+// A memo computes the value of each key once, while other callers for that key wait. After an error, the next caller tries
+// again.
 type memo[K comparable, V any] struct{ entries sync.Map }
 
 func (m *memo[K, V]) get(key K, compute func() (V, error)) (V, error) {

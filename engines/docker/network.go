@@ -22,11 +22,10 @@ import (
 
 // A bridge is the network of one cluster.
 //
-// Names are in each container's /etc/hosts, so they resolve before their node has started, and in
-// no other cluster. Without faults they stand for the containers' addresses. With faults, each
-// stands for an address of the front: a relay that listens there on the node's own port numbers,
-// and forwards to the node's links. A node's own relay could not do that, because its program may
-// listen on the same port at all addresses.
+// Names are in each container's /etc/hosts, so they resolve before their node has started, and in no other cluster. Without
+// faults they resolve to the containers' addresses. With faults, each resolves to an address of the front: a relay that listens
+// there on the node's own port numbers, and forwards to the node's links. A node's own relay could not do that, because its
+// program may listen on the same port on all addresses.
 type bridge struct {
 	name   string
 	subnet netip.Prefix
@@ -34,7 +33,7 @@ type bridge struct {
 	front  *sandbox // nil without faults
 
 	mu    sync.Mutex
-	taken map[netip.Addr]bool // addresses after those of the hosts
+	taken map[netip.Addr]bool // the allocated addresses beyond the hosts' addresses
 }
 
 // A host is the place of one container node in a bridge. Its fields are set by Wire.
@@ -42,9 +41,9 @@ type host struct {
 	endpoint
 	relayed bool
 	sandbox *sandbox   // holds the network namespace, once it is wanted
-	dir     *directory // that it has run last; under run.mu
+	dir     *directory // the directory of the node that ran here last; under run.mu
 	reused  bool       // it has had another directory before; under run.mu
-	log     string     // of what has been started there last; under run.mu
+	log     string     // the log of the command that was started here last; under run.mu
 }
 
 // An endpoint is how a container with a network namespace of its own joins a bridge.
@@ -86,8 +85,8 @@ func (r *run) Join(ctx context.Context, nodes int) (plugin.Network, error) {
 	return n, nil
 }
 
-// isLocal reports whether this machine has an address. The networks of a daemon that is rootless,
-// in a virtual machine or on another host are not here.
+// isLocal reports whether this machine has an address. It does not have the addresses of a daemon that is rootless, in a
+// virtual machine or on another host.
 func isLocal(addr netip.Addr) bool {
 	all, _ := net.InterfaceAddrs()
 	for _, a := range all {
@@ -136,7 +135,7 @@ func (b *bridge) release(addr netip.Addr) {
 	delete(b.taken, addr)
 }
 
-// host returns the host of an address. An earlier program of this run may have given that out.
+// host returns the host of an address. It fails if an earlier engine process of this run gave the address out.
 func (r *run) host(addr netip.Addr) (*host, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -201,8 +200,8 @@ func (r *run) Wire(ctx context.Context, w plugin.Wiring) error {
 	return started.wait()
 }
 
-// resolve returns the address that the names of each node stand for in other containers, and
-// plans the front if that takes one. It is zero for a process without ports.
+// resolve returns the address that each node's names resolve to in other containers, and configures the front if one is needed.
+// The address is zero for a process without ports.
 func (b *bridge) resolve(w plugin.Wiring) (named []netip.Addr, err error) {
 	front := relay.Config{Sources: make(map[netip.Addr]netip.Addr), Watch: true}
 	if w.Faults && len(b.hosts) > 1 {
@@ -286,7 +285,7 @@ func (r *run) Dial(ctx context.Context, addr netip.AddrPort) (net.Conn, error) {
 	return end.Dial(ctx, addr)
 }
 
-// Sockets lists those of a relayed container.
+// Sockets lists the sockets of a relayed container.
 func (r *run) Sockets(ctx context.Context, container netip.Addr) ([]sockets.Entry, error) {
 	end, err := r.relayOf(container)
 	if err != nil {

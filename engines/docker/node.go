@@ -18,8 +18,7 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// A directory is what a node has of its own: volumes, which all its containers share, and the
-// container that has run last.
+// A directory is a node's own state: the volumes that all its containers share, and the container that ran last.
 type directory struct {
 	plugin.Directory
 	mounts  []mount.Mount
@@ -27,8 +26,8 @@ type directory struct {
 
 	mu        sync.Mutex
 	container string         // its id; "": there is none yet
-	command   plugin.Command // that it was made for
-	sandbox   string         // whose network namespace it joins; "": it has its own
+	command   plugin.Command // the command that the container was created for
+	sandbox   string         // the sandbox whose network namespace it joins; "": it has its own
 	running   bool
 	contents
 }
@@ -139,8 +138,8 @@ func (r *run) hasExited(ctx context.Context, id string) bool {
 	return err == nil && info.Container.State != nil && !info.Container.State.Running
 }
 
-// occupy notes that a node is about to run at a host, and starts the sandboxes that it needs. A host
-// without links gets one from its second directory on: by then it is likely to have many.
+// occupy records that a node is about to run at a host, and starts the sandboxes that it needs. A host without links gets a
+// sandbox from its second directory on, because it is then likely to be reused many times.
 func (r *run) occupy(ctx context.Context, h *host, n *directory, log string) error {
 	r.mu.Lock()
 	h.reused, h.dir, h.log = h.reused || h.dir != nil && h.dir != n, n, log
@@ -150,7 +149,7 @@ func (r *run) occupy(ctx context.Context, h *host, n *directory, log string) err
 		return nil
 	}
 	if _, end := h.sandbox.current(); end != nil && hasEnded(end.Done()) {
-		r.dropContainer(ctx, n) // Podman would not let the old sandbox go
+		r.dropContainer(ctx, n) // otherwise Podman would refuse to remove the old sandbox
 	}
 	if err := r.ensure(ctx, h.sandbox); err != nil {
 		return err
@@ -165,7 +164,7 @@ func (r *run) createFor(ctx context.Context, n *directory, c plugin.Command, san
 	switch {
 	case sandbox != "":
 		spec.HostConfig.NetworkMode = container.NetworkMode("container:" + sandbox)
-		if r.podman { // Docker takes the sandbox's, and refuses another
+		if r.podman { // Docker uses the sandbox's host name, and refuses another
 			spec.Config.Hostname = e.name
 		}
 	case e.bridge != nil:
@@ -187,7 +186,7 @@ func (r *run) createFor(ctx context.Context, n *directory, c plugin.Command, san
 // runNode starts the node's program. n.mu is held.
 func (r *run) runNode(ctx context.Context, h *host, n *directory, c plugin.Command) (_ plugin.Process, err error) {
 	sandbox, relay := h.sandbox.current()
-	// A container that starts again has all that it has written, in volumes or not.
+	// A restarted container keeps everything that it has written, in volumes or not.
 	if n.container == "" || n.sandbox != sandbox || !reflect.DeepEqual(n.command, c) {
 		if err := r.dropContainer(ctx, n); err != nil {
 			return nil, unreachable(err)
@@ -222,8 +221,8 @@ func (r *run) runNode(ctx context.Context, h *host, n *directory, c plugin.Comma
 func (r *run) runHelper(ctx context.Context, h *host, n *directory, c plugin.Command) (_ plugin.Process, err error) {
 	sandbox, _ := h.sandbox.current()
 	e := h.endpoint
-	// An init command has the node's address. Later ones must not keep the node from starting, nor
-	// must those of Exec, which alone have a file for standard error.
+	// An init command gets the node's address. Later commands get another address, so that they do not keep the node from
+	// starting. So do the commands of Exec, which are the only ones with a file for standard error.
 	if sandbox == "" && (n.command.Addr != "" || c.Stderr != "") {
 		if e.addr, err = e.bridge.take(); err != nil {
 			return nil, err
@@ -256,7 +255,7 @@ func (r *run) withContainer(ctx context.Context, dir string, f func(n *directory
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.container == "" { // a late node; this one never starts
+	if n.container == "" { // a late node has no container yet; create one that is never started
 		n.command = plugin.Command{Dir: n.Dir, Image: n.Image, User: n.Owner, Path: "/none"}
 		if n.container, err = r.createFor(ctx, n, n.command, "", endpoint{}); err != nil {
 			return err

@@ -37,7 +37,7 @@ func copyOutput(output io.Reader, c plugin.Command) (<-chan struct{}, error) {
 // logMost is how much of a container's output is kept, in bytes.
 const logMost = 1 << 30
 
-// A logFile takes output up to a limit, and forgets the rest: a writer must not wait.
+// A logFile stores output up to a limit, and discards the rest, so that a writer never blocks.
 type logFile struct {
 	*os.File
 	left int64
@@ -59,6 +59,6 @@ func (l *logFile) Write(b []byte) (int, error) {
 		fmt.Fprintf(l.File, "\ndist: the rest of the output is left out, beyond %d MiB\n", logMost>>20)
 		return len(b), nil
 	}
-	l.File.Write(b) // on a full disk the container goes on
+	l.File.Write(b) // ignore errors: the container keeps running on a full disk
 	return len(b), nil
 }

@@ -19,11 +19,11 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// An owner is whom the files of a node belong to.
+// An owner is the user and group that own the files of a node.
 type owner struct {
 	uid, gid int
-	// unknown says that the container starts as root, and may go on as any user. Its files are
-	// root's then, and others may read them and replace them in the node's directory.
+	// unknown is true if the container starts as root, and may switch to any user. Its files then belong to root, and other
+	// users may read them and replace them in the node's directory.
 	unknown bool
 }
 
@@ -89,8 +89,7 @@ func (r *run) lookUp(ctx context.Context, id, name string) (owner, error) {
 	return owner{uid: u.Uid, gid: u.Gid}, nil
 }
 
-// handOver gives a directory with all in it to another owner, by copying it over itself: the image
-// may have no chown.
+// handOver changes the owner of a directory and its contents, by copying it over itself: the image may have no chown.
 func (r *run) handOver(ctx context.Context, n *directory, id string, o owner) error {
 	rebase := func(name string) string {
 		_, below, _ := strings.Cut(name, "/")

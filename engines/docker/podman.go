@@ -18,8 +18,8 @@ func (r *run) podmanHealthcheck(ctx context.Context, id string) (*dockerspec.Hea
 	return image.Healthcheck, nil
 }
 
-// byVolume sorts entries by the directory that Podman has to extract them at, and renames them to
-// match. From the root of a container that does not run, it reaches none of its volumes.
+// byVolume groups entries by the directory that Podman must extract them at, and renames them to match. In a container that is
+// not running, extracting at the root reaches none of the volumes.
 func (r *run) byVolume(ctx context.Context, n *directory, id string, entries []entry) map[string][]entry {
 	byDir := make(map[string][]entry)
 	for _, e := range entries {
@@ -33,8 +33,8 @@ func (r *run) byVolume(ctx context.Context, n *directory, id string, entries []e
 		dir = cmp.Or(dir, "/")
 		byDir[dir] = append(byDir[dir], e)
 	}
-	// Podman fills only an empty volume from the image, and sets its owner, when it prepares the
-	// first start. Attaching does that now. If it fails, so will the start, and tell why.
+	// Podman fills a volume from the image, and sets its owner, when it prepares the first start, and only if the volume is
+	// empty. Attaching triggers that now. If attaching fails, the start will fail too, and report why.
 	if !n.running {
 		if streams, err := r.attach(ctx, id, false); err == nil {
 			streams.Close()

@@ -21,7 +21,7 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// A process is the life of a container, from one start to the next end.
+// A process is one run of a container, from a start to the next exit.
 type process struct {
 	client   *client.Client
 	id       string
@@ -35,7 +35,7 @@ type process struct {
 	exit     diagnostics.Exit // set before done is closed
 }
 
-// start starts a container. ended is called when the container has ended, before anybody learns it.
+// start starts a container. ended is called when the container has exited, before Wait returns.
 func (r *run) start(ctx context.Context, n *directory, id string, c plugin.Command, ended func()) (*process, error) {
 	output, err := r.attach(ctx, id, false)
 	if err != nil {
@@ -64,8 +64,8 @@ func (r *run) start(ctx context.Context, n *directory, id string, c plugin.Comma
 	}
 	p := &process{client: r.client, id: id, besides: &n.besides, done: make(chan struct{})}
 	if c.Memory > 0 {
-		// Docker begins to watch when the process already runs. Its StartedAt is from before it creates
-		// that process, which takes seconds on a busy machine.
+		// Docker begins to watch for OOM kills when the process is already running. Its StartedAt is from before it creates the
+		// process, which takes seconds on a busy machine.
 		p.blind = time.Since(asked) + eventTime
 		if r.podman {
 			p.blind = math.MaxInt64
@@ -88,8 +88,7 @@ func (r *run) start(ctx context.Context, n *directory, id string, c plugin.Comma
 	return p, nil
 }
 
-// await waits for the end of the container, also if the connection breaks that tells of it, and
-// finds out the cause.
+// await waits for the container to exit, even if the connection that reports the exit breaks, and determines the cause.
 func (p *process) await(end client.ContainerWaitResult) diagnostics.Exit {
 	for {
 		exit, broken := diagnostics.Exit{Code: -1, Signal: "killed"}, false
@@ -121,9 +120,8 @@ func (p *process) await(end client.ContainerWaitResult) diagnostics.Exit {
 
 // ranOutOfMemory reports whether the kernel's OOM killer explains an exit.
 //
-// The daemon's flag alone does not tell. With cgroup v2 it may be set only after the exit, and it stays
-// set when a container has survived the loss of a process. So where the flag and the exit disagree, the
-// time of the event decides.
+// The daemon's flag alone is not reliable. With cgroup v2 it may be set only after the exit, and it stays set when a container
+// has survived the loss of a process. So if the flag and the exit disagree, the time of the event decides.
 func (p *process) ranOutOfMemory(exit diagnostics.Exit, state *container.State) bool {
 	killed := exit.Signal == "killed"
 	exited, err := time.Parse(time.RFC3339Nano, state.FinishedAt)
@@ -165,8 +163,8 @@ func (p *process) state() (*container.State, error) {
 	return cmp.Or(info.Container.State, &container.State{}), err
 }
 
-// needs kills the container if a relay ends before it. A node that nobody can reach any more would
-// make a correct system fail without a cause.
+// needs kills the container if a relay that it depends on exits first. An unreachable node would make a correct system fail
+// without a visible cause.
 func (p *process) needs(relay <-chan struct{}) {
 	select {
 	case <-p.done:
@@ -178,8 +176,8 @@ func (p *process) needs(relay <-chan struct{}) {
 	}
 }
 
-// attach gets the streams of a container that is about to start. Podman prepares the start then, and
-// refuses to do that until it has cleaned up after the last life of the container.
+// attach gets the streams of a container that is about to start. Podman prepares the start at this point, and refuses to do so
+// until it has cleaned up after the container's previous run.
 func (r *run) attach(ctx context.Context, id string, stdin bool) (client.HijackedResponse, error) {
 	for {
 		output, err := hijack(ctx, func() (client.HijackedResponse, error) {
@@ -200,7 +198,7 @@ func (r *run) attach(ctx context.Context, id string, stdin bool) (client.Hijacke
 	}
 }
 
-// hijack bounds a request for a container's streams, which heeds its context only while it dials.
+// hijack makes a request for a container's streams respect ctx. By itself, the request does so only while it dials.
 func hijack(ctx context.Context, request func() (client.HijackedResponse, error)) (client.HijackedResponse, error) {
 	type result struct {
 		streams client.HijackedResponse
@@ -234,8 +232,8 @@ const (
 	askTime = 20 * time.Second
 )
 
-// visible is a process id if it means, on this machine, the process of a container. A daemon in a
-// virtual machine has others.
+// visible returns pid if it identifies the container's process on this machine, and otherwise 0. A daemon in a virtual machine
+// reports that machine's process IDs.
 func visible(pid int, container string) int {
 	group, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cgroup")
 	if err != nil || !strings.Contains(string(group), container) {
@@ -244,7 +242,7 @@ func visible(pid int, container string) int {
 	return pid
 }
 
-// exitOf takes an exit status apart, in which 128 and more stands for a signal.
+// exitOf decodes an exit status, in which a value above 128 stands for a signal.
 func exitOf(status int) diagnostics.Exit {
 	if status > 128 && status < 128+32 {
 		return diagnostics.Exit{Code: -1, Signal: syscall.Signal(status - 128).String()}
@@ -303,10 +301,10 @@ func (p *process) stop(ctx context.Context) error {
 	return err
 }
 
-// freeze pauses or resumes the container, unless it is as it should be.
+// freeze pauses or resumes the container, unless it is already in that state.
 //
-// Docker also sets its record of that by the runtime's events, which may be those of earlier
-// requests. So a refusal that contradicts our own record is believed only if it lasts.
+// Docker also updates its paused flag from the runtime's events, which may belong to earlier requests. So a refusal that
+// contradicts our own record is believed only if it persists.
 func (p *process) freeze(ctx context.Context, frozen bool) (err error) {
 	for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
 		if frozen {
@@ -324,7 +322,7 @@ func (p *process) freeze(ctx context.Context, frozen bool) (err error) {
 				continue
 			}
 			if state.Paused != frozen {
-				return errors.New(reason(err)) // as a conflict it would say that the container has exited
+				return errors.New(reason(err)) // not as a conflict error, which Act would take to mean that the container has exited
 			}
 		}
 		p.frozen.Store(frozen)

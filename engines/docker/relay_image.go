@@ -23,8 +23,8 @@ const (
 	executable      = "/proc/self/exe"
 )
 
-// relayImage returns the image of sandboxes. It is made of this executable, once for each build of
-// it, so that no registry is needed and both ends of a relay have the same version.
+// relayImage returns the image of sandboxes. It is built from this executable, once for each build of the executable, so that
+// no registry is needed and both ends of a relay have the same version.
 func (r *run) relayImage(ctx context.Context) (string, error) {
 	return r.relay.get("", func() (string, error) {
 		self, err := elf.Open(executable)

@@ -22,14 +22,14 @@ import (
 	"github.com/distkit/dist/runtime/lockfile"
 )
 
-// Labels of all that is made here.
+// Labels of all the objects that this engine creates.
 const (
-	labelRun  = "dist.run"  // the directory of the run, which is locked as long as that lives
-	labelHere = "dist.here" // where that can be said, see here
-	labelIn   = "dist.in"   // which directory that of the run is in, see holder
+	labelRun  = "dist.run"  // the run's directory, which is locked as long as the run lives
+	labelHere = "dist.here" // the view of the file system in which that lock can be checked; see here
+	labelIn   = "dist.in"   // identifies the parent of the run's directory; see holder
 )
 
-// A run is what one test process has here. It implements plugin.Backend.
+// A run holds the containers, volumes and networks of one test process. It implements plugin.Backend.
 type run struct {
 	daemon
 	labels map[string]string
@@ -48,8 +48,8 @@ type run struct {
 	dirs  map[string]*directory
 	hosts map[netip.Addr]*host
 
-	making sync.RWMutex // read by who makes a container or a network
-	closed bool         // nobody may make one any more
+	making sync.RWMutex // read-locked while a container or a network is being created
+	closed bool         // no more containers or networks may be created
 }
 
 // open implements the argument of plugin.Main.
@@ -64,7 +64,7 @@ func open(ctx context.Context, dir string) (plugin.Backend, error) {
 		daemon: d, labels: map[string]string{labelRun: dir, labelHere: here(), labelIn: holder(dir)}, name: filepath.Base(dir), dirs: make(map[string]*directory),
 		hosts: make(map[netip.Addr]*host),
 	}
-	// What an earlier program has left of this run has to be gone before there is anything new.
+	// Remove what an earlier engine process of this run has left, before creating anything new.
 	if err := r.remove(ctx, r.isOwn); err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func (r *run) sweepSoon() {
 
 // ofDeadRun returns a function that tells whether something was left by another run that has ended.
 func (r *run) ofDeadRun() func(labels map[string]string) bool {
-	dead := make(map[string]bool) // each run is asked once: whoever else sweeps makes it look alive for a moment
+	dead := make(map[string]bool) // check each run once: a concurrent sweep makes it look alive for a moment
 	return func(labels map[string]string) bool {
 		run := labels[labelRun]
 		if _, known := dead[run]; !known {
@@ -120,7 +120,7 @@ func (r *run) Survey(ctx context.Context, remove bool) (plugin.Survey, error) {
 
 func (r *run) isOwn(labels map[string]string) bool { return labels[labelRun] == r.labels[labelRun] }
 
-// isDead reports whether a run from here has ended without removing what it had. in is its labelIn.
+// isDead reports whether a run with this view of the file system has ended without removing its objects. in is its labelIn.
 func isDead(dir, in string) bool {
 	release, err := lockfile.Claim(dir)
 	if release != nil {
@@ -131,8 +131,8 @@ func isDead(dir, in string) bool {
 	return errors.Is(err, fs.ErrNotExist) && (now == in || now == "")
 }
 
-// holder tells the directory that a run's is in from others of the same name, of which this machine may have
-// several: a service, or a user, can have a /tmp of its own. It is "" if there is none.
+// holder identifies the parent of a run's directory among directories with the same path. A machine may have several, because a
+// service or a user can have a private /tmp. It is "" if the parent does not exist.
 func holder(dir string) string {
 	info, err := os.Stat(filepath.Dir(dir))
 	if err != nil {
@@ -149,7 +149,7 @@ const closeTime = time.Minute
 func (r *run) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
 	defer cancel()
-	r.making.Lock() // a daemon goes on making what nobody waits for any more
+	r.making.Lock() // wait for creations in flight: the daemon completes them even if their callers have given up
 	r.closed = true
 	r.making.Unlock()
 	found, err := r.list(ctx, r.isOwn)
@@ -164,7 +164,7 @@ func (r *run) Close() error {
 	return err
 }
 
-// detached counts the requests that no test waits for. The program ends after them.
+// detached counts the requests that no test waits for. The program exits after they finish.
 var detached sync.WaitGroup
 
 // detach returns as soon as a request is sent. The daemon then completes it even if this program is
@@ -190,7 +190,7 @@ type object struct {
 // volumes, and networks.
 type objects [4][]object
 
-// list finds the objects of runs from here whose labels match.
+// list finds the objects whose labels match, among the runs with this view of the file system.
 func (r *run) list(ctx context.Context, match func(labels map[string]string) bool) (found objects, err error) {
 	filters := client.Filters{}.Add("label", labelHere+"="+r.labels[labelHere])
 	add := func(stage int, labels map[string]string, name, id string, remove func(context.Context, string) error) {
@@ -226,7 +226,7 @@ func (r *run) list(ctx context.Context, match func(labels map[string]string) boo
 	return found, nil
 }
 
-// remove removes the objects of runs from here whose labels match.
+// remove removes the objects that list finds.
 func (r *run) remove(ctx context.Context, match func(labels map[string]string) bool) error {
 	found, err := r.list(ctx, match)
 	if err != nil {
@@ -254,7 +254,7 @@ func (r *run) removeNetwork(ctx context.Context, name string) error {
 func (r *run) removeContainer(ctx context.Context, id string) error {
 	for {
 		_, err := r.client.ContainerRemove(ctx, id, client.ContainerRemoveOptions{Force: true, RemoveVolumes: true})
-		if !errdefs.IsConflict(err) { // somebody else removes it just now
+		if !errdefs.IsConflict(err) { // a conflict means that another client is removing it
 			return gone(err)
 		}
 		select {
@@ -270,7 +270,7 @@ func (r *run) removeVolume(ctx context.Context, name string) error {
 	return gone(err)
 }
 
-// gone is err, but for what has been removed already.
+// gone returns err, or nil if the object has already been removed.
 func gone(err error) error {
 	if errdefs.IsNotFound(err) {
 		return nil
@@ -278,7 +278,7 @@ func gone(err error) error {
 	return err
 }
 
-// An errorGroup does several things at once, and has the errors of all.
+// An errorGroup runs several functions concurrently, and collects all their errors.
 type errorGroup struct {
 	wg   sync.WaitGroup
 	mu   sync.Mutex

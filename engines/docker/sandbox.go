@@ -27,7 +27,7 @@ type sandbox struct {
 	mu      sync.Mutex
 	id      string     // of the container; "": there is none
 	end     *relay.End // nil likewise
-	removed bool       // for good
+	removed bool       // it must not be started again
 }
 
 // current returns the sandbox's container and relay, if it has been started. s may be nil.
@@ -40,7 +40,7 @@ func (s *sandbox) current() (id string, end *relay.End) {
 	return s.id, s.end
 }
 
-// ensure starts a sandbox that does not run: a restart of the daemon ends it. s may be nil.
+// ensure starts a sandbox unless it is running. A restart of the daemon stops sandboxes. s may be nil.
 func (r *run) ensure(ctx context.Context, s *sandbox) error {
 	if s == nil {
 		return nil
@@ -74,7 +74,7 @@ func (r *run) startSandbox(ctx context.Context, s *sandbox) (err error) {
 	}
 	spec := client.ContainerCreateOptions{
 		Config: &container.Config{Image: image, Entrypoint: []string{relayPath}, OpenStdin: true, StdinOnce: true, AttachStdin: true, AttachStdout: true, AttachStderr: true},
-		// A log would keep all traffic.
+		// Turn logging off: a log would store all the relayed traffic.
 		HostConfig: &container.HostConfig{LogConfig: container.LogConfig{Type: "none"}, CapDrop: []string{"ALL"}},
 	}
 	if s.config.Watch {
@@ -123,7 +123,7 @@ func (s attachedStream) Close() error {
 	return s.WriteCloser.Close()
 }
 
-// stopSandbox removes what there is of a sandbox. s.mu is held.
+// stopSandbox removes a sandbox's relay and container, if they exist. s.mu is held.
 func (r *run) stopSandbox(ctx context.Context, s *sandbox) {
 	if s.end != nil {
 		s.end.Close()
@@ -134,7 +134,7 @@ func (r *run) stopSandbox(ctx context.Context, s *sandbox) {
 	s.id, s.end = "", nil
 }
 
-// removeSandbox is stopSandbox for good. s may be nil.
+// removeSandbox is like stopSandbox, but also prevents later starts. s may be nil.
 func (r *run) removeSandbox(ctx context.Context, s *sandbox) {
 	if s == nil {
 		return

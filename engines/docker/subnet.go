@@ -13,9 +13,9 @@ import (
 
 // freeSubnets yields private /24 subnets that no route covers, in random order within each /16.
 //
-// Docker gives whole /16s of 172.16/12 to networks without a chosen subnet, from the first one on,
-// and Amazon's machines are in the last one. So ours begin with the last but one. The ranges in
-// 10/8 and 192.168/16 are for a VPN that takes all of 172.16/12.
+// Docker gives whole /16s of 172.16/12 to networks without a chosen subnet, starting with the first, and Amazon's machines are
+// in the last. So our subnets begin with the second to last. The ranges in 10/8 and 192.168/16 are a fallback for a VPN that
+// takes all of 172.16/12.
 func freeSubnets(routes []netip.Prefix) iter.Seq[netip.Prefix] {
 	var blocks [][2]byte
 	for second := byte(30); second >= 16; second-- {

@@ -18,8 +18,8 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// attachPause is the time between two attempts to attach. It grows with the number of pods that are
-// waited for, and with the wait, which it thus prolongs by an eighth at most.
+// attachPause is the time between two attempts to attach. It grows with the number of pending pods, and with the time waited so
+// far, which it extends by at most an eighth.
 func attachPause(pods int, waited time.Duration) time.Duration {
 	return max(time.Duration(pods)*15*time.Millisecond, min(waited/8, 2*time.Second))
 }
@@ -27,8 +27,8 @@ func attachPause(pods int, waited time.Duration) time.Duration {
 // statusPause is the least time between two requests for a pod's status.
 const statusPause = 200 * time.Millisecond
 
-// attach attaches to the pod as soon as that is possible, sends the payload, and returns. From then on
-// the stream is that of the pod's program.
+// attach attaches to the pod as soon as possible, sends the payload, and returns. From then on, the stream is connected to the
+// pod's program.
 //
 // It does not wait for the pod's status, which lags behind the container. So attempts fail at first,
 // and their errors count only once the status no longer explains them.
@@ -135,9 +135,8 @@ func unreachable(pod string, attachErr, statusErr error, after time.Duration) er
 	}
 }
 
-// A try is one attempt to attach. An API server may accept it before the container runs, and then
-// swallow what is sent. So the file is sent when the shell has answered, and the test side's own
-// bytes follow.
+// A try is one attempt to attach. An API server may accept the attempt before the container runs, and then drop what is sent.
+// So the file is sent only after the shell has answered, followed by the test side's own bytes.
 type try struct {
 	first   io.Reader // the greeting
 	rest    io.Reader // the file, and then the test side

@@ -11,16 +11,16 @@ import (
 	"time"
 )
 
-// A header precedes each datagram in the one stream that an end sends all of them by.
+// A header precedes each datagram. An end sends all its datagrams over a single stream.
 type header struct {
-	Reply bool   // from the target of the receiver's route; otherwise to that of the sender's
+	Reply bool   // true: from the target of the receiver's route; false: to the target of the sender's route
 	Route uint16 // index
 	Host  [4]byte
 	Port  uint16 // with Host, the client
 	Size  uint16
 }
 
-// A flow is the datagrams of one client on one route. A socket stands in for the client.
+// A flowKey identifies a flow: the datagrams of one client on one route. A local socket stands in for the client.
 type flowKey struct {
 	route  int
 	client netip.AddrPort
@@ -32,7 +32,7 @@ const (
 	maxPacket = 1 << 16
 )
 
-// send passes a datagram to the other end. It may be lost, like any.
+// send passes a datagram to the other end. Like any datagram, it may be lost.
 func (e *End) send(reply bool, f flowKey, payload []byte) {
 	h := header{reply, uint16(f.route), f.client.Addr().As4(), f.client.Port(), uint16(len(payload))}
 	message, _ := binary.Append(nil, binary.BigEndian, h)

@@ -35,7 +35,7 @@ type Config struct {
 	// the container's network. Other clients are refused. A loopback client counts as Own.
 	Sources map[netip.Addr]netip.Addr
 
-	// Watch has Sockets list arrivals, too, and Refused called. That needs CAP_NET_RAW.
+	// Watch makes Sockets also list arrivals, and enables Refused. It needs CAP_NET_RAW.
 	Watch bool
 	// Refused, if not nil, is called once for each client that dials a port of an alias without a route.
 	Refused func(client netip.Addr, dialed netip.AddrPort) `json:"-"`
@@ -64,8 +64,8 @@ type End struct {
 
 	configured chan struct{} // closed when the following are set
 	config     Config
-	here       []Route // that this end listens for
-	there      []Route // that it dials for
+	here       []Route // the routes that this end listens for
+	there      []Route // the routes whose targets this end dials
 	tcp        []*net.TCPListener
 	udp        []*net.UDPConn // by index in here
 
@@ -162,8 +162,8 @@ func (e *End) Close() {
 	e.flows = nil
 }
 
-// Dial connects to the target of a route. Unlike a connection to the route's listener, which is
-// accepted in any case, it fails as a dial on the other side does.
+// Dial connects to the target of a route. A connection to the route's listener is always accepted, but Dial fails if the dial
+// on the other side fails.
 func (e *End) Dial(ctx context.Context, target netip.AddrPort) (net.Conn, error) {
 	route := e.routeTo(target)
 	if route < 0 {
@@ -195,7 +195,7 @@ func (e *End) open(o opening) (net.Conn, error) {
 	return s, nil
 }
 
-// ask exchanges one JSON value for another.
+// ask sends one JSON value to the other end, and decodes the answer into out.
 func (e *End) ask(ctx context.Context, kind string, in, out any) error {
 	s, err := e.open(opening{Kind: kind})
 	if err != nil {
@@ -277,7 +277,7 @@ func (e *End) accept(s net.Conn) {
 	}
 }
 
-// canonical is a client in the container by the address that others know it by.
+// canonical returns the address by which other containers know a client in this container.
 func (e *End) canonical(client netip.AddrPort) netip.AddrPort {
 	if e.outer && client.Addr().IsLoopback() {
 		return netip.AddrPortFrom(e.config.Own, client.Port())

@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist/internal/sys/sockets"
 )
 
-// arrivals counts what reaches the inner end's network namespace from other containers. All that
-// is meant for a node comes through its relay, so those have bypassed the links.
+// arrivals counts the packets that reach the inner end's network namespace from other containers. All traffic for a node comes
+// through its relay, so these packets have bypassed the links.
 type arrivals struct {
 	mu     sync.Mutex
 	taps   []tap
@@ -20,7 +20,7 @@ type arrivals struct {
 // maxArrivals bounds the distinct pairs of sender and port. Further ones are counted as port 0.
 const maxArrivals = 1024
 
-// watch counts arrivals from now on, and tells the outer end of those at aliases that have no route.
+// watch counts arrivals from now on, and reports to the outer end each arrival at an alias that has no route.
 func (e *End) watch() {
 	e.arrivals.taps, e.arrivals.counts = openTaps(e.config.Own), make(map[sockets.Entry]int)
 	for _, t := range e.arrivals.taps {

@@ -25,7 +25,7 @@ type tap struct {
 	udp bool
 }
 
-// openTaps returns none without CAP_NET_RAW. They stay open as long as the process lives.
+// openTaps opens the taps, or returns none without CAP_NET_RAW. They stay open as long as the process lives.
 func openTaps(own netip.Addr) (taps []tap) {
 	device, err := interfaceOf(own)
 	if err != nil {

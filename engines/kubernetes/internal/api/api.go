@@ -1,5 +1,5 @@
-// Package api makes requests about pods to Kubernetes. The ready-made clients of client-go know all
-// that there is in Kubernetes, which costs another minute of processor time to build.
+// Package api makes requests about pods to Kubernetes. The generated clients of client-go cover all of Kubernetes, which would
+// add a minute of CPU time to the build.
 package api
 
 import (
@@ -38,8 +38,8 @@ func New(config *rest.Config) (*Client, error) {
 	return &Client{config, client, runtime.NewParameterCodec(scheme)}, err
 }
 
-// do makes a request, and returns when ctx ends at the latest. client-go alone would not: it waits
-// for a credential plugin however long that takes, as when it asks the user to log in.
+// do makes a request, and returns when ctx is done at the latest. client-go alone would not: it waits indefinitely for a
+// credential plugin, for example one that asks the user to log in.
 func do(ctx context.Context, r *rest.Request, into runtime.Object) error {
 	done := make(chan rest.Result, 1)
 	go func() { done <- r.Do(ctx) }()
@@ -75,13 +75,13 @@ func (a *Client) List(ctx context.Context, namespace, labels string) ([]v1.Pod, 
 	return pods.Items, err
 }
 
-// Delete removes a pod, whose processes have ended, or do so at once.
+// Delete removes a pod, with no grace period for processes that are still running.
 func (a *Client) Delete(ctx context.Context, namespace, name string) error {
 	at := int64(0)
 	return do(ctx, a.client.Delete().Namespace(namespace).Resource("pods").Name(name).Body(&meta.DeleteOptions{GracePeriodSeconds: &at}), nil)
 }
 
-// Attach connects streams with those of a pod's container, until that ends.
+// Attach connects streams to the streams of a pod's container, until the container exits.
 func (a *Client) Attach(ctx context.Context, namespace, name, container string, streams remotecommand.StreamOptions) error {
 	u := a.client.Post().Resource("pods").Namespace(namespace).Name(name).SubResource("attach").
 		VersionedParams(&v1.PodAttachOptions{Container: container, Stdin: true, Stdout: true, Stderr: streams.Stderr != nil}, a.parameters).URL()
