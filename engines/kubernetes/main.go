@@ -1,13 +1,12 @@
 // Command kubernetes starts the nodes of tests in pods. dist starts it when a test needs it, see
 // package [github.com/distkit/dist/runtime/engine/plugin].
 //
-// It makes a pod, attaches to its first process, a shell, and sends the test binary there, which takes the
-// shell's place and is an agent from then on: package [github.com/distkit/dist/runtime/engine/away].
-// All that a pod needs is the right to make, see, attach to and delete pods in one namespace.
+// It creates a pod, attaches to the pod's first process, a shell, and sends it the test binary. The binary replaces the shell
+// and acts as an agent from then on: see package [github.com/distkit/dist/runtime/engine/away]. The only permissions needed are
+// to create, read, attach to and delete pods in one namespace.
 //
-// A pod ends with its stream, and at the latest at its deadline (activeDeadlineSeconds). Nobody can
-// see from here whether the run of another machine lives. So only pods that are past their deadline
-// are removed for others.
+// A pod terminates when its stream closes, and at the latest at its deadline (activeDeadlineSeconds). This engine cannot tell
+// whether a run on another machine is still alive, so it removes the pods of other runs only after their deadline.
 package main
 
 import (

@@ -17,12 +17,12 @@ import (
 type payload struct {
 	bytes  []byte
 	arch   string // as GOARCH
-	loader string // that it needs, by its path; "": none
+	loader string // the path of the dynamic loader that it needs; "": none
 }
 
 func (b *payload) reader() io.Reader { return bytes.NewReader(b.bytes) }
 
-// payloads are read once.
+// payloads caches payloads by path, so that each is read once.
 type payloads struct {
 	mu    sync.Mutex
 	known map[string]*payload

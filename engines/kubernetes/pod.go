@@ -19,17 +19,16 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// script answers a line, and then receives a file of so many bytes and runs it in its own place.
-// Arguments are the size, the directory, the loader that the file needs or nothing, and those of the
-// program.
+// script echoes one line, then receives a file of a given size and execs it. Its arguments are the size, the directory, the
+// loader that the file needs (or ""), and the program's arguments.
 const script = `n=$1 d=$2 l=$3; shift 3
 if [ -n "$l" ] && ! [ -e "$l" ]; then echo "the image has no $l, which the test binary needs: build it with CGO_ENABLED=0, or name an image that has the same C library" >&2; exit 126; fi
 read -r line && echo "$line" && head -c "$n" >"$d/agent" && chmod 700 "$d/agent" && exec "$d/agent" "$@"`
 
-// greeting is that line.
+// greeting is the line that script echoes.
 const greeting = "dist\n"
 
-// container is the name of the only one in a pod.
+// container is the name of a pod's only container.
 const container = "node"
 
 // Pod implements plugin.Pods.
@@ -62,8 +61,8 @@ func (r *run) Pod(ctx context.Context, q plugin.PodRequest, stream net.Conn) (pl
 	return plugin.Pod{Name: name}, nil
 }
 
-// make makes a pod, whose name Kubernetes chooses. So the answer is waited for also if nobody wants
-// the pod any more: without the name it could not be removed.
+// make creates a pod, whose name Kubernetes chooses. It waits for the answer even if ctx is done, because the pod could not be
+// removed without its name.
 func (r *run) make(ctx context.Context, spec *v1.Pod, namespace string) (string, *made, error) {
 	r.making.RLock()
 	defer r.making.RUnlock()
@@ -106,9 +105,8 @@ func (r *run) create(ctx context.Context, spec *v1.Pod, namespace string) (*v1.P
 
 func isConflict(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) }
 
-// refusesUser reports whether OpenShift has rejected the pod's UID. It gives each namespace a range
-// of UIDs, and assigns one to a pod that names none. Elsewhere a pod has to name one, because most
-// images would run as root.
+// refusesUser reports whether OpenShift has rejected the pod's UID. OpenShift gives each namespace a range of UIDs, and assigns
+// a UID to a pod that names none. Elsewhere a pod must name a UID, because most images would run as root.
 func refusesUser(err error) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "security context constraint") && strings.Contains(err.Error(), "runAsUser")
 }
@@ -121,7 +119,7 @@ func refused(err error, namespace string) error {
 	return p
 }
 
-// HeedsScheduling tells package plugin that this engine heeds the requests and the timeout of a PodRequest.
+// HeedsScheduling tells package plugin that this engine honors the resource requests and the timeout of a PodRequest.
 func (*run) HeedsScheduling() {}
 
 // spec is a pod that satisfies the "restricted" policy.
@@ -164,7 +162,7 @@ func (r *run) spec(q plugin.PodRequest, b *payload) (*v1.Pod, error) {
 			Containers: []v1.Container{{
 				Name: container, Image: q.Image, ImagePullPolicy: v1.PullIfNotPresent, Stdin: true, StdinOnce: true,
 				Command: []string{"sh", "-c", script, "sh"}, Args: append([]string{strconv.Itoa(len(b.bytes)), q.Dir, b.loader}, dollars(q.Args)...), Env: env,
-				TerminationMessagePolicy: v1.TerminationMessageFallbackToLogsOnError, // has the last words also of one that nobody was attached to
+				TerminationMessagePolicy: v1.TerminationMessageFallbackToLogsOnError, // captures the last output even if the pod was never attached to
 				VolumeMounts:             []v1.VolumeMount{{Name: "run", MountPath: q.Dir}},
 				Resources:                v1.ResourceRequirements{Limits: limits, Requests: requests},
 				SecurityContext: &v1.SecurityContext{

@@ -21,30 +21,30 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// What pods are found by.
+// The labels by which pods are found.
 const (
 	labelRun      = "dist.run"      // the name of the run's directory
-	labelDeadline = "dist.deadline" // Unix time in seconds, after which the pod is nobody's
+	labelDeadline = "dist.deadline" // Unix time in seconds, after which any run may remove the pod
 )
 
-// A run is what one test process has in a cluster. It implements plugin.Pods.
+// A run holds the pods of one test process. It implements plugin.Pods.
 type run struct {
 	name      string
 	api       *api.Client
 	namespace string // of the user's configuration
 	payloads  payloads
-	patience  time.Duration // how long creating or attaching is retried after an error that may pass
+	patience  time.Duration // how long creating or attaching is retried after a transient error
 	pending   atomic.Int32  // pods that are about to run
 
 	mu    sync.Mutex
 	pods  map[string]*made // by name
 	swept map[string]bool  // namespaces in which dead pods have been looked for
 
-	making sync.RWMutex // read by who makes a pod
-	closed bool         // nobody may make one any more
+	making sync.RWMutex // read-locked while a pod is being created
+	closed bool         // no more pods may be created
 }
 
-// A made pod is one of this run.
+// A made is a pod that this run has created.
 type made struct {
 	namespace string
 	said      tail
@@ -125,13 +125,13 @@ func (r *run) Close() error {
 	return errors.Join(errs...)
 }
 
-// adopt finds the pods of this run that another program has made, which somebody has killed.
+// adopt finds the pods of this run that an earlier engine process created before it was killed.
 func (r *run) adopt(ctx context.Context) {
 	r.swept[r.namespace] = true
 	for namespace := range r.swept {
 		pods, err := r.api.List(ctx, namespace, labelRun+"="+r.name)
 		if err != nil {
-			continue // those that are known here are removed all the same
+			continue // the pods that are already known are still removed
 		}
 		for _, p := range pods {
 			if r.pods[p.Name] == nil {
@@ -141,7 +141,7 @@ func (r *run) adopt(ctx context.Context) {
 	}
 }
 
-// remove removes a pod, for which it waits until the API server answers.
+// remove removes a pod, and retries until the API server answers.
 func (r *run) remove(ctx context.Context, namespace, name string) error {
 	for {
 		err := r.api.Delete(ctx, namespace, name)
@@ -172,7 +172,7 @@ func (r *run) sweep(namespace string) {
 	defer cancel()
 	pods, err := r.api.List(ctx, namespace, labelDeadline)
 	if err != nil {
-		return // who may not list pods may not remove those of others
+		return // a user who may not list pods cannot remove the pods of other runs
 	}
 	for _, p := range pods {
 		deadline, err := strconv.ParseInt(p.Labels[labelDeadline], 10, 64)

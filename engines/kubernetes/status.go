@@ -15,12 +15,12 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// hopeless says why a pod that does not run yet will not; nil if it may. waited is how long it has had
-// since its creation or, after that, its first failed pull.
+// hopeless returns an error if a pod that is not running yet never will. waited is the time since the pod's creation or, if a
+// pull has failed, since the first failed pull.
 func hopeless(p *v1.Pod, waited, scheduleTimeout time.Duration) error {
 	if why := ending(p); why != "" {
 		problem := &plugin.Problem{Code: diagnostics.EngineStart, Text: "the pod has ended: " + why}
-		if p.DeletionTimestamp != nil || p.Status.Reason == "Evicted" { // another one may well run
+		if p.DeletionTimestamp != nil || p.Status.Reason == "Evicted" { // a new pod may well run
 			problem.Code = diagnostics.NodePodGone
 		}
 		return problem
@@ -53,7 +53,7 @@ func hopeless(p *v1.Pod, waited, scheduleTimeout time.Duration) error {
 	return nil
 }
 
-// noSuchImage matches what containerd, CRI-O and Docker say if the registry has answered that.
+// noSuchImage matches the errors of containerd, CRI-O and Docker when the registry reports that an image does not exist.
 var noSuchImage = regexp.MustCompile(`code = NotFound|: not found|manifest unknown|repository does not exist`)
 
 // retriesPull reports whether a pull has failed, and the kubelet is going to try again.
@@ -90,8 +90,8 @@ func ending(p *v1.Pod) string {
 	return ""
 }
 
-// words are the lines of a text that people can read. The last words of an agent stand between
-// what it has said to the test process.
+// words returns the human-readable lines of a text. An agent's last messages are mixed with the binary data that it has sent to
+// the test process.
 func words(text string) string {
 	var lines []string
 	for line := range strings.Lines(text) {

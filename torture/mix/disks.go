@@ -15,8 +15,7 @@ import (
 
 func init() { dist.Register(save) }
 
-// save writes what it is given to the node's directory, as durable as it can, and returns what was
-// there.
+// save writes text to the node's directory, syncs it, and returns the previous contents.
 func save(ctx context.Context, text string) (string, error) {
 	name := filepath.Join(dist.Self(ctx).Dir(), "saved")
 	before, err := os.ReadFile(name)
@@ -34,8 +33,8 @@ func save(ctx context.Context, text string) (string, error) {
 	return string(before), f.Sync()
 }
 
-// RunDisks has nodes whose disks fail, that lose their power, and that crash at file operations. What they
-// have saved is there until they are replaced.
+// RunDisks injects disk errors, power failures, and crashes at file operations. What a node has saved must survive until the
+// node is replaced.
 func RunDisks(t *testing.T, c *dist.Cluster) {
 	if err := volume.Try(); err != nil {
 		t.Skip(err)

@@ -18,15 +18,15 @@ func init() { dist.Register(now) }
 
 func now(context.Context, struct{}) (time.Time, error) { return time.Now(), nil }
 
-// must ends the test after a fault that has failed, and has said why.
+// must ends the test if a fault has failed. The fault has already reported why.
 func (m *mixer) must(err error) {
 	if err != nil {
 		m.FailNow()
 	}
 }
 
-// replaced damages a file of a node, and then replaces the node. It does not run the node in between:
-// the end of a damaged node has no diagnosis, not even if the torture has killed it.
+// replaced damages a file of a node, and then replaces the node. It does not run the node in between, because the exit of a
+// damaged node has no diagnosis, even if the torture test has killed it.
 func (m *mixer) replaced(n *dist.Node) {
 	ctx, cancel := within(m.T)
 	defer cancel()
@@ -67,7 +67,7 @@ func (m *mixer) hasClocks() bool {
 	return err == nil
 }
 
-// skewed changes the clock of a node, which keeps that through a restart. The others keep theirs.
+// skewed changes the clock of a node, and checks that the change survives a restart and does not affect other nodes.
 func (m *mixer) skewed(n *dist.Node) {
 	if !m.hasClocks() {
 		return
@@ -121,7 +121,7 @@ func (m *mixer) unanswered(n *dist.Node) {
 	if got == n.Name() {
 		return
 	}
-	m.sum(n) // says so if the node is gone
+	m.sum(n) // reports it if the node is down
 	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 		m.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-// Package jetstream searches NATS JetStream for bugs, with tests that know none.
+// Package jetstream searches NATS JetStream for bugs, with tests that target no particular bug.
 //
 //	DIST_EXPLORE=10m go test -v -timeout=0 -tags enable_antithesis_sdk
 //

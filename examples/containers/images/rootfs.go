@@ -17,15 +17,15 @@ import (
 	oci "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
-// An image is what one is made of.
+// An image describes the contents of a container image.
 type image struct {
 	paths    []string     // files and directories of this machine; the libraries that they need are added
-	packages string       // Debian's packages that have them
+	packages string       // the Debian packages that provide the paths
 	files    fstest.MapFS // further files
 	config   oci.ImageConfig
 
-	entrypoint string   // a script in entrypoints, which brings a shell with it; "": neither
-	user       string   // whom that script steps down to
+	entrypoint string   // a script in entrypoints, which adds a shell to the image; "": no script and no shell
+	user       string   // the user that the script switches to
 	owned      []string // directories of that user
 }
 
@@ -78,7 +78,7 @@ func (im image) rootFS() (fs.FS, error) {
 			return nil, err
 		}
 	}
-	// MapFS would make up parents that nobody may write to.
+	// MapFS would synthesize read-only parent directories.
 	for _, name := range slices.Collect(maps.Keys(files)) {
 		for dir := filepath.Dir(name); dir != "." && files[dir] == nil; dir = filepath.Dir(dir) {
 			files[dir] = directory()
@@ -97,7 +97,7 @@ func add(files fstest.MapFS, paths []string) (binaries []string, err error) {
 			}
 			info, err := os.Stat(path)
 			if err != nil || !info.Mode().IsRegular() {
-				return nil // a directory, or a link to what a small machine does without
+				return nil // a directory, or a link to a file that is not installed
 			}
 			data, err := os.ReadFile(path)
 			if err != nil {

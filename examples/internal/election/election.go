@@ -14,8 +14,8 @@ type Status struct {
 	Leads bool
 }
 
-// Leader returns a function that finds the leader of the latest term, or nil. It asks all nodes at once,
-// and answers as soon as a majority has: a paused node never does, and a deposed leader may not know that it is.
+// Leader returns a function that finds the leader of the latest term, or nil. It asks all nodes at once, and returns
+// once a majority has answered: a paused node never answers, and a deposed leader may still think that it leads.
 func Leader(c *dist.Cluster, ask func(context.Context, *dist.Node) (Status, error)) func(context.Context) (*dist.Node, error) {
 	type answer struct {
 		Status

@@ -31,7 +31,7 @@ func Anomaly(t testing.TB, name string, tries int, run func(testing.TB)) {
 // otherProblem matches what a workload reports together with an invalid history.
 var otherProblem = regexp.MustCompile(`(?m)^(liveness|convergence): `)
 
-// A catcher takes the expected failure, and passes all others on.
+// A catcher captures the expected failure, and passes all other failures on.
 type catcher struct {
 	testing.TB
 	want  *regexp.Regexp

@@ -99,7 +99,7 @@ func handle(pattern string, f func(context.Context, *http.Request) (any, error))
 	})
 }
 
-// leadership has the latest news of the leader.
+// leadership holds the latest information about the leader.
 type leadership struct {
 	atomic.Pointer[raftio.LeaderInfo]
 }
