@@ -8,8 +8,8 @@ import (
 	"github.com/distkit/dist"
 )
 
-// A member that had caught up by a snapshot did not know the permissions of users, and refused their writes.
-// The others accepted them, so that its data differed from theirs.
+// A member that had caught up from a snapshot did not know the users' permissions, and refused their writes. The
+// other members accepted the writes, so the members' data diverged.
 //
 //dist:nodes=3 program=etcd-3_5_5
 //dist:nodes=3 program=etcd-3_5_8
@@ -41,8 +41,8 @@ func TestEtcd14571(t *testing.T) {
 	}, dist.Args("--snapshot-count=100"))
 }
 
-// Only the member that a client is connected to reads what a transaction reads. If the revision to read had gone by a compaction,
-// that member refused the transaction as a whole, and the others applied its writes.
+// Only the member that a client is connected to executes the reads of a transaction. If the revision to read had
+// been compacted, that member refused the whole transaction, while the others applied its writes.
 //
 //dist:nodes=3 program=etcd-3_5_22
 //dist:nodes=3 program=etcd-3_7_3

@@ -21,8 +21,8 @@ func memberID(t *testing.T, client *clientv3.Client, n *dist.Node) uint64 {
 	return status.Header.MemberId
 }
 
-// A follower that receives a snapshot deletes the files of earlier ones, even one that it has yet to open.
-// It then panics.
+// A follower that receives a snapshot deletes the files of earlier snapshots, even a file that it has not opened
+// yet. It then panics.
 //
 // No release has a fix. In the control the follower is as slow, but needs only one snapshot.
 //
@@ -41,7 +41,7 @@ func TestEtcd18055(t *testing.T) {
 		follower.Failpoint(t.Context(), "applyBeforeOpenSnapshot", `1*sleep("8s")`)
 		lag()
 		await(t, follower, "etcd_server_snapshot_apply_in_progress_total 1")
-		// A leader that has sent a snapshot keeps its log for 30 s, so the second has to come from another.
+		// A leader that has sent a snapshot keeps its log for 30 s, so the second snapshot must come from another leader.
 		if _, err := client.MoveLeader(t.Context(), memberID(t, client, nodes[2])); err != nil {
 			t.Fatal(err)
 		}
@@ -61,7 +61,7 @@ func TestEtcd18055(t *testing.T) {
 }
 
 // A follower renames a snapshot over its database, and does not sync the directory. Closing the old database then
-// saves the snapshot's index in it. If a power failure undoes the rename, the follower takes the old data for current.
+// saves the snapshot's index in it. If a power failure undoes the rename, the follower treats the old data as current.
 //
 // The control is a kill, which undoes nothing. There is one try, since a leader that has sent a snapshot keeps its log for 30 s.
 //
@@ -95,8 +95,8 @@ func TestEtcdLostSnapshot(t *testing.T) {
 	}, dist.Args("--snapshot-catchup-entries=10"), dist.Env("ETCD_LOG_LEVEL=info"))
 }
 
-// A member saved the promotion of a learner only in the old one of its two stores. Release 3.6 reads the
-// other, and refuses to start if it finds two learners there.
+// A member saved the promotion of a learner only in the older of its two stores. Release 3.6 reads the newer
+// store, and refuses to start if it finds two learners there.
 //
 //dist:nodes=3 program=etcd-3_5_17
 //dist:nodes=3 program=etcd-3_5_22
@@ -130,9 +130,9 @@ func TestEtcd19557(t *testing.T) {
 	}, dist.Args("--strict-reconfig-check=false")) // or each change has to wait for 5 s
 }
 
-// A follower repeated an unanswered request for the commit index with the same ID. A deposed leader took late
-// confirmations of the first for confirmations of the second, and so of all reads that had come in between.
-// Pull request #21375, a first attempt at a fix, makes that rarer; #21399 gives each request its own ID.
+// A follower retried an unanswered request for the commit index with the same ID. A deposed leader mistook late
+// confirmations of the first request for confirmations of the retry, and so of all reads that had arrived in
+// between. Pull request #21375, a first attempt at a fix, makes that rarer; #21399 gives each request its own ID.
 //
 //dist:nodes=3 program=etcd-3_5_17
 //dist:nodes=3 program=etcd-3_6_18

@@ -11,8 +11,8 @@ import (
 	"github.com/distkit/dist"
 )
 
-// Members saved that they had applied an entry before they had. After a crash at that moment they passed
-// over the entry, and their data and revisions differed from those of the others for good.
+// Members recorded an entry as applied before they had applied it. After a crash in that window they skipped the
+// entry, and their data and revisions permanently differed from the other members'.
 //
 //dist:nodes=3 program=etcd-3_5_2
 //dist:nodes=3 program=etcd-3_5_5
@@ -30,7 +30,7 @@ func TestEtcd13766(t *testing.T) {
 		written := make(chan error)
 		for range 4 {
 			go func() {
-				for range 10 { // a condition on many keys makes the moment long
+				for range 10 { // a condition on many keys widens the window
 					_, err := client.Txn(t.Context()).If(clientv3.Compare(clientv3.Version("many/").WithPrefix(), ">", 0)).Then(clientv3.OpPut("k", "v")).Commit()
 					written <- err
 				}
@@ -101,8 +101,8 @@ func TestEtcd14685(t *testing.T) {
 	}, dist.Args("--backend-batch-interval=1h")) // nothing but the defragmentation commits
 }
 
-// A member took its revision from the newest key in its database. After a crash during a compaction there was none where
-// the last writes had been deletes, and the revision went back.
+// A member took its revision from the newest key in its database. After a crash during a compaction, that key
+// was missing if the last writes had been deletes, and the revision went backwards.
 //
 //dist:nodes=1 program=etcd-3_5_8
 //dist:nodes=1 program=etcd-3_5_22

@@ -21,7 +21,7 @@ func dial(t *testing.T, members ...*dist.Node) *clientv3.Client {
 	return dialAs(t, "", members...)
 }
 
-// dialAs is dial with the name of a user, which is the password, too.
+// dialAs is dial with a user name, which is also the password.
 func dialAs(t *testing.T, user string, members ...*dist.Node) *clientv3.Client {
 	t.Helper()
 	var endpoints []string
@@ -80,10 +80,10 @@ func await(t *testing.T, n *dist.Node, line string) {
 	}
 }
 
-// miss has a follower miss so many writes that the others have to send it a snapshot instead of them.
+// miss makes a follower miss so many writes that the leader has to send it a snapshot instead.
 func miss(t *testing.T, c *dist.Cluster, client *clientv3.Client, follower *dist.Node) {
 	t.Helper()
-	c.Links([]*dist.Node{follower}, c.Nodes()).Both().Sever() // after Isolate, the first of them would arrive late
+	c.Links([]*dist.Node{follower}, c.Nodes()).Both().Sever() // with Isolate, the first writes would arrive late instead of being lost
 	var writers sync.WaitGroup
 	for i := range 64 {
 		writers.Go(func() {
@@ -108,7 +108,7 @@ func leaderAndFollowers(t *testing.T, c *dist.Cluster) []*dist.Node {
 	return leaderFirst(t, c.Nodes())
 }
 
-// leaderFirst waits until one of some members leads, and moves it to the front.
+// leaderFirst waits until one of the given members is the leader, and moves it to the front.
 func leaderFirst(t *testing.T, nodes []*dist.Node) []*dist.Node {
 	t.Helper()
 	client := dial(t, nodes...)

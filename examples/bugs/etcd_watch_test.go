@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist"
 )
 
-// A client that asks how far its watch has come was told the newest revision, before it had got the events up to there.
-// Caches that trusted the answer, as in Kubernetes, served old data as new.
+// A client that asked for its watch's progress was told the newest revision before it had received the events up
+// to that revision. Caches that trusted the answer, as in Kubernetes, served old data as new.
 //
 //dist:nodes=1 program=etcd-3_5_5
 //dist:nodes=1 program=etcd-3_5_8
@@ -30,8 +30,8 @@ func TestEtcd15220(t *testing.T) {
 	})
 }
 
-// A watch that was cut off for long went back in time: after events that its member had got by a snapshot,
-// it sent the older ones again.
+// A watch that was partitioned for a long time went back in time: after the events that its member had received
+// in a snapshot, it sent the older events again.
 //
 //dist:nodes=3 program=etcd-3_5_5
 //dist:nodes=3 program=etcd-3_5_8
@@ -59,8 +59,8 @@ func TestEtcd15271(t *testing.T) {
 	}, dist.Args("--snapshot-count=100"))
 }
 
-// A slow watch has to be told when a compaction has taken events that it had not got yet. If its stream was full at that
-// moment, it was not told, and went on with later events as if nothing was missing.
+// A slow watch must be told when a compaction has removed events that it has not received yet. If its stream was
+// full at that moment, it was not told, and continued with later events as if nothing was missing.
 //
 //dist:nodes=1 program=etcd-3_5_8
 //dist:nodes=1 program=etcd-3_5_22
@@ -69,7 +69,7 @@ func TestEtcd17529(t *testing.T) {
 		client := dial(t, c.Node(0))
 		stream := openWatches(t, client)
 		stream.create("big", 0)
-		for range 300 { // nobody reads the stream
+		for range 300 { // the stream is not read meanwhile
 			if _, err := client.Put(t.Context(), "big", strings.Repeat("x", 10<<10)); err != nil {
 				t.Fatal(err)
 			}
@@ -79,7 +79,7 @@ func TestEtcd17529(t *testing.T) {
 			t.Fatal(err)
 		}
 		slow := stream.create("k/0", 1)
-		<-client.Watch(t.Context(), "k/0", clientv3.WithRev(last)) // has its event: etcd has gone through all watches
+		<-client.Watch(t.Context(), "k/0", clientv3.WithRev(last)) // once this event arrives, etcd has gone through all watches
 		put(t, client, "k", 1)
 		for {
 			r := stream.next()
@@ -93,8 +93,8 @@ func TestEtcd17529(t *testing.T) {
 	})
 }
 
-// A compaction to a revision keeps what has changed in that revision, but for deletes.
-// A watch from there on missed the delete.
+// A compaction to a revision kept the changes made in that revision, except for deletes. A watch from that
+// revision missed the delete.
 //
 //dist:nodes=1 program=etcd-3_5_8
 //dist:nodes=1 program=etcd-3_5_22
@@ -122,8 +122,8 @@ func TestEtcd18089(t *testing.T) {
 	})
 }
 
-// A member that was restarted did not know of deletes whose keys had gone by a compaction. If it had to finish that compaction,
-// it dropped the last delete, too, and a watch from there on missed it.
+// A restarted member did not know about deletes whose keys had been compacted. If it had to finish that
+// compaction, it dropped the last delete too, and a watch from that revision missed it.
 //
 //dist:nodes=1 program=etcd-3_5_17
 //dist:nodes=1 program=etcd-3_5_22
@@ -157,8 +157,8 @@ func TestEtcd19179(t *testing.T) {
 	}, dist.Args("--experimental-compaction-batch-limit=10", "--experimental-compaction-sleep-interval=1h"))
 }
 
-// A watch from a future revision was told of revisions before that.
-// A client that was connected anew went on from there, and got events that it had not asked for.
+// A watch from a future revision was notified of earlier revisions. A client that reconnected resumed from such
+// a revision, and got events that it had not asked for.
 //
 //dist:nodes=1 program=etcd-3_5_17
 //dist:nodes=1 program=etcd-3_5_22
@@ -182,8 +182,8 @@ func TestEtcd20221(t *testing.T) {
 	})
 }
 
-// watches are several watches on one stream, whose answers are read one by one. The client of etcd reads
-// them ahead, and tells each watch its own.
+// watches are several watches on one stream, whose answers are read one by one. etcd's own client would read
+// them ahead, and dispatch each answer to its watch.
 type watches struct {
 	pb.Watch_WatchClient
 	t    *testing.T

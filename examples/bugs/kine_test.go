@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist"
 )
 
-// A client that asked how far its watch had come got two answers, the right one and revision 0.
-// So the watch went back to before its first event.
+// A client that asked for its watch's progress got two answers, the right one and revision 0. So the watch went
+// back to before its first event.
 //
 //dist:nodes=1 program=kine-0_14_6
 //dist:nodes=1 program=kine-0_14_12

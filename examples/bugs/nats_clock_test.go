@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist"
 )
 
-// A leader noted by the wall clock when it had last heard from its followers. After a step back
-// they seem alive for as long as the step was, so it keeps leading without a quorum.
+// A leader recorded by the wall clock when it had last heard from its followers. After the clock steps back,
+// they seem alive for the length of the step, so it keeps leading without a quorum.
 //
 //dist:nodes=3 program=nats-2_10_28
 //dist:nodes=3 program=nats-2_12_1
@@ -41,7 +41,7 @@ func TestNATS6999(t *testing.T) {
 	})
 }
 
-// leadsMeta reports whether a server takes itself for the leader of JetStream's metadata.
+// leadsMeta reports whether a server believes that it is the leader of JetStream's metadata.
 func leadsMeta(t testing.TB, n *dist.Node) bool {
 	t.Helper()
 	resp, err := http.Get("http://" + n.Addr("monitor") + "/jsz")

@@ -49,8 +49,8 @@ func TestNATS7549(t *testing.T) {
 	}, syncAlways(t))
 }
 
-// A server that cannot read its snapshot of the cluster's metadata takes its streams for orphans, and
-// deletes them. 2.15.3 refuses to start instead.
+// A server that cannot read its snapshot of the cluster's metadata treats its streams as orphans, and deletes
+// them. 2.15.3 refuses to start instead.
 //
 //dist:nodes=3 program=nats-2_12_1
 //dist:nodes=3 program=nats-2_15_3
@@ -102,7 +102,7 @@ func dialJetStream(t *testing.T, n *dist.Node) jetstream.JetStream {
 	return js
 }
 
-// retry repeats a request until it succeeds: those that are sent while there is no leader get no answer.
+// retry repeats a request until it succeeds: requests that are sent while there is no leader get no answer.
 func retry(t *testing.T, request func(context.Context) error) {
 	t.Helper()
 	dist.Eventually(t, time.Minute, func(t testing.TB) {

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// A leader that was stepping down learned of a newer term before it sent its last entry, and sent that in the
-// name of the new term. Only trials can park a goroutine, so the scenario is a saved plan of the search in jetstream.
+// A leader that was stepping down learned of a newer term before it sent its last entry, and sent the entry with
+// the new term. Only trials can park a goroutine, so the scenario is a saved plan of the search in jetstream.
 func TestNATS7297(t *testing.T) {
 	const assertion = "Two leaders using the same term"
 	for i, version := range []string{"2.11.9", "2.15.3"} {

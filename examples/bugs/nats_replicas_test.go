@@ -44,7 +44,7 @@ func TestNATS7774(t *testing.T) {
 	})
 }
 
-// scale changes the number of replicas. It waits for those that go, which 2.15 removes after it has answered.
+// scale changes the number of replicas. It waits until surplus replicas are gone, which 2.15 removes after it has answered.
 func scale(t *testing.T, js jetstream.JetStream, replicas int) {
 	t.Helper()
 	retry(t, func(ctx context.Context) error {

@@ -51,8 +51,8 @@ func TestRaft697(t *testing.T) {
 	})
 }
 
-// A transfer of leadership waits for the goroutine that replicates to its target. If that is stuck for two transfers,
-// and exits because the leader is deposed, the second never ends. When the server leads again, it refuses all writes.
+// A leadership transfer waits for the goroutine that replicates to its target. If that goroutine is stuck for two transfers,
+// and exits because the leader is deposed, the second transfer never ends. When the server leads again, it refuses all writes.
 //
 // No release has a fix. The control is the same release in the same scenario, but with one transfer.
 //

@@ -11,14 +11,14 @@ import (
 	"github.com/distkit/dist"
 )
 
-// A symptom is what users see of a bug; "" if they see nothing of it.
+// A symptom is what users see of a bug; "" if the bug did not show.
 type symptom string
 
 func symptomf(format string, args ...any) symptom { return symptom(fmt.Sprintf(format, args...)) }
 
-// reproduce runs a scenario against two releases, which are those of the test's directives. On the first one, which has the
-// bug, it runs until there is a symptom, and on the second one, which has not, as often as there are tries. What
-// else goes wrong is no symptom, and ends the test by t.Fatal.
+// reproduce runs a scenario against the two releases in the test's directives. On the first release, which has
+// the bug, it runs until there is a symptom. On the second, which does not, it runs all tries. Any other problem
+// is not a symptom, and ends the test with t.Fatal.
 func reproduce(t *testing.T, tries int, scenario func(t *testing.T, c *dist.Cluster) symptom, opts ...dist.Option) {
 	both := dist.Require(t, opts...)
 	nodes := both.Nodes()

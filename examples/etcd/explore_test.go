@@ -146,8 +146,8 @@ func uses(t *explore.T, feature string) bool {
 	return choose(t, feature, "no "+feature) == feature
 }
 
-// A request uses a part of the API that workload.Register does not, on a few keys of its own.
-// revision is that of the last answer.
+// A request exercises a part of the API that workload.Register does not, on a few keys of its own. revision is
+// the revision of the last answer.
 type request func(ctx context.Context, c *clientv3.Client, revision int64)
 
 func anyKey() string { return fmt.Sprint("key/", rand.IntN(4)) }
@@ -160,8 +160,8 @@ func transact(ctx context.Context, c *clientv3.Client, revision int64) {
 	c.Txn(ctx).If(unchanged).Then(clientv3.OpDelete(anyKey())).Else(clientv3.OpPut(anyKey(), "else")).Commit()
 }
 
-// features are requests, and not actions, which come only a few times in a trial: etcd #17780 and #14685 take
-// a crash between a compaction or a defragmentation and the next commit.
+// features are requests rather than actions, because actions run only a few times in a trial: etcd #17780 and
+// #14685 need a crash between a compaction or a defragmentation and the next commit.
 var features = []struct {
 	name string
 	request
@@ -200,7 +200,7 @@ func operate(ctx context.Context, clients []*clientv3.Client, requests []request
 	return func() { cancel(); wg.Wait() }
 }
 
-// revisions checks that no answer has a lower revision than one that came before its request.
+// revisions checks that no answer has a lower revision than an answer that preceded its request.
 type revisions struct {
 	t      testing.TB
 	mu     sync.Mutex

@@ -14,7 +14,7 @@ import (
 	"github.com/distkit/dist/explore"
 )
 
-// The program "existing" has to be the same build as "etcd", and like inherits no variables.
+// The program "existing" must be the same build as "etcd", and the setting "like" does not inherit environment variables.
 func init() {
 	for _, key := range []string{"PACKAGE", "COMMAND", "INSTRUMENT", "READY_PATH"} {
 		if value, ok := os.LookupEnv("DIST_PROGRAM_ETCD_" + key); ok {
@@ -30,7 +30,7 @@ type operator struct {
 	outdated []*dist.Node       // those that run the previous release
 }
 
-// upgrade restarts a member as the current release, or another one if that has been done.
+// upgrade restarts a member as the current release. If n is already upgraded, it picks another member.
 func (o *operator) upgrade(ctx context.Context, n *dist.Node) error {
 	if len(o.outdated) == 0 {
 		return errors.New("all members have been upgraded")
@@ -49,7 +49,7 @@ func same(n *dist.Node) func(*dist.Node) bool {
 	return func(other *dist.Node) bool { return other.Index() == n.Index() }
 }
 
-// start restarts a node as the current release. That may have to be built, which takes longer than an action may.
+// start restarts a node as the current release. The release may have to be built, which takes longer than an action's timeout.
 func (o *operator) start(n *dist.Node) error {
 	err := n.RestartAs(o.t.Context(), "existing")
 	if err == nil {
@@ -98,7 +98,7 @@ func (o *operator) rejoin(ctx context.Context, n *dist.Node) error {
 		return err
 	}
 	others := o.others(n)
-	// An ID is a hash of the address and the current second, and that of a removed member is refused.
+	// An ID is a hash of the address and the current second, and the ID of a removed member is refused.
 	added, err := despite(rpctypes.ErrMemberNotFound, func() (*clientv3.MemberAddResponse, error) {
 		return others[0].MemberAddAsLearner(ctx, peerURLs(n))
 	})
@@ -121,7 +121,7 @@ func (o *operator) rejoin(ctx context.Context, n *dist.Node) error {
 	return err
 }
 
-// despite repeats a request while it is refused with a certain error, which lasts at most until its context ends.
+// despite retries a request while it fails with the given refusal, at most until the request's context is done.
 func despite[T any](refusal error, request func() (T, error)) (T, error) {
 	for {
 		if r, err := request(); !errors.Is(err, refusal) {

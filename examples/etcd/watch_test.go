@@ -38,7 +38,7 @@ func TestWatches(t *testing.T) {
 // changes is the adapter for workload.Stream. Positions are revisions.
 type changes struct {
 	client   *clientv3.Client
-	progress bool // watches ask how far they are, as those of Kubernetes do
+	progress bool // watches request progress notifications, as Kubernetes does
 }
 
 func (c changes) Publish(ctx context.Context, key, value string) (uint64, error) {

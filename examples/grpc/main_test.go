@@ -25,10 +25,10 @@ func (m withServer) Run() int {
 	return m.M.Run()
 }
 
-// addr is that of the server which the tests without a cluster share.
+// addr is the address of the server that the tests without a cluster share.
 var addr string
 
-// sharedServer is its goroutine, which is no leak.
+// sharedServer ignores that server's goroutine, which is not a leak.
 var sharedServer = goleak.IgnoreAnyFunction("google.golang.org/grpc.(*Server).Serve")
 
 // startServer starts that server in this process.

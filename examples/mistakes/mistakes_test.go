@@ -51,7 +51,7 @@ var mistakes = []mistake{
 	{name: "key-rolled-back", buggy: checkout, fixed: checkoutFixed, check: paidOnce},
 	// A charge whose outcome is unknown is recorded as declined.
 	{name: "unknown-as-declined", buggy: renew, fixed: renewFixed, check: booksAgree},
-	// Nobody takes over an order that was left in progress.
+	// No worker takes over an order that was left in progress.
 	{name: "stuck-in-progress", buggy: capture, fixed: captureFixed, check: paidOnce, lease: ttl},
 	// The relay takes a message out of the outbox before it has been delivered. See pollers.
 	{name: "outbox", buggy: placeOrder, fixed: placeOrder, await: awaitCharge, check: chargedOnce, lease: ttl},

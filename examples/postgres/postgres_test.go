@@ -59,8 +59,8 @@ func TestIsolation(t *testing.T) {
 	})
 }
 
-// Up to 12.3, SERIALIZABLE missed a conflict with the transaction that had inserted a row if another
-// one had updated the row since: https://jepsen.io/analyses/postgresql-12.3.
+// Up to 12.3, SERIALIZABLE missed a conflict with the transaction that had inserted a row if another transaction
+// had updated the row since: https://jepsen.io/analyses/postgresql-12.3.
 //
 //dist:nodes=1 program=postgres-12_3 timeout=1m
 func TestSerializableIn12_3(t *testing.T) {

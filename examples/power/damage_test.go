@@ -8,7 +8,7 @@ import (
 	"github.com/distkit/dist"
 )
 
-// fill writes some entries to a database, which has none.
+// fill writes some entries to an empty database.
 func fill(t *testing.T, n *dist.Node, d database) {
 	t.Helper()
 	if err := d.open(t.Context(), n); err != nil {
@@ -43,7 +43,7 @@ func TestEtcdDamaged(t *testing.T) {
 	fill(t, n, d)
 	n.Kill()
 	n.Disk().Files("*.wal").Truncate(5)
-	n.Restart(ctx) // it takes that for a torn write, and keeps a copy of the log that it repairs
+	n.Restart(ctx) // it treats that as a torn write, and keeps a copy of the log that it repairs
 	if copies, _ := filepath.Glob(filepath.Join(n.Dir(), "data/member/wal/*.broken")); copies == nil {
 		t.Error("etcd has not noticed the truncation")
 	}

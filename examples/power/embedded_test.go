@@ -21,12 +21,12 @@ import (
 
 // A store is a database within a node.
 type store interface {
-	// put writes several values at once, and returns when they are there to stay.
+	// put writes several values at once, and returns when they are durable.
 	put(values map[string][]byte) error
 	get(key string) ([]byte, error) // nil if there is none
 }
 
-// there is the store of this node.
+// there is this node's store.
 var there store
 
 // embedded is a database that runs on a node of the test binary.

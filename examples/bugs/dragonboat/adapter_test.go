@@ -86,7 +86,7 @@ func leader(c *dist.Cluster) func(context.Context) (*dist.Node, error) {
 		all := make([]struct{ Term, NodeID, LeaderID int }, c.Size())
 		var wg sync.WaitGroup
 		for i, n := range c.Nodes() {
-			// A node that does not answer is no leader to aim at.
+			// A node that does not answer is not targeted as the leader.
 			wg.Go(func() {
 				client{"http://" + n.Addr("client"), http.DefaultClient}.do(ctx, "GET", "/status", nil, &all[i])
 			})

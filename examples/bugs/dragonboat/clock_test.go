@@ -8,9 +8,9 @@ import (
 	"github.com/distkit/dist"
 )
 
-// TestClockStepsBack shows what TestExplore finds with "clock-step". The circuit breaker of a failed
-// connection keeps the time of the failure by the wall clock. If that then steps back by an hour, the node
-// sends nothing to its peer for an hour. The control is the same outage without the step.
+// TestClockStepsBack shows what TestExplore finds with "clock-step". The circuit breaker of a failed connection
+// records the time of the failure by the wall clock. If the clock then steps back by an hour, the node sends
+// nothing to its peer for an hour. The control is the same outage without the step.
 //
 //dist:nodes=3 program=dragonboat
 func TestClockStepsBack(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 	"github.com/distkit/dist/explore"
 )
 
-// actions has what an operator does. None may lose a message, even with one replica: every write is synced, and
-// no action meets the damage of a disk.
+// actions are an operator's maintenance tasks. None may lose a message, even with one replica: every write is
+// synced, and no action is combined with disk damage.
 var actions = map[string]func(context.Context, *dist.Node) error{
 	"step-down": func(ctx context.Context, n *dist.Node) error {
 		return request(ctx, n, "STREAM.LEADER.STEPDOWN."+stream, nil, nil)
@@ -50,8 +50,8 @@ func scaleDown(ctx context.Context, n *dist.Node, replicas int) error {
 	return scale(ctx, replicas)
 }
 
-// removePeer has one of two replicas replaced by the third server: of three, there would be none to replace it.
-// Both have every acknowledged message, so either may go. It is n's, if n has one.
+// removePeer replaces one of two replicas with the third server: with three replicas, no server would be spare.
+// Both replicas have every acknowledged message, so either may go. It removes n's replica, if n has one.
 func removePeer(ctx context.Context, n *dist.Node) error {
 	if err := scaleDown(ctx, n, 2); err != nil {
 		return err
@@ -67,7 +67,7 @@ func removePeer(ctx context.Context, n *dist.Node) error {
 	return request(ctx, n, "STREAM.PEER.REMOVE."+stream, map[string]string{"peer": peer}, nil)
 }
 
-// settle waits for a moment until the stream has so many replicas.
+// settle waits briefly until the stream has the given number of replicas.
 func settle(ctx context.Context, n *dist.Node, replicas int) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()

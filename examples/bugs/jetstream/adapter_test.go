@@ -42,7 +42,7 @@ func (c client) publish(ctx context.Context, message string) error {
 	return refused(err)
 }
 
-// refused marks the error of a request that the server has passed on to nobody, since there is no leader.
+// refused marks the error of a request that the server could not forward, because there is no leader.
 func refused(err error) error {
 	if errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrNoStreamResponse) {
 		return fmt.Errorf("%w: %w", history.ErrNotDone, err)
@@ -95,14 +95,14 @@ func (s set) getAll(ctx context.Context) (messages []string, err error) {
 	return messages, nil
 }
 
-// State hashes this server's replica. A client cannot choose the one that it reads, so it tries until it has that one.
+// State hashes this server's replica. A client cannot choose which replica it reads, so State retries until it gets this one.
 func (s set) State(ctx context.Context) (uint64, string, error) {
 	for {
 		r, err := replicaOn(ctx, s.node)
 		if err != nil {
 			return 0, "", err
 		}
-		if r.State.Msgs != r.State.LastSeq { // a consumer may wait for ever for those that are gone
+		if r.State.Msgs != r.State.LastSeq { // a consumer may wait forever for messages that are gone
 			return r.State.LastSeq, fmt.Sprintf("only %d messages", r.State.Msgs), nil
 		}
 		if messages, err := s.read(ctx, s.node.Name()); !errors.Is(err, errElsewhere) {
@@ -113,7 +113,7 @@ func (s set) State(ctx context.Context) (uint64, string, error) {
 
 var errElsewhere = errors.New("the consumer is on another server")
 
-// read returns all messages of one replica, by a new consumer. That has to be on server, unless that is "".
+// read returns all messages of one replica, through a new consumer. The consumer must be on server, unless server is "".
 func (s set) read(ctx context.Context, server string) (messages []string, err error) {
 	sub, err := s.js.Conn().SubscribeSync(nats.NewInbox())
 	if err != nil {
@@ -163,7 +163,7 @@ func (q queue) Receive(ctx context.Context) (string, func(context.Context) error
 
 func (queue) Dequeue(context.Context) (string, error) { return "", errors.ErrUnsupported } // Receive replaces it
 
-// found reports whether the answer to a request for a message is one.
+// found reports whether the answer to a request for a message contains a message.
 func found(m *nats.Msg) (bool, error) {
 	status := m.Header.Get("Status")
 	if status != "" && status != "404" {
@@ -199,7 +199,7 @@ func replicaOn(ctx context.Context, n *dist.Node) (info jetstream.StreamInfo, er
 	return info, errors.New("the server has no replica of the stream")
 }
 
-// leader returns a function that finds the stream's leader: the server that a majority takes for it.
+// leader returns a function that finds the stream's leader: the server that a majority names as the leader.
 func leader(c *dist.Cluster) func(context.Context) (*dist.Node, error) {
 	return func(ctx context.Context) (*dist.Node, error) {
 		ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)

@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist/workload"
 )
 
-// faults has what JetStream is to survive, by the value of NATS_FAULTS. A search ends at its first failure, so
-// the faults that a release does not survive would hide its other bugs.
+// faults has the faults that JetStream must survive, by the value of NATS_FAULTS. A search ends at its first
+// failure, so the faults that a release does not survive would hide its other bugs.
 var faults = map[string]explore.Option{
 	"":        explore.Also("stop"),
 	"kills":   explore.Only("kill"),

@@ -49,8 +49,8 @@ func (f feed) Trim(ctx context.Context, through uint64) error {
 	return request(ctx, f.node, "STREAM.PURGE."+stream, jetstream.StreamPurgeRequest{Sequence: through + 1}, nil)
 }
 
-// Watch does what an ordered consumer does, but fails where that would start over. NATS may drop deliveries, which
-// the consumer's own sequence numbers and its heartbeats reveal.
+// Watch works like an ordered consumer, but fails where an ordered consumer would start over. NATS may drop
+// deliveries, which the consumer's own sequence numbers and its heartbeats reveal.
 func (f feed) Watch(ctx context.Context, after uint64, emit func(workload.Event)) error {
 	const heartbeat = time.Second
 	sub, err := f.js.Conn().SubscribeSync(nats.NewInbox())

@@ -62,7 +62,7 @@ func TestNeoqStart(t *testing.T) {
 	}
 }
 
-// Once a worker has started, it finishes every job. There is only one, since a second would hide a stuck first.
+// Once a worker has started, it finishes every job. There is only one worker, since a second would hide that the first is stuck.
 //
 //dist:nodes=1 program=pg timeout=1m
 //dist:nodes=1 group=app

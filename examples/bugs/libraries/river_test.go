@@ -61,7 +61,7 @@ func stopRiver(_ context.Context, queue string) error {
 	return nil
 }
 
-// River's producer takes "conn closed" from LISTEN for a shutdown: it stops, and returns nil.
+// River's producer mistakes "conn closed" from LISTEN for a shutdown: it stops, and returns nil.
 //
 //dist:nodes=1 program=pg timeout=1m
 //dist:nodes=2 group=app

@@ -34,8 +34,8 @@ func lock(ctx context.Context, k task) error {
 	return err
 }
 
-// After any failed attempt, WithContext waits for Redis to say that the key has changed. If the
-// attempt never reached Redis, nobody tracks the key.
+// After any failed attempt, WithContext waits for Redis to say that the key has changed. If the attempt never
+// reached Redis, Redis does not track the key.
 //
 //dist:nodes=1 program=redis
 //dist:nodes=2 group=app

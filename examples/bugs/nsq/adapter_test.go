@@ -19,7 +19,7 @@ import (
 
 const topic, channel = "orders", "workers"
 
-// A client publishes by HTTP, and consumes by nsqd's own protocol. It does without nsq.Consumer, which
+// A client publishes over HTTP, and consumes over nsqd's own protocol. It does not use nsq.Consumer, which
 // reconnects and finishes messages by itself.
 type client struct {
 	url  string
@@ -75,7 +75,7 @@ func (c client) Receive(ctx context.Context) (string, func(context.Context) erro
 	for {
 		c.conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
 		if _, err := c.in.Peek(1); errors.Is(err, os.ErrDeadlineExceeded) {
-			return "", nil, nil // nsqd does not say that it has nothing
+			return "", nil, nil // nsqd does not report an empty queue
 		}
 		deadline, _ := ctx.Deadline()
 		c.conn.SetReadDeadline(deadline)

@@ -36,7 +36,7 @@ func (badgerStore) open(dir string) (kv, error) {
 	}, err
 }
 
-// persistentBadger retries Open, which an empty file fails once (#2207), to see what that hides.
+// persistentBadger retries Open, which fails once for each empty file (#2207), to find the bugs that this failure hides.
 type persistentBadger struct{}
 
 func (persistentBadger) open(dir string) (db kv, err error) {

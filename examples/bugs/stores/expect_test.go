@@ -18,7 +18,7 @@ type finding struct {
 	in             releases
 }
 
-// releases says whose a finding is: that of the release in go.mod, in other.work, or both.
+// releases says which releases have a finding: the release in go.mod, the release in other.work, or both.
 type releases int
 
 const (
@@ -65,7 +65,7 @@ func (c *catcher) Errorf(format string, args ...any) {
 	}
 }
 
-// A binary can have only one release of a module, so the others need a build of their own.
+// A binary can have only one release of a module, so the other releases need their own build.
 func TestOtherReleases(t *testing.T) {
 	work, err := filepath.Abs("other.work")
 	if err != nil {

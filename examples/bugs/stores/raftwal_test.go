@@ -40,7 +40,7 @@ func verifyRaftWAL(ctx context.Context, acked []string) (struct{}, error) {
 	if err != nil || last < uint64(len(acked)) {
 		return struct{}{}, fmt.Errorf("the log ends at %d of %d: %v", last, len(acked), err)
 	}
-	// A log that reads well may still be unable to go on.
+	// A readable log may still be unable to append.
 	return struct{}{}, appendEntry(log, last+1)
 }
 

@@ -52,7 +52,7 @@ func twice(t *testing.T, first, second func(*testing.T, *dist.Cluster)) {
 		id = c.ID()
 	})
 	if id == "" {
-		t.SkipNow() // a failure of the first one stays
+		t.SkipNow() // this does not undo a failure of the first subtest
 	}
 	t.Run("after reset", func(t *testing.T) {
 		c := dist.Require(t)
@@ -74,7 +74,7 @@ func query(t *testing.T, db *sql.DB, q string) (value string) {
 	return value
 }
 
-// testSQL changes the seeded data, and leaves a transaction open that has locked them.
+// testSQL changes the seeded data, and leaves open a transaction that holds locks on it.
 func testSQL(outer *testing.T, driver string, source func(addr string) string, check func(*testing.T, *sql.DB)) {
 	var pid int
 	var left *sql.Tx

@@ -33,8 +33,8 @@ func start(ctx context.Context, _ struct{}) (struct{}, error) {
 	return struct{}{}, nil
 }
 
-// join has the node and the one above it, in a tree of ten below each, tell each other of all
-// they know: one node cannot answer hundreds at once. On a busy machine it takes several tries.
+// join makes the node exchange its full state with its parent, in a tree with ten children for each node,
+// because one node cannot answer hundreds at once. On a busy machine it takes several tries.
 func join(ctx context.Context, _ struct{}) (struct{}, error) {
 	self := dist.Self(ctx)
 	for {
@@ -45,7 +45,7 @@ func join(ctx context.Context, _ struct{}) (struct{}, error) {
 	}
 }
 
-// members returns when just these are the node's members.
+// members returns when the node's members are exactly the given names.
 func members(ctx context.Context, names []string) (struct{}, error) {
 	return struct{}{}, group.WaitMembers(ctx, names...)
 }
@@ -67,7 +67,7 @@ func TestLosesATenth(t *testing.T) {
 		}
 		t.Logf("%d members know each other after %v", len(names), time.Since(begin).Round(time.Millisecond))
 	}
-	// News go three steps up the tree, and three down.
+	// News travels three steps up the tree, and three down.
 	for _, step := range []func(context.Context, struct{}) (struct{}, error){start, join, join, join, join, join, join} {
 		if _, err := dist.CallAll(ctx, c, step, struct{}{}); err != nil {
 			t.Fatal(err)

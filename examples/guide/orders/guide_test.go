@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestGuide holds the manual to what the example has and prints, and runs the command that it suggests.
+// TestGuide checks the manual against the example's code and output, and runs the command that the manual suggests.
 func TestGuide(t *testing.T) {
 	needServers(t)
 	read := func(name string) string {

@@ -19,7 +19,7 @@ func needRedis(t *testing.T) {
 	}
 }
 
-// awaitCounter asks from the node's place, which faults of the client do not reach.
+// awaitCounter runs the query on the node itself, so the client's faults do not affect it.
 func awaitCounter(t *testing.T, n *dist.Node, want string) {
 	t.Helper()
 	dist.Eventually(t, time.Minute, func(t testing.TB) {
