@@ -1,5 +1,5 @@
-// Package power takes the power of databases under load, and looks whether they have kept what they
-// had acknowledged.
+// Package power cuts the power of databases under load, and checks that they have kept what they had
+// acknowledged.
 package power
 
 import (
@@ -20,13 +20,13 @@ import (
 
 var rounds = flag.Int("rounds", 3, "how often a power failure is to undo something of each database")
 
-// An entry is what a client writes: its next number, and with it, in the same transaction, something
-// that follows from the number, over what it has written some time ago.
+// An entry is what a client writes in one transaction: its next number, and a value derived from that number,
+// which overwrites one of its earlier values.
 type entry struct{ Client, N int }
 
 const slots = 16 // of each client
 
-// text is what an entry has in its slot.
+// text returns the value that an entry writes to its slot.
 func (e entry) text() []byte {
 	b := make([]byte, 100+e.N*997%5000)
 	r := rand.New(rand.NewPCG(uint64(e.Client), uint64(e.N)))
@@ -36,20 +36,20 @@ func (e entry) text() []byte {
 	return b
 }
 
-// A database is one under test.
+// A database is a database under test.
 type database struct {
 	// open is called after each start of the node.
 	open func(ctx context.Context, n *dist.Node) error
-	// put returns when an entry is there to stay.
+	// put returns when an entry is durable.
 	put func(ctx context.Context, n *dist.Node, e entry) error
-	// last returns the number that a client has written last, 0 if none, after it has looked at all
-	// slots.
+	// last checks all slots of a client, and returns the number that the client has written last, or 0 if it has
+	// written none.
 	last func(ctx context.Context, n *dist.Node, client int) (int, error)
 }
 
 const clients = 4
 
-// outlast takes the power of a node again and again, while clients write.
+// outlast cuts the power of a node repeatedly, while clients write.
 func outlast(t *testing.T, n *dist.Node, d database) {
 	ctx := t.Context()
 	if err := d.open(ctx, n); err != nil {
@@ -61,11 +61,11 @@ func outlast(t *testing.T, n *dist.Node, d database) {
 		if round > 20+5**rounds {
 			t.Fatalf("%d of %d power failures have undone something", undone, round-1)
 		}
-		// Most of the time something is under way to the disk.
+		// Slow syncs keep a write in flight most of the time.
 		if err := n.Disk().Syncs().Slow(time.Millisecond); err != nil {
 			t.Fatal(err)
 		}
-		if round%2 == 0 { // the disk may also have written more than it was told to
+		if round%2 == 0 { // the disk may also have persisted some unsynced writes
 			n.Disk().Reorder()
 		}
 		var total atomic.Int64

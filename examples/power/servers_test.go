@@ -45,7 +45,7 @@ func etcd() database {
 	}
 }
 
-// lastOf is last for databases that have text.
+// lastOf implements database.last for databases that store text.
 func lastOf(client int, get func(key string) (string, error)) (int, error) {
 	text, err := get(lastKey(client))
 	if err != nil || text == "" {

@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// A shell is a database's own, for SQL.
+// A shell is a database's own SQL shell.
 type shell struct {
 	mu  sync.Mutex
 	in  io.Writer

@@ -1,5 +1,5 @@
-// Package queue tests a queue of three NATS servers: what they have acknowledged, all
-// consumers get, though a server is killed and another one is cut off.
+// Package queue tests a queue of three NATS servers: all consumers get every acknowledged order, even though one
+// server is killed and another is cut off.
 package queue
 
 import (
@@ -31,7 +31,7 @@ func connect(ctx context.Context, servers []string) (jetstream.JetStream, error)
 	return jetstream.New(nc)
 }
 
-// Of a worker that publishes: how many orders were acknowledged, and whether they are enough.
+// On a worker that publishes: how many orders were acknowledged, and whether to stop.
 var count, enough atomic.Int64
 
 // publish publishes orders, and returns those that the servers have acknowledged.
@@ -49,7 +49,7 @@ func publish(ctx context.Context, servers []string) (acked []string, err error) 
 	return acked, err
 }
 
-// more waits until n more orders have been acknowledged; with 0, these are enough.
+// more waits until n more orders have been acknowledged. With 0, it stops the publisher.
 func more(ctx context.Context, n int64) (struct{}, error) {
 	if n == 0 {
 		enough.Store(1)
@@ -67,7 +67,7 @@ func consume(ctx context.Context, servers []string) (got []string, err error) {
 		return nil, err
 	}
 	c, err := js.OrderedConsumer(ctx, "ORDERS", jetstream.OrderedConsumerConfig{})
-	for errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil { // a server was killed that had to answer
+	for errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil { // the server that had to answer was killed
 		c, err = js.OrderedConsumer(ctx, "ORDERS", jetstream.OrderedConsumerConfig{})
 	}
 	if err != nil {
@@ -77,7 +77,7 @@ func consume(ctx context.Context, servers []string) (got []string, err error) {
 	for err == nil && ctx.Err() == nil {
 		m, lost := orders.Next(jetstream.NextContext(ctx))
 		if lost != nil {
-			continue // a server, and another one follows
+			continue // a server has failed, and another takes over
 		}
 		if string(m.Data()) == "last" {
 			return got, nil

@@ -24,7 +24,7 @@ var (
 
 const ttl = 500 * time.Millisecond
 
-// A lock on one server is safe if that syncs every write. DIST_EXPLORE=5m searches.
+// A lock on one server is safe if the server syncs every write. DIST_EXPLORE=5m searches.
 //
 //dist:nodes=1 program=durable
 func TestLock(t *testing.T) {
@@ -95,7 +95,7 @@ func (l *locker) Release(ctx context.Context, _, _ string) error {
 
 func (l *locker) Close() error { return l.client.Close() }
 
-// ignoreTaken drops the error by which redsync says no.
+// ignoreTaken drops the error with which redsync reports that the lock is taken.
 func ignoreTaken(err error) error {
 	if errors.As(err, new(*redsync.ErrTaken)) {
 		return nil

@@ -54,7 +54,7 @@ func awaitSentinels(t testing.TB, sentinels *dist.Cluster) {
 	}
 }
 
-// awaitFailover returns the address of the master, once a sentinel names another than the old one.
+// awaitFailover returns the address of the master, once a sentinel names a master other than the old one.
 func awaitFailover(t testing.TB, sentinel, old *dist.Node) (master string) {
 	t.Helper()
 	dist.Eventually(t, time.Minute, func(t testing.TB) {

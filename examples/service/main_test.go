@@ -11,8 +11,8 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(dist.Main(withBinary{m})) }
 
-// withBinary compiles what the Dockerfile copies. A build stage FROM golang would make it
-// needless, but takes a registry, and does without Go's build cache.
+// withBinary compiles the binary that the Dockerfile copies. A build stage FROM golang would make this
+// unnecessary, but needs a registry, and cannot use Go's build cache.
 type withBinary struct{ *testing.M }
 
 func (m withBinary) Run() int {

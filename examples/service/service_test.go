@@ -48,7 +48,7 @@ func TestSurvivesDatabaseRestart(t *testing.T) {
 	require.Equal(t, "Edsger from the database", get(t, api, "/users/3"))
 }
 
-// get returns the service's answer and where it had it from. It waits less than the service would.
+// get returns the service's answer and its source. Its timeout is shorter than the service's.
 func get(t testing.TB, api *dist.Node, path string) string {
 	t.Helper()
 	client := http.Client{Timeout: 3 * time.Second}

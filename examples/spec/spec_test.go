@@ -1,5 +1,5 @@
-// Package spec has one function for all nodes, which keep step by barriers, as in the
-// multi-node tests of Akka and Pekko. The test makes the faults in between.
+// Package spec runs one function on all nodes, which synchronize with barriers, as in the multi-node tests of
+// Akka and Pekko. The test injects faults between the barriers.
 package spec
 
 import (
