@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist/requirement"
 )
 
-// TestAsPeopleWriteIt has what editors, word processors and other languages make of
-// TOML. Each message says what to write instead.
+// TestAsPeopleWriteIt covers the mistakes that editors, word processors and habits from other languages introduce into TOML.
+// Each message says what to write instead.
 func TestAsPeopleWriteIt(t *testing.T) {
 	for _, test := range []struct{ name, file, want string }{
 		{"Latin-1", "# Gr\xfc\xdfe\n[cluster]", `distributed.toml:1:5: the file is not UTF-8; save it as UTF-8`},

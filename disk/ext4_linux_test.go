@@ -182,7 +182,7 @@ func TestWhatSyncsCommitOnExt4(t *testing.T) {
 	e := newExt4(t)
 	for _, c := range syncCases {
 		var got string
-		for range 3 { // anybody's sync(2) commits it, too
+		for range 3 { // a sync(2) by any process also commits the journal
 			if e.crash(syncSetup+c.script, func(dir string) { got = changes(dir) }); got == c.want {
 				break
 			}
@@ -361,7 +361,7 @@ func newWorkload(dir string, seed uint64) *workload {
 	return w
 }
 
-// ages returns the first and the last snapshot that have a fact as s has it, or -1.
+// ages returns the first and the last snapshot in which a fact has the same value as in s, or -1.
 func (w *workload) ages(s snapshot, f fact) (first, last int) {
 	first, last = -1, -1
 	for i, before := range w.past {
@@ -374,7 +374,7 @@ func (w *workload) ages(s snapshot, f fact) (first, last int) {
 	return first, last
 }
 
-// durable says what a state has lost although it was synced.
+// durable returns an error if a state has lost something that was synced.
 func (w *workload) durable(s snapshot) error {
 	for _, f := range s.facts() {
 		_, last := w.ages(s, f)
@@ -389,7 +389,7 @@ func (w *workload) durable(s snapshot) error {
 	return nil
 }
 
-// losesAsMuch says what our state has kept although ext4 has lost it.
+// losesAsMuch returns an error if our state has kept something that ext4 has lost.
 func (w *workload) losesAsMuch(ours, theirs snapshot) error {
 	for _, f := range theirs.facts() {
 		if _, ok := ours.files[f.file]; ok || f.sector == allNames {

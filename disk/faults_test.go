@@ -18,7 +18,7 @@ import (
 )
 
 func init() {
-	// write NAME TEXT: over what there is, and no sync
+	// write NAME TEXT overwrites a file, without a sync
 	lives["write"] = func(arg string) error {
 		name, text, _ := strings.Cut(arg, " ")
 		f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY, 0o600)
@@ -60,7 +60,7 @@ func init() {
 	}
 }
 
-// mustFail runs a life that has to end with an error.
+// mustFail runs a life (see lives) that must exit with an error.
 func (b *bench) mustFail(life, arg, text string) {
 	b.t.Helper()
 	p := b.start(life, arg)

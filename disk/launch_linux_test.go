@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A process that is killed before it has mounted its disk has exited as any other does.
+// A process that is killed before it has mounted its disk is reported like any other exit.
 func TestKilledBeforeTheMount(t *testing.T) {
 	cmd := exec.Command("true")
 	cmd.SysProcAttr = new(syscall.SysProcAttr)

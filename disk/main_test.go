@@ -14,10 +14,10 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// envLife has the test binary do something on a disk: one of lives.
+// envLife is the variable that makes the test binary run one of lives on a disk.
 const envLife = "DIST_TEST_DISK"
 
-// lives are what processes with a disk do, in its directory.
+// lives are the programs that child processes run in a disk's directory, by name. Each is called a life.
 var lives = map[string]func(arg string) error{}
 
 func TestMain(m *testing.M) {
@@ -58,7 +58,7 @@ func newBench(t testing.TB) *bench {
 	return b
 }
 
-// A process is one with the disk.
+// A process is a child process that uses the disk.
 type process struct {
 	*exec.Cmd
 	out   bytes.Buffer
@@ -96,7 +96,7 @@ func (b *bench) start(life, arg string) *process {
 	return p
 }
 
-// run has a life end by itself.
+// run runs a life until it exits by itself.
 func (b *bench) run(life, arg string) string {
 	b.t.Helper()
 	p := b.start(life, arg)

@@ -20,7 +20,7 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
-// An op is a call. The same list of them is made on a disk, and in a model of it.
+// An op is a file system call. The same list of ops is applied to a disk and to a model of it.
 type op struct {
 	Op       string
 	Path, To string
@@ -85,7 +85,7 @@ type thing struct {
 	torn    *op // the last write of all, if it was to this file, and it was not synced
 }
 
-// A model is what a disk ought to be.
+// A model is the expected state of a disk.
 type model struct {
 	now, durable *thing // directories
 	last         *thing
@@ -116,7 +116,7 @@ func (x *thing) all(path string, m map[string]*thing) map[string]*thing {
 	return m
 }
 
-// next makes up a call that can be made, and makes it.
+// next generates a valid call, and applies it to the model.
 func (m *model) next() op {
 	all := m.now.all("", map[string]*thing{})
 	paths := slices.Sorted(maps.Keys(all))
@@ -233,7 +233,7 @@ func (m *model) next() op {
 	}
 }
 
-// apply is what a write makes of a file.
+// apply returns a file's contents after a write.
 func (o *op) apply(data []byte) []byte {
 	data = slices.Clone(data)
 	if short := o.Off + o.Len - int64(len(data)); short > 0 {
@@ -300,7 +300,7 @@ func sketch(b []byte) string {
 	return s.String()
 }
 
-// TestModel makes random calls, takes the power, and compares what is there with what was synced.
+// TestModel makes random calls, cuts the power, and compares what is left with what was synced.
 func TestModel(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()

@@ -46,7 +46,7 @@ func TestRefused(t *testing.T) {
 		mode os.FileMode
 		want []string
 	}{
-		{os.ModeCharDevice, []string{"open /dev/fuse: ", "modprobe fuse", "--device /dev/fuse"}}, // nobody's driver
+		{os.ModeCharDevice, []string{"open /dev/fuse: ", "modprobe fuse", "--device /dev/fuse"}}, // a device without a driver
 		{0, []string{"mount a file system by /dev/fuse: "}},
 	} {
 		cover := filepath.Join(t.TempDir(), "fuse")

@@ -24,7 +24,7 @@ import (
 
 func init() { lives["look"] = look }
 
-// look prints what a file system answers to all sorts of calls, in the working directory.
+// look prints the file system's results for many kinds of calls, in the working directory.
 func look(string) error {
 	say := func(what string, result ...any) {
 		for i, r := range result {
@@ -194,7 +194,7 @@ func look(string) error {
 	return err
 }
 
-// TestSame compares a disk with the directory that it is.
+// TestSame checks that a disk behaves like a plain directory.
 func TestSame(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()

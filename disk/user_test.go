@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
-// TestOrdinaryUser has somebody without rights run the tests that matter.
+// TestOrdinaryUser runs the most important tests as an unprivileged user.
 func TestOrdinaryUser(t *testing.T) {
 	testenv.NeedExtended(t)
 	if os.Geteuid() != 0 {

@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
-// TestAccessOfAnother has the tests run commands and reach files in a cluster that another process
-// owns. Its templates are large, and it no longer fits once a source of its copy has changed.
+// TestAccessOfAnother runs commands and accesses files in a cluster that another process owns. The cluster's templates are
+// large, and it no longer matches once a source of its "copy" setting has changed.
 func TestAccessOfAnother(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()

@@ -76,7 +76,7 @@ func TestClocks(t *testing.T) {
 	})
 }
 
-// asOrdinaryUser has nobody do a run that root would do. Root's own files may be out of reach then.
+// asOrdinaryUser makes a run use the user nobody if it would run as root. Root's own files may then be inaccessible.
 func asOrdinaryUser(t *testing.T, r *Run) *Run {
 	t.Helper()
 	if os.Geteuid() != 0 {

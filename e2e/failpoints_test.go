@@ -9,8 +9,7 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// TestFailpointsOfAnother has the tests set failpoints in a cluster that another process owns. It
-// serves them all.
+// TestFailpointsOfAnother sets failpoints in a cluster that another process owns. That one cluster serves all the tests.
 func TestFailpointsOfAnother(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()

@@ -18,7 +18,7 @@ import (
 	"github.com/distkit/dist/runtime/program"
 )
 
-// inPods has the nodes of a run be in pods.
+// inPods makes the nodes of a run start in pods.
 func inPods(t *testing.T, r *Run) *Run {
 	t.Helper()
 	needNamespaces(t)
@@ -33,7 +33,7 @@ func inPods(t *testing.T, r *Run) *Run {
 	return r
 }
 
-// TestPods has tests as they are run their nodes in pods.
+// TestPods runs unmodified tests with their nodes in pods.
 func TestPods(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
@@ -59,8 +59,8 @@ func TestPods(t *testing.T) {
 	}
 }
 
-// TestPodsEnd has nothing run in pods after whoever has died: the test binary, or with it the
-// engine, which would have removed the pods.
+// TestPodsEnd checks that nothing keeps running in pods after the test binary is killed, alone or together with the engine that
+// would have removed the pods.
 func TestPodsEnd(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
@@ -93,7 +93,7 @@ func TestPodsEnd(t *testing.T) {
 	}
 }
 
-// TestPodsLost has pods go away while a node there is called.
+// TestPodsLost makes pods disappear during a call to one of their nodes.
 func TestPodsLost(t *testing.T) {
 	t.Parallel()
 	r := inPods(t, NewRun(t, Suite, "", "-test.run=Lost"))
@@ -106,7 +106,7 @@ func TestPodsLost(t *testing.T) {
 	r.CheckEnded(t, 1, `the pod of node-1 is gone   \[DIST-NODE-POD-GONE\]\n +cause: +local-\d: its program has ended: signal: killed`, `!MiB`)
 }
 
-// inPods are the processes of the run that are in pods.
+// inPods returns the processes of the run that are in pods.
 func (r *Run) inPods(t *testing.T) (pids []int) {
 	t.Helper()
 	all, err := host.PIDs()

@@ -119,8 +119,8 @@ func (c *client) do(ctx context.Context, method, path string, body []byte, alsoG
 	return 0, nil, fmt.Errorf("%s: %s", resp.Status, answer)
 }
 
-// leader returns a function that finds the leader of the latest term. A deposed one may not know that it
-// is, and a paused one does not answer.
+// leader returns a function that finds the leader of the latest term. A deposed leader may still think that it
+// leads, and a paused leader does not answer.
 func leader(c *dist.Cluster) func(context.Context) (*dist.Node, error) {
 	return func(ctx context.Context) (found *dist.Node, _ error) {
 		ctx, cancel := context.WithTimeout(ctx, 50*time.Millisecond)

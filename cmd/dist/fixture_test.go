@@ -23,7 +23,7 @@ type fixture struct {
 	dir     string // holds the module in m and its test binaries in bin
 	repo    string
 	distgen string
-	env     []string // of the go command; with other build flags than the scripts' it would link again
+	env     []string // for the go command; build flags that differ from the scripts' would make it link again
 
 	once sync.Once
 	err  error

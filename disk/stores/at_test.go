@@ -63,7 +63,7 @@ func crash[In, Out any](t *testing.T, n *dist.Node, fn func(context.Context, In)
 	return lost.Reason
 }
 
-// everyKind makes one file operation of each kind. The kernel cuts both writes into pieces.
+// everyKind makes one file operation of each kind. The kernel splits both writes into pieces.
 func everyKind(ctx context.Context, _ struct{}) (struct{}, error) {
 	a, b := filepath.Join(dist.Self(ctx).Dir(), "a"), filepath.Join(dist.Self(ctx).Dir(), "b")
 	f, err := os.Create(a)
@@ -351,7 +351,7 @@ func twoOperations(c *dist.Cluster) nemesis.Options {
 	}}
 }
 
-// A draw beyond what the node does is bad luck: the node crashes all the same, and the test passes.
+// A trigger that is drawn beyond the node's last operation is bad luck: the node still crashes, and the test passes.
 //
 //dist:nodes=1
 func TestUnluckyTrigger(t *testing.T) {

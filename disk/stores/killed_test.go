@@ -37,7 +37,7 @@ func TestVictim(t *testing.T) {
 	select {}
 }
 
-// children are the processes that one has started, by id.
+// children returns the IDs of a process's children.
 func children(t *testing.T, pid int) (all []int) {
 	t.Helper()
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
@@ -57,8 +57,7 @@ func children(t *testing.T, pid int) (all []int) {
 	return all
 }
 
-// Whichever process is killed, the test process or the servers of its disks: in the end there is no
-// process, and no file.
+// Whether the test process or the servers of its disks are killed, no process and no file is left in the end.
 func TestLeavesNothing(t *testing.T) {
 	needDisks(t)
 	if os.Getenv(envVictim) != "" {
@@ -122,7 +121,7 @@ func TestLeavesNothing(t *testing.T) {
 //
 //dist:nodes=2
 func TestKillWithoutDisk(t *testing.T) {
-	_ = (*dist.Node).Disk // or distgen would see no need of one
+	_ = (*dist.Node).Disk // otherwise distgen would not see that the test needs a disk
 	c, ctx := require(t), t.Context()
 	for _, n := range c.Nodes() {
 		if _, err := dist.Call(ctx, n, save, job{First: 1, Count: 3}); err != nil {
@@ -157,7 +156,7 @@ func TestKillWithoutDisk(t *testing.T) {
 	}
 }
 
-// signal sends one by a command, as Windows has none and compiles this, too.
+// signal sends a signal with the kill command, because this file must also compile on Windows.
 func signal(t *testing.T, which string, pid int) {
 	t.Helper()
 	if out, err := exec.Command("kill", which, strconv.Itoa(pid)).CombinedOutput(); err != nil {

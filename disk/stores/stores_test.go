@@ -1,5 +1,5 @@
-// Package stores has small stores that save what they acknowledge, and do it wrong: a power
-// failure has to find each of them out, and must never blame the one that does it right.
+// Package stores has small stores that save what they acknowledge, most of them with a bug. A power failure must expose each
+// bug, and must never blame the correct store.
 package stores
 
 import (
@@ -22,12 +22,12 @@ import (
 
 //go:generate go run github.com/distkit/dist/cmd/distgen
 
-// A store replaces the file "state" by one with another number. It is wrong in one way.
+// A store replaces the file "state" with a file that has another number. It may have one bug.
 type store struct {
-	Wrong string // "": in none
+	Wrong string // the bug; "" for none
 }
 
-// save returns when a number is there to stay.
+// save returns when a number is durable.
 func (s store) save(dir string, number int) (err error) {
 	state, fresh := filepath.Join(dir, "state"), filepath.Join(dir, "state.new")
 	f, err := os.Create(fresh)
@@ -47,7 +47,7 @@ func (s store) save(dir string, number int) (err error) {
 	switch s.Wrong {
 	case "does not sync":
 	case "renames before it syncs":
-		// Whatever else is synced meanwhile makes the name durable, and there is nothing behind it.
+		// Any other sync in between makes the name durable before the data.
 		err = os.Rename(fresh, state)
 		sync(dir)
 		return errors.Join(err, f.Sync(), f.Close())
@@ -103,7 +103,7 @@ func acknowledged(t *testing.T, n *dist.Node) int {
 	return number
 }
 
-// kept is the number that a node's directory has.
+// kept returns the number that is saved in a node's directory.
 func kept(n *dist.Node) (int, error) {
 	text, err := os.ReadFile(filepath.Join(n.Dir(), "state"))
 	if err != nil {
@@ -112,7 +112,7 @@ func kept(n *dist.Node) (int, error) {
 	return strconv.Atoi(strings.TrimSpace(string(text)))
 }
 
-// failures takes the power of a node that saves, again and again, and returns the first loss.
+// failures repeatedly cuts the power of a node while it saves, and returns the first loss.
 func failures(t *testing.T, n *dist.Node, s store, rounds int) error {
 	t.Helper()
 	ctx := t.Context()
@@ -165,7 +165,7 @@ func TestStoresThatForget(t *testing.T) {
 	}
 }
 
-// A store that takes a failed sync for none at all has lost what it acknowledges.
+// A store that ignores a failed sync loses what it acknowledges.
 //
 //dist:nodes=2
 func TestFailedSync(t *testing.T) {
@@ -210,7 +210,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// A schedule of disk faults, of which a store that does it right never loses anything.
+// A correct store loses nothing under a schedule of disk faults.
 //
 //dist:nodes=3
 func TestSchedule(t *testing.T) {
@@ -251,7 +251,7 @@ func TestSchedule(t *testing.T) {
 	}
 }
 
-// A program may end because its disk fails, and the test need not wait for that.
+// A program may exit because its disk fails, and the test need not wait for the exit.
 //
 //dist:nodes=1
 func TestEndsForItsDisk(t *testing.T) {

@@ -107,8 +107,8 @@ func listDatagrams(context.Context, struct{}) ([]string, error) {
 	return slices.Sorted(maps.Keys(thePostbox.got)), nil
 }
 
-// exchange has two new nodes send each other 40 datagrams in a round of a schedule. It returns
-// those that each has received, and the hits of the fault.
+// exchange has two new nodes send each other 40 datagrams in a round of a schedule. It returns the datagrams that each has
+// received, and the hits of the fault.
 func exchange(t *testing.T, seed uint64, f nemesis.Fault) (got [2][]string, hits int64) {
 	t.Run("", func(t *testing.T) {
 		c := dist.Require(t)

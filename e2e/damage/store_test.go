@@ -86,7 +86,7 @@ func (q quorum) Add(ctx context.Context, element string) error {
 
 func (q quorum) Elements(ctx context.Context) ([]string, error) { return q.all(ctx, "GET", "") }
 
-// A judge is a test that keeps its failures and its log.
+// A judge is a test that records its failures and its log.
 type judge struct {
 	*testing.T
 	mu             sync.Mutex

@@ -27,7 +27,7 @@ import (
 
 // This file is what a user might have written. The long form of TestMarkHidesOnlyItsBug edits a copy of it.
 
-// A bug is one of the two of each way.
+// A bug selects one of the two bugs that each way has.
 type bug string
 
 const (
@@ -40,7 +40,7 @@ func (b bug) err() error {
 	return fmt.Errorf("pid %d at %s: key %q in %s is %s", os.Getpid(), time.Now().Format(time.UnixDate), string(rune('a'+rand.N(26))), os.TempDir(), b)
 }
 
-// A way is one in which a trial can fail.
+// A way is a way in which a trial can fail.
 type way struct {
 	strike func(t *explore.T, n *dist.Node, b bug)
 	alone  bool // one trial cannot have both bugs

@@ -1,2 +1,2 @@
-// Package findings follows failures through their lives: saved, marked as known, moved by edits, fixed, and back.
+// Package findings follows failures through their life cycle: saved, marked as known, moved by edits, fixed, and reintroduced.
 package findings

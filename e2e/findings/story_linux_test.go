@@ -48,7 +48,7 @@ var stories = map[string]story{
 			"var (", "var (\n\tvalues = map[string]string{}",
 		},
 		bug: []string{locked + "\tvalue, cached", "\tvalue, cached", "\tif value, cached", locked + "\tif value, cached", "\tcache[key] =", locked + "\tcache[key] ="},
-		// The caller has the lock, and still lets go of it in between.
+		// The caller holds the lock, but still releases it in between.
 		wrongFix: []string{"\t\tfill(", "\t\tmu.Unlock()\n\t\tmu.Lock()\n\t\tfill("},
 	},
 }
@@ -123,7 +123,7 @@ func TestServer(t *testing.T) {
 	})
 }
 
-// server is no constant, because only the project's configuration has that program.
+// server is not a constant, because only the project's configuration has that program.
 var server = "server"
 
 type client struct{ node *dist.Node }

@@ -12,9 +12,8 @@ import (
 	"github.com/distkit/dist/cmd/internal/script"
 )
 
-// TestGuideShowsTheExamples holds each whole test of the manual to be a piece of the
-// examples, which are tested: a file, or lines of one as they stand. A test from which
-// something is left out has an "…".
+// TestGuideShowsTheExamples checks that each complete test in the manual is copied from the examples, which are tested: a whole
+// file, or consecutive lines of a file. A test with omissions is marked with "…".
 func TestGuideShowsTheExamples(t *testing.T) {
 	root := script.Repository(t)
 	var sources []string
@@ -68,8 +67,8 @@ func TestTutorialEndsAsTheExample(t *testing.T) {
 	}
 }
 
-// TestSnippetsFitConfiguration checks that on a page with programs in TOML, the directives
-// name only those, and the Go code only their ports.
+// TestSnippetsFitConfiguration checks that on a page that defines programs in TOML, the directives name only those programs,
+// and the Go code names only their ports.
 func TestSnippetsFitConfiguration(t *testing.T) {
 	for name, text := range manual(t, script.Repository(t)) {
 		for _, missing := range unconfigured(text) {

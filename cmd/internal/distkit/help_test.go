@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist/requirement"
 )
 
-// TestHelp holds the help of each command against its flags.
+// TestHelp checks the help of each command against its flags.
 func TestHelp(t *testing.T) {
 	for _, c := range commands {
 		if !strings.HasPrefix(c.long, "usage: go tool distkit "+c.name) {
