@@ -25,7 +25,7 @@ const envSubject = "EXPLORE_TEST_SUBJECT"
 
 var remembered atomic.Bool
 
-// remember is a store that a kill wipes out.
+// remember is a store whose data a kill erases.
 func remember(context.Context, struct{}) (bool, error) { return remembered.Swap(true), nil }
 
 //dist:nodes=1

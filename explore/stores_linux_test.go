@@ -84,7 +84,7 @@ func replaceThen(f func(i int)) func(context.Context, func(int)) {
 	})
 }
 
-// holds verifies that the first of some files that exists has a complete value that is not stale.
+// holds verifies that the first existing file among names has a complete value that is not stale.
 func holds(size int, names ...string) func(context.Context, []string) error {
 	return func(_ context.Context, acked []string) error {
 		for _, name := range names {

@@ -36,7 +36,7 @@ func TestImplies(t *testing.T) {
 	}
 }
 
-// TestMissingTags has go generate -tags=… run distgen for a file.
+// TestMissingTags checks the case in which go generate -tags=… runs distgen for a file.
 func TestMissingTags(t *testing.T) {
 	dir := t.TempDir()
 	for _, test := range []struct {

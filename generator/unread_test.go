@@ -24,8 +24,8 @@ func asUTF16(text string) string {
 	return string(out)
 }
 
-// TestUnread has packages with a bootstrap whose tests, or the way from there to
-// package dist, cannot be read. Each is a mistake, and no bootstrap goes.
+// TestUnread covers packages with a bootstrap whose tests, or whose imports on the way to package dist, cannot be read. Each is
+// reported as a mistake, and no bootstrap is removed.
 func TestUnread(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
@@ -67,8 +67,7 @@ func TestUnread(t *testing.T) {
 	for _, test := range tests {
 		want = append(want, test.want)
 	}
-	// A link to nothing, one to a directory, which is no test file, and a file that
-	// may not be read, which root can.
+	// A dangling link, a link to a directory, which is not a test file, and an unreadable file, which root can still read.
 	write(t, filepath.Join(dir, "link", "dist_gen_test.go"), []byte(buildLine+"\n\n"+headerLine+"\n\npackage p\n"))
 	if os.Symlink("nothing", filepath.Join(dir, "link", "a_test.go")) == nil && os.Symlink("..", filepath.Join(dir, "whole", "dir_test.go")) == nil {
 		want = append(want, "link/a_test.go: cannot be read: ")
@@ -104,8 +103,7 @@ func TestUnread(t *testing.T) {
 	}
 }
 
-// TestNotDownloaded has a helper in a module that this machine has not needed yet:
-// the bootstrap is right, and stays.
+// TestNotDownloaded covers a helper in a module that has not been downloaded yet. The bootstrap is correct, and is kept.
 func TestNotDownloaded(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
@@ -144,8 +142,7 @@ func TestNotDownloaded(t *testing.T) {
 		t.Errorf("the bootstrap is to be removed: %+v", f)
 	}
 
-	// go.mod with the markers of a merge tells nothing of its modules, and what the go
-	// command says of that ends it all.
+	// A go.mod with merge markers cannot be read, so the go command's error ends the whole run.
 	write(t, filepath.Join(dir, "go.mod"), []byte("<<<<<<< HEAD\n"+gomod))
 	if pkgs, err := Generate(t.Context(), Options{Dir: dir, Env: env, Patterns: []string{"./..."}}); err == nil || len(pkgs) > 0 {
 		t.Errorf("with a broken go.mod: found %+v (%v)", pkgs, err)

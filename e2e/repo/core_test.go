@@ -121,7 +121,7 @@ func coreTypes(t *testing.T) map[string]*coreType {
 	return all
 }
 
-// reachable returns the core types that a value of a type may hold, through others too.
+// reachable returns the core types that a value of a type may hold, directly or indirectly.
 func reachable(all map[string]*coreType, name string) (found []string) {
 	for queue := []string{name}; len(queue) > 0; queue = queue[1:] {
 		for _, next := range all[queue[0]].holds {
@@ -142,7 +142,7 @@ func TestNothingPointsBack(t *testing.T) {
 	}
 }
 
-// What a released name reaches can never change again.
+// A type that is reachable from a released name can never change again.
 func TestReleasedNamesReachOnlyData(t *testing.T) {
 	all := coreTypes(t)
 	for _, f := range sources(t) {
@@ -179,7 +179,7 @@ func TestReleasedNamesReachOnlyData(t *testing.T) {
 	}
 }
 
-// belowScope are the trees that run clusters, whoever for.
+// belowScope are the trees that run clusters, for tests and trials alike.
 var belowScope = []string{"internal/core", "internal/inject", "internal/fault", "runtime/manager", "runtime/engine", "runtime/network", "runtime/program", "runtime/volume", "disk"}
 
 func TestForbiddenImports(t *testing.T) {

@@ -81,7 +81,7 @@ func handles(ctx context.Context, how string) error {
 		<-closed
 		return nil
 	case "fails":
-		go func() { // a worker is no handler, although it also wakes
+		go func() { // a worker is not a handler, although it also wakes
 			<-ctx.Done()
 			<-crash
 		}()

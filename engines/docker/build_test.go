@@ -33,7 +33,7 @@ func TestReferences(t *testing.T) {
 	}
 }
 
-// Go's test cache is told of all that a build depends on, and of nothing that is ignored.
+// Go's test cache is told about every file that a build depends on, and about no ignored file.
 func TestInputsOfContext(t *testing.T) {
 	dir := filepath.Join("e2e", "testdata", "built")
 	_, inputs, err := readContext(dir, filepath.Join(dir, "Dockerfile"))

@@ -88,7 +88,7 @@ COPY --link --chmod=444 --from=build /platform /platform
 	must(t, os.CopyFS(root, files))
 	dir := filepath.Join(root, "context")
 	must(t, os.Link(filepath.Join(dir, "tool"), filepath.Join(dir, "hard")))
-	os.Chown(filepath.Join(dir, "tool"), 1000, 1000) // anybody but root has another owner already
+	os.Chown(filepath.Join(dir, "tool"), 1000, 1000) // for a user other than root, the owner already differs
 	must(t, os.Chmod(filepath.Join(dir, "tool"), fs.ModeSetuid|0o755))
 	defer config.SetDir(config.Dir())
 	config.SetDir(filepath.Join(root, "config"))
@@ -139,7 +139,7 @@ func TestEnginesShareImageNames(t *testing.T) {
 	}
 }
 
-// A base image that was built here is the one to test, whatever its registry has.
+// A locally built base image takes precedence over the registry's image.
 func TestLocalBaseImageWins(t *testing.T) {
 	r := openRun(t)
 	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {

@@ -30,7 +30,7 @@ func TestResumeOutlastsStaleState(t *testing.T) {
 	}
 }
 
-// Who is told that a process is done waits for its exit.
+// A caller that is told that a process is done waits for its exit, so a refused pause must not say so.
 func TestRefusedPauseIsNoExit(t *testing.T) {
 	p := &process{id: "1", besides: new(besides), client: fakeDaemon(t, func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/pause") {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestIsDead tells runs that have ended from those whose directory is not to be seen from here.
+// TestIsDead distinguishes runs that have ended from runs whose directory is not visible from here.
 func TestIsDead(t *testing.T) {
 	tmp, other := t.TempDir(), t.TempDir()
 	there := filepath.Join(tmp, "there")

@@ -19,7 +19,7 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// serve has a function answer what a run asks of the API server.
+// serve returns a run whose requests to the API server are answered by a function.
 func serve(t *testing.T, answer http.HandlerFunc) *run {
 	t.Helper()
 	s := httptest.NewServer(answer)
@@ -56,7 +56,7 @@ func ask(ctx context.Context, t *testing.T, r *run) error {
 	return err
 }
 
-// TestNeverAttached has pods to which nobody will ever attach, and says why at once.
+// TestNeverAttached checks that pods that can never be attached to fail at once, with the reason.
 func TestNeverAttached(t *testing.T) {
 	for _, test := range []struct{ name, attach, get, want string }{
 		{"without the right", "Forbidden", "", "does not let this user attach"},
@@ -81,7 +81,7 @@ func TestNeverAttached(t *testing.T) {
 	}
 }
 
-// TestGivenUp has the run end while a pod is made, and the pod removed.
+// TestGivenUp checks that a pod is removed if the run ends while the pod is being created.
 func TestGivenUp(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	removed := make(chan string, 10)
@@ -108,7 +108,7 @@ func TestGivenUp(t *testing.T) {
 	}
 }
 
-// TestAnotherProgram has pods removed that were made before the engine's program was killed.
+// TestAnotherProgram checks the removal of pods that were created before the engine's program was killed.
 func TestAnotherProgram(t *testing.T) {
 	removed := make(chan string, 10)
 	r := serve(t, func(w http.ResponseWriter, r *http.Request) {

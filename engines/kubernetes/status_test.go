@@ -29,7 +29,7 @@ func TestScheduleTimeout(t *testing.T) {
 	}
 }
 
-// TestHopeless tells pods that will not run from those that may, by what Kubernetes says of them.
+// TestHopeless distinguishes pods that will never run from pods that still may, by their status.
 func TestHopeless(t *testing.T) {
 	for _, test := range []struct {
 		name   string

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// start does what a process does with its file: it empties that, and greets.
+// start does what a process does with its file: it truncates the file, and writes a greeting.
 func start(t *testing.T, o *Output, version string) (breaks func(message string)) {
 	f, err := os.Create(o.Path())
 	if err != nil {

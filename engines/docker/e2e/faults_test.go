@@ -9,17 +9,17 @@ import (
 	"github.com/distkit/dist"
 )
 
-// between has one node ask another one, over a connection that stays.
+// between makes one node send a request to another, over a persistent connection.
 func between(ctx context.Context, from, to *dist.Node, path string) error {
 	_, err := ask(ctx, http.MethodGet, from.Addr("http"), "/ask/"+to.Addr("http")+path, "")
 	return err
 }
 
-// patience is how long an answer may take that comes: nobody refuses a connection to a container
-// that has ended.
+// patience is how long to wait for an answer. A timeout is needed because a connection to an exited container hangs instead of
+// being refused.
 const patience = 2 * time.Second
 
-// reaches waits for an answer: connections of before may have to be made anew.
+// reaches waits for an answer. It retries, because earlier connections may have to be reopened.
 func reaches(t *testing.T, from, to *dist.Node) {
 	t.Helper()
 	dist.Eventually(t, 20*time.Second, func(t testing.TB) {
@@ -31,7 +31,7 @@ func reaches(t *testing.T, from, to *dist.Node) {
 	})
 }
 
-// waits shows that there is no answer in a time in which there are many.
+// waits checks that there is no answer within a time that normally allows many.
 func waits(t *testing.T, from, to *dist.Node) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -41,7 +41,7 @@ func waits(t *testing.T, from, to *dist.Node) {
 	}
 }
 
-// takes shows how long an answer takes at least.
+// takes checks that an answer takes at least a given time.
 func takes(t *testing.T, least time.Duration, from, to *dist.Node, path string) {
 	t.Helper()
 	began := time.Now()
@@ -125,7 +125,7 @@ func TestFaultsOfClient(t *testing.T) {
 	wants{"/file/tmp/request": "arrived"}.check(t, n)
 }
 
-// serve has a node of the test binary do what the server does.
+// serve runs the server's handler on a node of the test binary.
 func serve(ctx context.Context, _ struct{}) (struct{}, error) {
 	l, err := dist.Self(ctx).Listen("http")
 	if err != nil {
@@ -137,7 +137,7 @@ func serve(ctx context.Context, _ struct{}) (struct{}, error) {
 	return struct{}{}, nil
 }
 
-// networkFaults makes all faults between each two of three nodes.
+// networkFaults injects all faults between each pair of three nodes.
 func networkFaults(t *testing.T, c *dist.Cluster) {
 	const delay = 100 * time.Millisecond
 	for i, a := range c.Nodes() {

@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/engines/docker/e2e/images"
 )
 
-// modeOf is that of a file of the checkout, as a copy has it.
+// modeOf returns the mode that a copy of a file of the checkout gets.
 func modeOf(t *testing.T, name string) fs.FileMode {
 	t.Helper()
 	info, err := os.Stat(name)
@@ -48,7 +48,7 @@ func TestFilesBelongToTheUser(t *testing.T) {
 		t.Errorf("a directory of the image has become %s", etc)
 	}
 
-	// An image that starts as root may go on as anybody.
+	// An image that starts as root may switch to any user.
 	if err := n.RestartAs(t.Context(), "seeded-root"); err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func TestDatabaseImage(t *testing.T) {
 	waitLog(t, n, "serves at")
 	mode := "-rw------- 1000:1000" // the volume's owner
 	if images.IsPodman(t) {
-		mode = "-rw-r--r-- 0:0" // it does not say who that is
+		mode = "-rw-r--r-- 0:0" // Podman does not report the volume's owner
 	}
 	wants{"/user": "0", "/stat/etc/server/server.conf": mode}.check(t, n)
 	dist.Eventually(t, patience*10, func(t testing.TB) {

@@ -220,7 +220,7 @@ func TestFilesStayAsTheyAre(t *testing.T) {
 //dist:nodes=1 program=plain
 func TestExit(t *testing.T) {
 	n, ctx := require(t).Node(0), t.Context()
-	ask(ctx, http.MethodPost, n.Addr("http"), "/exit/3", "") // nobody answers any more
+	ask(ctx, http.MethodPost, n.Addr("http"), "/exit/3", "") // the server exits without answering
 	exit, err := n.Wait(ctx)
 	if exit.Code != 3 || err != nil {
 		t.Errorf("it has ended with %v, %v; want exit status 3", exit, err)

@@ -68,7 +68,7 @@ func says(t *testing.T, out string, want ...string) {
 	}
 }
 
-// post makes something in Kubernetes.
+// post creates an object in Kubernetes.
 func post(t *testing.T, method, path, body string) {
 	t.Helper()
 	c, err := rest.HTTPClientFor(config)
@@ -93,7 +93,7 @@ func post(t *testing.T, method, path, body string) {
 	}
 }
 
-// namespace makes one, which has the policy "restricted".
+// namespace creates a namespace with the policy "restricted".
 func namespace(t *testing.T) string {
 	t.Helper()
 	name := "dist-test-" + strings.ToLower(rand.Text()[:10])
@@ -102,7 +102,7 @@ func namespace(t *testing.T) string {
 	return name
 }
 
-// TestCauses has pods that cannot be had, and the test told why.
+// TestCauses checks that the test is told why a pod cannot be created or scheduled.
 func TestCauses(t *testing.T) {
 	needKubernetes(t)
 	t.Run("restricted", func(t *testing.T) {
@@ -144,7 +144,7 @@ func TestCauses(t *testing.T) {
 	}
 }
 
-// through is a configuration that has the API server at another address.
+// through returns a configuration in which the API server has another address.
 func through(t *testing.T, addr string) string {
 	t.Helper()
 	c, err := clientcmd.LoadFromFile(os.Getenv("KUBECONFIG"))
@@ -161,7 +161,7 @@ func through(t *testing.T, addr string) string {
 	return file
 }
 
-// TestLost has nodes that go away while they are called, and the test told why.
+// TestLost checks that the test is told why a node has disappeared during a call.
 func TestLost(t *testing.T) {
 	needKubernetes(t)
 	for _, test := range []struct {
@@ -205,7 +205,7 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// A proxy stands before the API server, and goes away.
+// A proxy forwards to the API server, and can be stopped.
 type proxy struct {
 	t    *testing.T
 	addr string

@@ -21,8 +21,8 @@ import (
 
 func echo(_ context.Context, s string) (string, error) { return s, nil }
 
-// TestTimes compares nodes in pods with what client-go alone takes for the same pods, to which it
-// sends as much.
+// TestTimes compares the times of nodes in pods with the times of client-go alone, for the same pods and the same amount of
+// data.
 //
 //dist:nodes=3
 func TestTimes(t *testing.T) {

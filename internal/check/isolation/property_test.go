@@ -41,8 +41,8 @@ func describe(l *oplog.Log, ops []int) string {
 	return b.String()
 }
 
-// verify does what a reader would: it holds each sentence of a cycle against the history, and the
-// name against the sentences.
+// verify does what a reader would: it checks each sentence of a cycle against the history, and the anomaly's name against the
+// sentences.
 func verify(l *oplog.Log, a oplog.Anomaly) error {
 	if a.Count < 1 || a.Summary == "" || len(a.Ops) == 0 {
 		return fmt.Errorf("an incomplete anomaly")
@@ -260,9 +260,9 @@ func tiny(r *rand.Rand) *oplog.Log {
 	return l
 }
 
-// explainable tries every order of the transactions that are not done yet, with and without the
-// indeterminate ones. states has the lists after each transaction so far. Under snapshot isolation,
-// a transaction may run on any of them since which the keys that it appends to have not changed.
+// explainable tries every order of the transactions that are not done yet, with and without the indeterminate ones. states has
+// the lists after each transaction so far. Under snapshot isolation, a transaction may run on any of those states, provided
+// that the keys that it appends to have not changed since.
 func explainable(l *oplog.Log, model string, done uint, states [][3][]oplog.Value) bool {
 	waits := func(before time.Duration) bool {
 		for i, o := range l.Ops {

@@ -30,8 +30,8 @@ func TestOutOfMemory(t *testing.T) {
 	e2e.NewRun(t, tests, "DIST_FALLBACK_RETRIES=0", "-test.run=^TestHog$").Check(t, 1, says...)
 }
 
-// proxyDaemon returns a socket that leads to the daemon until stop is called. To a client that is a
-// daemon which has been stopped.
+// proxyDaemon returns a socket that forwards to the daemon until stop is called. From then on, it looks like a stopped daemon
+// to a client.
 func proxyDaemon(t *testing.T) (host string, stop func()) {
 	dir, err := os.MkdirTemp("", "dist-socket-") // short, as a socket's path has to be
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/distkit/dist/engines/docker/e2e/images"
 )
 
-// What goes wrong with containers is told by its true cause, with a remedy.
+// Failures of containers are reported with their true cause, and a remedy.
 func TestDiagnoses(t *testing.T) {
 	t.Parallel()
 	images.Need(t)
@@ -66,7 +66,7 @@ func TestBypass(t *testing.T) {
 		`node-1 has sent node-2 a datagram that goes past the links`)
 }
 
-// Without a daemon there are no containers, and the reason is told.
+// Without a daemon there are no containers, and the reason is reported.
 func TestNoDaemon(t *testing.T) {
 	t.Parallel()
 	const refused = `there is nothing that could run localhost/dist-tests:one +\[DIST-ENGINE-UNAVAILABLE\]`

@@ -26,7 +26,7 @@ import (
 // That usually takes a second or two. A busy Podman needs much longer, so this is the engine's own limit.
 const removedWithin = time.Minute
 
-// made is what the daemon has of a run: "container 4f2a…", "volume …", "network …".
+// made lists the daemon's objects that belong to a run: "container 4f2a…", "volume …", "network …".
 func made(t *testing.T, r *e2e.Run) (all []string) {
 	t.Helper()
 	docker, ctx := images.Need(t), context.Background() // a cleanup looks, too
@@ -55,7 +55,7 @@ func made(t *testing.T, r *e2e.Run) (all []string) {
 	return all
 }
 
-// gone fails if something of a run that has ended is left: what there is, or who could make more.
+// gone fails if an ended run has left an object, or a process that could create more.
 func gone(t *testing.T, r *e2e.Run) {
 	t.Helper()
 	within(t, r, func() []string {
@@ -82,7 +82,7 @@ func within(t *testing.T, r *e2e.Run, left func() []string) {
 	}
 }
 
-// hang starts a run of TestHang and returns when that has its containers.
+// hang starts a run of TestHang, and returns when the test has its containers.
 func hang(t *testing.T, env string, args ...string) *e2e.Run {
 	t.Helper()
 	return begin(t, env, append([]string{"-test.run=^TestHang$"}, args...)...)
@@ -126,7 +126,7 @@ func enginesOf(r *e2e.Run) (pids []int) {
 	return pids
 }
 
-// killEngines kills those, and returns how many there were.
+// killEngines kills a run's engines, and returns how many there were.
 func killEngines(r *e2e.Run) int {
 	pids := enginesOf(r)
 	for _, pid := range pids {
@@ -142,7 +142,7 @@ func killEngine(t *testing.T, r *e2e.Run) {
 	}
 }
 
-// killBoth kills a test binary and its engine, of which neither sees the other go.
+// killBoth kills a test binary and its engine, so that neither sees the other exit.
 func killBoth(r *e2e.Run) {
 	r.Cmd.Process.Signal(syscall.SIGSTOP)
 	killEngines(r)
@@ -150,7 +150,7 @@ func killBoth(r *e2e.Run) {
 	r.Cmd.Wait()
 }
 
-// nextRun has containers, and removes what is left of others.
+// nextRun runs a test with containers, which removes the leftovers of other runs.
 func nextRun(t *testing.T) {
 	t.Helper()
 	e2e.NewRun(t, tests, "", "-test.run=^TestStarts$").Check(t, 0)
@@ -204,7 +204,7 @@ func TestTimeout(t *testing.T) {
 	}
 }
 
-// rounds is for a long search for what is rare.
+// rounds can be raised for a long search for rare failures.
 var rounds = flag.Int("rounds", 3, "how many runs are killed at any time")
 
 // A run may be killed before it has anything, while things are made, and while they are removed.
@@ -236,7 +236,7 @@ func TestKilledAtAnyTime(t *testing.T) {
 	}
 }
 
-// Of two runs at once each has its own.
+// Two concurrent runs do not share objects.
 func TestTwoRuns(t *testing.T) {
 	t.Parallel()
 	one, two := hang(t, ""), hang(t, "")

@@ -1,7 +1,7 @@
 //go:build linux
 
-// Package runs has the tests of what containers look like from outside: what is left when a run
-// ends, and what users are told. The runs are those of the tests in testdata/runs.
+// Package runs tests containers from the outside: what is left when a run ends, and what users are told. It runs
+// the tests in testdata/runs.
 package runs
 
 import (

@@ -21,7 +21,7 @@ import (
 	"github.com/distkit/dist/runtime/events"
 )
 
-// up has containers that stay up for tests, and returns how others run in the same world.
+// up starts containers that stay up for tests, and returns a function that runs other commands in the same environment.
 func up(t *testing.T, env string) (r *e2e.Run, beside func(b *e2e.Binary, args ...string) *e2e.Run) {
 	t.Helper()
 	images.Need(t)
@@ -55,7 +55,7 @@ func TestUp(t *testing.T) {
 	gone(t, r)
 }
 
-// A cluster that is up does not fit once the name of its image stands for another one.
+// A running cluster no longer matches once its image's name refers to another image.
 func TestUpAfterRetag(t *testing.T) {
 	t.Parallel()
 	daemon, name := images.Need(t), "localhost/dist-tests:"+strings.ToLower(rand.Text())
@@ -75,7 +75,7 @@ func TestUpAfterRetag(t *testing.T) {
 	again.Check(t, 1, `another build of the program`, `!is already up`)
 }
 
-// Nobody has to end an owner properly.
+// An owner that is killed leaves nothing behind.
 func TestUpKilled(t *testing.T) {
 	t.Parallel()
 	r, beside := up(t, "")
@@ -90,7 +90,7 @@ func TestUpKilled(t *testing.T) {
 	gone(t, r)
 }
 
-// What is kept of a failed run has the output of its containers, and what happened to them.
+// The artifacts of a failed run have the output of its containers, and their events.
 func TestArtifacts(t *testing.T) {
 	t.Parallel()
 	images.Need(t)
