@@ -78,6 +78,7 @@ func withoutBootstraps(t *testing.T) {
 
 // The table of faults says of each function of package nemesis what the ops that it builds need.
 func TestStrikes(t *testing.T) {
+	testenv.NeedExtended(t)
 	pkgs, err := packages.Load(&packages.Config{Mode: packages.LoadSyntax}, distPath+"/nemesis")
 	if err != nil || len(pkgs) != 1 || len(pkgs[0].Errors) > 0 {
 		t.Fatalf("%v: %v", pkgs, err)
@@ -210,6 +211,9 @@ func runWithFixes(t *testing.T, packages ...string) []*analysistest.Result {
 
 // Each load type-checks dist and the standard library, so these cases share one.
 func TestPlan(t *testing.T) {
+	if !*record {
+		testenv.NeedExtended(t)
+	}
 	found := results(t, "plan", "helpers", "external", "clustertest", "crashes", "trials", "ignores")
 	// A finding is silenced on its line, or above it, and what silences nothing is one.
 	for _, test := range found["ignores"].Tests {

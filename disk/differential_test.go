@@ -16,6 +16,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 var (
@@ -213,6 +215,7 @@ func init() {
 // The same random calls have the same results on a disk and in a plain directory, and a power
 // failure takes the disk back to what the directory had when everything was synced.
 func TestDifferential(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for seed := *firstSeed; seed < *firstSeed+*seeds && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

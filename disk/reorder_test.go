@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -106,6 +107,7 @@ func explains(past []moment, cut int, got map[string]*thing) error {
 // TestReorderModel makes random calls, takes the power of a disk that reorders, and looks for a
 // point at which the journal of ext4 explains what is left.
 func TestReorderModel(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	b := newBench(t)
 	seed := *firstSeed
@@ -156,6 +158,7 @@ func TestReorderModel(t *testing.T) {
 
 // TestReorderStates lists all states that a script can leave.
 func TestReorderStates(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, c := range []struct{ name, synced, script, want string }{
 		{"replaced", "write old 0 3 1", "write new 0 3 2; rm old", "old 3×1 | new, old 3×1 | new 3×2, old 3×1 | new | new 3×2"},

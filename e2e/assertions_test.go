@@ -6,9 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func TestAssertions(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	twice := []string{
 		`node-1 broke an assertion +\[DIST-NODE-ASSERTION\]\s+cause: +the assertion Always\("stock"\) failed at a.go:7`,

@@ -102,6 +102,7 @@ func TestReleasedPlans(t *testing.T) {
 
 // The plans of 9bd9a933 have version 3, whose choices and identities quote statements.
 func TestReleasedPlansWithStatements(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	search := Tests("testdata/released/9bd9a933/search")
 	t.Run("choice", func(t *testing.T) {
@@ -119,6 +120,7 @@ func TestReleasedPlansWithStatements(t *testing.T) {
 
 // The results of a shard of 9bd9a933 are merged, and yield the plan that the shard itself has saved.
 func TestReleasedShard(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const plan = "search/testdata/dist/TestChoice/7e51a944.json"
 	// The module that was searched, as it was before the shard found that plan.
@@ -207,6 +209,7 @@ func TestReleasedFlags(t *testing.T) {
 
 // What was stored is read, and nothing of it is lost.
 func TestReleasedFiles(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	same := func(line string, now any) {
 		t.Helper()

@@ -255,6 +255,7 @@ func TestAssertionOnNode(t *testing.T) {
 
 //dist:nodes=1
 func TestSymptoms(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	sweep(t, "symptoms").want(
 		`on 2 states at .*1.log: bad checksum`,

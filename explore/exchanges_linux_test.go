@@ -122,6 +122,7 @@ func TestExchangesLiveness(t *testing.T) {
 //dist:nodes=1 group=db ports=http,https
 //dist:nodes=1 group=api ports=http
 func TestExchangesInBackground(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	s := newShop(t, dist.Require(t), "background")
 	once := s.check

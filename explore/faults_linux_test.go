@@ -23,6 +23,7 @@ import (
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -99,6 +100,7 @@ func journals(t *T, c *dist.Cluster) Option {
 
 //dist:nodes=3 ports=peer
 func TestFaultsRestartWhatHasCrashed(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const step = `{"healed":true,"kind":"power-off-at","nodes":["all"],"args":{"at":2}}`
 	wantVerdict(t, replaySteps(t, strings.Repeat(step+",", 7)+step, func(t *T) {
@@ -116,6 +118,7 @@ func TestFaultsRestartWhatHasCrashed(t *testing.T) {
 
 //dist:nodes=3 ports=peer
 func TestFaultsAreDrawnAndReplayed(t *testing.T) {
+	testenv.NeedExtended(t)
 	if err := volume.Try(); err != nil {
 		t.Skip(err)
 	}
@@ -179,6 +182,7 @@ func TestFaultsNoteUnusedDisks(t *testing.T) {
 
 //dist:nodes=1
 func TestFaultsVerdicts(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const kill = `{"kind":"kill","nodes":["node-1"]}`
 	started := Started(startJournal)
@@ -211,6 +215,7 @@ func TestFaultsVerdicts(t *testing.T) {
 
 //dist:nodes=3 ports=peer
 func TestFaultsOfEveryKind(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	s := trial.Spec{Name: "trial", Replay: true, Discard: true, Plan: faultplan.Plan{Seed: 1}}
 	for _, kind := range faultplan.Kinds() {
@@ -332,6 +337,7 @@ func TestFaultsLoseDatagrams(t *testing.T) {
 //dist:nodes=1 ports=peer group=client
 //dist:nodes=2 ports=peer group=db
 func TestFaultsInGroup(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	body := func(t *T) {
 		c := dist.Require(t)
@@ -371,6 +377,7 @@ func TestFaultsUnprepared(t *testing.T) {
 
 //dist:nodes=2
 func TestNoStepFollowsACrash(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const pause = `{"kind":"pause","nodes":["node-1"]}`
 	var ops string // on node-1

@@ -25,6 +25,7 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sys/procfs"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/workload"
 )
@@ -126,6 +127,7 @@ func connect(ctx context.Context, _ struct{}) (struct{}, error) {
 //dist:nodes=2 ports=peer group=binary
 //dist:nodes=1 group=program
 func TestTrialsDoNotGrow(t *testing.T) {
+	testenv.NeedExtended(t)
 	artifacts, config := t.TempDir(), filepath.Join(t.TempDir(), "distributed.toml")
 	t.Setenv("DIST_ARTIFACTS_DIR", artifacts)
 	t.Setenv("DIST_CONFIG", config)

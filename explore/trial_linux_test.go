@@ -472,6 +472,7 @@ func TestTrialsAreApart(t *testing.T) {
 
 //dist:nodes=1
 func TestTrialsWaitForCapacity(t *testing.T) {
+	testenv.NeedExtended(t)
 	if testenv.RunWithOwnQuota(t, "DIST_RESOURCES_MAX_NODES_ON_MACHINE=1") {
 		return
 	}

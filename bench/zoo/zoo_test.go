@@ -1,11 +1,13 @@
 package zoo
 
 import (
+	"os"
 	"testing"
 	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"
 )
 
@@ -14,6 +16,10 @@ import (
 //
 //dist:nodes=3 program=zoo
 func TestExplore(t *testing.T) {
+	// Setting either variable asks for a search or a replay, as the scripts in this directory do.
+	if _, set := os.LookupEnv("ZOO_BUG"); !set && os.Getenv("DIST_EXPLORE") == "" {
+		testenv.NeedExtended(t)
+	}
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t, dist.Args(
 			explore.Choose(t, "-snapshot-every=15", "-snapshot-every=60", "-snapshot-every=2000"),

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // A session is a connection of the test to a node's mesh, which echoes lines.
@@ -176,6 +177,7 @@ func TestClientLink(t *testing.T) {
 //
 //dist:nodes=1 ports=tcp
 func TestClientResetAtOnce(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c := dist.Require(t)
 	n := c.Node(0)

@@ -447,6 +447,7 @@ func TestKillDuringCall(t *testing.T) {
 
 //dist:nodes=1
 func TestLargeAndMany(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	n := dist.Require(t).Node(0)
 	var wg sync.WaitGroup
@@ -645,6 +646,7 @@ func TestEndOfLease(t *testing.T) {
 
 //dist:nodes=2 ports=tcp reuse
 func TestReuse(t *testing.T) {
+	testenv.NeedExtended(t)
 	if testenv.RunWithOwnQuota(t) {
 		return
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func asTest(ctx context.Context, value string) (string, error) {
@@ -147,6 +148,7 @@ func ticks(ctx context.Context, n int) (struct{}, error) {
 
 //dist:nodes=1
 func TestEvents(t *testing.T) {
+	testenv.NeedExtended(t)
 	n := dist.Require(t).Node(0)
 	const most = 1024
 	if _, err := dist.Call(t.Context(), n, ticks, most); err != nil {

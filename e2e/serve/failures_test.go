@@ -179,6 +179,7 @@ func subject(t *testing.T, what string) *exec.Cmd {
 }
 
 func TestFailures(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for what, want := range map[string]string{
 		"error: ":                      `failures_test.go:\d+: dist: cannot run serve.fails on node-\d.*DIST-NODE-SERVE.*cause: +serve.fails: open the log of node-\d: permission denied`,

@@ -143,6 +143,7 @@ func TestRestartsByReplace(t *testing.T) {
 
 //dist:nodes=1 ports=http
 func TestRestartsBySearch(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
@@ -194,6 +195,7 @@ func TestChild(t *testing.T) {
 }
 
 func TestWaysToListen(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, how := range []string{"by itself", "later, in the background", "in a child"} {
 		t.Run(how, func(t *testing.T) {
@@ -310,6 +312,7 @@ func follows(ctx context.Context) error {
 //
 //dist:nodes=8 ports=http
 func TestEndIsNoFailure(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dist.Require(t).Serve(t.Context(), follows)
 }

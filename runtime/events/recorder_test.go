@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // full has something in every field.
@@ -192,6 +194,7 @@ func TestNil(t *testing.T) {
 // TestBound writes many times what fits: the beginning and the end stay, and so
 // does everything of which there is not much.
 func TestBound(t *testing.T) {
+	testenv.NeedExtended(t)
 	r := newRecorder(Header{}, 1<<20)
 	name := open(t, r)
 	const n = 100_000

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/wire/ring"
 )
 
@@ -72,6 +73,7 @@ func memories() (here, there Memory) {
 // TestSharedMemory is all that holds for a socket, with memory beside it: for small frames, and
 // for large ones too.
 func TestSharedMemory(t *testing.T) {
+	testenv.NeedExtended(t)
 	defer func() { memory = 0 }()
 	for _, memory = range []int{4 << 10, 64 << 10} {
 		for name, test := range map[string]func(*testing.T){
@@ -389,6 +391,7 @@ func TestEndsAfterItsAnswer(t *testing.T) {
 // TestFinishAfterAnAnswer: one that has just been answered, and is still on its
 // way out, does not end the connection under who comes next.
 func TestFinishAfterAnAnswer(t *testing.T) {
+	testenv.NeedExtended(t)
 	for range 1000 {
 		var here, there *Conn
 		here, there = pair(t, nil, func(_ context.Context, method string, body []byte) ([]byte, error) {

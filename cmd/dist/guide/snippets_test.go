@@ -32,6 +32,7 @@ const givenFile = "cmd/dist/guide/testdata/given.go"
 // only what its page or givenFile declares. An excerpt of a file under examples may also use that
 // file's imports. The tutorial's files are compiled by TestGuide.
 func TestSnippetsCompile(t *testing.T) {
+	testenv.NeedExtended(t)
 	repo := os.DirFS(script.Repository(t))
 	c := newCompiler(t, repo)
 

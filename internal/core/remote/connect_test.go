@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/lockfile"
 	"github.com/distkit/dist/runtime/wire"
@@ -112,6 +113,7 @@ func TestVersions(t *testing.T) {
 // TestStrangers has clients that do not know the secret, talk nonsense or say
 // nothing. They learn nothing, and are in nobody's way.
 func TestStrangers(t *testing.T) {
+	testenv.NeedExtended(t)
 	s, _ := coretest.Serve(t, remote.Options{})
 	connect := func() net.Conn {
 		c, err := net.Dial("unix", recordOf(t, s).Socket)

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/simulated"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 var shrinkSeeds = flag.Int("shrink-seeds", 10, "simulated failures of each kind in TestShrinkFlaky")
@@ -58,6 +59,7 @@ func atRate(rate func(faultplan.Plan) float64) func(trial.Spec, *rand.Rand, int)
 // TestShrinkFlaky counts how often shrinking ends with at most four steps, and with a replay that fails
 // in 9 of 10 runs.
 func TestShrinkFlaky(t *testing.T) {
+	testenv.NeedExtended(t)
 	const steps = 12
 	type system func(p faultplan.Plan, order []int) float64 // order is a permutation of the steps
 	needs := func(n int, rate float64) system {
