@@ -256,7 +256,7 @@ func TestPlanOnPage(t *testing.T) {
 	has("plan.json:1: the file is truncated", "replay.txt: not a regular file of at most")
 }
 
-// A readerFunc makes up a file while it is read.
+// A readerFunc generates a file while it is read.
 type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }

@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/report"
 )
 
-// TestStory has the words of a test, and of a hundred events those that have to do with them.
+// TestStory checks that the story has a test's messages and, out of a hundred events, only the related ones.
 func TestStory(t *testing.T) {
 	source := filepath.Join(t.TempDir(), "bank.go")
 	if err := os.WriteFile(source, []byte("package bank\n\n\tb.mu.Lock()\n"), 0o600); err != nil {
@@ -62,7 +62,7 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// TestCrashStory has the place of a panic, and who was the last to speak to the node.
+// TestCrashStory checks that the story has the place of a panic, and the last caller of the node.
 func TestCrashStory(t *testing.T) {
 	log := func(at int, node, text string) string {
 		return `{'t':` + strconv.Itoa(at) + `,'kind':'log','test':'TestA','cluster':'c','node':'` + node + `','text':'` + text + `'}`

@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// TestArgsOfGroups has arguments and variables that name no group: all programs get them, wherever the
-// groups are from.
+// TestArgsOfGroups covers arguments and variables that name no group: all programs get them, wherever the groups are declared.
 func TestArgsOfGroups(t *testing.T) {
 	kv, client, queue := Group{Name: "kv", Nodes: 2, Program: "kv"}, Group{Name: "client", Nodes: 1}, Group{Name: "queue", Nodes: 1, Program: "nats"}
 	call := Requirement{Args: []string{"--stale"}, Env: []string{"A=b"}}

@@ -37,8 +37,8 @@ var store = Model[string, input, string]{Step: func(s string, in input) (string,
 	return s, s
 }}
 
-// simulate returns a legal history in order of call, in which one write in lossy is unanswered: it
-// happens at once, later or never. Values are unique if values is 0.
+// simulate returns a legal history in order of call. One in every lossy writes is unanswered: it takes effect at once, later or
+// never. Values are unique if values is 0.
 func simulate(r *rand.Rand, n, values, lossy int, kinds ...string) (ops []op) {
 	state, delayed := "", []input(nil)
 	for i := range n {
@@ -93,7 +93,7 @@ func bruteForce(ops []op, state string, done uint) bool {
 	return false
 }
 
-// proves reports whether ops are illegal even if only those of witness had been answered.
+// proves reports whether ops are illegal even if only the operations in witness had been answered.
 func proves(ops, witness []op) bool {
 	var weak []op
 	for _, o := range ops {

@@ -14,7 +14,7 @@ import (
 
 var simulations = flag.Uint64("simulations", 20, "seeds for each simulated stream and lock")
 
-// A correct system is never accused, and is as soon as its history claims a little more.
+// A correct system passes, and fails as soon as its history claims a slightly stronger guarantee.
 func TestSimulated(t *testing.T) {
 	stream := func(model string) func(uint64) *oplog.Log {
 		return func(seed uint64) *oplog.Log {

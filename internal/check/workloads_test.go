@@ -197,7 +197,7 @@ func TestQueue(t *testing.T) {
 		{"at-least-once-ordered", "enq 1; enq 2; enq 3; ?deq; deq 3; deq 1; $deq", "1 lost message [1 6]"},
 		{"at-least-once-ordered", "enq 1; enq 2; enq 3; enq 4; ?deq; deq 2; ?deq; deq 4; deq 3; $deq", "valid"},
 
-		// The drain's own errors excuse nothing, and accuse nobody.
+		// The drain's own errors neither excuse a loss nor prove one.
 		{"", "enq 1; enq 2; deq 1; ?$deq; $deq", "unknown"},
 		{"", "enq 1; enq 2; ?deq; deq 1; ?$deq; $deq", "valid"},
 		{"", "enq 1; enq 2; enq 3; deq 1; ?$deq; $deq", "1 lost message [2 5]"},
@@ -268,13 +268,13 @@ func (s *simulation) write(f oplog.Func, v oplog.Value) bool {
 	return outcome == oplog.OK || outcome == oplog.Indeterminate && s.IntN(2) == 0
 }
 
-// finalRead records one that follows all other operations.
+// finalRead records a read that follows all other operations.
 func (s *simulation) finalRead(list []oplog.Value) {
 	o := s.record(oplog.ReadList, 0, oplog.OK)
 	o.Final, o.Call, o.Return, o.Steps[0].List = true, time.Hour, time.Hour, list
 }
 
-// expect fails unless c has found just the bug, or nothing if that is "".
+// expect fails unless c has found exactly the given bug, or nothing if bug is "".
 func expect(t *testing.T, c Conclusion, bug string, seed uint64) {
 	t.Helper()
 	if bug == "" && c.Verdict != Valid || bug != "" && (len(c.Anomalies) != 1 || c.Anomalies[0].Name != bug) {

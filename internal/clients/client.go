@@ -16,28 +16,28 @@ import (
 	"github.com/distkit/dist/internal/sys/sleep"
 )
 
-// A client does one operation at a time on one node. One goroutine at a time uses it.
+// A client performs one operation at a time on one node. It is not safe for concurrent use.
 type client struct {
 	d          *Driver
 	node       *dist.Node
-	reader     bool          // writers get stuck on a node that is cut off, and would miss its stale reads
+	reader     bool          // it only reads: writers block on a partitioned node, and would miss its stale reads
 	standby    time.Duration // if not 0, it runs only while the node's writers have been stuck for this long
 	rand       *rand.Rand
 	id         int       // in the history
-	adapter    any       // nil: it has to dial
-	errors     int       // in a row
+	adapter    any       // nil if the client has to dial
+	errors     int       // the number of consecutive errors
 	failed     *oplog.Op // the last operation of this turn to return an error
 	background bool      // it belongs to a Session that outlasts the phases
 }
 
 const (
-	// A client rests after an error, twice as long after each in a row.
+	// A client backs off after an error. The delay doubles with each consecutive error.
 	firstRest = time.Millisecond
 	maxRest   = 100 * time.Millisecond
-	// maxReaderRest is shorter, so that a read meets the first round trips of a new leader.
+	// maxReaderRest is shorter, so that some read overlaps the first round trips of a new leader.
 	maxReaderRest = 40 * time.Millisecond
-	// maxRefusals is the number of errors in a row after which a client dials again even though all
-	// wrap ErrNotDone: so do those of a connection that is closed for good.
+	// maxRefusals is the number of consecutive errors after which a client dials again, even if all of them wrap ErrNotDone.
+	// The errors of a permanently closed connection wrap ErrNotDone too.
 	maxRefusals = 5
 )
 
@@ -58,8 +58,8 @@ func (d *Driver) newID() int {
 	return d.nextID - 1
 }
 
-// addStandbys adds two writers for each node that step in one after the other. When a leader is cut
-// off, all other writers wait for it until their timeout, and its successor would get no write.
+// addStandbys adds two standby writers for each node, which become active one after the other. When a leader is partitioned,
+// all regular writers block on it until their timeout, so without standbys its successor would get no write.
 func (d *Driver) addStandbys() {
 	first := len(d.all)
 	d.addClients(first + 2*len(d.nodes))
@@ -79,7 +79,7 @@ func (c *client) resting() bool {
 	return c.d.phase != injecting || s.idle > 0 || time.Since(c.d.began)-s.returned < c.standby
 }
 
-// pace waits while a trial has no use for the client's operations. A writer that waits is not stuck.
+// pace waits while a trial does not need the client's operations. A writer that waits here does not count as stuck.
 func (c *client) pace(ctx context.Context) {
 	d := c.d
 	if d.scope.Pace == nil {
@@ -98,8 +98,8 @@ func (c *client) pace(ctx context.Context) {
 	d.scope.Pace.Wait(ctx, !c.reader)
 }
 
-// run starts the clients in a phase. The end of ctx interrupts their operations. d.stop lets them
-// return instead, since each unanswered write may excuse an anomaly.
+// run starts the clients in a phase. Canceling ctx interrupts their operations. d.stop lets the operations finish instead,
+// since each unanswered write may excuse an anomaly.
 func (d *Driver) run(ctx context.Context, p phase) {
 	d.mu.Lock()
 	d.phase, d.served = p, make(map[string]*service)
@@ -149,7 +149,7 @@ func (c *client) step(ctx, running context.Context) time.Duration {
 		return rest
 	}
 	timeout := d.Timeout
-	if op.Final { // which may be much larger than other operations
+	if op.Final { // a final read may be much larger than other operations
 		timeout = max(timeout, min(timeout<<min(c.errors, 5), d.Patience()))
 	}
 	c.failed = nil
@@ -173,7 +173,7 @@ func (d *Driver) generated(steps []oplog.Step) Call {
 	}
 }
 
-// dial reports whether the client has or gets an adapter. Otherwise it keeps the reason for messages.
+// dial connects the client if necessary, and reports whether it has an adapter. If not, it records the reason for messages.
 func (c *client) dial(ctx context.Context) bool {
 	err := c.connect(ctx)
 	if err == nil {
@@ -213,8 +213,8 @@ func (c *client) backOff() time.Duration {
 	return Rest(c.errors)
 }
 
-// budget is the number of steps that a history may have at an age. It grows by the logarithm, so that
-// a run of any length fits into memory, and still has operations during its last faults.
+// budget is the number of steps that a history may have at a given age. It grows logarithmically, so that a run of any length
+// fits into memory and still has operations during its last faults.
 func budget(age time.Duration) int { return int(100_000 * math.Log1p(age.Seconds()/2)) }
 
 // throttle returns how long a client has to rest, and whether it may begin an operation first. d.mu is held.
@@ -275,7 +275,7 @@ func (c *client) open(steps []oplog.Step) *oplog.Op {
 	return op
 }
 
-// end records the outcome of an operation, which is late if its context had ended.
+// end records the outcome of an operation. late is true if the operation's context was already done.
 func (c *client) end(op *oplog.Op, result Result, err error, late bool) (sequel Sequel) {
 	d := c.d
 	now := time.Since(d.began)
@@ -304,7 +304,7 @@ func (c *client) end(op *oplog.Op, result Result, err error, late bool) (sequel 
 		if !c.background {
 			d.scope.Pace.Answered(wrote)
 		}
-	case op.MayGoOn(): // and a client has only one operation at a time
+	case op.MayGoOn(): // a client has only one operation at a time, so it continues under a new ID
 		c.id = d.newID()
 	}
 	d.append(op)
@@ -312,7 +312,7 @@ func (c *client) end(op *oplog.Op, result Result, err error, late bool) (sequel 
 	return sequel
 }
 
-// serve notes what a node has done for a client. d.mu is held.
+// serve records that a node has served a write or a read. d.mu is held.
 func (d *Driver) serve(node string, wrote, read bool) {
 	s := d.served[node]
 	s.wrote, s.read = s.wrote || wrote, s.read || read

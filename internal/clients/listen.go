@@ -15,25 +15,25 @@ import (
 
 // This file runs the calls that have no deadline, and in which the system pushes data to the client.
 
-// A Push returns the step for something that the system has sent, unless there is nothing to record. The Driver
-// serializes it with the methods of the Generator. A step with a key is data.
+// A Push returns the step for a message that the system has sent, and whether to record it. The Driver serializes it with the
+// methods of the Generator. A step with a key counts as data.
 type Push func(*oplog.Symbols) (step oplog.Step, record bool)
 
-// A Subscription is such a call.
+// A Subscription is an adapter call without a deadline, during which the system pushes data to the client.
 type Subscription struct {
 	Method string // of the adapter
 	Step   oplog.Step
-	// Call runs until ctx ends. What it pushes after that, or after it has returned, is dropped.
+	// Call runs until ctx is done. Anything that it pushes after that, or after it has returned, is dropped.
 	Call func(ctx context.Context, adapter any, push func(Push)) error
 
-	// These are serialized like a Push. Fresh reports whether data was written after healing: from then on, only that
-	// counts as a read. Ended may amend the operation before it is recorded.
+	// Fresh and Ended are serialized like a Push. Fresh reports whether a step's data was written after healing: once the
+	// faults are healed, only fresh data counts as a read. Ended may amend the operation before it is recorded.
 	Fresh func(oplog.Step) bool
 	Ended func(*oplog.Op)
 }
 
-// Connect prepares for Listen: it rests after errors and while the history is too long, and dials if need be.
-// It reports whether the session is Connected.
+// Connect prepares for Listen: it backs off after errors, waits while the history is too long, and dials if necessary. It
+// reports whether the session is Connected.
 func (s *Session) Connect() bool {
 	c, d := s.c, s.c.d
 	if c.errors > 0 {
@@ -123,7 +123,7 @@ func (s *Session) Listen(ctx context.Context, sub Subscription) {
 	}
 }
 
-// endSubscription records its operation. failure is "" if the client has ended it.
+// endSubscription records the operation of a subscription. failure is "" if the client ended the subscription itself.
 func (c *client) endSubscription(op *oplog.Op, sub Subscription, failure string) {
 	d := c.d
 	d.mu.Lock()
@@ -139,7 +139,7 @@ func (c *client) endSubscription(op *oplog.Op, sub Subscription, failure string)
 	d.rec.Wake()
 }
 
-// awaitSubscriptions returns an error if one hangs although its session has ended.
+// awaitSubscriptions returns an error if a subscription still runs although its session has ended.
 func (d *Driver) awaitSubscriptions() error {
 	d.mu.Lock()
 	open := len(d.listening)

@@ -17,7 +17,7 @@ type Session struct {
 	timeout time.Duration // of an operation
 }
 
-// Context ends when the session has to.
+// Context returns a context that is done when the session must stop.
 func (s *Session) Context() context.Context { return s.ctx }
 
 // Sync calls f, serialized with the methods of the Generator. It may change the Progress.
@@ -29,7 +29,8 @@ func (s *Session) Sync(f func(*rand.Rand)) {
 	d.rec.Wake()
 }
 
-// Do performs an operation by a call, or by the Generator if that is nil, and returns it. The session must be Connected.
+// Do performs an operation with perform, or with the Generator if perform is nil, and returns the operation. The session must
+// be Connected.
 func (s *Session) Do(step oplog.Step, perform Call) oplog.Op {
 	d := s.c.d
 	d.mu.Lock()
@@ -56,7 +57,7 @@ func (c *client) note(step oplog.Step, at time.Time) {
 	c.d.rec.Wake()
 }
 
-// Connected reports whether the session has an adapter. It loses one whose call has been abandoned.
+// Connected reports whether the session has an adapter. A session loses its adapter when a call is abandoned.
 func (s *Session) Connected() bool { return s.c.adapter != nil }
 
 // Disconnect closes the adapter, as the crash of a client would.
@@ -71,8 +72,8 @@ func (s *Session) Detach(f Sequel) {
 	c.id, c.adapter = d.newID(), nil
 }
 
-// A background has the sessions that go on through healing and the final read, while clients stop between those.
-// They even outlast the test function, since Check may be a cleanup.
+// A background holds the sessions that keep running through healing and the final read, whereas regular clients stop between
+// phases. These sessions even outlast the test function, since Check may run as a cleanup.
 type background struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -93,7 +94,7 @@ func (d *Driver) startBackground() {
 	}
 }
 
-// spawn completes a client, and starts its session in the background.
+// spawn fills in the remaining fields of a client, and starts its session in the background.
 func (d *Driver) spawn(c *client, f Sequel) {
 	c.d, c.background, c.rand = d, true, rand.New(rand.NewPCG(^d.Seed, uint64(c.id)))
 	d.background.sessions.Go(func() {

@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// checkTime is what the checker may take.
+	// checkTime is the checker's timeout.
 	checkTime = time.Minute
-	// maxLines is the length of a failure.
+	// maxLines is the maximum length of a failure message.
 	maxLines = 25
 )
 
-// conclude checks the history, and reports that together with the problems of the recovery.
+// conclude checks the history, and reports the result together with the problems of the recovery.
 func (d *Driver) conclude(problems []error) {
 	d.t.Helper()
 	ctx, cancel := eventually.Context(d.t, checkTime)
@@ -44,7 +44,7 @@ func (d *Driver) conclude(problems []error) {
 		capture.Notef(d.t, "dist: workload: %s: valid: checked %s in %v (%s)", d.Name, c.Checked, time.Since(began).Round(10*time.Microsecond), summarize(&d.log))
 		return
 	}
-	// What a system refuses to serve, it has not lost.
+	// Data that a system refuses to serve does not count as lost.
 	if c.Verdict == check.Unknown && len(problems) == 0 && d.excused && d.rec.Answers > 0 && ctx.Err() == nil && d.NeedsFinalRead {
 		capture.Notef(d.t, "dist: workload: %s: no anomaly in %s, but %s", d.Name, c.Checked, c.Reason)
 		return
@@ -76,7 +76,7 @@ func (d *Driver) conclude(problems []error) {
 	capture.Errorf(d.t, "workload: %v", meaning(d.Name, c, problems).Text(fit(parts, maxLines)))
 }
 
-// meaning says what a failed Check means to a trial of explore.Run.
+// meaning returns the finding that a failed Check reports to a trial of explore.Run.
 func meaning(workload string, c check.Conclusion, problems []error) finding.Finding {
 	if c.Mistake && c.Verdict != check.Invalid {
 		return finding.Finding{Kind: finding.Unusable}
@@ -113,7 +113,7 @@ func (d *Driver) saved() string {
 	return d.Checker.Recheck(&d.log, file)
 }
 
-// fit joins texts in at most limit lines. Each keeps its first line, and earlier ones get the rest first.
+// fit joins texts in at most limit lines. Each text keeps its first line, and the remaining lines go to earlier texts first.
 func fit(parts []string, limit int) string {
 	var all []string
 	spare := limit - len(parts)

@@ -136,9 +136,9 @@ func draw(r *rand.Rand, n int) (ops []record.Op, moments []moment) {
 	return ops, append(moments, m)
 }
 
-// possible reports whether a power failure can leave a file: it has a size that the file has had, or
-// one between them at a sector boundary, and each block is one that it has had. An append is never
-// there without its data.
+// possible reports whether a power failure can leave a file: its size is a size that the file has had, or lies
+// between two such sizes at a sector boundary, and each block is a block that the file has had. An append is
+// never there without its data.
 func (f plainFile) possible(got []byte) bool {
 	sized := false
 	for i, v := range f.since {

@@ -58,7 +58,7 @@ func TestWhenACrashDecides(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			x := crashed(test.crashed...)
-			time.Sleep(never) // nobody watches while the cluster starts
+			time.Sleep(never) // nothing calls watch while the cluster starts
 			began := time.Now()
 			if test.then != nil {
 				test.then(x)

@@ -119,7 +119,7 @@ func randomOp(r *rand.Rand, id int) fault.Op {
 	return op
 }
 
-// lastLedger keeps what an executor is asked to bring about.
+// lastLedger records the state that an executor was last asked to establish.
 type lastLedger struct{ fault.Ledger }
 
 func (l *lastLedger) Execute(_ context.Context, c fault.Change) (fault.Result, error) {

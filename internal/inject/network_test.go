@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist/runtime/network"
 )
 
-// TestWithNames has errors of the network, which counts nodes, call them by their names.
+// TestWithNames checks that errors of the network, which numbers its nodes, show the nodes' names.
 func TestWithNames(t *testing.T) {
 	info := lease.Info{Nodes: []lease.NodeInfo{{Name: "a-1"}, {Name: "b-1"}, {Name: "b-2"}}}
 	l := &links{lease: Lease{Lease: &lease.Lease{Info: info}}}

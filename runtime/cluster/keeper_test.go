@@ -61,7 +61,7 @@ func TestKeeper(t *testing.T) {
 	}
 
 	h := mustHold(t, k, testAsk(t, 1))
-	act(t, h, 0, cluster.Kill) // nobody is going to stop it
+	act(t, h, 0, cluster.Kill) // nothing else is going to stop it
 	h.Abandon()
 	if infos := k.Clusters(); len(infos) > 0 {
 		t.Errorf("after Abandon: %+v", infos)

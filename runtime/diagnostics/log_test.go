@@ -46,7 +46,7 @@ func TestCauseOfExit(t *testing.T) {
 	check(t, Failure{Phase: PhaseHandshake, Exit: &Exit{Code: 1}, Log: log}, AddrInUse, "")
 }
 
-// Go reports each fatal signal like a panic. Those that point to the machine are still not the program's crash.
+// Go reports each fatal signal like a panic. Signals that point to the machine still do not count as the program's crash.
 func TestFatalSignalsOfGo(t *testing.T) {
 	for signal, want := range map[string]bool{
 		"SIGABRT": true, "SIGBUS": true, "SIGFPE": true, "SIGSEGV": true, "SIGTRAP": true, "SIGILL": false, "SIGSYS": false,

@@ -36,7 +36,7 @@ func TestNodes(t *testing.T) {
 	}
 }
 
-// TestCuts has two halves of 250 nodes that do not reach each other.
+// TestCuts covers two halves of 250 nodes that cannot reach each other.
 func TestCuts(t *testing.T) {
 	var pairs [][2]string
 	for i := 1; i <= 125; i++ {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestBinary has a copy of this binary remove itself, and start again all the same.
+// TestBinary checks that a copy of this binary can start itself again after removing its own file.
 func TestBinary(t *testing.T) {
 	path, key, err := Binary()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// elsewhere has the kernel's files read in another place, and returns it.
+// elsewhere redirects reads of the kernel's files to a temporary directory, and returns the directory.
 func elsewhere(t testing.TB, files map[string]string) string {
 	look := func(dir string) { root, mounted = dir, sync.OnceValues(Mounts) }
 	look(t.TempDir())

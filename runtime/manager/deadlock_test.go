@@ -14,8 +14,8 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// When the last holder finishes just before dist looks at the tests, it sees only tests that wait.
-// That is no deadlock, and no reason to exceed the quota.
+// When the last holder finishes just before dist inspects the tests, dist sees only waiting tests. That is not a deadlock, and
+// not a reason to exceed the quota.
 func TestHolderFinishesDuringLook(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	e := process.New()

@@ -16,8 +16,7 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// large makes a node take long to end once it is killed: the kernel gives back its memory before it closes
-// its files.
+// large makes a node slow to exit once it is killed: the kernel frees its memory before it closes its files.
 const large = "DIST_TEST_LARGE"
 
 func init() {
@@ -26,7 +25,7 @@ func init() {
 	}
 }
 
-// noted is the process engine, and the process that it has started last.
+// noted is the process engine, and records the process that it has started last.
 type noted struct {
 	engine.Engine
 	pid atomic.Int64
@@ -40,7 +39,7 @@ func (e *noted) Start(ctx context.Context, s engine.Spec) (engine.Node, error) {
 	return n, err
 }
 
-// TestUnfitSpare: a test does not get a spare that was killed and has not ended yet.
+// TestUnfitSpare: a test does not get a warm process that was killed and has not exited yet.
 func TestUnfitSpare(t *testing.T) {
 	e := &noted{Engine: process.New()}
 	m := manager.New(e, func() []string { return append(os.Environ(), large+"=yes") })

@@ -44,7 +44,7 @@ func TestStrangerIsLookedFor(t *testing.T) {
 	_, err = Start(t.Context(), e, s)
 	wantBlame(t, err, blame.None)
 
-	// A node with a network of its own cannot collide with that stranger.
+	// A node with its own network cannot collide with that other process.
 	f := diagnostics.Failure{
 		Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: 1},
 		Log: []string{"listen tcp " + stranger.Addr().String() + ": bind: address already in use"},

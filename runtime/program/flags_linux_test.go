@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// TestEveryFlag fails if a release of Go adds a build flag, until somebody has decided what it means for programs.
+// TestEveryFlag fails if a release of Go adds a build flag, until a maintainer has decided what it means for programs.
 func TestEveryFlag(t *testing.T) {
 	ownCache(t)
 	root := module(t, map[string]string{"go.mod": goMod, "sub/x.mod": goMod, "sub/o.json": `{"Replace": {"a.go": "b.go"}}`})

@@ -28,7 +28,7 @@ func failing() map[string]string {
 
 const failingMain = "package main\n\nimport \"example.com/kv/store\"\n\nfunc main() {\n\t// gofail: var atStart string\n\t// println(atStart)\n\n\t// gofail: var beforeSave struct{}\n\tstore.Save()\n}\n"
 
-// saysWith is what a program prints with failpoints set, up to the goroutines of a panic.
+// saysWith returns what a program prints with failpoints set, up to the goroutines of a panic.
 func saysWith(t *testing.T, x *Executable, failpoints string) string {
 	t.Helper()
 	cmd := exec.Command(x.Path)
@@ -133,7 +133,7 @@ func TestGofailOfOurOwn(t *testing.T) {
 	}
 }
 
-// TestFailpointsOfVersions has failpoints in what lies in the module cache, and in a commit.
+// TestFailpointsOfVersions covers failpoints in code from the module cache, and from a commit.
 func TestFailpointsOfVersions(t *testing.T) {
 	testenv.NeedExtended(t)
 	ownCache(t)
@@ -149,7 +149,7 @@ func TestFailpointsOfVersions(t *testing.T) {
 		srv["cmd/main.go"] = strings.Replace(srv["cmd/main.go"], "func main() {", "func main() {\n\t// gofail: var inMain string\n\t// println(inMain)\n\t", 1)
 	}
 	proxy := published(t, modules)
-	// gofail comes from where it is, and from elsewhere the first time.
+	// gofail comes from the module cache, or from another proxy the first time.
 	t.Setenv("GOPROXY", "file://"+proxy+",file://"+filepath.Join(cache, "cache", "download")+","+others)
 	files := failing()
 	files["go.mod"] += "\nrequire (\n\texample.com/lib v1.1.0\n\texample.com/srv v1.0.0\n)\n"
@@ -174,7 +174,7 @@ func TestFailpointsOfVersions(t *testing.T) {
 			t.Errorf("%s says %q, want %q", pkg, got, want)
 		}
 	}
-	// With no more than what there is, other sources can be built.
+	// Other sources can be built without downloading anything more.
 	t.Setenv("GOPROXY", "off")
 	write(t, dir, map[string]string{"store/more.go": "package store\n\nfunc init() { println(\"more\") }\n"})
 	if got := saysWith(t, mustBuild(t, &config.Program{Name: "kv", Package: "./cmd/kv", Failpoints: true}, Options{Dir: dir}), ""); got != "more\nsaved" {

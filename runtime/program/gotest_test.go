@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
-// TestBuildModfile has a program that only the file of -modfile has the module for.
+// TestBuildModfile covers a program whose module is required only in the file of -modfile.
 func TestBuildModfile(t *testing.T) {
 	testenv.NeedExtended(t)
 	ownCache(t)

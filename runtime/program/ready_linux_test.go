@@ -127,7 +127,7 @@ func TestHealthcheck(t *testing.T) {
 	_, err = Start(t.Context(), d, s)
 	wantError(t, err, diagnostics.ProgramNotReady, "connection refused")
 
-	// A ready replaces it, also for later checks.
+	// A "ready" setting replaces it, also for later checks.
 	for _, ready := range []config.Ready{{TCP: "client"}, {Log: "waiting for peers"}} {
 		d, s := container(map[bool]string{true: "listen", false: "silent"}[ready.Log == ""], ready, "/bin/false")
 		s.Program.Ports = nil

@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// git runs git in a directory, without the configuration of whoever runs the tests.
+// git runs git in a directory, without the configuration of the user who runs the tests.
 func git(t testing.TB, dir string, args ...string) string {
 	t.Helper()
 	cmd := exec.Command("git", append([]string{"-c", "user.name=x", "-c", "user.email=x@example.com", "-c", "init.defaultBranch=main"}, args...)...)
@@ -31,8 +31,8 @@ func git(t testing.TB, dir string, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// repository makes a repository whose module is in a folder, and needs another one beside it.
-// It has the tag v1.0.0 and the branch main, which is further.
+// repository creates a repository whose module is in a folder, and requires a sibling module. It has the tag v1.0.0, and the
+// branch main, which is ahead of the tag.
 func repository(t testing.TB) string {
 	t.Helper()
 	top := module(t, map[string]string{
@@ -72,7 +72,7 @@ func TestRevision(t *testing.T) {
 	ownCache(t)
 	top := repository(t)
 	write(t, top, map[string]string{"lib/lib.go": "package lib\n\nconst Version = \"not yet committed\"\n"})
-	// As a hook of git has them, for the root of the repository.
+	// As a Git hook sets them, for the root of the repository.
 	t.Setenv("GIT_DIR", ".git")
 	t.Setenv("GIT_INDEX_FILE", ".git/index")
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -mod=vendor -modfile=other.mod")
@@ -149,7 +149,7 @@ func TestRevisionErrors(t *testing.T) {
 	}
 }
 
-// TestBelow is about what counts in a copy of the repository.
+// TestBelow checks which module root, workspace and -mod flag a build uses in a copy of the repository.
 func TestBelow(t *testing.T) {
 	for _, test := range []struct {
 		name, gowork    string

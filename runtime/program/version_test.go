@@ -20,8 +20,8 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// published has the go command find modules in a directory, and keep them in another: from
-// "path@version" to its files.
+// published makes the go command fetch modules from one temporary directory, and cache them in another. modules maps
+// "path@version" to the module's files.
 func published(t testing.TB, modules map[string]map[string]string) (proxy string) {
 	t.Helper()
 	proxy = t.TempDir()
@@ -75,8 +75,8 @@ func servers() map[string]map[string]string {
 	return modules
 }
 
-// TestModuleVersion has two versions of a module beside each other, and beside another one
-// that the tests' own module requires.
+// TestModuleVersion builds two versions of a module side by side. Each gets its own version of a library, not the
+// version that the tests' module uses.
 func TestModuleVersion(t *testing.T) {
 	testenv.NeedExtended(t)
 	ownCache(t)
@@ -200,8 +200,7 @@ func TestModuleDirectives(t *testing.T) {
 	}
 }
 
-// TestVersionTogether has several want the same version at once, after one was killed that
-// has left its sources.
+// TestVersionTogether runs several builds of the same version at once, after a killed build has left its sources behind.
 func TestVersionTogether(t *testing.T) {
 	testenv.NeedExtended(t)
 	builds := ownCache(t)

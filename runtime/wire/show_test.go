@@ -64,7 +64,7 @@ func shown[T any](t *testing.T, v T) string {
 	return Show(b, text || raw, hide)
 }
 
-// FuzzShow shows anything, in a bounded text.
+// FuzzShow checks that Show turns any input into a text of bounded length.
 func FuzzShow(f *testing.F) {
 	for _, v := range []any{order{Key: "k", By: map[string]*order{"x": {}}}, "text", []int{1, 2}} {
 		b, err := Marshal(v)

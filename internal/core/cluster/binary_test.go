@@ -179,7 +179,7 @@ func TestBarriers(t *testing.T) {
 		t.Errorf("a barrier that no node comes to: %v", err)
 	}
 
-	// Nobody waits for a function of the same step that has returned.
+	// A barrier does not wait for a function of the same step that has returned.
 	step := calls.WithStep(ctx)
 	first = callLater(step, l, 0, "meet", "nodes")
 	call(step, l, 1, "meet", "")

@@ -89,7 +89,7 @@ func TestExitJustBeforeFault(t *testing.T) {
 	})
 }
 
-// The lease ends before the process has had a processor to die on.
+// The lease ends before the killed process has been scheduled to exit.
 func TestKilledAsLeaseEnds(t *testing.T) {
 	testenv.NeedExtended(t)
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, _ *pool.Pool) {

@@ -17,8 +17,8 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// TestGroups: a cluster of several programs is one cluster, whose groups start in their order,
-// know each other's addresses, and begin anew together.
+// TestGroups: a cluster of several programs is one cluster, whose groups start in order, know each other's addresses, and are
+// reset together.
 func TestGroups(t *testing.T) {
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		order := filepath.Join(t.TempDir(), "order")
@@ -78,8 +78,8 @@ func TestGroups(t *testing.T) {
 	})
 }
 
-// TestUnknownGroup: a template that names a group which the cluster does not have is told
-// before any node starts, also where its program would start last.
+// TestUnknownGroup: a template that names an unknown group is reported before any node starts, even if its program would start
+// last.
 func TestUnknownGroup(t *testing.T) {
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		started := filepath.Join(t.TempDir(), "started")

@@ -24,7 +24,7 @@ import (
 	"github.com/distkit/dist/runtime/volume"
 )
 
-// TestActs does to nodes all that can be done.
+// TestActs applies every operation to nodes.
 func TestActs(t *testing.T) {
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		l := coretest.Acquire(t, o, coretest.Request(t, 2))
@@ -132,7 +132,7 @@ func TestRestartAs(t *testing.T) {
 				if _, err := l.Do(t.Context(), lease.Op{Kind: lease.RestartAs, As: next}); err == nil {
 					t.Error("RestartAs() after Release")
 				}
-				coretest.Eventually(t, func() string { // in the background, whoever comes next
+				coretest.Eventually(t, func() string { // in the background, without a next lease
 					for _, n := range coretest.Clusters(p)[0].Nodes {
 						if !n.Up || n.As != "" {
 							return fmt.Sprintf("%+v", n)
@@ -146,7 +146,7 @@ func TestRestartAs(t *testing.T) {
 				if v, data := coretest.MustTalk(t, n, "version"), coretest.MustTalk(t, n, "get"); v != "" || data != want || !l.Info.Reused || n.As != "" {
 					t.Errorf("the next lease: version %q with data %q; want %q: %+v", v, data, want, l.Info)
 				}
-				// Those who share the cluster do not change it for each other.
+				// Tests that share the cluster must not change it.
 				coretest.Release(t, l)
 				a.Shared = true
 				l = coretest.Acquire(t, o, a)

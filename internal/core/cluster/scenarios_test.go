@@ -288,8 +288,8 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// exceptCancel removes the one difference between owners: a client whose context is canceled does not
-// wait for the owner's own words on that.
+// exceptCancel removes the one difference between owners: a client whose context is canceled does not wait for the owner's
+// error message.
 func exceptCancel(steps []step) (rest []step) {
 	for _, s := range steps {
 		if s.What == "canceled stop" {

@@ -53,7 +53,7 @@ type Lease struct {
 	released atomic.Bool
 }
 
-// Over returns the error of an operation on the lease of who, after its end.
+// Over returns the error for an operation on a lease that has ended. who is the lease's holder.
 func Over(who string) error { return fmt.Errorf("%s %w", who, ErrOver) }
 
 // Do executes an operation on a node.

@@ -28,15 +28,15 @@ import (
 // ImageEngine is the name of the engine that starts containers.
 const ImageEngine = "docker"
 
-// A Host has what the clusters of one process share. It starts nothing before that is needed, and is
-// safe for concurrent use.
+// A Host holds the resources that the clusters of one process share. It starts each on first use, and is safe for concurrent
+// use.
 type Host struct {
 	Engine     engine.Engine         // for processes of this machine; Close leaves it open
 	Containers *plugin.Engine        // may be replaced before the first use
 	Assertions *antithesis.Collector // of programs; may be replaced before the first use
 
-	// Guard makes Engine guard what nodes do outside their process groups. That takes about as long
-	// as a first call, and the channel is closed when it is done.
+	// Guard makes Engine clean up what nodes start outside their process groups, even if this process is killed. Setting that
+	// up takes about as long as a first call, and the channel is closed when it is done.
 	Guard func() <-chan struct{}
 
 	pods *pods
@@ -91,7 +91,7 @@ func (h *Host) Close() {
 	clear(h.allocators)
 }
 
-// Builder returns what builds programs for the host's clusters.
+// Builder returns the Builder for the host's clusters.
 func (h *Host) Builder() Builder {
 	return Builder{Root: func() (string, error) { return h.Engine.Root() }, Images: h.Containers}
 }
@@ -124,8 +124,8 @@ func (b Builder) BuildAll(ctx context.Context, r *lease.Request) ([]*program.Exe
 	return built, nil
 }
 
-// Build builds a program with the flags and the environment of a request. dir is that of the
-// distributed.toml which defines it.
+// Build builds a program with the flags and the environment of a request. dir is the directory of the distributed.toml that
+// defines the program.
 func (b Builder) Build(ctx context.Context, r *lease.Request, p *config.Program, dir string) (*program.Executable, error) {
 	if p.Instrument != nil {
 		p = new(*p)
@@ -139,8 +139,8 @@ func (b Builder) Build(ctx context.Context, r *lease.Request, p *config.Program,
 	})
 }
 
-// testBinaries has the instrumented test binaries of this process, by their patterns. Each is built once,
-// so that it stays the same program as this one while its sources are edited.
+// testBinaries caches the instrumented test binaries of this process, by their patterns. Each is built only once, so that it
+// stays the same program as this process even if the sources are edited.
 var testBinaries sync.Map
 
 // testBinary builds the tests of this process again, instrumented.

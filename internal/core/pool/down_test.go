@@ -44,7 +44,7 @@ func TestRetire(t *testing.T) {
 	}
 }
 
-// TestClose ends a pool under everybody's hands.
+// TestClose closes a pool while it is in use.
 func TestClose(t *testing.T) {
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		l := coretest.Acquire(t, o, coretest.Request(t, 2))

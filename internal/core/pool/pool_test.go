@@ -175,7 +175,7 @@ func TestPool(t *testing.T) {
 	}
 }
 
-// A cluster that is not to be kept goes to nobody who waits.
+// A cluster that is not to be kept is not passed to a waiting request.
 func TestPoolWithoutReuse(t *testing.T) {
 	p, r := pooled(t, t.TempDir(), 1), request(t, 1)
 	first := acquire(t, p, r)
@@ -204,7 +204,7 @@ func TestEviction(t *testing.T) {
 	wantClusters(t, p, up.ID)
 }
 
-// Whether a test finds the data of the one before must not depend on other processes.
+// Whether a test finds the previous test's data must not depend on other processes.
 func TestLastingDataAreNotEvictedByOthers(t *testing.T) {
 	dir := t.TempDir()
 	p, other, r := pooled(t, dir, 1), pooled(t, dir, 1), request(t, 1)
@@ -283,12 +283,12 @@ func TestUpRefusesSingleUse(t *testing.T) {
 	}
 }
 
-// A silentContext ends without telling anybody, as if its AfterFuncs had not been scheduled yet.
+// A silentContext ends without closing its Done channel, as if its AfterFuncs had not been scheduled yet.
 type silentContext struct{ context.Context }
 
 func (silentContext) Done() <-chan struct{} { return nil }
 
-// A forced Down may come between a request's turn and its start. Nobody would stop those nodes.
+// A forced Down may come between a request's turn and its start. Nodes started then would never be stopped.
 func TestRetiredSlotStartsNothing(t *testing.T) {
 	p, e := newPool(t)
 	o := &order{Request: new(request(t, 1))}

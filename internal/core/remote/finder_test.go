@@ -12,8 +12,7 @@ import (
 	"github.com/distkit/dist/internal/core/pool"
 )
 
-// TestChoose has a row for every reason to lease a cluster that is up, or not
-// to.
+// TestChoose has a row for every reason to lease a running cluster, or not to.
 func TestChoose(t *testing.T) {
 	now := time.Now()
 	request := lease.Request{Groups: []lease.Group{{Program: &config.Program{Name: "kv", Args: []string{"-v"}, Ports: []string{"main"}}, Nodes: 3}}}

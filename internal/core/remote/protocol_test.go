@@ -19,9 +19,8 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// protocols are the types that cross, by the version of the protocol. Where the
-// last one does not agree any more, the protocol needs another version, and
-// this list another line.
+// protocols has a hash of the transmitted types for each version of the protocol. If the last hash no longer matches, the
+// protocol needs a new version, and this list a new line.
 var protocols = map[int]string{
 	1:  "33a57523015b5c6c",
 	2:  "10790cbf350347dd",
@@ -55,7 +54,7 @@ func TestProtocol(t *testing.T) {
 	}
 }
 
-// describe writes what of a type crosses.
+// describe writes the parts of a type that are transmitted.
 func describe(b *strings.Builder, t reflect.Type, seen map[reflect.Type]bool) {
 	if t.PkgPath() == "time" {
 		b.WriteString(t.String())
@@ -173,7 +172,7 @@ func fill(t *testing.T, v reflect.Value, n *int) {
 	}
 }
 
-// TestFaultOfLost has an error tell on the other side, too, how a process has ended.
+// TestFaultOfLost checks that an error still says how a process has exited after it is transmitted.
 func TestFaultOfLost(t *testing.T) {
 	d := diagnostics.Diagnose(diagnostics.Failure{Phase: diagnostics.PhaseCall, Op: "restart node-1", Node: "node-1", Exit: &diagnostics.Exit{Code: 3}})
 	err := encodeError(&supervisor.LostError{Node: "node-1", Exit: diagnostics.Exit{Code: 3}, Log: []string{"no space"}, Diagnosis: d}).decode()

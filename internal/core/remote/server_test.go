@@ -22,7 +22,7 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// An idleEngine has all that a cluster needs whose nodes are never started.
+// An idleEngine is enough for a cluster whose nodes are never started.
 type idleEngine struct {
 	engine.Engine
 	root string

@@ -48,7 +48,7 @@ type Binary struct {
 
 	mu       sync.Mutex
 	current  *warm.Process
-	history  []string // of current
+	history  []string // the History of the current process
 	clean    bool     // current can serve another lease
 	problems []lease.Problem
 	outputs  []*antithesis.Output // of its processes, the current one last

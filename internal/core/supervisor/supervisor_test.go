@@ -52,12 +52,12 @@ func TestEachExitOnce(t *testing.T) {
 				listed = append(listed, p.Exit().PID)
 			}
 			for _, p := range m.processes {
-				var truth []Verdict // none for a start that has failed, whose error tells of it
+				var truth []Verdict // none for a failed start, which is reported by its error
 				if p.ready || p.truth == Injected {
 					truth, want = []Verdict{p.truth}, append(want, p.pid)
 				}
 				got := m.published[p.pid]
-				// Nothing tells a trigger's SIGKILL from dist's own.
+				// A trigger's SIGKILL cannot be distinguished from dist's own.
 				if ambiguous := p.truth == Injected && p.killed; !slices.Equal(got, truth) && !(ambiguous && slices.Equal(got, []Verdict{Requested})) {
 					t.Errorf("seed %d: process %d has the verdicts %q, want %q", seed, p.pid, got, truth)
 				}

@@ -42,7 +42,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// A trigger fires at the first of its points that is passed, so a frequent one must not keep the others from their turn.
+// A trigger fires at the first of its points that is passed, so a frequent point must not starve the other points.
 func TestPickCoversAll(t *testing.T) {
 	r, table := rand.New(rand.NewPCG(1, 2)), make(Table)
 	sequence := strings.Fields("a b c d e f g h i j k l")

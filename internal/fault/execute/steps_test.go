@@ -175,7 +175,7 @@ func TestOnlyGoroutinesThatClientsOvertakeStayParked(t *testing.T) {
 	}
 }
 
-// A trial that waited for all these answers would be taken for hung.
+// A trial that waited for all these answers would be treated as hung.
 func TestLongLagOfSlowSystem(t *testing.T) {
 	for perSecond, want := range map[int]string{15: "kill restart@20s", 160: "kill restart@38s"} {
 		inWorld(t, func(w *world) {

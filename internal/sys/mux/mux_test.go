@@ -10,7 +10,7 @@ import (
 	"golang.org/x/net/nettest"
 )
 
-// muxes returns both sides of a connection, and the streams that the second one is asked to Serve.
+// muxes returns both sides of a connection, and the streams that the second side is asked to Serve.
 func muxes(t testing.TB) (a, b *Mux, opened <-chan net.Conn) {
 	t.Helper()
 	one, other := net.Pipe()
@@ -31,7 +31,7 @@ func pair(t testing.TB, m *Mux, opened <-chan net.Conn) (here *stream, there net
 	return here, <-opened
 }
 
-// A stream is a net.Conn as package net wants it.
+// A stream satisfies the contract of net.Conn.
 func TestStream(t *testing.T) {
 	nettest.TestConn(t, func() (c1, c2 net.Conn, stop func(), err error) {
 		a, b, opened := muxes(t)
@@ -40,7 +40,7 @@ func TestStream(t *testing.T) {
 	})
 }
 
-// Who does not read keeps nobody else waiting, and gets all in the end.
+// A stream that is not read blocks no other stream, and receives all its data in the end.
 func TestStreamUnread(t *testing.T) {
 	a, _, opened := muxes(t)
 	here, there := pair(t, a, opened)
@@ -68,7 +68,7 @@ func TestStreamUnread(t *testing.T) {
 	}
 }
 
-// What has come before a reset or an end is read before that.
+// Data that arrives before a reset or EOF is read first.
 func TestStreamEnds(t *testing.T) {
 	a, b, opened := muxes(t)
 	for _, test := range []struct {
@@ -100,7 +100,7 @@ func TestStreamEnds(t *testing.T) {
 	}
 }
 
-// FuzzMux has a peer send anything.
+// FuzzMux has a peer send arbitrary bytes.
 func FuzzMux(f *testing.F) {
 	f.Add([]byte{0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 3, 1, 0, 0, 2, 'h', 'i'})
 	f.Add([]byte{0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 3, 2, 0, 0, 4, 255, 255, 255, 255})

@@ -57,7 +57,7 @@ func startGroup(t *testing.T) (leader identity, endLeader func(), alive func() b
 func TestKillRecorded(t *testing.T) {
 	for _, test := range []struct {
 		name       string
-		earlier    time.Duration // than the real leader, the recorded one has started
+		earlier    time.Duration // how much earlier than the real leader the recorded leader has started
 		silent     time.Duration // since the last heartbeat
 		leaderless bool
 		mode       os.FileMode

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// An edit that keeps the length and the time of modification is an edit.
+// An edit is detected even if it keeps the length and the modification time.
 func TestNormalisedTimes(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "a")
 	write := func(text string) {

@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// TestStrangers has an agent do nothing for who does not know the secret, and for who does only what
-// other agents may ask for.
+// TestStrangers checks that an agent does nothing for a client that does not know the secret, and serves other agents only the
+// requests that they may make.
 func TestStrangers(t *testing.T) {
 	there, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
@@ -56,8 +56,8 @@ func TestStrangers(t *testing.T) {
 	}
 }
 
-// TestHostPort has the nodes of two clusters reach the same port of the test's machine from one pod, and
-// those of the second when the first has ended.
+// TestHostPort checks that the nodes of two clusters reach the same port of the test's machine from one pod, and that the
+// second cluster's nodes still do after the first cluster has ended.
 func TestHostPort(t *testing.T) {
 	free, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
@@ -94,7 +94,7 @@ func TestHostPort(t *testing.T) {
 	}
 }
 
-// TestIdleFlow has the socket closed that sends for a client elsewhere, when the client is silent.
+// TestIdleFlow checks that the socket that sends on behalf of a remote client is closed when the client is idle.
 func TestIdleFlow(t *testing.T) {
 	node, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
@@ -118,7 +118,7 @@ func TestIdleFlow(t *testing.T) {
 	}
 }
 
-// TestPlaces has a node use the directories of its pod, but for those that it was given.
+// TestPlaces checks that a node uses the directories of its pod, except for the directories that it was given.
 func TestPlaces(t *testing.T) {
 	t.Setenv("HOME", "/pod")
 	t.Setenv("TMPDIR", "/pod/tmp")

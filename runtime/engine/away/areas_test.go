@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist/runtime/network"
 )
 
-// TestAreas has all pairs arrive, and each only where one of its nodes is.
+// TestAreas checks that all pairs arrive, and each only where one of its nodes is.
 func TestAreas(t *testing.T) {
 	const nodes = 12
 	random := rand.New(rand.NewPCG(1, 2))
@@ -46,7 +46,7 @@ func TestAreas(t *testing.T) {
 	}
 }
 
-// cut parts the first nodes from the others.
+// cut partitions the first nodes from the others.
 func cut(nodes, first int) map[network.Pair]network.Condition {
 	all := make(map[network.Pair]network.Condition)
 	for a := range first {

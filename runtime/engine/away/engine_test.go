@@ -20,7 +20,7 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// simulated is an engine with one pod, which starts nothing, and where nodes are there.
+// simulated returns an engine with one pod, which starts nothing, and the location for nodes in that pod.
 func simulated(t *testing.T) (*Engine, *engine.Away) {
 	t.Helper()
 	dir := t.TempDir()
@@ -32,7 +32,7 @@ func simulated(t *testing.T) (*Engine, *engine.Away) {
 	return e, &engine.Away{Pod: 1, Cluster: "c"}
 }
 
-// tell has the pod tell of a node's end.
+// tell makes the pod report a node's exit.
 func tell(t *testing.T, e *Engine, end ended) {
 	t.Helper()
 	body, err := wire.Marshal(end)
@@ -44,7 +44,7 @@ func tell(t *testing.T, e *Engine, end ended) {
 	}
 }
 
-// TestExitTold has who is told of a node's end know how the node has ended.
+// TestExitTold checks that a node's exit status is available by the time the exit is reported.
 func TestExitTold(t *testing.T) {
 	e, at := simulated(t)
 	var told diagnostics.Exit
@@ -58,7 +58,7 @@ func TestExitTold(t *testing.T) {
 	}
 }
 
-// TestNotStarted has nothing kept, such as an open log, of a program that could not be copied.
+// TestNotStarted checks that nothing, such as an open log, is leaked for a program that could not be copied.
 func TestNotStarted(t *testing.T) {
 	e, at := simulated(t)
 	if _, err := e.Run(t.Context(), engine.Command{Away: at, Path: filepath.Join(t.TempDir(), "missing")}); err == nil {
@@ -72,7 +72,7 @@ func TestNotStarted(t *testing.T) {
 	}
 }
 
-// TestEndNotTold has a node killed that has ended in its pod, which this side does not know yet.
+// TestEndNotTold kills a node that has exited in its pod, before this side knows of the exit.
 func TestEndNotTold(t *testing.T) {
 	e, at := simulated(t)
 	n, err := e.Start(t.Context(), engine.Spec{Away: at})
@@ -88,7 +88,7 @@ func TestEndNotTold(t *testing.T) {
 	}
 }
 
-// A late context ends after somebody has looked whether it has.
+// A late context ends right after it has been checked.
 type late struct {
 	context.Context
 	looks atomic.Int32
@@ -101,7 +101,7 @@ func (l *late) Err() error {
 	return nil
 }
 
-// TestGivenUp has a program end that was started for somebody who has given up meanwhile.
+// TestGivenUp checks that a program is stopped if its caller has given up during the start.
 func TestGivenUp(t *testing.T) {
 	a := &agent{engine: process.New(), processes: make(map[uint64]*child)}
 	defer a.engine.Close()
@@ -111,7 +111,7 @@ func TestGivenUp(t *testing.T) {
 	}
 }
 
-// TestBusy has the test side know that a file was busy, which passes: somebody tries again then.
+// TestBusy checks that the test side learns that a file was busy. The error is transient, so the start is retried.
 func TestBusy(t *testing.T) {
 	us, them := net.Pipe()
 	there := wire.New(them, func(ctx context.Context, _ string, body []byte) ([]byte, error) {
@@ -129,7 +129,7 @@ func TestBusy(t *testing.T) {
 	}
 }
 
-// A pending provider makes no pod before it is closed.
+// A pending provider creates no pod until it is closed.
 type pending struct{ closed chan struct{} }
 
 func (p *pending) Pod(context.Context, string) (Pod, error) {
@@ -142,7 +142,7 @@ func (p *pending) Close() error {
 	return nil
 }
 
-// TestCloseEarly ends an engine whose pods are still to be made, which may take minutes.
+// TestCloseEarly closes an engine whose pods are still being created, which may take minutes.
 func TestCloseEarly(t *testing.T) {
 	e := New(&pending{closed: make(chan struct{})}, func() (string, error) { return "", nil })
 	ctx, cancel := context.WithCancel(t.Context())
@@ -162,7 +162,7 @@ func TestCloseEarly(t *testing.T) {
 	}
 }
 
-// TestChoose has clusters share pods only where there may be no more.
+// TestChoose checks that clusters share pods only if no more pods are allowed.
 func TestChoose(t *testing.T) {
 	dir := t.TempDir()
 	e := New(&simulation{}, func() (string, error) { return dir, nil })

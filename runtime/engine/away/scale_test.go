@@ -18,7 +18,7 @@ import (
 
 var scale = flag.Int("scale", 450, "nodes of the largest cluster whose control traffic is simulated")
 
-// TestControlTraffic has the test process say little enough to pods, which here start nothing.
+// TestControlTraffic limits how much the test process sends to pods, which here start nothing.
 func TestControlTraffic(t *testing.T) {
 	const (
 		each = 16   // nodes in a pod

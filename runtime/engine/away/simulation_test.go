@@ -14,7 +14,7 @@ import (
 // A simulation makes pods that answer as an agent does, and start nothing. It implements Provider.
 type simulation struct {
 	sent  atomic.Int64  // bytes to the pods
-	acted chan struct{} // has one for each act on a node, all of which have ended there
+	acted chan struct{} // receives once for each act on a node; all nodes there have exited
 }
 
 func (s *simulation) Close() error { return nil }

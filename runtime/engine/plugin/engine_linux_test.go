@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist/runtime/wire"
 )
 
-// TestSilent has an engine's program that never answers, and does not end either.
+// TestSilent covers an engine program that neither answers nor exits.
 func TestSilent(t *testing.T) {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "silent")
@@ -44,7 +44,8 @@ func TestSilent(t *testing.T) {
 	}
 }
 
-// TestLostAndEnded has the end of a container told when the program that has told it is known to be gone.
+// TestLostAndEnded delivers a container's exit after the engine program that sent it is known to be gone. The late
+// message is not an error, and the container still counts as killed.
 func TestLostAndEnded(t *testing.T) {
 	us, them := net.Pipe()
 	defer them.Close()

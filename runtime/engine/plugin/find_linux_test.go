@@ -18,7 +18,7 @@ import (
 	"github.com/distkit/dist/runtime/engine"
 )
 
-// A world has a small repository in the place of dist, whose engine prints where it is from.
+// A world has a small repository that stands in for dist. Its engine prints where it comes from.
 type world struct {
 	*testing.T
 	dir string

@@ -55,8 +55,8 @@ func (d diary) Close() error {
 	return nil
 }
 
-// TestKilledAtTheEnd ends an engine whose program was killed, while the next one begins. What the first
-// has left is removed all the same.
+// TestKilledAtTheEnd closes an engine whose program was killed, while the next program is starting. What the first program has
+// left must still be removed.
 func TestKilledAtTheEnd(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {

@@ -20,8 +20,8 @@ import (
 
 var macOS = flag.Bool("macos", false, "run TestMacOSFeatures, which compiles the whole library again")
 
-// macOSKill has kill(2) as XNU has it: a group of zombies is refused. The reaper is slow, so that
-// signals meet such groups.
+// macOSKill implements kill(2) as XNU does: signaling a group of zombies fails. The reaper is slow, so that signals hit such
+// groups.
 const macOSKill = `package process
 
 import (

@@ -16,8 +16,7 @@ import (
 	"github.com/distkit/dist/runtime/host"
 )
 
-// TestDaemonAtOnce: a program that puts itself into the background before anybody
-// could look at it, and leaves nothing in its environment, is found all the same.
+// TestDaemonAtOnce: a program is found even if it daemonizes before it can be inspected, and clears its environment.
 func TestDaemonAtOnce(t *testing.T) {
 	t.Parallel()
 	setsid, err := exec.LookPath("setsid")

@@ -112,7 +112,7 @@ func (p *portable) processes() []int {
 	})
 }
 
-// among returns those of some processes that are alive.
+// among returns the given processes that are alive.
 func (p *portable) among(pids []int) []int {
 	return slices.DeleteFunc(p.processes(), func(pid int) bool { return !slices.Contains(pids, pid) })
 }

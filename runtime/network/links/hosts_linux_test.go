@@ -11,8 +11,8 @@ import (
 	"github.com/distkit/dist/runtime/network"
 )
 
-// TestPast has a container that sends datagrams to another one past the links. Its socket is one of IPv6, as
-// those of Java are for both.
+// TestPast covers a container that bypasses the links to send datagrams to another container. It uses a dual-stack IPv6 socket,
+// as Java does.
 func TestPast(t *testing.T) {
 	there, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {

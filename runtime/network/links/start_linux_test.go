@@ -75,8 +75,8 @@ func TestDescendantInOwnSession(t *testing.T) {
 	hear(t, server, "x")
 }
 
-// A brief connection to a listen address is a bypass if a node's descendant makes it, and none if
-// it comes from the node with the same index in another cluster.
+// A brief connection to a listen address is a bypass if a node's descendant makes it, but not if it comes from the node with
+// the same index in another cluster.
 func TestBypassOfOtherCluster(t *testing.T) {
 	if err := nettrace.Available(); err != nil {
 		t.Skip(err)

@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-// pair returns a writer and a reader with room for so many bytes.
+// pair returns a writer and a reader with a capacity of size bytes.
 func pair(size int) (w, r *Ring, memory []byte) {
 	memory = make([]byte, HeadSize+size)
 	return New(memory), New(memory), memory
 }
 
-// TestCarries has two goroutines that sleep and wake each other, with pieces of any size.
+// TestCarries runs two goroutines that sleep and wake each other, with chunks of any size.
 func TestCarries(t *testing.T) {
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -54,7 +54,7 @@ func TestCarries(t *testing.T) {
 	}
 }
 
-// Bytes that are read at once always come by the same memory, which stays in the caches.
+// Bytes that are read at once always pass through the same memory, which stays in the CPU caches.
 func TestTakesLittleMemory(t *testing.T) {
 	w, r, memory := pair(1000)
 	for range 100 {
@@ -66,7 +66,7 @@ func TestTakesLittleMemory(t *testing.T) {
 	}
 }
 
-// FuzzHostile has a peer that writes anything into the memory: at worst it gets nonsense, or none.
+// FuzzHostile has a peer write arbitrary bytes into the memory. At worst, the reader gets garbage or nothing.
 func FuzzHostile(f *testing.F) {
 	f.Add(bytes.Repeat([]byte{0xff}, HeadSize), 10)
 	f.Add([]byte{9}, 3)
