@@ -1,9 +1,6 @@
 package crashlog
 
-import (
-	"regexp"
-	"sync"
-)
+import "github.com/distkit/dist/internal/text/lazy"
 
 // CertificateRemedy is the remedy for what RejectsAddress finds.
 const CertificateRemedy = `a TLS certificate is not valid for a node's address, which differs in each run: ` +
@@ -14,7 +11,5 @@ const CertificateRemedy = `a TLS certificate is not valid for a node's address, 
 func RejectsAddress(line string) bool { return wrongAddress().MatchString(line) }
 
 // wrongAddress matches the errors of Go, OpenSSL and Python, Java, and Node.js.
-var wrongAddress = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`x509: certificate is valid for .*(, not|none matched) \d+\.\d+\.|doesn't contain any IP SANs` +
-		`|IP address mismatch|No subject alternative names matching IP|IP: \S+ is not in the cert's list`)
-})
+var wrongAddress = lazy.Regexp(`x509: certificate is valid for .*(, not|none matched) \d+\.\d+\.|doesn't contain any IP SANs` +
+	`|IP address mismatch|No subject alternative names matching IP|IP: \S+ is not in the cert's list`)

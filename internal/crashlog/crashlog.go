@@ -2,15 +2,14 @@ package crashlog
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 // A Cause is why a process has exited, according to its log.
@@ -296,18 +295,14 @@ func chain(outer, root string) string {
 }
 
 var (
-	overflow    = lazy(`stack[ -]overflow|StackOverflowError|RecursionError`)
-	outOfMemory = lazy(`out of memory|OutOfMemoryError|\bMemoryError`)
-	clock       = lazy(`^.{0,40}?(\d\d):(\d\d):(\d\d)`)
-	quoted      = lazy(`"(?:\\.|[^"\\])*"|\B'[^']*'\B`)
-	errorField  = lazy(`\berr(?:or)?(?:=|": ?)"((?:\\.|[^"\\])*)"`)
-	bracketed   = lazy(`\[[^][]*\]`)
-	word        = lazy(`[^\s,:;=(){}\[\]'"]+`)
+	overflow    = lazy.Regexp(`stack[ -]overflow|StackOverflowError|RecursionError`)
+	outOfMemory = lazy.Regexp(`out of memory|OutOfMemoryError|\bMemoryError`)
+	clock       = lazy.Regexp(`^.{0,40}?(\d\d):(\d\d):(\d\d)`)
+	quoted      = lazy.Regexp(`"(?:\\.|[^"\\])*"|\B'[^']*'\B`)
+	errorField  = lazy.Regexp(`\berr(?:or)?(?:=|": ?)"((?:\\.|[^"\\])*)"`)
+	bracketed   = lazy.Regexp(`\[[^][]*\]`)
+	word        = lazy.Regexp(`[^\s,:;=(){}\[\]'"]+`)
 )
-
-func lazy(pattern string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
-}
 
 // Gist returns the words of a message that are the same each time. Keys and names of threads are
 // usually quoted or in brackets; times, ids, addresses and paths have a digit or a slash.

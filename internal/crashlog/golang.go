@@ -5,9 +5,10 @@ import (
 	"strconv"
 
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
-var goRegister = lazy(`^[a-z]\w{1,6} +0x[0-9a-f]+$`)
+var goRegister = lazy.Regexp(`^[a-z]\w{1,6} +0x[0-9a-f]+$`)
 
 // goCrash reads a panic, a fatal error or a signal, with the goroutine that it hit.
 func goCrash(lines []string, i int, _ entry) (entry, bool) {

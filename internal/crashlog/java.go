@@ -1,13 +1,17 @@
 package crashlog
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/distkit/dist/internal/text/lazy"
+)
 
 var (
-	javaThrowable = lazy(`^(?:Exception in thread "(.*?)" )?((?:[a-zA-Z_][\w$]*\.)*[A-Z][\w$]*(?::.*)?)$`)
-	javaFrame     = lazy(`^\s+at (?:\S*/)?([^\s(]+)\(([^:)]*)(?::(\d+))?\)`)
-	javaForeign   = lazy(`^(?:java|javax|jdk|sun|com\.sun|scala|kotlin|com\.google\.common)\.`)
-	jvmProblem    = lazy(`^#\s+(SIG[A-Z]+|EXCEPTION_\w+|Internal Error \(.*?\))`)
-	jvmFrame      = lazy(`^# [A-Za-z] +(?:\d+%? +(?:c[12] +)?)?(?:\[([^]+]+)[^]]*\] *)?([^\s+(]*)`)
+	javaThrowable = lazy.Regexp(`^(?:Exception in thread "(.*?)" )?((?:[a-zA-Z_][\w$]*\.)*[A-Z][\w$]*(?::.*)?)$`)
+	javaFrame     = lazy.Regexp(`^\s+at (?:\S*/)?([^\s(]+)\(([^:)]*)(?::(\d+))?\)`)
+	javaForeign   = lazy.Regexp(`^(?:java|javax|jdk|sun|com\.sun|scala|kotlin|com\.google\.common)\.`)
+	jvmProblem    = lazy.Regexp(`^#\s+(SIG[A-Z]+|EXCEPTION_\w+|Internal Error \(.*?\))`)
+	jvmFrame      = lazy.Regexp(`^# [A-Za-z] +(?:\d+%? +(?:c[12] +)?)?(?:\[([^]+]+)[^]]*\] *)?([^\s+(]*)`)
 )
 
 // maxMessageLines is how many lines the message of an exception or a panic may have.

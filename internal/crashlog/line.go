@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
+
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 // ServeFailed begins the last log line of a node whose function of dist.Serve has returned an error.
@@ -40,27 +42,27 @@ const levelNames = `PANIC|PNC|FATAL|FTL|CRIT|CRITICAL|EMERG|ALERT|ERROR|ERR|EROR
 
 var (
 	// field matches "key":"value" of JSON, and key=value of logfmt.
-	field     = lazy(`(?:"([\w.@]+)": ?|(?:^|\s)([\w.]+)=)("(?:\\.|[^"\\])*"|[^\s,{}"]+)`)
-	glogLine  = lazy(`^([IWEF])\d{4,8} [\d:.]+ +\d+ (?:\d+@)?([^\s\]]+:\d+)\]? +(.*)`)
-	redisLine = lazy(`^\d+:[CMSX] \d+ \w+ [\d :.]+ ([-.*#]) (.*)`)
+	field     = lazy.Regexp(`(?:"([\w.@]+)": ?|(?:^|\s)([\w.]+)=)("(?:\\.|[^"\\])*"|[^\s,{}"]+)`)
+	glogLine  = lazy.Regexp(`^([IWEF])\d{4,8} [\d:.]+ +\d+ (?:\d+@)?([^\s\]]+:\d+)\]? +(.*)`)
+	redisLine = lazy.Regexp(`^\d+:[CMSX] \d+ \w+ [\d :.]+ ([-.*#]) (.*)`)
 	// levelWord matches a level in capitals, or in any case if punctuation sets it off.
-	levelWord = lazy(`\b(` + levelNames + `)(?:$|[\s:\]|\[])|(?:^|[\s\[])(?i:(` + levelNames + `))[:\]\t]| ([CEWNID]) \| `)
+	levelWord = lazy.Regexp(`\b(` + levelNames + `)(?:$|[\s:\]|\[])|(?:^|[\s\[])(?i:(` + levelNames + `))[:\]\t]| ([CEWNID]) \| `)
 	// prose matches a word of a sentence, as opposed to a date or the name of a thread or logger.
-	prose      = lazy(`(?:^|\s)(?:[a-z]{2,}|[A-Z][a-z]{3,})\s+(?:$|[^-|\s])`)
-	goLogStamp = lazy(`^(?:\S+ ?)??\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(?:\.\d+)? `)
-	caller     = lazy(`[\w-]+\.(?:go|rs|py|java|c|cc|cpp):\d+`)
+	prose      = lazy.Regexp(`(?:^|\s)(?:[a-z]{2,}|[A-Z][a-z]{3,})\s+(?:$|[^-|\s])`)
+	goLogStamp = lazy.Regexp(`^(?:\S+ ?)??\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(?:\.\d+)? `)
+	caller     = lazy.Regexp(`[\w-]+\.(?:go|rs|py|java|c|cc|cpp):\d+`)
 
-	failing = lazy(`(?i)\b(?:cannot|can't|could not|couldn't|unable to|failed|failure|fatal|error|invalid|illegal|bad|corrupt\w*|` +
+	failing = lazy.Regexp(`(?i)\b(?:cannot|can't|could not|couldn't|unable to|failed|failure|fatal|error|invalid|illegal|bad|corrupt\w*|` +
 		`missing|mismatch|unexpected|inconsistent|violat\w+|denied|no such|not found|no space|already in use|out of (?:memory|range)|too many)\b`)
 	// transient matches what servers log all the time while faults are injected.
-	transient = lazy(`(?i)connection (?:refused|reset|closed|to client lost)|broken pipe|timed out|timeout|deadline exceeded|context canceled|unreachable|` +
+	transient = lazy.Regexp(`(?i)connection (?:refused|reset|closed|to client lost)|broken pipe|timed out|timeout|deadline exceeded|context canceled|unreachable|` +
 		`no route to host|closed network connection|\bretry|(?:^|: )EOF$|handshake error`)
 	// routine matches the messages with which PostgreSQL ends a session of a healthy server.
-	routine  = lazy(`the database system is|terminating (?:connection|\w+ process)|connection to client lost|too many clients|authentication failed|(?:role|database) ".*" does not exist|could not (?:connect to the primary|receive data from WAL)`)
-	leaving  = lazy(`(?i)\b(?:exiting|aborting|shutting down|giving up|unrecoverable|fatal)\b`)
-	farewell = lazy(`(?i)(?:^|[:\]-] +)(?:exiting|aborting|shutting down|terminating)(?: jvm| now| abnormally)?(?: with (?:exit )?(?:code|status) \d+)?\W*$`)
+	routine  = lazy.Regexp(`the database system is|terminating (?:connection|\w+ process)|connection to client lost|too many clients|authentication failed|(?:role|database) ".*" does not exist|could not (?:connect to the primary|receive data from WAL)`)
+	leaving  = lazy.Regexp(`(?i)\b(?:exiting|aborting|shutting down|giving up|unrecoverable|fatal)\b`)
+	farewell = lazy.Regexp(`(?i)(?:^|[:\]-] +)(?:exiting|aborting|shutting down|terminating)(?: jvm| now| abnormally)?(?: with (?:exit )?(?:code|status) \d+)?\W*$`)
 	// childDied is how PostgreSQL logs the crash of one of its processes.
-	childDied = lazy(`\(PID \d+\) was terminated by signal (?:4|6|7|8|11)\b`)
+	childDied = lazy.Regexp(`\(PID \d+\) was terminated by signal (?:4|6|7|8|11)\b`)
 )
 
 // readLine reads an ordinary log line.

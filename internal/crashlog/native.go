@@ -3,26 +3,28 @@ package crashlog
 import (
 	"regexp"
 	"strings"
+
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 var (
 	// The assertions of glibc, musl and the BSDs, and PostgreSQL.
-	glibcAssert    = lazy("^(?:\\S+: )?(?P<file>\\S+):(?P<line>\\d+): (?:.*: )?Assertion [`'](?P<what>.*)' failed")
-	muslAssert     = lazy(`^Assertion failed: (?P<what>.*) \((?P<file>\S+): .*: (?P<line>\d+)\)$`)
-	bsdAssert      = lazy(`^Assertion failed: \((?P<what>.*)\), (?:function .*, )?file (?P<file>\S+), line (?P<line>\d+)`)
-	postgresAssert = lazy(`^TRAP: (?:failed )?\w+\("(?P<what>.*)"\)?, File: "(?P<file>.*)", Line: (?P<line>\d+)`)
-	abortBanner    = lazy(`^(?:terminate called |libc\+\+abi(?:\.dylib)?: terminating|\*\*\* .* \*\*\*: |fatal runtime error: |memory allocation of \d+ bytes failed|` +
+	glibcAssert    = lazy.Regexp("^(?:\\S+: )?(?P<file>\\S+):(?P<line>\\d+): (?:.*: )?Assertion [`'](?P<what>.*)' failed")
+	muslAssert     = lazy.Regexp(`^Assertion failed: (?P<what>.*) \((?P<file>\S+): .*: (?P<line>\d+)\)$`)
+	bsdAssert      = lazy.Regexp(`^Assertion failed: \((?P<what>.*)\), (?:function .*, )?file (?P<file>\S+), line (?P<line>\d+)`)
+	postgresAssert = lazy.Regexp(`^TRAP: (?:failed )?\w+\("(?P<what>.*)"\)?, File: "(?P<file>.*)", Line: (?P<line>\d+)`)
+	abortBanner    = lazy.Regexp(`^(?:terminate called |libc\+\+abi(?:\.dylib)?: terminating|\*\*\* .* \*\*\*: |fatal runtime error: |memory allocation of \d+ bytes failed|` +
 		`(?:free|malloc|realloc|munmap_chunk|malloc_consolidate)\(\): |double free or corruption|corrupted (?:size|double-linked)|pure virtual method called)`)
 
-	sanitizerBanner = lazy(`^(?:==\d+== ?)?(?:ERROR|WARNING): (\w+Sanitizer: .*?)(?: on (?:unknown )?(?:address )?0x.*| \(pid=.*)?$`)
-	undefined       = lazy(`^(\S+?):(\d+):\d+: (runtime error: .*)`)
-	sanitizerFrame  = lazy(`^ +#(\d+) (?:0x[0-9a-f]+ +)?(?:in )?(.*?) ?(?:([^\s(]+?):(\d+)(?::\d+)?)?(?: ?\(\S+\+0x[0-9a-f]+\))?(?: \(BuildId: \w+\))?$`)
-	nativeForeign   = lazy(`^(?:__|std::|operator (?:new|delete)|(?:malloc|calloc|realloc|free|abort|raise|mem[a-z]+|str[a-z]+)\b)|libsanitizer|compiler-rt|sysdeps`)
+	sanitizerBanner = lazy.Regexp(`^(?:==\d+== ?)?(?:ERROR|WARNING): (\w+Sanitizer: .*?)(?: on (?:unknown )?(?:address )?0x.*| \(pid=.*)?$`)
+	undefined       = lazy.Regexp(`^(\S+?):(\d+):\d+: (runtime error: .*)`)
+	sanitizerFrame  = lazy.Regexp(`^ +#(\d+) (?:0x[0-9a-f]+ +)?(?:in )?(.*?) ?(?:([^\s(]+?):(\d+)(?::\d+)?)?(?: ?\(\S+\+0x[0-9a-f]+\))?(?: \(BuildId: \w+\))?$`)
+	nativeForeign   = lazy.Regexp(`^(?:__|std::|operator (?:new|delete)|(?:malloc|calloc|realloc|free|abort|raise|mem[a-z]+|str[a-z]+)\b)|libsanitizer|compiler-rt|sysdeps`)
 
-	redisAssert = lazy(`# ==> (\S+):(\d+) ('.*' is not true)`)
-	redisPanic  = lazy(`# (Guru Meditation: .*) #(\S+):(\d+)$`)
-	redisSignal = lazy(`# \w+ \S+ (crashed by signal: \d+)`)
-	redisFrame  = lazy(`\((\w+)\+0x[0-9a-f]+\) ?\[0x[0-9a-f]+\]$`)
+	redisAssert = lazy.Regexp(`# ==> (\S+):(\d+) ('.*' is not true)`)
+	redisPanic  = lazy.Regexp(`# (Guru Meditation: .*) #(\S+):(\d+)$`)
+	redisSignal = lazy.Regexp(`# \w+ \S+ (crashed by signal: \d+)`)
+	redisFrame  = lazy.Regexp(`\((\w+)\+0x[0-9a-f]+\) ?\[0x[0-9a-f]+\]$`)
 )
 
 // cAbort reads the line or two that a C library, or the runtime of C++ or Rust, prints before it aborts.

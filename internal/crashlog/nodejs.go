@@ -1,10 +1,14 @@
 package crashlog
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/distkit/dist/internal/text/lazy"
+)
 
 var (
-	nodeBanner = lazy(`^\w*Error(?: \[\w+\])?(?::|$)`)
-	nodeFrame  = lazy(`^    at (?:async )?(?:(.+?) \()?(?:file://)?(.+):(\d+):\d+\)?(?: \{)?$`)
+	nodeBanner = lazy.Regexp(`^\w*Error(?: \[\w+\])?(?::|$)`)
+	nodeFrame  = lazy.Regexp(`^    at (?:async )?(?:(.+?) \()?(?:file://)?(.+):(\d+):\d+\)?(?: \{)?$`)
 )
 
 // nodeError reads an error that has ended Node.js, which then prints its version.

@@ -3,14 +3,16 @@ package crashlog
 import (
 	"slices"
 	"strings"
+
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 var (
-	pythonFrame   = lazy(`^\s+File "(.*)", line (\d+)(?:,? in (.*))?$`)
-	pythonForeign = lazy(`^<frozen |[/\\]lib(?:64)?[/\\]python[\d.]*[/\\]`)
-	pythonPackage = lazy(`[/\\](?:site|dist)-packages[/\\]`)
+	pythonFrame   = lazy.Regexp(`^\s+File "(.*)", line (\d+)(?:,? in (.*))?$`)
+	pythonForeign = lazy.Regexp(`^<frozen |[/\\]lib(?:64)?[/\\]python[\d.]*[/\\]`)
+	pythonPackage = lazy.Regexp(`[/\\](?:site|dist)-packages[/\\]`)
 	// pythonMargin is what an exception group draws to the left of its tracebacks.
-	pythonMargin = lazy(`^ +[|+](?: |-.*|$)`)
+	pythonMargin = lazy.Regexp(`^ +[|+](?: |-.*|$)`)
 )
 
 const pythonHeader = "Traceback (most recent call last):"

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 const (
@@ -48,7 +49,7 @@ func splitRaces(data []byte, atEOF bool) (advance int, token []byte, err error) 
 	return start + len(report), report, nil
 }
 
-var raceAccess = lazy(`^(?:Previous )?(?i:(?:atomic )?(?:read|write)) at 0x`)
+var raceAccess = lazy.Regexp(`^(?:Previous )?(?i:(?:atomic )?(?:read|write)) at 0x`)
 
 // RaceSites returns the sites of the two accesses in the first report of Go's race detector.
 func RaceSites(lines []string) (sites []stack.Frame) {

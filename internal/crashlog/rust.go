@@ -3,17 +3,19 @@ package crashlog
 import (
 	"slices"
 	"strings"
+
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 var (
-	rustBanner  = lazy(`^thread '(.*?)'(?: \(\d+\))? panicked at (.*)$`)
-	rustPlace   = lazy(`^(.+):(\d+):\d+:$`)           // since Rust 1.73, before the message
-	rustOldTail = lazy(`^(.*)', (.+):(\d+)(?::\d+)$`) // until then, after it
-	rustFrame   = lazy(`^ +\d+: +(?:0x[0-9a-f]+ - )?(.+?)(?:::h[0-9a-f]{16})?$`)
-	rustAt      = lazy(`^ +at (.+?):(\d+)(?::\d+)?$`)
-	rustForeign = lazy(`^<?(?:std|core|alloc|__rustc)(?:\[\w+\])?::|^(?:rust_begin_unwind|__rust|<unknown>)|(?:^|/)library/(?:std|core|alloc)/`)
+	rustBanner  = lazy.Regexp(`^thread '(.*?)'(?: \(\d+\))? panicked at (.*)$`)
+	rustPlace   = lazy.Regexp(`^(.+):(\d+):\d+:$`)           // since Rust 1.73, before the message
+	rustOldTail = lazy.Regexp(`^(.*)', (.+):(\d+)(?::\d+)$`) // until then, after it
+	rustFrame   = lazy.Regexp(`^ +\d+: +(?:0x[0-9a-f]+ - )?(.+?)(?:::h[0-9a-f]{16})?$`)
+	rustAt      = lazy.Regexp(`^ +at (.+?):(\d+)(?::\d+)?$`)
+	rustForeign = lazy.Regexp(`^<?(?:std|core|alloc|__rustc)(?:\[\w+\])?::|^(?:rust_begin_unwind|__rust|<unknown>)|(?:^|/)library/(?:std|core|alloc)/`)
 	// rustEcho matches the panics of threads that have noticed the panic of another.
-	rustEcho = lazy(`PoisonError|Any \{ \.\. \}|JoinError::Panic|RecvError|SendError|scoped thread panicked|panic in a (?:destructor|function that cannot unwind)`)
+	rustEcho = lazy.Regexp(`PoisonError|Any \{ \.\. \}|JoinError::Panic|RecvError|SendError|scoped thread panicked|panic in a (?:destructor|function that cannot unwind)`)
 )
 
 // rustPanic reads a panic, with its backtrace if there is one.

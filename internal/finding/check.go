@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/internal/text/testify"
 )
 
@@ -74,7 +75,7 @@ func unjoin(err error) (texts []string) {
 	return texts
 }
 
-var verb = lazy(`%[-+# 0-9.*\[\]]*[a-zA-Z%]`)
+var verb = lazy.Regexp(`%[-+# 0-9.*\[\]]*[a-zA-Z%]`)
 
 func (m Message) check() blame.Check {
 	c := blame.Check{Calls: stack.OfUser(stack.Callers()), Unanswered: SaysUnanswered(m.Text)}

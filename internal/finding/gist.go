@@ -1,23 +1,18 @@
 package finding
 
 import (
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
-func lazy(pattern string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
-}
-
 var (
-	date   = lazy(`\b(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun),? +)?(?:\d+ )?(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec) +\d|\d:\d\d(?:\.\d+)?(?: [-+]\d{4})? (?:[AP]M|UTC|[A-Z]{2,3}T)\b`)
-	quoted = lazy(`"(?:\\.|[^"\\])*"`)
+	date   = lazy.Regexp(`\b(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun),? +)?(?:\d+ )?(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec) +\d|\d:\d\d(?:\.\d+)?(?: [-+]\d{4})? (?:[AP]M|UTC|[A-Z]{2,3}T)\b`)
+	quoted = lazy.Regexp(`"(?:\\.|[^"\\])*"`)
 	// fileName matches the end of a path, unless that has a digit.
-	fileName = lazy(`/([A-Za-z_.-]+)(?:[:'" ]|$)`)
+	fileName = lazy.Regexp(`/([A-Za-z_.-]+)(?:[:'" ]|$)`)
 )
 
 // gistWords is the length of a gist. Wrapped errors differ at their ends.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 // An Identity distinguishes one failure from others. It is the same on any node, with any seed, in any build, and after
@@ -95,9 +96,9 @@ func codeOf(f stack.Frame) string {
 
 var (
 	// goLiteral matches what the compiler appends to a function's name for a literal, a loop body or a second init.
-	goLiteral = lazy(`(?:\.+(?:func|gowrap|deferwrap)?\d+|-range\d+|-fm)+$`)
+	goLiteral = lazy.Regexp(`(?:\.+(?:func|gowrap|deferwrap)?\d+|-range\d+|-fm)+$`)
 	// javaLiteral is the same for a lambda or an anonymous class.
-	javaLiteral = lazy(`\$\d+`)
+	javaLiteral = lazy.Regexp(`\$\d+`)
 )
 
 // functionOf returns a name for the function of a frame, or else for its file, that is the same in every build.
@@ -114,7 +115,7 @@ func functionOf(f stack.Frame) string {
 }
 
 // raiser matches functions that crash on behalf of their callers. ClusterFuzz and syzkaller skip such frames, too.
-var raiser = lazy(`(?i)(?:^|[.:])_*(?:(?:must|assert|panic|fatal|invariant|ensure|require)\w*|(?:check|fail|die|bug|crash|abort|unreachable)(?:f|on|if|err|error)?)$`)
+var raiser = lazy.Regexp(`(?i)(?:^|[.:])_*(?:(?:must|assert|panic|fatal|invariant|ensure|require)\w*|(?:check|fail|die|bug|crash|abort|unreachable)(?:f|on|if|err|error)?)$`)
 
 // site returns the frames that distinguish one crash from another: the innermost frame, and the callers of assertion helpers.
 // The rest of the stack depends on which request got there first.

@@ -7,12 +7,13 @@ import (
 
 	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // This file makes the signatures of release d7a71d89, for Identity.Released. They must never change.
 
-var releasedWord = lazy(`[^\s,:;=(){}\[\]'"]+`)
+var releasedWord = lazy.Regexp(`[^\s,:;=(){}\[\]'"]+`)
 
 // ReleasedGist returns the first 16 words of a message that have no digit and no slash.
 func ReleasedGist(message string) string {
@@ -77,7 +78,7 @@ func releasedPlaces() (places []string) {
 }
 
 // executorFrames matches the calls that led to an action, a role or a Started function in that release.
-var executorFrames = lazy(`; faults_(actions|nodes|roles)\.go:\d+(; \w+\.go:\d+)*`)
+var executorFrames = lazy.Regexp(`; faults_(actions|nodes|roles)\.go:\d+(; \w+\.go:\d+)*`)
 
 // Saved converts a signature that release d7a71d89 has saved to the form of Identity.Released, by removing dist's own lines.
 func Saved(signature string) string { return executorFrames().ReplaceAllString(signature, "") }

@@ -2,10 +2,10 @@ package source
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
+
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 // Statement returns a text that distinguishes a line from the other lines of its function, and that does not change when other
@@ -35,22 +35,18 @@ func Statement(lines []string, line int) string {
 	return text
 }
 
-func lazy(pattern string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
-}
-
 var (
-	declaration = lazy(`^(?:func [(\w]|(?:var|const) .*[({]\s*$|\s*(?:pub |async |export )*(?:def|fn|function|public|private|protected|static) )`)
-	condition   = lazy(`^(?:\} )?(?:if|else|elif|case|default)\b`)
+	declaration = lazy.Regexp(`^(?:func [(\w]|(?:var|const) .*[({]\s*$|\s*(?:pub |async |export )*(?:def|fn|function|public|private|protected|static) )`)
+	condition   = lazy.Regexp(`^(?:\} )?(?:if|else|elif|case|default)\b`)
 	// result matches the usual names of what a check looks at.
-	result = lazy(`\b(?:err|got|ok|actual)\b`)
+	result = lazy.Regexp(`\b(?:err|got|ok|actual)\b`)
 	// assigned has a submatch for the variables that a statement sets.
-	assigned = lazy(`(\w+(?:, ?\w+)*) ?:?=[^=]`)
+	assigned = lazy.Regexp(`(\w+(?:, ?\w+)*) ?:?=[^=]`)
 	// exitPoint matches the lines at which a function is while its deferred calls run. Which exit it has taken is a matter of
 	// chance.
-	exitPoint = lazy(`^(?:\}[(),]*|return(?: nil| err)?)$`)
+	exitPoint = lazy.Regexp(`^(?:\}[(),]*|return(?: nil| err)?)$`)
 	// literalOrComment has a submatch for a literal, in which "//" does not begin a comment.
-	literalOrComment = lazy(`("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|` + "`[^`]*`" + `)|/\*.*?\*/|//.*|(?:^|\s)#(?:\s.*|$)`)
+	literalOrComment = lazy.Regexp(`("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|` + "`[^`]*`" + `)|/\*.*?\*/|//.*|(?:^|\s)#(?:\s.*|$)`)
 )
 
 // describe returns the last of the lines, preceded by the lines that it depends on.

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/gotest/untracked"
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 // A tree is the repository around a directory.
@@ -84,7 +85,7 @@ func (t *tree) inModule(name string) string {
 	return resolve(name, t.files())
 }
 
-var placeholderVersion = lazy(`@v0\.0\.0(?:-00010101000000-0+)?/`)
+var placeholderVersion = lazy.Regexp(`@v0\.0\.0(?:-00010101000000-0+)?/`)
 
 // resolve is like inModule, for the modules whose go.mod is among files.
 func resolve(name string, files []string) string {

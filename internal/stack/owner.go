@@ -1,10 +1,10 @@
 package stack
 
 import (
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
+
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 const modulePath = "github.com/distkit/dist"
@@ -33,14 +33,10 @@ func (f Frame) isTest() bool { return strings.HasSuffix(f.File, "_test.go") }
 // identities in saved plans.
 var (
 	// library lists the standard library, because a module's path need not have a dot either.
-	library = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`^(?:panic$|_cgo|(?:bufio|bytes|cmp|compress|container|context|crypto|database|encoding|errors|fmt|hash|internal|io|iter|` +
-			`log|maps|math|net|os|path|reflect|regexp|runtime|slices|sort|strconv|strings|sync|syscall|testing|text|time|unicode)[./]|` +
-			`go\.uber\.org/zap|k8s\.io/klog|github\.com/(?:sirupsen/logrus|rs/zerolog|golang/glog|coreos/pkg/capnslog))`)
-	})
-	assertions = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`^(?:gotest\.tools/|github\.com/(?:stretchr/testify|onsi/gomega|frankban/quicktest|go-quicktest/qt|matryer/is)[./])`)
-	})
+	library = lazy.Regexp(`^(?:panic$|_cgo|(?:bufio|bytes|cmp|compress|container|context|crypto|database|encoding|errors|fmt|hash|internal|io|iter|` +
+		`log|maps|math|net|os|path|reflect|regexp|runtime|slices|sort|strconv|strings|sync|syscall|testing|text|time|unicode)[./]|` +
+		`go\.uber\.org/zap|k8s\.io/klog|github\.com/(?:sirupsen/logrus|rs/zerolog|golang/glog|coreos/pkg/capnslog))`)
+	assertions = lazy.Regexp(`^(?:gotest\.tools/|github\.com/(?:stretchr/testify|onsi/gomega|frankban/quicktest|go-quicktest/qt|matryer/is)[./])`)
 )
 
 // IsLibrary reports whether a Go function belongs to the runtime, the standard library or a logger.

@@ -1,10 +1,10 @@
 package testify
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
+
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 // A Report is a failure message without the values in it, which vary between runs.
@@ -18,13 +18,11 @@ type Report struct {
 
 var (
 	// values matches the dumps of values at the end of an error.
-	values = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`(?:\bexpected *: |extra elements in |\{[^"]|[\w.]+\{|goroutine \d).*`)
-	})
+	values = lazy.Regexp(`(?:\bexpected *: |extra elements in |\{[^"]|[\w.]+\{|goroutine \d).*`)
 	// dumpedError matches an error as %#v prints it, with a submatch for its text.
-	dumpedError = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`&[\w.]+\{(?:s|msg):("(?:\\.|[^"\\])*").*`) })
+	dumpedError = lazy.Regexp(`&[\w.]+\{(?:s|msg):("(?:\\.|[^"\\])*").*`)
 	// changedField matches a line of a diff.
-	changedField = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^- +(\w+): `) })
+	changedField = lazy.Regexp(`^- +(\w+): `)
 )
 
 // Parse reads a message. ok is false if it is not a message from testify.
