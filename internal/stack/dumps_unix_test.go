@@ -26,9 +26,8 @@ import (
 var update = flag.Bool("update", false, "write the dumps of this Go release to testdata; needs -trimpath")
 
 const (
-	regenerate = "go test -trimpath ./internal/stack -run=LiveDumps -update"
+	regenerate = "go test -trimpath -run=LiveDumps -update in this directory"
 	dumpVar    = "STACK_TEST_DUMP" // makes the test binary print the dump of this name
-	thisTest   = "github.com/distkit/dist/internal/stack_test."
 )
 
 // A dump is one way to make the runtime print goroutines.
@@ -185,7 +184,7 @@ func TestInterleavedDumps(t *testing.T) {
 		const logLine = "2026/01/02 15:04:05 server.go:12: sent a heartbeat (term 3)\n"
 		d.check(t, strings.ReplaceAll(text, "\n", "\n"+logLine))
 		d.check(t, strings.ReplaceAll(text, "\n\t", "\n"+strings.Repeat(logLine, 3)+"\t"))
-		d.check(t, strings.ReplaceAll(text, "\n"+thisTest, "\n"+strings.Repeat(logLine, 3)+thisTest))
+		d.check(t, strings.ReplaceAll(text, "\ngithub.com/", "\n"+strings.Repeat(logLine, 3)+"github.com/"))
 	})
 }
 
@@ -241,7 +240,9 @@ func (d dump) check(t *testing.T, text string) {
 	}
 	find := func(function string) stack.Goroutine {
 		t.Helper()
-		found := slices.DeleteFunc(slices.Clone(all), func(g stack.Goroutine) bool { return !g.Calls(thisTest + function) })
+		found := slices.DeleteFunc(slices.Clone(all), func(g stack.Goroutine) bool {
+			return !slices.ContainsFunc(g.Frames, func(f stack.Frame) bool { return isOfThisTest(f, function) })
+		})
 		if len(found) != 1 {
 			t.Fatalf("%d goroutines call %s, want 1:\n%s", len(found), function, text)
 		}
@@ -260,8 +261,8 @@ func (d dump) check(t *testing.T, text string) {
 		if want := "chan receive, by stack_test.startGoroutines at dumps_unix_test.go in 1"; got != want {
 			t.Errorf("%s: got %q, want %q", function, got, want)
 		}
-		if got := stack.OfUser(g.Frames)[0].Function; got != thisTest+function {
-			t.Errorf("%s: the user's innermost frame is %s", function, got)
+		if got := stack.OfUser(g.Frames)[0]; !isOfThisTest(got, function) {
+			t.Errorf("%s: the user's innermost frame is %+v", function, got)
 		}
 	}
 	if g := find("labeled"); g.Status != "chan receive" || !strings.HasPrefix(g.Labels, "{") || !strings.HasSuffix(g.Labels, `: "[a]: b"}`) {
@@ -276,6 +277,11 @@ func (d dump) check(t *testing.T, text string) {
 	if got, want := stack.OfUser(find("(*queue[...]).take").Frames)[0].Position(), "/my project (v2)/queue.go:7"; got != want {
 		t.Errorf("got the position %q, want %q", got, want)
 	}
+}
+
+// isOfThisTest ignores the package's directory, so the golden dumps outlive a move.
+func isOfThisTest(f stack.Frame, function string) bool {
+	return strings.HasSuffix(f.Function, "/stack_test."+function)
 }
 
 type queue[T any] struct{}
