@@ -25,8 +25,8 @@ var (
 	seeds     = flag.Uint64("seeds", 2, "how many seeds TestDifferential tries")
 )
 
-// A walker makes random calls in a directory, valid or not. Two with equal seeds make the same calls
-// for as long as they get the same results.
+// A walker makes random calls in a directory, valid or not. Two walkers with equal seeds make the same calls for as long as
+// they get the same results.
 type walker struct {
 	*rand.Rand
 	root   string

@@ -61,8 +61,8 @@ func resized(data []byte, size int) []byte {
 	return append(slices.Clone(data), make([]byte, max(0, size-len(data)))...)[:size]
 }
 
-// explains says why ext4 cannot leave these files if its journal ends after moment cut. Unlike the
-// disk it knows every version of every file.
+// explains returns an error if ext4 cannot leave these files when its journal ends after moment cut. Unlike the disk, it knows
+// every version of every file.
 func explains(past []moment, cut int, got map[string]*thing) error {
 	if !maps.EqualFunc(got, past[cut].paths, func(a, b *thing) bool { return (a.names == nil) == (b.names == nil) }) {
 		return errors.New("other names")
@@ -104,8 +104,8 @@ func explains(past []moment, cut int, got map[string]*thing) error {
 	return nil
 }
 
-// TestReorderModel makes random calls, takes the power of a disk that reorders, and looks for a
-// point at which the journal of ext4 explains what is left.
+// TestReorderModel makes random calls, cuts the power of a disk that reorders, and looks for a point at which the journal of
+// ext4 explains what is left.
 func TestReorderModel(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
@@ -125,7 +125,7 @@ func TestReorderModel(t *testing.T) {
 			}
 		}
 		b.setFaults()
-		if round%2 == 0 { // the others have written before they hear of it
+		if round%2 == 0 { // in odd rounds, the writes come before the fault is set
 			b.setFaults(volume.Fault{Reorder: true})
 		}
 		p := b.start("ops", string(must(json.Marshal(ops))))
@@ -201,7 +201,7 @@ func TestReorderOftenKeepsOnlyNames(t *testing.T) {
 	}
 }
 
-// What a failed sync has dropped is in no page that the kernel would still write.
+// Data that a failed sync has dropped is not in any page that the kernel would still write back.
 func TestReorderAfterFailedSync(t *testing.T) {
 	b := newBench(t)
 	for seed := range uint64(8) {

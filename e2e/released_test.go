@@ -207,7 +207,7 @@ func TestReleasedFlags(t *testing.T) {
 	}
 }
 
-// What was stored is read, and nothing of it is lost.
+// Files of earlier releases can be read, and nothing in them is lost.
 func TestReleasedFiles(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
@@ -244,7 +244,7 @@ func TestReleasedFiles(t *testing.T) {
 
 	owner := filepath.Join(t.TempDir(), "up.owner")
 	text := readReleased(t, "up.owner")
-	if err := os.WriteFile(owner, []byte(text), 0o600); err != nil { // as it was, and no checkout is
+	if err := os.WriteFile(owner, []byte(text), 0o600); err != nil { // with its original mode, which a checkout does not preserve
 		t.Fatal(err)
 	}
 	record, err := remote.ReadRecord(owner)

@@ -11,8 +11,8 @@ import (
 	"github.com/distkit/dist/workload"
 )
 
-// TestExplore knows the server's API and flags, its one role, and what README.md promises. It must not
-// know a bug or a file of the server: it measures what a user finds who knows neither.
+// TestExplore knows the server's API and flags, its one role, and what README.md promises. It must not know any
+// bug or file of the server, because it measures what a user without that knowledge finds.
 //
 //dist:nodes=3 program=zoo
 func TestExplore(t *testing.T) {

@@ -316,7 +316,7 @@ func TestClientAndPartition(t *testing.T) {
 	n.want("0-1 0-2 1-0 2-0")
 }
 
-// A command that the test starts is the client, one in a node's place is not.
+// A command that the test starts counts as the client. A command that runs on a node does not.
 //
 //dist:nodes=1 ports=tcp
 func TestClientCommands(t *testing.T) {

@@ -94,8 +94,8 @@ func meetUnless(ctx context.Context, node int) (struct{}, error) {
 	return struct{}{}, self.Barrier(ctx, "all")
 }
 
-// A barrier fails for all as soon as a function has returned that was to come there, and the test reads
-// that function's error first.
+// A barrier fails for all nodes as soon as a function returns without reaching it, and the test sees that function's error
+// first.
 //
 //dist:nodes=3
 func TestBarrierAndFailure(t *testing.T) {

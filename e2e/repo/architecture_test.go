@@ -116,7 +116,7 @@ func TestImportsPointDown(t *testing.T) {
 	}
 }
 
-// They work on data, and so can run in fake time, or outside a test binary.
+// These packages work on plain data, and so can run in fake time, or outside a test binary.
 func TestSearchKnowsNoTest(t *testing.T) {
 	list := exec.Command("go", "list", "-deps", "./internal/search/...", "./internal/fault/execute")
 	list.Dir = root

@@ -54,7 +54,7 @@ func misbehaves(ctx context.Context, how string) error {
 		self.Listen("http")
 		defer close(<-crash)
 		return errors.New("corrupt index")
-	case "is deaf": // it has looked at its context, and is not worth waiting for all the same
+	case "is deaf": // it has checked its context, but is still not worth waiting for
 		_, cancel := context.WithCancel(ctx)
 		cancel()
 		return http.ListenAndServe(self.ListenAddr("http"), nil)

@@ -63,7 +63,7 @@ func get(ctx context.Context, addr string) (string, error) {
 	return string(body), err
 }
 
-// answer asks a node once, so it fails if whatever came before has returned too early.
+// answer asks a node once, without retries, so it fails if the preceding operation has returned too early.
 func answer(t testing.TB, n *dist.Node) string {
 	t.Helper()
 	got, err := dist.Call(t.Context(), n, get, n.Addr("http"))
@@ -375,7 +375,7 @@ func TestReuse(t *testing.T) {
 	}
 }
 
-// graceful takes a listener that is closed under it for a failure, as the example of Server.Shutdown does.
+// graceful treats an unexpectedly closed listener as a failure, as the example of Server.Shutdown does.
 func graceful(ctx context.Context, how string) error {
 	ln, err := dist.Self(ctx).Listen("http")
 	if err != nil {

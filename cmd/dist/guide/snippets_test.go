@@ -172,9 +172,8 @@ var (
 	unused        = regexp.MustCompile(`(declared|imported)( as \w+)? and not used`)
 )
 
-// check returns the compile errors of a block, with their positions in the page, whose blocks are all.
-// Unused variables and imports are allowed, "…" stands for omitted statements, and the
-// block may stop in the middle of a function.
+// check returns the compile errors of a block, with their positions in the page. all is every block of the page. Unused
+// variables and imports are allowed, "…" stands for omitted statements, and the block may stop in the middle of a function.
 func (c *compiler) check(page string, b block, all []block) error {
 	snippet, err := c.parse(page, b)
 	if err != nil {
