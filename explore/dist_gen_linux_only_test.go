@@ -22,6 +22,7 @@ func init() {
 			{Name: "TestAnnouncedExitOverlapsTheUndo", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestActionMistakes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestSavedSignatureOfAction", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
+			{Name: "TestLeaseExpiresOnTheNode", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestFaultsRestartWhatHasCrashed", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsAreDrawnAndReplayed", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestFaultsNoteUnusedDisks", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
@@ -53,5 +54,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/explore.keepJournal", keepJournal) // undefined? run: go generate
 	dist.RegisterFunc(leave)                                                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.leaveMark", leaveMark)     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore.longestGap", longestGap)   // undefined? run: go generate
+	dist.RegisterFunc(renewLease)                                            // undefined? run: go generate
 	dist.RegisterFunc(resign)                                                // undefined? run: go generate
 }

@@ -28,6 +28,7 @@ func init() {
 			{Name: "TestTimeout", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestVictim", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestTornAtCreation", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
+			{Name: "TestLeaseExpiresBeforeTheLastRetry", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchanges", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchangesReplay", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchangesLiveness", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},

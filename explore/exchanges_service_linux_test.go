@@ -80,7 +80,11 @@ func (o *order) twice(op string) (ok bool) {
 var (
 	poisoned, changed atomic.Bool
 	accepted          sync.Map // ids
+	leased            sync.Map // since when, by id
 )
+
+// orderLease is how long the handler "leases" refuses an id after it has begun an attempt that fails.
+const orderLease = 500 * time.Millisecond
 
 func change(context.Context) error {
 	changed.Store(true)
@@ -114,6 +118,16 @@ var handlers = map[string]func(o *order){
 	"locks": func(o *order) {
 		if o.do("set", "lock-") == 1 {
 			o.err = errors.New("locked")
+		}
+	},
+	"leases": func(o *order) {
+		if since, ok := leased.Load(o.id); ok && time.Since(since.(time.Time)) < orderLease {
+			o.err = errors.New("leased")
+			return
+		}
+		leased.Store(o.id, time.Now())
+		if o.do("set", ""); o.err == nil {
+			leased.Delete(o.id)
 		}
 	},
 	"background": func(o *order) {

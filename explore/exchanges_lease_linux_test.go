@@ -1,0 +1,20 @@
+package explore_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+)
+
+// Without Lease, AllowErrors retries only once, while the node still refuses the id.
+//
+//dist:nodes=1 group=db ports=http,https
+//dist:nodes=1 group=api ports=http
+func TestLeaseExpiresBeforeTheLastRetry(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, dist.Require(t), "leases")
+	s.check = func(_ context.Context, _ string, calls []error) error { return calls[len(calls)-1] }
+	s.sweep(explore.Only("lost-reply"), explore.AllowErrors(), explore.Lease(orderLease)).want()
+}
