@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )
@@ -33,6 +34,7 @@ func dialTo(addr string) func(ctx context.Context, network, _ string) (net.Conn,
 }
 
 func TestHTTPS(t *testing.T) {
+	testenv.NeedExtended(t)
 	ownCache(t)
 	e := newEngine(t)
 	var asked atomic.Int32
@@ -179,6 +181,7 @@ func TestPostgresAnswers(t *testing.T) {
 
 // TestPostgresRecovery has a real server, which stays in recovery until it is promoted.
 func TestPostgresRecovery(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	server, err := exec.LookPath("postgres")
 	if debian, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres"); err != nil && len(debian) > 0 {
