@@ -4,12 +4,20 @@ package freeaddr
 import (
 	"fmt"
 	"net"
+	"runtime"
+	"syscall"
 )
 
 // Reserve returns n distinct TCP addresses that nothing listens on. Each is left in TIME_WAIT, so for a minute
 // Linux gives it to no listener that asks for any port, while one that names it still gets it. The idea is from
 // Yelp's ephemeral-port-reserve.
 func Reserve(n int) (addrs []string, err error) {
+	// A child that is forked meanwhile would keep the listeners open until it execs. On other systems
+	// package net takes this lock itself, and taking it twice could deadlock.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	for range n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err == nil {
