@@ -73,6 +73,12 @@ func counts(reached [][]bool) (counts []int) {
 	return counts
 }
 
+// exceeds reports whether any of the sorted counts is higher than it should be. A late answer
+// can only lower a count, so probing again would hide a fault that had no effect.
+func exceeds(got, want []int) bool {
+	return !slices.EqualFunc(got, want, func(g, w int) bool { return g <= w })
+}
+
 //dist:nodes=5 ports=tcp
 func TestNetworkFaults(t *testing.T) {
 	testenv.NeedExtended(t)
@@ -95,7 +101,7 @@ func TestNetworkFaults(t *testing.T) {
 			if got = counts(reached); slices.Equal(got, want) {
 				return nil
 			}
-			if slices.Max(got) > slices.Max(want) {
+			if exceeds(got, want) {
 				break // more than there should be
 			}
 		}
@@ -208,7 +214,7 @@ func TestLinksOfNodes(t *testing.T) {
 			}
 			if got := counts(reached); slices.Equal(got, want) {
 				return nil
-			} else if patience > time.Minute || slices.Max(got) > slices.Max(want) {
+			} else if patience > time.Minute || exceeds(got, want) {
 				return fmt.Errorf("the nodes reach %v; want %v", got, want)
 			}
 		}

@@ -175,7 +175,8 @@ func TestNetworkOfGroups(t *testing.T) {
 			if err == nil && got == want {
 				return
 			}
-			if err != nil || time.Since(begin) > patience {
+			noLeak := slices.EqualFunc([]byte(got), []byte(want), func(g, w byte) bool { return g == w || g == '-' })
+			if err != nil || !noLeak || time.Since(begin) > patience {
 				t.Fatalf("%s: %s, %v; want %s", when, got, err, want)
 			}
 		}

@@ -70,7 +70,8 @@ func TestGroups(t *testing.T) {
 			if err == nil && slices.Equal(slices.Concat(rows...), want) {
 				return
 			}
-			if err != nil || time.Since(begin) > time.Minute {
+			noLeak := slices.EqualFunc(slices.Concat(rows...), want, func(g, w string) bool { return g == w || g == "-" })
+			if err != nil || !noLeak || time.Since(begin) > time.Minute {
 				t.Fatalf("%s, the workers see %v, %v", when, rows, err)
 			}
 		}
