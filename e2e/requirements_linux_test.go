@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/distkit/dist/internal/testenv"
 )
@@ -48,13 +47,9 @@ func TestArtifactsForCI(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "job artifacts")
-	want := []string{`DIST-NODE-HUNG`, `all goroutines: `}
-	r := runWithin(500*time.Millisecond, func(stop time.Duration) *Run {
-		r := NewRun(t, Suite, "CI=true DIST_CLUSTER_STOP_TIMEOUT="+stop.String(), "-test.run=CleanupBlocks")
-		r.Cmd.Env = append(r.Cmd.Env, "DIST_ARTIFACTS_DIR="+dir)
-		return r
-	}, want...)
-	out := r.CheckEnded(t, 1, want...)
+	r := NewRun(t, Suite, "CI=true "+stopTimeout, "-test.run=CleanupBlocks")
+	r.Cmd.Env = append(r.Cmd.Env, "DIST_ARTIFACTS_DIR="+dir)
+	out := r.Check(t, 1, `DIST-NODE-HUNG`, `all goroutines: `)
 	m := regexp.MustCompile(`all goroutines: (.*)`).FindStringSubmatch(out)
 	if m == nil || !strings.HasPrefix(m[1], dir+string(filepath.Separator)) {
 		t.Fatalf("nothing is kept in %s\n%s", dir, out)

@@ -221,26 +221,32 @@ func TestOneCause(t *testing.T) {
 	}
 }
 
-// runWithin runs a test binary that has a time for something and, where a busy
-// machine had no processor for that long, once more with a longer one.
-func runWithin(limit time.Duration, prepare func(time.Duration) *Run, want ...string) *Run {
-	for ; ; limit *= 5 {
-		r := prepare(limit)
-		r.Cmd.Run()
-		if limit > time.Minute || len(r.Wrong(want...)) == 0 {
-			return r
-		}
-	}
-}
+// stopTimeout is for runs in which one node hangs at the end of its lease. The limit applies to
+// the other nodes too, so it has to be enough for them on a busy machine.
+const stopTimeout = "DIST_CLUSTER_STOP_TIMEOUT=5s"
 
 // Where a call has run into its deadline, the test's log says where its function is.
 func TestOverdue(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
-	want := []string{`call suite.block on node-2: context deadline exceeded`, `still running:\n +node-2: suite.block is at .*suite_test.go:\d+ \[`}
-	// A node has half a second to say so: once more, if it was held up.
-	r := runWithin(time.Second, func(time.Duration) *Run { return NewRun(t, Suite, "", "-test.run=Overdue") }, want...)
-	r.CheckEnded(t, 1, want...)
+	// dist gives a node half a second to send its stacks. Repeat only a run that records that the node missed it.
+	const maxRuns = 3
+	for run := 1; ; run++ {
+		r := NewRun(t, Suite, "", "-test.run=Overdue")
+		r.Check(t, 1, `call suite.block on node-2: context deadline exceeded`)
+		files, _ := filepath.Glob(filepath.Join(r.Cache, "dist", "artifacts", "dist-*", "TestOverdue*.stacks.txt"))
+		if len(files) != 1 {
+			t.Fatalf("files of stacks: %q\n%s", files, r.Out.String())
+		}
+		stacks, err := os.ReadFile(files[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if late := regexp.MustCompile(`===== node-2 \(pid \d+\) is not responding`).Match(stacks); !late || run == maxRuns {
+			r.CheckEnded(t, 1, `still running:\n +node-2: suite.block is at .*suite_test.go:\d+ \[`)
+			return
+		}
+	}
 }
 
 // Before -timeout ends the test binary the nodes are asked what they do.
@@ -248,17 +254,16 @@ func TestHungNodes(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
-		name    string
-		env     string
-		timeout time.Duration
-		args    []string
-		want    []string
+		name string
+		env  string
+		args []string
+		want []string
 	}{
-		{"told", "SUITE_DEAF=1", 6 * time.Second, nil, []string{
+		{"told", "SUITE_DEAF=1", nil, []string{
 			`node-2 \(pid \d+\) is not responding \(\w+, \d+ threads, \S+ of processor time\); dist got its stacks by SIGQUIT:\n +call suite.deafen on node-2 has not returned`,
 		}},
-		{"told with -v", "", 6 * time.Second, []string{"-test.v"}, []string{`(?m)^ +\w+.go:\d+: dist: TestStuck is still running`}},
-		{"not kept", "DIST_ARTIFACTS_KEEP=never", 6 * time.Second, nil, []string{`not kept: keep = "never"`, `!all goroutines: `}},
+		{"told with -v", "", []string{"-test.v"}, []string{`(?m)^ +\w+.go:\d+: dist: TestStuck is still running`}},
+		{"not kept", "DIST_ARTIFACTS_KEEP=never", nil, []string{`not kept: keep = "never"`, `!all goroutines: `}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -269,11 +274,9 @@ func TestHungNodes(t *testing.T) {
 				`node-3 \(pid \d+\) was paused by the test and is not responding:\n +call suite.block on node-3 has not returned`,
 				`node-4 \(pid \d+\) answers; no call is running on it`,
 			)
-			// A tenth of -timeout is for asking nodes and telling what they say.
-			r := runWithin(test.timeout, func(timeout time.Duration) *Run {
-				return NewRun(t, Suite, "GODEBUG=asyncpreemptoff=1 "+test.env, append(test.args, "-test.run=TestStuck", "-test.timeout="+timeout.String())...)
-			}, want...)
-			out := r.CheckEnded(t, 2, want...)
+			// A tenth of -timeout is for asking nodes and telling what they say. This leaves them a second to answer.
+			r := NewRun(t, Suite, "GODEBUG=asyncpreemptoff=1 "+test.env, append(test.args, "-test.run=TestStuck", "-test.timeout=20s")...)
+			out := r.Check(t, 2, want...)
 			runs, _ := filepath.Glob(filepath.Join(r.Cache, "dist", "artifacts", "dist-*"))
 			if strings.HasPrefix(test.name, "not") {
 				if len(runs) > 0 {
@@ -307,10 +310,7 @@ func TestHungAtTheEnd(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	want := []string{`DIST-NODE-HUNG`, `node-2 \(pid \d+\) answers`, `a cleanup is at .+suite_test.go:\d+ \[chan receive\], in suite.waitForever`, `!node-1 (does not|is not responding)`}
-	r := runWithin(500*time.Millisecond, func(stop time.Duration) *Run {
-		return NewRun(t, Suite, "DIST_CLUSTER_STOP_TIMEOUT="+stop.String(), "-test.run=CleanupBlocks")
-	}, want...)
-	out := r.CheckEnded(t, 1, want...)
+	out := NewRun(t, Suite, stopTimeout, "-test.run=CleanupBlocks").Check(t, 1, want...)
 	if m := regexp.MustCompile(`all goroutines: (.*)`).FindStringSubmatch(out); m == nil {
 		t.Error("no file")
 	} else if _, err := os.Stat(m[1]); err != nil {

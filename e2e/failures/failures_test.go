@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal/testenv"
@@ -31,7 +30,18 @@ type failure struct {
 	remedy string                        // an expression for the first remedy told
 	follow func(w *world, remedy string) // does as the first remedy says
 	person string                        // what of it only a person can do, which follow stands in for
+
+	// cutShort matches the output of a test binary that the Go runtime ended before dist could
+	// report anything. It is nil unless the cause makes that unavoidable.
+	cutShort *regexp.Regexp
 }
+
+var (
+	// A limit on threads applies to the test process too, which may be the first to exceed it.
+	noThread = regexp.MustCompile(`(?m)^runtime(: failed to create new OS thread|/cgo: pthread_create failed)`)
+	// However long -timeout is, dist reserves only its last second for the diagnosis.
+	timedOut = regexp.MustCompile(`(?m)^panic: test timed out after `)
+)
 
 var failures = []failure{
 	// The nodes of the test binary.
@@ -54,7 +64,7 @@ var failures = []failure{
 	}, {
 		name: "init is slow", cause: func(w *world) {
 			impatient(w)
-			fails("slow=" + (3 * w.patience).String())(w)
+			fails("slow=" + (2 * patience).String())(w)
 		},
 		code: "DIST-NODE-HANDSHAKE-TIMEOUT", says: `had not returned: \[sleep\] in`,
 		remedy: `allow more time`, follow: asTold,
@@ -113,11 +123,9 @@ var failures = []failure{
 
 	// Limits.
 	{
-		name: "ulimit -n", cause: func(w *world) {
-			w.hasty = true // what is open for a moment only may come together, and be too much already
-			under("ulimit -n 15")(w)
-		},
-		code: "DIST-SIZE-MACHINE", says: `the limit of 15 open files \(ulimit -n\)`,
+		// Too few descriptors for eight nodes, but plenty for the test process itself.
+		name: "ulimit -n", test: "TestEight", cause: under("ulimit -n 63"),
+		code: "DIST-SIZE-MACHINE", says: `the limit of 63 open files \(ulimit -n\)`,
 		remedy: `ulimit -n 1024`, follow: func(w *world, remedy string) { w.wrap = nil; before(w, remedy) },
 	}, {
 		name: "files are not closed", cause: both(fails("leaks"), under("ulimit -n 300")),
@@ -130,12 +138,12 @@ var failures = []failure{
 	}, {
 		name: "ulimit -u", cause: func(w *world) {
 			w.needsRoot("a user of whom nothing else runs")
-			w.hasty = true // the test process may be the first that gets no thread, and ends
 			w.uid = 2<<20 + os.Getpid()
 			fails("threads=52")(w)
 			under("ulimit -u 56")(w)
 		},
-		code: "DIST-LIMIT-PROCESSES", says: `this user is running \d+ of the \d+ processes and threads allowed`,
+		cutShort: noThread,
+		code:     "DIST-LIMIT-PROCESSES", says: `this user is running \d+ of the \d+ processes and threads allowed`,
 		remedy: `ulimit -u 4096`, follow: func(w *world, remedy string) { w.wrap = nil; before(w, remedy) },
 	}, {
 		name: "ulimit -v", test: "TestServer", cause: func(w *world) { w.startedBy("ulimit -v 200000") },
@@ -151,17 +159,14 @@ var failures = []failure{
 		remedy: `more memory than the [\d.]+ MiB of its control group`, follow: func(w *world, _ string) { w.more("-1") },
 	}, {
 		name: "processes of the control group", cause: func(w *world) {
-			w.hasty = true // the test process may be the first that gets no thread, and ends
 			w.more = w.cgroup("pids", "pids.max", "64")
 			fails("threads=62")(w)
 		},
-		code: "DIST-LIMIT-PIDS-CGROUP", says: `the control group is running \d+ of the 64 processes and threads`,
+		cutShort: noThread,
+		code:     "DIST-LIMIT-PIDS-CGROUP", says: `the control group is running \d+ of the 64 processes and threads`,
 		remedy: `raise the limit: docker run`, follow: func(w *world, _ string) { w.more("1000") },
 	}, {
-		name: "the deadline is too near", cause: func(w *world) {
-			w.hasty = true // all of it may be over before anybody asks for a cluster
-			with("-test.timeout=500ms")(w)
-		},
+		name: "the deadline is too near", cause: with("-test.timeout=1s"), cutShort: timedOut,
 		code: "DIST-TIME-DEADLINE", says: `-timeout`,
 		remedy: `go test -timeout 30m`, follow: func(w *world, _ string) { w.args = append(w.args, "-test.timeout=30m") },
 	}, {
@@ -180,10 +185,10 @@ var failures = []failure{
 		name: "other tests have the machine", cause: func(w *world) {
 			set("DIST_RESOURCES_MAX_NODES_ON_MACHINE", "2")(w)
 			w.start("TestHang", "until")
-			w.hasty = true // so is what is left for telling
-			with("-test.timeout=" + (3 * w.patience).String())(w)
+			with("-test.timeout=" + patience.String())(w)
 		},
-		code: "DIST-LIMIT-MACHINE", says: `TestHang of \S+/failures \(pid \d+\) has held 2 nodes`,
+		cutShort: timedOut,
+		code:     "DIST-LIMIT-MACHINE", says: `TestHang of \S+/failures \(pid \d+\) has held 2 nodes`,
 		remedy: `go test -timeout 30m`, follow: func(w *world, _ string) {
 			w.args = append(w.args, "-test.timeout=30m")
 			w.write("until", "") // they take their time, and end
@@ -329,7 +334,7 @@ var failures = []failure{
 		remedy: `check the log for what the program is waiting on`, follow: repaired, person: "to correct the program",
 	}, {
 		name: "program is slow", test: "TestServer", cause: func(w *world) {
-			faulty("-slow="+(2*w.patience).String(), "-quiet")(w)
+			faulty("-slow="+(2*patience).String(), "-quiet")(w)
 		},
 		code: "DIST-PROGRAM-NOT-READY", says: `it listens on no port`,
 		remedy: `allow more time: ready = { …, timeout = "60s" }`, follow: func(w *world, _ string) { w.server["ready"] = `{ tcp = "main", timeout = "60s" }` },
@@ -343,7 +348,7 @@ var failures = []failure{
 		remedy: `check its response and its log for what the program needs`, follow: func(w *world, _ string) { w.server["args"] = quotes(listenArg) }, person: "to repair the program",
 	}, {
 		name: "program is never ready", test: "TestServer", cause: func(w *world) {
-			serves("ready", `{ log = "ready to serve", timeout = "`+w.hurry()+`" }`)(w)
+			serves("ready", `{ log = "ready to serve", timeout = "`+patience.String()+`" }`)(w)
 		},
 		code: "DIST-PROGRAM-NOT-READY", says: `no line of its output matches ready to serve`,
 		remedy: `check the log`, follow: func(w *world, _ string) { w.server["ready"] = `{ log = "serving on" }` }, person: "to know its words",
@@ -548,25 +553,26 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// happen has a failure happen, and returns where it did and the first remedy. What
-// does not come as far as that within the little time it has gets more of it:
-// machines are slow at times.
+// happen causes a failure, and returns its world and the first remedy. It repeats only a run that
+// was cut short without a diagnosis. A wrong diagnosis fails the test at once.
 func happen(t *testing.T, f *failure) (w *world, remedy string) {
-	for patience := time.Second; ; patience *= 4 {
+	const maxRuns = 5
+	for run := 1; ; run++ {
 		w = newWorld(t)
-		w.patience = patience
 		w.args = []string{"-test.run=^" + cmp.Or(f.test, "TestTwo") + "$"}
 		f.cause(w)
 		out, wrong := w.try(f, f.code)
+		if f.cutShort != nil && f.cutShort.MatchString(out) && !firstCode.MatchString(out) && run < maxRuns {
+			t.Logf("run %d was cut short: %s", run, f.cutShort.FindString(out))
+			continue
+		}
 		if f.code != "" && wrong == "" {
 			remedy, wrong = f.told(out)
 		}
-		switch {
-		case wrong == "":
-			return w, remedy
-		case !w.hasty || patience > time.Minute:
+		if wrong != "" {
 			t.Fatal(wrong)
 		}
+		return w, remedy
 	}
 }
 

@@ -38,9 +38,6 @@ type world struct {
 	server     map[string]string // keys of [program.server], instead of or besides the usual ones
 	config     string            // all of distributed.toml
 
-	patience time.Duration // how long something may take that never comes
-	hasty    bool          // that, or the whole run, is rather short
-
 	bin  string             // run instead of the binary, of which it is a copy
 	more func(limit string) // gives the control group more
 	done func()             // has somebody end what is in the way
@@ -309,7 +306,7 @@ func (w *world) freeAddr() string {
 // faulty has it run with arguments that it does not bear, and not for long.
 func faulty(args ...string) func(*world) {
 	return func(w *world) {
-		serves("args", quotes(append([]string{listenArg}, args...)...), "ready", `{ tcp = "main", timeout = "`+w.hurry()+`" }`)(w)
+		serves("args", quotes(append([]string{listenArg}, args...)...), "ready", `{ tcp = "main", timeout = "`+patience.String()+`" }`)(w)
 	}
 }
 
@@ -325,14 +322,11 @@ func set(name, value string) func(*world) { return func(w *world) { w.env[name] 
 
 func with(arg string) func(*world) { return func(w *world) { w.args = append(w.args, arg) } }
 
-// hurry is how long a start may take in which something never comes: nobody needs
-// to wait long for it.
-func (w *world) hurry() string {
-	w.hasty = true
-	return w.patience.String()
-}
+// patience limits a start that is meant to time out. On a busy machine, it has to be enough for
+// the process to get as far as the diagnosis says.
+const patience = 5 * time.Second
 
-func impatient(w *world) { w.env["DIST_CLUSTER_START_TIMEOUT"] = w.hurry() }
+func impatient(w *world) { w.env["DIST_CLUSTER_START_TIMEOUT"] = patience.String() }
 
 func otherTmp(w *world, _ string) { w.tmp = w.mkdir("other tmp") }
 

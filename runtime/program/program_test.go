@@ -32,6 +32,10 @@ import (
 // patience is for what happens in milliseconds on a machine that is not busy.
 const patience = time.Minute
 
+// readyTimeout limits a start that is meant to time out. On a busy machine, it has to be enough for
+// the program to start and to be probed.
+const readyTimeout = 5 * time.Second
+
 // The test binary plays the programs too, in a role that its environment says.
 func TestMain(m *testing.M) {
 	if c := process.Inherited(); c != nil {
@@ -41,7 +45,7 @@ func TestMain(m *testing.M) {
 		play(role, os.Args[1:])
 		os.Exit(0)
 	}
-	testenv.SetParallel(6) // several tests wait for a timeout
+	testenv.SetParallel(12) // several tests wait for a timeout
 	os.Exit(m.Run())
 }
 
@@ -342,6 +346,7 @@ func TestAddressTakenFromSlow(t *testing.T) {
 }
 
 func TestNotReady(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	tests := []struct {
 		name, role string
@@ -349,7 +354,7 @@ func TestNotReady(t *testing.T) {
 		texts      []string
 	}{
 		{"hangs", "silent", func(p *config.Program) { p.Ready.TCP = "client" },
-			[]string{"node-1 was not ready within 300ms", "connection refused", "asked: a connection to 127.0.0.1:", "it listens on no port", "CPU time used; waiting in ", "| waiting for peers"}},
+			[]string{"node-1 was not ready within 5s", "connection refused", "asked: a connection to 127.0.0.1:", "it listens on no port", "CPU time used; waiting in ", "| waiting for peers"}},
 		{"wrong port", "listen", func(p *config.Program) {
 			p.Args, p.Ready.HTTP, p.Ready.Path = []string{`-client={{.Listen "peer"}}`}, "client", "/health"
 		}, []string{"asked: GET http://127.0.0.1:", "connection refused", "it listens on 127.0.0.1:"}},
@@ -370,30 +375,14 @@ func TestNotReady(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			s := spec(t, test.role, test.change)
-			s.Ready = 300 * time.Millisecond
-			begin := time.Now()
-			for { // on a busy machine it may not have got far enough to say anything
-				n, err := Start(t.Context(), newEngine(t), s)
-				if n != nil {
-					t.Fatal("a node that was never ready")
-				}
-				e, ok := errors.AsType[*engine.Error](err)
-				texts := slices.Clone(test.texts)
-				for i := range texts {
-					texts[i] = strings.Replace(texts[i], "300ms", s.Ready.String(), 1)
-				}
-				lacks := func(text string) bool { return !strings.Contains(explain(err), text) }
-				if ok && slices.ContainsFunc(texts, lacks) && time.Since(begin) < patience {
-					s.Ready *= 2
-					continue
-				}
-				wantError(t, err, diagnostics.ProgramNotReady, texts...)
-				if ok {
-					if err := syscall.Kill(e.PID, 0); err == nil {
-						t.Errorf("its process %d still runs", e.PID)
-					}
-				}
-				break
+			s.Ready = readyTimeout
+			n, err := Start(t.Context(), newEngine(t), s)
+			if n != nil {
+				t.Fatal("a node that was never ready")
+			}
+			wantError(t, err, diagnostics.ProgramNotReady, test.texts...)
+			if e, ok := errors.AsType[*engine.Error](err); ok && syscall.Kill(e.PID, 0) == nil {
+				t.Errorf("its process %d still runs", e.PID)
 			}
 		})
 	}
@@ -442,15 +431,15 @@ func TestCancelled(t *testing.T) {
 	if _, err := Start(ctx, newEngine(t), s); !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v; want context.Canceled", err)
 	}
-	var err error
-	for wait := time.Second; wait < patience; wait *= 2 {
-		ctx, cancel = context.WithTimeout(t.Context(), wait)
-		_, err = Start(ctx, newEngine(t), s)
-		cancel()
-		if strings.Contains(explain(err), "connection refused") { // it came as far as to be asked
-			break
-		}
-	}
+}
+
+func TestContextDeadline(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Parallel()
+	e, s := newEngine(t), spec(t, "silent", func(p *config.Program) { p.Ready.TCP = "client" })
+	ctx, cancel := context.WithTimeout(t.Context(), readyTimeout)
+	defer cancel()
+	_, err := Start(ctx, e, s)
 	wantError(t, err, diagnostics.ProgramNotReady, "connection refused") // what was waited for is worth knowing
 }
 

@@ -5,11 +5,12 @@
 package failures
 
 import (
+	"os"
+	"testing"
+
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
-	"os"
-	"testing"
 )
 
 func init() {
@@ -18,6 +19,7 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestTwo", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestEight", Requirement: requirement.Requirement{Nodes: 8}},
 			{Name: "TestThem", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestFew", Requirement: requirement.Requirement{Nodes: 2, Min: 1}},
 			{Name: "TestRace", Requirement: requirement.Requirement{Nodes: 1}},
@@ -28,7 +30,7 @@ func init() {
 			{Name: "TestHang", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestServerHang", Requirement: requirement.Requirement{Nodes: 1, Program: "server"}},
 		},
-		Digest: "1b954e0e926e72dc",
+		Digest: "988713bed34735cb",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/failures.listen", listen) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/failures.pid", pid)       // undefined? run: go generate

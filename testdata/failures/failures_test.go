@@ -21,6 +21,9 @@ func pid(context.Context, struct{}) (int, error) { return os.Getpid(), nil }
 //dist:nodes=2
 func TestTwo(t *testing.T) { two(t) }
 
+//dist:nodes=8
+func TestEight(t *testing.T) { dist.Require(t) }
+
 // TestThem has a cluster and then another: what has come over the binary or the
 // machine meanwhile concerns the second.
 //

@@ -501,14 +501,9 @@ func TestKilled(t *testing.T) {
 	if n.Pause() == nil || n.Resume() == nil {
 		t.Error("a node that was killed is paused")
 	}
-	for wait := 50 * time.Millisecond; wait < time.Minute; wait *= 2 {
-		ctx, cancel := context.WithTimeout(t.Context(), wait)
-		err = c.WaitHealthy(ctx)
-		cancel()
-		if err == nil || !strings.Contains(err.Error(), "2 of 2") { // the other has had the time to answer
-			break
-		}
-	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // WaitHealthy does not wait for a node that has crashed
+	defer cancel()
+	err = c.WaitHealthy(ctx)
 	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); !ok || d.Code != diagnostics.NodeSignal {
 		t.Errorf("WaitHealthy: no diagnosis: %v", err)
 	}

@@ -168,7 +168,7 @@ func TestScreenCleared(t *testing.T) {
 //dist:nodes=2
 func TestOverdue(t *testing.T) {
 	c := dist.Require(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // enough for the function to start
 	defer cancel()
 	_, err := dist.Call(ctx, c.Node(1), block, struct{}{})
 	t.Fatal(err)

@@ -295,32 +295,21 @@ func TestStuck(t *testing.T) {
 	t.Parallel()
 	e := process.New()
 	t.Cleanup(func() { e.Close() })
-	// What does not become ready takes all the time that there is, which is to be
-	// enough for the others: more of it, where the machine is busy.
-	for limit := 500 * time.Millisecond; ; limit *= 5 {
-		p := pool.New(e)
-		a := coretest.Request(t, 2)
-		a.Groups[0].Program.Reset.Mode = "none"
-		a.Groups[0].Start, a.Groups[0].Ready = limit, limit
-		l, err := p.Acquire(t.Context(), a)
-		if err == nil {
-			coretest.MustTalk(t, l.Info.Nodes[0], "put of another version")
-			coretest.Act(t, l, 0, lease.Stop)
-			coretest.Release(t, l)
-			l, err = p.Acquire(t.Context(), a)
-		}
-		if err == nil {
-			if got := coretest.MustTalk(t, l.Info.Nodes[0], "get"); got != "" || l.Info.Reused {
-				t.Errorf("a new cluster has the data %q: %+v", got, l.Info)
-			}
-			coretest.Release(t, l)
-		}
-		p.Close(context.Background())
-		if err == nil {
-			return
-		}
-		if limit > coretest.Patience {
-			t.Fatal(err)
-		}
+	p := pool.New(e)
+	t.Cleanup(func() { p.Close(context.Background()) })
+	// The node that is not ready uses up this limit, which also has to be enough for healthy nodes on a busy machine.
+	const limit = 8 * time.Second
+	a := coretest.Request(t, 2)
+	a.Groups[0].Program.Reset.Mode = "none"
+	a.Groups[0].Start, a.Groups[0].Ready = limit, limit
+	l := coretest.Acquire(t, p, a)
+	coretest.MustTalk(t, l.Info.Nodes[0], "put of another version")
+	coretest.Act(t, l, 0, lease.Stop)
+	coretest.Release(t, l)
+
+	l = coretest.Acquire(t, p, a)
+	if got := coretest.MustTalk(t, l.Info.Nodes[0], "get"); got != "" || l.Info.Reused {
+		t.Errorf("a new cluster has the data %q: %+v", got, l.Info)
 	}
+	coretest.Release(t, l)
 }

@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/network"
 )
@@ -344,9 +345,12 @@ func TestProof(t *testing.T) {
 		want    string
 	}{
 		{"deliver", nil, cutOff(network.Pair{From: 2, To: 1}), "the rule that drops what node-3 sends to node-2 has no effect"},
-		{"drop", cutOff(network.Pair{From: 2, To: 1}), nil, "what node-3 sends to node-2 does not arrive within TIME"},
+		{"drop", cutOff(network.Pair{From: 2, To: 1}), nil, "what node-3 sends to node-2 does not arrive within 3s"},
 	} {
 		t.Run(test.program, func(t *testing.T) {
+			if test.program == "drop" { // it waits for the whole proofTime
+				testenv.NeedExtended(t)
+			}
 			n := open(t, 3)
 			cmd, _ := command(t, n.Host(1), "wait")
 			defer cmd.Wait()
@@ -367,15 +371,9 @@ func TestProof(t *testing.T) {
 			if out, err := meddle.CombinedOutput(); err != nil {
 				t.Skipf("a node's network cannot be meddled with from here: %v\n%s", err, out)
 			}
-			// On a busy machine more may be late than what is lost.
-			for n.proofTime = 200 * time.Millisecond; ; n.proofTime *= 8 {
-				want := strings.Replace(test.want, "TIME", n.proofTime.String(), 1)
-				if err = n.Set(test.after); err != nil && err.Error() == want {
-					break
-				}
-				if n.proofTime > proofTime {
-					t.Fatalf("%v, and not: %s", err, want)
-				}
+			n.proofTime = 3 * time.Second // enough for the probes that are not dropped, even on a busy machine
+			if err := n.Set(test.after); err == nil || err.Error() != test.want {
+				t.Fatalf("%v, and not: %s", err, test.want)
 			}
 		})
 	}
