@@ -227,14 +227,26 @@ func TestContextCrosses(t *testing.T) {
 	<-ended
 }
 
+// A heldDeadline is a context whose deadline takes effect only when expire is called, so that it
+// cannot stop a request from being sent.
+type heldDeadline struct {
+	slowTimer
+	expire context.CancelFunc
+}
+
+func (d heldDeadline) Err() error {
+	if d.slowTimer.Err() != nil {
+		return context.DeadlineExceeded
+	}
+	return nil
+}
+
 // What a handler says of its deadline is heard by who has time for it.
 func TestLastWords(t *testing.T) {
-	var asked atomic.Bool
-	var caller atomic.Value // the context of who asks
+	var caller atomic.Value // a heldDeadline
 	a, _ := pair(t, nil, func(ctx context.Context, method string, _ []byte) ([]byte, error) {
-		asked.Store(true)
 		<-ctx.Done()
-		<-caller.Load().(context.Context).Done()
+		caller.Load().(heldDeadline).expire()
 		switch method {
 		case "wrapped":
 			return nil, fmt.Errorf("wait for node-2: %w", ctx.Err())
@@ -251,16 +263,11 @@ func TestLastWords(t *testing.T) {
 		"bare":    "context deadline exceeded",
 		"none":    "",
 	} {
-		asked.Store(false)
-		var body []byte
-		var err error
-		// On a busy machine the deadline may come before the request has gone out.
-		for timeout := 5 * time.Millisecond; !asked.Load() && timeout < time.Minute; timeout *= 2 {
-			ctx, cancel := context.WithTimeout(t.Context(), timeout)
-			caller.Store(ctx)
-			body, err = a.CallLate(ctx, method, nil, time.Minute)
-			cancel()
-		}
+		ctx, cancel := context.WithCancel(t.Context())
+		held := heldDeadline{slowTimer{ctx}, cancel}
+		caller.Store(held)
+		body, err := a.CallLate(held, method, nil, time.Minute)
+		cancel()
 		if want == "" && (err != nil || string(body) != "done") || want != "" && (!errors.Is(err, context.DeadlineExceeded) || err.Error() != want) {
 			t.Errorf("%s: %q, %v; want %s", method, body, err, want)
 		}
