@@ -65,7 +65,7 @@ func TestGroups(t *testing.T) {
 		t.Errorf("a call on the clients: %v, %v", some, err)
 	}
 
-	// Each group meets for itself.
+	// Each group has its own barriers.
 	if _, err := dist.CallAll(ctx, clients, meet, []string{"there"}); err != nil {
 		t.Errorf("the clients have not met without the servers: %v", err)
 	}
@@ -76,7 +76,7 @@ func TestGroups(t *testing.T) {
 		t.Errorf("a barrier of no group: %v", err)
 	}
 
-	// One group may be ill, and the other healthy.
+	// One group may be unhealthy while the other is healthy.
 	if err := servers.Node(0).Kill(); err != nil {
 		t.Fatal(err)
 	}
@@ -165,8 +165,8 @@ func TestNetworkOfGroups(t *testing.T) {
 	if _, err := dist.CallAll(ctx, c, serveEcho, struct{}{}); err != nil {
 		t.Fatal(err)
 	}
-	// Who reaches whom, in the order left-1, left-2, right-1, right-2. On a busy machine an
-	// answer may come too late, and is asked for again.
+	// see checks which nodes reach which, in the order left-1, left-2, right-1, right-2. On a busy machine an answer may come
+	// too late, so it retries.
 	see := func(when, want string) {
 		t.Helper()
 		for begin := time.Now(); ; {
@@ -226,7 +226,7 @@ func TestLate(t *testing.T) {
 	}
 }
 
-// Nobody has to start it.
+// A late node does not have to be started.
 //
 //dist:nodes=1 group=member
 //dist:nodes=1 group=late late

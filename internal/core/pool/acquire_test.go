@@ -61,7 +61,7 @@ func TestExclusive(t *testing.T) {
 				if !l.Info.Reused || l.Info.ID != first.Info.ID || l.Info.Nodes[0].Addr["main"] != first.Info.Nodes[0].Addr["main"] {
 					t.Errorf("not the same cluster: %+v", l.Info)
 				}
-				if i == 1 { // a broken one is mended for the next
+				if i == 1 { // a broken cluster is repaired for the next lease
 					coretest.Act(t, l, 0, lease.Kill)
 					coretest.Act(t, l, 1, lease.Pause)
 				}
@@ -84,8 +84,8 @@ func TestExclusive(t *testing.T) {
 	})
 }
 
-// TestShared: those that say so have the cluster together, with the data that
-// are there, and no longer than nobody before them wants it alone.
+// TestShared: shared requests use the cluster together, with its existing data, unless an earlier request is waiting for
+// exclusive use.
 func TestShared(t *testing.T) {
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		shared := coretest.Request(t, 2)
@@ -133,8 +133,7 @@ func TestShared(t *testing.T) {
 	})
 }
 
-// TestUp: a cluster that is only started has fresh data for the first that
-// leases it, and is not started again for that.
+// TestUp: a cluster that was only started has fresh data for its first lease, and is not restarted for it.
 func TestUp(t *testing.T) {
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		i, err := p.Up(t.Context(), coretest.Request(t, 2))
@@ -166,8 +165,7 @@ func TestUp(t *testing.T) {
 	})
 }
 
-// TestAbandoned: whoever does not wait any more is told who was in the way, and
-// is in nobody's way.
+// TestAbandoned: a request that stops waiting is told which requests were ahead of it, and no longer blocks other requests.
 func TestAbandoned(t *testing.T) {
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		l := coretest.Acquire(t, o, coretest.Request(t, 1))
@@ -208,7 +206,7 @@ func TestAbandon(t *testing.T) {
 	t.Parallel()
 	p := coretest.NewPool(t)
 	l := coretest.Acquire(t, p, coretest.Request(t, 1))
-	coretest.Act(t, l, 0, lease.Kill) // nobody is going to stop it
+	coretest.Act(t, l, 0, lease.Kill) // nothing else is going to stop it
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() {
@@ -220,8 +218,7 @@ func TestAbandon(t *testing.T) {
 	l.Abandon()
 }
 
-// TestStartFails: without one node there is no cluster, and whoever was next
-// tries anew.
+// TestStartFails: if one node fails to start, there is no cluster, and the next request tries again.
 func TestStartFails(t *testing.T) {
 	coretest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		broken := filepath.Join(t.TempDir(), "broken")
@@ -288,8 +285,8 @@ func TestAbandonedStart(t *testing.T) {
 	})
 }
 
-// TestStuck: nodes that do not become ready on the data that a lease has left them
-// make room for a new cluster, also where they take all the time that a start has.
+// TestStuck: if nodes do not become ready on the data that a lease has left, they are replaced by a new cluster, even if they
+// use up the whole start timeout.
 func TestStuck(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
