@@ -88,6 +88,7 @@ func simulate(t *testing.T, c *dist.Cluster, name string, test func(*testing.T, 
 				s.tb.end()
 				close(s.over)
 				time.Sleep(time.Minute) // for abandoned calls to return
+				synctest.Wait()
 				for _, conn := range s.conns {
 					if closes := conn.closes.Load(); closes != 1 {
 						t.Errorf("an adapter of %s was closed %d times", conn.node, closes)
