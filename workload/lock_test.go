@@ -159,6 +159,7 @@ func TestLock(t *testing.T) {
 
 // These bugs show only if a holder wakes up too late, which depends on chance.
 func TestLateHolders(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for quirk, test := range map[string]struct {
 		strikes int64
