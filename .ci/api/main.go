@@ -1,10 +1,12 @@
 // Api checks a checkout against the API of every release.
 //
-//	GOWORK=off go run -C .ci/api . [-goos list] [directory]
+//	GOWORK=off go run -C .ci/api . [-goos list] [-aliases] [directory]
 //
 // It exits with 1 if an importable package of any module has changed incompatibly,
 // or if there is a new importable package that is not planned. It exits with 2 if
 // it cannot tell, as in a shallow clone that lacks a release.
+//
+// With -aliases it checks nothing, and generates the alias packages that moves.go lists.
 //
 // It is a module of its own to keep apidiff out of dist's requirements.
 package main
@@ -31,9 +33,18 @@ var dist = policy{
 
 func main() {
 	systems := flag.String("goos", "linux", "check the API on this comma-separated `list` of systems")
+	aliases := flag.Bool("aliases", false, "generate the alias packages instead")
 	flag.Parse()
+	root := cmp.Or(flag.Arg(0), "../..")
+	if *aliases {
+		if err := beforeMoves.writeAliases(root, moves); err != nil {
+			fmt.Fprintln(os.Stderr, "api:", err)
+			os.Exit(2)
+		}
+		return
+	}
 	debug.SetGCPercent(400) // most of the heap is syntax that stays in use
-	problems, err := dist.check(cmp.Or(flag.Arg(0), "../.."), strings.Split(*systems, ","))
+	problems, err := dist.check(root, strings.Split(*systems, ","))
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "api:", err)
 		os.Exit(2)

@@ -69,6 +69,18 @@ func (p policy) plans(dir string) bool {
 	})
 }
 
+// unpack writes the release's files to dir, from the history of the repository at root.
+func (r release) unpack(root, dir string) error {
+	archive := filepath.Join(dir, "release.tar")
+	if out, err := exec.Command("git", "-C", root, "archive", "-o", archive, r.commit).CombinedOutput(); err != nil {
+		return fmt.Errorf("read release %.7s: %w: %s; in a shallow clone, run git fetch --unshallow", r.commit, err, bytes.TrimSpace(out))
+	}
+	if out, err := exec.Command("tar", "-xf", archive, "-C", dir).CombinedOutput(); err != nil {
+		return fmt.Errorf("unpack release %.7s: %w: %s", r.commit, err, out)
+	}
+	return nil
+}
+
 // load reads the release's API from the history of the repository at root.
 func (r release) load(l *loader, root string) (*api, error) {
 	tmp, err := os.MkdirTemp("", "dist-api-")
@@ -76,12 +88,8 @@ func (r release) load(l *loader, root string) (*api, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(tmp)
-	archive := filepath.Join(tmp, "release.tar")
-	if out, err := exec.Command("git", "-C", root, "archive", "-o", archive, r.commit).CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("read release %.7s: %w: %s; in a shallow clone, run git fetch --unshallow", r.commit, err, bytes.TrimSpace(out))
-	}
-	if out, err := exec.Command("tar", "-xf", archive, "-C", tmp).CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("unpack release %.7s: %w: %s", r.commit, err, out)
+	if err := r.unpack(root, tmp); err != nil {
+		return nil, err
 	}
 	a, err := l.load(tmp)
 	if err != nil {

@@ -1,0 +1,13 @@
+package main
+
+// A move is a released package whose code is now under internal/. What remains in its
+// old directory is an alias package, which writeAliases generates.
+type move struct {
+	from, to   string // directories, relative to the root
+	forEngines bool   // authors of engines import it, so it is not deprecated
+}
+
+// beforeMoves is the last release that has these packages in their old directories.
+var beforeMoves = release{commit: "9bd9a933eabe6ca97cebd450ca20cc59d8eae834"}
+
+var moves = []move{}
