@@ -10,12 +10,12 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/gotest/testflag"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/network"
 )
 
 // The environment variables of [Run].
@@ -62,7 +62,7 @@ func readSettings() (settings, error) {
 	} else if s.parallel, errs[2] = strconv.Atoi(text); errs[2] != nil || s.parallel < 1 || s.parallel > maxParallel {
 		errs[2] = fmt.Errorf("%s=%s is not a valid number of concurrent trials: write a number from 1 to %d", envParallel, text, maxParallel)
 	}
-	s.seed, errs[3] = network.Seed()
+	s.seed, errs[3] = scope.SeedFromEnv()
 	if text := os.Getenv(envFailures); text != "" {
 		if s.failures, errs[4] = strconv.Atoi(text); errs[4] != nil || s.failures < 1 || s.failures > shard.MaxFailures {
 			errs[4] = fmt.Errorf("%s=%s is not a valid number of failures: write a number from 1 to %d", envFailures, text, shard.MaxFailures)

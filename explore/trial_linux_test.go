@@ -31,7 +31,6 @@ import (
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/events"
-	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/workload"
 )
 
@@ -457,7 +456,7 @@ func TestTrialsAreApart(t *testing.T) {
 					if _, used := pids.Swap(pid, true); used || err != nil {
 						t.Errorf("the node was used before: %t, %v", used, err)
 					}
-					if got, _ := network.SeedOf(t.Name()); got != seed+1 {
+					if got, _ := scope.Named(t.Name()).Seed(); got != seed+1 {
 						t.Errorf("the seed of faults and clients is %d, want %d", got, seed+1)
 					}
 				})

@@ -23,12 +23,11 @@ import (
 	"github.com/distkit/dist/internal/sys/sleep"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/network"
 )
 
 // EnvSeed is the environment variable with the seed for all schedules whose
 // Options have none: a number from 1 to 2⁶⁴-1.
-const EnvSeed = network.EnvSeed
+const EnvSeed = scope.EnvSeed
 
 // reportTime is what a schedule leaves of -timeout for the test to report a failure.
 const reportTime = time.Second

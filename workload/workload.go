@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/internal/check/verdict"
 	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/private"
-	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/internal/scope"
 )
 
 // A Workload is a set of running clients, and the history of their operations. The test must call
@@ -87,7 +87,7 @@ func start[C any](t testing.TB, c *dist.Cluster, w clients.Workload, dial func(*
 		o.require(slices.Contains(models, w.Model), "there is no model %q: use one of %s", w.Model, strings.Join(models, ", "))
 	}
 	if o.err == nil && o.driver.Seed == 0 {
-		o.driver.Seed, o.err = network.SeedOf(private.Get(c).Test())
+		o.driver.Seed, o.err = scope.Named(private.Get(c).Test()).Seed()
 	}
 	if o.err != nil {
 		return &Workload{t, clients.Refuse(t, w.Name, o.err)}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/runtime/events"
-	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -190,7 +189,7 @@ func (k *Link) Loss(fraction float64) (seed uint64, err error) {
 	if err := k.apply(fault.Loss, fault.Args{Fraction: fraction}); err != nil {
 		return 0, err
 	}
-	return network.SeedOf(k.lease.Test())
+	return seedOf(k.lease.Test())
 }
 
 // Reset resets the connections between the two nodes, and returns their number.

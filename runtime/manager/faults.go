@@ -14,7 +14,6 @@ import (
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/events"
-	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/volume"
 )
 
@@ -43,7 +42,7 @@ func (l *Lease) prepareFaults(info lease.Info) {
 		Exit:      l.target().Exit,
 		AwaitExit: l.target().AwaitExit,
 		Lost:      l.target().Lost,
-		Seed:      func() (uint64, error) { return network.SeedOf(l.Test()) },
+		Seed:      func() (uint64, error) { return seedOf(l.Test()) },
 		Record:    l.recordOp,
 	})
 }

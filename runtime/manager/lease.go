@@ -19,7 +19,6 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/network"
 )
 
 // A Lease is one test's hold on a cluster, from Acquire to Release.
@@ -310,7 +309,7 @@ func (m *Manager) Release(ctx context.Context, l *Lease, keep bool, wantLogs fun
 		m.held.Add(-1)
 		m.freed.Add(1)
 	}
-	network.SeedOver(l.request.Test)
+	retireSeed(l.request.Test)
 	m.spares.Flush()
 	timeout := l.request.Config.StopTimeout()
 	grace := time.Duration(0) // which nodes of programs have to themselves

@@ -20,9 +20,9 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/nodefiles"
-	"github.com/distkit/dist/runtime/network"
 )
 
 // Run does what explore.Crashes describes, until ctx ends. It fails t for the failures of verify, and
@@ -40,7 +40,7 @@ func Run(ctx context.Context, t testing.TB, n *dist.Node, fill func(context.Cont
 	if err != nil {
 		return err
 	}
-	seed, err := network.Seed()
+	seed, err := scope.SeedFromEnv()
 	if err != nil {
 		return err
 	}
