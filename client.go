@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/nodeset"
+	"github.com/distkit/dist/internal/text/nodeset"
 )
 
 // A Client is the test as a network endpoint. Its traffic is the TCP and UDP that the test process,

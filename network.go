@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/nodeset"
+	"github.com/distkit/dist/internal/text/nodeset"
 )
 
 // Partition splits the network into sides. From now on nodes reach only the

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/text/nodeset"
 )
 
 // A Fault describes a fault injected by the test or by a schedule.

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search"
@@ -22,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/rerun"
 )
 
 // Run searches for a trial in which body fails, shrinks it to the faults that matter, and saves it

@@ -8,8 +8,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/text/nodeset"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

@@ -15,12 +15,12 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/sleep"
+	"github.com/distkit/dist/internal/text/nodeset"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/manager"
 )

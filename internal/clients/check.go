@@ -13,10 +13,10 @@ import (
 	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/text/nodeset"
 	"github.com/distkit/dist/internal/unattended"
 )
 

@@ -11,10 +11,10 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/text/nodeset"
 )
 
 // A node with damaged files gets requests like any other node, and its answers are checked. It is just not required to answer.

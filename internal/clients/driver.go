@@ -14,12 +14,12 @@ import (
 	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/nodeset"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/text/nodeset"
 	"github.com/distkit/dist/internal/unattended"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/fault/nodeset"
+	"github.com/distkit/dist/internal/text/nodeset"
 )
 
 // An Op is a fault or a repair. Its JSON is part of recordings (docs/reference/events.md), so fields

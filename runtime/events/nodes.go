@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/distkit/dist/internal/fault/nodeset"
+	"github.com/distkit/dist/internal/text/nodeset"
 )
 
 // Nodes writes names of nodes briefly, in order: "node-1…3,node-7".

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/failure"
-	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/search/shard"
+	"github.com/distkit/dist/internal/text/rerun"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/away"
 )

@@ -14,10 +14,10 @@ import (
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/gotest/rerun"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/rerun"
 	"github.com/distkit/dist/internal/text/shellword"
 )
 

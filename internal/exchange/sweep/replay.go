@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/exchange"
-	"github.com/distkit/dist/internal/gotest/rerun"
+	"github.com/distkit/dist/internal/text/rerun"
 )
 
 // envExchange is the variable that selects targets: "all", or one target as WAY:KEY:SWEEP.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/fault/nodeset"
+	"github.com/distkit/dist/internal/text/nodeset"
 )
 
 // aim completes a drawn step when it is triggered. Which files and links a system uses is known only once it has worked for a
