@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/private"
 )
 
 // FlipBits flips n distinct bits, from 1 to 2²⁰, in one of the selected files, to simulate bit rot.

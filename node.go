@@ -8,7 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/logwatch"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"

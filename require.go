@@ -5,9 +5,9 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/tenant"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/node/functions"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/session/call"
+	"github.com/distkit/dist/internal/sys/private"
 )
 
 // Serve runs a server on every node of the cluster or group. The nodes then behave like a program

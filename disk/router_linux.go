@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/sys/fusermount"
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/lineage"
-	"github.com/distkit/dist/runtime/host"
 )
 
 // A router does the job of a mount namespace for a disk that fusermount3 has mounted: it is a file

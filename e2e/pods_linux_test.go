@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/internal/testenv/podstory"
-	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/program"
 )
 

@@ -25,8 +25,8 @@ import (
 	"github.com/distkit/dist/internal/antithesis"
 	crashsweep "github.com/distkit/dist/internal/crash/sweep"
 	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/volume"
 )
 

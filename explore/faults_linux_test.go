@@ -19,10 +19,10 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/volume"
 )

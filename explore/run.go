@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
@@ -20,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/rerun"
 )

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/gotest/untracked"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/sys/untracked"
 )
 
 // A home is the directory that contains a package's testdata. go test starts the binary in that directory, but a

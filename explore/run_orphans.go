@@ -11,10 +11,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/source"
+	"github.com/distkit/dist/internal/sys/testflag"
 )
 
 // replayed is the set of plan directories that calls to Run have read, as slash-separated paths.

@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/gotest/goflags"
-	"github.com/distkit/dist/internal/prebuilt"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/source"
+	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/prebuilt"
 	"github.com/distkit/dist/runtime/artifacts"
 )
 

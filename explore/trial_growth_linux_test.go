@@ -24,9 +24,9 @@ import (
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/workload"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/private"
 )
 
 // onNodes returns the fault that applies op to each target, and follows the life cycle of its kind.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/private"
 )
 
 // overlay returns a Strike that adds network or disk ops on top of the active faults. Its Undo

@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/private"
 )
 
 // A builtin is a fault defined by this package. Unlike a custom fault, it can be planned in a dry

@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

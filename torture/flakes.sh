@@ -23,7 +23,7 @@ if [[ ${1-} =~ ^[0-9]+$ ]]; then
 	shift
 fi
 if [ $# = 0 ]; then
-	set -- . ./e2e/... ./runtime/... ./nemesis ./examples/quickstart ./examples/raft
+	set -- . ./e2e/... ./internal/... ./runtime/... ./nemesis ./examples/quickstart ./examples/raft
 fi
 logs=$(mktemp -d "${TMPDIR:-/tmp}/flakes-XXXXXX")
 set -m # each job is a process group, and ends as a whole

@@ -10,4 +10,12 @@ type move struct {
 // beforeMoves is the last release that has these packages in their old directories.
 var beforeMoves = release{commit: "9bd9a933eabe6ca97cebd450ca20cc59d8eae834"}
 
-var moves = []move{}
+var moves = []move{
+	{from: "runtime/host", to: "internal/sys/host", forEngines: true},
+	{from: "runtime/lockfile", to: "internal/sys/lockfile", forEngines: true},
+	{from: "runtime/passfd", to: "internal/sys/passfd"},
+	{from: "runtime/forkexec", to: "internal/sys/forkexec"},
+	{from: "runtime/usersocket", to: "internal/sys/usersocket"},
+	{from: "runtime/inspect", to: "internal/sys/inspect"},
+	{from: "runtime/manager/allowance", to: "internal/sys/allowance"},
+}

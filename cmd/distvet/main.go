@@ -8,7 +8,7 @@ import (
 
 	"github.com/distkit/dist/analyzer"
 	"github.com/distkit/dist/cmd/internal/vettool"
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/goflags"
 )
 
 // multichecker tells by the arguments whether go vet is calling. It is not

@@ -18,7 +18,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
 )

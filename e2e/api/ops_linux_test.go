@@ -15,10 +15,10 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
-	"github.com/distkit/dist/runtime/host"
 )
 
 // The table of faults names methods that exist.

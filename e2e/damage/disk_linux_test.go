@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
-	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/volume"
 )
 

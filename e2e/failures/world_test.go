@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/e2e"
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 // A world is where one failure happens: what is run, and what is done to it.

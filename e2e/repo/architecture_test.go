@@ -45,14 +45,14 @@ var layers = []struct{ name, packages string }{
 		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
 	{"strategies", "internal/search internal/search/corpus internal/search/shard internal/search/shrink internal/search/simulated"},
 	{"trials as data", "internal/fault/execute internal/search/judge internal/search/trial"},
-	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/excuse internal/exit internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events runtime/inspect
-		runtime/manager/allowance runtime/wire runtime/wire/ring`},
-	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/node/protobuf internal/crashlog internal/inject/damage internal/gotest/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
-		internal/blame internal/catch internal/prebuilt internal/clock internal/clock/realtime internal/clock/vdso
+	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/excuse internal/exit internal/finding internal/scope runtime/artifacts runtime/diagnostics runtime/events internal/sys/inspect
+		internal/sys/allowance runtime/wire runtime/wire/ring`},
+	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/node/protobuf internal/crashlog internal/inject/damage internal/sys/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
+		internal/blame internal/catch internal/sys/prebuilt internal/clock internal/clock/realtime internal/clock/vdso
 		internal/preempt internal/preempt/hook internal/preempt/toolexec
-		internal/sys/fusermount internal/sys/launch internal/sys/launcher internal/sys/lineage internal/sys/nodefiles internal/text/excerpt internal/text/inert internal/text/lazy internal/text/platform internal/text/shellword internal/text/spelling internal/text/testify internal/source internal/stack internal/sys/sleep internal/sys/stamp internal/sys/standby internal/testenv internal/text/rerun internal/gotest/testflag internal/unattended internal/gotest/untracked
-		runtime/forkexec runtime/host runtime/lockfile runtime/passfd runtime/usersocket internal/sys/load internal/sys/procfs internal/sys/procgroup runtime/procstat`},
-	{"faults", "internal/check/oplog internal/crash/point internal/fault internal/text/nodeset internal/text/plural internal/private"},
+		internal/sys/fusermount internal/sys/launch internal/sys/launcher internal/sys/lineage internal/sys/nodefiles internal/text/excerpt internal/text/inert internal/text/lazy internal/text/platform internal/text/shellword internal/text/spelling internal/text/testify internal/source internal/stack internal/sys/sleep internal/sys/stamp internal/sys/standby internal/testenv internal/text/rerun internal/sys/testflag internal/unattended internal/sys/untracked
+		internal/sys/forkexec internal/sys/host internal/sys/lockfile internal/sys/passfd internal/sys/usersocket internal/sys/load internal/sys/procfs internal/sys/procgroup runtime/procstat`},
+	{"faults", "internal/check/oplog internal/crash/point internal/fault internal/text/nodeset internal/text/plural internal/sys/private"},
 }
 
 // notLibrary are the trees of commands and test suites, which may import anything.

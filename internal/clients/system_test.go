@@ -17,8 +17,8 @@ import (
 	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/sys/private"
 )
 
 //go:generate go run github.com/distkit/dist/cmd/distgen

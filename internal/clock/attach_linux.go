@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/runtime/host"
 	"golang.org/x/sys/unix"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/clock/vdso"
 	"github.com/distkit/dist/internal/sys/launcher"
-	"github.com/distkit/dist/runtime/passfd"
+	"github.com/distkit/dist/internal/sys/passfd"
 )
 
 // gatekeeper waits until it is traced, and then execs another program.

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 // The tracer has to see the system calls in timeCalls, and each call that it sees takes tens of microseconds. So every thread

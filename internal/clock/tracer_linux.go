@@ -12,9 +12,9 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/runtime/host"
 	"golang.org/x/sys/unix"
 )
 

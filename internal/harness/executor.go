@@ -14,8 +14,8 @@ import (
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/sys/private"
 )
 
 // This file connects an executor to a real cluster, and to its trial.

@@ -14,7 +14,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/backend"

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/goflags"
 )
 
 //go:embed hook/hook.go hook/attach_unix.go toolexec/main.go toolexec/sites.go

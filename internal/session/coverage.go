@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/gotest/testflag"
+	"github.com/distkit/dist/internal/sys/testflag"
 )
 
 // EnvCoverDir names the directory in which programs leave their coverage data for the command that runs the tests (distkit test).

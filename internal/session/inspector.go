@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/sys/inspect"
 	"github.com/distkit/dist/internal/sys/standby"
-	"github.com/distkit/dist/runtime/inspect"
 	"github.com/distkit/dist/runtime/manager"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/distkit/dist/internal/gotest/testflag"
+	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/requirement"
 )
 

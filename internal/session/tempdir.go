@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/distkit/dist/internal/gotest/untracked"
 	"github.com/distkit/dist/internal/session/tenant"
+	"github.com/distkit/dist/internal/sys/untracked"
 	"github.com/distkit/dist/runtime/engine"
 )
 

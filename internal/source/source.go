@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/gotest/untracked"
-	"github.com/distkit/dist/internal/prebuilt"
+	"github.com/distkit/dist/internal/sys/prebuilt"
+	"github.com/distkit/dist/internal/sys/untracked"
 )
 
 var files sync.Map // of []string, by the name in the trace

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/gotest/untracked"
+	"github.com/distkit/dist/internal/sys/untracked"
 	"github.com/distkit/dist/internal/text/lazy"
 )
 

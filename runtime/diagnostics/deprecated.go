@@ -1,6 +1,6 @@
 package diagnostics
 
-import "github.com/distkit/dist/runtime/host"
+import "github.com/distkit/dist/internal/sys/host"
 
 // OOMKills returns how many processes the kernel has killed for lack of memory, or
 // nil where that is not counted.

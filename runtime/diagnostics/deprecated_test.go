@@ -3,7 +3,7 @@ package diagnostics
 import (
 	"testing"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 func TestOOMKillsForwards(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 // maxGather bounds how long evidence is looked for: a diagnosis that comes late

@@ -4,7 +4,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 func namespaceSwitches() []Switch { return switchesIn(host.Read, os.Geteuid() == 0) }

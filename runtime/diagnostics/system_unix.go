@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 func whoAmI() string { return fmt.Sprintf("uid %d", os.Geteuid()) }

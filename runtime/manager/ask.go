@@ -11,8 +11,8 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/internal/gotest/goflags"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/program"
 )

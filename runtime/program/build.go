@@ -21,10 +21,10 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/blame"
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/forkexec"
+	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/forkexec"
 )
 
 // Options are the other arguments of Build.

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/gotest/goflags"
 	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/sys/goflags"
 )
 
 // Flags are the flags for go build, so that a program is built like the tests. They come after the flags in GOFLAGS.

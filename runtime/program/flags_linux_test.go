@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

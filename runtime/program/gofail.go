@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 // goTest returns the arguments that follow "go test", and the working directory, of the command that

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/forkexec"
+	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/stamp"
-	"github.com/distkit/dist/runtime/forkexec"
 )
 
 // Uncached is an input that keeps Go's test cache from ever answering, for tests that depend on

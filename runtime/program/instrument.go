@@ -14,8 +14,8 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/blame"
-	"github.com/distkit/dist/internal/gotest/goflags"
 	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/prebuilt"
+	"github.com/distkit/dist/internal/sys/prebuilt"
 )
 
 // orPrebuilt returns the executable of compile or, in a pod of distkit search, the one that was shipped there.

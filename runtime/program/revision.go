@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/goflags"
 )
 
 // revision finds the commit that the program's package names, in the repository that distributed.toml is in.

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/sys/fusermount"
+	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/nodefiles"
-	"github.com/distkit/dist/runtime/lockfile"
 )
 
 const opFusermount = "mount with " + fusermount.Name

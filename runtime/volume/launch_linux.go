@@ -13,7 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/nettrace"
-	"github.com/distkit/dist/runtime/passfd"
+	"github.com/distkit/dist/internal/sys/passfd"
 )
 
 const device = "/dev/fuse"

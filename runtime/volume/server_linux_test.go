@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/passfd"
+	"github.com/distkit/dist/internal/sys/passfd"
 )
 
 // This file replaces the server of package disk, which has its own tests, with a process that logs each

@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/sys/passfd"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/runtime/host"
-	"github.com/distkit/dist/runtime/passfd"
 )
 
 // Sync does what syncfs(fd) by a thread of the node should, or sync() if fd is -1: Linux passes neither

@@ -21,7 +21,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/sys/fusermount"
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 //go:generate go run github.com/distkit/dist/cmd/distgen

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/lineage"
-	"github.com/distkit/dist/runtime/host"
 )
 
 var (

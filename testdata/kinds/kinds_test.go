@@ -20,7 +20,7 @@ import (
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime/network/namespaces"
 	"github.com/distkit/dist/runtime/volume"
 )

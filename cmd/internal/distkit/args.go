@@ -4,7 +4,7 @@ import (
 	"flag"
 	"fmt"
 
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/goflags"
 )
 
 // A testLine is the part of the command line of distkit test that is for go test.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/testenv"
 )
 

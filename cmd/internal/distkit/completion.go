@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/check/verdict"
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/goflags"
 )
 
 const completionHelp = `usage: go tool distkit completion bash|zsh|fish

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/cmd/internal/pprof"
-	"github.com/distkit/dist/runtime/inspect"
+	"github.com/distkit/dist/internal/sys/inspect"
 )
 
 const dumpHelp = `usage: go tool distkit dump [flags] [test | package | cluster | program] [node]

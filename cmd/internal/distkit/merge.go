@@ -12,11 +12,11 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/gotest/goflags"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/source"
+	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/report/kept"
 	"github.com/distkit/dist/runtime/artifacts"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/goflags"
 )
 
 // writeOverlay writes contents into dir, and a file that tells the go command

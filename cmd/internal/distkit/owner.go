@@ -9,9 +9,9 @@ import (
 	"github.com/distkit/dist/internal/core/legacy"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/manager/allowance"
 )
 
 // An owner of the program clusters of one dist test: whichever of its packages

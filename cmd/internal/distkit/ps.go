@@ -9,9 +9,9 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/spelling"
-	"github.com/distkit/dist/runtime/manager/allowance"
 )
 
 const psHelp = `usage: go tool distkit ps [-json]

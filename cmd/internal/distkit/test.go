@@ -16,11 +16,11 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/generator"
-	"github.com/distkit/dist/internal/gotest/goflags"
+	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/inspect"
+	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime"
-	"github.com/distkit/dist/runtime/inspect"
-	"github.com/distkit/dist/runtime/lockfile"
 )
 
 const testHelp = `usage: go tool distkit test [flags] [packages] [-- go test flags]

@@ -16,11 +16,11 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/gotest/goflags"
-	"github.com/distkit/dist/internal/prebuilt"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/source"
+	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/sys/prebuilt"
 )
 
 // A Bundle holds everything that a pod needs to run the tests of one package. It is a copy, so that a pod that

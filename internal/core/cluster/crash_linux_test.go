@@ -12,8 +12,8 @@ import (
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/host"
 )
 
 func init() {

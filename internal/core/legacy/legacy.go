@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/runtime/engine/plugin"
-	"github.com/distkit/dist/runtime/manager/allowance"
 	"github.com/distkit/dist/runtime/program"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/gotest/testflag"
+	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/runtime/engine/away"
 	"github.com/distkit/dist/runtime/engine/plugin"
 	"github.com/distkit/dist/runtime/network/backend"

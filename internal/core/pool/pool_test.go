@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/runtime/manager/allowance"
+	"github.com/distkit/dist/internal/sys/allowance"
 )
 
 // patience bounds every wait. Only a test that fails uses it up.

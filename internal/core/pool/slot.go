@@ -7,7 +7,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/cluster"
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/runtime/manager/allowance"
+	"github.com/distkit/dist/internal/sys/allowance"
 )
 
 // A slot is a cluster's place in the pool. It keeps its ID, its queue and its quota when a cluster

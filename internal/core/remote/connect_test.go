@@ -20,9 +20,9 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/lockfile"
 	"github.com/distkit/dist/runtime/wire"
 )
 

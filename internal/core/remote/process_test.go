@@ -26,10 +26,10 @@ import (
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/sys/lockfile"
+	"github.com/distkit/dist/internal/sys/usersocket"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/lockfile"
-	"github.com/distkit/dist/runtime/usersocket"
 	"github.com/distkit/dist/runtime/wire"
 )
 

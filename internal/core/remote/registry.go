@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/lockfile"
+	"github.com/distkit/dist/internal/sys/usersocket"
 	"github.com/distkit/dist/internal/text/spelling"
-	"github.com/distkit/dist/runtime/lockfile"
-	"github.com/distkit/dist/runtime/usersocket"
 )
 
 // The registry is a directory with a file for each owner, which is written once and locked as long

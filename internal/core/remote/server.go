@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/pool"
-	"github.com/distkit/dist/runtime/lockfile"
-	"github.com/distkit/dist/runtime/usersocket"
+	"github.com/distkit/dist/internal/sys/lockfile"
+	"github.com/distkit/dist/internal/sys/usersocket"
 	"github.com/distkit/dist/runtime/wire"
 )
 

@@ -3,8 +3,8 @@ package runner
 import (
 	"strconv"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/runtime/host"
 )
 
 // traced returns the process that debugs another, 0 if none does, and -1 if that

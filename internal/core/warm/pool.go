@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/antithesis"
+	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/manager/allowance"
 )
 
 // A Pool is safe for concurrent use. Its exported fields must be set before it starts a process.

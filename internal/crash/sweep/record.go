@@ -19,10 +19,10 @@ import (
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/node/functions"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/sys/private"
 )
 
 // Run does what explore.Crashes describes, until ctx ends. It fails t for the failures of verify, and

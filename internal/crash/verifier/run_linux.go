@@ -18,12 +18,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/sys/forkexec"
 	"github.com/distkit/dist/internal/sys/fusermount"
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/text/testify"
-	"github.com/distkit/dist/runtime/forkexec"
-	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/wire"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/distkit/dist/internal/exchange/sweep"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/private"
+	"github.com/distkit/dist/internal/sys/private"
 )
 
 //go:generate go run github.com/distkit/dist/cmd/distgen

@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/exchange"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/private"
 	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/sleep"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/clock/realtime"
-	"github.com/distkit/dist/internal/gotest/testflag"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/sys/testflag"
 )
 
 // profileFlags are go test's, each with what it asks for. Nodes do as the test

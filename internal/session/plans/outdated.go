@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/gotest/untracked"
 	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/sys/untracked"
 	"github.com/distkit/dist/requirement"
 )
 

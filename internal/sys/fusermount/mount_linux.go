@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/forkexec"
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/forkexec"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 // subtype distinguishes dist's mounts from all others.

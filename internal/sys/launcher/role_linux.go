@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 // Self is the path of the current binary, even if its file has been removed.

@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/forkexec"
-	"github.com/distkit/dist/runtime/passfd"
+	"github.com/distkit/dist/internal/sys/forkexec"
+	"github.com/distkit/dist/internal/sys/passfd"
 )
 
 // ReplyTimeout is how long a server may take to answer a request.

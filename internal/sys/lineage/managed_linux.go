@@ -3,7 +3,7 @@ package lineage
 import (
 	"os"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 // Managed reports whether dist has started a process or one of its ancestors, as a node or as a command next to a node. A mark or

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/runtime/host"
 	"golang.org/x/sys/unix"
 )
 

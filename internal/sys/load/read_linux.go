@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/runtime/host"
 )
 
 // read takes a reading of this process, the processes in others, and all their descendants. ok is false if the kernel keeps no

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/lockfile"
+	"github.com/distkit/dist/internal/sys/lockfile"
 )
 
 // A record is a file that is named after a group's leader, with a line for each stray: a descendant outside the process group.

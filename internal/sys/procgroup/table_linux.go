@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 // readTable stands in for the sysctl of macOS, and returns no more information than that sysctl does.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 // envDiary makes this binary the program of an engine, which writes what it does to a file.

@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/host"
-	"github.com/distkit/dist/runtime/passfd"
+	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/sys/passfd"
 )
 
 // fdPass is the descriptor over which an engine passes streams.

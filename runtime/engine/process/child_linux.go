@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/standby"
-	"github.com/distkit/dist/runtime/host"
 )
 
 // checkPeer makes sure that the control channel was made by our parent.

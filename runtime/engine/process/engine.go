@@ -8,14 +8,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/sys/inspect"
 	"github.com/distkit/dist/internal/sys/lineage"
+	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/host"
-	"github.com/distkit/dist/runtime/inspect"
-	"github.com/distkit/dist/runtime/lockfile"
 	"github.com/distkit/dist/runtime/wire"
 )
 

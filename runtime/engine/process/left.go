@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/lockfile"
 )
 
 func init() { diagnostics.RunState = runState }

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/lockfile"
 )
 
 // A port that a leftover holds: it is told from a stranger's and from that of a

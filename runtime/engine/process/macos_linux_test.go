@@ -29,7 +29,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 func killGroup(pgid int, sig unix.Signal) error {

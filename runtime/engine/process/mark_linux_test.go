@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/host"
 )
 
 // TestDaemonAtOnce: a program is found even if it daemonizes before it can be inspected, and clears its environment.

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/host"
 )
 
 // buildPortable builds testdata/portable for Linux, but from the files that this package

@@ -22,11 +22,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/host"
-	"github.com/distkit/dist/runtime/lockfile"
 	"github.com/distkit/dist/runtime/wire"
 )
 

@@ -14,11 +14,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/forkexec"
+	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/sys/inspect"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/forkexec"
-	"github.com/distkit/dist/runtime/host"
-	"github.com/distkit/dist/runtime/inspect"
 )
 
 // A reaper is a child that outlives this process by a moment, to remove what it

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/lockfile"
 )
 
 // An entry says, in the user's state directory, that a run exists and where

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/lineage"
-	"github.com/distkit/dist/runtime/host"
 )
 
 // sweep kills the processes of this user whose environment, or whose mark, says that

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/runtime/host"
 )
 
 var errHidden = fault.Ineffective(errors.New(`/proc hides its descriptors, as it does for a setuid or non-dumpable program: set faults = "namespaces" in [network]`))

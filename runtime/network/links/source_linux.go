@@ -10,10 +10,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/sys/sockets"
-	"github.com/distkit/dist/runtime/host"
 )
 
 // A finder finds the processes behind connections.

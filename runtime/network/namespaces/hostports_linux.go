@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/passfd"
+	"github.com/distkit/dist/internal/sys/passfd"
 )
 
 // What this machine has on its loopback interface is had by a node, too, at the

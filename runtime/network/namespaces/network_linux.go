@@ -20,11 +20,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/launcher"
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/passfd"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/links"
-	"github.com/distkit/dist/runtime/passfd"
 )
 
 // A Network is the networks of the nodes of one cluster. It implements

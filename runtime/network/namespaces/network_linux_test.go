@@ -21,8 +21,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/host"
 	"github.com/distkit/dist/runtime/network"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/forkexec"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/lineage"
-	"github.com/distkit/dist/runtime/forkexec"
-	"github.com/distkit/dist/runtime/passfd"
+	"github.com/distkit/dist/internal/sys/passfd"
 )
 
 var switchRole = launcher.Role{Env: "DIST_SWITCH", Purpose: "as the switch of a cluster's networks"}

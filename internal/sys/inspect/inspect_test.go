@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime/lockfile"
-	"github.com/distkit/dist/runtime/usersocket"
+	"github.com/distkit/dist/internal/sys/lockfile"
+	"github.com/distkit/dist/internal/sys/usersocket"
 )
 
 const envRole = "INSPECT_TEST_ROLE"

@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/standby"
-	"github.com/distkit/dist/runtime/lockfile"
-	"github.com/distkit/dist/runtime/usersocket"
+	"github.com/distkit/dist/internal/sys/usersocket"
 )
 
 // A Server answers for a test binary.

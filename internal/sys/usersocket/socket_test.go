@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime/lockfile"
+	"github.com/distkit/dist/internal/sys/lockfile"
 )
 
 // begin listens below dir, with a file that has the socket's name.

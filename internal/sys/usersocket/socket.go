@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/runtime/lockfile"
+	"github.com/distkit/dist/internal/sys/lockfile"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/runtime/lockfile"
+	"github.com/distkit/dist/internal/sys/lockfile"
 )
 
 // Place finds or makes the directory of this user's allowance on this machine.

@@ -5,7 +5,7 @@ package forkexec
 import (
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/host"
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 // beyondLimit reports whether the child may have needed a number that it could

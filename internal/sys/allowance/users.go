@@ -11,8 +11,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/runtime/lockfile"
 )
 
 // A User is a process that has nodes on this machine, or waits for room.

@@ -1,6 +1,6 @@
 package allowance
 
-import "github.com/distkit/dist/runtime/host"
+import "github.com/distkit/dist/internal/sys/host"
 
 // ancestors returns the ancestors of this process, as far as the system reveals them.
 func ancestors() map[int]bool {

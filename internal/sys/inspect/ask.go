@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/runtime/usersocket"
+	"github.com/distkit/dist/internal/sys/usersocket"
 )
 
 // What a test binary can be asked.
