@@ -14,7 +14,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/crash/point"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/runtime/volume"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/crash/point"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/runtime/volume"
 )
 

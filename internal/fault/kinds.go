@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/crash/point"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/clock"
 )
 
 // clocks executes the ops on a node's clock.

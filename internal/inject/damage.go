@@ -7,7 +7,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/inject/damage"
+	"github.com/distkit/dist/internal/fault/damage"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/volume"
 )

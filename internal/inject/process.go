@@ -13,7 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/runtime/program"
 )
 

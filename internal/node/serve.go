@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/catch"
-	"github.com/distkit/dist/internal/clock/realtime"
 	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/stack"

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/node/profile"

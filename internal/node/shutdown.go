@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/stack"
 )
 

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/stack"
 )
 

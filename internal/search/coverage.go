@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/distkit/dist/internal/crash/point"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/trial"
 )
 

@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/simulated"

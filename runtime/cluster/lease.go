@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/program"

@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/program"
 	"github.com/distkit/dist/runtime/volume"

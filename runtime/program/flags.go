@@ -15,7 +15,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/sys/goflags"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/blame"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime/diagnostics"

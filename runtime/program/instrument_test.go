@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/wire/ring"
 )

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/stack"
 )
 

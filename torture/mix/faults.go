@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/fault/clock"
 )
 
 func init() { dist.Register(now) }

@@ -1,8 +1,8 @@
 package distkit
 
 import (
-	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/clock"
 )
 
 // checkClocks checks whether clock faults work, by patching a child process.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/distkit/dist/config"
 	_ "github.com/distkit/dist/disk" // the server of disks
-	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/clock"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/program"
 	"github.com/distkit/dist/runtime/volume"

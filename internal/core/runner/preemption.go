@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/failure"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/runtime/program"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"

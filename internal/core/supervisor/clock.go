@@ -4,7 +4,7 @@ import (
 	"errors"
 	"os"
 
-	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/runtime/engine"
 )
 

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/clock"
 	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/preempt"
 )
 
 // anyFraction is the fraction of all sites that a step arms when its own sites no longer exist. If it armed all sites, the first

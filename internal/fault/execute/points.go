@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 )
 
 // This file aims drawn steps at the crash points and failpoints that the search has tried least, and reports the points that the

@@ -3,8 +3,8 @@ package execute
 import (
 	"testing"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 )
 
 func TestAimAtWhatIsLeft(t *testing.T) {

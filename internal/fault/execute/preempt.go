@@ -6,7 +6,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/preempt"
 )
 
 // maxAcross limits how long goroutines stay parked across the next step. It covers a failover.

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/point"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search/trial"
 )
 

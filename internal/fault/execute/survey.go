@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/fault/point"
 )
 
 // This file finds out what steps can do on a cluster. It injects nothing.

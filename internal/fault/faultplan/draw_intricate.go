@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 )
 
 // intricateShapes take longer than the ordinary shapes, and suit fewer bugs. Their weights put them first in a deck that has

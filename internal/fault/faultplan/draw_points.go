@@ -3,8 +3,8 @@ package faultplan
 import (
 	"cmp"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 )
 
 // This file has the episodes that bring about a situation, such as an election, and let the executor choose the crash point

@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 )
 
 // A shape is a kind of episode: a situation that any replicated store has code for. Many bugs

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 )
 
 func spaceOf(nodes, roles string, kinds ...string) Space {

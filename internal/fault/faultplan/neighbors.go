@@ -3,9 +3,9 @@ package faultplan
 import (
 	"slices"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/point"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

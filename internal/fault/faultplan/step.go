@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 )
 
 // A Step is one fault: when it is injected, what it is, and when it is undone. No step refers to

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/preempt"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/scope"
 )
 

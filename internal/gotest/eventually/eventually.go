@@ -13,7 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/catch"
-	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"

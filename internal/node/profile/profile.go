@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/clock/realtime"
+	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/testflag"
 )

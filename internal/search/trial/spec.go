@@ -6,8 +6,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/distkit/dist/internal/crash/point"
 	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/finding"
 )
 

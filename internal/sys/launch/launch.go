@@ -4,7 +4,7 @@
 package launch
 
 import (
-	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/sys/nettrace"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/clock"
+	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/sys/forkexec"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/lineage"

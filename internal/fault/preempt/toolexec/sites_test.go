@@ -81,7 +81,7 @@ var global = func(c chan int) int { return <-c } // global: before <-c
 func bare(mu *sync.Mutex) { mu.Lock() }
 `
 
-const hookPath = "github.com/distkit/dist/internal/preempt/hook"
+const hookPath = "github.com/distkit/dist/internal/fault/preempt/hook"
 
 func TestSites(t *testing.T) {
 	out, err := exec.Command("go", "list", "-export", "-deps", "-f={{.ImportPath}}={{.Export}}", hookPath).Output()

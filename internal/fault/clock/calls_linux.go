@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/clock/vdso"
+	"github.com/distkit/dist/internal/fault/clock/vdso"
 )
 
 // A timeCall describes a system call that reads a clock, or takes a point in time on a clock.

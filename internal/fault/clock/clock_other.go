@@ -5,7 +5,7 @@ package clock
 import (
 	"os/exec"
 
-	"github.com/distkit/dist/internal/clock/vdso"
+	"github.com/distkit/dist/internal/fault/clock/vdso"
 )
 
 // Try returns an error that says why nodes cannot have their own clocks on this system.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/distkit/dist/internal/clock/vdso"
+	"github.com/distkit/dist/internal/fault/clock/vdso"
 )
 
 // A Clock is the clock of one node, across all its restarts. It is safe for concurrent use.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"github.com/distkit/dist/internal/preempt/hook"
+	"github.com/distkit/dist/internal/fault/preempt/hook"
 )
 
 // A Board parks and releases the goroutines of one node. It is safe for concurrent use, but calls of Park

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/distkit/dist/internal/clock/vdso"
+	"github.com/distkit/dist/internal/fault/clock/vdso"
 )
 
 // A Setting is what the active faults ask of a node's clock. The zero value is the machine's time.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/clock/vdso"
+	"github.com/distkit/dist/internal/fault/clock/vdso"
 )
 
 // Local returns how long a real duration is by this process's clock, at its present rate.

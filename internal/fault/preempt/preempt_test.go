@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/preempt/hook"
+	"github.com/distkit/dist/internal/fault/preempt/hook"
 )
 
 // executable returns a file that describes sites, whose IDs are 0x101, 0x202 and so on.
@@ -86,7 +86,7 @@ func park(t *testing.T, b *Board, r Request) []Parked {
 func TestParkAndRelease(t *testing.T) {
 	b, workers := attach(t, "p.f: before a", "p.g: before b", "p.h: before c")
 	parked := park(t, b, Request{ID: 1, Sites: []string{"p.f: before a"}})
-	if len(parked) != 1 || !strings.HasPrefix(parked[0].String(), "p.go:1, before a:\n  1 | code\n  github.com/distkit/dist/internal/preempt.attach.func1\n") {
+	if len(parked) != 1 || !strings.HasPrefix(parked[0].String(), "p.go:1, before a:\n  1 | code\n  github.com/distkit/dist/internal/fault/preempt.attach.func1\n") {
 		t.Fatalf("parked %v", parked)
 	}
 	park(t, b, Request{ID: 2, Sites: []string{"p.g"}})
@@ -135,7 +135,7 @@ func rareCaller() { getter() }
 
 func TestParkByCaller(t *testing.T) {
 	b, _ := attach(t, "p.getter: before a") // whose worker arrives all the time
-	const where = "p.getter: before a, called by github.com/distkit/dist/internal/preempt.rareCaller"
+	const where = "p.getter: before a, called by github.com/distkit/dist/internal/fault/preempt.rareCaller"
 	done := make(chan struct{})
 	defer func() { <-done }()
 	defer b.ReleaseAll()
