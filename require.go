@@ -3,8 +3,8 @@ package dist
 import (
 	"testing"
 
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/sys/private"

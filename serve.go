@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/internal/sys/private"

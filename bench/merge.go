@@ -9,9 +9,9 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/shard"
 )

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/artifacts"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // kept are the runs of which artifacts are there.

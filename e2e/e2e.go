@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/program"
 )

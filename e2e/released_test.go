@@ -20,10 +20,10 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/events"
 
 	// The test cache does not see what the go command builds for tests.
 	_ "github.com/distkit/dist/nemesis"

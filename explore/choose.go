@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/distkit/dist/internal/failure/source"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/harness"
-	"github.com/distkit/dist/internal/source"
-	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/text/excerpt"
 )
 

@@ -24,7 +24,7 @@ import (
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/antithesis"
 	crashsweep "github.com/distkit/dist/internal/crash/sweep"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/volume"

@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/exchange"
 	"github.com/distkit/dist/internal/exchange/sweep"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 )
 

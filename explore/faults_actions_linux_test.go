@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/testenv"
 )

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/corpus"
-	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/sys/testflag"
 )
 

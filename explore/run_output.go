@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/recording/replay"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"

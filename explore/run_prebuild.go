@@ -8,7 +8,7 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
-	"github.com/distkit/dist/internal/source"
+	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/program"

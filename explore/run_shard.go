@@ -11,14 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shard"
-	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/prebuilt"
-	"github.com/distkit/dist/runtime/artifacts"
 )
 
 // A shardFile keeps the result of an exploration on disk, for distkit merge. The file is never more than a few

@@ -20,8 +20,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
@@ -30,7 +31,6 @@ import (
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/nemesis"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/workload"
 )
 

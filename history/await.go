@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/clients"
-	"github.com/distkit/dist/internal/excuse"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/gotest/eventually"
 )
 

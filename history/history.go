@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/failure/catch"
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/scope"
-	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/internal/unattended"
 )
 
 // A History records the operations of clients and their results. It is safe for concurrent use.

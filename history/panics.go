@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distkit/dist/internal/catch"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/catch"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/protect"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime"

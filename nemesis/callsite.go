@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/distkit/dist/internal/source"
+	"github.com/distkit/dist/internal/failure/source"
 )
 
 // A callSite is the source location of a call to Run.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // A Test is what a run's events tell of one test that had to do with clusters;

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // A band is the interval for which a fault lasted, as the timeline draws it. Cuts have no bands:

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/internal/failure/events"
 )
 
 // Limits for one page. A note says how much was left out.

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/recording/replay"
-	"github.com/distkit/dist/runtime/events"
 )
 
 var (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/exchange"
-	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/internal/failure/events"
 )
 
 // Limits of one page. explore.Exchanges records less than maxSequenceEvents for a run.

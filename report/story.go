@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 // A Story explains a failed test on one screen: the test's failure messages, and the few events that are relevant

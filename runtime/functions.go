@@ -3,9 +3,9 @@ package runtime
 import (
 	"context"
 
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/session/call"
-	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/wire"
 )

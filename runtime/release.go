@@ -4,11 +4,11 @@ import (
 	"context"
 	"strings"
 
-	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/internal/failure/crashlog"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/call"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // release ends the lease when its test ends.

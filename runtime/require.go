@@ -11,15 +11,15 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/antithesis"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session"
-	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/manager"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/runtime/artifacts"
+	"github.com/distkit/dist/internal/failure/artifacts"
 )
 
 // settles is how long what cleans up may take on a busy machine.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/torture/mix"
 )
 

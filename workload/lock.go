@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
 )
 
 // A LockClient is the adapter for named locks, leases or elections. Each attempt has a new owner. An adapter holds

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
 )
 
 // A QueueClient is the adapter for one queue. A failed Dequeue may have consumed a message, so it

@@ -12,8 +12,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
-	"github.com/distkit/dist/internal/excuse"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"

@@ -14,7 +14,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/internal/failure/events"
 )
 
 const envEnding = "WORKLOAD_TEST_ENDING"

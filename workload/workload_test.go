@@ -19,9 +19,9 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/workload"
 )
 

@@ -18,4 +18,6 @@ var moves = []move{
 	{from: "runtime/usersocket", to: "internal/sys/usersocket"},
 	{from: "runtime/inspect", to: "internal/sys/inspect"},
 	{from: "runtime/manager/allowance", to: "internal/sys/allowance"},
+	{from: "runtime/events", to: "internal/failure/events"},
+	{from: "runtime/artifacts", to: "internal/failure/artifacts"},
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/internal/failure/events"
 )
 
 // record measures what an event costs, and what a write of its line would.

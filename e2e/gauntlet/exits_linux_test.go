@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
 )
 
 // What the output of a cell says, besides the excuses.

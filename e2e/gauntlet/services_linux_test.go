@@ -11,7 +11,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
 )
 
 // This file has the cells of the Moment "outage": a service that ends, in one Way, whenever it loses its database.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

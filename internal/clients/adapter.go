@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/catch"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/gotest/protect"
 )
 

@@ -11,13 +11,13 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/historyfile"
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/text/nodeset"
-	"github.com/distkit/dist/internal/unattended"
 )
 
 // enough is the number of operations that Check lets run during faults that are still active, and the total number of answers

@@ -12,8 +12,8 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
-	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/unattended"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/unattended"
 )
 
 var (

@@ -11,11 +11,11 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/internal/unattended"
 )
 
 // converge compares the nodes' states, if the adapter has them.

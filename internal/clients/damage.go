@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/text/nodeset"

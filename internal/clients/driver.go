@@ -13,14 +13,14 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/nodeset"
-	"github.com/distkit/dist/internal/unattended"
 )
 
 // A Driver is a set of running clients, and the history of their operations.

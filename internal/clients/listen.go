@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/sys/sleep"
 )

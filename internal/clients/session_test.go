@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 )
 
 // opsOf returns the operations of some kinds in the checked history.

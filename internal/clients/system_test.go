@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/private"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/excuse"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/sys/load"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 )
 
 func TestBudget(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
 )
 
 // A Workload is what a Driver runs.

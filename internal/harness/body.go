@@ -6,10 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/distkit/dist/internal/catch"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/catch"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/stack"
 )
 
 // goroutines tracks the goroutines that run a trial's body and its cleanups. There is more than one if some were abandoned.

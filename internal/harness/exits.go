@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/core/witness"
-	"github.com/distkit/dist/internal/exit"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/exit"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/blame"
-	"github.com/distkit/dist/internal/exit"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/failure/exit"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/trial"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/exit"
+	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

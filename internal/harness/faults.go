@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/execute"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/text/nodeset"
 )
 

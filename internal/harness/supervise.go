@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/load"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/runtime/diagnostics"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/stack"
 )
 
 // A baseline is what a node consisted of when a lease began. A node is clean if

@@ -3,8 +3,8 @@ package node
 import (
 	"fmt"
 
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/stack"
 )
 
 // A Misuse is the panic value with which dist rejects an invalid request of a function on a node. The test gets its text and

@@ -14,11 +14,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/node/profile"
-	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/wire"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
-	"github.com/distkit/dist/internal/stack"
 )
 
 // This file stops services. A program is stopped with a signal, and the kernel knows whether it has a handler. A function may

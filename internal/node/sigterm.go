@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
-	"github.com/distkit/dist/internal/stack"
 )
 
 // isNotified reports whether anything in this process has ever called signal.Notify.

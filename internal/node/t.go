@@ -12,10 +12,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/distkit/dist/internal/blame"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/runtime/wire"
 )

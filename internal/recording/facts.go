@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/runtime/artifacts"
+	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
 )

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/tenant"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // leases is set in each scope whose cluster is being recorded.

@@ -5,11 +5,11 @@ import (
 	"path/filepath"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/recording/summary"
 	"github.com/distkit/dist/internal/scope"
-	"github.com/distkit/dist/runtime/artifacts"
-	"github.com/distkit/dist/runtime/events"
 )
 
 var own scope.Key[*Recording]

@@ -14,14 +14,14 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/dump"
+	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/recording/hang"
 	"github.com/distkit/dist/internal/recording/summary"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/sys/testflag"
-	"github.com/distkit/dist/runtime/artifacts"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/manager"
 )
 

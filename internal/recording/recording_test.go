@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/tenant"
-	"github.com/distkit/dist/runtime/artifacts"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/manager"
 )
 

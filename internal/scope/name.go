@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 // An ID identifies a test to code that has no access to its testing.TB.

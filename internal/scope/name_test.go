@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 func TestIdentify(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
 )
 
 // A Tally counts what a scope has covered. The zero Tally is ready for use, and safe for concurrent use.

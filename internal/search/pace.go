@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/search/judge"
 )
 

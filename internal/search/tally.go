@@ -3,7 +3,7 @@ package search
 import (
 	"time"
 
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/search/judge"
 )
 

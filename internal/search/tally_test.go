@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/excuse"
-	"github.com/distkit/dist/internal/exit"
+	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/exit"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/simulated"
 	"github.com/distkit/dist/internal/search/trial"

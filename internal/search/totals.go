@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/judge"

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/node/profile"
 	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/internal/session/tenant"
-	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/inspect"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/manager"

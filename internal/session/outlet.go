@@ -5,11 +5,11 @@ import (
 	"sync/atomic"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/recording/summary"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/tenant"
-	"github.com/distkit/dist/runtime/artifacts"
 )
 
 // An outlet receives all output about a test: its recording, artifacts and report. Ordinary tests share the session's outlet, and

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/sys/standby"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // Dir returns the directory of the package under test.

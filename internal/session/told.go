@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

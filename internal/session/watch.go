@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/recording/hang"
 	"github.com/distkit/dist/internal/session/tenant"
-	"github.com/distkit/dist/internal/stack"
 )
 
 // Watch asks a test's nodes what they are doing shortly before deadline, when -timeout terminates the test binary, and passes the

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/report"
-	"github.com/distkit/dist/runtime/artifacts"
 )
 
 // A Run is one run of a test binary.

@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/internal/failure/events"
 )
 
 // Types that describe a requested cluster.

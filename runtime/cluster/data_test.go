@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/runtime/cluster"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/blame"
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 func init() {

@@ -17,8 +17,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/blame"
-	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/text/shellword"
 )
 

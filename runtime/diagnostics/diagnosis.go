@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/failure/blame"
 )
 
 // A Code names one diagnosis for good: it is what people search for. The codes

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/crashlog"
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/crashlog"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 // A logTail is what the last lines of a node's log tell, read the way the Go

@@ -1,8 +1,8 @@
 package diagnostics
 
 import (
-	"github.com/distkit/dist/internal/blame"
-	"github.com/distkit/dist/internal/crashlog"
+	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/failure/crashlog"
 )
 
 func init() {

@@ -13,8 +13,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/crashlog"
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/crashlog"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/volume"
 )
 

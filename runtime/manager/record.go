@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // Record has what becomes of clusters recorded, and what nodes print. show says for people

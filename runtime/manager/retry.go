@@ -9,8 +9,8 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
-	"github.com/distkit/dist/internal/blame"
 	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

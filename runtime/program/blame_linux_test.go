@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 )

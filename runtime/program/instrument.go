@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/text/spelling"

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
-	"github.com/distkit/dist/internal/stack"
 )
 
 // A reader takes frames off the stream. Reading is a role that one goroutine holds at a time. A caller that waits for an answer

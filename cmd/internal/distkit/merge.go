@@ -12,15 +12,15 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shard"
-	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/report/kept"
-	"github.com/distkit/dist/runtime/artifacts"
-	"github.com/distkit/dist/runtime/events"
 )
 
 const mergeHelp = `usage: go tool distkit merge [-o dir] DIR...

@@ -20,13 +20,13 @@ import (
 	"github.com/google/renameio/v2/maybe"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/recording/replay"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/report"
 	"github.com/distkit/dist/report/kept"
-	"github.com/distkit/dist/runtime/artifacts"
-	"github.com/distkit/dist/runtime/events"
 )
 
 const reportHelp = `usage: go tool distkit report [flags] [run directory | package]

@@ -16,8 +16,8 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search/shard"
-	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/sys/prebuilt"

@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 // patience is how long an answer may take, beyond the time for which a profile is recorded.

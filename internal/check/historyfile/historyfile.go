@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/recording"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // maxPlain is the number of operations above which a file is compressed.

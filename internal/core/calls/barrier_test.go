@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/calls"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/unattended"
 	"github.com/distkit/dist/runtime/wire"
 )
 

@@ -18,9 +18,9 @@ import (
 	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/internal/unattended"
 	"github.com/distkit/dist/runtime/wire"
 )
 

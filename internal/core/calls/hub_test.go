@@ -14,9 +14,9 @@ import (
 	"github.com/distkit/dist/internal/core/calls"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/unattended"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/wire"
 )
 

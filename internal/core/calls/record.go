@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/stack"
-	"github.com/distkit/dist/runtime/events"
 )
 
 const (

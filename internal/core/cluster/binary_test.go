@@ -22,10 +22,10 @@ import (
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	distruntime "github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/wire"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/core/warm"
 	"github.com/distkit/dist/internal/core/witness"
-	"github.com/distkit/dist/internal/exit"
+	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/runtime/engine"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 // LogLines is how many lines of its log a Dump without stacks has.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 // Waits returns the places where a test process is blocked in dist, according to its stacks: "dist.(*Node).Wait at

@@ -15,7 +15,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/unattended"
+	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/runtime/network"
 )
 

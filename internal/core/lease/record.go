@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/runtime/wire"
 )
 

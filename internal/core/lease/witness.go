@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/exit"
+	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

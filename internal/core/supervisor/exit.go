@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/crashlog"
-	"github.com/distkit/dist/internal/exit"
+	"github.com/distkit/dist/internal/failure/crashlog"
+	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

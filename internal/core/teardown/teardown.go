@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

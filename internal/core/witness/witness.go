@@ -8,7 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/exit"
+	"github.com/distkit/dist/internal/failure/exit"
 )
 
 // For returns the witness that a request brings, or else a new one for an ordinary test.

@@ -17,10 +17,10 @@ import (
 	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/record"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/scope"
-	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/sys/private"
 )

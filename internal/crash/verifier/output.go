@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 // maxOutput is how many bytes are kept of each end of a process's output.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/gotest/protect"
 	"github.com/distkit/dist/internal/sys/sleep"
-	"github.com/distkit/dist/internal/unattended"
 )
 
 // This file acts as the service's client.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/exchange"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/text/excerpt"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // maxDrawn is how many exchanges a diagram has on each side of the broken one.

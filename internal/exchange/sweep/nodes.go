@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/crashlog"
 	"github.com/distkit/dist/internal/exchange"
-	"github.com/distkit/dist/internal/exit"
+	"github.com/distkit/dist/internal/failure/crashlog"
+	"github.com/distkit/dist/internal/failure/exit"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/text/excerpt"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/exchange"
-	"github.com/distkit/dist/internal/excuse"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"

@@ -16,8 +16,8 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/exchange"
 	"github.com/distkit/dist/internal/exchange/sweep"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/sys/private"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/exchange"
-	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/unattended"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/unattended"
 )
 
 const envExchange = "DIST_EXCHANGE"

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/catch"
-	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/catch"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 // A Call is a function of the test that a step is waiting for.

@@ -9,9 +9,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search/trial"
 )
 

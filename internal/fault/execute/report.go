@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/excuse"
+	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/fault/preempt"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/unattended"
 )
 
 const (

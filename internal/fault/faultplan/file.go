@@ -16,7 +16,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/text/spelling"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 )
 
 const sampleFile = `{

@@ -16,12 +16,12 @@ import (
 	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/report"
-	"github.com/distkit/dist/runtime/artifacts"
-	"github.com/distkit/dist/runtime/events"
 )
 
 //go:generate go run github.com/distkit/dist/cmd/distgen

@@ -10,11 +10,11 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/scope"
-	"github.com/distkit/dist/internal/source"
 	"github.com/distkit/dist/internal/text/testify"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // Messages returns what an ordinary test has logged so far, without dist's routine lines. dir contains the test's source. For a

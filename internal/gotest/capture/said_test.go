@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/scope"
-	"github.com/distkit/dist/internal/source"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // TestSaid reads what this test has said. With -v the release of Go has to be in releases.

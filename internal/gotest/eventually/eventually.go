@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/blame"
-	"github.com/distkit/dist/internal/catch"
+	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/failure/catch"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"
-	"github.com/distkit/dist/internal/stack"
 	"github.com/distkit/dist/internal/text/testify"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/sys/load"
 )

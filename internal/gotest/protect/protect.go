@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"runtime/debug"
 
-	"github.com/distkit/dist/internal/catch"
-	"github.com/distkit/dist/internal/finding"
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/catch"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 // Go calls the test's code on a goroutine of its own. The result is an error if it does not return normally.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/wire"
 )

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/runtime/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 func TestAdviseServer(t *testing.T) {

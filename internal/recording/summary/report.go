@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/manager"
 )
 

@@ -1,8 +1,8 @@
 package judge
 
 import (
-	"github.com/distkit/dist/internal/exit"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/exit"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/trial"
 )
 

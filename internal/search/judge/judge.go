@@ -5,8 +5,8 @@ package judge
 import (
 	"slices"
 
-	"github.com/distkit/dist/internal/excuse"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sys/load"
 )

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/exit"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/exit"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sys/load"
 )

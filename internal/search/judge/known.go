@@ -3,7 +3,7 @@ package judge
 import (
 	"slices"
 
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/trial"
 )
 

@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/text/excerpt"
-	"github.com/distkit/dist/runtime/events"
 )
 
 // Limits on the total input of one merge.

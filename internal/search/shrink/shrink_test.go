@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/finding"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/simulated"

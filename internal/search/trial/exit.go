@@ -1,8 +1,8 @@
 package trial
 
 import (
-	"github.com/distkit/dist/internal/exit"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/exit"
+	"github.com/distkit/dist/internal/failure/finding"
 )
 
 // An Exit describes the exit of one process of a node, or a start that has failed.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/node/cause"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"

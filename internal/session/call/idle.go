@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/unattended"
-	"github.com/distkit/dist/runtime/events"
 	"github.com/distkit/dist/runtime/manager"
 	"github.com/distkit/dist/runtime/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/distkit/dist/internal/finding"
+	"github.com/distkit/dist/internal/failure/finding"
 )
 
 // Meaning returns the finding for the error of a call that fails the test. Each node may have failed in its own way.

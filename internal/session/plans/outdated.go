@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/stack"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/sys/untracked"
 	"github.com/distkit/dist/requirement"
 )

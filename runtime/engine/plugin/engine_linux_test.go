@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/blame"
+	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/wire"

@@ -17,8 +17,8 @@ import (
 
 	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/engines/docker/e2e/images"
-	"github.com/distkit/dist/runtime/artifacts"
-	"github.com/distkit/dist/runtime/events"
+	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/failure/events"
 )
 
 // up starts containers that stay up for tests, and returns a function that runs other commands in the same environment.
