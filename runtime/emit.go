@@ -8,8 +8,8 @@ import (
 
 	"github.com/distkit/dist/internal/node"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // kindOf returns a name that identifies a type in both the test and the node, which run the same binary.

@@ -6,8 +6,8 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/session/call"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A Function is an entry of the table: what a node can be asked to run. Its field Name is the

@@ -20,4 +20,6 @@ var moves = []move{
 	{from: "runtime/manager/allowance", to: "internal/sys/allowance"},
 	{from: "runtime/events", to: "internal/failure/events"},
 	{from: "runtime/artifacts", to: "internal/failure/artifacts"},
+	{from: "runtime/wire", to: "internal/wire", forEngines: true},
+	{from: "runtime/wire/ring", to: "internal/wire/ring"},
 }

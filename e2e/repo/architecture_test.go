@@ -46,8 +46,8 @@ var layers = []struct{ name, packages string }{
 	{"strategies", "internal/search internal/search/corpus internal/search/shard internal/search/shrink internal/search/simulated"},
 	{"trials as data", "internal/fault/execute internal/search/judge internal/search/trial"},
 	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/failure/excuse internal/failure/exit internal/failure/finding internal/scope internal/failure/artifacts runtime/diagnostics internal/failure/events internal/sys/inspect
-		internal/sys/allowance runtime/wire runtime/wire/ring`},
-	{"base", `requirement requirement/directive internal/antithesis internal/node/cause internal/node/protobuf internal/failure/crashlog internal/fault/damage internal/sys/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
+		internal/sys/allowance internal/wire internal/wire/ring`},
+	{"base", `requirement requirement/directive internal/antithesis internal/wire/cause internal/wire/protobuf internal/failure/crashlog internal/fault/damage internal/sys/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
 		internal/failure/blame internal/failure/catch internal/sys/prebuilt internal/fault/clock internal/fault/clock/realtime internal/fault/clock/vdso
 		internal/fault/preempt internal/fault/preempt/hook internal/fault/preempt/toolexec
 		internal/sys/fusermount internal/sys/launch internal/sys/launcher internal/sys/lineage internal/sys/nodefiles internal/text/excerpt internal/text/inert internal/text/lazy internal/text/platform internal/text/shellword internal/text/spelling internal/text/testify internal/failure/source internal/failure/stack internal/sys/sleep internal/sys/stamp internal/sys/standby internal/testenv internal/text/rerun internal/sys/testflag internal/failure/unattended internal/sys/untracked

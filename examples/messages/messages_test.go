@@ -24,8 +24,8 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A tree has messages in all places where a value can have them.

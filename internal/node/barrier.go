@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/distkit/dist/internal/node/cause"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
+	"github.com/distkit/dist/internal/wire/cause"
 )
 
 // arrivals numbers the waits at barriers of this node.

@@ -9,9 +9,9 @@ import (
 	"os"
 	"testing"
 
-	"github.com/distkit/dist/internal/node/cause"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
+	"github.com/distkit/dist/internal/wire/cause"
 )
 
 func TestBarrierCauseCrossesTheWire(t *testing.T) {

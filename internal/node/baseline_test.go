@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // A goroutine that serves a request is no leak; one of the test's that waits for

@@ -10,7 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // A Lease is a node's state while one test has it. It is safe for concurrent use.

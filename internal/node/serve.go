@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	netsockets "github.com/distkit/dist/internal/sys/sockets"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // A service is a function passed to dist.Serve. It is to the node what main is to a program, so its failure makes the process

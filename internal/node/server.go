@@ -19,8 +19,8 @@ import (
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/node/profile"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A Parent is a node's view of the test process that started it. [process.Child] implements it.

@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/text/testify"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // T implements dist.T.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/cluster"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 func TestAsk(t *testing.T) {

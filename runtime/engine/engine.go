@@ -16,11 +16,11 @@ import (
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/sys/launch"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/namespaces"
 	"github.com/distkit/dist/runtime/volume"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // An Engine starts nodes. It is safe for concurrent use: a cluster's nodes are

@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // arrive makes a node wait at a barrier, outside any call.

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // Handler returns the handler for the requests of one process of a node.

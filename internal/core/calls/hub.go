@@ -21,7 +21,7 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // A Config describes a cluster with nodes of the test binary, which has only one lease.

@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 func TestCallReachesItsNode(t *testing.T) {

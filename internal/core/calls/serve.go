@@ -11,9 +11,9 @@ import (
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A service is a function passed to dist.Serve. Each process of its node runs it.

@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 const ready = nodeproto.MethodReady

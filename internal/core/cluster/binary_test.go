@@ -24,9 +24,9 @@ import (
 	"github.com/distkit/dist/internal/core/warm"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/wire"
 	distruntime "github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 func init() {

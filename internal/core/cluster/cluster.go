@@ -23,10 +23,10 @@ import (
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/allowance"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
 	"github.com/distkit/dist/runtime/volume"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A Spec describes a cluster to be created.

@@ -27,10 +27,10 @@ github.com/distkit/dist/runtime.Func[...].func1({0x1, 0x2})
 	/dist/runtime/table.go:55 +0x18
 github.com/distkit/dist/runtime.(*nodeSide).call(0xc0, {0x1, 0x2})
 	/dist/runtime/node.go:120 +0x18
-github.com/distkit/dist/runtime/wire.(*Conn).serve(0xc0)
-	/dist/runtime/wire/conn.go:310 +0x18
-created by github.com/distkit/dist/runtime/wire.(*Conn).request in goroutine 1
-	/dist/runtime/wire/conn.go:270 +0x18
+github.com/distkit/dist/internal/wire.(*Conn).serve(0xc0)
+	/dist/internal/wire/conn.go:310 +0x18
+created by github.com/distkit/dist/internal/wire.(*Conn).request in goroutine 1
+	/dist/internal/wire/conn.go:270 +0x18
 
 goroutine 24 [select]:
 example.com/raft.(*node).loop.func1()
@@ -61,8 +61,8 @@ github.com/distkit/dist/runtime.(*Local).end(0xc0)
 goroutine 29 [syscall]:
 syscall.Syscall(0x1, 0x5)
 	/usr/local/go/src/syscall/syscall_linux.go:74 +0x18
-github.com/distkit/dist/runtime/wire.(*Conn).serve.func1()
-	/dist/runtime/wire/conn.go:411 +0x18
+github.com/distkit/dist/internal/wire.(*Conn).serve.func1()
+	/dist/internal/wire/conn.go:411 +0x18
 runtime.Goexit()
 	/usr/local/go/src/runtime/panic.go:694 +0x18
 raft.has(0x1)
@@ -86,8 +86,8 @@ net/rpc.(*service).call(0xc0)
 
 goroutine 27 [running]:
 	goroutine running on other thread; stack unavailable
-created by github.com/distkit/dist/runtime/wire.(*Conn).request in goroutine 1
-	/dist/runtime/wire/conn.go:270 +0x18
+created by github.com/distkit/dist/internal/wire.(*Conn).request in goroutine 1
+	/dist/internal/wire/conn.go:270 +0x18
 `
 
 func TestDumpLines(t *testing.T) {
@@ -169,8 +169,8 @@ github.com/distkit/dist/examples/shop.sweep(0x1)
 goroutine 9 [IO wait]:
 internal/poll.runtime_pollWait(0x1)
 	/go/src/runtime/netpoll.go:351 +0x1
-github.com/distkit/dist/runtime/wire.(*Conn).Serve(0x1)
-	/dist/runtime/wire/conn.go:99 +0x1
+github.com/distkit/dist/internal/wire.(*Conn).Serve(0x1)
+	/dist/internal/wire/conn.go:99 +0x1
 created by github.com/distkit/dist/runtime/engine/process.New in goroutine 1
 	/dist/runtime/engine/process/node.go:9 +0x1
 `

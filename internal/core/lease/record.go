@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // Sinks receive what happens in a cluster. Each may be nil.

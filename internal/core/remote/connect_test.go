@@ -22,8 +22,8 @@ import (
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 func recordOf(t *testing.T, s *remote.Server) remote.Record {

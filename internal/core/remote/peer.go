@@ -14,9 +14,9 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/sys/usersocket"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // greet performs the handshake, and reports whether the client is accepted. A client with the wrong user or secret is rejected

@@ -28,9 +28,9 @@ import (
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/usersocket"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 func init() {

@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // protocols has a hash of the transmitted types for each version of the protocol. If the last hash no longer matches, the

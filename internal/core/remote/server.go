@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/usersocket"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // Options say what kind of owner a Server is.

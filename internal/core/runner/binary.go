@@ -21,10 +21,10 @@ import (
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/launch"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A Channel is the test's end of a node's control channel.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/fault/clock"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A node is the state that is shared by commands, readers, and the goroutines that judge exits.

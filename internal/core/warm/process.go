@@ -10,10 +10,10 @@ import (
 	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/launch"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A Process runs the test binary, and may become any node. It is starting, ready, or has failed.

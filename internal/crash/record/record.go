@@ -13,7 +13,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // Path returns the file with the record of a node's directory. The file is next to the directory, and is removed with the

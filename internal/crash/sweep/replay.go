@@ -14,7 +14,7 @@ import (
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // envCrash names a kept state, which is then verified instead of the sweep that it came from. The directory is kept, rather than

@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/node"
 	"github.com/distkit/dist/internal/sys/launcher"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 var role = launcher.Role{Env: "DIST_VERIFIER", Purpose: "to verify a crash state"}

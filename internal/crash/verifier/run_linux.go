@@ -24,7 +24,7 @@ import (
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/text/testify"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // A process is a running verifier.

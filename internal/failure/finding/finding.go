@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A Kind says what a failure means.

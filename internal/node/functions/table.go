@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A Function is an entry of the table: what a node can be asked to run.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/blame"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // Requests from the test to a node, with their argument and result.

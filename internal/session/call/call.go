@@ -12,9 +12,9 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // Mistake marks the error of a call that was not made because dist was used wrongly, and keeps its text. A diagnosis of misuse is

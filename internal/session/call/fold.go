@@ -9,10 +9,10 @@ import (
 
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/node/cause"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/wire"
+	"github.com/distkit/dist/internal/wire/cause"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // callErrors are the errors of one call on several nodes. Its text leads with

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/node/cause"
+	"github.com/distkit/dist/internal/wire"
+	"github.com/distkit/dist/internal/wire/cause"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 func TestFoldCalls(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // idleTimeout is how long a failed test waits for the nodes to report which ports they listen on. Paused nodes do not answer.

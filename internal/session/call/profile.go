@@ -8,8 +8,8 @@ import (
 
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // Profile asks a node for a profile.

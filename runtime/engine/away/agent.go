@@ -19,10 +19,10 @@ import (
 
 	"github.com/distkit/dist/internal/sys/mux"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // EnvAgent makes this binary an agent. Its value is the directory for everything that the agent writes.

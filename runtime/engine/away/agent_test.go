@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sys/mux"
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // TestStrangers checks that an agent does nothing for a client that does not know the secret, and serves other agents only the

@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sys/mux"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A Provider creates pods.

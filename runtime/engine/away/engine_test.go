@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // simulated returns an engine with one pod, which starts nothing, and the location for nodes in that pod.

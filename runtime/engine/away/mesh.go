@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sys/mux"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/network/links"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A mesh is the network of one cluster, as seen from one pod or from the test process. All nodes are reachable there at their

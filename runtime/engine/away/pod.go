@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sys/mux"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A pod is the test side of an agent.

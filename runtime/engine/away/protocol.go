@@ -8,10 +8,10 @@ import (
 	"syscall"
 
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/network"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // An opening is the first message of a stream between two agents, or between an agent and the test process. It is sent with

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/distkit/dist/internal/sys/mux"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A simulation makes pods that answer as an agent does, and start nothing. It implements Provider.

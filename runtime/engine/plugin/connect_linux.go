@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/sys/forkexec"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // connect starts the engine's program.

@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A connection is the connection to one engine program.

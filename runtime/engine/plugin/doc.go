@@ -24,7 +24,7 @@
 //	test    {"protocol": 1, "module": "v1.2.3", "run": "/tmp/dist-…"}
 //	engine  {"protocol": 1, "module": "v1.2.3", "refused": {"code": "…", "text": "…"}}
 //
-// Frames follow, as package [github.com/distkit/dist/runtime/wire] describes them. The test side
+// Frames follow, as package [github.com/distkit/dist/internal/wire] describes them. The test side
 // sends the requests whose names begin with "engine.", and the engine sends the requests that begin
 // with "test.". Their bodies are the structs in protocol.go, in CBOR, as maps keyed by field name.
 // Each response is a map with the key Value, and the key Problem if the request failed.

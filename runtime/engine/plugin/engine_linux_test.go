@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // TestSilent covers an engine program that neither answers nor exits.

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/program"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // buildTime is how long it may take to build an engine, including the download of its dependencies.

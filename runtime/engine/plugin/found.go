@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sys/stamp"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/program"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A found is a cached result of find, with the files that determined it. Every test binary with a container waits for find, and

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // Protocol is the version of the protocol that this file defines.

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // A Backend is the part that an engine implements: [Containers] or [Pods]. It is safe for concurrent use. Its errors are shown to

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 func TestCanceledDialClosesLateStream(t *testing.T) {

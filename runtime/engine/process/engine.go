@@ -14,9 +14,9 @@ import (
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/sys/standby"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"github.com/distkit/dist/internal/text/platform"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 var errUnsupported = errors.New("nodes of the test binary need Unix sockets and process groups, which this engine does not have on Windows; use WSL, or " + platform.Remedy)

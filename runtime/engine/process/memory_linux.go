@@ -5,8 +5,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/wire"
-	"github.com/distkit/dist/runtime/wire/ring"
+	"github.com/distkit/dist/internal/wire"
+	"github.com/distkit/dist/internal/wire/ring"
 )
 
 // ringSize is how many bytes can be in flight to the other side: one MiB, plus the frame's header. Pages that no data has passed

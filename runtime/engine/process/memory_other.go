@@ -6,7 +6,7 @@ import (
 	"errors"
 	"os"
 
-	"github.com/distkit/dist/runtime/wire"
+	"github.com/distkit/dist/internal/wire"
 )
 
 // newMemory returns no memory: on this system a control channel is only a socket.

@@ -26,11 +26,11 @@ import (
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/sys/standby"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/network/namespaces"
 	"github.com/distkit/dist/runtime/volume"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // Descriptors of a node beyond the standard three.

@@ -25,9 +25,9 @@ import (
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 // The test binary plays all parts: the tests, nodes, what nodes start, and a

@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/wire"
 )
 
 var (

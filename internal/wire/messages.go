@@ -9,7 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"github.com/distkit/dist/internal/node/protobuf"
+	"github.com/distkit/dist/internal/wire/protobuf"
 )
 
 // Package cbor has no hook for a type that lacks its methods. So this file walks every part of a value that leads to a protobuf

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime/wire/ring"
+	"github.com/distkit/dist/internal/wire/ring"
 )
 
 // frame is a frame as a peer may send it.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"github.com/distkit/dist/internal/node/protobuf"
+	"github.com/distkit/dist/internal/wire/protobuf"
 )
 
 // CBOR rather than JSON or gob: byte slices cross as they are, struct{} and nil

@@ -18,7 +18,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/sys/standby"
-	"github.com/distkit/dist/runtime/wire/ring"
+	"github.com/distkit/dist/internal/wire/ring"
 )
 
 // MaxFrame is the largest frame either side sends or accepts, in bytes. A peer

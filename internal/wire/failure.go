@@ -13,7 +13,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/distkit/dist/internal/node/cause"
+	"github.com/distkit/dist/internal/wire/cause"
 )
 
 // A RemoteError is the error that the far side's handler returned. Its text

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/runtime/wire/ring"
+	"github.com/distkit/dist/internal/wire/ring"
 )
 
 // A Memory is shared between two processes, and has a ring for each direction. The zero Memory means that there is no shared

@@ -21,7 +21,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/wire/ring"
+	"github.com/distkit/dist/internal/wire/ring"
 )
 
 // sockets returns the two ends of a Unix socket.

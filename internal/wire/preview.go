@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/distkit/dist/internal/node/protobuf"
+	"github.com/distkit/dist/internal/wire/protobuf"
 )
 
 // A previewer writes the first fields of protobuf messages as CBOR, for Show: their wire format lacks the field names, which
