@@ -56,8 +56,8 @@
 //
 // Network faults affect traffic between nodes at the addresses that dist assigns. For connections
 // between the test and the nodes, use [Cluster.Client]. Calls are never cut or delayed. There are
-// two backends, which differ in details: [github.com/distkit/dist/runtime/network/links] and
-// [github.com/distkit/dist/runtime/network/namespaces].
+// two backends, which differ in details: [github.com/distkit/dist/internal/network/links] and
+// [github.com/distkit/dist/internal/network/namespaces].
 //
 // Only clusters that need network faults are set up for them, because that slows their traffic and
 // must happen before the nodes get their addresses. distgen finds the tests that reach

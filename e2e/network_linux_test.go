@@ -8,8 +8,8 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/network/namespaces"
 )
 
 // needNamespaces skips a test where nodes can have no networks of their own, unless

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
-	"github.com/distkit/dist/runtime/network/namespaces"
 )
 
 // failures records what would fail a test.

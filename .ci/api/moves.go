@@ -22,4 +22,8 @@ var moves = []move{
 	{from: "runtime/artifacts", to: "internal/failure/artifacts"},
 	{from: "runtime/wire", to: "internal/wire", forEngines: true},
 	{from: "runtime/wire/ring", to: "internal/wire/ring"},
+	{from: "runtime/network", to: "internal/network", forEngines: true},
+	{from: "runtime/network/backend", to: "internal/network/backend"},
+	{from: "runtime/network/links", to: "internal/network/links"},
+	{from: "runtime/network/namespaces", to: "internal/network/namespaces"},
 }

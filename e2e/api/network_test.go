@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/network/namespaces"
 )
 
 func init() { testenv.SetParallel(4) } // tests of cuts mostly wait for silence

@@ -42,7 +42,7 @@ var layers = []struct{ name, packages string }{
 	{"both sides", "internal/gotest/capture internal/gotest/eventually internal/gotest/protect internal/node/functions internal/node/profile"},
 	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
 	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
-		runtime/network runtime/network/backend runtime/network/internal/conformance runtime/network/links runtime/network/namespaces`},
+		internal/network internal/network/backend internal/network/conformance internal/network/links internal/network/namespaces`},
 	{"strategies", "internal/search internal/search/corpus internal/search/shard internal/search/shrink internal/search/simulated"},
 	{"trials as data", "internal/fault/execute internal/search/judge internal/search/trial"},
 	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/failure/excuse internal/failure/exit internal/failure/finding internal/scope internal/failure/artifacts runtime/diagnostics internal/failure/events internal/sys/inspect

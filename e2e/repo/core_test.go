@@ -180,14 +180,14 @@ func TestReleasedNamesReachOnlyData(t *testing.T) {
 }
 
 // belowScope are the trees that run clusters, for tests and trials alike.
-var belowScope = []string{"internal/core", "internal/inject", "internal/fault", "runtime/manager", "runtime/engine", "runtime/network", "runtime/program", "runtime/volume", "disk"}
+var belowScope = []string{"internal/core", "internal/inject", "internal/fault", "runtime/manager", "runtime/engine", "internal/network", "runtime/program", "runtime/volume", "disk"}
 
 func TestForbiddenImports(t *testing.T) {
 	for _, f := range sources(t) {
 		switch {
 		case f.imports(`runtime/cluster"`) && !f.in("runtime/manager/keeper"):
 			t.Errorf("%s imports the facade: use the packages under internal/core", f.name)
-		case (f.imports("internal/scope") || f.imports("internal/failure/finding") || f.imports("internal/fault/faultplan")) && f.in(belowScope...) && !f.in("internal/fault/execute", "internal/fault/faultplan") && f.name != "runtime/network/seed.go" && f.name != "runtime/manager/seed.go":
+		case (f.imports("internal/scope") || f.imports("internal/failure/finding") || f.imports("internal/fault/faultplan")) && f.in(belowScope...) && !f.in("internal/fault/execute", "internal/fault/faultplan") && f.name != "internal/network/seed.go" && f.name != "runtime/manager/seed.go":
 			t.Errorf("%s knows of trials: add what they need to lease.Terms", f.name)
 		case f.imports("internal/core") && f.in("internal/node", "internal/crash"):
 			t.Errorf("%s runs on nodes, and imports the core: use package nodeproto", f.name)

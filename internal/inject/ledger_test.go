@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/internal/network"
 )
 
 var names = []string{"a", "b", "c", "d"}

@@ -14,12 +14,12 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/network"
+	"github.com/distkit/dist/internal/network/backend"
+	proxies "github.com/distkit/dist/internal/network/links"
+	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/runtime/network"
-	"github.com/distkit/dist/runtime/network/backend"
-	proxies "github.com/distkit/dist/runtime/network/links"
-	"github.com/distkit/dist/runtime/network/namespaces"
 )
 
 // links executes the ops on the network.

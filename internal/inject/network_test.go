@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/internal/network"
 )
 
 // TestWithNames checks that errors of the network, which numbers its nodes, show the nodes' names.

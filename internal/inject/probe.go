@@ -8,8 +8,8 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
-	proxies "github.com/distkit/dist/runtime/network/links"
-	"github.com/distkit/dist/runtime/network/namespaces"
+	proxies "github.com/distkit/dist/internal/network/links"
+	"github.com/distkit/dist/internal/network/namespaces"
 )
 
 // Probe returns an error if the cluster lacks something that an op needs. It injects nothing.

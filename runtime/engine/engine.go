@@ -15,11 +15,11 @@ import (
 
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/network"
+	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/network"
-	"github.com/distkit/dist/runtime/network/namespaces"
 	"github.com/distkit/dist/runtime/volume"
 )
 

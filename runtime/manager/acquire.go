@@ -12,13 +12,13 @@ import (
 	"github.com/distkit/dist/internal/core/attached"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/inject"
+	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/network/backend"
 	"github.com/distkit/dist/runtime/program"
 )
 

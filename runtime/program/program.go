@@ -18,12 +18,12 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/antithesis"
+	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/internal/text/shellword"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/network/namespaces"
 	"github.com/distkit/dist/runtime/volume"
 )
 

@@ -20,8 +20,8 @@ import (
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/clock"
+	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/private"
-	"github.com/distkit/dist/runtime/network/namespaces"
 	"github.com/distkit/dist/runtime/volume"
 )
 

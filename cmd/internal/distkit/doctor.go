@@ -15,6 +15,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/internal/text/platform"
 	"github.com/distkit/dist/requirement"
@@ -22,7 +23,6 @@ import (
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/network"
 )
 
 const doctorHelp = `usage: go tool distkit doctor [-fix] [-json] [-C dir]

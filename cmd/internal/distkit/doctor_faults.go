@@ -6,11 +6,11 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/network"
+	"github.com/distkit/dist/internal/network/links"
+	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/network"
-	"github.com/distkit/dist/runtime/network/links"
-	"github.com/distkit/dist/runtime/network/namespaces"
 )
 
 // checkFaults tries by what the network between nodes can have faults here, by

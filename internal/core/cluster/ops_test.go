@@ -18,9 +18,9 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/fault/clock"
+	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/volume"
 )
 

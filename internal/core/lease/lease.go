@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/failure/unattended"
-	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/internal/network"
 )
 
 // An Owner leases clusters.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/nettrace"
-	"github.com/distkit/dist/runtime/network/backend"
 	"github.com/distkit/dist/runtime/program"
 )
 

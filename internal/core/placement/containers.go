@@ -10,12 +10,12 @@ import (
 
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/network"
+	"github.com/distkit/dist/internal/network/backend"
+	"github.com/distkit/dist/internal/network/links"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/sockets"
 	"github.com/distkit/dist/runtime/engine/plugin"
-	"github.com/distkit/dist/runtime/network"
-	"github.com/distkit/dist/runtime/network/backend"
-	"github.com/distkit/dist/runtime/network/links"
 	"github.com/distkit/dist/runtime/program"
 )
 

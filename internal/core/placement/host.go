@@ -17,11 +17,11 @@ import (
 	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/engine/plugin"
-	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/program"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/network"
 	"github.com/distkit/dist/runtime/program"
 )
 

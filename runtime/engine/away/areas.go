@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/internal/network"
 )
 
 // An area is a set of pairs of nodes that have the same condition: all pairs from a node in From to a node in To. A partition of

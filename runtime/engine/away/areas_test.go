@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime/network"
+	"github.com/distkit/dist/internal/network"
 )
 
 // TestAreas checks that all pairs arrive, and each only where one of its nodes is.

@@ -20,7 +20,7 @@
 //
 // Nodes have the loopback addresses that they would have on one machine, so an address refers to the same node
 // everywhere. Each pod has links for all nodes of a cluster (mesh.go), from package
-// [github.com/distkit/dist/runtime/network/links]. Behind the link to a node in another pod is a forwarder, which
+// [github.com/distkit/dist/internal/network/links]. Behind the link to a node in another pod is a forwarder, which
 // connects to that pod's agent: from the test process through the stream, and from another pod directly,
 // authenticated by a secret of the run.
 //

@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/network"
+	"github.com/distkit/dist/internal/network/links"
 	"github.com/distkit/dist/internal/sys/mux"
 	"github.com/distkit/dist/internal/wire"
-	"github.com/distkit/dist/runtime/network"
-	"github.com/distkit/dist/runtime/network/links"
 )
 
 // A mesh is the network of one cluster, as seen from one pod or from the test process. All nodes are reachable there at their

@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/network"
+	"github.com/distkit/dist/internal/network/links"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/network"
-	"github.com/distkit/dist/runtime/network/links"
 )
 
 // Nodes describes the nodes of a cluster that is about to start.

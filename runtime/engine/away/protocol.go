@@ -7,11 +7,11 @@ import (
 	"io/fs"
 	"syscall"
 
+	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/network"
 )
 
 // An opening is the first message of a stream between two agents, or between an agent and the test process. It is sent with
