@@ -6,9 +6,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // PowerOff simulates a power failure: it kills all of the node's processes and discards their
@@ -214,7 +214,7 @@ func (d *Disk) Heal() error {
 //
 // For details, see [volume.Lost] or run
 //
-//	go doc github.com/distkit/dist/runtime/volume.Lost
+//	go doc github.com/distkit/dist/internal/disk/volume.Lost
 type Lost = volume.Lost
 
 // Lost returns what the last [Node.PowerOff] or [Trigger.PowerOff] rolled back. If that is always

@@ -12,8 +12,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/sys/lineage"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // maxWrite is the maximum size of one write request from the kernel, in bytes.

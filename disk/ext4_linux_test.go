@@ -16,12 +16,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/crash"
-	"github.com/distkit/dist/internal/crash/record"
+	"github.com/distkit/dist/internal/disk/crash"
+	"github.com/distkit/dist/internal/disk/record"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 var ext4Scripts = flag.Uint64("ext4", 0, "how many random scripts TestAgainstExt4 runs, from -seed on; 0 skips the tests on ext4")

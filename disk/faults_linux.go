@@ -14,9 +14,9 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // A faultSet holds the faults that are active between two calls to SetFaults.

@@ -7,7 +7,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/volume"
+	"github.com/distkit/dist/internal/disk/volume"
 )
 
 // fileRequest returns the request for an operation on the contents of an open file.

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // envLife is the variable that makes the test binary run one of lives on a disk.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault/point"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // points are the crash points that a node has passed since the test last asked. d.triggers.mu guards them.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/volume"
+	"github.com/distkit/dist/internal/disk/volume"
 )
 
 // PowerOff rolls the directory back to what a real disk would hold after a power failure at this

@@ -9,8 +9,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/crash/record"
-	"github.com/distkit/dist/runtime/volume"
+	"github.com/distkit/dist/internal/disk/record"
+	"github.com/distkit/dist/internal/disk/volume"
 )
 
 // A recorder wraps a connection. While recording, it logs the requests that a trigger counts as

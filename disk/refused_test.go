@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/runtime/volume"
+	"github.com/distkit/dist/internal/disk/volume"
 )
 
 func init() {

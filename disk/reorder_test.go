@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 var reorderRounds = flag.Int("reorder-rounds", 40, "power failures of TestReorderModel")

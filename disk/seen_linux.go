@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/runtime/volume"
+	"github.com/distkit/dist/internal/disk/volume"
 )
 
 // maxExamples is how many names are shown for a pattern that matches no file.

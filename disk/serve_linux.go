@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/sys/passfd"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 func init() { volume.Link(serve) }

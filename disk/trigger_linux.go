@@ -12,8 +12,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/sys/lineage"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // triggers is the state of the faults that crash a node at a file operation. Its lock puts the

@@ -24,10 +24,10 @@ import (
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/antithesis"
 	crashsweep "github.com/distkit/dist/internal/crash/sweep"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // A result is a testing.TB that captures the output of Crashes.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/faultplan"
@@ -24,7 +25,6 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // keepJournal appends to a file and syncs it, until that fails or the process ends.

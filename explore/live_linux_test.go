@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/crash"
-	"github.com/distkit/dist/internal/crash/record"
+	"github.com/distkit/dist/internal/disk/crash"
+	"github.com/distkit/dist/internal/disk/record"
 	"github.com/distkit/dist/internal/testenv"
 )
 

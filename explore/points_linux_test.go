@@ -9,8 +9,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // serveSettings rewrites a file at each start, after many other operations. Unless the rewrite is atomic, exactly

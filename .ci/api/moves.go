@@ -26,4 +26,5 @@ var moves = []move{
 	{from: "runtime/network/backend", to: "internal/network/backend"},
 	{from: "runtime/network/links", to: "internal/network/links"},
 	{from: "runtime/network/namespaces", to: "internal/network/namespaces"},
+	{from: "runtime/volume", to: "internal/disk/volume"},
 }

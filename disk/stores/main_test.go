@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/testenv"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 func init() { testenv.SetParallel(4) } // a store and its disk take turns, and wait for syncs

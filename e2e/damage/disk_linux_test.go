@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // The store never syncs.

@@ -41,7 +41,7 @@ var layers = []struct{ name, packages string }{
 	{"node side", "internal/node"},
 	{"both sides", "internal/gotest/capture internal/gotest/eventually internal/gotest/protect internal/node/functions internal/node/profile"},
 	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
-	{"networks and disks", `disk disk/stores runtime/volume internal/crash internal/crash/record
+	{"networks and disks", `disk disk/stores internal/disk/volume internal/disk/crash internal/disk/record
 		internal/network internal/network/backend internal/network/conformance internal/network/links internal/network/namespaces`},
 	{"strategies", "internal/search internal/search/corpus internal/search/shard internal/search/shrink internal/search/simulated"},
 	{"trials as data", "internal/fault/execute internal/search/judge internal/search/trial"},

@@ -180,7 +180,7 @@ func TestReleasedNamesReachOnlyData(t *testing.T) {
 }
 
 // belowScope are the trees that run clusters, for tests and trials alike.
-var belowScope = []string{"internal/core", "internal/inject", "internal/fault", "runtime/manager", "runtime/engine", "internal/network", "runtime/program", "runtime/volume", "disk"}
+var belowScope = []string{"internal/core", "internal/inject", "internal/fault", "runtime/manager", "runtime/engine", "internal/network", "runtime/program", "internal/disk/volume", "disk"}
 
 func TestForbiddenImports(t *testing.T) {
 	for _, f := range sources(t) {
@@ -189,7 +189,7 @@ func TestForbiddenImports(t *testing.T) {
 			t.Errorf("%s imports the facade: use the packages under internal/core", f.name)
 		case (f.imports("internal/scope") || f.imports("internal/failure/finding") || f.imports("internal/fault/faultplan")) && f.in(belowScope...) && !f.in("internal/fault/execute", "internal/fault/faultplan") && f.name != "internal/network/seed.go" && f.name != "runtime/manager/seed.go":
 			t.Errorf("%s knows of trials: add what they need to lease.Terms", f.name)
-		case f.imports("internal/core") && f.in("internal/node", "internal/crash"):
+		case f.imports("internal/core") && f.in("internal/node", "internal/disk/crash"):
 			t.Errorf("%s runs on nodes, and imports the core: use package nodeproto", f.name)
 		}
 	}

@@ -6,10 +6,10 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/damage"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // damage flips bits in a file of a node, or truncates one. It is an op of the node's process, so

@@ -13,9 +13,9 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/fusermount"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // disks executes the ops on a node's disk.

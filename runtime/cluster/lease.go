@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/program"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // An Owner leases clusters.

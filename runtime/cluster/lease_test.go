@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/program"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // A backend records the last operation, and always gives the same answer.

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/network"
@@ -20,7 +21,6 @@ import (
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // An Engine starts nodes. It is safe for concurrent use: a cluster's nodes are

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // This file has the fault methods of released versions of this package. Each builds an op, as package dist does.

@@ -8,13 +8,13 @@ import (
 
 	"github.com/distkit/dist/internal/core/attached"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/inject"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 func (l *Lease) handles() inject.Handles {

@@ -18,13 +18,13 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/antithesis"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/internal/text/shellword"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // A Spec is one node of a program's cluster.

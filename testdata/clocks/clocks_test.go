@@ -19,10 +19,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/nemesis"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 //go:generate go run github.com/distkit/dist/cmd/distgen

@@ -21,8 +21,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 var runtimes = flag.Bool("runtimes", false, "run TestRuntimes, which needs python3, java and node")

@@ -18,11 +18,11 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/private"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 //go:generate go run github.com/distkit/dist/cmd/distgen

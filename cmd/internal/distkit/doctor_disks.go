@@ -3,10 +3,10 @@ package distkit
 import (
 	"errors"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // checkDisks checks whether simulated disks work, by mounting one.

@@ -17,11 +17,11 @@ import (
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // TestActs applies every operation to nodes.

@@ -7,11 +7,11 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/program"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // A Kind selects an operation. Followed by the name of a node, it names the operation in errors.

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // A Disk is the part of a [volume.Volume] that bears on a node's processes.

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // A machine simulates a program and its disk. It is the Runner, the Disk and the Listener of one

@@ -15,10 +15,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/volume"
 )
 
 // A Config describes a node.

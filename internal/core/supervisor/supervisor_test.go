@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/distkit/dist/runtime/volume"
+	"github.com/distkit/dist/internal/disk/volume"
 )
 
 var seeds = flag.Uint64("seeds", 200, "how many seeds TestEachExitOnce tries")

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/crash/record"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/disk/record"
 	"github.com/distkit/dist/internal/node"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/antithesis"
-	"github.com/distkit/dist/internal/crash"
-	"github.com/distkit/dist/internal/crash/record"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/disk/crash"
+	"github.com/distkit/dist/internal/disk/record"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/node/functions"

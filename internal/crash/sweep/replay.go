@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/distkit/dist/internal/crash"
+	"github.com/distkit/dist/internal/disk/crash"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/text/inert"

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"unicode"
 
-	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/disk/crash"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/sys/nettrace"

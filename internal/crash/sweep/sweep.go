@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/antithesis"
-	"github.com/distkit/dist/internal/crash"
 	"github.com/distkit/dist/internal/crash/verifier"
+	"github.com/distkit/dist/internal/disk/crash"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"

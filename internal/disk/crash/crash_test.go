@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/crash/record"
+	"github.com/distkit/dist/internal/disk/record"
 )
 
 const root = 1

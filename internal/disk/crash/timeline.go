@@ -8,7 +8,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/distkit/dist/internal/crash/record"
+	"github.com/distkit/dist/internal/disk/record"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/distkit/dist/internal/crash/record"
-	"github.com/distkit/dist/runtime/volume"
+	"github.com/distkit/dist/internal/disk/record"
+	"github.com/distkit/dist/internal/disk/volume"
 )
 
 // Around describes the last n file operations and acknowledgements before a state's crash, and the file operation that would have

@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 	"path"
 
-	"github.com/distkit/dist/internal/crash/record"
+	"github.com/distkit/dist/internal/disk/record"
 )
 
 // A Tree lists a directory and everything in it. The root comes first, and each directory comes before its entries.

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/crash/record"
+	"github.com/distkit/dist/internal/disk/record"
 )
 
 // Load replays the record in a file, which it maps. The Timeline and its trees are valid until

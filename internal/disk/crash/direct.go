@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/distkit/dist/internal/crash/record"
+	"github.com/distkit/dist/internal/disk/record"
 )
 
 // directSyncs finds the directory changes that a store has synced itself, as opposed to changes that the journal committed along
