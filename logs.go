@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/distkit/dist/internal/logwatch"
+	"github.com/distkit/dist/internal/engine/logwatch"
 )
 
 // WaitLog is like [Node.WaitLog], but waits for any node and also returns the one that printed the

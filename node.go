@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/distkit/dist/internal/engine/logwatch"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/logwatch"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"

@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/runtime/engine/process"
+	"github.com/distkit/dist/internal/engine/process"
 )
 
 // A kept is a program's cluster that is up, as after distkit up.

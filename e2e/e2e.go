@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // The packages that tests run as test binaries of their own, built as this one

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/internal/testenv/podstory"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // inPods makes the nodes of a run start in pods.

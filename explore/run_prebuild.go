@@ -8,10 +8,10 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // prebuild builds the programs that trials may run, if distkit search is going to ship them to pods. It builds

@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/antithesis"
+	"github.com/distkit/dist/internal/engine/antithesis"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
@@ -19,7 +20,6 @@ import (
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
 )
 

@@ -27,4 +27,9 @@ var moves = []move{
 	{from: "runtime/network/links", to: "internal/network/links"},
 	{from: "runtime/network/namespaces", to: "internal/network/namespaces"},
 	{from: "runtime/volume", to: "internal/disk/volume"},
+	{from: "runtime/engine", to: "internal/engine", forEngines: true},
+	{from: "runtime/engine/away", to: "internal/engine/away"},
+	{from: "runtime/engine/plugin", to: "internal/engine/plugin", forEngines: true},
+	{from: "runtime/engine/process", to: "internal/engine/process"},
+	{from: "runtime/program", to: "internal/engine/program"},
 }

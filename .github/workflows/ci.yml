@@ -49,7 +49,7 @@ jobs:
         with:
           go-version-file: go.mod
       - run: go test -count=100 ./examples/note ./examples/quickstart ./examples/guide/calls
-      - run: go test -count=10 -run='^Test(Nodes|Serve|ProgramAndDamage|Explore)$' ./runtime/engine/process/testdata/macos
+      - run: go test -count=10 -run='^Test(Nodes|Serve|ProgramAndDamage|Explore)$' ./internal/engine/process/testdata/macos
       - run: go test ./internal/sys/allowance
       - uses: actions/upload-artifact@v6
         if: failure()

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/node"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
-	"github.com/distkit/dist/runtime/engine/process"
 )
 
 // What this process is to do, and when it began to.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/runtime/engine/plugin"
+	"github.com/distkit/dist/internal/engine/plugin"
 )
 
 // inside is the variable that is set in the child process, which has its own network namespace for pods.

@@ -30,7 +30,7 @@ var layers = []struct{ name, packages string }{
 		internal/session/plans internal/recording internal/recording/replay internal/recording/summary internal/session/tenant`},
 	{"facade", "runtime/cluster runtime/manager/keeper"},
 	{"manager", "runtime/manager"},
-	{"executors of faults", "internal/inject internal/logwatch"},
+	{"executors of faults", "internal/inject internal/engine/logwatch"},
 	{"owners", "internal/core/attached internal/core/coretest internal/core/legacy internal/core/remote"},
 	{"pool", "internal/core/pool"},
 	{"cluster", "internal/core/cluster"},
@@ -40,17 +40,17 @@ var layers = []struct{ name, packages string }{
 	{"supervisor", "internal/core internal/core/supervisor internal/core/dump internal/core/failure"},
 	{"node side", "internal/node"},
 	{"both sides", "internal/gotest/capture internal/gotest/eventually internal/gotest/protect internal/node/functions internal/node/profile"},
-	{"engines", "internal/node/nodeproto runtime/engine runtime/engine/away runtime/engine/plugin runtime/engine/process runtime/program"},
+	{"engines", "internal/node/nodeproto internal/engine internal/engine/away internal/engine/plugin internal/engine/process internal/engine/program"},
 	{"networks and disks", `disk disk/stores internal/disk/volume internal/disk/crash internal/disk/record
 		internal/network internal/network/backend internal/network/conformance internal/network/links internal/network/namespaces`},
 	{"strategies", "internal/search internal/search/corpus internal/search/shard internal/search/shrink internal/search/simulated"},
 	{"trials as data", "internal/fault/execute internal/search/judge internal/search/trial"},
 	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/failure/excuse internal/failure/exit internal/failure/finding internal/scope internal/failure/artifacts runtime/diagnostics internal/failure/events internal/sys/inspect
 		internal/sys/allowance internal/wire internal/wire/ring`},
-	{"base", `requirement requirement/directive internal/antithesis internal/wire/cause internal/wire/protobuf internal/failure/crashlog internal/fault/damage internal/sys/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
+	{"base", `requirement requirement/directive internal/engine/antithesis internal/wire/cause internal/wire/protobuf internal/failure/crashlog internal/fault/damage internal/sys/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
 		internal/failure/blame internal/failure/catch internal/sys/prebuilt internal/fault/clock internal/fault/clock/realtime internal/fault/clock/vdso
 		internal/fault/preempt internal/fault/preempt/hook internal/fault/preempt/toolexec
-		internal/sys/fusermount internal/sys/launch internal/sys/launcher internal/sys/lineage internal/sys/nodefiles internal/text/excerpt internal/text/inert internal/text/lazy internal/text/platform internal/text/shellword internal/text/spelling internal/text/testify internal/failure/source internal/failure/stack internal/sys/sleep internal/sys/stamp internal/sys/standby internal/testenv internal/text/rerun internal/sys/testflag internal/failure/unattended internal/sys/untracked
+		internal/sys/fusermount internal/engine/launch internal/sys/launcher internal/sys/lineage internal/sys/nodefiles internal/text/excerpt internal/text/inert internal/text/lazy internal/text/platform internal/text/shellword internal/text/spelling internal/text/testify internal/failure/source internal/failure/stack internal/sys/sleep internal/sys/stamp internal/sys/standby internal/testenv internal/text/rerun internal/sys/testflag internal/failure/unattended internal/sys/untracked
 		internal/sys/forkexec internal/sys/host internal/sys/lockfile internal/sys/passfd internal/sys/usersocket internal/sys/load internal/sys/procfs internal/sys/procgroup runtime/procstat`},
 	{"faults", "internal/check/oplog internal/fault/point internal/fault internal/text/nodeset internal/text/plural internal/sys/private"},
 }

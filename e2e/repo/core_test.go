@@ -180,7 +180,7 @@ func TestReleasedNamesReachOnlyData(t *testing.T) {
 }
 
 // belowScope are the trees that run clusters, for tests and trials alike.
-var belowScope = []string{"internal/core", "internal/inject", "internal/fault", "runtime/manager", "runtime/engine", "internal/network", "runtime/program", "internal/disk/volume", "disk"}
+var belowScope = []string{"internal/core", "internal/inject", "internal/fault", "runtime/manager", "internal/engine", "internal/network", "internal/engine/program", "internal/disk/volume", "disk"}
 
 func TestForbiddenImports(t *testing.T) {
 	for _, f := range sources(t) {
@@ -206,7 +206,7 @@ func TestNoDetours(t *testing.T) {
 				}
 			case *ast.CallExpr:
 				switch called := types.ExprString(n.Fun); {
-				case called == "context.WithValue" && f.in("internal/core", "internal/fault/clock", "internal/sys/nettrace", "internal/antithesis", "runtime/engine", "runtime/program") && f.name != "internal/core/calls/step.go":
+				case called == "context.WithValue" && f.in("internal/core", "internal/fault/clock", "internal/sys/nettrace", "internal/engine/antithesis", "internal/engine", "internal/engine/program") && f.name != "internal/core/calls/step.go":
 					t.Errorf("%s passes a value in a context: add it to launch.Options", f.name)
 				case strings.HasSuffix(called, ".poll") && f.in("nemesis", "internal/fault/execute", "workload") && asksRunning(n):
 					t.Errorf("%s polls for an exit: use Injector.AwaitExit", f.name)

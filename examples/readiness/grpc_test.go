@@ -23,8 +23,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/program"
+	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/engine/program"
 )
 
 // ask asks the server at an address once, as for a node of an attached cluster.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/logwatch"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/logwatch"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // failpoints extends the executor of processes with two facts that only a node's log reveals: that a process reached a failpoint,

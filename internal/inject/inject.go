@@ -7,8 +7,8 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/engine/logwatch"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/logwatch"
 )
 
 // A Lease is the cluster that ops are executed on.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/preempt"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // processes executes the ops on a node's processes.

@@ -7,9 +7,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine/process"
 )
 
 // sockets returns this process's sockets by inode. An idle client connection

@@ -14,13 +14,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/node/profile"
 	"github.com/distkit/dist/internal/wire"
-	"github.com/distkit/dist/runtime/engine/process"
 )
 
 // A Parent is a node's view of the test process that started it. [process.Child] implements it.

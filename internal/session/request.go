@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/inject"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/node/profile"
@@ -21,7 +22,6 @@ import (
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A Request is one call of Require.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/recording/summary"
 	"github.com/distkit/dist/internal/scope"
@@ -20,7 +21,6 @@ import (
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
 )
 

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/sys/untracked"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // UsesTempDir reports whether the package's tests may call t.TempDir. Call it after Resolve.

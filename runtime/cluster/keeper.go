@@ -13,9 +13,9 @@ import (
 	"github.com/distkit/dist/internal/core/legacy"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/sys/allowance"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A Keeper owns clusters. It is safe for concurrent use, and implements Owner. Its exported fields must be set before the first

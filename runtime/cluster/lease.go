@@ -9,10 +9,10 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // An Owner leases clusters.

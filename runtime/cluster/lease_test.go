@@ -8,9 +8,9 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A backend records the last operation, and always gives the same answer.

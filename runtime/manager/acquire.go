@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/attached"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/inject"
 	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/node/nodeproto"
@@ -19,7 +20,6 @@ import (
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A Request is what one test asks for.

@@ -11,10 +11,10 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // groupsOf returns the groups of a cluster of size nodes, and how many nodes each has. If the test names none, there is one

@@ -15,10 +15,10 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/teardown"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A Lease is one test's hold on a cluster, from Acquire to Release.

@@ -13,9 +13,9 @@ import (
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/core/teardown"
 	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A Manager has the clusters of one test binary. It is safe for concurrent use.

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
 )
 

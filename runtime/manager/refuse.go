@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // Unavailable is returned by Acquire where there is no cluster for the test.

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/program"
 )
 
 func TestOptionalDoesNotHideMistakes(t *testing.T) {

@@ -18,10 +18,10 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/legacy"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // newAllowance returns this process's access to the limit that all test binaries share. It

@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
 )
 

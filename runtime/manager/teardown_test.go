@@ -14,10 +14,10 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/teardown"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
 )
 

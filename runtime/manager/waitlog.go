@@ -7,7 +7,7 @@ import (
 	"regexp"
 
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/logwatch"
+	"github.com/distkit/dist/internal/engine/logwatch"
 )
 
 // WaitLog returns the first matching line that the node's current process has printed, as soon as there is one. It returns a

@@ -14,9 +14,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/standby"
-	"github.com/distkit/dist/runtime/engine/process"
 )
 
 func init() {

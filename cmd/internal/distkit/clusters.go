@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/text/spelling"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // An owned cluster is one that some process on this machine has, and the

@@ -14,8 +14,8 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/engine/plugin"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
 // A daemon holds what Docker or Podman reported about itself, and about the containers left by dead

@@ -15,13 +15,13 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/internal/text/platform"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
 )
 

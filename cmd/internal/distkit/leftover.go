@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/inspect"
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/sys/usersocket"
-	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A leftover is something of this user's that dist has made, that nobody uses

@@ -22,9 +22,9 @@ import (
 	"github.com/distkit/dist/cmd/internal/vettool"
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/requirement/directive"
-	"github.com/distkit/dist/runtime/engine/process"
 )
 
 // Exit statuses, the same for every command.

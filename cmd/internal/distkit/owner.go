@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist/internal/core/legacy"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/sys/allowance"
-	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
 )
 

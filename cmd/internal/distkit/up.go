@@ -21,12 +21,12 @@ import (
 	"github.com/distkit/dist/internal/core/legacy"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine/process"
 	"github.com/distkit/dist/runtime/manager"
-	"github.com/distkit/dist/runtime/program"
 )
 
 const upHelp = `usage: go tool distkit up [flags] program [-- go build flags]

@@ -18,10 +18,10 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/engine/away"
+	"github.com/distkit/dist/internal/engine/plugin"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/search/shard"
-	"github.com/distkit/dist/runtime/engine/away"
-	"github.com/distkit/dist/runtime/engine/plugin"
-	"github.com/distkit/dist/runtime/engine/process"
 )
 
 // MaxPods is the maximum number of pods in a Job. This process keeps a stream open to each pod.

@@ -10,10 +10,10 @@ import (
 	"os"
 	"strings"
 
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/away"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/engine/away"
 )
 
 // A pod belongs to one worker.

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 const progressEvery = 30 * time.Second

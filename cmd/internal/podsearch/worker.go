@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/away"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/text/rerun"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/engine/away"
 )
 
 const (

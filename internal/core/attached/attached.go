@@ -14,10 +14,10 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/witness"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // An Owner is the [lease.Owner] of one attached cluster.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 func (e *endpoint) dump(ctx context.Context, quit time.Duration) dump.Dump {

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/engine/antithesis"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

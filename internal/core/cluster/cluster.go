@@ -21,12 +21,12 @@ import (
 	"github.com/distkit/dist/internal/core/warm"
 	"github.com/distkit/dist/internal/core/witness"
 	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/internal/wire"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A Spec describes a cluster to be created.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/distkit/dist/internal/core/calls"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/wire"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A lingeringNode prints something when it gets a signal, and never exits.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/engine/process"
 	distruntime "github.com/distkit/dist/runtime"
-	"github.com/distkit/dist/runtime/engine/process"
 )
 
 func TestMain(m *testing.M) {

@@ -9,9 +9,9 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/runner"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A node keeps its name, addresses, directory and log while its processes come and go.

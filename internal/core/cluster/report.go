@@ -9,10 +9,10 @@ import (
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/core/warm"
 	"github.com/distkit/dist/internal/core/witness"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A process is a process that a node has run during a lease.

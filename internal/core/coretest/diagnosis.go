@@ -5,8 +5,8 @@ package coretest
 import (
 	"errors"
 
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // Diagnosis returns the diagnosis that err is or would become, or nil.

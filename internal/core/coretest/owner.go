@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/runtime/engine/process"
+	"github.com/distkit/dist/internal/engine/process"
 )
 
 // Patience is a generous timeout for steps that take milliseconds on an idle machine.

@@ -171,8 +171,8 @@ internal/poll.runtime_pollWait(0x1)
 	/go/src/runtime/netpoll.go:351 +0x1
 github.com/distkit/dist/internal/wire.(*Conn).Serve(0x1)
 	/dist/internal/wire/conn.go:99 +0x1
-created by github.com/distkit/dist/runtime/engine/process.New in goroutine 1
-	/dist/runtime/engine/process/node.go:9 +0x1
+created by github.com/distkit/dist/internal/engine/process.New in goroutine 1
+	/dist/internal/engine/process/node.go:9 +0x1
 `
 	want := []string{
 		"dist.Events in kv.TestEvents", "dist.(*Node).Wait at /src/kv/wait.go:5",

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // Diagnosable reports whether err has a diagnosis, or the facts for one.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/dump"
-	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/internal/engine"
 )
 
 // Calls reaches the code on nodes of the test binary. It takes no lock of a supervisor, so a call

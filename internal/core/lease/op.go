@@ -8,10 +8,10 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A Kind selects an operation. Followed by the name of a node, it names the operation in errors.

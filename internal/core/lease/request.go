@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/nettrace"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A Request describes the cluster that a test needs.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/runtime/program"
+	"github.com/distkit/dist/internal/engine/program"
 )
 
 // A Shape is what a running cluster and a request must agree on, besides the build of the programs.

@@ -9,9 +9,9 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/engine/plugin"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/allowance"
-	"github.com/distkit/dist/runtime/engine/plugin"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // An Ask describes the cluster that a test needs.

@@ -10,13 +10,13 @@ import (
 
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/engine/plugin"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/network/links"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/sockets"
-	"github.com/distkit/dist/runtime/engine/plugin"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A containerNetwork is the part of a cluster's placement that its containers are in.

@@ -14,15 +14,15 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/antithesis"
+	"github.com/distkit/dist/internal/engine/plugin"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/engine/plugin"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // ImageEngine is the name of the engine that starts containers.

@@ -7,12 +7,12 @@ import (
 
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/away"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/network/links"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/engine/away"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A Placement has the addresses and the network of one cluster. Nodes are numbered over all groups.

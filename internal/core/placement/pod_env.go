@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // alwaysPassed are the variables that are sent to pods regardless of pass_env: dist's own, and the Go runtime's.

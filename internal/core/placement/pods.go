@@ -7,10 +7,10 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/engine/away"
+	"github.com/distkit/dist/internal/engine/plugin"
 	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/sys/testflag"
-	"github.com/distkit/dist/runtime/engine/away"
-	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
 // pods holds the pod engine of one process.

@@ -7,11 +7,11 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/network/links"
 	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/nettrace"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A Site is where one node runs.

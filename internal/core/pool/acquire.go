@@ -17,8 +17,8 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // EnvOwner is the variable that names the registry file of a run's owner, for its test binaries.

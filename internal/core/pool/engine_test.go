@@ -10,9 +10,9 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // Arguments that change what a fake process does.

@@ -23,10 +23,10 @@ import (
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/teardown"
 	"github.com/distkit/dist/internal/core/warm"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A Pool is a [lease.Owner]. It is safe for concurrent use. Its exported fields must be set before

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/engine/antithesis"
 	"github.com/distkit/dist/internal/sys/allowance"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/distkit/dist/internal/core/cluster"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // recoveryTimeout is how long the nodes of a used cluster may take to become healthy again. A node that was paused has to find

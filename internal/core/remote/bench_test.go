@@ -14,8 +14,8 @@ import (
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/program"
+	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/engine/program"
 )
 
 // BenchmarkLease is a shared lease of a cluster that is up, from finding it to

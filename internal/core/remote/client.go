@@ -14,10 +14,10 @@ import (
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/witness"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/usersocket"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // lastWords is how long a client whose context is done still waits for the owner's answer, which is more informative than the

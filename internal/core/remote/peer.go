@@ -13,10 +13,10 @@ import (
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/usersocket"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // greet performs the handshake, and reports whether the client is accepted. A client with the wrong user or secret is rejected

@@ -19,9 +19,9 @@ import (
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/usersocket"
-	"github.com/distkit/dist/runtime/engine/process"
 )
 
 // The registry's layout on disk, which other versions of dist read too.

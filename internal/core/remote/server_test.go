@@ -17,9 +17,9 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/usersocket"
 	"github.com/distkit/dist/internal/wire"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // An idleEngine is enough for a cluster whose nodes are never started.

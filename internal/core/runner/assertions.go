@@ -7,9 +7,9 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/antithesis"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/program"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/antithesis"
+	"github.com/distkit/dist/internal/engine/program"
 )
 
 // containerOutput is the SDK's file in a container. Any user can create it, it is not among the node's

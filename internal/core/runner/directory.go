@@ -7,8 +7,8 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/nodefiles"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A directory is the data directory of a program's node. Only commands of the supervisor use it.

@@ -6,9 +6,9 @@ import (
 	"syscall"
 
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // Exiting implements [Runner].

@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/internal/engine"
 )
 
 // Exiting implements [Runner]. The only sign here is that the process has closed its ports.

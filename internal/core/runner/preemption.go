@@ -9,8 +9,8 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault/preempt"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // preemption holds the Board of a node, which is created for the node's first instrumented process.

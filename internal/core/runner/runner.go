@@ -5,14 +5,14 @@ package runner
 import (
 	"context"
 
-	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/antithesis"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault/preempt"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A Runner extends supervisor.Runner with the methods that a lease and a cluster need. A method that takes a Control runs as a

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/nodefiles"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // This file saves the trials of a search from running the same init commands again and again.

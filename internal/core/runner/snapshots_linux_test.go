@@ -10,8 +10,8 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/runtime/engine/process"
-	"github.com/distkit/dist/runtime/program"
+	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/engine/program"
 )
 
 func TestSnapshots(t *testing.T) {

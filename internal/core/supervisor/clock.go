@@ -4,8 +4,8 @@ import (
 	"errors"
 	"os"
 
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/fault/clock"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // Clock returns the node's own clock; nil if it has the machine's.

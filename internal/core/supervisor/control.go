@@ -9,8 +9,8 @@ import (
 
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/standby"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A Control is the exclusive right to change a node. When one of its methods has ended a process,

@@ -5,7 +5,7 @@ import (
 	"syscall"
 
 	"github.com/distkit/dist/internal/disk/volume"
-	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/internal/engine"
 )
 
 // A Disk is the part of a [volume.Volume] that bears on a node's processes.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A machine simulates a program and its disk. It is the Runner, the Disk and the Listener of one

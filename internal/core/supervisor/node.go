@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/program"
 )
 
 // A node is the state that is shared by commands, readers, and the goroutines that judge exits.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/distkit/dist/runtime/engine"
+	"github.com/distkit/dist/internal/engine"
 )
 
 // A Process is one incarnation of a node: a process that has become ready. It is safe for

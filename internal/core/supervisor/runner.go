@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/fault/clock"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A Runner knows how to run one node: a program, or the test binary. It reports what it observes,

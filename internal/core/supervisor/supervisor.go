@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A Config describes a node.

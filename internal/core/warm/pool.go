@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/antithesis"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/antithesis"
+	"github.com/distkit/dist/internal/engine/launch"
 	"github.com/distkit/dist/internal/sys/allowance"
-	"github.com/distkit/dist/internal/sys/launch"
-	"github.com/distkit/dist/runtime/engine"
 )
 
 // A Pool is safe for concurrent use. Its exported fields must be set before it starts a process.

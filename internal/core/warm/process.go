@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/distkit/dist/internal/antithesis"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/antithesis"
+	"github.com/distkit/dist/internal/engine/launch"
+	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/sys/launch"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine"
-	"github.com/distkit/dist/runtime/engine/process"
 )
 
 // A Process runs the test binary, and may become any node. It is starting, ready, or has failed.

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/disk/crash"
 	"github.com/distkit/dist/internal/disk/record"
+	"github.com/distkit/dist/internal/engine/antithesis"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/node/functions"

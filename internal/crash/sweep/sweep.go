@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/antithesis"
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/disk/crash"
+	"github.com/distkit/dist/internal/engine/antithesis"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/gotest/capture"
 	"github.com/distkit/dist/internal/scope"

@@ -3,9 +3,9 @@ package call
 import (
 	"slices"
 
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/runtime/engine"
 	"github.com/distkit/dist/runtime/manager"
 )
 

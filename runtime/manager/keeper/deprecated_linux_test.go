@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/distkit/dist/runtime/engine/process"
+	"github.com/distkit/dist/internal/engine/process"
 )
 
 func TestForwarders(t *testing.T) {

@@ -1,0 +1,55 @@
+// Package away starts remote nodes, in Kubernetes pods.
+//
+// # The agent
+//
+// The first process in each pod is the test binary, run again as an agent (agent.go). A [Provider] creates the pod,
+// copies the binary into it, and returns one stream to the agent. So both sides always have the same version, and
+// an image needs to contain no part of dist. The agent starts nodes as the test process does on its own machine,
+// with package [github.com/distkit/dist/internal/engine/process]. When the stream closes, the agent exits, and so do
+// all processes of the pod. The stream carries a heartbeat every 10 seconds. The agent's output on the stream ends
+// up in the pod's log, so it is encrypted (cipher.go).
+//
+// Many streams are multiplexed over that stream (internal/sys/mux). The first is a control channel, which carries
+// the requests in protocol.go. Each node of the test binary has a stream for its own control channel, whose frames
+// the agent relays. A node's output is streamed to a file of the test process as it is printed.
+//
+// Programs, and the files in their copy setting, are sent to a pod when the first node there needs them, and are
+// identified by their hash.
+//
+// # The network
+//
+// Nodes have the loopback addresses that they would have on one machine, so an address refers to the same node
+// everywhere. Each pod has links for all nodes of a cluster (mesh.go), from package
+// [github.com/distkit/dist/internal/network/links]. Behind the link to a node in another pod is a forwarder, which
+// connects to that pod's agent: from the test process through the stream, and from another pod directly,
+// authenticated by a secret of the run.
+//
+// Faults are injected at the end that opens a connection, so that each is applied only once.
+//
+// # Scaling
+//
+// A node costs what it costs on one machine. Beyond that, with N nodes of Q ports each in P pods:
+//
+//   - The test process has one stream for each pod. For each node it has 2·Q listeners and the file
+//     with its log.
+//   - Each agent has the listeners of all N nodes, and a forwarder for each that is elsewhere. With
+//     300 nodes of one port it has 1400 descriptors and 39 MB, of which 11 MB are there without nodes.
+//   - Connections between pods are those that nodes make, and one for datagrams between two pods that
+//     exchange any.
+//   - A start is one request. A network fault is one for each pod, of a size that does not depend on N
+//     where whole groups are cut off (areas.go). Only in the test process it is a map of N² pairs.
+//   - Each agent is told of all nodes when a cluster is made. That is N·P·66 bytes.
+//
+// TestControlTraffic simulates what the test process does, with pods that start nothing. So
+//
+//	go test ./internal/engine/away -v -run=ControlTraffic -args -scale=6300
+//
+// needs one machine, on which 6300 nodes in 394 pods take 165 MB and 5 s of processor time to make,
+// and 1 MB and 2 s to start.
+//
+// For ten thousand nodes in 625 pods, that extrapolates to 400 MB and 15 s. The agents do not scale as well: at 93
+// kB for each node of the cluster, each agent needs 1 GB and 45,000 descriptors, which is more than its own 16
+// nodes need. So the first limit is P·N·Q. To raise it, an agent would have to listen once per port, on all
+// addresses, and identify the target node from a connection's local address. The next limit is a partition, whose
+// 50 million pairs take 5 GB in the test process.
+package away
