@@ -32,4 +32,5 @@ var moves = []move{
 	{from: "runtime/engine/plugin", to: "internal/engine/plugin", forEngines: true},
 	{from: "runtime/engine/process", to: "internal/engine/process"},
 	{from: "runtime/program", to: "internal/engine/program"},
+	{from: "runtime/cluster", to: "internal/core/legacy/cluster"},
 }

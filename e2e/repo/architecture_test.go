@@ -28,9 +28,9 @@ var layers = []struct{ name, packages string }{
 	{"session", "internal/session"},
 	{"test side", `internal/session/call internal/recording/hang
 		internal/session/plans internal/recording internal/recording/replay internal/recording/summary internal/session/tenant`},
-	{"facade", "runtime/cluster runtime/manager/keeper"},
+	{"facade", "internal/core/legacy/cluster runtime/manager/keeper"},
 	{"manager", "runtime/manager"},
-	{"executors of faults", "internal/inject internal/engine/logwatch"},
+	{"executors of faults", "internal/core/inject internal/engine/logwatch"},
 	{"owners", "internal/core/attached internal/core/coretest internal/core/legacy internal/core/remote"},
 	{"pool", "internal/core/pool"},
 	{"cluster", "internal/core/cluster"},

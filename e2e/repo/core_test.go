@@ -146,7 +146,7 @@ func TestNothingPointsBack(t *testing.T) {
 func TestReleasedNamesReachOnlyData(t *testing.T) {
 	all := coreTypes(t)
 	for _, f := range sources(t) {
-		if strings.Contains(f.name, "internal/") || f.Name.Name == "main" || !f.imports("internal/core") {
+		if strings.Contains(f.name, "internal/") && !f.in("internal/core/legacy/cluster") || f.Name.Name == "main" || !f.imports("internal/core") {
 			continue
 		}
 		check := func(expr ast.Node) {
@@ -180,12 +180,12 @@ func TestReleasedNamesReachOnlyData(t *testing.T) {
 }
 
 // belowScope are the trees that run clusters, for tests and trials alike.
-var belowScope = []string{"internal/core", "internal/inject", "internal/fault", "runtime/manager", "internal/engine", "internal/network", "internal/engine/program", "internal/disk/volume", "disk"}
+var belowScope = []string{"internal/core", "internal/core/inject", "internal/fault", "runtime/manager", "internal/engine", "internal/network", "internal/engine/program", "internal/disk/volume", "disk"}
 
 func TestForbiddenImports(t *testing.T) {
 	for _, f := range sources(t) {
 		switch {
-		case f.imports(`runtime/cluster"`) && !f.in("runtime/manager/keeper"):
+		case f.imports(`internal/core/legacy/cluster"`) && !f.in("runtime/cluster"):
 			t.Errorf("%s imports the facade: use the packages under internal/core", f.name)
 		case (f.imports("internal/scope") || f.imports("internal/failure/finding") || f.imports("internal/fault/faultplan")) && f.in(belowScope...) && !f.in("internal/fault/execute", "internal/fault/faultplan") && f.name != "internal/network/seed.go" && f.name != "runtime/manager/seed.go":
 			t.Errorf("%s knows of trials: add what they need to lease.Terms", f.name)
@@ -201,7 +201,7 @@ func TestNoDetours(t *testing.T) {
 		for n := range ast.Preorder(f.File) {
 			switch n := n.(type) {
 			case *ast.TypeAssertExpr:
-				if f.in("internal/core", "internal/inject", "runtime/manager") && isLeaseOrRunner(all, f, n) {
+				if f.in("internal/core", "internal/core/inject", "runtime/manager") && isLeaseOrRunner(all, f, n) {
 					t.Errorf("%s downcasts %s: add an operation, or a method of runner.Runner", f.name, types.ExprString(n.X))
 				}
 			case *ast.CallExpr:
@@ -224,7 +224,7 @@ func TestNoDetours(t *testing.T) {
 func TestEveryLeaseHasAWitness(t *testing.T) {
 	var asking []string
 	for _, f := range sources(t) {
-		if !f.in("internal/core", "internal/inject", "runtime/manager") {
+		if !f.in("internal/core", "internal/core/inject", "runtime/manager") {
 			continue
 		}
 		for n := range ast.Preorder(f.File) {

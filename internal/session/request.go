@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/inject"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/engine/program"
-	"github.com/distkit/dist/internal/inject"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/node/profile"
 	"github.com/distkit/dist/internal/scope"

@@ -10,9 +10,9 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/attached"
+	"github.com/distkit/dist/internal/core/inject"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/engine/program"
-	"github.com/distkit/dist/internal/inject"
 	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/nettrace"

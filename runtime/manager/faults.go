@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/core/attached"
+	"github.com/distkit/dist/internal/core/inject"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/preempt"
-	"github.com/distkit/dist/internal/inject"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

@@ -137,8 +137,8 @@ kv.TestMain(0x1)
 	/src/kv/dist_gen_test.go:32 +0x1
 
 goroutine 7 [select]:
-github.com/distkit/dist/runtime/cluster.(*Hold).Next(0x1)
-	/dist/runtime/cluster/talk.go:80 +0x1
+github.com/distkit/dist/internal/core/legacy/cluster.(*Hold).Next(0x1)
+	/dist/internal/core/legacy/cluster/talk.go:80 +0x1
 github.com/distkit/dist/runtime.(*emitted[...]).Events(0x1)
 	/dist/runtime/emit.go:49 +0x1
 kv.TestEvents(0x1)

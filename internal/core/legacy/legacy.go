@@ -1,5 +1,5 @@
 // Package legacy defines the request for a cluster in the form that earlier releases exported.
-// Package runtime/cluster exports it, and runtime/manager uses it in a signature without importing
+// Package internal/core/legacy/cluster exports it, and runtime/manager uses it in a signature without importing
 // that facade.
 package legacy
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/inject"
+	"github.com/distkit/dist/internal/core/inject"
 	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/plans"
 	"github.com/distkit/dist/requirement"

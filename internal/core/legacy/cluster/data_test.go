@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/legacy/cluster"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/wire"
-	"github.com/distkit/dist/runtime/cluster"
 )
 
 func TestAsk(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/legacy/cluster"
 )
 
 const someStacks = `goroutine 23 [select]:

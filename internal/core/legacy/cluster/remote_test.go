@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/core/coretest"
-	"github.com/distkit/dist/runtime/cluster"
+	"github.com/distkit/dist/internal/core/legacy/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

@@ -15,10 +15,10 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/legacy/cluster"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/wire"
 	distruntime "github.com/distkit/dist/runtime"
-	"github.com/distkit/dist/runtime/cluster"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/coretest"
+	"github.com/distkit/dist/internal/core/legacy/cluster"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/process"
 	distruntime "github.com/distkit/dist/runtime"
-	"github.com/distkit/dist/runtime/cluster"
 )
 
 func TestMain(m *testing.M) {
