@@ -9,8 +9,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/crash/sweep"
-	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/scope"
 )
 
 // Crashes checks that a store survives a crash at every point of a workload.

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/exchange"
 	"github.com/distkit/dist/internal/exchange/sweep"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/session/capture"
 )
 
 // Exchanges checks that a service keeps an invariant when any one exchange of a request is broken. An exchange is a

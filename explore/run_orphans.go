@@ -12,8 +12,8 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/failure/source"
-	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/testflag"
 )
 

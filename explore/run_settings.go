@@ -10,10 +10,10 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/failure/source"
-	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/runtime/manager"
 )

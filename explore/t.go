@@ -11,7 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/harness"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/scope"
 )
 
 // A T is the [testing.TB] of one trial. Pass it wherever a test would pass its *testing.T. A failure, or

@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

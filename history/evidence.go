@@ -8,7 +8,7 @@ import (
 	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/session/eventually"
 )
 
 // This file requires evidence from a history before its trial may pass: the system must have served the clients.

@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/failure/unattended"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/scope"
 )
 
 // A History records the operations of clients and their results. It is safe for concurrent use.

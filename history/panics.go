@@ -7,8 +7,8 @@ import (
 
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/gotest/protect"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/protect"
 )
 
 // panics collects the panics of clients and of functions on nodes, until Stop reports them as test failures. The

@@ -12,8 +12,8 @@ import (
 
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/gotest/eventually"
 	"github.com/distkit/dist/internal/node"
+	"github.com/distkit/dist/internal/session/eventually"
 )
 
 // T implements dist.T.

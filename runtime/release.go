@@ -6,9 +6,9 @@ import (
 
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/call"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/scope"
 )
 
 // release ends the lease when its test ends.

@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/clients"
-	"github.com/distkit/dist/internal/gotest/protect"
+	"github.com/distkit/dist/internal/session/protect"
 )
 
 // A CustomClient is the adapter for a [Spec].

@@ -10,7 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/gotest/protect"
+	"github.com/distkit/dist/internal/session/protect"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

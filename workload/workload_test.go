@@ -20,7 +20,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/history"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/workload"

@@ -26,8 +26,8 @@ var layers = []struct{ name, packages string }{
 	{"API", "."},
 	{"runtime", "runtime"},
 	{"session", "internal/session"},
-	{"test side", `internal/session/call internal/recording/hang
-		internal/session/plans internal/recording internal/recording/replay internal/recording/summary internal/session/tenant`},
+	{"test side", `internal/session/call internal/session/recording/hang
+		internal/session/plans internal/session/recording internal/recording/replay internal/session/recording/summary internal/session/tenant`},
 	{"facade", "internal/core/legacy/cluster runtime/manager/keeper"},
 	{"manager", "runtime/manager"},
 	{"executors of faults", "internal/core/inject internal/engine/logwatch"},
@@ -39,13 +39,13 @@ var layers = []struct{ name, packages string }{
 	{"lease", "internal/core/lease internal/core/witness"},
 	{"supervisor", "internal/core internal/core/supervisor internal/core/dump internal/core/failure"},
 	{"node side", "internal/node"},
-	{"both sides", "internal/gotest/capture internal/gotest/eventually internal/gotest/protect internal/node/functions internal/node/profile"},
+	{"both sides", "internal/session/capture internal/session/eventually internal/session/protect internal/node/functions internal/node/profile"},
 	{"engines", "internal/node/nodeproto internal/engine internal/engine/away internal/engine/plugin internal/engine/process internal/engine/program"},
 	{"networks and disks", `disk disk/stores internal/disk/volume internal/disk/crash internal/disk/record
 		internal/network internal/network/backend internal/network/conformance internal/network/links internal/network/namespaces`},
 	{"strategies", "internal/search internal/search/corpus internal/search/shard internal/search/shrink internal/search/simulated"},
 	{"trials as data", "internal/fault/execute internal/search/judge internal/search/trial"},
-	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/failure/excuse internal/failure/exit internal/failure/finding internal/scope internal/failure/artifacts runtime/diagnostics internal/failure/events internal/sys/inspect
+	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/failure/excuse internal/failure/exit internal/failure/finding internal/session/scope internal/failure/artifacts runtime/diagnostics internal/failure/events internal/sys/inspect
 		internal/sys/allowance internal/wire internal/wire/ring`},
 	{"base", `requirement requirement/directive internal/engine/antithesis internal/wire/cause internal/wire/protobuf internal/failure/crashlog internal/fault/damage internal/sys/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
 		internal/failure/blame internal/failure/catch internal/sys/prebuilt internal/fault/clock internal/fault/clock/realtime internal/fault/clock/vdso

@@ -187,7 +187,7 @@ func TestForbiddenImports(t *testing.T) {
 		switch {
 		case f.imports(`internal/core/legacy/cluster"`) && !f.in("runtime/cluster"):
 			t.Errorf("%s imports the facade: use the packages under internal/core", f.name)
-		case (f.imports("internal/scope") || f.imports("internal/failure/finding") || f.imports("internal/fault/faultplan")) && f.in(belowScope...) && !f.in("internal/fault/execute", "internal/fault/faultplan") && f.name != "internal/network/seed.go" && f.name != "runtime/manager/seed.go":
+		case (f.imports("internal/session/scope") || f.imports("internal/failure/finding") || f.imports("internal/fault/faultplan")) && f.in(belowScope...) && !f.in("internal/fault/execute", "internal/fault/faultplan") && f.name != "internal/network/seed.go" && f.name != "runtime/manager/seed.go":
 			t.Errorf("%s knows of trials: add what they need to lease.Terms", f.name)
 		case f.imports("internal/core") && f.in("internal/node", "internal/disk/crash"):
 			t.Errorf("%s runs on nodes, and imports the core: use package nodeproto", f.name)

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/failure/catch"
-	"github.com/distkit/dist/internal/gotest/protect"
+	"github.com/distkit/dist/internal/session/protect"
 )
 
 // This file calls the test's code.

@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/unattended"
-	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/eventually"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/gotest/eventually"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/eventually"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

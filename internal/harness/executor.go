@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/execute"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/gotest/eventually"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/eventually"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
 )
 

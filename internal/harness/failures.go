@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/text/testify"
 )
 

@@ -7,11 +7,11 @@ import (
 
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/recording"
 	"github.com/distkit/dist/internal/recording/replay"
-	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session/recording"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 )
 

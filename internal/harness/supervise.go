@@ -9,9 +9,9 @@ import (
 
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
-	"github.com/distkit/dist/internal/gotest/eventually"
-	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session/eventually"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/load"
 )
 

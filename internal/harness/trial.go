@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/session/scope"
 )
 
 // A Test is what the trials of one call of explore.Run have in common.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/failure/artifacts"
-	"github.com/distkit/dist/internal/recording"
-	"github.com/distkit/dist/internal/recording/summary"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/recording"
+	"github.com/distkit/dist/internal/session/recording/summary"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/tenant"
 )
 

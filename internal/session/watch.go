@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
-	"github.com/distkit/dist/internal/recording/hang"
+	"github.com/distkit/dist/internal/session/recording/hang"
 	"github.com/distkit/dist/internal/session/tenant"
 )
 

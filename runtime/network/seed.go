@@ -1,6 +1,6 @@
 package network
 
-import "github.com/distkit/dist/internal/scope"
+import "github.com/distkit/dist/internal/session/scope"
 
 // EnvSeed is the variable with the seed of all that is left to chance: of
 // schedules of faults, and of loss.

@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/internal/session/recording"
 )
 
 // maxPlain is the number of operations above which a file is compressed.

@@ -20,7 +20,7 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/node/functions"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/sys/private"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/disk/crash"
-	"github.com/distkit/dist/internal/recording"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/recording"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/wire"

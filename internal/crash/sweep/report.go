@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/crash/verifier"
 	"github.com/distkit/dist/internal/disk/crash"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"

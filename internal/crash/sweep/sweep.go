@@ -20,8 +20,8 @@ import (
 	"github.com/distkit/dist/internal/disk/crash"
 	"github.com/distkit/dist/internal/engine/antithesis"
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/text/plural"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/failure/unattended"
-	"github.com/distkit/dist/internal/gotest/protect"
+	"github.com/distkit/dist/internal/session/protect"
 	"github.com/distkit/dist/internal/sys/sleep"
 )
 

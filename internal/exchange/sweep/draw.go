@@ -7,7 +7,7 @@ import (
 
 	"github.com/distkit/dist/internal/exchange"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/recording"
+	"github.com/distkit/dist/internal/session/recording"
 	"github.com/distkit/dist/internal/text/excerpt"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/distkit/dist/internal/exchange"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/gotest/capture"
+	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 )

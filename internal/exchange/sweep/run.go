@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/exchange"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/sys/sleep"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/exchange"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/sleep"
 )

@@ -8,8 +8,8 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/inject"
-	"github.com/distkit/dist/internal/scope"
 	"github.com/distkit/dist/internal/session/plans"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/manager"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/tenant"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault/clock/realtime"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/scope"
 )
 
 // Context returns the context for a helper that waits up to limit. Unlike t.Context, it also works during cleanups. It expires

@@ -15,8 +15,8 @@ import (
 
 func init() {
 	runtime.Load(requirement.Plan{
-		Package: "github.com/distkit/dist/internal/recording/hang_test",
-		Config:  "../../../distributed.toml",
+		Package: "github.com/distkit/dist/internal/session/recording/hang_test",
+		Config:  "../../../../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 1}, Faults: true},
 		},

@@ -18,9 +18,9 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/recording"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/recording"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/report"
 )
 

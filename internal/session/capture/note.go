@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/text/inert"
 )
 

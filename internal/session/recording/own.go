@@ -7,9 +7,9 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/gotest/capture"
-	"github.com/distkit/dist/internal/recording/summary"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/recording/summary"
+	"github.com/distkit/dist/internal/session/scope"
 )
 
 var own scope.Key[*Recording]

@@ -11,7 +11,7 @@ import (
 
 func init() {
 	runtime.Load(requirement.Plan{
-		Package: "github.com/distkit/dist/internal/gotest/capture_test",
+		Package: "github.com/distkit/dist/internal/session/capture_test",
 		Config:  "../../../distributed.toml",
 		OwnMain: true,
 		Digest:  "902058ca2a3e4a64",

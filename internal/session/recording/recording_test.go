@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/scope"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/runtime/manager"
 )
