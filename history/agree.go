@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/text/plural"

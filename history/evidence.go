@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/session/eventually"

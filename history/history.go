@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/failure/unattended"

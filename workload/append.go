@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/clients"
 )
 
 // An AppendClient is the adapter for a transactional database.

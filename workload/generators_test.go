@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/testenv"
 )
 

@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"strconv"
 
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/clients"
 )
 
 // keys manages the keys of Register and Append. A few keys are active at a time; a retired key is

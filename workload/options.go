@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distkit/dist/internal/clients"
+	"github.com/distkit/dist/internal/check/clients"
 )
 
 // An Option changes how a workload runs. An invalid option fails the test.

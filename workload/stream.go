@@ -11,8 +11,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/clients"
 )
 
 // A StreamClient is the adapter for one totally ordered stream of events: the watch of a key-value store, a log, or

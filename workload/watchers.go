@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/clients"
 )
 
 // A habit is how a watcher behaves. Each node has one watcher with each habit.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
-	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
 )

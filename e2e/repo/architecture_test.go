@@ -22,7 +22,7 @@ var layers = []struct{ name, packages string }{
 	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample internal/testenv/freeaddr internal/testenv/podstory"},
 	{"searches", "explore internal/harness internal/crash/sweep internal/crash/verifier internal/exchange/sweep"},
 	{"schedules and workloads", "nemesis workload"},
-	{"checkers", "history internal/clients internal/check internal/check/historyfile internal/check/isolation internal/check/simulated internal/check/jepsen internal/check/verdict"},
+	{"checkers", "history internal/check/clients internal/check internal/check/historyfile internal/check/isolation internal/check/simulated internal/check/jepsen internal/check/verdict"},
 	{"API", "."},
 	{"runtime", "runtime"},
 	{"session", "internal/session"},

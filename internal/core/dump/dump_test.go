@@ -153,8 +153,8 @@ example.com/kv.wait(0x1)
 	/src/kv/wait.go:5 +0x1
 
 goroutine 10 [sync.WaitGroup.Wait]:
-github.com/distkit/dist/internal/clients.(*Driver).Check(0x1)
-	/dist/internal/clients/check.go:50 +0x1
+github.com/distkit/dist/internal/check/clients.(*Driver).Check(0x1)
+	/dist/internal/check/clients/check.go:50 +0x1
 github.com/distkit/dist/workload.(*Workload).Check(0x1)
 	/dist/workload/workload.go:61 +0x1
 kv.TestRegister(0x1)

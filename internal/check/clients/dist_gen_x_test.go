@@ -15,8 +15,8 @@ import (
 
 func init() {
 	runtime.Load(requirement.Plan{
-		Package: "github.com/distkit/dist/internal/clients_test",
-		Config:  "../../distributed.toml",
+		Package: "github.com/distkit/dist/internal/check/clients_test",
+		Config:  "../../../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestVerdict", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
 			{Name: "TestCheckHeals", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},

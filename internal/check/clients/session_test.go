@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/failure/finding"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/clients"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
