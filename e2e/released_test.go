@@ -21,7 +21,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/testenv"
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/failure/stack"
-	"github.com/distkit/dist/internal/harness"
+	"github.com/distkit/dist/internal/search/harness"
 	"github.com/distkit/dist/internal/text/excerpt"
 )
 

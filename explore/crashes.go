@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/crash/sweep"
+	"github.com/distkit/dist/internal/search/crash/sweep"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/scope"
 )

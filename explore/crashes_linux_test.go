@@ -22,10 +22,10 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
-	crashsweep "github.com/distkit/dist/internal/crash/sweep"
 	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/engine/antithesis"
 	"github.com/distkit/dist/internal/failure/finding"
+	crashsweep "github.com/distkit/dist/internal/search/crash/sweep"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 )

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/exchange"
-	"github.com/distkit/dist/internal/exchange/sweep"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/search/exchange"
+	"github.com/distkit/dist/internal/search/exchange/sweep"
 	"github.com/distkit/dist/internal/session/capture"
 )
 

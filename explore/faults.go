@@ -10,9 +10,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/execute"
-	"github.com/distkit/dist/internal/fault/faultplan"
-	"github.com/distkit/dist/internal/harness"
+	"github.com/distkit/dist/internal/search/execute"
+	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/search/harness"
 )
 
 // An Option changes what [T.Faults] or [Exchanges] does. An invalid option fails the test.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/fault/execute"
-	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/execute"
+	"github.com/distkit/dist/internal/search/faultplan"
 )
 
 // Action adds an operator's action to the search, such as compacting a log, transferring leadership, or

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/text/plural"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/harness"
+	"github.com/distkit/dist/internal/search/harness"
 	"github.com/distkit/dist/internal/session/scope"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/recording/replay"
+	"github.com/distkit/dist/internal/search/replay"
 )
 
 var (

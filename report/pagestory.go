@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/recording/replay"
+	"github.com/distkit/dist/internal/search/replay"
 )
 
 // mostStories is how many failed tests have a story on the page. The others appear only in the list

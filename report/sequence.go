@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/exchange"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/search/exchange"
 )
 
 // Limits of one page. explore.Exchanges records less than maxSequenceEvents for a run.

@@ -20,14 +20,14 @@ const root = "../.."
 // and from those below. See docs/reference/architecture.md.
 var layers = []struct{ name, packages string }{
 	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample internal/testenv/freeaddr internal/testenv/podstory"},
-	{"searches", "explore internal/harness internal/crash/sweep internal/crash/verifier internal/exchange/sweep"},
+	{"searches", "explore internal/search/harness internal/search/crash/sweep internal/search/crash/verifier internal/search/exchange/sweep"},
 	{"schedules and workloads", "nemesis workload"},
 	{"checkers", "history internal/check/clients internal/check internal/check/historyfile internal/check/isolation internal/check/simulated internal/check/jepsen internal/check/verdict"},
 	{"API", "."},
 	{"runtime", "runtime"},
 	{"session", "internal/session"},
 	{"test side", `internal/session/call internal/session/recording/hang
-		internal/session/plans internal/session/recording internal/recording/replay internal/session/recording/summary internal/session/tenant`},
+		internal/session/plans internal/session/recording internal/search/replay internal/session/recording/summary internal/session/tenant`},
 	{"facade", "internal/core/legacy/cluster runtime/manager/keeper"},
 	{"manager", "runtime/manager"},
 	{"executors of faults", "internal/core/inject internal/engine/logwatch"},
@@ -44,8 +44,8 @@ var layers = []struct{ name, packages string }{
 	{"networks and disks", `disk disk/stores internal/disk/volume internal/disk/crash internal/disk/record
 		internal/network internal/network/backend internal/network/conformance internal/network/links internal/network/namespaces`},
 	{"strategies", "internal/search internal/search/corpus internal/search/shard internal/search/shrink internal/search/simulated"},
-	{"trials as data", "internal/fault/execute internal/search/judge internal/search/trial"},
-	{"services", `config internal/exchange internal/fault/faultplan internal/core/teardown internal/failure/excuse internal/failure/exit internal/failure/finding internal/session/scope internal/failure/artifacts runtime/diagnostics internal/failure/events internal/sys/inspect
+	{"trials as data", "internal/search/execute internal/search/judge internal/search/trial"},
+	{"services", `config internal/search/exchange internal/search/faultplan internal/core/teardown internal/failure/excuse internal/failure/exit internal/failure/finding internal/session/scope internal/failure/artifacts runtime/diagnostics internal/failure/events internal/sys/inspect
 		internal/sys/allowance internal/wire internal/wire/ring`},
 	{"base", `requirement requirement/directive internal/engine/antithesis internal/wire/cause internal/wire/protobuf internal/failure/crashlog internal/fault/damage internal/sys/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
 		internal/failure/blame internal/failure/catch internal/sys/prebuilt internal/fault/clock internal/fault/clock/realtime internal/fault/clock/vdso
@@ -121,7 +121,7 @@ func TestImportsPointDown(t *testing.T) {
 
 // These packages work on plain data, and so can run in fake time, or outside a test binary.
 func TestSearchKnowsNoTest(t *testing.T) {
-	list := exec.Command("go", "list", "-deps", "./internal/search/...", "./internal/fault/execute")
+	list := exec.Command("go", "list", "-deps", "./internal/search/...", "./internal/search/execute")
 	list.Dir = root
 	out, err := list.Output()
 	deps := strings.Fields(string(out))

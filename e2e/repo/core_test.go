@@ -187,7 +187,7 @@ func TestForbiddenImports(t *testing.T) {
 		switch {
 		case f.imports(`internal/core/legacy/cluster"`) && !f.in("runtime/cluster"):
 			t.Errorf("%s imports the facade: use the packages under internal/core", f.name)
-		case (f.imports("internal/session/scope") || f.imports("internal/failure/finding") || f.imports("internal/fault/faultplan")) && f.in(belowScope...) && !f.in("internal/fault/execute", "internal/fault/faultplan") && f.name != "internal/network/seed.go" && f.name != "runtime/manager/seed.go":
+		case (f.imports("internal/session/scope") || f.imports("internal/failure/finding") || f.imports("internal/search/faultplan")) && f.in(belowScope...) && !f.in("internal/search/execute", "internal/search/faultplan") && f.name != "internal/network/seed.go" && f.name != "runtime/manager/seed.go":
 			t.Errorf("%s knows of trials: add what they need to lease.Terms", f.name)
 		case f.imports("internal/core") && f.in("internal/node", "internal/disk/crash"):
 			t.Errorf("%s runs on nodes, and imports the core: use package nodeproto", f.name)
@@ -208,11 +208,11 @@ func TestNoDetours(t *testing.T) {
 				switch called := types.ExprString(n.Fun); {
 				case called == "context.WithValue" && f.in("internal/core", "internal/fault/clock", "internal/sys/nettrace", "internal/engine/antithesis", "internal/engine", "internal/engine/program") && f.name != "internal/core/calls/step.go":
 					t.Errorf("%s passes a value in a context: add it to launch.Options", f.name)
-				case strings.HasSuffix(called, ".poll") && f.in("nemesis", "internal/fault/execute", "workload") && asksRunning(n):
+				case strings.HasSuffix(called, ".poll") && f.in("nemesis", "internal/search/execute", "workload") && asksRunning(n):
 					t.Errorf("%s polls for an exit: use Injector.AwaitExit", f.name)
 				}
 			case *ast.ForStmt:
-				if n.Cond != nil && f.in("nemesis", "internal/fault/execute", "workload") && asksRunning(n.Cond) {
+				if n.Cond != nil && f.in("nemesis", "internal/search/execute", "workload") && asksRunning(n.Cond) {
 					t.Errorf("%s polls for an exit: use Injector.AwaitExit", f.name)
 				}
 			}

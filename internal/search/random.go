@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/fault/point"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/faultplan"
 )
 
 func TestReplayTriesNeighbors(t *testing.T) {

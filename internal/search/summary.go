@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/faultplan"
 )
 
 // fakeDir has contents by name. An empty file is listed, and gone when it is read.

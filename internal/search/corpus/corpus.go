@@ -13,7 +13,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/shrink"
 )
 

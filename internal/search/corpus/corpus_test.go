@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/fault/faultplan"
+	"github.com/distkit/dist/internal/search/faultplan"
 )
 
 func TestDirOfLongNames(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 )

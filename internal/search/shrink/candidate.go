@@ -3,8 +3,8 @@ package shrink
 import (
 	"math"
 
-	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/faultplan"
 )
 
 // A candidate is a plan that was tried while shrinking.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 )
 

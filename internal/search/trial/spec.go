@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/fault/faultplan"
 	"github.com/distkit/dist/internal/fault/point"
+	"github.com/distkit/dist/internal/search/faultplan"
 )
 
 // A Runner runs one trial, and calls enter whenever the trial begins a phase. When ctx ends, the trial is aborted. Several calls

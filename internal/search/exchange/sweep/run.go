@@ -1,0 +1,259 @@
+package sweep
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/search/exchange"
+	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/sys/sleep"
+)
+
+// A run covers one request ID: its calls, at most one fault, and the check. Its methods return the errors that end the sweep;
+// the service's misbehavior is stored in failure.
+type run struct {
+	s  *sweep
+	id string
+	target
+	after *run // the broken run that this run follows; nil for any other run
+
+	calls     []*call
+	caught    *exchange.Exchange // nil if nothing was broken
+	notes     []note
+	restarted bool // a node was restarted during the run
+	recording *exchange.Recording
+	checkTook time.Duration
+
+	panics  chan error // holds the first panic of a function on a node
+	failure error
+	starved bool // the failure is a timeout on an overloaded machine
+	lasting bool // the failure showed only in the next run
+}
+
+// A note is something that has happened to a node during a run.
+type note struct {
+	at         time.Time
+	node, text string
+}
+
+func (s *sweep) newRun() *run {
+	// The ID contains a digit, so that finding.Gist drops it.
+	id := fmt.Sprintf("%c%d%010x", 'g'+rand.N(20), rand.N(10), rand.Uint64N(1<<40))
+	return &run{s: s, id: id, panics: make(chan error, 1)}
+}
+
+func (r *run) note(node, text string) { r.notes = append(r.notes, note{time.Now(), node, text}) }
+
+// fail keeps the first failure.
+func (r *run) fail(err error) { r.failure = cmp.Or(r.failure, err) }
+
+// once performs a run without a fault or a retry.
+func (r *run) once(ctx context.Context, n *dist.Node) error {
+	return r.perform(ctx, nil, func() error {
+		c := r.call(ctx, n, r.s.limits.patience)
+		<-c.done
+		if c.err != nil {
+			r.fail(fmt.Errorf("the request to %s: %w", n.Name(), c.err))
+		}
+		return nil
+	})
+}
+
+// persistent performs a run without a fault. It retries, to allow for the aftereffects of an earlier fault.
+func (r *run) persistent(ctx context.Context) error {
+	return r.perform(ctx, nil, func() error {
+		r.call(ctx, r.s.first(), r.s.Lease+r.s.limits.patience)
+		r.finish(ctx)
+		return nil
+	})
+}
+
+// broken performs a run with the fault of its target, unless the selector matches no exchange.
+func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
+	s := r.s
+	trap := s.tap.NewTrap(selector, r.way)
+	return r.perform(ctx, trap, func() error {
+		first := r.call(ctx, s.first(), r.faultLimit()+s.Lease+s.limits.patience)
+		select {
+		case <-trap.Sprung():
+		case <-first.done:
+			sleep.UntilClosed(ctx, trap.Sprung(), 2*s.limits.linger)
+		}
+		r.caught = trap.Caught()
+		if r.caught == nil {
+			r.finish(ctx)
+			return nil
+		}
+		if err := r.inject(ctx, trap, first); err != nil {
+			return err
+		}
+		r.finish(ctx)
+		switch {
+		case r.turn.Trails > 0: // the exchange follows the response, so no call waits for the service to recover
+			sleep.For(ctx, s.limits.hold)
+		case first.err == nil: // the call may not have waited either, if a background goroutine has always finished before the response
+			sleep.For(ctx, minLinger)
+		}
+		return nil
+	})
+}
+
+// faultLimit returns how long the run's fault may last.
+func (r *run) faultLimit() time.Duration {
+	switch r.way {
+	case exchange.Outage, exchange.ReplyOutage:
+		return r.s.limits.outage
+	case exchange.Held, exchange.Late:
+		return r.s.limits.hold
+	}
+	return 0
+}
+
+// inject breaks the caught exchange, and returns when all is healed and delivered.
+func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) error {
+	s := r.s
+	if r.way.LosesReply() {
+		trap.AwaitReply(ctx, s.limits.patience)
+	}
+	switch r.way {
+	case exchange.LostRequest, exchange.LostReply, exchange.EOF:
+		trap.End(r.way != exchange.EOF)
+	case exchange.Kill:
+		victim := s.memberAt(r.caught)
+		err := r.kill(ctx, victim)
+		trap.End(true)
+		if err != nil {
+			return err
+		}
+		r.restart(ctx, victim)
+	case exchange.Outage, exchange.ReplyOutage:
+		trap.SetOutage(true)
+		trap.End(true)
+		returned := first.done
+		if r.turn.Trails > 0 {
+			returned = nil
+		}
+		sleep.UntilClosed(ctx, returned, r.faultLimit())
+		trap.SetOutage(false)
+		r.note(s.nameOf(r.caught.Link.To), "the link is back")
+	case exchange.Held, exchange.Late:
+		if r.way == exchange.Late {
+			trap.Abandon(ctx)
+		} else {
+			r.call(ctx, s.second(), r.faultLimit()+s.Lease+s.limits.patience)
+		}
+		end := time.Now().Add(r.faultLimit())
+		r.retryUntil(ctx, end)
+		if r.turn.Trails > 0 { // the other call's work has only begun
+			sleep.For(ctx, time.Until(end))
+		}
+		r.note(s.nameOf(r.caught.Link.To), "the "+string(r.way)+" request arrives")
+		trap.Deliver(ctx, s.limits.patience)
+	}
+	return nil
+}
+
+// maxRounds is the multiple of its timeout that a wait may take on an overloaded machine.
+const maxRounds = 2
+
+var errOverloaded = finding.Finding{Kind: finding.Unknown}.Mark(errors.New("not checked: a timeout on an overloaded machine"))
+
+// finish retries until a call has succeeded, or leases and timeouts have run out.
+func (r *run) finish(ctx context.Context) {
+	s, began := r.s, time.Now()
+	if s.AllowErrors && r.caught != nil {
+		r.retryBeyond(ctx, 0)
+		return
+	}
+	for range maxRounds {
+		r.retryBeyond(ctx, s.limits.patience)
+		r.starved = !r.isOver(ctx) && scope.Of(s.t).Load(s.Lease+s.limits.patience) == load.Starved
+		if !r.starved {
+			break
+		}
+	}
+	if !r.isOver(ctx) {
+		r.fail(&stuckError{r.last().err, time.Since(began)})
+	}
+}
+
+// A stuckError says that no retry has succeeded.
+type stuckError struct {
+	last  error
+	after time.Duration
+}
+
+func (e *stuckError) Error() string {
+	return fmt.Sprintf("the request still fails %v after the fault: %v", e.after.Round(100*time.Millisecond), e.last)
+}
+
+// perform records the traffic of some calls, and then checks the invariant.
+func (r *run) perform(ctx context.Context, trap *exchange.Trap, calls func() error) error {
+	s := r.s
+	s.tap.Begin(r.id, trap)
+	err := calls()
+	for _, c := range r.calls {
+		<-c.done
+		err = cmp.Or(err, c.misuse)
+	}
+	sleep.For(ctx, s.limits.linger)
+	r.recording = s.tap.End()
+	r.recording.Returned = r.last().ended
+	s.glossary.Learn(r.recording)
+	r.revive(ctx)
+	if err == nil && r.failure == nil && ctx.Err() == nil {
+		err = r.check(ctx)
+	}
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// check calls the invariant. It retries if the check could not reach the service, because the check's client may still be
+// backing off.
+func (r *run) check(ctx context.Context) error {
+	s, began := r.s, time.Now()
+	var outcomes []error
+	for _, c := range r.calls {
+		outcomes = append(outcomes, c.err)
+	}
+	for {
+		c := r.start(ctx, "check", s.Lease+s.limits.patience, func(ctx context.Context) error { return s.Check(ctx, r.id, outcomes) })
+		<-c.done
+		r.checkTook = time.Since(began)
+		if c.misuse != nil || c.err == nil {
+			return c.misuse
+		}
+		disconnected := r.restarted || r.caught != nil && r.caught.OfClient()
+		unanswered := finding.SaysUnanswered(r.ownWords(c.err))
+		starved := c.timedOut && scope.Of(s.t).Load(s.limits.patience) == load.Starved
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case starved && r.checkTook < maxRounds*(s.Lease+s.limits.patience), unanswered && disconnected && r.checkTook < s.limits.patience:
+			sleep.For(ctx, maxBackoff)
+		case starved && unanswered:
+			return fmt.Errorf("%w: check: %v", errOverloaded, c.err)
+		default:
+			r.fail(c.err)
+			return nil
+		}
+	}
+}
+
+// ownWords returns the text of an error, without the errors of the calls that it quotes.
+func (r *run) ownWords(err error) string {
+	text := err.Error()
+	for _, c := range r.calls {
+		if c.err != nil && !strings.HasSuffix(err.Error(), c.err.Error()) { // it may have failed in the same way
+			text = strings.ReplaceAll(text, c.err.Error(), "")
+		}
+	}
+	return text
+}

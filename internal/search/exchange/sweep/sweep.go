@@ -1,0 +1,241 @@
+// Package sweep implements explore.Exchanges: it records a request, runs it again for each exchange and each way to
+// break it, and reports the failures by symptom.
+package sweep
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/exchange"
+	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sys/private"
+	"github.com/distkit/dist/internal/sys/sleep"
+)
+
+// A Scenario has the arguments of explore.Exchanges.
+type Scenario struct {
+	Group   *dist.Cluster
+	Request func(ctx context.Context, n *dist.Node, id string) error
+	Check   func(ctx context.Context, id string, calls []error) error
+
+	Started     func(context.Context, *dist.Node) error // may be nil
+	Ways        []exchange.Way
+	Lease       time.Duration
+	AllowErrors bool
+}
+
+// A sweep is one call of Exchanges.
+type sweep struct {
+	Scenario
+	t       testing.TB
+	number  int // among the calls in the test
+	began   time.Time
+	faults  *fault.Injector
+	proxy   fault.Proxy
+	tap     *exchange.Tap
+	members []*dist.Node // the running nodes of the group
+
+	script   *exchange.Script
+	latest   *exchange.Recording // of the last run without a fault
+	glossary exchange.Glossary
+	limits   limits
+
+	progress atomic.Pointer[string]
+	results
+}
+
+// A target is one way to break one turn.
+type target struct {
+	turn *exchange.Turn
+	way  exchange.Way
+}
+
+// sweeps numbers the calls of Exchanges in a test.
+var sweeps scope.Counter
+
+// Run implements explore.Exchanges, and stops when ctx is done. It fails t for each failure that it finds, and returns any
+// error that has prevented a verdict.
+func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
+	t.Helper()
+	s := &sweep{Scenario: scenario, t: t, number: sweeps.Next(t), began: time.Now(), glossary: make(exchange.Glossary)}
+	chosen, err := selectionOf(s.number)
+	if err != nil {
+		return err
+	}
+	remove, err := s.install()
+	if err != nil {
+		return err
+	}
+	defer remove()
+	defer s.showProgress()()
+	defer scope.Of(t).Measure(minPatience).Stop()
+	if err := s.record(ctx); err != nil {
+		return err
+	}
+	targets, err := s.targets(chosen)
+	if err != nil {
+		return err
+	}
+	err = s.breakAll(ctx, targets, chosen)
+	err = cmp.Or(err, s.findUntapped()) // a retry may dial other addresses
+	s.report(len(targets))
+	return cmp.Or(err, s.lackOfEvidence())
+}
+
+// install taps the connections of the group.
+func (s *sweep) install() (remove func(), err error) {
+	// Hundreds of kills would bury the result. They are still among the recorded events.
+	s.faults = private.Get(s.Group).Logging(fault.Log{T: s.t, Logf: func(string, ...any) {}})
+	if s.proxy, err = s.faults.Proxy(); err != nil {
+		return nil, err
+	}
+	all := s.faults.Nodes()
+	var indexes []int
+	for _, n := range s.Group.Nodes() {
+		i := slices.IndexFunc(all, func(other fault.Node) bool { return other.Name == n.Name() })
+		indexes = append(indexes, i)
+		if all[i].Group != all[indexes[0]].Group {
+			return nil, errors.New("the cluster has several groups: pass the service's, as c.Group(name)")
+		}
+		if n.Running() {
+			s.members = append(s.members, n)
+		}
+	}
+	if s.members == nil {
+		return nil, errors.New("no node of the group is running: start them first")
+	}
+	s.tap = exchange.NewTap(all)
+	return s.proxy.Tap(fault.Tap{Nodes: indexes, Open: s.tap.Open})
+}
+
+// first returns the node that gets each request, and second the node that gets its retry.
+func (s *sweep) first() *dist.Node  { return s.members[0] }
+func (s *sweep) second() *dist.Node { return s.members[1%len(s.members)] }
+
+// ambiguousRuns is how often an ambiguous turn is broken in each way.
+const ambiguousRuns = 3
+
+// targets returns what to break, in order.
+func (s *sweep) targets(chosen selection) (targets []target, err error) {
+	ways, turns := s.Ways, s.script.Turns
+	if chosen.isReplay() {
+		ways, turns = []exchange.Way{chosen.way}, s.script.Find(chosen.key)
+	}
+	add := func(such func(*exchange.Turn) bool) {
+		for _, way := range ways {
+			for _, turn := range turns {
+				if such(turn) && turn.Allows(way) {
+					targets = append(targets, target{turn, way})
+				}
+			}
+		}
+	}
+	add(func(t *exchange.Turn) bool { return t.Regular }) // so that the first failure is the same in each sweep
+	add(func(t *exchange.Turn) bool { return !t.Regular })
+	for range ambiguousRuns - 1 {
+		add(func(t *exchange.Turn) bool { return t.Ambiguous })
+	}
+	if targets == nil && chosen.isReplay() {
+		return nil, fmt.Errorf("the request no longer has the exchange that %s names: unset it to break all of these:\n%s", envExchange, s.table(nil))
+	}
+	return targets, nil
+}
+
+func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection) error {
+	for i, t := range targets {
+		if s.stopped == "" && !chosen.all && s.hasEnough() {
+			s.stopped = fmt.Sprintf("%s=%s goes on after a failure", envExchange, everything)
+		}
+		if s.stopped != "" || chosen.isReplay() && s.failures != nil {
+			return nil
+		}
+		s.progress.Store(new(fmt.Sprintf("%d of %d runs, %d failed", i, len(targets), len(s.failures))))
+		if err := s.breakOne(ctx, t, chosen.isReplay()); err != nil {
+			return fmt.Errorf("at exchange %d (%s): %w", s.numberOf(t.turn), t.way, err)
+		}
+	}
+	return nil
+}
+
+// hasEnough reports whether the sweep should stop and show the failures it has, instead of making the user wait for more.
+func (s *sweep) hasEnough() bool {
+	return slices.ContainsFunc(s.failures, func(r *run) bool {
+		return time.Since(s.began)+r.took() > enough
+	})
+}
+
+// How many runs may miss a target.
+const (
+	regularTries   = 10
+	irregularTries = 3
+)
+
+// breakOne runs the scenario until it hits the target, and then makes sure that the service is as it was before.
+func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
+	tries := irregularTries
+	if insist || t.turn.Regular {
+		tries = regularTries
+	}
+	later := []*exchange.Recording{s.latest}
+	vanished := func() bool {
+		hitBefore := slices.ContainsFunc(s.hit, func(other target) bool { return other.turn == t.turn })
+		return s.vanished == nil && !slices.Contains(s.hit, t) && s.script.Vanished(t.turn, t.way, later[1:], hitBefore)
+	}
+	for try := range tries {
+		if try == regularTries-irregularTries && vanished() { // a worker may be backing off after an earlier fault
+			sleep.For(ctx, s.Lease+s.limits.patience)
+		}
+		r := s.newRun()
+		r.target = t
+		if err := r.broken(ctx, s.script.Select(t.turn, t.way, later...)); err != nil {
+			return err
+		}
+		if r.caught != nil {
+			return s.conclude(ctx, r)
+		}
+		if r.failure != nil {
+			return fmt.Errorf("the scenario fails in a run without a fault, after %d with one: %w", len(s.hit), r.failure)
+		}
+		later = append(later, r.recording)
+	}
+	s.missed = append(s.missed, t)
+	if vanished() {
+		s.vanished = t.turn
+	}
+	return nil
+}
+
+// conclude follows a broken run with a run without a fault. The second run refills the connection pools, so that the next run
+// has the recorded turns. It also reveals lasting damage while the cause is still known.
+func (s *sweep) conclude(ctx context.Context, r *run) error {
+	s.hit = append(s.hit, r.target)
+	if r.calls[0].timedOut {
+		s.hung = append(s.hung, r.target)
+	}
+	next := s.newRun()
+	next.after = r
+	err := next.persistent(ctx)
+	switch {
+	case err != nil:
+	// The load explains a stuck request only if it has slowed the next one, too.
+	case next.starved && r.failure == nil, r.starved && next.took() > s.limits.patience/4:
+		return fmt.Errorf("%w: %v", errOverloaded, cmp.Or(r.failure, next.failure))
+	case next.failure != nil:
+		s.stopped, r.lasting = "the scenario has since failed without a fault", r.failure == nil
+		r.fail(fmt.Errorf("the next request, with a new id and no fault, fails: %w", next.failure))
+	case len(next.calls) == 1:
+		s.latest = next.recording
+	}
+	if r.failure != nil {
+		s.failures = append(s.failures, r)
+	}
+	return err
+}

@@ -1,0 +1,45 @@
+package execute
+
+import (
+	"fmt"
+
+	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/search/faultplan"
+)
+
+// anyFraction is the fraction of all sites that a step arms when its own sites no longer exist. If it armed all sites, the first
+// site of each request would always win.
+const anyFraction = 0.25
+
+// Adapt updates the sites of a saved step to sites that the program has now, and describes the changes. The usual fix for a race
+// moves a lock to the caller, so the caller replaces a function that has no sites left. If no site is left at all, the step
+// preempts at any site.
+func (x *Executor) Adapt(s faultplan.Step) (_ faultplan.Step, changes []string) {
+	if len(s.Sites) == 0 {
+		return s, nil
+	}
+	exists := func(site string) bool {
+		one := s
+		one.Sites = []string{site}
+		_, err := x.probe(one)
+		return err == nil
+	}
+	var sites []string
+	for _, site := range s.Sites {
+		switch caller := preempt.Caller(site); {
+		case exists(site):
+			sites = append(sites, site)
+		case caller != "" && exists(caller):
+			sites = append(sites, caller)
+			changes = append(changes, fmt.Sprintf("preempted in %s, because %s has no sites now", preempt.Brief(caller), preempt.Function(preempt.Brief(site))))
+		case site != preempt.Function(site): // not a caller that Plan.Neighbors has added
+			changes = append(changes, preempt.Function(preempt.Brief(site))+" has no sites now")
+		}
+	}
+	if sites == nil {
+		s.Args.Fraction = anyFraction
+		changes = append(changes, "preempted anywhere, because the plan's functions and their callers have no sites now")
+	}
+	s.Sites = sites
+	return s, changes
+}

@@ -1,0 +1,217 @@
+package harness
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/execute"
+	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/text/nodeset"
+)
+
+// FaultOptions are the options of a call of Faults.
+type FaultOptions struct {
+	execute.Functions
+	Kinds []string      // the kinds of fault to draw, without duplicates
+	Named []string      // the kinds that the test has asked for by name
+	Lease time.Duration // 0 if it has stated none
+}
+
+// faults is what a trial's call of Faults has done.
+type faults struct {
+	called atomic.Bool
+
+	mu       sync.Mutex
+	executor *execute.Executor // nil until the steps begin
+	space    faultplan.Space
+	leftOut  []string
+	adapted  []string
+	exposed  int
+}
+
+// Faults is explore.T.Faults. tb is that T.
+func (t *Trial) Faults(tb testing.TB, c *dist.Cluster, o FaultOptions) {
+	if t.faults.called.Swap(true) {
+		t.Refuse("explore: Faults: called twice in one trial: call it once, with all nodes")
+	}
+	outer := t.callers.behalf.Swap(new(stack.Callers()))
+	defer t.callers.behalf.Store(outer)
+	x, err := t.newExecutor(tb, c, o)
+	if err != nil {
+		t.Refuse("explore: Faults: %v", err)
+	}
+
+	t.phases.enter(trial.AwaitingService)
+	began := time.Now()
+	for _, gate := range t.scope.Tally.Gates() {
+		if err := gate.Served(); err != nil {
+			x.Test.Fail(finding.Classify(finding.Unusable, err), err.Error())
+			t.exit()
+		}
+	}
+	x.Observe(time.Since(began))
+
+	t.phases.enter(trial.Injecting)
+	defer t.phases.enter(trial.Checking)
+	if t.spec.Replay {
+		t.replay(x, o)
+	} else {
+		t.explore(x, o)
+	}
+
+	t.abortIfDecided()
+	if t.Failed() || t.ctx.Err() != nil { // there is no point in checking anything else
+		t.FailNow()
+	}
+	if err := x.Vacancy(); err != nil { // if most trials end this way, the search fails for its unknown verdicts
+		x.Test.Fail(finding.Finding{Kind: finding.Unknown}, "explore: not checked: "+err.Error())
+	}
+	t.phases.enter(trial.Checking)
+	t.awaitRecovery(x)
+}
+
+// awaitRecovery fails the trial if some clients are not served again. The trial continues, because the clients' history may
+// show a more serious failure.
+func (t *Trial) awaitRecovery(x *execute.Executor) {
+	damaged := slices.ContainsFunc(x.Targets, func(node string) bool { return x.Lenient.Harm(node) == fault.Damaged })
+	for _, gate := range t.scope.Tally.Gates() {
+		if gate.Recovered == nil {
+			continue
+		}
+		if err := gate.Recovered(damaged); err != nil {
+			x.Test.Fail(finding.Classify(finding.Unusable, err), err.Error())
+		}
+	}
+}
+
+// explore draws steps, and executes them.
+func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
+	x.AwaitClients()
+	space, refused := x.Survey(o.Kinds)
+	if !t.instrumented && !slices.Contains(o.Named, fault.Preempt) { // it is a default only where the configuration asks for it
+		delete(refused, fault.Preempt)
+	}
+	for _, kind := range o.Kinds {
+		if errors.Is(refused[kind], fault.ErrUnprepared) {
+			t.Refuse("explore: Faults: %v", refused[kind])
+		}
+	}
+	if space.Replies {
+		delete(refused, fault.Sever)
+	}
+	leftOut := reasons(refused)
+	hasFaults := space.Replies || slices.ContainsFunc(o.Kinds, func(kind string) bool { return space.Kinds[kind] != nil })
+	if !hasFaults && (space.Actions == nil || leftOut != nil) { // actions are enough only if the test has asked for nothing else
+		t.Refuse("explore: Faults: none of the faults can be injected, so the trials would test nothing:\n%s", strings.Join(leftOut, "\n"))
+	}
+	defer t.beginSteps(x, space, leftOut)()
+	x.Explore(space, faultplan.Draw(t.spec.Plan.Seed, space), t.spec.Proven)
+}
+
+// reasons returns a line for each reason why kinds cannot be injected.
+func reasons(refused map[string]error) (lines []string) {
+	kinds := make(map[string][]string)
+	for _, kind := range slices.Sorted(maps.Keys(refused)) {
+		withoutOp := cmp.Or(errors.Unwrap(refused[kind]), refused[kind])
+		reason, _, _ := strings.Cut(withoutOp.Error(), "\n")
+		kinds[reason] = append(kinds[reason], kind)
+	}
+	for _, reason := range slices.Sorted(maps.Keys(kinds)) {
+		lines = append(lines, strings.Join(kinds[reason], ", ")+": "+reason)
+	}
+	return lines
+}
+
+// replay executes the steps of the plan, if they fit.
+func (t *Trial) replay(x *execute.Executor, o FaultOptions) {
+	plan := t.spec.Plan
+	if len(plan.Steps) > 0 && plan.Nodes != nil && !slices.Equal(plan.Nodes, x.Targets) {
+		t.misfit(trial.Misfit{Step: 1}, "step 1 and those after it were generated for the nodes %s, but Faults was given %s", nodeset.Format(plan.Nodes), nodeset.Format(x.Targets))
+	}
+	var steps []faultplan.Step
+	for i, saved := range plan.Steps {
+		s, changes := x.Adapt(saved)
+		steps = append(steps, s)
+		t.faults.noteChanges(changes)
+		switch err := x.Admit(s); {
+		case errors.Is(err, fault.ErrUnprepared):
+			t.Refuse("explore: Faults: %v", err)
+		case errors.Is(err, fault.ErrUnavailable):
+			t.misfit(trial.Misfit{Step: i + 1, Unavailable: true}, "step %d (%v) cannot be executed on this machine: %v", i+1, saved, err)
+		case err != nil:
+			t.misfit(trial.Misfit{Step: i + 1}, "step %d (%v) cannot be executed: %v", i+1, saved, err)
+		}
+	}
+	space, _ := x.Survey(o.Kinds) // the plan needs none of the kinds that are refused
+	defer t.beginSteps(x, space, nil)()
+	x.Replay(steps)
+}
+
+func (f *faults) noteChanges(changes []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.adapted = append(f.adapted, changes...)
+}
+
+// beginSteps records that an executor is about to run its steps. Call end after the steps.
+func (t *Trial) beginSteps(x *execute.Executor, space faultplan.Space, leftOut []string) (end func()) {
+	f := &t.faults
+	before, _ := x.Clients.Counts()
+	leave := t.exits.enterFaults(x.Deprived)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.executor, f.space, f.leftOut = x, space, leftOut
+	return func() {
+		leave()
+		after, _ := x.Clients.Counts()
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.exposed = after - before
+	}
+}
+
+// calls returns the functions of the test that steps are waiting for.
+func (f *faults) calls() []execute.Call {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.executor == nil {
+		return nil
+	}
+	return f.executor.Calls()
+}
+
+// report adds the steps to a result. The plan of a replay stays as it is.
+func (f *faults) report(r *trial.Result, replay bool) {
+	if len(r.Plan.Steps) > 0 && !f.called.Load() {
+		r.Unused = &trial.Failure{Text: "step 1 was not executed: the test does not call Faults", Misfit: &trial.Misfit{Step: 1}}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.executor == nil {
+		return
+	}
+	done := f.executor.Report()
+	r.Space, r.Exposed, r.Steps, r.Outage = f.space, f.exposed, done.Results, done.Outage
+	r.Points, r.Adapted = done.Points, append(r.Adapted, f.adapted...)
+	r.LeftOut = slices.Concat(f.leftOut, done.LeftOut)
+	r.Excuses = append(r.Excuses, done.Excuses...)
+	if r.Hits == nil {
+		r.Hits = make(map[string]int64)
+	}
+	maps.Copy(r.Hits, done.Hits)
+	if !replay {
+		r.Plan.Nodes, r.Plan.Steps, r.Steps = f.space.Nodes, done.Steps[:done.Reached], done.Results[:done.Reached]
+	}
+}
