@@ -13,6 +13,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/wire/cause"
 )
 
@@ -36,12 +37,7 @@ func (e *RemoteError) Error() string { return e.Text }
 func (e *RemoteError) Unwrap() []error { return e.is }
 
 // A PanicError is a panic of the far side's handler.
-type PanicError struct {
-	Value string // what was passed to panic, as text
-	Stack string // of the goroutine that panicked, on the far side
-}
-
-func (e *PanicError) Error() string { return fmt.Sprintf("panic: %s\n\n%s", e.Value, e.Stack) }
+type PanicError = catch.PanicError
 
 // portable are the errors whose identity crosses, in the order of their bits.
 var portable = []error{

@@ -202,7 +202,7 @@ func FuzzAnswer(f *testing.F) {
 	add(append(frame(kindResponse, 2, "not asked"), frame(kindResponse, 1, "")...))
 	add(append(frame(kindResponse, 1, "fine"), frame(kindFailure, 1, "\xa0")...))
 	add(frame(kindFailure, 1, encodeFailure(io.EOF)))
-	add(frame(kindFailure, 1, encodeFailure(&PanicError{"v", "stack"})))
+	add(frame(kindFailure, 1, encodeFailure(&PanicError{Value: "v", Stack: "stack"})))
 	add(frame(kindFailure, 1, "\x9b"+strings.Repeat("\xff", 8))) // an array of 2^64-1
 	add(frame(kindRequest, 1, requestBody(0, "x", "y")))
 	add([]byte{0x40, 0, 0, 9, kindResponse, 0, 0, 0, 0, 0, 0, 0, 1})

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/load"
-	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -120,7 +120,7 @@ func classify(otherwise Kind, args []any) (_ Finding, identify func() Identity) 
 			kind := kindOf(d)
 			return Finding{Kind: kind, Diagnosis: d}, func() Identity { return identifyDiagnosis(d, kind) }
 		}
-		if p, ok := errors.AsType[*wire.PanicError](err); ok {
+		if p, ok := errors.AsType[*catch.PanicError](err); ok {
 			return Finding{Kind: Violation}, func() Identity { return Crash("a node panicked", p.Value+"\n"+p.Stack) }
 		}
 		if errors.Is(err, fault.ErrIneffective) {
