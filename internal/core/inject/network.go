@@ -18,7 +18,6 @@ import (
 	"github.com/distkit/dist/internal/network/backend"
 	proxies "github.com/distkit/dist/internal/network/links"
 	"github.com/distkit/dist/internal/network/namespaces"
-	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -151,9 +150,9 @@ func (l Lease) Proxy() (fault.Proxy, error) {
 	case !ok:
 		return fault.Proxy{}, errors.New(`the test cannot see the traffic between pods: set engine = "process" in [cluster]`)
 	}
-	proxy := private.Get(between)
+	proxy := proxies.ProxyOf(between)
 	proxy.Untapped = func() ([]netip.AddrPort, error) {
-		addrs, err := private.Get(between).Untapped()
+		addrs, err := proxies.ProxyOf(between).Untapped()
 		return addrs, l.withNames(err)
 	}
 	return proxy, nil
@@ -178,8 +177,8 @@ func meterOf(net network.Faults) *fault.Meter {
 	if behind, ok := net.(interface{ Front() *proxies.Network }); ok {
 		net = behind.Front()
 	}
-	if h, ok := net.(private.Holder[fault.Proxy]); ok {
-		return private.Get(h).Meter
+	if between, ok := net.(*proxies.Network); ok {
+		return proxies.ProxyOf(between).Meter
 	}
 	return nil
 }

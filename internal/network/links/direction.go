@@ -7,11 +7,10 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/network"
-	"github.com/distkit/dist/internal/sys/private"
 )
 
-// proxy is the part of a Network that only this module may use.
-type proxy = private.Field[fault.Proxy]
+// ProxyOf returns the meter and the taps of a network. It is not a method, because the methods of Network are public API.
+func ProxyOf(n *Network) fault.Proxy { return n.proxy }
 
 // A direction holds the state that all traffic from one node to another shares, apart from its condition.
 type direction struct {
@@ -24,7 +23,7 @@ type direction struct {
 func (n *Network) direction(from, to int, c network.Condition) *direction {
 	d := &direction{link: fault.Target{From: from, To: to}}
 	if source := min(from, to); source >= outside || source == unknown {
-		d.meter = private.Get(n).Meter
+		d.meter = n.proxy.Meter
 	}
 	if p := network.Pair(d.link); random(c) {
 		if d.chance = n.chances[p]; d.chance == nil || d.chance.seed != c.Seed {
@@ -64,7 +63,7 @@ func (n *Network) noteTraffic(from, to int) {
 	if from == foreign {
 		from = outside
 	}
-	private.Get(n).Dial(fault.Target{From: from, To: to})
+	n.proxy.Dial(fault.Target{From: from, To: to})
 }
 
 func (d *direction) hit(effect fault.Effect, connection *fault.Counted) {

@@ -14,7 +14,6 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/network"
-	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/sockets"
 )
 
@@ -55,7 +54,7 @@ type Network struct {
 
 	shortage shortage
 	owners   owners
-	proxy
+	proxy    fault.Proxy
 	datagrams
 }
 
@@ -99,7 +98,7 @@ func newNetwork(dial dialFunc) (*Network, error) {
 		fronts: make(map[netip.AddrPort]bool), advertised: make(map[netip.Addr]netip.Addr),
 		datagrams: newDatagrams(),
 	}
-	n.proxy = private.Wrap(fault.Proxy{Meter: new(fault.Meter), Identify: n.identifyOpen, Tap: n.install, Untapped: n.untapped})
+	n.proxy = fault.Proxy{Meter: new(fault.Meter), Identify: n.identifyOpen, Tap: n.install, Untapped: n.untapped}
 	if err := n.shortage.end(); err != nil {
 		return nil, err
 	}
@@ -203,7 +202,7 @@ func (n *Network) Serve(node int, addr, to string) error {
 func (n *Network) connect(l *link, to netip.AddrPort) {
 	client, node := l.client, l.to
 	n.mu.Lock()
-	if n.distinguishes(node) || n.tap != nil || private.Get(n).Surveys() || len(n.dialled[addrPort(client.LocalAddr())]) > 0 { // no dial may be left over
+	if n.distinguishes(node) || n.tap != nil || n.proxy.Surveys() || len(n.dialled[addrPort(client.LocalAddr())]) > 0 { // no dial may be left over
 		n.mu.Unlock()
 		n.identifyLink(l, n.look)
 		n.mu.Lock()
@@ -422,7 +421,7 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 	}
 	var links []*link
 	for l := range n.links {
-		if l.from == outside && private.Get(n).SparesIdle(fault.Target{From: l.to, To: outside}) && !l.holdsReply() {
+		if l.from == outside && n.proxy.SparesIdle(fault.Target{From: l.to, To: outside}) && !l.holdsReply() {
 			continue
 		}
 		for _, p := range pairs {
