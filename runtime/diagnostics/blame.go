@@ -9,10 +9,6 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 )
 
-func init() {
-	blame.Of = func(d error) blame.Blame { return d.(*Diagnosis).blame }
-}
-
 // assignBlame decides whether a failure with this code counts against the system under test.
 func assignBlame(f *Failure, code Code, log *logTail) blame.Blame {
 	suspected, confirmed := machineCause(f, code, log)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/failure/crashlog"
+	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/shellword"
 )
 
@@ -74,14 +75,13 @@ func Diagnose(f Failure) *Diagnosis {
 		Skip:       r.skip,
 		Phase:      f.Phase,
 		Err:        f.Err,
-		blame:      assignBlame(&f, r.code, log),
-		origin:     findOrigin(&f, r.code, log),
+		assessment: private.Wrap(blame.Assessment{Blame: assignBlame(&f, r.code, log), Origin: findOrigin(&f, r.code, log)}),
 	}
 	if f.Exit != nil {
 		d.Signature = log.signature(f.Exit)
 	}
 	// A lucky retry would hide a crash. But a port or a limit may have been freed before it was measured.
-	if suspected, _ := machineCause(&f, r.code, log); d.blame == blame.Crash && !suspected {
+	if suspected, _ := machineCause(&f, r.code, log); blame.Of(d) == blame.Crash && !suspected {
 		d.Retry, d.RetryAfter = false, 0
 	}
 	if slices.ContainsFunc(f.Log, crashlog.RejectsAddress) || f.Err != nil && crashlog.RejectsAddress(f.Err.Error()) {

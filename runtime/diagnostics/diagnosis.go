@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/sys/private"
 )
 
 // A Code names one diagnosis for good: it is what people search for. The codes
@@ -33,9 +34,10 @@ type Diagnosis struct {
 	// status. For a broken assertion it is the message, and "" for any other diagnosis. Its text may change between releases.
 	Signature string `json:"signature,omitempty"`
 
-	blame  blame.Blame
-	origin blame.Origin
+	assessment
 }
+
+type assessment = private.Field[blame.Assessment]
 
 // Unwrap returns what the system, or the layer below, said.
 func (d *Diagnosis) Unwrap() error { return d.Err }
@@ -49,8 +51,7 @@ type diagnosisJSON struct {
 	Error        string `json:"error,omitempty"`          // the text of Err
 	More         string `json:"more,omitempty"`           // where the code is explained
 
-	Blame  blame.Blame  `json:"blame,omitempty"`
-	Origin blame.Origin `json:"origin,omitzero"`
+	blame.Assessment
 }
 
 type plainDiagnosis Diagnosis // without the methods
@@ -64,7 +65,7 @@ type plainDiagnosis Diagnosis // without the methods
 //	blame           for dist's own use: whether it counts against the system under test
 //	origin          for dist's own use: what tells it from other failures
 func (d Diagnosis) MarshalJSON() ([]byte, error) {
-	j := diagnosisJSON{plainDiagnosis: plainDiagnosis(d), RetryAfterNS: int64(d.RetryAfter), More: d.Code.doc(), Blame: d.blame, Origin: d.origin}
+	j := diagnosisJSON{plainDiagnosis: plainDiagnosis(d), RetryAfterNS: int64(d.RetryAfter), More: d.Code.doc(), Assessment: private.Get(d)}
 	if d.RetryAfter > 0 {
 		j.RetryAfter = d.RetryAfter.String()
 	}
@@ -83,7 +84,7 @@ func (d *Diagnosis) UnmarshalJSON(data []byte) error {
 	}
 	*d = Diagnosis(j.plainDiagnosis)
 	d.RetryAfter = time.Duration(j.RetryAfterNS)
-	d.blame, d.origin = j.Blame, j.Origin
+	d.assessment = private.Wrap(j.Assessment)
 	if j.Error != "" {
 		d.Err = errorText(j.Error)
 	}

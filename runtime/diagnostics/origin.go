@@ -5,10 +5,6 @@ import (
 	"github.com/distkit/dist/internal/failure/crashlog"
 )
 
-func init() {
-	blame.OriginOf = func(d error) blame.Origin { return d.(*Diagnosis).origin }
-}
-
 // maxCalls is more than the identity of a crash needs, and keeps a stored diagnosis short.
 const maxCalls = 6
 

@@ -5,7 +5,10 @@
 // diagnostics weighs the evidence. This package carries the result, to keep it out of the public API.
 package blame
 
-import "github.com/distkit/dist/internal/failure/stack"
+import (
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/sys/private"
+)
 
 // A Blame is what the system under test is responsible for. Its values are stored with diagnoses.
 type Blame string
@@ -32,8 +35,14 @@ func (e BuildError) Error() string { return e.Err.Error() }
 
 func (e BuildError) Unwrap() error { return e.Err }
 
-// Of returns the blame of a *diagnostics.Diagnosis. That package sets it.
-var Of func(diagnosis error) Blame
+// An Assessment is the part of a *diagnostics.Diagnosis that only this module may read.
+type Assessment struct {
+	Blame  Blame  `json:"blame,omitempty"`
+	Origin Origin `json:"origin,omitzero"`
+}
+
+// Of returns the blame of a *diagnostics.Diagnosis.
+func Of(diagnosis private.Holder[Assessment]) Blame { return private.Get(diagnosis).Blame }
 
 // OverLimit is the line that dist appends to the log of a container that has a memory limit, when the
 // OOM killer has killed it.
@@ -48,5 +57,5 @@ type Origin struct {
 	Status   string        `json:"status,omitempty"`    // the exit status; "" if the node has not exited
 }
 
-// OriginOf returns the origin of a *diagnostics.Diagnosis. That package sets it.
-var OriginOf func(diagnosis error) Origin
+// OriginOf returns the origin of a *diagnostics.Diagnosis.
+func OriginOf(diagnosis private.Holder[Assessment]) Origin { return private.Get(diagnosis).Origin }
