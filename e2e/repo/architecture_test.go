@@ -3,12 +3,10 @@
 package repo_test
 
 import (
-	"go/parser"
-	"go/token"
-	"io/fs"
-	"os"
+	"go/ast"
 	"os/exec"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,112 +14,151 @@ import (
 
 const root = "../.."
 
-// layers has every library package, from top to bottom. A package may import from its own layer
-// and from those below. See docs/reference/architecture.md.
-var layers = []struct{ name, packages string }{
-	{"tools", "analyzer analyzer/golangci generator report report/kept report/internal/sample internal/testenv/freeaddr internal/testenv/podstory"},
-	{"searches", "explore internal/search/harness internal/search/crash/sweep internal/search/crash/verifier internal/search/exchange/sweep"},
-	{"schedules and workloads", "nemesis workload"},
-	{"checkers", "history internal/check/clients internal/check internal/check/historyfile internal/check/isolation internal/check/simulated internal/check/jepsen internal/check/verdict"},
-	{"API", "."},
-	{"runtime", "runtime"},
-	{"session", "internal/session"},
-	{"test side", `internal/session/call internal/session/recording/hang
-		internal/session/plans internal/session/recording internal/search/replay internal/session/recording/summary internal/session/tenant`},
-	{"facade", "internal/core/legacy/cluster runtime/manager/keeper"},
-	{"manager", "runtime/manager"},
-	{"executors of faults", "internal/core/inject internal/engine/logwatch"},
-	{"owners", "internal/core/attached internal/core/coretest internal/core/legacy internal/core/remote"},
-	{"pool", "internal/core/pool"},
-	{"cluster", "internal/core/cluster"},
-	{"runners", "internal/core/runner"},
-	{"parts of a cluster", "internal/core/calls internal/core/placement internal/core/warm"},
-	{"lease", "internal/core/lease internal/core/witness"},
-	{"supervisor", "internal/core internal/core/supervisor internal/core/dump internal/core/failure"},
-	{"node side", "internal/node"},
-	{"both sides", "internal/session/capture internal/session/eventually internal/session/protect internal/node/functions internal/node/profile"},
-	{"engines", "internal/node/nodeproto internal/engine internal/engine/away internal/engine/plugin internal/engine/process internal/engine/program"},
-	{"networks and disks", `disk disk/stores internal/disk/volume internal/disk/crash internal/disk/record
-		internal/network internal/network/backend internal/network/conformance internal/network/links internal/network/namespaces`},
-	{"strategies", "internal/search internal/search/corpus internal/search/shard internal/search/shrink internal/search/simulated"},
-	{"trials as data", "internal/search/execute internal/search/judge internal/search/trial"},
-	{"services", `config internal/search/exchange internal/search/faultplan internal/core/teardown internal/failure/excuse internal/failure/exit internal/failure/finding internal/session/scope internal/failure/artifacts runtime/diagnostics internal/failure/events internal/sys/inspect
-		internal/sys/allowance internal/wire internal/wire/ring`},
-	{"base", `requirement requirement/directive internal/engine/antithesis internal/wire/cause internal/wire/protobuf internal/failure/crashlog internal/fault/damage internal/sys/goflags internal/sys/mux internal/sys/nettrace internal/sys/sockets
-		internal/failure/blame internal/failure/catch internal/sys/prebuilt internal/fault/clock internal/fault/clock/realtime internal/fault/clock/vdso
-		internal/fault/preempt internal/fault/preempt/hook internal/fault/preempt/toolexec
-		internal/sys/fusermount internal/engine/launch internal/sys/launcher internal/sys/lineage internal/sys/nodefiles internal/text/excerpt internal/text/inert internal/text/lazy internal/text/platform internal/text/shellword internal/text/spelling internal/text/testify internal/failure/source internal/failure/stack internal/sys/sleep internal/sys/stamp internal/sys/standby internal/testenv internal/text/rerun internal/sys/testflag internal/failure/unattended internal/sys/untracked
-		internal/sys/forkexec internal/sys/host internal/sys/lockfile internal/sys/passfd internal/sys/usersocket internal/sys/load internal/sys/procfs internal/sys/procgroup runtime/procstat`},
-	{"faults", "internal/check/oplog internal/fault/point internal/fault internal/text/nodeset internal/text/plural internal/sys/private"},
-}
-
 // notLibrary are the trees of commands and test suites, which may import anything.
-var notLibrary = []string{"bench", "cmd", "e2e", "torture"}
+var notLibrary = []string{"bench", "cmd", "e2e", "engines", "examples", "internal/testenv", "report/browser", "torture"}
 
-// libraryFiles returns the library's Go files for all platforms, without tests, by directory.
-func libraryFiles(t *testing.T) map[string][]string {
+// layers maps a folder to its row in a list, counted from the top.
+type layers map[string]int
+
+// readLayers parses a list whose rows begin with folders of parent. A row's description follows after two spaces.
+func readLayers(t *testing.T, file, list, parent string) layers {
 	t.Helper()
-	files := make(map[string][]string)
-	err := fs.WalkDir(os.DirFS("."), ".", func(name string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil || name == ".":
-			return err
-		case d.IsDir():
-			_, err := os.Stat(path.Join(name, "go.mod"))
-			if err == nil || d.Name() == "testdata" || d.Name()[0] == '.' || slices.Contains(notLibrary, name) {
-				return fs.SkipDir
-			}
-		case strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go"):
-			files[path.Dir(name)] = append(files[path.Dir(name)], name)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
+	m := regexp.MustCompile(list).FindStringSubmatch(readFile(t, path.Join(root, file)))
+	if m == nil {
+		t.Fatalf("%s has no list of layers", file)
 	}
-	return files
+	l := make(layers)
+	for row, line := range strings.Split(m[1], "\n") {
+		folders, _, _ := strings.Cut(strings.TrimPrefix(line, "//\t"), "  ")
+		for folder := range strings.FieldsSeq(strings.ReplaceAll(folders, ",", " ")) {
+			l[path.Join(parent, folder)] = row
+		}
+	}
+	return l
 }
 
-func TestImportsPointDown(t *testing.T) {
-	t.Chdir(root)
-	depth := make(map[string]int)
-	for i, l := range layers {
-		for pkg := range strings.FieldsSeq(l.packages) {
-			depth[pkg] = i
+// row returns the row of the innermost folder that contains the package in dir.
+func (l layers) row(dir string) (row int, ok bool) {
+	if dir == "." {
+		dir = "dist"
+	}
+	for ; dir != "." && !ok; dir = path.Dir(dir) {
+		row, ok = l[dir]
+	}
+	return row, ok
+}
+
+// check reports the imports of f that point up the list. Packages outside the list are not its concern.
+func (l layers) check(t *testing.T, f file) {
+	t.Helper()
+	from, ok := l.row(path.Dir(f.name))
+	if !ok {
+		t.Errorf("%s is in no layer: move it, or add its folder to the list", f.name)
+		return
+	}
+	for _, dir := range f.importedDirs() {
+		if to, ok := l.row(dir); ok && to < from {
+			t.Errorf("%s imports %s from a higher layer", f.name, dir)
 		}
 	}
-	for pkg, files := range libraryFiles(t) {
-		from, ok := depth[pkg]
-		if slices.Contains(files, pkg+"/aliases.go") || pkg == "runtime/manager/keeper" || pkg == "runtime/procstat" {
-			continue // alias packages import what they forward to
+}
+
+// importedDirs returns the directories of this module's packages that f imports.
+func (f file) importedDirs() (dirs []string) {
+	for _, spec := range f.Imports {
+		if dir, ours := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`)+"/", module); ours {
+			dirs = append(dirs, path.Clean(dir))
 		}
-		if !ok {
-			t.Errorf("package %s is in no layer: add it to the table", pkg)
+	}
+	return dirs
+}
+
+// The manual's tree is the only list of layers, so it cannot be out of date.
+func TestImportsPointDown(t *testing.T) {
+	tree := readLayers(t, "docs/reference/architecture.md", "(?s)## The tree\n.*?```text\n(.*?)```", "")
+	core := readLayers(t, "internal/core/doc.go", `((?://\t.*\n)+)`, "internal/core")
+	for _, f := range sources(t) {
+		if f.in(notLibrary...) || isAliasPackage(path.Dir(f.name)) {
 			continue
 		}
-		for _, file := range files {
-			f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ImportsOnly)
-			if err != nil {
-				t.Fatal(err)
+		tree.check(t, f)
+		if f.in("internal/core") && f.name != "internal/core/doc.go" {
+			core.check(t, f)
+		}
+		for _, dir := range f.importedDirs() {
+			if _, ok := tree.row(dir); !ok && !f.in("internal/core/coretest") {
+				t.Errorf("%s imports %s, which is not part of the library", f.name, dir)
 			}
-			for _, spec := range f.Imports {
-				rest, ours := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`)+"/", "github.com/distkit/dist/")
-				if !ours {
-					continue
+		}
+	}
+}
+
+// isAliasPackage reports whether the package in dir exists only to keep released names working.
+func isAliasPackage(dir string) bool {
+	return strings.HasPrefix(dir, "runtime/") && dir != "runtime/manager" && dir != "runtime/diagnostics"
+}
+
+// The engines are written as anyone's would be, against the packages that are not deprecated.
+func TestNothingImportsAnAliasPackage(t *testing.T) {
+	for _, f := range sourcesAndTests(t) {
+		if f.in("engines") || isAliasPackage(path.Dir(f.name)) {
+			continue
+		}
+		for _, dir := range f.importedDirs() {
+			if isAliasPackage(dir) {
+				t.Errorf("%s imports the alias package %s: import what that forwards to", f.name, dir)
+			}
+		}
+	}
+}
+
+func TestAliasPackagesOnlyForward(t *testing.T) {
+	forwarders := 0
+	for _, f := range sources(t) {
+		if !isAliasPackage(path.Dir(f.name)) {
+			continue
+		}
+		for n := range ast.Preorder(f.File) {
+			switch n := n.(type) {
+			case *ast.TypeSpec:
+				if !n.Assign.IsValid() {
+					t.Errorf("%s declares the type %s: move it under internal/, and leave an alias", f.name, n.Name)
 				}
-				if to, ok := depth[path.Clean(rest)]; !ok {
-					t.Errorf("%s imports %s, which is in no layer", file, spec.Path.Value)
-				} else if to < from {
-					t.Errorf("%s (layer %q) imports %s from the higher layer %q", file, layers[from].name, spec.Path.Value, layers[to].name)
+			case *ast.FuncDecl:
+				forwarders++
+				if !isOneCall(n.Body) {
+					t.Errorf("%s: %s does more than forward: move its logic under internal/", f.name, n.Name)
 				}
 			}
 		}
 	}
+	if forwarders == 0 {
+		t.Error("found no alias package")
+	}
+}
+
+// isOneCall reports whether a function's body is a single call, whose results it may return.
+func isOneCall(body *ast.BlockStmt) (ok bool) {
+	if len(body.List) != 1 {
+		return false
+	}
+	switch s := body.List[0].(type) {
+	case *ast.ExprStmt:
+		_, ok = s.X.(*ast.CallExpr)
+	case *ast.ReturnStmt:
+		if len(s.Results) == 1 {
+			_, ok = s.Results[0].(*ast.CallExpr)
+		}
+	}
+	return ok
 }
 
 // These packages work on plain data, and so can run in fake time, or outside a test binary.
 func TestSearchKnowsNoTest(t *testing.T) {
-	list := exec.Command("go", "list", "-deps", "./internal/search/...", "./internal/search/execute")
+	list := exec.Command("go", "list", "-deps", "./internal/search")
+	for name := range strings.FieldsSeq("corpus execute judge shard shrink simulated") {
+		list.Args = append(list.Args, "./internal/search/"+name)
+	}
 	list.Dir = root
 	out, err := list.Output()
 	deps := strings.Fields(string(out))

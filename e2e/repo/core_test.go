@@ -16,7 +16,7 @@ import (
 
 const module = "github.com/distkit/dist/"
 
-// A file is a source file of the repository, without tests.
+// A file is a Go file of any module in the repository, outside testdata.
 type file struct {
 	*ast.File
 	name string // relative to the root
@@ -38,21 +38,26 @@ var parse = sync.OnceValues(func() (files []file, err error) {
 			return err
 		case d.IsDir() && name != "." && (d.Name() == "testdata" || d.Name()[0] == '.'):
 			return fs.SkipDir
-		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
+		case !strings.HasSuffix(name, ".go"):
 			return nil
 		}
 		src, err := fs.ReadFile(root, name)
 		if err != nil {
 			return err
 		}
-		f, err := parser.ParseFile(token.NewFileSet(), name, src, parser.SkipObjectResolution)
+		f, err := parser.ParseFile(token.NewFileSet(), name, src, parser.ParseComments|parser.SkipObjectResolution)
 		files = append(files, file{f, name})
 		return err
 	})
 	return files, err
 })
 
+// sources returns the files that are not tests.
 func sources(t *testing.T) []file {
+	return slices.DeleteFunc(slices.Clone(sourcesAndTests(t)), func(f file) bool { return strings.HasSuffix(f.name, "_test.go") })
+}
+
+func sourcesAndTests(t *testing.T) []file {
 	files, err := parse()
 	if err != nil {
 		t.Fatal(err)
@@ -180,16 +185,16 @@ func TestReleasedNamesReachOnlyData(t *testing.T) {
 }
 
 // belowScope are the trees that run clusters, for tests and trials alike.
-var belowScope = []string{"internal/core", "internal/core/inject", "internal/fault", "runtime/manager", "internal/engine", "internal/network", "internal/engine/program", "internal/disk/volume", "disk"}
+var belowScope = []string{"internal/core", "internal/engine", "internal/network", "internal/disk", "disk", "internal/fault", "runtime/manager"}
 
 func TestForbiddenImports(t *testing.T) {
 	for _, f := range sources(t) {
 		switch {
 		case f.imports(`internal/core/legacy/cluster"`) && !f.in("runtime/cluster"):
 			t.Errorf("%s imports the facade: use the packages under internal/core", f.name)
-		case (f.imports("internal/session/scope") || f.imports("internal/failure/finding") || f.imports("internal/search/faultplan")) && f.in(belowScope...) && !f.in("internal/search/execute", "internal/search/faultplan") && f.name != "internal/network/seed.go" && f.name != "runtime/manager/seed.go":
+		case (f.imports("internal/session") || f.imports("internal/failure/finding")) && f.in(belowScope...) && f.name != "runtime/manager/seed.go":
 			t.Errorf("%s knows of trials: add what they need to lease.Terms", f.name)
-		case f.imports("internal/core") && f.in("internal/node", "internal/disk/crash"):
+		case f.imports("internal/core") && f.in("internal/search/crash"):
 			t.Errorf("%s runs on nodes, and imports the core: use package nodeproto", f.name)
 		}
 	}
@@ -201,12 +206,12 @@ func TestNoDetours(t *testing.T) {
 		for n := range ast.Preorder(f.File) {
 			switch n := n.(type) {
 			case *ast.TypeAssertExpr:
-				if f.in("internal/core", "internal/core/inject", "runtime/manager") && isLeaseOrRunner(all, f, n) {
+				if f.in("internal/core", "runtime/manager") && isLeaseOrRunner(all, f, n) {
 					t.Errorf("%s downcasts %s: add an operation, or a method of runner.Runner", f.name, types.ExprString(n.X))
 				}
 			case *ast.CallExpr:
 				switch called := types.ExprString(n.Fun); {
-				case called == "context.WithValue" && f.in("internal/core", "internal/fault/clock", "internal/sys/nettrace", "internal/engine/antithesis", "internal/engine", "internal/engine/program") && f.name != "internal/core/calls/step.go":
+				case called == "context.WithValue" && f.in("internal/core", "internal/fault/clock", "internal/sys/nettrace", "internal/engine") && f.name != "internal/core/calls/step.go":
 					t.Errorf("%s passes a value in a context: add it to launch.Options", f.name)
 				case strings.HasSuffix(called, ".poll") && f.in("nemesis", "internal/search/execute", "workload") && asksRunning(n):
 					t.Errorf("%s polls for an exit: use Injector.AwaitExit", f.name)
@@ -224,7 +229,7 @@ func TestNoDetours(t *testing.T) {
 func TestEveryLeaseHasAWitness(t *testing.T) {
 	var asking []string
 	for _, f := range sources(t) {
-		if !f.in("internal/core", "internal/core/inject", "runtime/manager") {
+		if !f.in("internal/core", "runtime/manager") {
 			continue
 		}
 		for n := range ast.Preorder(f.File) {

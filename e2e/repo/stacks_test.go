@@ -2,38 +2,13 @@ package repo_test
 
 import (
 	"go/ast"
-	"go/parser"
 	"go/token"
 	"go/types"
-	"io/fs"
-	"os"
-	"path"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 )
-
-// parseProduct parses the Go files of all modules, without tests and their fixtures. It returns them by path.
-func parseProduct(t *testing.T) map[string]*ast.File {
-	t.Helper()
-	files := make(map[string]*ast.File)
-	err := fs.WalkDir(os.DirFS(root), ".", func(name string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil || name == ".":
-			return err
-		case d.IsDir() && (d.Name() == "testdata" || d.Name()[0] == '.'):
-			return fs.SkipDir
-		case strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go"):
-			files[name], err = parser.ParseFile(token.NewFileSet(), path.Join(root, name), nil, parser.ParseComments|parser.SkipObjectResolution)
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return files
-}
 
 // traceSyntax matches a string or a regular expression with which code looks for a part of a Go stack trace.
 var traceSyntax = regexp.MustCompile(`(^|\^|\n|\\n)(goroutine ($|\(?\\d|\(?\[0-9|\d+ $)|created by ($|\(|\w+[./]))|^ in goroutine| \+0x$|fatal error(: $|\|)|^SIGQUIT: $`)
@@ -49,14 +24,14 @@ func TestOnlyPackageStackParsesTraces(t *testing.T) {
 		}
 	}
 	inStack := 0
-	for name, f := range parseProduct(t) {
-		for n := range ast.Preorder(f) {
+	for _, f := range sources(t) {
+		for n := range ast.Preorder(f.File) {
 			switch text, ok := stringValue(n); {
 			case !ok || !traceSyntax.MatchString(text):
 			case f.Name.Name == "stack":
 				inStack++
 			default:
-				t.Errorf("%s looks for %q in a stack trace: use package stack", name, text)
+				t.Errorf("%s looks for %q in a stack trace: use package stack", f.name, text)
 			}
 		}
 	}
@@ -70,12 +45,12 @@ func TestOnlyPackageStackParsesTraces(t *testing.T) {
 func TestSymbolsExist(t *testing.T) {
 	declared := make(map[string]bool)
 	used := make(map[string]string) // the file that names each symbol
-	for name, f := range parseProduct(t) {
-		if ast.IsGenerated(f) { // an alias package keeps the old names
+	for _, f := range sources(t) {
+		if ast.IsGenerated(f.File) { // an alias package keeps the old names
 			continue
 		}
 		declared[f.Name.Name] = true
-		for n := range ast.Preorder(f) {
+		for n := range ast.Preorder(f.File) {
 			switch n := n.(type) {
 			case *ast.FuncDecl:
 				declared[f.Name.Name+"."+symbolOf(n)] = true
@@ -85,7 +60,7 @@ func TestSymbolsExist(t *testing.T) {
 				}
 				for _, value := range n.Values {
 					symbol, _ := stringValue(value)
-					used[symbol] = name
+					used[symbol] = f.name
 				}
 			}
 		}

@@ -1,5 +1,7 @@
 // Package core has no code. The packages below it run clusters, and lease them to tests:
 //
+//	coretest, legacy   fixtures for tests, and the facade for released programs
+//	inject             applies a fault through a lease
 //	remote, attached   lease a cluster of another process, or one that dist has not started
 //	pool               decides which cluster a request gets, and how long it waits
 //	cluster            starts, resets and repairs groups of nodes, and executes operations
@@ -9,6 +11,8 @@
 //	witness            records what a test knows of the exits of its nodes
 //	lease              requests, operations and reports, as plain data
 //	supervisor         starts, signals and judges the processes of one node
+//	dump, teardown     say where a node is blocked, and bound the time that stopping may take
+//	failure            builds the errors that are to be diagnosed
 //
 // Imports point down this list. No stateful type in these packages is reachable from a released
 // name, so those types are free to change. The tests in e2e/repo enforce both rules.
