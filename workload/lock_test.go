@@ -24,7 +24,8 @@ type lockServer struct {
 	mu      sync.Mutex
 	leases  map[string]lease
 	token   uint64
-	strikes atomic.Int64 // calls that have acted on a lock that their owner had lost
+	stolen  map[string]lease // leases that a client other than their owner has released, until the owner releases them
+	strikes atomic.Int64     // calls in which the bug was visible to the clients
 }
 
 type lease struct {
@@ -70,6 +71,9 @@ func (l *locker) Acquire(_ context.Context, name, owner string) (uint64, bool, e
 	case l.quirk == "forgets its tokens":
 		l.token %= 10
 	}
+	if time.Until(l.stolen[name].expiry) > ttl/2 { // the margin is for replies that a busy machine delays
+		l.strikes.Add(1)
+	}
 	l.name, l.owner = name, owner
 	l.extend(name, owner)
 	l.token++
@@ -101,7 +105,9 @@ func (l *locker) Release(_ context.Context, name, owner string) error {
 	holder := l.holder(name)
 	held := holder == owner || l.quirk == "releases for anyone"
 	if held && holder != owner && holder != "" {
-		l.strikes.Add(1)
+		l.stolen[name] = l.leases[name]
+	} else if l.stolen[name].owner == owner {
+		delete(l.stolen, name)
 	}
 	defer l.mu.Unlock()
 	if l.quirk == "cannot release" {
@@ -165,12 +171,12 @@ func TestLateHolders(t *testing.T) {
 		strikes int64
 		want    string
 	}{
-		"releases for anyone": {6, "overlapping leases"}, // the overlap shows only if a third client takes the lock in time
+		"releases for anyone": {3, "overlapping leases"}, // several, because the owner may have begun to release
 		"renews free locks":   {1, "two holders"},
 	} {
 		t.Run(quirk, func(t *testing.T) {
 			t.Parallel()
-			c, j, s := dist.Require(t, dist.Nodes(1)), &judge{TB: t}, &lockServer{quirk: quirk, leases: make(map[string]lease)}
+			c, j, s := dist.Require(t, dist.Nodes(1)), &judge{TB: t}, &lockServer{quirk: quirk, leases: make(map[string]lease), stolen: make(map[string]lease)}
 			w := workload.Lock(j, c, workload.Leased, ttl, func(*dist.Node) (workload.LockClient, error) { return &locker{lockServer: s}, nil })
 			dist.Eventually(t, time.Minute, func(t testing.TB) {
 				if n := s.strikes.Load(); n < test.strikes {
