@@ -1,8 +1,10 @@
 // Package failure has no code. The packages below it turn the evidence of a run into data:
 //
 //	stack, crashlog, source   parse stack traces and the logs of crashed processes, and read the sources they name
+//	catch                     guards users' code, and reports whether it returned, panicked or exited its goroutine
+//	exit                      whether the exit of a node fails a test
 //	blame                     whether a diagnosis counts against the system under test
-//	finding                   what a failure means, and the identity that tells it from others
+//	finding                   what a failure means, and the identity that distinguishes it from others
 //	excuse                    the table of everything that dist forgives
 //	unattended                marks calls whose errors the test never sees
 //	events, artifacts         the files that a run leaves for people to read

@@ -2,13 +2,13 @@
 // applied again.
 //
 //   - An [Op] is one fault, or one repair, as plain data (op.go).
-//   - [Kinds] is the table of what ops there are (kinds.go). The analyzer, doctor, the
+//   - [Kinds] is the table of all kinds of op (kinds.go). The analyzer, doctor, the
 //     report and the manual read it. Schedules and searches follow each kind's [Life] (life.go).
 //   - A [Ledger] holds the active ops. The state of a link or a disk follows from it
 //     (ledger.go).
 //   - [Injector.Apply] checks, executes, records and logs an op (injector.go).
 //
-// Nothing here touches a process, a socket or a file: package inject has the executors.
+// This package touches no process, socket or file: internal/core/inject has the executors.
 // Passing operations as data between the stages that choose, apply and judge them is how
 // CockroachDB's kvnemesis works.
 package fault

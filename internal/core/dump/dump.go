@@ -1,4 +1,4 @@
-// Package dump says where a node or a test is, by the stacks of its goroutines.
+// Package dump reports where a node or a test is blocked or running, from the stacks of its goroutines.
 package dump
 
 import (

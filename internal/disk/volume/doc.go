@@ -5,16 +5,16 @@
 // sees it through a FUSE file system, which package [github.com/distkit/dist/disk] serves:
 //
 //   - The test binary is run again as the server of the disk. It never starts a process, and
-//     never looks at what it serves: otherwise it could wait for itself.
-//   - A node begins as the test binary run again in a mount namespace of its own. It mounts the
-//     disk over its directory, hands the descriptor of /dev/fuse to the server, and then
-//     becomes the node's program (launch_linux.go).
+//     never accesses the file system that it serves: otherwise it could deadlock.
+//   - A node starts as a new process of the test binary, in its own mount namespace. It mounts the
+//     disk over its directory, passes the descriptor of /dev/fuse to the server, and then
+//     execs the node's program (launch_linux.go).
 //
 // Linux does not pass sync(2) and syncfs(2) on to FUSE. The test process catches them with package
 // nettrace, and tells the server (sync_linux.go).
 //
-// The mount disappears with the processes that see it, and the FUSE connection with the server,
-// however they exit. Neither leaves anything in the file system.
+// The kernel removes the mount when the last process in its namespace exits, and closes the FUSE
+// connection when the server exits, even after a kill. Neither leaves anything in the file system.
 //
 // Where a user may not mount in a namespace, the test process has fusermount3 mount the disk instead
 // (fusermount_linux.go). The whole machine sees that mount, and it has to be removed.

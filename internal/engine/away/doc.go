@@ -19,7 +19,7 @@
 // # The network
 //
 // Nodes have the loopback addresses that they would have on one machine, so an address refers to the same node
-// everywhere. Each pod has links for all nodes of a cluster (mesh.go), from package
+// everywhere. Each pod has a proxy, called a link, for every node of a cluster (mesh.go), from package
 // [github.com/distkit/dist/internal/network/links]. Behind the link to a node in another pod is a forwarder, which
 // connects to that pod's agent: from the test process through the stream, and from another pod directly,
 // authenticated by a secret of the run.
@@ -30,22 +30,24 @@
 //
 // A node costs what it costs on one machine. Beyond that, with N nodes of Q ports each in P pods:
 //
-//   - The test process has one stream for each pod. For each node it has 2·Q listeners and the file
-//     with its log.
-//   - Each agent has the listeners of all N nodes, and a forwarder for each that is elsewhere. With
-//     300 nodes of one port it has 1400 descriptors and 39 MB, of which 11 MB are there without nodes.
-//   - Connections between pods are those that nodes make, and one for datagrams between two pods that
-//     exchange any.
-//   - A start is one request. A network fault is one for each pod, of a size that does not depend on N
-//     where whole groups are cut off (areas.go). Only in the test process it is a map of N² pairs.
-//   - Each agent is told of all nodes when a cluster is made. That is N·P·66 bytes.
+//   - The test process has one stream for each pod. For each node it has 2·Q listeners and a log
+//     file.
+//   - Each agent has listeners for all N nodes, and a forwarder for each node in another pod. With
+//     300 nodes of one port, an agent uses 1400 descriptors and 39 MB; with no nodes it uses 11 MB.
+//   - The only connections between pods are the nodes' own, plus one for each pair of pods that
+//     exchange datagrams.
+//   - Starting a node takes one request. A network fault takes one request for each pod. If the
+//     fault cuts off whole groups, the size of that request does not depend on N (areas.go). Only
+//     the test process holds the fault as a map of N² pairs.
+//   - When a cluster is created, each agent receives the list of all nodes: N·P·66 bytes in total.
 //
-// TestControlTraffic simulates what the test process does, with pods that start nothing. So
+// TestControlTraffic simulates the load on the test process, with pods that start nothing, so it
+// needs only one machine:
 //
 //	go test ./internal/engine/away -v -run=ControlTraffic -args -scale=6300
 //
-// needs one machine, on which 6300 nodes in 394 pods take 165 MB and 5 s of processor time to make,
-// and 1 MB and 2 s to start.
+// Creating a cluster of 6300 nodes in 394 pods takes 165 MB and 5 s of CPU time. Starting its nodes
+// takes 1 MB and 2 s.
 //
 // For ten thousand nodes in 625 pods, that extrapolates to 400 MB and 15 s. The agents do not scale as well: at 93
 // kB for each node of the cluster, each agent needs 1 GB and 45,000 descriptors, which is more than its own 16

@@ -29,13 +29,13 @@
 // with "test.". Their bodies are the structs in protocol.go, in CBOR, as maps keyed by field name.
 // Each response is a map with the key Value, and the key Problem if the request failed.
 //
-// An engine of containers that adds "services": true to its first message also answers the
-// requests in services.go. Without them it has no host names, builds, limits or access to files,
-// and its containers have to reach this machine at the Gateway of their network.
+// A container engine that adds "services": true to its handshake must also answer the requests in
+// services.go. Other engines support no host names, image builds, resource limits or file access,
+// and their containers have to reach this machine at the Gateway of their network.
 //
-// An engine of pods that adds "scheduling": true honors the resource requests and the timeout of a
-// [PodRequest]. Without it, a configuration that changes any of them is refused. The same goes for
-// "patching": true and the request's patch.
+// A pod engine that adds "scheduling": true must honor the resource requests and the timeout of a
+// [PodRequest]. With other engines, dist rejects a configuration that changes any of those settings.
+// Likewise, "patching": true declares that the engine applies the request's patch.
 //
 // Descriptor 3 is a second socket. The engine uses it to pass the streams of pods and connections
 // to containers, by SCM_RIGHTS, each with a message: four bytes of length (native endian) and the

@@ -1,4 +1,4 @@
-// Package catch is the guard around users' code. It tells whether a function returned, panicked or exited its goroutine.
+// Package catch catches panics in users' code. It reports whether a function returned, panicked or exited its goroutine.
 package catch
 
 import "runtime/debug"

@@ -9,9 +9,9 @@
 //	node-1                   the plain directory
 //	node-1.disk/node-1       the disk's mount point
 //	node-1.fuse              the mount point of a file system that holds only the link
-//	node-1.fuse/to/node-1    the node's directory, as everybody knows it
+//	node-1.fuse/to/node-1    the path that all processes use for the node's directory
 //
-// Both are mounted only while the node runs. Otherwise "to" is an ordinary link, which leads to the
+// Both file systems are mounted only while the node runs. Otherwise "to" is an ordinary link to the
 // plain directory. The link is not the last element of the path, because removing, renaming or
 // walking a directory does not follow a link in that position.
 //

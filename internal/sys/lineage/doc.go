@@ -9,7 +9,7 @@
 //   - It has the node's id in its environment, and runs as this user.
 //   - Its parent belongs to the node.
 //
-// All of this needs /proc. Other systems have package procgroup.
+// All of this needs /proc. On other systems, package procgroup does this job.
 package lineage
 
 // Env is the environment variable that holds a node's id: "RUN/NUMBER".

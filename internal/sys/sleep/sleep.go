@@ -1,4 +1,4 @@
-// Package sleep has the waits that a context can end early. They also work in the fake time of testing/synctest.
+// Package sleep provides waits that return early when a context is done. They also work in the fake time of testing/synctest.
 package sleep
 
 import (
