@@ -213,7 +213,7 @@ func init() {
 }
 
 // The same random calls have the same results on a disk and in a plain directory, and a power
-// failure takes the disk back to what the directory had when everything was synced.
+// failure rolls the disk back to the directory's contents at the last full sync.
 func TestDifferential(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()

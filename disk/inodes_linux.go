@@ -31,7 +31,7 @@ type inode struct {
 
 	// Under Disk.mu:
 	fd     int // -1 if closed
-	access int // of fd: O_PATH, or what the open files need, which share it
+	access int // fd's access mode: O_PATH, or the mode needed by the open files that share fd
 	opens  int
 	pins   int
 	refs   int           // references, including pins

@@ -115,7 +115,7 @@ func (r *Run) inPods(t *testing.T) (pids []int) {
 	}
 	for _, pid := range all {
 		agent, _ := host.Variable(pid, "DIST_AGENT")
-		home, _ := host.Variable(pid, "HOME") // of what the agent has started
+		home, _ := host.Variable(pid, "HOME") // identifies the processes that the agent has started
 		if strings.HasPrefix(agent, r.Tmp) || strings.HasPrefix(home, r.Tmp) {
 			pids = append(pids, pid)
 		}

@@ -33,7 +33,7 @@ type pageHistory struct {
 	Chart     *chart // nil without operations
 }
 
-// historiesOf reads the histories that the events of a run name, those of failed tests first. dir is
+// historiesOf reads the histories that a run's events refer to, starting with the failed tests. dir is
 // the run's directory. Only one history is in memory at a time.
 func historiesOf(r *Run, a *Analysis, dir string) (histories []pageHistory) {
 	for i := range r.Events {

@@ -121,7 +121,7 @@ func TestUnreadableHistory(t *testing.T) {
 	}
 }
 
-// The number of anomalies is no clue to which events matter.
+// An event is not relevant just because it contains the number of anomalies.
 func TestStoryOfWorkload(t *testing.T) {
 	const failure = `{"t":1,"kind":"log","test":"T","node":"node-1","text":"commit index 145"}
 {"t":2,"kind":"log","test":"T","node":"node-1","text":"commit index 146"}

@@ -14,7 +14,7 @@ import (
 	"github.com/distkit/dist/workload"
 )
 
-// Writes take effect although their clients see a timeout or a reset. That is no anomaly.
+// Writes take effect although their clients see a timeout or a reset. That is not an anomaly.
 //
 //dist:nodes=1 program=kv
 func TestLostReplies(t *testing.T) {

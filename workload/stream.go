@@ -18,7 +18,7 @@ import (
 // A StreamClient is the adapter for one totally ordered stream of events: the watch of a key-value store, a log, or
 // a change feed. It may also implement these methods:
 //
-//	// Delete deletes a key, which makes an event without a value. Its result is that of Publish.
+//	// Delete deletes a key, which produces an event without a value. Its results are as for Publish.
 //	Delete(ctx context.Context, key string) (position uint64, err error)
 //	// Trim lets the system discard the events up to and including a position.
 //	Trim(ctx context.Context, through uint64) error

@@ -20,7 +20,8 @@ import (
 func init() { dist.Register(serveService) }
 
 // serveService makes a node both an API and a store, and returns the address that it binds. A request to the API
-// makes job.Calls synced writes to a store. The floor has no proxy, so there the store itself loses a reply.
+// makes job.Calls synced writes to a store. The baseline (the floor) runs without a proxy, so in that
+// measurement the store itself drops a reply.
 func serveService(ctx context.Context, _ struct{}) (string, error) {
 	self := dist.Self(ctx)
 	log, err := os.Create(filepath.Join(self.Dir(), "log"))

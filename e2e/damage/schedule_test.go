@@ -60,7 +60,7 @@ func TestWorkload(t *testing.T) {
 	}
 }
 
-// One damaged node of three is no excuse for a system that does not serve.
+// A system of three nodes must keep serving when one of them is damaged.
 //
 //dist:nodes=3 program=store
 func TestLivenessWithDamage(t *testing.T) {

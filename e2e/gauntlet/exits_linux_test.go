@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/failure/excuse"
 )
 
-// What the output of a cell says, besides the excuses.
+// The outcomes that a cell's output can report, besides the excuses.
 const (
 	fails    = "the saved plan fails"
 	unusable = "a trial could not run"

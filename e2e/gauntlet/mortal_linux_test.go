@@ -181,7 +181,7 @@ func (c cell) act(ctx context.Context, n *dist.Node) error {
 	return nil
 }
 
-// mortalPlan is that of mortalTrial.
+// mortalPlan holds the steps of the plan that mortalTrial runs.
 const mortalPlan = `{"kind": "stop", "nodes": ["node-1"]}, {"healed": true, "kind": "action", "action": "act", "nodes": ["node-1"]}`
 
 func (c cell) mortalTrial(t *explore.T) {

@@ -68,7 +68,7 @@ func sourcesAndTests(t *testing.T) []file {
 // A coreType is a type that is declared under internal/core. Its name has the package: "pool.slot".
 type coreType struct {
 	methods  map[string]bool
-	holds    []string // the names in its fields, except in those of functions
+	holds    []string // the names that its fields mention, ignoring fields of function type
 	stateful bool     // an interface, or a struct with unexported fields
 }
 

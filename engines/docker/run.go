@@ -40,7 +40,7 @@ type run struct {
 	sweeping sync.WaitGroup
 
 	images memo[string, client.ImageInspectResult] // by id
-	builds memo[string, string]                    // ids of images, by what they were built of
+	builds memo[string, string]                    // image ids, by the hash of the build's inputs
 	owners memo[[2]string, owner]                  // by image and user
 	relay  memo[string, string]                    // see relayImage
 
@@ -186,7 +186,7 @@ type object struct {
 	remove func(context.Context) error
 }
 
-// objects are in the order in which they can be removed: containers of nodes, those of sandboxes,
+// objects are in the order in which they can be removed: node containers, sandbox containers,
 // volumes, and networks.
 type objects [4][]object
 

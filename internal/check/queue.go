@@ -105,7 +105,7 @@ type queue struct {
 	nonEmpty  access // the last final dequeue that found something
 	dry       access // the first final dequeue after nonEmpty that found nothing
 
-	// Indeterminate operations: dequeues before the final drain, those of the drain, and receives.
+	// Indeterminate operations: dequeues before the final drain, dequeues during it, and receives.
 	dequeues, finalDequeues, receives unanswered
 }
 

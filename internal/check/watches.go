@@ -28,7 +28,7 @@ type delivery struct {
 // role, because a watch may span every fault.
 func (w *watch) start() delivery { return delivery{op: w.index, at: w.Call, position: w.Position} }
 
-// findRereads notes what the final read has covered.
+// findRereads marks the events that the final read delivered, and records the position after which it began.
 func (s *stream) findRereads() {
 	s.rereadAfter = math.MaxUint64
 	for _, w := range s.watches {

@@ -40,7 +40,7 @@ const piece = 64 << 10
 // try implements stream.
 func (s *shared) try(b []byte) (int, error) { return s.put(b), nil }
 
-// put writes what there is room for, and returns how much that was.
+// put writes as much of b as fits, and returns the number of bytes written.
 func (s *shared) put(b []byte) (n int) {
 	for n < len(b) {
 		m, wake := s.out.Write(b[n:min(len(b), n+piece)])

@@ -15,7 +15,7 @@ var past, never = time.Unix(1, 0), time.Time{}
 
 // A stream takes the bytes of frames, from one writer at a time.
 type stream interface {
-	// try writes what there is room for, without waiting.
+	// try writes as much of b as fits, without waiting.
 	try(b []byte) (n int, err error)
 	// write writes all bodies. If ctx ends before that, it returns copies of the unwritten rest.
 	write(ctx context.Context, bodies ...[]byte) (left [][]byte, err error)

@@ -102,8 +102,8 @@ func TestPortsByNumber(t *testing.T) {
 	}
 }
 
-// Tests of a pair are the same, and the second one has the cluster of the first. With -count the
-// first one has that of the second, too.
+// The two tests of a pair are identical, and the second reuses the cluster of the first. With -count,
+// the first also reuses the cluster of the second.
 
 //dist:nodes=1 program=plain
 func TestFresh1(t *testing.T) { startsWith(t, "missing") }

@@ -92,7 +92,7 @@ func TestPodLog(t *testing.T) {
 	}
 }
 
-// get returns what the API server has at a path.
+// get returns the API server's response to a GET of path.
 func get(t testing.TB, path string) string {
 	t.Helper()
 	c, err := rest.HTTPClientFor(config)

@@ -253,7 +253,7 @@ func (c *client) begin() (op *oplog.Op, rest time.Duration) {
 	return c.open(steps), rest
 }
 
-// intent returns what the client's next operation has to be. d.mu is held.
+// intent returns the constraint on the client's next operation. d.mu is held.
 func (c *client) intent() Intent {
 	switch s, healed := c.d.served[c.node.Name()], c.d.phase == recovering; {
 	case healed && !s.read && (c.reader || s.wrote || c.rand.IntN(2) == 0):

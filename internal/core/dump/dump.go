@@ -25,7 +25,7 @@ type Pending struct {
 // the Dump has what else is known.
 type Dump struct {
 	Node    string
-	PID     int       // 0 for a node that is no process of ours
+	PID     int       // 0 if the node is not a process of ours
 	Pending []Pending // calls that have not returned, the oldest first
 	Stacks  string    // of all of the node's goroutines, as the Go runtime prints them; "" if it gave none
 	Silent  string    // why it gave none: "paused by the test"

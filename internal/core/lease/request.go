@@ -59,7 +59,7 @@ type Terms struct {
 	// Witness replaces the witness of an ordinary test. It needs a disposable cluster. Only witness.For reads it.
 	Witness Witness
 
-	Sinks     *Sinks                       // nil: those of the owner
+	Sinks     *Sinks                       // nil selects the owner's sinks
 	Sometimes func(name string, held bool) // receives the nodes' Sometimes assertions; may be nil
 }
 

@@ -119,7 +119,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// cross returns what the other side receives of v.
+// cross returns v as the other side receives it, after encoding and decoding.
 func cross[T any](t *testing.T, v T) T {
 	t.Helper()
 	b, err := wire.Marshal(v)

@@ -17,7 +17,7 @@ import (
 
 // Options say what kind of owner a Server is.
 type Options struct {
-	Kind string        // for display: "dist test"
+	Kind string        // as the registry stores it: "dist test" for distkit test
 	Open bool          // any test of this user may lease from it, not only those of one run; it exits with its last cluster
 	Idle time.Duration // it exits after this long without a lease or a waiting request; 0: never
 }

@@ -37,7 +37,7 @@ func fatalSignalPending(pid int) bool {
 }
 
 // pastSignals reports whether a process is certainly too far into its exit to react to a signal. A
-// zombie is no proof if other threads remain, unless it has failed.
+// zombie main thread does not prove that while other threads remain, unless its exit status is nonzero.
 func pastSignals(p engine.Node) bool {
 	s, ok := host.Stat(p.PID())
 	return ok && s.Exiting && (s.Exit != 0 || s.Threads == 1)

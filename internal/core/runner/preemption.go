@@ -18,7 +18,7 @@ type preemption struct {
 	board atomic.Pointer[preempt.Board]
 }
 
-// begin returns env with what the next process of a node needs to be preempted. p is nil for the test binary.
+// begin adds to env the variable that enables preemption in a node's next process. p is nil for the test binary.
 func (pr *preemption) begin(n *Node, p *config.Program, x *program.Executable, env []string) (_ []string, err error) {
 	board := pr.board.Load()
 	if board == nil && n.Request.Instrumented(p) == nil {

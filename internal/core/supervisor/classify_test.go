@@ -12,7 +12,7 @@ func status(code int) diagnostics.Exit    { return diagnostics.Exit{Code: code} 
 func signal(name string) diagnostics.Exit { return diagnostics.Exit{Code: -1, Signal: name} }
 
 func TestClassify(t *testing.T) {
-	// Each change turns the evidence on a program that has exited with 1 by itself into that of a row.
+	// Each row starts from the evidence for a program that exited with status 1 by itself, and applies its changes.
 	type change = func(*Evidence)
 	var (
 		ends   = func(s diagnostics.Exit) change { return func(e *Evidence) { e.Status = s } }

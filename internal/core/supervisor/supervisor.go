@@ -26,7 +26,7 @@ type Config struct {
 	Name    string
 	Cluster string // its ID, for errors
 	Dir     string // for the node's data
-	Log     string // its log file; "": that of its first process
+	Log     string // its log file; "" selects the log file of its first process
 	Runner  Runner
 	Disk    Disk // nil if it has none of its own
 	Late    bool // the node counts as healthy before its first start

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestOutputIsEncrypted checks that what an agent writes arrives, and that its standard output shows
-// neither that nor the key, and differs from that of any other agent.
+// TestOutputIsEncrypted checks that an agent's data arrives, that its standard output reveals
+// neither the data nor the key, and that no two agents produce the same output.
 func TestOutputIsEncrypted(t *testing.T) {
 	text := bytes.Repeat([]byte("a node's answer\n"), 100)
 	var logs [2]bytes.Buffer

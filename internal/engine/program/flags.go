@@ -126,7 +126,7 @@ func (b *build) isOpaque() bool {
 	return goflags.IsOn(args, "a") || goflags.IsOn(args, "toolexec") || goflags.IsOn(args, "buildvcs")
 }
 
-// flagState returns a text that changes with what the flags refer to.
+// flagState returns a fingerprint of the overlay and of the files that the build flags name.
 func (b *build) flagState() string {
 	state := fmt.Sprint(b.overlay)
 	for _, name := range b.flagFiles() {

@@ -25,7 +25,7 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// dialTo is a Spec.Dial that leads to one server, through a connection that is no socket.
+// dialTo is a Spec.Dial that leads to one server, through a connection that hides its socket.
 func dialTo(addr string) func(ctx context.Context, network, _ string) (net.Conn, error) {
 	return func(ctx context.Context, network, _ string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, addr)

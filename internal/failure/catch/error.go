@@ -2,7 +2,7 @@ package catch
 
 import "fmt"
 
-// A PanicError is a panic that was caught in another process, such as that of a call on a node.
+// A PanicError is a panic that was caught in another process, for example in a function called on a node.
 type PanicError struct {
 	Value string // the argument of panic, as text
 	Stack string // the stack trace of the goroutine that panicked

@@ -48,7 +48,7 @@ func (f Frame) IsRuntime() bool {
 	return f.IsPanic() || strings.HasPrefix(f.Function, "runtime.") || strings.HasPrefix(f.Function, "internal/")
 }
 
-// ShortName is a function's name without the path of its package, or those of its type arguments.
+// ShortName strips the import paths from a function's name and from its type arguments.
 func ShortName(symbol string) string {
 	if !strings.ContainsAny(symbol, "[], *(") { // each call needs this, so spare it the copy
 		return symbol[strings.LastIndexByte(symbol, '/')+1:]

@@ -143,7 +143,7 @@ func parseCall(line string) (function string) {
 	if strings.HasSuffix(function, ".") { // the line was cut after a receiver: "main.(*T)"
 		return ""
 	}
-	// Some functions have no package, such as panic and those of cgo. Their arguments tell them from "retry(3)".
+	// Some functions have no package, such as panic and cgo's functions. Their arguments distinguish them from "retry(3)".
 	if list := line[arguments+1:]; !strings.Contains(function, ".") && !strings.ContainsAny(list[:1], "{).") && !strings.HasPrefix(list, "0x") {
 		return ""
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// A Key identifies a turn across processes, each of which has its own recordings.
+// A Key identifies a [Turn], an exchange to break, across processes, each of which has its own recordings.
 type Key struct {
 	Hash       uint32 // of the server's group and the request's command
 	Size       int    // in bytes, if the request has no command

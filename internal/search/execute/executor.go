@@ -114,7 +114,7 @@ func (x *Executor) begin() (end func()) {
 	}
 }
 
-// noteUntested records what the faults since began could not test.
+// noteUntested records the gaps in coverage since began: unused links, and power failures with no writes to lose.
 func (x *Executor) noteUntested(began time.Time) {
 	if x.ctx.Err() != nil {
 		return

@@ -116,7 +116,7 @@ func (w *world) want(what string, got any, want string) {
 	}
 }
 
-// wantOps checks what the first nodes have had.
+// wantOps checks the ops that were applied to each of the first len(want) nodes.
 func (w *world) wantOps(want ...string) {
 	w.Helper()
 	for i, ops := range want {

@@ -89,7 +89,8 @@ type Message struct {
 func Begin(t Trial) *Scope {
 	s := &Scope{
 		Name: t.Name, Pace: new(Pace), trial: &t, clock: clock{deadline: time.Now().Add(t.Limit)},
-		// A search counts the faults that never hit, and its trials wait for each other all the time.
+		// MayMiss, because a search itself counts the faults that never hit. Quiet, because its trials
+		// routinely wait for each other.
 		Terms: Terms{Isolated: true, MayMiss: true, Quiet: true, Discard: t.Discard},
 	}
 	registry.Lock()

@@ -56,7 +56,7 @@ func WithholdCapabilities() error {
 	return err
 }
 
-// Become makes this process that of another user, for the program that it is about to execute.
+// Become switches this process to another user, for the program that it is about to execute.
 func Become(user *syscall.Credential) error {
 	groups := make([]int, len(user.Groups))
 	for i, g := range user.Groups {

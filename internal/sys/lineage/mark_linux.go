@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/sys/host"
 )
 
-// A Mark identifies a node in a resource limit; 0 is no mark.
+// A Mark identifies a node in a resource limit; 0 means unmarked.
 //
 // Limits are inherited, so a mark survives in a daemon that overwrites its
 // environment, as nginx, Redis and PostgreSQL do. The soft limit on the CPU time of

@@ -41,8 +41,8 @@ func New(memory []byte) *Ring {
 	return &Ring{head: (*head)(unsafe.Pointer(&memory[0])), data: memory[HeadSize:]}
 }
 
-// Write copies what there is room for, and returns how much that is. wake says that the reader
-// sleeps, and has to be woken.
+// Write copies as much of b as fits, and returns the number of bytes copied. wake reports that the
+// reader is asleep, and must be woken.
 func (r *Ring) Write(b []byte) (n int, wake bool) {
 	used := r.at - r.head.read.Load()
 	if used == 0 {

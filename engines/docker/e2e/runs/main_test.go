@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/e2e"
 )
 
-// What the tests run. Directories are in this module.
+// The executables that the tests run. Their directories are relative to this module.
 var (
 	tests   = e2e.Tests("testdata/runs")
 	engine  = e2e.Command(".")

@@ -18,7 +18,7 @@ import (
 const retryInterval = 20 * time.Millisecond
 
 // Lock waits until no other process in this network namespace holds the lock of a key. It calls
-// waiting, which may be nil, each time it finds the lock taken. The only error is that of ctx:
+// waiting, which may be nil, each time it finds the lock taken. It fails only if ctx is done:
 // where there are no such locks, the caller goes ahead without one.
 //
 // The lock is an abstract Unix socket. Unlike a file, it is shared by all users, whatever their
