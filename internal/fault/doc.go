@@ -11,4 +11,11 @@
 // This package touches no process, socket or file: internal/core/inject has the executors.
 // Passing operations as data between the stages that choose, apply and judge them is how
 // CockroachDB's kvnemesis works.
+//
+// The packages below this one implement particular faults:
+//
+//	clock     gives the processes of a node their own clock
+//	preempt   parks goroutines of an instrumented Go program
+//	damage    flips bits in files, and truncates them
+//	point     names crash points, and counts how often a search has tried each
 package fault

@@ -4,4 +4,12 @@
 // A request goes through Check, Resolve and Acquire, or ends in Refuse; a lease ends with Release
 // and Finish. The session never sees a testing.TB. It takes and returns data, and package runtime
 // logs, skips and fails.
+//
+// The packages below this one hold the rest of the test side:
+//
+//	plans, tenant         what a test's directive asks for, and a test that has a cluster, as plain data
+//	scope                 the state of one test or trial
+//	call                  calls a function on one node or several
+//	recording, capture    record the events and artifacts of a run, including the test's log
+//	eventually, protect   retry a test's function until it passes, and turn its panic or Fatal into an error
 package session
