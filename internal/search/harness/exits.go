@@ -83,7 +83,7 @@ func (x *exits) Exited(end lease.Ending) {
 	p.exit = e
 	e.Moment, e.Down.From = x.moment, finding.Now()
 	e.Start = e.Start || p.serving > 0
-	e.Awaited = p.waiters > 0 && e.Cause == exit.Crashed
+	e.Awaited = p.waiters > 0 && e.Cause == exit.Crashed && !exit.Trial.Finished(e.Facts)
 	x.all = append(x.all, e)
 }
 

@@ -122,3 +122,17 @@ func TestUnbegunRestart(t *testing.T) {
 		t.Errorf("after another has worked: %+v", got)
 	}
 }
+
+// The executor restarts a node whose exit an action has awaited, but a job must not run twice.
+func TestFinishedJobIsNotAwaited(t *testing.T) {
+	for _, hasPorts := range []bool{false, true} {
+		x := crashed()
+		x.Expect("a")
+		end := crash("cluster", "a")
+		end.Completed, end.HasPorts = true, hasPorts
+		x.Exited(end)
+		if got := x.list()[0].Awaited; got != hasPorts {
+			t.Errorf("with ports %t: Awaited is %t", hasPorts, got)
+		}
+	}
+}
