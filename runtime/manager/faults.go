@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -41,10 +42,17 @@ func (l *Lease) prepareFaults(info lease.Info) {
 		Serves:    l.held.Calls.Serves,
 		Exit:      l.target().Exit,
 		AwaitExit: l.target().AwaitExit,
-		Lost:      l.target().Lost,
+		Lost:      l.explainExit,
 		Seed:      func() (uint64, error) { return seedOf(l.Test()) },
 		Record:    l.recordOp,
 	})
+}
+
+// explainExit returns the error that explains why a node is down, and records its diagnosis.
+func (l *Lease) explainExit(ctx context.Context, node int) error {
+	err := l.target().Lost(ctx, node)
+	l.recordError(l.Nodes[node].Name(), err)
+	return err
 }
 
 func (l *Lease) target() inject.Lease {

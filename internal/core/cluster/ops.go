@@ -44,6 +44,7 @@ var handlers = map[lease.Kind]handler{
 
 	lease.Wait:           {"", wait},
 	lease.Probe:          {"", noticing(probe)},
+	lease.Explain:        {"", command(explain)},
 	lease.Exec:           {"", execute},
 	lease.ReadFile:       {"", accessFile},
 	lease.WriteFile:      {"", accessFile},
@@ -138,6 +139,11 @@ func checkPreempt(_ context.Context, o *operation, b *preempt.Board) error { ret
 
 func kill(_ context.Context, _ *operation, c *supervisor.Control) error {
 	return c.Kill("killed by the test")
+}
+
+func explain(_ context.Context, o *operation, c *supervisor.Control) error {
+	_, err := c.Running("look at " + o.node.Name)
+	return err
 }
 
 func stop(ctx context.Context, o *operation, c *supervisor.Control) error {

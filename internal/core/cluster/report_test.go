@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -234,6 +236,30 @@ func TestStray(t *testing.T) {
 		coretest.Act(t, l, 0, lease.Kill)
 		if r := coretest.Release(t, l); len(r.Left) != 1 || !strings.Contains(r.Left[0], "process "+pid) {
 			t.Errorf("left %q, want process %s", r.Left, pid)
+		}
+	})
+}
+
+// A probe gives up if the supervisor is busy, as it is while it diagnoses the exit for another caller.
+func TestExplainWaitsItsTurn(t *testing.T) {
+	coretest.BothWays(t, func(t *testing.T, o lease.Owner, _ *pool.Pool) {
+		l := coretest.Acquire(t, o, coretest.Request(t, 1))
+		coretest.Talk(l.Info.Nodes[0], "exit 4")
+		if _, err := l.Do(t.Context(), lease.Op{Kind: lease.Wait, Unattended: true}); err != nil {
+			t.Fatal(err)
+		}
+		var callers sync.WaitGroup
+		for range 8 {
+			callers.Go(func() {
+				_, err := l.Do(t.Context(), lease.Op{Kind: lease.Explain})
+				if lost, ok := errors.AsType[*supervisor.LostError](err); !ok || lost.Diagnosis == nil {
+					t.Errorf("got %v, want a LostError with a diagnosis", err)
+				}
+			})
+		}
+		callers.Wait()
+		if r := coretest.Release(t, l); len(r.Problems) != 1 {
+			t.Errorf("the problems are %+v, want the exit: explaining it does not excuse it", r.Problems)
 		}
 	})
 }

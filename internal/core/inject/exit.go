@@ -30,6 +30,6 @@ func (l Lease) AwaitExit(ctx context.Context, node int) error {
 
 // Lost returns the error that explains why a node is down. The test does not learn of that.
 func (l Lease) Lost(ctx context.Context, node int) error {
-	_, err := l.Do(ctx, lease.Op{Kind: lease.Probe, Node: node, Unattended: true})
+	_, err := l.Do(ctx, lease.Op{Kind: lease.Explain, Node: node})
 	return err
 }

@@ -42,6 +42,7 @@ const (
 	Look           Kind = "look at"                  // → State, Exit; it also works inside a synctest bubble
 	Wait           Kind = "wait for the end of"      // its current process → Exit
 	Probe          Kind = "check the health of"      // once; the error says what is wrong
+	Explain        Kind = "explain the exit of"      // waits for other operations; the error says why it is down
 	Exec           Kind = "run a command on"         // Op.Argv → Output
 	ReadFile       Kind = "read a file of"           // Op.Name → Data
 	WriteFile      Kind = "write a file of"          // Op.Name, Op.Data, Op.Perm
