@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -236,7 +235,10 @@ func (c *Cluster) command(n *node, f func(*supervisor.Control) error) error {
 		if e := p.Exit(); e != nil && e.Verdict.IsCrash() {
 			end := n.ending(e, supervisor.Holder{Test: c.spec.Recorder.Test()})
 			end.Moment = exit.InTeardown
-			crashes := slices.DeleteFunc(c.witness.Report(end), func(p lease.Problem) bool { return !p.Fails })
+			if !c.witness.Unexpected(end) {
+				return err
+			}
+			crashes := c.witness.Report(end)
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			c.crashes = append(c.crashes, crashes...)
