@@ -82,7 +82,7 @@ func raise() {
 type place struct {
 	waits   bool   // for a channel or a WaitGroup
 	runs    bool   // it is running or runnable
-	lines   string // the files and lines of its stack
+	lines   string // the positions of its frames
 	creator string // the ID of the goroutine that has started it
 }
 
@@ -90,14 +90,10 @@ type place struct {
 func places() map[string]place {
 	all := make(map[string]place)
 	for _, g := range stack.Goroutines() {
-		var lines strings.Builder
-		for _, f := range g.Frames {
-			lines.WriteString(f.Position() + "\n")
-		}
 		all[g.ID] = place{
 			waits:   g.HasState("chan receive", "select", "sync.WaitGroup"),
 			runs:    isBusy(g) && !g.HasState("syscall"), // package signal always has a goroutine in a system call
-			lines:   lines.String(),
+			lines:   g.Place(),
 			creator: g.Parent,
 		}
 	}

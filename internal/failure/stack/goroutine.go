@@ -41,5 +41,17 @@ func (g Goroutine) In(function Symbol) bool {
 	return slices.ContainsFunc(g.Frames, func(f Frame) bool { return f.Is(function) })
 }
 
+// Place returns the positions of all frames as printed, with their code offsets. It changes when the goroutine moves
+// from one blocking call to another, even within a line.
+func (g Goroutine) Place() string {
+	var positions strings.Builder
+	for _, line := range g.Lines {
+		if strings.HasPrefix(line, "\t") {
+			positions.WriteString(line)
+		}
+	}
+	return positions.String()
+}
+
 // String returns the trace as it was printed, without the final newline.
 func (g Goroutine) String() string { return strings.Join(g.Lines, "\n") }

@@ -113,3 +113,16 @@ func TestIsLockedToThread(t *testing.T) {
 		t.Errorf("got %v before LockOSThread, and %v after it", before, after)
 	}
 }
+
+func TestPlace(t *testing.T) {
+	place := func(state, argument, offset string) string {
+		return Parse("goroutine 7 [" + state + "]:\nmain.f(" + argument + ")\n\t/main.go:3 " + offset)[0].Place()
+	}
+	first := place("chan receive", "0x1", "+0x25")
+	if first != place("chan receive, 2 minutes", "0x2?", "+0x25") {
+		t.Error("the place depends on the state or the arguments")
+	}
+	if first == place("chan receive", "0x1", "+0x4a") {
+		t.Error("two calls on one line have the same place")
+	}
+}
