@@ -2,6 +2,7 @@ package stack
 
 import (
 	"bytes"
+	"math"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -15,18 +16,22 @@ const minDump, maxDump = 64 << 10, 16 << 20
 var lastDump atomic.Int64
 
 // All returns the traces of all goroutines as text, the caller's first, up to 16 MiB. It stops the world.
-func All() []byte {
+func All() []byte { return dump(maxDump) }
+
+// dump returns the traces of all goroutines, cut off after limit bytes.
+func dump(limit int64) []byte {
 	for size := max(minDump, 2*lastDump.Load()); ; size *= 4 {
-		b := make([]byte, min(size, maxDump))
-		if n := runtime.Stack(b, true); n < len(b) || len(b) == maxDump {
+		b := make([]byte, min(size, limit))
+		if n := runtime.Stack(b, true); n < len(b) || size >= limit {
 			lastDump.Store(int64(n))
 			return b[:n]
 		}
 	}
 }
 
-// Goroutines returns what [All] does, parsed.
-func Goroutines() []Goroutine { return Parse(string(All())) }
+// Goroutines returns all goroutines, the caller's first. It stops the world. Unlike [All] it has no limit, because a
+// check for leaks must not miss any.
+func Goroutines() []Goroutine { return Parse(string(dump(math.MaxInt))) }
 
 // Find returns the goroutine with an ID, and reports false if it has exited. It stops the world.
 func Find(id string) (Goroutine, bool) {
