@@ -151,11 +151,18 @@ var fatalSignals = map[string]syscall.Signal{
 	"SIGILL": syscall.SIGILL, "SIGSEGV": syscall.SIGSEGV, "SIGTRAP": syscall.SIGTRAP,
 }
 
+// parseAbort is [stack.ParsePanic], without the reports of signals that are not fatalSignals. SIGSYS comes from a sandbox.
+func parseAbort(line string) (stack.Panic, bool) {
+	p, ok := stack.ParsePanic(line)
+	_, fatal := fatalSignals[p.Signal]
+	return p, ok && (p.Kind != stack.FatalSignal || fatal)
+}
+
 // panicReport finds the report that the Go and Rust runtimes print before they abort a process. signal is the signal that the
 // report names, if any.
 func panicReport(log []string) (signal string, found bool) {
 	for i, line := range log {
-		if p, ok := stack.ParsePanic(line); ok && slices.ContainsFunc(log[i:], stack.IsHeader) {
+		if p, ok := parseAbort(line); ok && slices.ContainsFunc(log[i:], stack.IsHeader) {
 			return p.Signal, true
 		}
 		if strings.HasPrefix(line, "thread 'main'") && strings.Contains(line, " panicked at ") {
@@ -180,6 +187,6 @@ func (e *Evidence) aborted() bool {
 		return stop == "" || signal != stop
 	}
 	// The report may have begun before the signal, or be longer than the log's tail.
-	p, found := stack.ParsePanic(e.LastPanic)
+	p, found := parseAbort(e.LastPanic)
 	return found && e.Status.Code == 2 && stop != "SIGQUIT" && (stop == "" || p.Signal != stop)
 }

@@ -56,6 +56,7 @@ func TestClassify(t *testing.T) {
 		{"stops by SIGQUIT", []change{stopBy("SIGQUIT"), ends(status(2)), prints("SIGQUIT: quit\ngoroutine 1 [running]:")}, Requested, "why", false},
 		{"Go reports its stop signal", []change{stopBy("SIGABRT"), ends(status(2)), lastPanic("SIGABRT: abort")}, Requested, "why", false},
 		{"Go reports a fault in C code as it stops", []change{stop, ends(status(2)), lastPanic("SIGSEGV: segmentation violation")}, CrashedStopping, "why", true},
+		{"a sandbox ends it as it stops", []change{stop, ends(status(2)), lastPanic("SIGSYS: bad system call")}, Requested, "why", false},
 		{"logs a recovered panic, and stops", []change{stop, goPanic, ends(status(0))}, Requested, "why", false},
 		{"outlasts its grace", []change{stop, forced}, Overdue, "why", false},
 		{"panics as it stops", []change{stop, goPanic, ends(status(2))}, CrashedStopping, "why", true},
