@@ -220,10 +220,7 @@ func reportLine(label, artifacts string) string {
 	if artifacts == "" {
 		return ""
 	}
-	if strings.ContainsAny(artifacts, " \t'\"\\$&;()<>|*?`") {
-		artifacts = shellword.Quote(artifacts)
-	}
-	return "\n" + label + ": go tool distkit report " + artifacts
+	return "\n" + label + ": go tool distkit report " + shellword.QuoteIfNeeded(artifacts)
 }
 
 func savedRepeats(file faultplan.File) string {

@@ -107,10 +107,7 @@ func (d *Driver) saved() string {
 	if err != nil {
 		return "the history was not saved: " + brief(err)
 	}
-	if strings.ContainsAny(file, " \t'\"$&()*;<>?[]`|#") {
-		file = shellword.Quote(file)
-	}
-	return d.Checker.Recheck(&d.log, file)
+	return d.Checker.Recheck(&d.log, shellword.QuoteIfNeeded(file))
 }
 
 // fit joins texts in at most limit lines. Each text keeps its first line, and the remaining lines go to earlier texts first.
