@@ -29,6 +29,7 @@ var dist = policy{
 		{commit: "9bd9a933eabe6ca97cebd450ca20cc59d8eae834"},
 	},
 	planned: []string{"analyzer/golangci", "examples/..."},
+	moves:   moves,
 }
 
 func main() {
@@ -37,7 +38,7 @@ func main() {
 	flag.Parse()
 	root := cmp.Or(flag.Arg(0), "../..")
 	if *aliases {
-		if err := beforeMoves.writeAliases(root, moves); err != nil {
+		if err := beforeMoves.writeAliases(root, dist.moves); err != nil {
 			fmt.Fprintln(os.Stderr, "api:", err)
 			os.Exit(2)
 		}

@@ -16,6 +16,7 @@ import (
 type policy struct {
 	releases []release
 	planned  []string // directories that may become importable; "dir/..." is all below dir
+	moves    []move
 }
 
 type release struct {
@@ -43,6 +44,7 @@ func (p policy) check(root string, systems []string) ([]string, error) {
 		}
 		stale := maps.Clone(accepted)
 		for _, b := range compare(old, current) {
+			b.name = p.releasedName(b.name)
 			delete(stale, b.key())
 			if !accepted[b.key()] {
 				problems = append(problems, fmt.Sprintf("since %.7s: %s: %s", r.commit, b.name, b.message))
@@ -60,6 +62,17 @@ func (p policy) check(root string, systems []string) ([]string, error) {
 	}
 	slices.Sort(problems)
 	return slices.Compact(problems), nil
+}
+
+// releasedName returns the name by which users know a member of a moved package. apidiff calls a
+// method that was added to an interface by its present package.
+func (p policy) releasedName(name string) string {
+	for _, m := range p.moves {
+		if member, ok := strings.CutPrefix(name, m.to+"."); ok {
+			return m.from + "." + member
+		}
+	}
+	return name
 }
 
 func (p policy) plans(dir string) bool {

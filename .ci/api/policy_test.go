@@ -72,7 +72,7 @@ func TestCheck(t *testing.T) {
 		{name: "moved without a generic method", change: moved("Get", "get"), want: "Get: removed"},
 		{name: "moved with another signature", change: moved("Kill()", "Kill(int)"), want: "a.Node.Kill: changed"},
 		{name: "moved and not comparable", change: moved("Name string", "Name string; x []int"), want: "a.Node: old is comparable"},
-		{name: "moved with a larger interface", change: moved("Start()", "Stop(); Start()"), want: "Engine.Stop: added"},
+		{name: "moved with a larger interface", change: moved("Start()", "Stop(); Start()"), want: ": a.Engine.Stop: added"},
 		{name: "released behind an alias", before: moved(), change: moved("Kill", "kill"), want: "Node.Kill: removed"},
 		{name: "copied instead of moved", change: files{
 			"internal/a/a.go": "package a" + nodeSource,
@@ -133,7 +133,11 @@ func repository(t *testing.T, extra files) (string, policy) {
 	git(t, root, "init")
 	git(t, root, "add", ".")
 	git(t, root, "commit", "-m", "Release")
-	return root, policy{[]release{{git(t, root, "rev-parse", "HEAD"), "guide.md"}}, []string{"planned", "examples/..."}}
+	return root, policy{
+		releases: []release{{git(t, root, "rev-parse", "HEAD"), "guide.md"}},
+		planned:  []string{"planned", "examples/..."},
+		moves:    []move{{from: "a", to: "internal/b"}},
+	}
 }
 
 func (f files) write(t *testing.T, root string) {
