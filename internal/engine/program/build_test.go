@@ -613,7 +613,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/runtime/program"
 )
 
 func Test(t *testing.T) {

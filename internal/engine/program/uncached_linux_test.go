@@ -47,7 +47,7 @@ func TestUncached(t *testing.T) {
 import (
 	"testing"
 
-	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/runtime/program"
 )
 
 func TestCached(*testing.T)   { program.Touch([]string{"/proc/self/none"}) }
