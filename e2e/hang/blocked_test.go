@@ -1,3 +1,4 @@
+// Package hang_test checks what dist reports about a test that hangs in a package for users.
 package hang_test
 
 //go:generate go run github.com/distkit/dist/cmd/distgen

@@ -15,12 +15,12 @@ import (
 
 func init() {
 	runtime.Load(requirement.Plan{
-		Package: "github.com/distkit/dist/internal/session/recording/hang_test",
-		Config:  "../../../../distributed.toml",
+		Package: "github.com/distkit/dist/e2e/hang_test",
+		Config:  "../../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 1}, Faults: true},
 		},
-		Digest: "7a73568123e20bbb",
+		Digest: "056c90152e9a5448",
 	})
 }
 
