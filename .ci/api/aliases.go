@@ -186,6 +186,8 @@ func (m move) aliasFile(constraint string, decls []*declaration) ([]byte, error)
 		return format.Source(b.Bytes())
 	}
 
+	b.WriteString("//lint:file-ignore SA1019 deprecated names are forwarded, too\n\n")
+
 	var standard, others []string
 	for _, d := range decls {
 		for _, spec := range d.imports() {

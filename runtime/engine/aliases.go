@@ -6,6 +6,8 @@
 //	go doc -all github.com/distkit/dist/internal/engine
 package engine
 
+//lint:file-ignore SA1019 deprecated names are forwarded, too
+
 import (
 	impl "github.com/distkit/dist/internal/engine"
 )

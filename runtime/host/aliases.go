@@ -6,6 +6,8 @@
 //	go doc -all github.com/distkit/dist/internal/sys/host
 package host
 
+//lint:file-ignore SA1019 deprecated names are forwarded, too
+
 import (
 	impl "github.com/distkit/dist/internal/sys/host"
 )

@@ -4,6 +4,8 @@
 
 package host
 
+//lint:file-ignore SA1019 deprecated names are forwarded, too
+
 import (
 	"iter"
 	"time"

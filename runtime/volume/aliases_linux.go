@@ -4,6 +4,8 @@
 
 package volume
 
+//lint:file-ignore SA1019 deprecated names are forwarded, too
+
 import (
 	impl "github.com/distkit/dist/internal/disk/volume"
 )

@@ -6,6 +6,8 @@
 // Deprecated: It is a part of dist's implementation. Tests use [github.com/distkit/dist].
 package process
 
+//lint:file-ignore SA1019 deprecated names are forwarded, too
+
 import (
 	impl "github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/wire"
