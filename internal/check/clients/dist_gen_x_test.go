@@ -37,7 +37,7 @@ func init() {
 			{Name: "TestSequel", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
 			{Name: "TestSubscription", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
 		},
-		Digest: "be6708c85d5ae82d",
+		Digest: "dadc679265d0d3b6",
 	})
 }
 

@@ -14,6 +14,6 @@ func init() {
 		Package: "github.com/distkit/dist/internal/session/capture_test",
 		Config:  "../../../distributed.toml",
 		OwnMain: true,
-		Digest:  "902058ca2a3e4a64",
+		Digest:  "d294d1b5a04a558c",
 	})
 }

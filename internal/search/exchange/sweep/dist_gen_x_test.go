@@ -30,7 +30,7 @@ func init() {
 			{Name: "TestCheckIsRepeatedOnlyIfUnanswered", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestWorkAfterTheResponse", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 		},
-		Digest: "3a33f53fed201426",
+		Digest: "b9e715e5b43e55c5",
 	})
 }
 
