@@ -133,6 +133,7 @@ func TestKeepsLittle(t *testing.T) {
 }
 
 func TestKeep(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, test := range []struct {
 		keep, tests string
@@ -243,6 +244,7 @@ func TestEventsOfTheKilled(t *testing.T) {
 // That nothing can be kept is no reason to fail, and is told where something is
 // missing.
 func TestNothingCanBeKept(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "a file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {

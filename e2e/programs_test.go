@@ -169,6 +169,7 @@ func TestProgramKilled(t *testing.T) {
 
 // TestAttach has tests use a cluster that somebody else runs.
 func TestAttach(t *testing.T) {
+	testenv.NeedExtended(t)
 	bin, err := command("testdata/programs/server").Path()
 	if err != nil {
 		t.Fatal(err)

@@ -23,6 +23,7 @@ import (
 const good = "^Test(Plain|Three|Two|Parallel.)$"
 
 func TestSuite(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	if _, err := Suite.Path(); err != nil {
 		t.Fatal(err)

@@ -358,6 +358,7 @@ func TestInitialState(t *testing.T) {
 
 //dist:nodes=1
 func TestTimeout(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	n := nodeWith(t, "stays")
 	r := &result{TB: t, deadline: time.Now().Add(2 * time.Second)}

@@ -10,6 +10,7 @@ import (
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // longestGaps carries the longest time that a node has gone without renewing its lease.
@@ -36,6 +37,7 @@ func longestGap(context.Context, struct{}) (time.Duration, error) {
 
 //dist:nodes=1
 func TestLeaseExpiresOnTheNode(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	const lease = 2 * time.Second
 	const seed = 2 // only about half of the seeds outlast a lease

@@ -233,6 +233,7 @@ func TestChoicesKeepTheirMeaning(t *testing.T) {
 
 //dist:nodes=1
 func TestTrialHangs(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	stuck := make(chan struct{})
 	defer close(stuck)
@@ -314,6 +315,7 @@ func TestTrialOfWorkload(t *testing.T) {
 
 //dist:nodes=1
 func TestFaultsWaitForFirstWrite(t *testing.T) {
+	testenv.NeedExtended(t)
 	pause := faultplan.Plan{Seed: 1, Steps: []faultplan.Step{{Kind: "pause", Nodes: []faultplan.Target{"all"}}}}
 	o := runTrial(t.Context(), t, trial.Spec{Name: "trial", Plan: pause, Replay: true, Discard: true}, func(t *T) {
 		c, store := dist.Require(t), new(memoryRegister)
@@ -396,6 +398,7 @@ func (badState) State(context.Context) (uint64, string, error) { panic("short an
 
 //dist:nodes=2
 func TestAdapterPanicFailsTheTrial(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	wantOutcome(t, tryOnce(t, func(t *T) {
 		c, store := dist.Require(t), badState{new(memoryRegister)}
@@ -550,6 +553,7 @@ func TestTrialCountsMisses(t *testing.T) {
 //
 //dist:nodes=1
 func TestKnownCrashEndsWaits(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	crash := func(t *T) { dist.Call(t.Context(), dist.Require(t).Node(0), dieOf, "bad checksum") }
 	known := finding.Set{tryOnce(t, crash).Failure.Identity}

@@ -201,6 +201,7 @@ func (standby) Dequeue(context.Context) (string, error) { return "", errors.New(
 
 //dist:nodes=3
 func TestStandbysExcuseNoBacklog(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c, j, b := dist.Require(t), &judge{TB: t}, &broker{calls: make(map[string]int)}
 	w := workload.Queue(j, c, workload.AtLeastOnce, func(n *dist.Node) (workload.QueueClient, error) {
@@ -219,6 +220,7 @@ func TestStandbysExcuseNoBacklog(t *testing.T) {
 
 //dist:nodes=1
 func TestDrainMakesNoExcuses(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c, j, b := dist.Require(t), &classifier{judge: &judge{TB: t}}, &broker{calls: make(map[string]int)}
 	dial := func(*dist.Node) (workload.QueueClient, error) { return &consumer{broker: b}, nil }

@@ -184,6 +184,7 @@ func TestStreamOfEarlierWorkloads(t *testing.T) {
 
 //dist:nodes=1
 func TestStalledWatch(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c, j := dist.Require(t), &judge{TB: t}
 	t.Cleanup(func() { j.want("stalled watch") })

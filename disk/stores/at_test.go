@@ -76,6 +76,7 @@ func everyKind(ctx context.Context, _ struct{}) (struct{}, error) {
 
 //dist:nodes=1
 func TestKillAtEachOperation(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c := require(t)
 	n := c.Node(0)

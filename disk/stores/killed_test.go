@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 const envVictim = "DIST_TEST_VICTIM"
@@ -121,6 +122,7 @@ func TestLeavesNothing(t *testing.T) {
 //
 //dist:nodes=2
 func TestKillWithoutDisk(t *testing.T) {
+	testenv.NeedExtended(t)
 	_ = (*dist.Node).Disk // otherwise distgen would not see that the test needs a disk
 	c, ctx := require(t), t.Context()
 	for _, n := range c.Nodes() {

@@ -148,6 +148,7 @@ func TestStoreThatSyncs(t *testing.T) {
 
 //dist:nodes=3
 func TestStoresThatForget(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c := require(t)
 	for i, wrong := range []string{"does not sync", "renames before it syncs", "syncs the wrong file"} {

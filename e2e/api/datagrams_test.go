@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // A postbox is what runs on a node that gets datagrams.
@@ -92,6 +93,7 @@ func countDatagrams(ctx context.Context, _ struct{}) (int, error) {
 
 //dist:nodes=3 ports=gossip
 func TestDatagrams(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("network faults between nodes need Linux")
@@ -220,6 +222,7 @@ func sendBack(ctx context.Context, _ struct{}) (struct{}, error) {
 //
 //dist:nodes=3 ports=udp
 func TestPortOfAnother(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c, ctx := dist.Require(t), t.Context()
 	if _, err := dist.Call(ctx, c.Node(2), sendBack, struct{}{}); err != nil {

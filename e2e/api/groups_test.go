@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // A member is a node as it sees itself and the groups.
@@ -159,6 +160,7 @@ func reachable(ctx context.Context, addrs []string) ([]bool, error) {
 //dist:nodes=2 ports=tcp group=left
 //dist:nodes=2 ports=tcp group=right
 func TestNetworkOfGroups(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	c, ctx := dist.Require(t), t.Context()
 	left, right := c.Group("left"), c.Group("right")

@@ -300,6 +300,7 @@ func TestLink(t *testing.T) {
 //
 //dist:nodes=3 ports=tcp
 func TestSever(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	n := newNetwork(t)
 	nodes := n.Nodes()

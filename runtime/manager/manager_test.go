@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -106,6 +107,7 @@ func TestFailedStartIsTriedAgain(t *testing.T) {
 }
 
 func TestTriesEnd(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	m, _ := open(t, func(int) bool { return true })
 	r := request(t, requirement.Requirement{Nodes: 2})
@@ -126,6 +128,7 @@ func TestTriesEnd(t *testing.T) {
 }
 
 func TestFewerNodesWhereTheTestBearsThem(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	leaves := func(start int) bool { return start > 2 }
 	m, _ := open(t, leaves)
@@ -213,6 +216,7 @@ func TestCancelledWait(t *testing.T) {
 // A program has its grace also where that is more than a cluster has to stop: when
 // it ends with the lease, and with the run.
 func TestGraceIsTheProgramsOwn(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, reuse := range []string{"auto", "never"} {
 		t.Run(reuse, func(t *testing.T) {

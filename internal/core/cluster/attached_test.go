@@ -11,11 +11,13 @@ import (
 	"github.com/distkit/dist/internal/core/attached"
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // TestAttached attaches to the nodes of another lease.
 func TestAttached(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	ctx := t.Context()
 	p := coretest.NewPool(t)

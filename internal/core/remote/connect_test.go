@@ -157,6 +157,7 @@ func TestStrangers(t *testing.T) {
 
 // TestMute has an owner that does not answer: nobody waits for it for long.
 func TestMute(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := registryDir(t)
 	r := validRecord(dir)

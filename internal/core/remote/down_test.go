@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -190,6 +191,7 @@ func TestIdle(t *testing.T) {
 
 // TestIdleLeased: an owner does not end as long as somebody has a cluster.
 func TestIdleLeased(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	e := process.New()
 	defer e.Close()

@@ -416,6 +416,7 @@ func (w *world) check(round int) {
 
 // The reader does not read: the writer has to wait, cut or not.
 func TestBackpressure(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	w := newWorld(t, 2)
 	for _, c := range []network.Condition{{}, {Delay: time.Millisecond}} {
@@ -707,6 +708,7 @@ func BenchmarkFind(b *testing.B) {
 // A connection for which there is no descriptor waits for one, and what becomes of
 // it when there is none is told.
 func TestNoDescriptorToReach(t *testing.T) {
+	testenv.NeedExtended(t)
 	w := newWorld(t, 2)
 	var was unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &was); err != nil {
@@ -804,6 +806,7 @@ func TestNoDescriptorToReach(t *testing.T) {
 // Connections that are more than there are descriptors for end, also those that nobody
 // could accept.
 func TestMoreThanDescriptors(t *testing.T) {
+	testenv.NeedExtended(t)
 	usual := scarcePatience
 	t.Cleanup(func() { scarcePatience = usual })
 	scarcePatience = 100 * time.Millisecond

@@ -4,12 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/testenv"
 	"golang.org/x/sys/unix"
 )
 
 // What a node has sent before it closed a connection arrives, however long the
 // other takes to read it.
 func TestClosedAndUnread(t *testing.T) {
+	testenv.NeedExtended(t)
 	n := open(t, 2)
 	f := n.Host(1).bind(t, unix.SOCK_STREAM)
 	if err := unix.Listen(int(f.Fd()), 1); err != nil {

@@ -182,6 +182,7 @@ func TestKilledAnywhere(t *testing.T) {
 }
 
 func TestStoppedProcessesAreNotWaitedFor(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := t.TempDir()
 	p, q, r := newPlayer(t, dir, "p", 10), newPlayer(t, dir, "q", 10), newPlayer(t, dir, "r", 10)
@@ -254,6 +255,7 @@ func TestNoDescriptor(t *testing.T) {
 }
 
 func TestWaitingIsAnnounced(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := t.TempDir()
 	p, q := newPlayer(t, dir, "p", 10), newPlayer(t, dir, "q", 10)
