@@ -124,7 +124,7 @@ func TestMacOSFeatures(t *testing.T) {
 	})
 	std, _ := build.Import("os", "", build.FindOnly)
 	overlay := macOSOverlay(t, append(dirs, std.Dir)...)
-	if out, err := exec.Command("go", "test", "-vet=off", "-count=1", "-timeout=1m", "-overlay", macOSOverlay(t, std.Dir), "-run=^TestIdleNodesAreGivenUp$", "../../manager/allowance").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "test", "-vet=off", "-count=1", "-timeout=1m", "-overlay", macOSOverlay(t, std.Dir), "-run=^TestIdleNodesAreGivenUp$", "../../sys/allowance").CombinedOutput(); err != nil {
 		t.Errorf("a wait for capacity: %v\n%s", err, out)
 	}
 	binary := filepath.Join(t.TempDir(), "macos.test")
