@@ -305,7 +305,7 @@ func TestModel(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	b := newBench(t)
-	seed := rand.Uint64()
+	seed := *firstSeed
 	t.Logf("seed %d", seed)
 	m := &model{now: dir(), durable: dir(), rand: rand.New(rand.NewPCG(seed, 0))}
 	undone, tears := 0, 0
