@@ -4,6 +4,7 @@ package freeaddr
 import (
 	"fmt"
 	"net"
+	"os"
 	"runtime"
 	"syscall"
 )
@@ -15,6 +16,10 @@ func Reserve(n int) (addrs []string, err error) {
 	// A child that is forked meanwhile would keep the listeners open until it execs. On other systems
 	// package net takes this lock itself, and taking it twice could deadlock.
 	if runtime.GOOS == "linux" {
+		// Package os forks once without the lock, to probe for pidfds. FindProcess gets that over with.
+		if self, err := os.FindProcess(os.Getpid()); err == nil {
+			self.Release()
+		}
 		syscall.ForkLock.RLock()
 		defer syscall.ForkLock.RUnlock()
 	}
