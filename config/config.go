@@ -24,6 +24,11 @@ type Config struct {
 	// Instrument is the key instrument of [cluster]: as [Program.Instrument], for nodes of the test binary.
 	Instrument []string `toml:"-" json:",omitempty"`
 
+	// Strict makes a gap, something that a test could not exercise, fail that test.
+	Strict bool `toml:"strict" json:",omitempty"`
+	// AcceptGaps names the gaps that fail nothing and are only logged, each as KIND[:SUBJECT][@TEST].
+	AcceptGaps []string `toml:"accept_gaps" json:",omitempty"`
+
 	// Warnings are findings that are no reason to stop: variables that look
 	// like a misspelt override, or that name a program this file does not have.
 	Warnings []string `toml:"-"`

@@ -118,9 +118,11 @@ func (l *loader) environ() {
 			if _, text := f.to.(textValue); !text {
 				telling = append(telling, env)
 			}
-			section, _, _ := strings.Cut(f.key, ".")
+			section, _, ok := strings.Cut(f.key, ".")
 			if prefix != "" {
 				section = strings.TrimSuffix(prefix, ".")
+			} else if !ok {
+				continue
 			}
 			if begin := envName(section) + "_"; !slices.Contains(sections, begin) {
 				sections = append(sections, begin)

@@ -30,6 +30,7 @@ func another(t *testing.T, f field) string {
 		return *to.p // an enumeration of one
 	}
 	for key, text := range map[string]string{
+		"accept_gaps":               "fault",
 		"network.range":             "127.77.0.0/16",
 		"network.host_ports":        "[5432, 6379]",
 		"artifacts.dir":             "/tmp/artifacts",

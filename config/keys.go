@@ -16,11 +16,19 @@ type field struct {
 	doc string
 }
 
+// topKeys are the keys that are in no section.
+var topKeys = []string{"strict", "accept_gaps"}
+
 // fields is the table of the fixed sections, in the order of the reference.
 func (c *Config) fields() []field {
 	nodes := func(p *int) value { return intValue{p, 1, requirement.MaxNodes} }
 	timeout := func(p *time.Duration) value { return durationValue{p, time.Millisecond, 24 * time.Hour} }
 	return []field{
+		{"strict", boolValue{&c.Strict},
+			"Whether a [gap](verdicts.md#gaps) fails its test."},
+		{"accept_gaps", listValue{&c.AcceptGaps, "a list of names of gaps", true, checkText},
+			"The gaps that fail nothing, and are only logged."},
+
 		{"cluster.mode", enumValue{&c.Cluster.Mode, []string{"auto", "manual", "off"}},
 			"`auto`: clusters are started as tests need them. `manual`: only clusters that are already up are used. `off`: distributed tests are skipped."},
 		{"cluster.engine", enumValue{&c.Cluster.Engine, []string{"process", "kubernetes"}},

@@ -334,7 +334,7 @@ func (l *loader) unknown(m *member, prefix, path string, fields []field) {
 	var here []string      // what could stand in this place
 	var elsewhere []string // the sections that have such a key
 	for _, f := range fields {
-		if rest, ok := strings.CutPrefix(f.key, path); ok {
+		if rest, ok := strings.CutPrefix(f.key, path); ok && !slices.Contains(topKeys, prefix+f.key) {
 			name, _, _ := strings.Cut(rest, ".")
 			if !slices.Contains(here, name) {
 				here = append(here, name)
@@ -365,7 +365,11 @@ func (l *loader) unknown(m *member, prefix, path string, fields []field) {
 		problem = "key " + quote(m.name) + " outside of any section"
 		near = nil
 	}
-	switch {
+	switch topKey := spelling.Nearest(m.name, topKeys); {
+	case slices.Contains(topKeys, m.name):
+		remedy = "it belongs at the top of the file, before the first section"
+	case top && topKey != "":
+		remedy = "did you mean " + quote(topKey) + "?"
 	case len(near) > 0:
 		remedy = "did you mean " + didYouMean + "?"
 	case len(elsewhere) > 0:

@@ -68,6 +68,8 @@ func referenceServices() string {
 func referenceSections() string {
 	var b strings.Builder
 	fields := Default().fields()
+	fmt.Fprintf(&b, "### Before the first section\n\n%s\n", referenceTable("", fields[:len(topKeys)]))
+	fields = fields[len(topKeys):]
 	for len(fields) > 0 {
 		section, _, _ := strings.Cut(fields[0].key, ".")
 		n := 0
@@ -86,7 +88,7 @@ func referenceTable(prefix string, fields []field) string {
 	for _, f := range fields {
 		name := f.key
 		if prefix == "" { // the heading names the section
-			_, name, _ = strings.Cut(name, ".")
+			name = name[strings.Index(name, ".")+1:]
 		}
 		def := f.to.literal()
 		switch {

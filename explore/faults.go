@@ -98,8 +98,8 @@ func Lease(d time.Duration) Option {
 // A search generates the faults from the trial's seed; a replay takes them from its plan. The defaults are
 // kills, pauses, power failures, stalled disks, and cut, severed, reset and slow links. Crashes may be timed to a file operation,
 // and may hit all nodes at once. If the nodes are instrumented, half of the trials preempt goroutines: see
-// docs/reference/races.md. Kinds that the machine or the cluster does not support are left out, and the
-// search's summary lists them.
+// docs/reference/races.md. Kinds that the machine or the cluster does not support are left out, and
+// reported as not covered.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	var o options
 	for _, opt := range opts {

@@ -174,8 +174,8 @@ func TestFaultsNoteUnusedDisks(t *testing.T) {
 				return nil
 			}))
 		})
-		if wantVerdict(t, o, judge.Passed, ""); (o.LeftOut == nil) != writes {
-			t.Errorf("the node writes: %v; left out: %q", writes, o.LeftOut)
+		if wantVerdict(t, o, judge.Passed, ""); (len(o.Owed.Unmet()) == 0) != writes {
+			t.Errorf("the node writes: %v; owed: %v", writes, o.Owed)
 		}
 	}
 }

@@ -11,12 +11,14 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/sys/testflag"
@@ -48,7 +50,8 @@ import (
 // Run also fails the test if it could not test anything: a saved plan is invalid or no longer fits body,
 // most verdicts are unknown, a trial was stuck when -timeout was about to expire, no fault of a search
 // had any effect, or one of its actions never succeeded. It skips the test if every trial is skipped.
-// docs/reference/verdicts.md lists the problems that do not fail a test.
+// It prints a line "not covered: …" for whatever else it could not exercise; with DIST_STRICT=1, that fails the test too.
+// docs/reference/verdicts.md lists these gaps, and the problems that do not fail a test.
 //
 // Call Run once per test or subtest. docs/tutorial.md has a complete example.
 func Run(t testing.TB, body func(t *T)) {
@@ -92,6 +95,7 @@ func Run(t testing.TB, body func(t *T)) {
 	}
 	e.reviewMarks()
 	e.shard.finish()
+	account.Report(t, e.owed.Optional()) // each subtest has judged its required items
 	// Tools such as gotestsum rerun only the subtests that failed, and a new search may pass. So also fail the subtest
 	// that will replay each new plan.
 	for _, p := range e.added {
@@ -138,6 +142,7 @@ type exploration struct {
 
 	reported finding.Set // the failures reported so far, and their symptoms
 	failures int         // the number of distinct failures reported
+	owed     owed.List   // by the replays and the search together
 	shard    shardFile
 }
 

@@ -11,8 +11,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/testflag"
 )
@@ -29,8 +31,9 @@ func reportOrphans() (fails bool) {
 		if o.testIsGone {
 			fmt.Fprintf(os.Stderr, "explore: no test replays the plans in %s, because the package has no %s: move them to the directory of the renamed test, or delete them\n", o.dir, o.test)
 			fails = fails || whole
-		} else if whole {
-			fmt.Fprintf(os.Stderr, "explore: the plans in %s were not replayed: if their subtest was renamed or no longer calls explore.Run, move or delete them\n", o.dir)
+		} else if whole && testflag.Value("short") == "" {
+			gap := owed.Plan.Unmet("", "the plans in "+o.dir+" were not replayed: their test was skipped or not built, or its subtest was renamed")
+			fails = account.ReportAfterTests(o.test, gap) || fails
 		}
 	}
 	return fails

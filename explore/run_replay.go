@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -73,6 +74,10 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 		e.refuse(t, p, r.End.Failure)
 	default:
 		e.blocked = e.blocked || verdict == judge.Unusable
+		e.owed = e.owed.With(r.Due()...)
+		if r.Untried > 0 {
+			e.owed = e.owed.With(owed.Plan.Unmet(p.Name(), "not tried with "+plural.Of(r.Untried, "combination")+` of the new choices: add those that matter to "choices", or raise "tries"`))
+		}
 		conclude(t, r, verdict, reason, logf(t), "replayed "+p.Path+": "+r.Counts()+r.IdleSteps(p.Steps))
 	}
 }
@@ -139,9 +144,7 @@ func (e *exploration) refuse(t testing.TB, p *corpus.Entry, f trial.Failure) {
 	default:
 		reason := inert.Text(fmt.Sprintf("%s is skipped because of %s: %s", p.Path, cmp.Or(e.settings.skipBy, `its mark "known"`), f.Text))
 		scope.Skipped(t.Name(), "this machine cannot inject the faults of a saved plan")
-		if !testing.Verbose() {
-			e.live(t)("%s", reason)
-		}
+		e.owed = e.owed.With(owed.Plan.Unmet(p.Name(), reason))
 		t.Skip("explore: " + reason)
 	}
 }

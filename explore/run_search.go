@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -38,7 +39,10 @@ func (e *exploration) search(t testing.TB) {
 		}
 	}
 	e.shard.begin(seed, r)
-	defer func() { e.shard.cutShort = ctx.Err() != nil || r.Hurried }()
+	defer func() {
+		e.shard.cutShort = ctx.Err() != nil || r.Hurried
+		e.owed = e.owed.With(r.Due()...)
+	}()
 
 	strategy, marked := search.NewRandom(seed), e.searcher.Known
 	for {
@@ -56,6 +60,8 @@ func (e *exploration) search(t testing.TB) {
 		default:
 			if e.settings.search == 0 {
 				summary += stepLines(r.Earliest.Plan.Nodes, r.Earliest.Plan.Steps, r.Earliest.Steps) + reportLine("report", r.Earliest.Artifacts)
+			} else if verdict == judge.Skipped {
+				e.owed = e.owed.With(shard.Skipped(reason))
 			}
 			conclude(t, r, verdict, reason, say, summary)
 			return

@@ -155,6 +155,7 @@ func (s *shardFile) update() {
 		}
 		r.Totals, r.Verdict, r.Reason, r.Hung = s.tally.Totals, verdict.String(), reason, s.tally.MayHang()
 	}
+	r.Totals.Owed = r.Totals.Owed.With(s.e.owed.Optional()...)
 	for _, m := range s.e.marks {
 		_, struck := s.e.struck.Load(m)
 		i := slices.IndexFunc(r.Replays, func(replay shard.Replay) bool { return replay.Name == filepath.Base(m.Path) })

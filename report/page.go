@@ -127,6 +127,7 @@ func Write(w io.Writer, run *Run, dir string) error {
 		"Run":       run,
 		"Dir":       printable(dir),
 		"Stories":   storiesOf(a, replay.Read(dir)),
+		"Gaps":      events.Gaps(run.Events),
 		"CSS":       template.CSS(css),
 		"Histories": histories,
 		"Sequences": sequences,

@@ -6,6 +6,8 @@ import (
 
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/scope"
@@ -51,6 +53,14 @@ func (h *Held) release() {
 		default:
 			t.Logf("%v", m.Body)
 		}
+	}
+
+	switch items := session.Owed(h.tenant); {
+	case t.Skipped():
+	case scope.IsForeign(t) && !failed:
+		defer account.Settle(t, items...) // last, as above
+	case !scope.IsForeign(t):
+		account.Settle(t, items...)
 	}
 
 	failed = failed || t.Failed()

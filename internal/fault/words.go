@@ -51,6 +51,9 @@ func (a *attempt) line() string {
 	return line
 }
 
+// IsIdle reports whether a fault has hit nothing. A power failure has killed its node even if it lost no bytes.
+func (a Applied) IsIdle() bool { return a.Hits == 0 && a.Op.Kind != PowerOff }
+
 // Idle returns a line that lists the faults without hits; "" if there are none. Such a fault is not a failure: a test may cut an
 // idle link on purpose.
 func Idle(applied []Applied) string {
@@ -61,7 +64,7 @@ func Idle(applied []Applied) string {
 			continue
 		}
 		faults++
-		if a.Hits == 0 && a.Op.Kind != PowerOff { // a power failure has killed its node even if it lost no bytes
+		if a.IsIdle() {
 			idle = append(idle, a.Text)
 		}
 	}

@@ -11,20 +11,19 @@ import (
 // coverage sums up what trials have tested.
 type coverage struct {
 	Totals
-	exposed int               // the number of operations during Faults
-	planned flags             // the kinds and actions that had a step
-	offered flags             // the actions that the test has defined
-	failed  map[string]string // by action: the error of its last step that did not succeed
-	idle    map[int]int       // by step index: the number of trials in which the step did not hit
+	exposed int         // the number of operations during Faults
+	planned flags       // the kinds and actions that had a step
+	offered flags       // the actions that the test has defined
+	idle    map[int]int // by step index: the number of trials in which the step did not hit
 	adapted flags
 }
 
 func newCoverage() coverage {
-	return coverage{Totals: NewTotals(), failed: map[string]string{}, idle: map[int]int{}, planned: flags{}, offered: flags{}, adapted: flags{}}
+	return coverage{Totals: NewTotals(), idle: map[int]int{}, planned: flags{}, offered: flags{}, adapted: flags{}}
 }
 
 func (c *coverage) cover(r trial.Result) {
-	c.Add(Totals{Operations: r.Operations, Outage: r.Outage, Hits: r.Hits, Points: r.Points[point.Anywhere], Sometimes: r.Sometimes, Reached: r.Reached})
+	c.Add(Totals{Operations: r.Operations, Outage: r.Outage, Hits: r.Hits, Points: r.Points[point.Anywhere], Owed: owedBy(r), Sometimes: r.Sometimes, Reached: r.Reached})
 	c.exposed += r.Exposed
 	for _, action := range r.Space.Actions {
 		c.offered.set(action)
@@ -37,9 +36,6 @@ func (c *coverage) cover(r trial.Result) {
 		if step.Note() != "" {
 			c.idle[i]++
 		}
-		if step.Failed != "" {
-			c.failed[r.Plan.Steps[i].Action] = step.Failed
-		}
 	}
 	for kind, n := range r.Hits {
 		if n < 0 {
@@ -47,7 +43,6 @@ func (c *coverage) cover(r trial.Result) {
 		}
 	}
 	c.adapted.set(r.Adapted...)
-	c.LeftOut.set(r.LeftOut...)
 	c.Limits.set(r.Limits...)
 }
 
@@ -60,16 +55,6 @@ func (c *coverage) missedAll() bool {
 		}
 	}
 	return len(c.Hits) > 0
-}
-
-// brokenAction returns an action that has been called and has never succeeded; "" if there is none.
-func (c *coverage) brokenAction() string {
-	for _, action := range slices.Sorted(maps.Keys(c.failed)) {
-		if c.Hits[action] == 0 {
-			return action
-		}
-	}
-	return ""
 }
 
 // flags records, for each name, whether a condition has held at least once.

@@ -11,7 +11,6 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
-	"github.com/distkit/dist/internal/text/plural"
 )
 
 // Details returns Coverage, followed by the details that only this series knows.
@@ -23,9 +22,6 @@ func (t *Tally) Details() string {
 	lines := totals.Coverage(uncalled...)
 	for _, change := range t.adapted.names(true) {
 		lines += line("adapted", change)
-	}
-	if t.Untried > 0 {
-		lines += line("not tried", plural.Of(t.Untried, "combination")+` of the new choices: add those that matter to "choices", or raise "tries"`)
 	}
 	if t.Operations == 0 && t.goal.For > 0 && t.With(judge.Passed) > 0 {
 		lines += line("note", "without a workload or a history, only the test's own checks can show that the faults met any work")

@@ -49,7 +49,7 @@ func TestVerdictOfSeries(t *testing.T) {
 		{"all steps of one trial missed", results{idle}, Goal{MayMiss: true}, judge.Passed, "1 step skipped"},
 		{"no operation during the faults", results{{Plan: hit.Plan, Hits: hit.Hits, Operations: 9}}, Goal{}, judge.Unknown, "no operation ran"},
 		{"too few tries", results{hit}, Goal{Tries: 2}, judge.Unknown, "only 1 of 2 tries"},
-		{"an action never works", results{hit, refused}, Goal{}, judge.Unknown, "action compact never succeeded"},
+		{"an action never works", results{hit, refused}, Goal{}, judge.Unknown, "not checked: action compact: never succeeded"},
 		{"an action is never called", results{hit, {Space: faultplan.Space{Actions: []string{"compact"}}}}, Goal{}, judge.Passed, "compact (never called)"},
 		{"an action works once", results{refused, acted, refused}, Goal{}, judge.Passed, "compact 1"},
 		{"an action fails in a replay", results{hit, refused}, Goal{Tries: 2}, judge.Passed, "never hit: compact"},
@@ -75,14 +75,14 @@ func TestVerdictOfSeries(t *testing.T) {
 func TestCoverageDetails(t *testing.T) {
 	c := NewTally(Goal{})
 	c.add(judged(trial.Result{
-		Plan: faultplan.Plan{Steps: []faultplan.Step{{Kind: "kill-at"}}}, Operations: 5, LeftOut: []string{"power-off (no FUSE)"},
+		Plan: faultplan.Plan{Steps: []faultplan.Step{{Kind: "kill-at"}}}, Operations: 5,
 		Hits: map[string]int64{"kill": 2, "cut": 0, "sever": 0, "loss": -1}, Sometimes: map[string]bool{"a": true, "b": false, "c": false},
 		Reached: map[string]bool{"node-1": true, "node-2": false},
 	}))
 	c.add(judged(trial.Result{
 		Excuses:  []excuse.Use{excuse.ActionError.Once("drain", "busy"), excuse.ActionError.Once("drain", "no leader")},
 		Exits:    []trial.Exit{{Node: "node-1", Facts: exit.Facts{Cause: exit.UncleanStop}, Summary: "exit status 1"}, {Facts: exit.Facts{Cause: exit.Requested}}},
-		Failures: undecided.Failures, Operations: 2, LeftOut: []string{"power-off (no FUSE)"},
+		Failures: undecided.Failures, Operations: 2,
 		Hits: map[string]int64{"kill": 1, "cut": 4}, Sometimes: map[string]bool{"a": false, "b": true},
 		Reached: map[string]bool{"node-1": false, "node-2": false},
 	}))
@@ -90,9 +90,7 @@ func TestCoverageDetails(t *testing.T) {
 hits: cut 4, kill 3, loss (not counted)
 never hit: kill-at, sever
 never answered a client: node-2
-left out of some or all trials: power-off (no FUSE)
 Sometimes assertions: 2 of 3 held
-  never held: c
 excused: 1 trial could not be checked
   the first: out of time
 excused: 1 node did not stop cleanly

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/judge"
@@ -25,8 +26,9 @@ type Totals struct {
 	Uncounted  flags            `json:"uncounted"` // kinds that were injected where hits cannot be counted
 	Points     point.Hits       `json:"points"`
 	Sometimes  flags            `json:"sometimes"`
-	Reached    flags            `json:"reached"` // by node
-	LeftOut    flags            `json:"left_out"`
+	Reached    flags            `json:"reached"`            // by node
+	LeftOut    flags            `json:"left_out,omitempty"` // only in the results of earlier releases, which have no Owed
+	Owed       owed.List        `json:"owed,omitempty"`
 	Limits     flags            `json:"limits"`
 	Excused    map[string]int   `json:"excused"` // by the name of the excuse
 }
@@ -50,6 +52,7 @@ func (t *Totals) Add(other Totals) {
 	t.Uncounted.merge(other.Uncounted)
 	t.Sometimes.merge(other.Sometimes)
 	t.Reached.merge(other.Reached)
+	t.Owed = t.Owed.With(other.Owed...)
 	t.LeftOut.merge(other.LeftOut)
 	t.Limits.merge(other.Limits)
 }
@@ -98,8 +101,7 @@ func (t *Totals) Coverage(uncalled ...string) string {
 	}
 	lines := line("hits", strings.Join(hit, ", ")) +
 		line("never hit", strings.Join(never, ", ")) +
-		line("never answered a client", strings.Join(t.Reached.names(false), ", ")) +
-		line("left out of some or all trials", strings.Join(t.LeftOut.names(true), "; "))
+		line("never answered a client", strings.Join(t.Reached.names(false), ", "))
 	if t.Outage >= time.Millisecond {
 		lines += line("longest outage", t.Outage.Round(time.Millisecond).String())
 	}
@@ -109,9 +111,6 @@ func (t *Totals) Coverage(uncalled ...string) string {
 	}
 	if len(t.Sometimes) > 0 {
 		lines += line("Sometimes assertions", fmt.Sprintf("%d of %d held", len(t.Sometimes.names(true)), len(t.Sometimes)))
-	}
-	for _, name := range t.Sometimes.names(false) {
-		lines += line("  never held", name)
 	}
 	return lines
 }

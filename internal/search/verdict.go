@@ -2,13 +2,14 @@ package search
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/excerpt"
-	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -16,6 +17,7 @@ import (
 // verdict; or Unknown if nothing has failed, but there is not enough evidence for a pass. Skipped, Unusable and Unknown come with
 // a reason.
 func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
+	unchecked := owed.Policy{}.Settle("", t.Due()).Unchecked
 	switch {
 	case t.End != nil && t.End.Verdict == judge.Failed && t.End.Failure.Unserved && !t.served:
 		return judge.Unusable, "no trial got as far as a successful write, so no fault is to blame: check the test's setup"
@@ -42,11 +44,9 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 		return judge.Unknown, "no trial reached a verdict"
 	case t.With(judge.Unknown) > t.With(judge.Passed)+t.With(judge.Known):
 		return judge.Unknown, "most verdicts are unknown"
+	case unchecked != nil:
+		return judge.Unknown, strings.Join(unchecked, "\n")
 	case t.goal.MayMiss:
-	case t.goal.Tries == 0 && t.brokenAction() != "":
-		action := t.brokenAction()
-		return judge.Unknown, fmt.Sprintf("action %s never succeeded, not even on the healed cluster: correct it, or remove it; its last error:\n%s",
-			action, inert.Text(excerpt.Lines(t.failed[action], "  ")))
 	case t.missedAll() && t.goal.Tries > 0:
 		reason = "no step of the plan hit anything: correct its files or nodes, or delete it and search again"
 	case t.missedAll():

@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/tenant"
@@ -99,6 +100,16 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 func (s *Session) Finish(h *tenant.Tenant, outcome string, panicking bool) (kept bool) {
 	tenant.Current.Delete(h.Scope)
 	return s.recordingOf(h).Ended(h, outcome, panicking)
+}
+
+// Owed returns what the faults of a lease had to exercise, after Release.
+func Owed(h *tenant.Tenant) (items owed.List) {
+	for _, a := range h.Faults.Applied() {
+		if !a.Op.IsRepair() && !h.Scope.MayMiss { // a search accounts for each kind of fault
+			items = append(items, owed.Idle.Item("", !a.IsIdle(), "no fault hit anything"))
+		}
+	}
+	return items
 }
 
 // countHits adds the hits of a test's faults to its scope's tally.

@@ -73,7 +73,7 @@ func (s *summary) markdown() string {
 	var b strings.Builder
 	b.WriteString("### Distributed tests\n\n| tests on clusters | nodes started | reused | replaced | ready in (p50) | (p95) |\n|---|---|---|---|---|---|\n")
 	fmt.Fprintf(&b, "| %d | %d | %d | %d | %g ms | %g ms |\n", s.Tests, s.Started, s.Reused, s.Replaced, s.P50, s.P95)
-	var refused, failed, lost [][]string
+	var refused, failed, gaps, lost [][]string
 	for _, r := range s.refused {
 		outcome := "failed"
 		if r.skipped {
@@ -84,11 +84,15 @@ func (s *summary) markdown() string {
 	for _, f := range s.Failures {
 		failed = append(failed, []string{f.Test, f.Package, f.At, oneLine(f.Text)})
 	}
+	for _, gap := range s.Gaps {
+		gaps = append(gaps, []string{gap.Text, gap.Package})
+	}
 	for _, l := range s.Lost {
 		lost = append(lost, []string{l.Text, l.Test})
 	}
 	table(&b, refused, "without a cluster", "package", "", "why")
 	table(&b, failed, "failed", "package", "where", "output")
+	table(&b, gaps, "gap", "package")
 	table(&b, lost, "lost coverage", "test")
 	list := func(what string, packages []string) {
 		if len(packages) > 0 {

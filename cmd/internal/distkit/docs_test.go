@@ -55,7 +55,7 @@ var formats = map[string]string{
 
 With ` + "`-json`" + ` the line is an object: ` + "`summary`" + ` with ` + "`packages`, `tests`, `started`, `reused`, `replaced`, `ready_p50_ms`, `ready_p95_ms`" + `; ` + "`skipped`" + ` and
 ` + "`failed`" + `, lists of ` + "`reason`, `code`, `tests`" + `; ` + "`cached`, `unfinished`, `unknown`" + `, lists of packages; the counts ` + "`retried`" + ` (starts), ` + "`reduced`" + ` (clusters smaller than requested),
-` + "`waited`" + ` (tests, for capacity on this machine) and ` + "`overcommit`" + ` (clusters over that capacity); ` + "`lost_coverage` and `idle_faults`" + `, each a list of ` + "`package`, `test`, `text`" + `; ` + "`failures`" + ` (tests that had a cluster), a list of ` + "`package`, `test`, `at`, `text`" + `; ` + "`findings`" + `, a list of ` + "`at`, `text`" + `; ` + "`artifacts`" + `, a list of
+` + "`waited`" + ` (tests, for capacity on this machine) and ` + "`overcommit`" + ` (clusters over that capacity); ` + "`gaps`, `lost_coverage` and `idle_faults`" + `, each a list of ` + "`package`, `test`, `text`" + `; ` + "`failures`" + ` (tests that had a cluster), a list of ` + "`package`, `test`, `at`, `text`" + `; ` + "`findings`" + `, a list of ` + "`at`, `text`" + `; ` + "`artifacts`" + `, a list of
 ` + "`package`, `dir`" + `; and ` + "`unbuilt`" + ` if packages that may need clusters do not compile.
 
 With an ` + "`-overlay`" + ` of your own, distkit cannot generate a missing bootstrap for the run. It says so; run ` + "`distgen ./...`" + ` first. If distkit is killed, go test and its nodes exit too (on

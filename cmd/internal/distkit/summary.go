@@ -41,6 +41,7 @@ type summary struct {
 
 	Findings []finding `json:"findings,omitempty"` // of distvet, about tests that ran all the same
 
+	Gaps []remark `json:"gaps,omitempty"`          // what tests have not covered
 	Lost []remark `json:"lost_coverage,omitempty"` // processes that have ended without writing their coverage
 	Idle []remark `json:"idle_faults,omitempty"`   // faults that have hit nothing
 
@@ -121,6 +122,11 @@ func summarize(dir string, packages []*generator.Package, content bool) (*summar
 		}
 		for _, test := range slices.Sorted(maps.Keys(r.Idle)) {
 			s.Idle = append(s.Idle, remark{path, test, r.Idle[test]})
+		}
+		for _, test := range slices.Sorted(maps.Keys(r.Gaps)) {
+			for _, line := range r.Gaps[test] {
+				s.Gaps = append(s.Gaps, remark{path, test, line})
+			}
 		}
 		for _, l := range r.Lost {
 			s.Lost = append(s.Lost, remark{path, l.Test, l.Text})
@@ -298,6 +304,9 @@ func (s *summary) onlyCached() bool {
 func (s *summary) lookAt() string {
 	const most = 5
 	var b strings.Builder
+	for _, gap := range s.Gaps {
+		fmt.Fprintln(&b, inert.Line(gap.Text))
+	}
 	remarks := slices.Concat(s.Idle, s.Lost)
 	for i, l := range remarks {
 		if i == most {

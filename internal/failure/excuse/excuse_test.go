@@ -2,30 +2,16 @@ package excuse
 
 import (
 	"flag"
-	"os"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
 )
 
 var update = flag.Bool("update", false, "rewrite the table in docs/reference/verdicts.md")
 
 func TestManual(t *testing.T) {
-	const file, begin, end = "../../../docs/reference/verdicts.md", "<!-- excuses -->\n", "<!-- /excuses -->"
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, rest, _ := strings.Cut(string(text), begin)
-	switch got, after, ok := strings.Cut(rest, end); {
-	case !ok:
-		t.Fatalf("%s has no table of excuses", file)
-	case *update:
-		if err := os.WriteFile(file, []byte(before+begin+markdown()+end+after), 0o666); err != nil {
-			t.Fatal(err)
-		}
-	case got != markdown():
-		t.Errorf("%s is out of date: run go test ./internal/failure/excuse -update", file)
-	}
+	testenv.CheckGenerated(t, "../../../docs/reference/verdicts.md", "excuses", markdown(), *update)
 }
 
 func markdown() string {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/text/nodeset"
 )
 
 // aim completes a drawn step when it is triggered. Which files and links a system uses is known only once it has worked for a
@@ -40,7 +40,6 @@ func (x *Executor) aimAtFiles(s *step) {
 	nodes := x.resolve(s.Nodes)
 	if x.able[fault.Kill] != nil && len(nodes) > 0 && !slices.ContainsFunc(nodes, x.hasFiles) {
 		s.Kind, s.Args, s.Reorder = fault.Kill, fault.Args{}, false
-		x.journal.leaveOut("disk faults of nodes without files, which were killed instead")
 	}
 }
 
@@ -134,14 +133,10 @@ func (x *Executor) noteUnusedLinks() {
 	if !x.grouped || !slices.ContainsFunc(slices.Collect(maps.Keys(x.able)), faultplan.OnLinks) {
 		return
 	}
-	var spared []string
 	used := x.dependencies()
 	for _, n := range x.Lenient.Nodes() {
-		if x.members[n.Name] == nil && !slices.Contains(used, n.Name) {
-			spared = append(spared, n.Name)
+		if x.members[n.Name] == nil {
+			x.journal.owe(owed.Link.Item(n.Name, slices.Contains(used, n.Name), "no link to it was broken, because no target has dialed it"))
 		}
-	}
-	if spared != nil {
-		x.journal.leaveOut("the links to " + nodeset.Format(spared) + ": no target starts after them, or has dialed their Addr")
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
@@ -114,17 +115,18 @@ func (x *Executor) begin() (end func()) {
 	}
 }
 
-// noteUntested records the gaps in coverage since began: unused links, and power failures with no writes to lose.
+// noteUntested records the gaps in coverage since began: unused links, and disk faults with no writes to break.
 func (x *Executor) noteUntested(began time.Time) {
 	if x.ctx.Err() != nil {
 		return
 	}
 	x.noteUnusedLinks()
-	losesPower := func(k fault.Kind) bool { return k.Life.LosesPower && x.able[k.Name] != nil }
+	needsDisk := func(k fault.Kind) bool { return k.Needs&fault.NeedDisk != 0 && x.able[k.Name] != nil }
 	// Having files is not enough: a server may read its configuration there, and keep its data elsewhere.
 	wrote := func(node string) bool { return x.Lenient.Inventory(x.lasting, node).Modified.After(began) }
-	if slices.ContainsFunc(fault.Kinds, losesPower) && !slices.ContainsFunc(x.Targets, wrote) {
-		x.journal.leaveOut("loss of unsynced data: no node wrote to its own directory during the faults")
+	isService := x.grouped && len(x.dependencies()) > 0 // its data may well be in the groups that it uses
+	if slices.ContainsFunc(fault.Kinds, needsDisk) && !isService {
+		x.journal.owe(owed.Disk.Item("", slices.ContainsFunc(x.Targets, wrote), "no node wrote to its own directory during the faults, so none could lose unsynced data"))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -23,7 +24,7 @@ type Report struct {
 	Points  point.Table      // the points that drawn steps have passed and hit
 	Outage  time.Duration    // the longest outage
 	Excuses []excuse.Use
-	LeftOut []string // what the faults could not test, each with the reason
+	Owed    owed.List
 }
 
 // Report returns what has been done so far. It can be called while steps are running, in case they never end.
@@ -32,7 +33,7 @@ func (x *Executor) Report() Report {
 	defer x.journal.mu.Unlock()
 	r := x.journal.report
 	r.Steps, r.Results, r.Hits = slices.Clone(r.Steps), slices.Clone(r.Results), maps.Clone(r.Hits)
-	r.Excuses, r.LeftOut = slices.Clone(r.Excuses), slices.Clone(r.LeftOut)
+	r.Excuses = slices.Clone(r.Excuses)
 	r.Points = point.Sum(r.Points)
 	for i := range r.Steps {
 		s := &r.Steps[i]
@@ -82,8 +83,8 @@ func (j *journal) hit(action string, hits int64) {
 	})
 }
 
-func (j *journal) leaveOut(what string) {
-	j.update(func(r *Report) { r.LeftOut = append(r.LeftOut, what) })
+func (j *journal) owe(item owed.Item) {
+	j.update(func(r *Report) { r.Owed = r.Owed.With(item) })
 }
 
 // park records the goroutines that a step has parked. A step without sites gets the sites of those goroutines, so that a replay

@@ -97,6 +97,9 @@ func (x *Executor) probe(s faultplan.Step) (able []string, err error) {
 	return able, nil
 }
 
+// ErrNoLinks refuses a network fault between the nodes of a cluster that has only one.
+var ErrNoLinks = errors.New("a single node has no links")
+
 // check returns an error if a step's fault does not work on a node.
 func (x *Executor) check(s faultplan.Step, node string) error {
 	peers := x.Targets
@@ -113,7 +116,7 @@ func (x *Executor) check(s faultplan.Step, node string) error {
 			peers = append(peers, n.Name)
 		}
 	case fault.Lookup(s.Kind).Layer == fault.Network && len(x.Targets) < 2:
-		return errors.New("a single node has no links")
+		return ErrNoLinks
 	}
 	return x.Lenient.Check(x.lasting, x.ops(s, []string{node}, peers)[0])
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/execute"
@@ -36,7 +37,6 @@ type faults struct {
 	mu       sync.Mutex
 	executor *execute.Executor // nil until the steps begin
 	space    faultplan.Space
-	leftOut  []string
 	adapted  []string
 	exposed  int
 }
@@ -116,16 +116,35 @@ func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 	if !hasFaults && (space.Actions == nil || leftOut != nil) { // actions are enough only if the test has asked for nothing else
 		t.Refuse("explore: Faults: none of the faults can be injected, so the trials would test nothing:\n%s", strings.Join(leftOut, "\n"))
 	}
-	defer t.beginSteps(x, space, leftOut)()
+	t.scope.Tally.Owe(o.owed(refused)...)
+	defer t.beginSteps(x, space)()
 	x.Explore(space, faultplan.Draw(t.spec.Plan.Seed, space), t.spec.Proven)
+}
+
+// owed returns an item for each kind of fault that the trial should be able to inject.
+func (o FaultOptions) owed(refused map[string]error) (items owed.List) {
+	for _, kind := range o.Kinds {
+		switch err := refused[kind]; {
+		case err == nil:
+			items = append(items, owed.Fault.Item(kind, true, ""))
+		case !errors.Is(err, execute.ErrNoLinks) || slices.Contains(o.Named, kind): // a single node misses nothing by default
+			items = append(items, owed.Fault.Unmet(kind, "left out: "+reasonOf(err)))
+		}
+	}
+	return items
+}
+
+// reasonOf returns the first line of a refusal, without the op that was tried.
+func reasonOf(refusal error) string {
+	reason, _, _ := strings.Cut(cmp.Or(errors.Unwrap(refusal), refusal).Error(), "\n")
+	return reason
 }
 
 // reasons returns a line for each reason why kinds cannot be injected.
 func reasons(refused map[string]error) (lines []string) {
 	kinds := make(map[string][]string)
 	for _, kind := range slices.Sorted(maps.Keys(refused)) {
-		withoutOp := cmp.Or(errors.Unwrap(refused[kind]), refused[kind])
-		reason, _, _ := strings.Cut(withoutOp.Error(), "\n")
+		reason := reasonOf(refused[kind])
 		kinds[reason] = append(kinds[reason], kind)
 	}
 	for _, reason := range slices.Sorted(maps.Keys(kinds)) {
@@ -155,7 +174,7 @@ func (t *Trial) replay(x *execute.Executor, o FaultOptions) {
 		}
 	}
 	space, _ := x.Survey(o.Kinds) // the plan needs none of the kinds that are refused
-	defer t.beginSteps(x, space, nil)()
+	defer t.beginSteps(x, space)()
 	x.Replay(steps)
 }
 
@@ -166,13 +185,13 @@ func (f *faults) noteChanges(changes []string) {
 }
 
 // beginSteps records that an executor is about to run its steps. Call end after the steps.
-func (t *Trial) beginSteps(x *execute.Executor, space faultplan.Space, leftOut []string) (end func()) {
+func (t *Trial) beginSteps(x *execute.Executor, space faultplan.Space) (end func()) {
 	f := &t.faults
 	before, _ := x.Clients.Counts()
 	leave := t.exits.enterFaults(x.Deprived)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.executor, f.space, f.leftOut = x, space, leftOut
+	f.executor, f.space = x, space
 	return func() {
 		leave()
 		after, _ := x.Clients.Counts()
@@ -205,7 +224,7 @@ func (f *faults) report(r *trial.Result, replay bool) {
 	done := f.executor.Report()
 	r.Space, r.Exposed, r.Steps, r.Outage = f.space, f.exposed, done.Results, done.Outage
 	r.Points, r.Adapted = done.Points, append(r.Adapted, f.adapted...)
-	r.LeftOut = slices.Concat(f.leftOut, done.LeftOut)
+	r.Owed = done.Owed
 	r.Excuses = append(r.Excuses, done.Excuses...)
 	if r.Hits == nil {
 		r.Hits = make(map[string]int64)

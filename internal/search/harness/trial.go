@@ -108,6 +108,8 @@ func (t *Trial) conclude(r *trial.Result) {
 		r.Adapted = []string{t.spec.Change}
 	}
 	t.faults.report(r, t.spec.Replay)
+	t.scope.Tally.Owe(r.Owed...) // for the trial's recording
+	r.Owed = r.Owed.With(counts.Owed...)
 	t.choices.report(r)
 	r.Adapted = slices.Compact(slices.Sorted(slices.Values(r.Adapted)))
 	r.Artifacts = t.closeArtifacts(*r)

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
@@ -133,4 +134,9 @@ func Read(f io.Reader) (*Result, error) {
 		f.Plan, f.file.Known = nil, "" // only the user may mark a failure as known
 	}
 	return r, nil
+}
+
+// Skipped returns the gap of a search that was skipped.
+func Skipped(reason string) owed.Item {
+	return owed.Search.Unmet("", "the search was skipped: "+reason)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -21,7 +22,7 @@ type Result struct {
 	// What the trial could have done.
 	Space      faultplan.Space // zero if it has not called Faults
 	NewChoices int             // the combinations of values in the calls that a replayed plan lacks
-	LeftOut    []string        // faults that it could not inject, each with the reason
+	Owed       owed.List       // what it had to exercise, met or not
 
 	// What it did.
 	Plan       faultplan.Plan   // as drawn, or as replayed

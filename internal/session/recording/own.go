@@ -7,6 +7,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/session/scope"
@@ -20,6 +21,7 @@ func NewOwn(s *scope.Scope, pkg string, c *config.Config, store *artifacts.Store
 	r := New(pkg, c, store, report)
 	if r != nil {
 		r.own, r.report = true, nil // the report follows the events of the test binary
+		r.policy = owed.PolicyOf(c)
 		own.Set(s, r)
 	}
 	return r
@@ -42,6 +44,9 @@ func EndOwn(s *scope.Scope, keep bool, files string) (dir string) {
 	if r.keep.Store(keep); keep {
 		// Only now is the verdict known: the release of the lease, or a cleanup after it, may have changed it.
 		r.recordSaid("", capture.Trial(s, r.events))
+		for _, line := range r.policy.Settle(s.Name, s.Tally.Counts().Owed.OutsideSearch()).Gaps {
+			r.events.Add(events.Gap(s.Name, line))
+		}
 		if r.open(); files != "" {
 			r.store.CopyDir(filepath.Base(files), files) // an error must not change the verdict
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/session/recording/hang"
 	"github.com/distkit/dist/internal/session/recording/summary"
@@ -33,7 +34,8 @@ type Recording struct {
 	logs   *events.Logs
 	store  *artifacts.Store
 	report *summary.Writer
-	own    bool // see NewOwn
+	own    bool        // see NewOwn
+	policy owed.Policy // for the gaps of an own recording
 
 	dumped sync.Map    // the tenants whose stacks have been kept
 	leased atomic.Bool // a test has had a cluster

@@ -152,6 +152,9 @@ func FailVerbatim(t testing.TB, message error) {
 // Skipped reports to the summary of distkit test that a test is skipped because the machine lacks something.
 var Skipped = func(test, reason string) {}
 
+// NotCovered reports the gaps of a test to the summary of distkit test.
+var NotCovered = func(test string, lines []string) {}
+
 // AfterTests is called when all tests have run, and reports whether the run fails.
 var AfterTests = func() (fails bool) { return false }
 

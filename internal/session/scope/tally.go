@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/owed"
 )
 
 // A Tally counts what a scope has covered. The zero Tally is ready for use, and safe for concurrent use.
@@ -27,6 +28,7 @@ type Counts struct {
 	Excuses    []excuse.Use     // in order
 	Sometimes  Flags            // whether each such assertion of the programs has held
 	Reached    Flags            // whether each node of a workload has answered a client
+	Owed       owed.List        // what a trial had to exercise
 	Limits     []string         // how its faults differ from real ones
 }
 
@@ -134,6 +136,13 @@ func (t *Tally) Limit(limits ...string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.counts.Limits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.counts.Limits, limits))))
+}
+
+// Owe adds items that the scope had to exercise, met or not.
+func (t *Tally) Owe(items ...owed.Item) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.counts.Owed = t.counts.Owed.With(items...)
 }
 
 // Excuse records the use of an excuse.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,7 +20,9 @@ import (
 	"github.com/distkit/dist/internal/disk/crash"
 	"github.com/distkit/dist/internal/engine/antithesis"
 	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/crash/verifier"
+	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/nodefiles"
@@ -96,6 +99,8 @@ func (s *sweep) run(ctx context.Context) error {
 		return fmt.Errorf("incomplete: verified only %s: %w", summary, context.Cause(ctx))
 	}
 	capture.Notef(s.t, "explore: verified %s; %d failed", summary, failed)
+	torn := slices.ContainsFunc(states, func(state crash.State) bool { return state.Model == crash.Torn })
+	account.Settle(s.t, owed.Tear.Item("", torn, "no write was torn, because none crosses a sector boundary"))
 	return nil
 }
 

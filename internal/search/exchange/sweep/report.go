@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/exchange"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -186,20 +187,27 @@ func (s *sweep) summary(targets int) string {
 	if s.excused != nil {
 		fmt.Fprintf(&b, "\nnote:   %s, such as: %s", excuse.Deprived.Line(len(s.excused)), excerpt.FirstLine(s.excused[0].Error()))
 	}
-	if s.script.Blurred {
-		b.WriteString("\nnote:   some encrypted exchanges look like polls or pings, and were left out: turn TLS off to be sure")
+	return b.String()
+}
+
+// owed returns what the sweep had to exercise, beyond what lackOfEvidence requires.
+func (s *sweep) owed() owed.List {
+	return owed.List{
+		owed.Server.Item("", s.elsewhere == nil, s.untapped()),
+		owed.Encrypted.Item("", !s.script.Blurred, "some encrypted exchanges look like polls or pings, and were left out"),
+		owed.ID.Item("", !s.script.LacksID(), "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"),
 	}
-	if s.script.LacksID() {
-		b.WriteString("\nnote:   no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested")
-	}
-	return b.String() + s.untappedLine()
+}
+
+func (s *sweep) untapped() string {
+	return fmt.Sprintf("the group also dials %v, which is not a node, so those exchanges cannot be broken", s.elsewhere)
 }
 
 func (s *sweep) untappedLine() string {
 	if s.elsewhere == nil {
 		return ""
 	}
-	return fmt.Sprintf("\nnote:   the group also dials %v, which is not a node, so those exchanges cannot be broken", s.elsewhere)
+	return "\nnote:   " + s.untapped()
 }
 
 // lackOfEvidence returns an error if a sweep without failures has tested too little to count as a pass.

@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/exchange"
+	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/sleep"
@@ -87,6 +88,7 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 	err = s.breakAll(ctx, targets, chosen)
 	err = cmp.Or(err, s.findUntapped()) // a retry may dial other addresses
 	s.report(len(targets))
+	account.Settle(t, s.owed()...)
 	return cmp.Or(err, s.lackOfEvidence())
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -45,6 +46,9 @@ type Report struct {
 
 	// Idle says, by test, which of its faults have hit nothing.
 	Idle map[string]string `json:"idle_faults,omitempty"`
+
+	// Gaps has, by test, the lines that say what it has not covered.
+	Gaps map[string][]string `json:"gaps,omitempty"`
 
 	// Lost are those whose coverage is lost.
 	Lost []LostCoverage `json:"lost_coverage,omitempty"`
@@ -214,6 +218,21 @@ func (r *Writer) Idle(test, text string) {
 		r.r.Idle = make(map[string]string)
 	}
 	r.r.Idle[test] = text
+}
+
+// NotCovered records the gaps of a test, each once, however often the test runs.
+func (r *Writer) NotCovered(test string, lines []string) {
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.r.Gaps == nil {
+		r.r.Gaps = make(map[string][]string)
+	}
+	all := append(r.r.Gaps[test], lines...)
+	slices.Sort(all)
+	r.r.Gaps[test] = slices.Compact(all)
 }
 
 // Lost is told whose coverage is lost at the end of a test.

@@ -1,0 +1,113 @@
+package owed
+
+// A Kind is one row of the table.
+type Kind struct {
+	Name   string // one word; users write it in accept_gaps, so it can never change
+	Missed string // for the manual: when an item is not met
+	Remedy string // ends each line of the output
+
+	// Required says that the user has asked for the items. An unmet one fails the test, and cannot be accepted.
+	Required bool
+	// SearchOnly says that only a search under DIST_EXPLORE owes the items, because a few trials may miss them by chance.
+	SearchOnly bool
+}
+
+// What searches owe.
+var (
+	Begun = &Kind{
+		Name: "begun", Required: true,
+		Missed: "`distkit search` has ended before it began one of its searches.",
+		Remedy: "search again, and leave time for all searches",
+	}
+	Action = &Kind{
+		Name: "action", Required: true, SearchOnly: true,
+		Missed: "An action is called, and never succeeds.",
+		Remedy: "correct the action, or remove it",
+	}
+	Search = &Kind{
+		Name: "search", SearchOnly: true,
+		Missed: "A search in the source is skipped, needs a build tag, or has no result.",
+		Remedy: "run it where it has what it needs",
+	}
+	Plan = &Kind{
+		Name:   "plan",
+		Missed: "A saved plan is not replayed, or not with all new choices.",
+		Remedy: "run, move or delete the plan",
+	}
+	Fault = &Kind{
+		Name:   "fault",
+		Missed: "A kind of fault cannot be injected here.",
+		Remedy: "see go tool distkit doctor, or name the other faults with explore.Only",
+	}
+	Hit = &Kind{
+		Name: "hit", SearchOnly: true,
+		Missed: "A kind of fault never [hits](hits.md), or an action is never called.",
+		Remedy: "search longer, or add work that it can hit",
+	}
+	Disk = &Kind{
+		Name: "disk", SearchOnly: true,
+		Missed: "No node writes to its own directory, so disk faults and power failures have nothing to break.",
+		Remedy: "keep the data there, or accept this gap for a system that has none",
+	}
+	Link = &Kind{
+		Name: "link", SearchOnly: true,
+		Missed: "The group under test never uses its links to another node.",
+		Remedy: "dial the node's Addr, or list its group in the program's after",
+	}
+	Assertion = &Kind{
+		Name: "assertion", SearchOnly: true,
+		Missed: "A [`Sometimes` or `Reachable`](assertions.md) never holds.",
+		Remedy: "search longer, or add requests that lead there",
+	}
+)
+
+// What workloads owe.
+var ()
+
+// What ordinary tests and sweeps owe.
+var (
+	Idle = &Kind{
+		Name:   "idle",
+		Missed: "An ordinary test injects faults, and none of them hits.",
+		Remedy: "make the system work while a fault is active",
+	}
+	Server = &Kind{
+		Name:   "server",
+		Missed: "In `Exchanges`, the group dials a server that is not a node.",
+		Remedy: "run that server as a node",
+	}
+	Encrypted = &Kind{
+		Name:   "encrypted",
+		Missed: "`Exchanges` leaves out encrypted exchanges that look like polls or pings.",
+		Remedy: "turn TLS off in the test",
+	}
+	ID = &Kind{
+		Name:   "id",
+		Missed: "In `Exchanges`, no exchange contains the run's id.",
+		Remedy: "put the id into the request",
+	}
+	Tear = &Kind{
+		Name:   "tear",
+		Missed: "`Crashes` tears no write.",
+		Remedy: "write values of over 512 bytes",
+	}
+)
+
+// Table has all kinds, in the order of docs/reference/verdicts.md, whose table is generated from it.
+var Table = []*Kind{
+	Begun, Action,
+	Search, Plan, Fault, Hit, Disk, Link, Assertion,
+	Idle, Server, Encrypted, ID, Tear,
+}
+
+// unknown stands for the kinds in the result of a later release. They may be required, so they do not pass.
+var unknown = &Kind{Required: true, Remedy: "upgrade github.com/distkit/dist, which does not know this kind of item"}
+
+func kindOf(i Item) *Kind {
+	for _, k := range Table {
+		if k.Name == i.Kind {
+			return k
+		}
+	}
+	return unknown
+}

@@ -1,0 +1,25 @@
+package owed
+
+import (
+	"flag"
+	"testing"
+
+	"github.com/distkit/dist/internal/testenv"
+)
+
+var update = flag.Bool("update", false, "rewrite the table in docs/reference/verdicts.md")
+
+func TestManual(t *testing.T) {
+	table := "| Kind | Not met if | Result |\n|---|---|---|\n"
+	for _, k := range Table {
+		result := "gap"
+		if k.Required {
+			result = "not checked"
+		}
+		if k.SearchOnly {
+			result += `\*`
+		}
+		table += "| `" + k.Name + "` | " + k.Missed + " | " + result + " |\n"
+	}
+	testenv.CheckGenerated(t, "../../../docs/reference/verdicts.md", "owed", table, *update)
+}

@@ -1,0 +1,50 @@
+package search
+
+import (
+	"slices"
+
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+// owedBy returns the items of a trial, with those of its actions.
+func owedBy(r trial.Result) owed.List {
+	items := slices.Clone(r.Owed)
+	for i, step := range r.Steps {
+		if action := r.Plan.Steps[i].Action; step.Failed != "" {
+			items = append(items, owed.Action.Unmet("action "+action, "never succeeded, not even on the healed cluster: "+step.Failed))
+		}
+	}
+	for _, step := range r.Plan.Steps {
+		if step.Action != "" && r.Hits[step.Action] > 0 {
+			items = append(items, owed.Action.Item("action "+step.Action, true, ""))
+		}
+	}
+	for _, action := range r.Space.Actions {
+		items = append(items, owed.Hit.Unmet(action, "never called")) // Items adds the hits
+	}
+	return items
+}
+
+// Items returns what a search owes: the items of its trials, and those that follow from its counts.
+func (t *Totals) Items() owed.List {
+	var items owed.List
+	for kind, hits := range t.Hits {
+		items = append(items, owed.Hit.Item(kind, hits > 0 || t.Uncounted[kind], "never hit anything"))
+	}
+	for assertion, held := range t.Sometimes {
+		items = append(items, owed.Assertion.Item(assertion, held, "never held"))
+	}
+	for text := range t.LeftOut {
+		items = append(items, owed.Fault.Unmet(text, "left out of some or all trials"))
+	}
+	return t.Owed.With(items...)
+}
+
+// Due returns the Items that the series owes. A replay, a single trial, and a search that a failure has ended owe fewer.
+func (t *Tally) Due() owed.List {
+	if t.goal.MayMiss || t.goal.Tries > 0 || t.End != nil {
+		return t.Items().OutsideSearch()
+	}
+	return t.Items()
+}

@@ -1,0 +1,88 @@
+// Package account tells a test what it has not covered. It acts on what package owed decides.
+package account
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/source"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/recording"
+	"github.com/distkit/dist/internal/session/scope"
+)
+
+// Settle accounts for the items of a workload, a sweep or a lease that has ended. Pass the met items too.
+//
+// In a trial it only adds them to the trial's result, since another trial may meet them, and so it may be called at any time
+// and repeatedly. In an ordinary test it calls [Report].
+func Settle(t testing.TB, items ...owed.Item) {
+	t.Helper()
+	if s := scope.Of(t); s.Isolated {
+		s.Tally.Owe(items...)
+		return
+	}
+	Report(t, owed.List(items).OutsideSearch())
+}
+
+// Report prints the gaps of a test, with or without -v, and fails the test for an unmet item that is required or, under
+// DIST_STRICT, for a gap. A test that has already failed only logs its gaps: the failure may be why it has missed the rest.
+func Report(t testing.TB, l owed.List) {
+	t.Helper()
+	a, strict := settle(t.Name(), l)
+	failures := a.Unchecked
+	if strict && a.Gaps != nil {
+		failures = append(failures, "dist: "+owed.StrictFailure)
+	}
+	for _, line := range a.Accepted {
+		capture.Notef(t, "%s", line)
+	}
+	for _, line := range a.Gaps {
+		if lease := recording.LeaseOf(scope.Identify(t).Path); lease != nil {
+			lease.Record(time.Now(), events.Gap(t.Name(), line))
+		}
+		// Ginkgo hides the log of a spec that passes, even with -v.
+		if t.Failed() || failures != nil || testing.Verbose() && scope.IsStandard(t) {
+			capture.Notef(t, "%s", line)
+		} else {
+			fmt.Fprintln(os.Stderr, line)
+		}
+	}
+	if failures != nil && !t.Failed() {
+		capture.Errorf(t, "%v", finding.New(finding.Unknown, "not checked").Text(strings.Join(failures, "\n")))
+	}
+}
+
+// ReportAfterTests is [Report] for gaps that show only when all tests have run. It reports whether they fail the run.
+func ReportAfterTests(test string, gaps ...owed.Item) (fails bool) {
+	a, strict := settle(test, gaps)
+	for _, line := range a.Gaps {
+		fmt.Fprintln(os.Stderr, line)
+	}
+	if fails = strict && a.Gaps != nil; fails {
+		fmt.Fprintln(os.Stderr, "dist:", owed.StrictFailure)
+	}
+	return fails
+}
+
+// settle applies the configured policy, and passes the gaps on to distkit test.
+func settle(test string, l owed.List) (a owed.Account, strict bool) {
+	if len(l.Unmet()) == 0 {
+		return a, false
+	}
+	c, err := config.Load(source.WorkDir)
+	if err != nil {
+		return owed.Account{Unchecked: []string{"not checked: cannot tell which gaps are allowed: " + err.Error()}}, false
+	}
+	a = owed.PolicyOf(c).Settle(test, l)
+	if a.Gaps != nil {
+		scope.NotCovered(test, a.Gaps)
+	}
+	return a, c.Strict
+}
