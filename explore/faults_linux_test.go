@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -407,4 +408,16 @@ func TestNoStepFollowsACrash(t *testing.T) {
 	want(runTrial(t.Context(), t, s, body), judge.Failed, "", 1)
 	s.Known = finding.Set{o.Failure.Identity}
 	want(runTrial(t.Context(), t, s, body), judge.Known, "pause resume", 1)
+}
+
+//dist:nodes=1 group=db ports=peer
+//dist:nodes=1 group=api ports=peer
+func TestFaultsOweUnusedLinks(t *testing.T) {
+	t.Parallel()
+	o := replaySteps(t, `{"kind":"cut","nodes":["api-1"],"peers":["all"],"for":"1ms"}`, func(t *T) {
+		t.Faults(dist.Require(t).Group("api"), Started(func(context.Context, *dist.Node) error { return nil }))
+	})
+	if wantVerdict(t, o, judge.Passed, ""); !slices.ContainsFunc(o.Owed.Unmet(), func(i owed.Item) bool { return i.Name() == "link:db-1" }) {
+		t.Errorf("api-1 never dials db-1, and the trial owes %v", o.Owed)
+	}
 }

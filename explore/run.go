@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -63,7 +64,10 @@ func Run(t testing.TB, body func(t *T)) {
 	if interrupted.Load() {
 		t.Skip("explore: interrupted")
 	}
-	if shard.Enlist(t.Name()) {
+	_, file, line, _ := runtime.Caller(1)
+	call := shard.Call{Name: t.Name(), At: fmt.Sprintf("%s:%d", filepath.Base(file), line)}
+	call.Test, call.Flags = e.id.Selector()
+	if shard.Enlist(call) {
 		if err := prebuild(t); err != nil {
 			t.Fatalf("explore.Run: %v", err)
 		}
@@ -72,11 +76,12 @@ func Run(t testing.TB, body func(t *T)) {
 	e.shard.open(e)
 	plans := e.load()
 	var names []string
+	parts := subtests{t: t}
 	selected, skips := 0, 0
 	sub := func(name string, f func(testing.TB)) {
 		t.Helper()
 		names = append(names, name)
-		subtest(t, name, func(t testing.TB) {
+		parts.run(name, func(t testing.TB) {
 			t.Helper()
 			selected++
 			defer func() {
@@ -95,6 +100,7 @@ func Run(t testing.TB, body func(t *T)) {
 	}
 	e.reviewMarks()
 	e.shard.finish()
+	parts.finish()
 	account.Report(t, e.owed.Optional()) // each subtest has judged its required items
 	// Tools such as gotestsum rerun only the subtests that failed, and a new search may pass. So also fail the subtest
 	// that will replay each new plan.
@@ -114,16 +120,6 @@ func Run(t testing.TB, body func(t *T)) {
 	}
 }
 
-// subtest runs f as a subtest if t is a *testing.T, and calls it directly otherwise.
-func subtest(t testing.TB, name string, f func(testing.TB)) {
-	t.Helper()
-	if t, ok := t.(*testing.T); ok {
-		t.Run(name, func(t *testing.T) { t.Helper(); f(t) })
-		return
-	}
-	f(t)
-}
-
 // explorations counts the calls to Run in each test.
 var explorations scope.Counter
 
@@ -131,6 +127,7 @@ var explorations scope.Counter
 type exploration struct {
 	settings settings
 	test     testing.TB
+	id       scope.ID
 	corpus   corpus.Corpus
 	searcher *search.Searcher
 
@@ -168,7 +165,7 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	test := newTest(t, body)
 	test.Instrumented = s.instrumented
 	e := &exploration{
-		settings: s, test: t, replays: make(map[string]*search.Tally),
+		settings: s, test: t, id: scope.Identify(t), replays: make(map[string]*search.Tally),
 		corpus:   corpus.Corpus{Base: source.WorkDir, Dir: filepath.Join(packageHome().dir, corpus.Dir(name))},
 		searcher: &search.Searcher{Parallel: s.parallel, Overloaded: load.Overloaded},
 	}
@@ -223,7 +220,7 @@ func (e *exploration) live(t testing.TB) func(format string, args ...any) {
 // command returns the command that runs only one subtest.
 func (e *exploration) command(subtest string) string {
 	if _, ok := e.test.(*testing.T); !ok {
-		return rerun.Command(e.test.Name())
+		return e.id.Command()
 	}
 	return rerun.Command(e.test.Name() + "/" + subtest)
 }

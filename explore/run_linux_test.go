@@ -77,6 +77,11 @@ func TestSubject(t *testing.T) {
 			if os.Getenv("BUGGY") == fmt.Sprint(cache, " ", sync) {
 				t.Errorf("lost with %s", sync)
 			}
+		case "many new choices":
+			explore.Choose(t, 1, 2, 3, 4, 5, 6)
+			explore.Choose(t, 7, 8, 9, 10, 11, 12)
+		case "lacks a fault":
+			t.Faults(dist.Require(t), explore.Only("kill", "cut"), explore.Started(func(context.Context, *dist.Node) error { return nil }))
 		case "another bug":
 			t.Fatal("unrelated")
 		case "skips":

@@ -2,6 +2,7 @@ package explore
 
 import (
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/distkit/dist/config"
@@ -14,12 +15,17 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
+// prebuilding keeps parallel tests from writing the same executables at once.
+var prebuilding sync.Mutex
+
 // prebuild builds the programs that trials may run, if distkit search is going to ship them to pods. It builds
 // every package in the configuration, because a trial may choose any program, or upgrade to it.
 func prebuild(t testing.TB) error {
 	if !prebuilt.Filling() {
 		return nil
 	}
+	prebuilding.Lock()
+	defer prebuilding.Unlock()
 	c, err := config.Load(source.WorkDir)
 	if err != nil {
 		return err

@@ -65,7 +65,12 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 	ctx, cancel := beforeTimeout(e.test)
 	defer cancel()
 	r := e.replay(ctx, t, p)
-	switch verdict, reason := r.Verdict(); {
+	verdict, reason := r.Verdict()
+	if verdict != judge.Skipped && verdict != judge.Unusable {
+		e.owed = e.owed.With(owed.Plan.Item(p.Name(), verdict != judge.Passed || r.Untried == 0,
+			"not tried with "+plural.Of(r.Untried, "combination")+` of the new choices: add those that matter to "choices", or raise "tries"`))
+	}
+	switch {
 	case verdict == judge.Known, verdict == judge.Failed && p.Known != "" && p.Identity.Signature == "":
 		e.skipKnown(t, p, *r.End)
 	case verdict == judge.Failed:
@@ -75,9 +80,6 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 	default:
 		e.blocked = e.blocked || verdict == judge.Unusable
 		e.owed = e.owed.With(r.Due()...)
-		if r.Untried > 0 {
-			e.owed = e.owed.With(owed.Plan.Unmet(p.Name(), "not tried with "+plural.Of(r.Untried, "combination")+` of the new choices: add those that matter to "choices", or raise "tries"`))
-		}
 		conclude(t, r, verdict, reason, logf(t), "replayed "+p.Path+": "+r.Counts()+r.IdleSteps(p.Steps))
 	}
 }

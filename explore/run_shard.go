@@ -69,6 +69,9 @@ func (s *shardFile) open(e *exploration) {
 		ID: rand.Text(), Package: packagePath(), Test: e.test.Name(), Code: fingerprint(),
 		Verdict: judge.Unknown.String(), Reason: "its search has not begun",
 	}
+	if e.id.Path != e.id.Name {
+		s.result.Suite = e.id.Top
+	}
 	s.write()
 	s.catchCrash()
 }

@@ -28,7 +28,7 @@ type parent = testing.TB
 // newTest returns the harness.Test that runs trials of body on behalf of t.
 func newTest(t testing.TB, body func(*T)) harness.Test {
 	deadline, _ := scope.Deadline(t)
-	return harness.Test{Name: t.Name(), Deadline: deadline, Body: func(trial *harness.Trial) { body(&T{t, trial}) }}
+	return harness.Test{Name: scope.Identify(t).Path, Deadline: deadline, Body: func(trial *harness.Trial) { body(&T{t, trial}) }}
 }
 
 // Name returns the name of the test, a slash, and the name of the trial.

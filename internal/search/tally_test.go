@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/simulated"
@@ -103,5 +104,30 @@ excused: 2 actions ended with an error
 	c.add(judged(undecided))
 	if got := c.Details(); !strings.Contains(got, "the first: out of time\n    at key 3") {
 		t.Errorf("most verdicts are unknown, and the summary lacks the whole reason:%s", got)
+	}
+}
+
+func TestOnlySearchesOweHitsAndAssertions(t *testing.T) {
+	result := trial.Result{
+		Space: faultplan.Space{Actions: []string{"drain"}}, Owed: owed.List{owed.Fault.Unmet("power-off", "no FUSE")},
+		Hits: map[string]int64{"kill": 2, "cut": 0, "loss": -1}, Sometimes: map[string]bool{"a": true, "b": false},
+	}
+	for _, test := range []struct {
+		goal Goal
+		want string
+	}{
+		{Goal{For: time.Minute}, "assertion:b fault:power-off hit:cut hit:drain"},
+		{Goal{MayMiss: true}, "fault:power-off"},
+		{Goal{Tries: 1}, "fault:power-off"},
+	} {
+		r := NewTally(test.goal)
+		r.add(judged(result))
+		var got []string
+		for _, item := range r.Due().Unmet() {
+			got = append(got, item.Name())
+		}
+		if strings.Join(got, " ") != test.want {
+			t.Errorf("%+v: got %q, want %s", test.goal, got, test.want)
+		}
 	}
 }

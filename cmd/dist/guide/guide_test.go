@@ -61,7 +61,7 @@ func TestGuide(t *testing.T) {
 				"-count=20 ", "-count=2 ", " -race ", " ",
 				"DIST_EXPLORE=2m ", "DIST_EXPLORE=2m DIST_EXPLORE_SHRINK=10s ",
 				// One trial of the tutorial's search stands for the shards.
-				"go tool distkit search -for=45m -o /tmp/shard ./...", "DIST_SEED=1 go tool distkit search -for=1ms -o ~/shard ../kv",
+				"go tool distkit search -for=45m -o /tmp/shards/shard-${{ matrix.shard }} ./...", "DIST_SEED=1 go tool distkit search -for=1ms -o ~/shard ../kv",
 				"/tmp/pages /tmp/shards/shard-{1,2,3,4}", "~/pages ~/shard",
 			)}
 			s.env = append(os.Environ(), "PATH="+bin+string(filepath.ListSeparator)+os.Getenv("PATH"), "HOME="+home, "XDG_CACHE_HOME=", "TMPDIR="+home, "CI=", "GITHUB_ACTIONS=")

@@ -108,7 +108,7 @@ func (s *summary) markdown() string {
 // Limits that keep a summary below 1 MiB, above which GitHub shows none of it.
 const (
 	maxRows = 50
-	maxCell = 300    // characters
+	maxRow  = 1200   // characters, shared by its cells
 	maxList = 10_000 // likewise
 )
 
@@ -120,7 +120,7 @@ func table(b *strings.Builder, rows [][]string, heads ...string) {
 	fmt.Fprintf(b, "\n| %s |\n%s|\n", strings.Join(heads, " | "), strings.Repeat("|---", len(heads)))
 	for _, row := range rows[:min(len(rows), maxRows)] {
 		for _, text := range row {
-			fmt.Fprintf(b, "| %s ", plainText(text, maxCell))
+			fmt.Fprintf(b, "| %s ", plainText(text, maxRow/len(row)))
 		}
 		b.WriteString("|\n")
 	}

@@ -18,6 +18,7 @@ type digest struct {
 	Verdict         string
 	Rows            []digestRow
 	Searches        []digestSearch
+	Gaps            []string // whole lines
 	Problems, Notes []string
 }
 
@@ -59,6 +60,9 @@ func (d *digest) text() string {
 	for _, text := range d.Notes {
 		line("note: %s", text)
 	}
+	for _, text := range d.Gaps {
+		line("%s", text)
+	}
 	for _, text := range d.Problems {
 		line("problem: %s", text)
 	}
@@ -68,12 +72,15 @@ func (d *digest) text() string {
 
 func (d *digest) markdown() string {
 	var b strings.Builder
-	var failures, searches, remarks [][]string
+	var failures, searches, gaps, remarks [][]string
 	for _, r := range d.Rows {
 		failures = append(failures, []string{r.State, r.Test, r.Text, r.Found, r.Plan})
 	}
 	for _, s := range d.Searches {
-		searches = append(searches, []string{s.Name, s.Counts})
+		searches = append(searches, []string{s.Name, s.Counts + strings.ReplaceAll(s.Coverage, "\n", "; ")})
+	}
+	for _, text := range d.Gaps {
+		gaps = append(gaps, []string{text})
 	}
 	for _, text := range d.Problems {
 		remarks = append(remarks, []string{"problem", text})
@@ -83,6 +90,7 @@ func (d *digest) markdown() string {
 	}
 	fmt.Fprintf(&b, "### Search %s\n", d.Verdict)
 	table(&b, failures, "", "test", "failure", "found", "plan")
+	table(&b, gaps, "gap")
 	table(&b, remarks, "", "shards")
 	table(&b, searches, "search", "covered")
 	return b.String()

@@ -14,12 +14,9 @@ import (
 // runGo runs the go command with the streams of dist itself, so that not a byte
 // of them changes and a terminal stays one, and returns its exit status.
 //
-// The go command is in dist's process group: ^C reaches it and the tests
-// without our help, and all that is left to do is to wait. Nobody can tell a
-// SIGINT or SIGQUIT to dist alone from that, and such a one does nothing, as it
-// does to go test; other signals are passed on. If dist is killed, so is the go command (on Linux), and
+// If dist is killed, so is the go command (on Linux), and
 // then its test binaries notice and end with their nodes.
-func runGo(s streams, env, args []string) (int, error) {
+func runGo(s streams, env, args []string, group processGroup) (int, error) {
 	cmd := exec.Command("go", args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.in, s.out, s.err
 	cmd.Env = env
@@ -33,6 +30,7 @@ func runGo(s streams, env, args []string) (int, error) {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, append(endSignals(), syscall.SIGQUIT)...)
 	defer signal.Stop(signals)
+	forward := group(cmd, signals)
 	if err := cmd.Start(); err != nil {
 		return 0, fmt.Errorf("run the go command: %w", err)
 	}
@@ -42,9 +40,7 @@ func runGo(s streams, env, args []string) (int, error) {
 		for {
 			select {
 			case sig := <-signals:
-				if sig != os.Interrupt && sig != syscall.SIGQUIT {
-					cmd.Process.Signal(sig)
-				}
+				forward(sig)
 			case <-done:
 				return
 			}
@@ -62,6 +58,20 @@ func runGo(s streams, env, args []string) (int, error) {
 		return exitFailed, nil
 	}
 	return 0, fmt.Errorf("wait for go %s: %w", args[0], err)
+}
+
+// A processGroup places a command that is about to start, and returns how to pass on the signals that distkit gets. It may ask
+// for more signals on the channel.
+type processGroup func(cmd *exec.Cmd, signals chan<- os.Signal) (forward func(os.Signal))
+
+// inOurGroup leaves the go command in distkit's process group, where Ctrl-C reaches it and the tests. A SIGINT or SIGQUIT to
+// distkit alone looks the same, and so does nothing, as with go test.
+func inOurGroup(cmd *exec.Cmd, _ chan<- os.Signal) (forward func(os.Signal)) {
+	return func(sig os.Signal) {
+		if sig != os.Interrupt && sig != syscall.SIGQUIT {
+			cmd.Process.Signal(sig)
+		}
+	}
 }
 
 // endSignals are the signals that ask a command to end. One that is ignored, as

@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
@@ -31,7 +32,8 @@ the module, at the commit that was searched.
 It saves the best plan of each new failure in its package's testdata/dist, and
 lists the failures that are new, known, or no longer there. It writes one page
 with a report of each failure and, under GitHub Actions, a job summary. A shard
-that was cut short, is damaged or is from other code is named.
+that was cut short, is damaged or is from other code is named, and so is whatever
+no shard has covered.
 
   -o dir   write the pages to this directory, instead of among the artifacts
 
@@ -41,16 +43,17 @@ Examples:
   go tool distkit merge -o /tmp/merged shard-1 shard-2
 
 Exit status: 0 if the searches passed with evidence, 1 if one has a failure that
-is not known, 2 if a result is missing or cannot be trusted, and for usage.
+is not known, 2 if a result is missing or cannot be trusted, for a gap under
+DIST_STRICT, and for usage.
 `
 
 func setupMerge(flags *flag.FlagSet) action {
 	out := flags.String("o", "", "")
-	return func(_ context.Context, args []string, s streams) error {
+	return func(ctx context.Context, args []string, s streams) error {
 		if len(args) == 0 {
 			return errors.New("no directory: name the artifact directories of the shards (go tool distkit help merge)")
 		}
-		return mergeShards(args, *out, s)
+		return mergeShards(ctx, args, *out, s)
 	}
 }
 
@@ -64,23 +67,27 @@ type merger struct {
 }
 
 // mergeShards implements distkit merge.
-func mergeShards(dirs []string, out string, s streams) error {
-	results, problems, err := shard.Load(dirs...)
+func mergeShards(ctx context.Context, dirs []string, out string, s streams) error {
+	in, err := shard.Load(dirs...)
 	if err != nil {
 		return err
 	}
-	return mergeResults(results, problems, out, s)
+	return mergeResults(ctx, in, out, s)
 }
 
-func mergeResults(results []*shard.Result, problems []string, out string, s streams) (err error) {
+func mergeResults(ctx context.Context, in shard.Input, out string, s streams) (err error) {
 	m := &merger{dirs: make(map[string]string), fingerprints: make(map[string]string)}
-	m.Problems = problems
+	m.Problems = in.Problems
 	if m.out, err = outputDir(out, "merged"); err != nil {
 		return err
 	}
-	searches := shard.Merge(results, m.fingerprint)
+	in.Rosters = append(in.Rosters, sourceRosters(ctx, m.withoutRoster(in))...)
+	searches := shard.Merge(in, m.fingerprint)
 	for _, search := range searches {
-		m.add(search)
+		if search.Begun {
+			m.add(search)
+		}
+		m.settle(search)
 	}
 	if !m.failed && !slices.ContainsFunc(searches, (*shard.Search).HasEvidence) {
 		m.Problems = append(m.Problems, "nothing was tested: no search has passed")
@@ -95,7 +102,10 @@ func mergeResults(results []*shard.Result, problems []string, out string, s stre
 	default:
 		m.Verdict = "passed"
 	}
-	m.Verdict += ": " + plural.Either(len(searches), "search", "searches") + ", " + plural.Of(len(results), "shard")
+	m.Verdict += ": " + plural.Either(len(m.Searches), "search", "searches") + ", " + plural.Of(len(in.Results), "shard")
+	if m.Gaps != nil {
+		m.Verdict += ", " + plural.Of(len(m.Gaps), "gap")
+	}
 	page := filepath.Join(m.out, "index.html")
 	fmt.Fprint(s.out, m.text())
 	if err := errors.Join(m.writePage(page), addStepSummary(m.markdown())); err != nil {
@@ -144,6 +154,41 @@ func (m *merger) fingerprint(pkg string) string {
 		m.fingerprints[module] = shard.Fingerprint(module)
 	}
 	return m.fingerprints[module]
+}
+
+// withoutRoster returns the packages of this repository that have results, but no roster.
+func (m *merger) withoutRoster(in shard.Input) (paths []string) {
+	done := make(map[string]bool)
+	for _, r := range in.Rosters {
+		done[r.Package] = true
+	}
+	for _, r := range in.Results {
+		if !done[r.Package] && m.dirOf(r.Package) != "" {
+			paths = append(paths, r.Package)
+		}
+		done[r.Package] = true
+	}
+	return paths
+}
+
+// settle accounts for what a search owes, under the configuration of its package.
+func (m *merger) settle(s *shard.Search) {
+	if len(s.Owed.Unmet()) == 0 {
+		return
+	}
+	cfg, err := config.Load(m.dirOf(s.Package))
+	if err != nil {
+		m.Problems = append(m.Problems, fmt.Sprintf("cannot tell which gaps %s allows: %v", s.Package, err))
+		cfg = config.Default()
+	}
+	a := owed.PolicyOf(cfg).Settle(s.Test, s.Owed)
+	for _, line := range a.Gaps {
+		m.Gaps = append(m.Gaps, line+" in "+s.Package)
+	}
+	m.Problems, m.Notes = append(m.Problems, a.Unchecked...), append(m.Notes, a.Accepted...)
+	if cfg.Strict && a.Gaps != nil && !slices.Contains(m.Problems, owed.StrictFailure) {
+		m.Problems = append(m.Problems, owed.StrictFailure)
+	}
 }
 
 func (m *merger) add(s *shard.Search) {

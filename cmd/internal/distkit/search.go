@@ -1,7 +1,6 @@
 package distkit
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -26,12 +25,13 @@ const searchHelp = `usage: go tool distkit search [-for duration] [-failures n] 
 Finds the tests that call explore.Run, shares the time equally among their
 searches, and runs them one after the other on this machine. Then it sums them up
 as distkit merge does. Building, replaying and shrinking take extra time. Build
-flags, such as -tags, go into GOFLAGS.
+flags, such as -tags, go into GOFLAGS. A search that is skipped, or needs another
+build tag, is reported as not covered.
 
 With -pods it builds the tests and their programs here, and each of n Kubernetes
 pods runs all searches for the whole time. A pod that is lost is replaced.
 
-Ctrl-C stops it, and keeps what it has found.
+Ctrl-C or SIGINT stops it, and keeps what it has found.
 
   -for duration   for all searches together (default 10m)
   -failures n     a search stops after so many different failures (default 10)
@@ -89,7 +89,8 @@ func (c *searchCommand) run(ctx context.Context, patterns []string, s streams) (
 		}
 		defer c.fleet.Close()
 	}
-	packages, total, err := c.list(ctx, patterns)
+	endWithGoRun()
+	packages, total, err := c.list(ctx, patterns, s)
 	if err != nil {
 		return err
 	}
@@ -99,55 +100,39 @@ func (c *searchCommand) run(ctx context.Context, patterns []string, s streams) (
 	if c.out, err = outputDir(c.out, "search"); err != nil {
 		return err
 	}
+	var dirs []string
+	for _, p := range packages {
+		if p.results, err = os.MkdirTemp(c.out, filepath.Base(p.dir)+"-"); err != nil {
+			return err
+		}
+		if err := p.roster.Write(p.results); err != nil {
+			return err
+		}
+		dirs = append(dirs, p.results)
+	}
+	packages = slices.DeleteFunc(packages, func(p *searchedPackage) bool { return p.searches == nil })
 	share := max(c.budget/time.Duration(total), time.Millisecond).Round(time.Millisecond)
 	fmt.Fprintf(s.err, "distkit search: %s in %s, %v each\n", plural.Either(total, "search", "searches"), plural.Of(len(packages), "package"), share)
 	if c.fleet != nil {
-		return c.searchInPods(ctx, packages, share, s)
-	}
-	return c.searchHere(ctx, packages, share, s)
-}
-
-// resultDir creates a directory for a package's results. The directory is marked with a problem until its search
-// begins, so that a later merge knows what is missing if this process is killed.
-func (c *searchCommand) resultDir(p searchedPackage, what string) (string, error) {
-	dir, err := os.MkdirTemp(c.out, filepath.Base(p.dir)+"-")
-	if err != nil {
-		return "", err
-	}
-	return dir, shard.SetProblem(dir, what+" has not been searched")
-}
-
-// searchHere runs go test for one package after the other, and merges the results.
-func (c *searchCommand) searchHere(ctx context.Context, packages []searchedPackage, share time.Duration, s streams) (err error) {
-	results := make([]string, len(packages))
-	for i, p := range packages {
-		if results[i], err = c.resultDir(p, p.dir); err != nil {
-			return err
-		}
+		return c.searchInPods(ctx, packages, dirs, share, s)
 	}
 	for i := 0; i < len(packages) && ctx.Err() == nil; i++ {
-		if err := c.goTest(ctx, packages[i], results[i], share, s); err != nil {
+		if err := c.goTest(ctx, packages[i], share, s); err != nil {
 			return err
 		}
 	}
-	return mergeShards(results, c.out, s)
+	return mergeShards(ctx, dirs, c.out, s)
 }
 
-// searchInPods is searchHere for -pods.
-func (c *searchCommand) searchInPods(ctx context.Context, packages []searchedPackage, share time.Duration, s streams) error {
-	var dirs []string
+// searchInPods runs the searches in pods, and merges their results with the rosters in dirs.
+func (c *searchCommand) searchInPods(ctx context.Context, packages []*searchedPackage, dirs []string, share time.Duration, s streams) error {
 	job := podsearch.Job{Pods: c.pods, Share: share, Failures: c.failures, Env: os.Environ(), Log: log.New(s.err, "distkit search: ", 0)}
 	for _, p := range packages {
 		if err := p.bundle.Complete(ctx, c.copies); err != nil {
 			return err
 		}
-		for _, test := range p.searches {
-			dir, err := c.resultDir(p, test+" of "+p.dir)
-			if err != nil {
-				return err
-			}
-			dirs = append(dirs, dir)
-			job.Searches = append(job.Searches, podsearch.Search{Bundle: p.bundle, Test: test, Results: dir})
+		for _, call := range p.searches {
+			job.Searches = append(job.Searches, podsearch.Search{Bundle: p.bundle, Call: call, Results: p.results})
 		}
 	}
 	job.Log.Printf("starting %s; results and output arrive in %s", plural.Of(c.pods, "pod"), c.out)
@@ -155,73 +140,84 @@ func (c *searchCommand) searchInPods(ctx context.Context, packages []searchedPac
 	if gaveUp != nil && results == nil {
 		return gaveUp
 	}
-	_, problems, err := shard.Load(dirs...)
-	if err = cmp.Or(err, gaveUp); err != nil && problems == nil { // on a full disk, the problem could not be written to a file
-		problems = []string{err.Error()}
+	in, err := shard.Load(dirs...)
+	if err = cmp.Or(err, gaveUp); err != nil && in.Problems == nil { // on a full disk, the problem could not be written to a file
+		in.Problems = []string{err.Error()}
 	}
-	return mergeResults(results, problems, c.out, s)
-}
-
-// A searchedPackage is a package with tests that call explore.Run.
-type searchedPackage struct {
-	dir      string
-	tests    []string          // the tests that may reach explore.Run
-	searches []string          // the tests and subtests that do reach it
-	bundle   *podsearch.Bundle // nil without -pods
+	in.Results = results
+	return mergeResults(ctx, in, c.out, s)
 }
 
 // arguments returns the arguments for the go command. Without a package argument, go test streams its output.
-// Searches do not run in parallel, because they would only starve each other.
-func (p searchedPackage) arguments(timeout string) []string {
-	return []string{"test", "-C", p.dir, "-count=1", "-parallel=1", "-timeout=" + timeout, "-run=^(" + strings.Join(p.tests, "|") + ")$"}
+func (p *searchedPackage) arguments(flags ...string) []string {
+	tests := strings.Join(slices.Sorted(maps.Keys(p.tests)), "|")
+	return append([]string{"test", "-C", p.dir, "-count=1", "-run=^(" + tests + ")$"}, flags...)
 }
 
-// list returns the packages that have searches, and the total number of searches. It builds each package, so that a
+// list returns the packages that have searches, and the number of searches that can run. It builds each package, so that a
 // mistake shows up early.
-func (c *searchCommand) list(ctx context.Context, patterns []string) (packages []searchedPackage, total int, err error) {
-	tests, err := findSearchTests(ctx, patterns)
-	if err != nil {
+func (c *searchCommand) list(ctx context.Context, patterns []string, s streams) (packages []*searchedPackage, total int, err error) {
+	// Unlike package packages, the go command warns of each pattern that matches nothing.
+	match := exec.CommandContext(ctx, "go", append([]string{"list", "-e", "-find", "--"}, patterns...)...)
+	match.Stderr = s.err
+	if err := match.Run(); err != nil {
+		return nil, 0, fmt.Errorf("find the packages with go list: %w", err)
+	}
+	if packages, err = findSearches(ctx, patterns); err != nil {
 		return nil, 0, err
 	}
-	for _, dir := range slices.Sorted(maps.Keys(tests)) {
-		p := searchedPackage{dir: dir, tests: tests[dir]}
-		cmd := exec.CommandContext(ctx, "go", p.arguments("1h")...)
-		cmd.Env = append(os.Environ(), shard.EnvList+"=1")
-		if c.fleet != nil {
-			if p.bundle, err = c.fleet.NewBundle(dir); err != nil {
-				return nil, 0, err
-			}
-			p.bundle.FillBy(cmd)
+	for _, p := range packages {
+		if err := c.listPackage(ctx, p); err != nil {
+			return nil, 0, fmt.Errorf("list the searches of %s: %w", p.dir, err)
 		}
-		output, err := cmd.CombinedOutput()
-		if err != nil {
-			return nil, 0, fmt.Errorf("list the searches of %s: %w\n%s", dir, err, bytes.TrimSpace(output))
-		}
-		if p.searches = shard.Listed(string(output)); p.searches != nil {
-			packages, total = append(packages, p), total+len(p.searches)
-		}
+		total += len(p.searches)
 	}
 	if total == 0 {
-		return nil, 0, errors.New("no test of these packages gets to explore.Run: name others, such as ./..., or see with go test -v why they are skipped")
+		return nil, 0, errors.New("no test of these packages gets to explore.Run: name others, such as ./..." + gapLines(packages))
 	}
 	return packages, total, nil
 }
 
-// goTest runs a package's searches, with their artifacts in dir.
-func (c *searchCommand) goTest(ctx context.Context, p searchedPackage, dir string, share time.Duration, s streams) error {
-	dir, err := filepath.Abs(dir)
+// listPackage runs the tests of a package up to their calls of explore.Run, and plans its searches.
+func (c *searchCommand) listPackage(ctx context.Context, p *searchedPackage) (err error) {
+	if len(p.tests) == 0 {
+		return p.plan(dryRun{})
+	}
+	cmd := exec.CommandContext(ctx, "go", p.arguments("-timeout=1h", "-json")...)
+	cmd.Env = append(os.Environ(), shard.EnvList+"=1", "DIST_STRICT=0")
+	if c.fleet != nil {
+		if p.bundle, err = c.fleet.NewBundle(p.dir); err != nil {
+			return err
+		}
+		p.bundle.FillBy(cmd)
+	}
+	events, err := cmd.CombinedOutput()
+	run := parseDryRun(events)
+	if err != nil {
+		return fmt.Errorf("%w\n%s", err, strings.TrimSpace(run.output))
+	}
+	return p.plan(run)
+}
+
+// goTest runs a package's searches.
+func (c *searchCommand) goTest(ctx context.Context, p *searchedPackage, share time.Duration, s streams) error {
+	dir, err := filepath.Abs(p.results)
 	if err != nil {
 		return err
 	}
-	if err := shard.SetProblem(dir, ""); err != nil {
-		return err
+	args := p.arguments("-timeout=0")
+	for _, call := range p.searches {
+		args = append(args, call.Flags...)
 	}
-	status, err := runGo(s, append(os.Environ(), shard.Environment(share, c.failures, dir)...), p.arguments("0"))
+	if !p.hasSpecs { // Ginkgo refuses the flag
+		args = append(args, "-parallel=1") // searches would only starve each other
+	}
+	status, err := runGo(s, append(os.Environ(), shard.Environment(share, c.failures, dir)...), args, inOwnGroup)
 	if err != nil || status == exitOK || ctx.Err() != nil {
 		return err
 	}
-	results, _, _ := shard.Load(dir) // the merge reports any problems with the results
-	if slices.ContainsFunc(results, (*shard.Result).FailsTest) {
+	in, _ := shard.Load(dir) // the merge reports any problems with the results
+	if slices.ContainsFunc(in.Results, (*shard.Result).FailsTest) {
 		return nil
 	}
 	return shard.SetProblem(dir, "go test has failed in "+p.dir+", though no trial has: see its output")

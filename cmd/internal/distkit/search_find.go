@@ -1,72 +1,105 @@
 package distkit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"go/ast"
 	"go/types"
+	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"golang.org/x/tools/go/packages"
+	"golang.org/x/tools/go/types/typeutil"
 )
 
 const explorePath = "github.com/distkit/dist/explore"
 
-// findSearchTests returns, by directory, the tests that may reach explore.Run: through functions, through variables
-// such as tables, or through a type with such a method, as in a suite.
-func findSearchTests(ctx context.Context, patterns []string) (map[string][]string, error) {
-	// Only packages that import explore, directly or indirectly, are worth type-checking from source.
+// A searchSource is what the source of one package says about its searches.
+type searchSource struct {
+	path, dir string
+	// tests has the tests that may reach explore.Run. The value is true if the test leads there through functions and variables,
+	// and false if it only uses a type with such a method, as in a suite.
+	tests map[string]bool
+	calls map[string][]string // the calls of explore.Run in test files, as "kv_test.go:12", each with the tests that may reach it
+
+	hasSpecs bool // a test runs a Ginkgo suite
+}
+
+// A searchFinder reads the packages that some patterns match.
+type searchFinder struct {
+	patterns []string
+	seen     map[string]bool // the files of earlier calls of find
+}
+
+// find returns the packages that have searches, sorted by directory.
+//
+// tags replaces the build tags of GOFLAGS, unless it is nil. Nobody has promised that other tags build, so their errors are
+// ignored. And if they add no file to those of earlier calls, there is nothing to find.
+func (f *searchFinder) find(ctx context.Context, tags []string) ([]*searchSource, error) {
 	cfg := &packages.Config{Context: ctx, Tests: true, Mode: packages.NeedName | packages.NeedFiles | packages.NeedImports | packages.NeedDeps}
-	roots, err := packages.Load(cfg, patterns...)
+	if tags != nil {
+		cfg.BuildFlags = []string{"-tags=" + strings.Join(tags, ",")}
+	}
+	load := func(patterns []string) ([]*packages.Package, error) {
+		roots, err := packages.Load(cfg, patterns...)
+		for p := range packages.Postorder(roots) {
+			if p.Errors != nil && tags == nil {
+				return nil, fmt.Errorf("load %s: %v", p.ID, p.Errors[0])
+			}
+		}
+		return roots, err
+	}
+	roots, err := load(f.patterns)
 	if err != nil {
 		return nil, err
 	}
+
+	// Only packages that import explore, directly or indirectly, are worth type-checking from source.
 	var users []string
-	leads, named := make(map[*packages.Package]bool), make(map[string]bool)
+	leads, sources, before := make(map[*packages.Package]bool), make(map[string]*searchSource), len(f.seen)
 	for p := range packages.Postorder(roots) {
-		if p.Errors != nil {
-			return nil, fmt.Errorf("load %s: %v", p.ID, p.Errors[0])
-		}
 		for _, imported := range p.Imports {
 			leads[p] = leads[p] || leads[imported] || imported.PkgPath == explorePath
 		}
-		if leads[p] && !strings.HasSuffix(p.ID, ".test") {
-			users = append(users, strings.TrimSuffix(p.PkgPath, "_test"))
-			named[p.Dir] = named[p.Dir] || slices.Contains(roots, p)
+		if !leads[p] || strings.HasSuffix(p.ID, ".test") {
+			continue
 		}
-	}
-	if users == nil {
-		return nil, nil
-	}
-	cfg.Mode = packages.LoadSyntax
-	loaded, err := packages.Load(cfg, users...)
-	if err != nil {
-		return nil, err
-	}
-
-	g := make(mentions)
-	for _, p := range loaded {
-		if p.Errors != nil {
-			return nil, fmt.Errorf("load %s: %v", p.ID, p.Errors[0])
-		}
-		g.addPackage(p)
-	}
-	reaches := make(map[declaration]bool)
-	g.mark(declaration{explorePath, "Run"}, reaches)
-	tests := make(map[string][]string)
-	for _, p := range loaded {
-		for _, name := range p.Types.Scope().Names() {
-			if named[p.Dir] && strings.HasPrefix(name, "Test") && reaches[declaration{p.PkgPath, name}] {
-				tests[p.Dir] = append(tests[p.Dir], name)
+		path := strings.TrimSuffix(p.PkgPath, "_test")
+		users = append(users, path)
+		if slices.Contains(roots, p) {
+			sources[p.Dir] = &searchSource{path: path, dir: p.Dir, tests: make(map[string]bool), calls: make(map[string][]string)}
+			for _, file := range p.GoFiles {
+				f.seen[file] = true
 			}
 		}
 	}
-	return tests, nil
+	if len(f.seen) == before {
+		return nil, nil
+	}
+	cfg.Mode = packages.LoadSyntax
+	loaded, err := load(users)
+	if err != nil {
+		return nil, err
+	}
+	newMentions(loaded).describe(sources)
+	maps.DeleteFunc(sources, func(_ string, s *searchSource) bool { return len(s.tests)+len(s.calls) == 0 })
+	return slices.SortedFunc(maps.Values(sources), func(a, b *searchSource) int { return cmp.Compare(a.dir, b.dir) }), nil
 }
 
-// A declaration identifies a package-level declaration. A type's declaration also stands for its methods.
-type declaration struct{ pkg, name string }
+// A declaration identifies a package-level declaration, or a method of one.
+type declaration struct{ pkg, name, method string }
+
+var exploreRun = declaration{pkg: explorePath, name: "Run"}
+
+// initOf stands for all code that runs when a package or its external tests are initialized. Ginkgo's specs are declared there.
+func initOf(dir string) declaration { return declaration{pkg: dir, name: "init"} }
+
+func (d declaration) runsSpecs() bool {
+	return strings.Contains(d.pkg, "/ginkgo") && strings.HasPrefix(d.name, "RunSpecs")
+}
 
 func declarationOf(o types.Object) (d declaration, ok bool) {
 	if f, isFunc := o.(*types.Func); isFunc && f.Signature().Recv() != nil {
@@ -75,44 +108,121 @@ func declarationOf(o types.Object) (d declaration, ok bool) {
 			receiver = pointer.Elem()
 		}
 		if named, isNamed := types.Unalias(receiver).(*types.Named); isNamed {
-			o = named.Obj()
+			o, d.method = named.Obj(), f.Name()
 		}
 	}
-	if o == nil || o.Pkg() == nil || o.Parent() != o.Pkg().Scope() {
-		return d, false
+	if o == nil || o.Pkg() == nil || o.Pkg().Scope().Lookup(o.Name()) != o {
+		return declaration{}, false
 	}
-	return declaration{o.Pkg().Path(), o.Name()}, true
+	d.pkg, d.name = o.Pkg().Path(), o.Name()
+	return d, true
 }
 
-// mentions maps each declaration to the declarations that use it.
-type mentions map[declaration][]declaration
+// mentions is the graph of which declaration uses which.
+type mentions struct {
+	users map[declaration][]declaration
+	tests map[declaration]string // with their directories
+	calls []runCall
+}
 
-func (g mentions) addPackage(p *packages.Package) {
-	for _, file := range p.Syntax {
-		for _, decl := range file.Decls {
-			var defined, used []declaration
-			for n := range ast.Preorder(decl) {
-				id, _ := n.(*ast.Ident)
-				if d, ok := declarationOf(p.TypesInfo.Defs[id]); ok {
-					defined = append(defined, d)
+// A runCall is a call of explore.Run in a test file.
+type runCall struct {
+	dir, at string
+	within  []declaration
+}
+
+func newMentions(loaded []*packages.Package) *mentions {
+	g := &mentions{users: make(map[declaration][]declaration), tests: make(map[declaration]string)}
+	for _, p := range loaded {
+		for _, file := range p.Syntax {
+			for _, decl := range file.Decls {
+				if group, ok := decl.(*ast.GenDecl); ok {
+					for _, spec := range group.Specs {
+						g.add(p, spec)
+					}
+				} else {
+					g.add(p, decl)
 				}
-				if d, ok := declarationOf(p.TypesInfo.Uses[id]); ok {
-					used = append(used, d)
-				}
-			}
-			for _, d := range used {
-				g[d] = append(g[d], defined...)
 			}
 		}
 	}
+	return g
 }
 
-// mark adds to reaches every declaration that uses d, directly or indirectly.
-func (g mentions) mark(d declaration, reaches map[declaration]bool) {
-	for _, user := range g[d] {
-		if !reaches[user] {
-			reaches[user] = true
-			g.mark(user, reaches)
+// add adds a function, or one specification of a type or of variables.
+func (g *mentions) add(p *packages.Package, decl ast.Node) {
+	var defined, used []declaration
+	var calls []string
+	for n := range ast.Preorder(decl) {
+		switch n := n.(type) {
+		case *ast.Ident:
+			if d, ok := declarationOf(p.TypesInfo.Defs[n]); ok {
+				defined = append(defined, d)
+			}
+			if d, ok := declarationOf(p.TypesInfo.Uses[n]); d.runsSpecs() {
+				used = append(used, initOf(p.Dir))
+			} else if ok {
+				used = append(used, d)
+			}
+		case *ast.CallExpr:
+			if d, _ := declarationOf(typeutil.Callee(p.TypesInfo, n)); d == exploreRun {
+				at := p.Fset.Position(n.Lparen)
+				calls = append(calls, fmt.Sprintf("%s:%d", filepath.Base(at.Filename), at.Line))
+			}
+		}
+	}
+	if defined == nil {
+		defined = []declaration{initOf(p.Dir)}
+	}
+	for _, d := range used {
+		g.users[d] = append(g.users[d], defined...)
+	}
+	if !strings.HasSuffix(p.Fset.File(decl.Pos()).Name(), "_test.go") {
+		return
+	}
+	if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Test") && f.Name.Name != "TestMain" {
+		g.tests[declaration{pkg: p.PkgPath, name: f.Name.Name}] = p.Dir
+	}
+	for _, at := range calls {
+		g.calls = append(g.calls, runCall{p.Dir, at, defined})
+	}
+}
+
+// reaching returns the targets, and each declaration that uses one, directly or indirectly. With viaTypes, the use of a type
+// counts as a use of all its methods.
+func (g *mentions) reaching(viaTypes bool, targets ...declaration) map[declaration]bool {
+	found := make(map[declaration]bool)
+	for queue := slices.Clone(targets); len(queue) > 0; queue = queue[1:] {
+		if d := queue[0]; !found[d] {
+			found[d] = true
+			queue = append(queue, g.users[d]...)
+			if viaTypes {
+				queue = append(queue, declaration{pkg: d.pkg, name: d.name})
+			}
+		}
+	}
+	return found
+}
+
+// describe fills in the tests and the calls of the sources, which are keyed by their directories.
+func (g *mentions) describe(sources map[string]*searchSource) {
+	surely := g.reaching(false, exploreRun)
+	for d := range g.reaching(true, exploreRun) {
+		if s := sources[g.tests[d]]; s != nil {
+			s.tests[d.name] = surely[d]
+			s.hasSpecs = g.users[initOf(s.dir)] != nil
+		}
+	}
+	for _, call := range g.calls {
+		var tests []string
+		for d := range g.reaching(true, call.within...) {
+			if g.tests[d] == call.dir {
+				tests = append(tests, d.name)
+			}
+		}
+		slices.Sort(tests)
+		if s := sources[call.dir]; s != nil {
+			s.calls[call.at] = tests
 		}
 	}
 }

@@ -344,7 +344,7 @@ func (r *testRun) test(ctx context.Context) error {
 	status := exitOK
 	for _, line := range lines {
 		var s int
-		if s, err = runGo(r.streams, env, line.goTest()); err != nil {
+		if s, err = runGo(r.streams, env, line.goTest(), inOurGroup); err != nil {
 			break
 		}
 		status = max(status, s)

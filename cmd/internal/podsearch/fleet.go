@@ -53,9 +53,9 @@ func (f *Fleet) Close() error { return f.local.Close() }
 
 // A Search is one call of explore.Run.
 type Search struct {
-	Bundle  *Bundle
-	Test    string // or subtest
-	Results string // gets a subdirectory for each shard; the first result clears its problem marker
+	Bundle *Bundle
+	shard.Call
+	Results string // gets a subdirectory for each shard
 }
 
 // A Job describes the searches to run. Each of its pods runs all searches, one after the other.

@@ -106,20 +106,20 @@ func (w *worker) shard(ctx context.Context, s Search, budget time.Duration) (_ *
 	artifacts, output := filepath.Join(w.root, filepath.Base(dir)), filepath.Join(dir, "output.log")
 	test, err := w.pod.start(ctx, engine.Command{
 		Path: s.Bundle.binary(), Dir: s.Bundle.copyOf(s.Bundle.pkg), Log: output,
-		Args: []string{"-test.v", "-test.paniconexit0", "-test.run=" + rerun.Pattern(s.Test), "-test.timeout=" + w.timeout().String()},
+		Args: append([]string{"-test.v", "-test.paniconexit0", "-test.run=" + rerun.Pattern(s.Test), "-test.timeout=" + w.timeout().String()}, s.Flags...),
 		Env:  slices.Concat(w.Env, s.Bundle.environment(), shard.Environment(budget, w.Failures, artifacts)),
 	})
 	if err != nil {
 		return nil, err
 	}
-	w.Log.Printf("%s searches %s for %v", w.name, s.Test, budget.Round(time.Millisecond))
+	w.Log.Printf("%s searches %s for %v", w.name, s.Name, budget.Round(time.Millisecond))
 
 	m := &mirror{from: podDir{w.pod, artifacts}, to: dir}
 	if err := w.follow(ctx, s, test, m); err != nil || ctx.Err() != nil {
 		return m.result, err
 	}
 	if r, exit := m.result, test.Exit(); r == nil || !r.Finished || exit.Code != 0 && !r.FailsTest() {
-		problem := fmt.Sprintf("%s has ended (%v) without a result that says why: see %s", s.Test, &exit, output)
+		problem := fmt.Sprintf("%s has ended (%v) without a result that says why: see %s", s.Name, &exit, output)
 		w.Log.Printf("%s: %s", w.name, problem)
 		w.progress.quoteOnce(output)
 		return r, shard.SetProblem(dir, problem)
@@ -143,7 +143,6 @@ func (w *worker) follow(ctx context.Context, s Search, test engine.Node, m *mirr
 		err := m.update(fetching)
 		if m.result != nil {
 			w.progress.observe(w.name, m.result)
-			err = cmp.Or(err, shard.SetProblem(s.Results, ""))
 		}
 		if err != nil {
 			test.Kill()

@@ -12,6 +12,7 @@ permissions:
 
 env:
   DIST_ARTIFACTS_DIR: /tmp/dist-artifacts
+  DIST_STRICT: "1"
 
 jobs:
   test:
@@ -45,12 +46,14 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: go tool distkit search -for=45m -o /tmp/shard ./...
+      - run: go tool distkit search -for=45m -o /tmp/shards/shard-${{ matrix.shard }} ./...
+        env:
+          DIST_STRICT: "0" # another shard may close a gap, so merge decides
       - uses: actions/upload-artifact@v6
         if: always()
         with:
           name: shard-${{ matrix.shard }}
-          path: /tmp/shard
+          path: /tmp/shards
 
   merge:
     needs: search
@@ -65,6 +68,7 @@ jobs:
       - uses: actions/download-artifact@v6
         with:
           pattern: shard-*
+          merge-multiple: true
           path: /tmp/shards
       - run: go tool distkit merge -o /tmp/pages /tmp/shards/shard-{1,2,3,4}
       - uses: actions/upload-artifact@v6

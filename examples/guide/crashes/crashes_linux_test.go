@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/distkit/dist"
@@ -15,10 +16,13 @@ import (
 
 //go:generate go tool distgen
 
+// valueOf returns a value that is longer than a sector, so that its write can be torn.
+func valueOf(key string) string { return strings.Repeat(key, 600) }
+
 func fill(ctx context.Context, _ struct{}) (struct{}, error) {
 	db := store(dist.Self(ctx).Dir())
 	for _, key := range []string{"a", "b", "c"} {
-		if err := db.Put(key, "value of "+key); err != nil {
+		if err := db.Put(key, valueOf(key)); err != nil {
 			return struct{}{}, err
 		}
 		explore.Ack(ctx, key)
@@ -29,8 +33,8 @@ func fill(ctx context.Context, _ struct{}) (struct{}, error) {
 func verify(ctx context.Context, acked []string) (struct{}, error) {
 	db := store(dist.Self(ctx).Dir())
 	for _, key := range acked {
-		if got, err := db.Get(key); got != "value of "+key {
-			return struct{}{}, fmt.Errorf("key %s has %q: %v", key, got, err)
+		if got, err := db.Get(key); got != valueOf(key) {
+			return struct{}{}, fmt.Errorf("key %s has %d bytes: %v", key, len(got), err)
 		}
 	}
 	return struct{}{}, nil

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"strconv"
@@ -9,35 +10,48 @@ import (
 )
 
 // Environment returns the variables that make each search of a test binary run until it has used up budget or found the given
-// number of different failures, and store its result below dir.
+// number of different failures, and store its result below dir. Gaps are left to the merge, since another shard may close them.
 func Environment(budget time.Duration, failures int, dir string) []string {
 	return []string{
 		"DIST_EXPLORE=" + budget.String(), "DIST_EXPLORE_FAILURES=" + strconv.Itoa(failures),
-		"DIST_ARTIFACTS_DIR=" + dir, "DIST_ARTIFACTS_KEEP=failed",
+		"DIST_ARTIFACTS_DIR=" + dir, "DIST_ARTIFACTS_KEEP=failed", "DIST_STRICT=0",
 	}
 }
 
-// EnvList makes each call of explore.Run only print its name. distkit search counts the searches in this way, since one test may
+// EnvList makes each call of explore.Run only print its Call. distkit search counts the searches in this way, since one test may
 // have a search in each of its subtests.
 const EnvList = "_DIST_LIST_SEARCHES"
 
 const listed = "dist: a search: "
 
-// Enlist prints the name of a search, and returns true, if EnvList is set.
-func Enlist(test string) bool {
+// A Call is one call of explore.Run.
+type Call struct {
+	Name  string   // of its test, subtest or spec
+	Test  string   // the test or subtest to select with -run; for a spec, the test that runs its suite
+	Flags []string // for a spec, the flags of the test binary that select it
+	At    string   // "kv_test.go:12"
+}
+
+// Enlist prints a call, and returns true, if EnvList is set.
+func Enlist(c Call) bool {
 	if os.Getenv(EnvList) == "" {
 		return false
 	}
-	fmt.Printf("\n%s%s\n", listed, test)
+	data, _ := json.Marshal(c) // strings cannot fail
+	fmt.Printf("\n%s%s\n", listed, data)
 	return true
 }
 
-// Listed returns the names that Enlist has printed.
-func Listed(output string) (tests []string) {
+// Listed returns the calls that Enlist has printed.
+func Listed(output string) (calls []Call, err error) {
 	for line := range strings.Lines(output) {
-		if test, ok := strings.CutPrefix(line, listed); ok {
-			tests = append(tests, strings.TrimSpace(test))
+		if data, ok := strings.CutPrefix(line, listed); ok {
+			var c Call
+			if json.Unmarshal([]byte(data), &c) != nil {
+				return nil, fmt.Errorf("cannot read %q: use the version of distkit that the module requires", strings.TrimSpace(line))
+			}
+			calls = append(calls, c)
 		}
 	}
-	return tests
+	return calls, nil
 }

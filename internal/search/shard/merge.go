@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -19,16 +21,22 @@ import (
 // A Search is the sum of the shards of one test.
 type Search struct {
 	Package, Test string
-	Shards        int // the shards that count: a shard that ran other code contributes only its failures
+	Begun         bool // it has a result; otherwise only a roster names it
+	Shards        int  // the shards that count: a shard that ran other code contributes only its failures
 	Totals        search.Totals
 	Findings      []*Finding        // the best first
 	Replays       map[string]Replay // by name; each with the gravest verdict of any shard
 
-	Notes    []string // what a reader should know
-	Problems []string // why it does not pass, even without findings
+	Owed     owed.List // by all shards together
+	Notes    []string  // what a reader should know
+	Problems []string  // why it does not pass, even without findings
 
-	passed, unproven int // numbers of shards
+	passed, unproven int  // numbers of shards
+	hasSubsearch     bool // a subtest or spec has a result
 }
+
+// searched meets the item of a test that has a search in its source.
+var searched = owed.Search.Item("", true, "")
 
 // A Finding is the best plan among the failures that have the same identity.
 type Finding struct {
@@ -38,14 +46,28 @@ type Finding struct {
 }
 
 // Merge adds up the results of Load, by test. code returns the Fingerprint of a package in the local checkout, or "".
-func Merge(results []*Result, code func(pkg string) string) []*Search {
+func Merge(in Input, code func(pkg string) string) []*Search {
 	byName := make(map[[2]string]*Search)
-	for _, r := range results {
-		name := [2]string{r.Package, r.Test}
+	named := func(pkg, test string) *Search {
+		name := [2]string{pkg, test}
 		if byName[name] == nil {
-			byName[name] = &Search{Package: r.Package, Test: r.Test, Totals: search.NewTotals(), Replays: make(map[string]Replay)}
+			byName[name] = &Search{Package: pkg, Test: test, Totals: search.NewTotals(), Replays: make(map[string]Replay)}
 		}
-		byName[name].add(r, code(r.Package))
+		return byName[name]
+	}
+	for _, r := range in.Rosters {
+		for test, items := range r.Owed {
+			named(r.Package, test).owe(items...)
+		}
+	}
+	for _, r := range in.Results {
+		named(r.Package, r.Test).add(r, code(r.Package))
+		// A test that one machine has skipped may have searched in its subtests or specs on another.
+		for parent := cmp.Or(r.Suite, parentOf(r.Test)); parent != ""; parent = parentOf(parent) {
+			if s := byName[[2]string{r.Package, parent}]; s != nil {
+				s.hasSubsearch = true
+			}
+		}
 	}
 	all := slices.SortedFunc(maps.Values(byName), func(a, b *Search) int {
 		return cmp.Or(strings.Compare(a.Package, b.Package), strings.Compare(a.Test, b.Test))
@@ -57,7 +79,21 @@ func Merge(results []*Result, code func(pkg string) string) []*Search {
 	return all
 }
 
+// IsWithin reports whether test is parent, or one of its subtests.
+func IsWithin(test, parent string) bool { return strings.HasPrefix(test+"/", parent+"/") }
+
+// parentOf returns the parent of a subtest, and "" for a top-level test.
+func parentOf(test string) string { return test[:max(strings.LastIndexByte(test, '/'), 0)] }
+
+func (s *Search) owe(items ...owed.Item) { s.Owed = s.Owed.With(items...) }
+
 func (s *Search) add(r *Result, code string) {
+	s.Begun = true
+	if r.Verdict == judge.Skipped.String() {
+		s.owe(Skipped(r.Reason))
+	} else {
+		s.owe(searched)
+	}
 	for _, f := range r.Failures {
 		found := &Finding{File: f.file, Count: 1}
 		if f.Artifacts != "" {
@@ -155,8 +191,16 @@ func (s *Search) judge() {
 		if r := s.Replays[name]; r.isInconclusive() || r.Is(judge.Failed) && s.Findings == nil {
 			s.Problems = append(s.Problems, fmt.Sprintf("the saved plan %s could not be replayed: the shards' output says why", name))
 		} else if r.Is(judge.Skipped) {
-			s.Notes = append(s.Notes, fmt.Sprintf("every shard of %s skipped the saved plan %s: their output says why", s.Test, name))
+			s.owe(owed.Plan.Unmet((&corpus.Entry{Path: name}).Name(), "every shard skipped this saved plan"))
 		}
+	}
+	if s.hasSubsearch && !s.Begun {
+		s.owe(searched)
+	}
+	if items := s.Totals.Items(); s.Findings == nil && s.passed > 0 {
+		s.owe(items...)
+	} else { // whatever has kept it from passing may explain the rest
+		s.owe(items.OutsideSearch().Optional()...)
 	}
 	if s.Findings == nil && s.unproven > s.passed {
 		s.Problems = append(s.Problems, fmt.Sprintf("only %d of %s passed with evidence", s.passed, plural.Of(s.Shards, "shard")))

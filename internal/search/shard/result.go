@@ -15,7 +15,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
@@ -51,7 +50,8 @@ type Result struct {
 
 	Package string `json:"package"`
 	Test    string `json:"test"`
-	Code    string `json:"code,omitempty"` // see Fingerprint
+	Suite   string `json:"suite,omitempty"` // if Test is a spec: the test that runs it
+	Code    string `json:"code,omitempty"`  // see Fingerprint
 
 	Seed     uint64        `json:"seed,string"`
 	Elapsed  time.Duration `json:"elapsed"`
@@ -96,26 +96,38 @@ func (r *Result) FailsTest() bool {
 func (r *Result) Write(dir string) error {
 	r.Version = Version
 	r.Sequence++
-	data, err := json.Marshal(r)
+	return writeJSON(filepath.Join(dir, FileName), r)
+}
+
+func writeJSON(file string, v any) error {
+	data, err := json.Marshal(v)
 	if err != nil {
 		return err
 	}
-	return nodefiles.Write(filepath.Join(dir, FileName), data, 0o600, -1, -1)
+	return nodefiles.Write(file, data, 0o600, -1, -1)
+}
+
+// readJSON decodes a file into v. version points to a field of v.
+func readJSON(f io.Reader, v any, version *int) error {
+	data, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
+	if err != nil {
+		return err
+	}
+	if len(data) > MaxSize {
+		return fmt.Errorf("it is larger than %d MiB", MaxSize>>20)
+	}
+	err = json.Unmarshal(data, v)
+	if *version > Version {
+		return fmt.Errorf("it has version %d, and this release reads up to %d: upgrade github.com/distkit/dist", *version, Version)
+	}
+	return err
 }
 
 // Read reads and validates a result. Its strings come from another machine, and have to be escaped before they are shown.
 func Read(f io.Reader) (*Result, error) {
-	data, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(data) > MaxSize {
-		return nil, fmt.Errorf("it is larger than %d MiB", MaxSize>>20)
-	}
 	r := new(Result)
-	switch err := json.Unmarshal(data, r); {
-	case r.Version > Version:
-		return nil, fmt.Errorf("it has version %d, and this release reads up to %d: upgrade github.com/distkit/dist", r.Version, Version)
+	err := readJSON(f, r, &r.Version)
+	switch {
 	case err != nil:
 		return nil, err
 	case r.Version < 1 || r.ID == "" || r.Test == "" || !fs.ValidPath(r.Package):
@@ -134,9 +146,4 @@ func Read(f io.Reader) (*Result, error) {
 		f.Plan, f.file.Known = nil, "" // only the user may mark a failure as known
 	}
 	return r, nil
-}
-
-// Skipped returns the gap of a search that was skipped.
-func Skipped(reason string) owed.Item {
-	return owed.Search.Unmet("", "the search was skipped: "+reason)
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/failure/owed"
 )
 
 // version1 is a stored format.
@@ -31,12 +33,12 @@ func failure(signature, repeats string, steps int) string {
 }
 
 func merge(t *testing.T, dirs ...string) (s *Search, problems string) {
-	results, damaged, err := Load(dirs...)
+	in, err := Load(dirs...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s = cmp.Or(append(Merge(results, func(string) string { return "c1" }), new(Search))...)
-	return s, strings.Join(append(damaged, s.Problems...), "\n")
+	s = cmp.Or(append(Merge(in, func(string) string { return "c1" }), new(Search))...)
+	return s, strings.Join(append(in.Problems, s.Problems...), "\n")
 }
 
 func TestMerge(t *testing.T) {
@@ -78,6 +80,57 @@ func TestNoEvidence(t *testing.T) {
 	} {
 		if s, problems := merge(t, shardWith(t, edits...)); s.HasEvidence() || !strings.Contains(problems, want) {
 			t.Errorf("got evidence %v and the problems %q, want %q", s.HasEvidence(), problems, want)
+		}
+	}
+}
+
+func TestMergeAccountsForWhatIsOwed(t *testing.T) {
+	holds := []string{`"compacts":false`, `"compacts":true`}
+	result := func(id string, edits ...string) string {
+		return shardWith(t, slices.Concat(edits, holds, []string{`"A"`, `"` + id + `"`})...)
+	}
+	withRoster := func(dir, fields string) string {
+		if err := os.WriteFile(filepath.Join(dir, RosterName), []byte(`{"version":1,"package":"m/kv",`+fields+`}`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return dir
+	}
+	var (
+		skipped  = result("B", `"verdict":"passed"`, `"verdict":"skipped","reason":"no server"`)
+		tagged   = withRoster(t.TempDir(), `"owed":{"TestX":[{"kind":"search","why":"needs a tag"}]}`)
+		unbegun  = withRoster(t.TempDir(), `"planned":["TestX"]`)
+		noFUSE   = result("C", `"hits"`, `"owed":[{"kind":"fault","subject":"power-off","why":"no FUSE"}],"hits"`)
+		withFUSE = result("D", `"hits"`, `"owed":[{"kind":"fault","subject":"power-off","met":true}],"hits"`)
+	)
+	for name, test := range map[string]struct {
+		dirs []string
+		want string // the beginning of the only line
+	}{
+		"complete":             {[]string{withRoster(result("A"), `"planned":["TestX"]`)}, ""},
+		"never begun":          {[]string{unbegun, result("A")}, "not checked: TestX: it has not been searched in " + unbegun},
+		"skipped":              {[]string{skipped}, "not covered: TestX: the search was skipped: no server"},
+		"skipped on one shard": {[]string{skipped, result("A")}, ""},
+		"tagged":               {[]string{tagged, result("A", "TestX", "TestXY")}, "not covered: TestX: needs a tag"},
+		"a subtest elsewhere":  {[]string{tagged, result("A", "TestX", "TestX/a/b")}, ""},
+		"a spec elsewhere":     {[]string{tagged, result("A", `"TestX"`, `"a store","suite":"TestX"`)}, ""},
+		"a fault left out":     {[]string{noFUSE}, "not covered: TestX: power-off: no FUSE"},
+		"a fault on one shard": {[]string{noFUSE, withFUSE}, ""},
+		"an earlier release":   {[]string{result("A", `"hits"`, `"left_out":{"cut: why":true},"hits"`)}, "not covered: TestX: cut: why"},
+		"no hit":               {[]string{result("A", `"kill":3`, `"kill":3,"cut":0`)}, "not covered: TestX: cut: never hit"},
+		"an assertion":         {[]string{shardWith(t)}, "not covered: TestX: compacts: never held"},
+		"a skipped plan":       {[]string{result("A", "null", `null,"replays":[{"name":"a.json","verdict":"skipped"}]`)}, "not covered: TestX: a: every shard skipped"},
+	} {
+		in, err := Load(test.dirs...)
+		if err != nil || in.Problems != nil {
+			t.Fatal(name, err, in.Problems)
+		}
+		var lines []string
+		for _, s := range Merge(in, func(string) string { return "c1" }) {
+			a := owed.Policy{}.Settle(s.Test, s.Owed)
+			lines = slices.Concat(lines, a.Unchecked, a.Gaps)
+		}
+		if len(lines) != min(len(test.want), 1) || !strings.HasPrefix(cmp.Or(lines...), test.want) {
+			t.Errorf("%s: got %q, want %q", name, lines, test.want)
 		}
 	}
 }

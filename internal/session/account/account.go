@@ -47,10 +47,9 @@ func Report(t testing.TB, l owed.List) {
 		if lease := recording.LeaseOf(scope.Identify(t).Path); lease != nil {
 			lease.Record(time.Now(), events.Gap(t.Name(), line))
 		}
+		capture.Notef(t, "%s", line)
 		// Ginkgo hides the log of a spec that passes, even with -v.
-		if t.Failed() || failures != nil || testing.Verbose() && scope.IsStandard(t) {
-			capture.Notef(t, "%s", line)
-		} else {
+		if shown := t.Failed() || failures != nil || testing.Verbose() && scope.IsStandard(t); !shown {
 			fmt.Fprintln(os.Stderr, line)
 		}
 	}

@@ -1,11 +1,14 @@
 package scope
 
 import (
+	"flag"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/text/rerun"
 )
 
 // An ID identifies a test to code that has no access to its testing.TB.
@@ -22,6 +25,24 @@ func Identify(t testing.TB) ID {
 	path, top := nameOf(t)
 	_, isT := t.(*testing.T)
 	return ID{Name: t.Name(), Path: path, Top: top, FuzzInput: isT && path != top && strings.HasPrefix(top, "Fuzz"), Scope: Named(path)}
+}
+
+// Selector returns the name for -run, and any other flags of the test binary, that run the test or spec again.
+func (id ID) Selector() (test string, flags []string) {
+	switch {
+	case id.Path == id.Name:
+		return id.Name, nil
+	case flag.Lookup("ginkgo.focus") == nil:
+		return id.Top, nil
+	}
+	// Ginkgo matches the description of the suite, a space, and the spec. By default it ends a suite after an hour.
+	return id.Top, []string{"-ginkgo.focus= " + regexp.QuoteMeta(id.Name) + "$", "-ginkgo.timeout=0"}
+}
+
+// Command returns the shell command that runs the test or spec again.
+func (id ID) Command() string {
+	test, flags := id.Selector()
+	return rerun.Command(test, flags...)
 }
 
 // nameOf returns the name of the test or spec that asks for a cluster, and the name of its top-level test.

@@ -10,8 +10,8 @@ import (
 	"github.com/distkit/dist/internal/text/shellword"
 )
 
-// Command returns the command that runs only the named test or subtest of this binary.
-func Command(test string) string {
+// Command returns the command that runs only the named test or subtest of this binary. flags are for the binary.
+func Command(test string, flags ...string) string {
 	command, pkg := "go test -v", "."
 	if info, ok := debug.ReadBuildInfo(); ok {
 		pkg = cmp.Or(strings.TrimSuffix(info.Path, ".test"), pkg)
@@ -21,7 +21,11 @@ func Command(test string) string {
 			}
 		}
 	}
-	return command + " -run " + shellword.Quote(Pattern(test)) + " " + pkg
+	command += " -run " + shellword.Quote(Pattern(test)) + " " + pkg
+	for _, flag := range flags {
+		command += " " + shellword.Quote(flag)
+	}
+	return command
 }
 
 // Pattern returns the value of -run that selects only the named test or subtest.

@@ -14,10 +14,10 @@ import (
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/crash/verifier"
 	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/internal/text/rerun"
 	"github.com/distkit/dist/internal/text/shellword"
 )
 
@@ -186,9 +186,9 @@ func (s *sweep) explain(f failure) string {
 		fmt.Fprintf(&b, "if the store relies on sync(2) or syncfs(2), it may be correct: dist cannot see those calls here: %v\n", err)
 	}
 	if kept, err := s.keep(f, b.String()); err != nil {
-		fmt.Fprintf(&b, "the directory was not kept: %v\nrun the sweep again: DIST_SEED=%d %s", err, s.seed, rerun.Command(s.t.Name()))
+		fmt.Fprintf(&b, "the directory was not kept: %v\nrun the sweep again: DIST_SEED=%d %s", err, s.seed, scope.Identify(s.t).Command())
 	} else {
-		fmt.Fprintf(&b, "kept: %s\nverify it again: %s=%s %s", stateIn(kept), envCrash, shellword.Quote(kept), rerun.Command(s.t.Name()))
+		fmt.Fprintf(&b, "kept: %s\nverify it again: %s=%s %s", stateIn(kept), envCrash, shellword.Quote(kept), scope.Identify(s.t).Command())
 	}
 	return b.String()
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/search/exchange"
-	"github.com/distkit/dist/internal/text/rerun"
+	"github.com/distkit/dist/internal/session/scope"
 )
 
 // envExchange is the variable that selects targets: "all", or one target as WAY:KEY:SWEEP.
@@ -47,5 +47,5 @@ func selectionOf(n int) (selection, error) {
 
 // replayCommand returns the command that breaks only this target.
 func (s *sweep) replayCommand(t target) string {
-	return fmt.Sprintf("%s=%s:%v:%d %s", envExchange, t.way, s.script.Key(t.turn), s.number, rerun.Command(s.t.Name()))
+	return fmt.Sprintf("%s=%s:%v:%d %s", envExchange, t.way, s.script.Key(t.turn), s.number, scope.Identify(s.t).Command())
 }

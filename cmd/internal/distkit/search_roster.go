@@ -1,0 +1,178 @@
+package distkit
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/distkit/dist/cmd/internal/podsearch"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/search/shard"
+)
+
+// A searchedPackage is a package with searches in its source.
+type searchedPackage struct {
+	searchSource // under the current build tags
+	roster       shard.Roster
+
+	searches []shard.Call      // those that are going to run
+	bundle   *podsearch.Bundle // nil without -pods
+	results  string            // the directory with the roster
+}
+
+// findSearches returns the matching packages that have searches. Their rosters have the searches that need other build tags.
+func findSearches(ctx context.Context, patterns []string) (packages []*searchedPackage, err error) {
+	finder := searchFinder{patterns, make(map[string]bool)}
+	packageOf := func(s *searchSource) *searchedPackage {
+		if i := slices.IndexFunc(packages, func(p *searchedPackage) bool { return p.dir == s.dir }); i >= 0 {
+			return packages[i]
+		}
+		p := &searchedPackage{searchSource: searchSource{path: s.path, dir: s.dir}, roster: shard.Roster{Package: s.path}}
+		packages = append(packages, p)
+		return p
+	}
+	sources, err := finder.find(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range sources {
+		packageOf(s).searchSource = *s
+	}
+	sets, err := otherTags(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, tags := range sets {
+		if sources, err = finder.find(ctx, tags); err != nil {
+			return nil, err
+		}
+		for _, s := range sources {
+			packageOf(s).oweTagged(s, tags)
+		}
+	}
+	return packages, nil
+}
+
+// oweTagged adds the searches that the package has only under other build tags.
+func (p *searchedPackage) oweTagged(other *searchSource, tags []string) {
+	why := "the search is built only with GOFLAGS=-tags=" + strings.Join(tags, ",")
+	for test, surely := range other.tests {
+		if _, built := p.tests[test]; surely && !built {
+			p.roster.Owe(test, owed.Search.Unmet("", why))
+		}
+	}
+	for at, tests := range other.calls {
+		if _, built := p.calls[at]; !built && !slices.ContainsFunc(tests, p.hasGap) {
+			p.roster.Owe(cmp.Or(tests...), owed.Search.Unmet(at, why))
+		}
+	}
+}
+
+// hasGap reports whether the roster already says that a test, or one of its subtests, does not search at all.
+func (p *searchedPackage) hasGap(test string) bool {
+	for name, items := range p.roster.Owed {
+		if shard.IsWithin(name, test) && slices.ContainsFunc(items, func(i owed.Item) bool { return !i.Met && i.Subject == "" }) {
+			return true
+		}
+	}
+	return false
+}
+
+// plan compares the source with a run under shard.EnvList, and completes the roster.
+func (p *searchedPackage) plan(run dryRun) (err error) {
+	if p.searches, err = shard.Listed(run.output); err != nil {
+		return err
+	}
+	reached := make(map[string]bool)
+	for _, call := range p.searches {
+		p.roster.Planned = append(p.roster.Planned, call.Name)
+		reached[call.At] = true
+	}
+	searches := func(test string) bool {
+		return slices.ContainsFunc(p.searches, func(c shard.Call) bool { return shard.IsWithin(c.Test, test) })
+	}
+	for test, reason := range run.skipped {
+		if !searches(test) {
+			p.roster.Owe(test, shard.Skipped(reason))
+		}
+	}
+	for test, surely := range p.tests {
+		if surely && !searches(test) && !p.hasGap(test) {
+			p.roster.Owe(test, owed.Search.Unmet("", "the test ends without calling explore.Run"))
+		}
+	}
+	for at, tests := range p.calls {
+		if reached[at] || !slices.ContainsFunc(tests, p.hasGap) {
+			p.roster.Owe(cmp.Or(tests...), owed.Search.Item(at, reached[at], "this call of explore.Run is not reached"))
+		}
+	}
+	return nil
+}
+
+// A dryRun is the outcome of a package's tests under shard.EnvList.
+type dryRun struct {
+	output  string
+	skipped map[string]string // by test or subtest: its last line
+}
+
+// parseDryRun reads the output of go test -json.
+func parseDryRun(events []byte) dryRun {
+	var output strings.Builder
+	last, skipped := make(map[string]string), make(map[string]string)
+	for line := range bytes.Lines(events) {
+		var e struct{ Action, Test, Output string }
+		if json.Unmarshal(line, &e) != nil { // a message of the go command
+			e.Output = string(line)
+		}
+		output.WriteString(e.Output)
+		switch text := strings.TrimSpace(e.Output); {
+		case e.Action == "skip" && e.Test != "":
+			skipped[e.Test] = cmp.Or(last[e.Test], "it gives no reason")
+		case text != "" && !strings.HasPrefix(text, "=== ") && !strings.HasPrefix(text, "--- "):
+			last[e.Test] = text
+		}
+	}
+	return dryRun{output.String(), skipped}
+}
+
+// gapLines returns the gaps in the rosters of some packages. Each line begins with a newline.
+func gapLines(packages []*searchedPackage) (lines string) {
+	for _, p := range packages {
+		for _, test := range slices.Sorted(maps.Keys(p.roster.Owed)) {
+			for _, line := range (owed.Policy{}).Settle(test, p.roster.Owed[test]).Gaps {
+				lines += "\n" + line
+			}
+		}
+	}
+	return lines
+}
+
+// sourceRosters returns rosters for packages whose shards were plain runs of go test, which leave none. Only the source can tell
+// what those have left out, and it cannot tell why.
+func sourceRosters(ctx context.Context, paths []string) (rosters []*shard.Roster) {
+	if paths == nil {
+		return nil
+	}
+	packages, err := findSearches(ctx, paths)
+	if err != nil {
+		for _, path := range paths {
+			r := &shard.Roster{Package: path}
+			r.Owe("", owed.Search.Unmet(path, fmt.Sprint("cannot tell whether the package has other searches: ", err)))
+			rosters = append(rosters, r)
+		}
+	}
+	for _, p := range packages {
+		for test, surely := range p.tests {
+			if surely {
+				p.roster.Owe(test, owed.Search.Unmet("", "no shard has a result of this search")) // unless the merge finds one
+			}
+		}
+		rosters = append(rosters, &p.roster)
+	}
+	return rosters
+}

@@ -1,0 +1,60 @@
+package suites
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/onsi/ginkgo/v2"
+)
+
+var _ = ginkgo.Describe("a node", func() {
+	ginkgo.It("answers after a pause", func() {
+		explore.Run(ginkgo.GinkgoTB(), func(t *explore.T) {
+			c := dist.Require(t)
+			if bug := os.Getenv("PLANTED_BUG"); bug != "" {
+				t.Fatal(bug)
+			}
+			t.Faults(c, explore.Only("pause"), explore.Started(func(context.Context, *dist.Node) error { return nil }))
+			if _, err := dist.CallAll(t.Context(), c, add, 1); err != nil {
+				t.Error(err)
+			}
+		})
+	})
+})
+
+// The failure of a search in a spec can be replayed, and a known one does not keep the spec from searching.
+func TestSearchInSpec(t *testing.T) {
+	dir := t.TempDir()
+	run := func(want string, flags ...string) []string {
+		t.Helper()
+		binary, _ := os.Executable()
+		cmd := exec.Command(binary, append(flags, "-ginkgo.no-color", "-ginkgo.v")...)
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), "PLANTED_BUG=the bug", "DIST_CONFIG=/dev/null", "DIST_ARTIFACTS_DIR="+dir, "DIST_EXPLORE=", "DIST_EXPLORE_SHRINK=")
+		out, _ := cmd.CombinedOutput()
+		m := regexp.MustCompile("(?s)" + want).FindStringSubmatch(string(out))
+		if m == nil {
+			t.Fatalf("the output does not match %s:\n%s", want, out)
+		}
+		return m
+	}
+	m := run(`the bug.*plan: +(\S+).*replay: go test .*-run '(\S+)' \S+ '([^']+)'`, "-test.run=TestSpecs")
+	run(`the saved plan fails.*the bug.*Ran 1 of 2`, "-test.run="+m[2], m[3])
+
+	file := filepath.Join(dir, m[1])
+	plan, err := os.ReadFile(file)
+	if err == nil {
+		err = os.WriteFile(file, []byte(strings.Replace(string(plan), "{", `{"known": "later",`, 1)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	run(`is a known failure: later.*1 trial hit a known failure`, "-test.run="+m[2], m[3])
+}

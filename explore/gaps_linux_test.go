@@ -1,0 +1,88 @@
+package explore_test
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/report"
+)
+
+func TestGapsFailOnlyWhenStrict(t *testing.T) {
+	s := newSubject(t)
+	const gap = `not covered: TestSubject: cut: left out: a single node has no links; [^\n]* \[fault:cut\]\n`
+	s.run("lacks a fault", `^`+gap+`PASS\n`, "DIST_ARTIFACTS_KEEP=always")
+
+	kept := must(filepath.Glob(filepath.Join(s.dir, "artifacts/*/trial.log")))
+	events := must(os.Open(filepath.Join(filepath.Dir(kept[0]), "events.jsonl")))
+	defer events.Close()
+	var page strings.Builder
+	if err := report.Write(&page, must(report.Read(events)), ""); err != nil || !strings.Contains(page.String(), "<p>not covered: TestSubject/trial-1: cut") {
+		t.Errorf("the report of the trial lacks the gap: %v", err)
+	}
+
+	config := filepath.Join(s.dir, "strict.toml")
+	write(config, []byte("strict = true"))
+	s.run("lacks a fault", gap+`.*allows no gaps.*\nFAIL\n`, "DIST_CONFIG="+config)
+	s.run("lacks a fault", `^PASS\n`, "DIST_STRICT=1", "DIST_ACCEPT_GAPS=fault:cut@TestSubject")
+}
+
+func TestSkippedSearchIsAGap(t *testing.T) {
+	s := newSubject(t)
+	s.run("skips", `^PASS\n`, "DIST_STRICT=1")
+	s.run("skips", `not covered: TestSubject: the search was skipped: .*not today.*\nFAIL\n`, "DIST_STRICT=1", "DIST_EXPLORE=1ms")
+}
+
+func TestUntriedChoicesAreAGap(t *testing.T) {
+	s := newSubject(t)
+	s.save("large.json", planOfLarge)
+	s.run("new choices", `^PASS\n`)
+	s.run("many new choices", `^not covered: TestSubject: large: not tried with \d+ combinations.*\nPASS\n`)
+}
+
+//dist:nodes=1 group=db ports=http,https
+//dist:nodes=2 group=api ports=http
+func TestServerThatIsNoNodeIsAGap(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Setenv("DIST_STRICT", "1")
+	stub := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("1")) }))
+	defer stub.Close()
+	s := newShop(t, dist.Require(t), "idempotent")
+	s.sweep(explore.Only("eof")).want()
+
+	order := s.request
+	s.request = func(ctx context.Context, n *dist.Node, id string) error {
+		if _, err := postFor(ctx, "http://"+n.Addr("http")+"/idempotent/"+id, stub.URL); err != nil {
+			return err
+		}
+		return order(ctx, n, id)
+	}
+	s.sweep(explore.Only("eof")).want("allows no gaps")
+	s.wantLog("also dials [" + stub.Listener.Addr().String() + "], which is not a node")
+}
+
+//dist:nodes=1
+func TestUntornWritesAreAGap(t *testing.T) {
+	t.Setenv("DIST_STRICT", "1")
+	t.Run("long", func(t *testing.T) { sweep(t, "a long write").want() })
+	t.Run("short", func(t *testing.T) {
+		r := sweep(t, "a short write")
+		r.want("allows no gaps")
+		r.wantLog("no write was torn")
+	})
+}
+
+// writesOnce returns a store that makes one write of some bytes, and survives anything.
+func writesOnce(name string, size int) store {
+	return store{name: name, verify: func(context.Context, []string) error { return nil }, fill: func(_ context.Context, ack func(int)) {
+		write("log", []byte(strings.Repeat("x", size)))
+		ack(0)
+	}}
+}
