@@ -22,20 +22,14 @@ var aliasSystems = []string{"linux", "darwin", "freebsd", "windows"}
 
 // writeAliases generates an alias package for each move in the checkout at root.
 func (r release) writeAliases(root string, moves []move) error {
-	tmp, err := os.MkdirTemp("", "dist-api-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(tmp)
-	if err := r.unpack(root, tmp); err != nil {
-		return err
-	}
-	for _, m := range moves {
-		if err := m.writeAliases(root, tmp); err != nil {
-			return err
+	return r.unpack(root, func(dir string) error {
+		for _, m := range moves {
+			if err := m.writeAliases(root, dir); err != nil {
+				return err
+			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // writeAliases generates the alias package of m in the checkout at root. It forwards the

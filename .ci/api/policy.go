@@ -82,8 +82,13 @@ func (p policy) plans(dir string) bool {
 	})
 }
 
-// unpack writes the release's files to dir, from the history of the repository at root.
-func (r release) unpack(root, dir string) error {
+// unpack calls use with a temporary directory that has the release's files, from the history of the repository at root.
+func (r release) unpack(root string, use func(dir string) error) error {
+	dir, err := os.MkdirTemp("", "dist-api-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
 	archive := filepath.Join(dir, "release.tar")
 	if out, err := exec.Command("git", "-C", root, "archive", "-o", archive, r.commit).CombinedOutput(); err != nil {
 		return fmt.Errorf("read release %.7s: %w: %s; in a shallow clone, run git fetch --unshallow", r.commit, err, bytes.TrimSpace(out))
@@ -91,24 +96,18 @@ func (r release) unpack(root, dir string) error {
 	if out, err := exec.Command("tar", "-xf", archive, "-C", dir).CombinedOutput(); err != nil {
 		return fmt.Errorf("unpack release %.7s: %w: %s", r.commit, err, out)
 	}
-	return nil
+	return use(dir)
 }
 
 // load reads the release's API from the history of the repository at root.
-func (r release) load(l *loader, root string) (*api, error) {
-	tmp, err := os.MkdirTemp("", "dist-api-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(tmp)
-	if err := r.unpack(root, tmp); err != nil {
-		return nil, err
-	}
-	a, err := l.load(tmp)
-	if err != nil {
-		return nil, fmt.Errorf("release %.7s: %w", r.commit, err)
-	}
-	return a, nil
+func (r release) load(l *loader, root string) (a *api, err error) {
+	err = r.unpack(root, func(dir string) (err error) {
+		if a, err = l.load(dir); err != nil {
+			return fmt.Errorf("release %.7s: %w", r.commit, err)
+		}
+		return nil
+	})
+	return a, err
 }
 
 var (
