@@ -234,7 +234,12 @@ func explains(c crashlog.Cause, exit *Exit) bool {
 
 // faulted reports whether the process died of a signal that processes bring on themselves. e may be nil.
 func (e *Exit) faulted() bool {
-	return e != nil && slices.Contains([]string{"SIGABRT", "SIGSEGV", "SIGBUS", "illegal instruction", "floating point exception", "trace/breakpoint trap"}, signalName(e.Signal))
+	for name, signal := range stack.FaultSignals {
+		if e != nil && (e.Signal == signal.String() || e.Signal == name) {
+			return true
+		}
+	}
+	return false
 }
 
 // unixSocket reports whether the address in use is that of a Unix socket.

@@ -145,16 +145,10 @@ func (e *Evidence) ofStoppedProgram() Verdict {
 
 func (e *Evidence) killed() bool { return e.Status.Signal == syscall.SIGKILL.String() }
 
-// fatalSignals are the signals that a process causes itself.
-var fatalSignals = map[string]syscall.Signal{
-	"SIGABRT": syscall.SIGABRT, "SIGBUS": syscall.SIGBUS, "SIGFPE": syscall.SIGFPE,
-	"SIGILL": syscall.SIGILL, "SIGSEGV": syscall.SIGSEGV, "SIGTRAP": syscall.SIGTRAP,
-}
-
-// parseAbort is [stack.ParsePanic], without the reports of signals that are not fatalSignals. SIGSYS comes from a sandbox.
+// parseAbort is [stack.ParsePanic], without the reports of signals that the process has not caused.
 func parseAbort(line string) (stack.Panic, bool) {
 	p, ok := stack.ParsePanic(line)
-	_, fatal := fatalSignals[p.Signal]
+	_, fatal := stack.FaultSignals[p.Signal]
 	return p, ok && (p.Kind != stack.FatalSignal || fatal)
 }
 
@@ -175,7 +169,7 @@ func panicReport(log []string) (signal string, found bool) {
 // aborted reports whether a program has died of a panic, or of a fatal signal other than its stop signal.
 func (e *Evidence) aborted() bool {
 	stop := e.Shutdown.Signal
-	for name, sig := range fatalSignals {
+	for name, sig := range stack.FaultSignals {
 		if e.Status.Signal == sig.String() || e.Status.Code == 128+int(sig) { // the latter from a shell
 			return name != stop
 		}

@@ -1,6 +1,9 @@
 package stack
 
-import "strings"
+import (
+	"strings"
+	"syscall"
+)
 
 // A PanicKind says how the runtime came to abort a process.
 type PanicKind int
@@ -29,7 +32,7 @@ func ParsePanic(line string) (p Panic, ok bool) {
 		p.Kind = Unrecovered
 	case name == "fatal error", strings.HasPrefix(line, "runtime/cgo: pthread_create failed"):
 		p.Kind = FatalError
-	case isFatalSignal(name):
+	case FaultSignals[name] != 0, name == "SIGSYS":
 		p.Kind, p.Signal = FatalSignal, name
 	default:
 		return Panic{}, false
@@ -38,12 +41,10 @@ func ParsePanic(line string) (p Panic, ok bool) {
 	return p, true
 }
 
-func isFatalSignal(name string) bool {
-	switch name {
-	case "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV", "SIGSYS", "SIGTRAP":
-		return true
-	}
-	return false
+// FaultSignals has, by name, the fatal signals that a process causes itself. SIGSYS is not among them: it comes from a sandbox.
+var FaultSignals = map[string]syscall.Signal{
+	"SIGABRT": syscall.SIGABRT, "SIGBUS": syscall.SIGBUS, "SIGFPE": syscall.SIGFPE,
+	"SIGILL": syscall.SIGILL, "SIGSEGV": syscall.SIGSEGV, "SIGTRAP": syscall.SIGTRAP,
 }
 
 // IsPanic reports whether [ParsePanic] accepts a line.
