@@ -19,6 +19,8 @@ func assignBlame(f *Failure, code Code, log *logTail) blame.Blame {
 		return blame.Build
 	case f.Exit != nil && crashed(f.Exit, log):
 		return blame.Crash
+	case f.Exit != nil && f.Phase == PhaseCall && (f.Exit.Signal == "illegal instruction" || strings.HasPrefix(log.cause.Message, "SIGILL: ")):
+		return blame.Crash // in a node that has started, it is a compiler's trap, or a wild jump
 	case f.Exit != nil, suspected:
 		return blame.Exit
 	}

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/failure/crashlog"
 )
 
 func TestCauseOfExit(t *testing.T) {
@@ -58,6 +61,27 @@ func TestFatalSignalsOfGo(t *testing.T) {
 		}
 		if got := crashed(exit, readLog(lines, exit)); got != want {
 			t.Errorf("%s: crashed = %v, want %v", signal, got, want)
+		}
+	}
+}
+
+func TestUnusualCrashes(t *testing.T) {
+	const header, frame = "\n\ngoroutine 7 [running]:\n", "main.f()\n\t/src/a.go:3 +0x1\n"
+	for _, test := range []struct {
+		name, log string
+		exit      Exit
+		want      blame.Blame
+	}{
+		{"an empty message", "panic: " + header + frame, Exit{Code: 2}, blame.Crash},
+		{"behind an unterminated line", "working...panic: boom" + header + frame, Exit{Code: 2}, blame.Crash},
+		{"likewise, a fatal error", "50%fatal error: concurrent map writes" + header + frame, Exit{Code: 2}, blame.Crash},
+		{"likewise, with a signal", "working...panic: runtime error: nil\n[signal SIGSEGV: segmentation violation]" + header + frame, Exit{Code: 2}, blame.Crash},
+		{"recovered and logged", "12:00 panic: boom" + header + frame + "panic({0x1, 0x2})\n\t/go/panic.go:8 +0x1\n" + frame, Exit{Code: 2}, blame.Exit},
+		{"a trap", "", Exit{Code: -1, Signal: "illegal instruction"}, blame.Crash},
+	} {
+		d := Diagnose(Failure{Phase: PhaseCall, Exit: &test.exit, Log: crashlog.Tail(strings.NewReader(test.log), 50)})
+		if got := blame.Of(d); got != test.want {
+			t.Errorf("%s: got %v, want %v:\n%v", test.name, got, test.want, d)
 		}
 	}
 }

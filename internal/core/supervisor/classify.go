@@ -156,7 +156,7 @@ func parseAbort(line string) (stack.Panic, bool) {
 // report names, if any.
 func panicReport(log []string) (signal string, found bool) {
 	for i, line := range log {
-		if p, ok := parseAbort(line); ok && slices.ContainsFunc(log[i:], stack.IsHeader) {
+		if p, ok := parseAbort(line); ok && isRuntimeTrace(log[i:]) {
 			return p.Signal, true
 		}
 		if strings.HasPrefix(line, "thread 'main'") && strings.Contains(line, " panicked at ") {
@@ -164,6 +164,16 @@ func panicReport(log []string) (signal string, found bool) {
 		}
 	}
 	return "", false
+}
+
+// isRuntimeTrace reports whether a log has a goroutine, and the program has not printed the first one itself.
+func isRuntimeTrace(log []string) bool {
+	i := slices.IndexFunc(log, stack.IsHeader)
+	if i < 0 {
+		return false
+	}
+	g, _ := stack.Read(log[i:])
+	return !g.IsSelfReported()
 }
 
 // aborted reports whether a program has died of a panic, or of a fatal signal other than its stop signal.

@@ -59,6 +59,7 @@ func TestClassify(t *testing.T) {
 		{"a sandbox ends it as it stops", []change{stop, ends(status(2)), lastPanic("SIGSYS: bad system call")}, Requested, "why", false},
 		{"logs a recovered panic, and stops", []change{stop, goPanic, ends(status(0))}, Requested, "why", false},
 		{"outlasts its grace", []change{stop, forced}, Overdue, "why", false},
+		{"logs a recovered panic, and exits with an error", []change{stop, prints("panic: boom\n\ngoroutine 1 [running]:\nruntime/debug.Stack()\n\t/a.go:1 +0x1"), ends(status(1))}, Requested, "why", false},
 		{"panics as it stops", []change{stop, goPanic, ends(status(2))}, CrashedStopping, "why", true},
 		{"panics as it stops, and hangs", []change{stop, goPanic, forced}, CrashedStopping, "why", true},
 		{"Rust panics as it stops", []change{stop, prints("thread 'main' panicked at a.rs"), ends(status(101))}, CrashedStopping, "why", true},

@@ -32,7 +32,7 @@ func goCrash(lines []string, i int, _ entry) (entry, bool) {
 		if e.To, e.end, e.rank = end, skipGoroutines(lines, end), crash; g.ID == "0" { // the scheduler's, in a crash of C code
 			continue
 		}
-		if e.setGoStack(g.Frames); len(g.Frames) > 0 && g.Frames[0].Function == "runtime/debug.Stack" {
+		if e.setGoStack(g.Frames); g.IsSelfReported() {
 			e.rank = hint // the program has recovered, and printed this itself
 		}
 		break

@@ -49,7 +49,7 @@ func Tail(log io.Reader, n int) []string {
 	for len(lines) > 1 && lines[len(lines)-1] == "" {
 		lines = lines[:len(lines)-1]
 	}
-	return slices.Clone(lastOf(lines, n))
+	return slices.Clone(lastOf(stack.SeparatePanics(lines), n))
 }
 
 func lastOf(lines []string, n int) []string { return lines[max(len(lines)-n, 0):] }

@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -26,9 +27,9 @@ type Panic struct {
 // A program can print the same words and keep running. Callers that judge an exit also check its status.
 func ParsePanic(line string) (p Panic, ok bool) {
 	switch name, _, found := strings.Cut(line, ": "); {
-	case !found:
+	case !found && line != "panic:": // an empty message, after trimming
 		return Panic{}, false
-	case name == "panic":
+	case name == "panic", line == "panic:":
 		p.Kind = Unrecovered
 	case name == "fatal error", strings.HasPrefix(line, "runtime/cgo: pthread_create failed"):
 		p.Kind = FatalError
@@ -55,3 +56,35 @@ func IsPanic(line string) bool {
 
 // IsQuit reports whether a line begins the dump with which a Go program answers SIGQUIT.
 func IsQuit(line string) bool { return strings.HasPrefix(line, "SIGQUIT: ") }
+
+// IsSelfReported reports whether a program has printed a goroutine itself, as it does after it has recovered from a panic.
+func (g Goroutine) IsSelfReported() bool {
+	return len(g.Frames) > 0 && g.Frames[0].Function == "runtime/debug.Stack"
+}
+
+// SeparatePanics returns a log in which each message of a crash begins a line. The runtime prints it right behind whatever
+// unterminated line the program has left.
+func SeparatePanics(log []string) (lines []string) {
+	for i, line := range log {
+		for _, prefix := range []string{"panic: ", "fatal error: "} {
+			if at := strings.Index(line, prefix); at > 0 && line[0] != '\t' && !IsPanic(line) && followsCrash(log[i+1:]) {
+				lines, line = append(lines, line[:at]), line[at:]
+			}
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// followsCrash reports whether lines begin with what the runtime prints after the message of a crash. Unlike a program that
+// logs a recovered panic, the runtime hides the frame of the panic.
+func followsCrash(lines []string) bool {
+	if len(lines) > 0 && strings.HasPrefix(lines[0], "[signal SIG") {
+		return true
+	}
+	if len(lines) < 2 || lines[0] != "" {
+		return false
+	}
+	g, ok := Read(lines[1:])
+	return ok && !g.IsSelfReported() && !slices.ContainsFunc(g.Frames, Frame.IsPanic)
+}
