@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -419,5 +420,24 @@ func TestFaultsOweUnusedLinks(t *testing.T) {
 	})
 	if wantVerdict(t, o, judge.Passed, ""); !slices.ContainsFunc(o.Owed.Unmet(), func(i owed.Item) bool { return i.Name() == "link:db-1" }) {
 		t.Errorf("api-1 never dials db-1, and the trial owes %v", o.Owed)
+	}
+}
+
+//dist:nodes=1
+func TestFaultsNoticeGoexit(t *testing.T) {
+	t.Parallel()
+	for want, exit := range map[judge.Verdict]func(*T){
+		judge.Unusable: func(*T) { runtime.Goexit() },
+		judge.Failed:   func(t *T) { t.Fatal("the goroutine ends") },
+	} {
+		o := replaySteps(t, `{"kind":"kill","nodes":["all"]}`, func(t *T) {
+			t.Faults(dist.Require(t), Started(func(context.Context, *dist.Node) error {
+				exit(t)
+				return nil
+			}))
+		})
+		if wantVerdict(t, o, want, "the goroutine"); len(o.Failures) != 1 {
+			t.Errorf("want one failure:\n%s", o.Log)
+		}
 	}
 }

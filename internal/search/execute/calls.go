@@ -73,12 +73,14 @@ func (o *ownConnections) leave(u use) {
 // errPanicked stands for the result of a function of the test whose panic has been reported.
 var errPanicked = errors.New("it panicked")
 
-// guard calls a function of the test, and turns a panic in it into a failure.
+// guard calls a function of the test, and turns a panic or a stray Goexit in it into a failure.
 func (x *Executor) guard(what string, f func() error) (err error) {
 	catch.Call(func() { err = f() }, func(o catch.Outcome) {
 		if o.Panic != nil {
 			x.fail(finding.Finding{Kind: finding.Unusable}, "%s panicked: %v\n%s", what, o.Panic, o.Stack)
 			err = errPanicked
+		} else if o.Goexit {
+			x.Test.Goexited(what)
 		}
 	})
 	return err

@@ -85,6 +85,8 @@ type Clients interface {
 type Test interface {
 	Logf(format string, args ...any)
 	Fail(f finding.Finding, text string)
+	// Goexited is told that a function of the test has ended its goroutine, which only Fatal and Skip of the trial may do.
+	Goexited(what string)
 	// Patiently calls wait with a context that expires after the limit, and again if the machine was overloaded. Unless wait
 	// returns true, Patiently returns an error that is marked as a timeout, and whose text reads well after "not within".
 	Patiently(limit time.Duration, wait func(context.Context) bool) error

@@ -234,6 +234,8 @@ func (w *world) Fail(_ finding.Finding, text string) {
 	w.locked(func() { w.failures = append(w.failures, text) })
 }
 
+func (w *world) Goexited(what string) { w.Fail(finding.Finding{}, what+" exited its goroutine") }
+
 func (w *world) Patiently(limit time.Duration, wait func(context.Context) bool) error {
 	ctx, cancel := context.WithTimeout(w.Context(), limit)
 	defer cancel()

@@ -127,10 +127,17 @@ func (t *Trial) guard(f func()) {
 			f := finding.Finding{Kind: finding.Assertion, Identity: finding.Crash("the trial panicked", text)}
 			f.Released = finding.ReleasedPanic()
 			t.fail(t.Caller(), "panic: "+text, f, nil)
-		} else if o.Goexit && !t.goroutines.exiting.Load() {
-			t.fail("", "the trial's goroutine exited, probably because it called Fatal or Skip on the enclosing test: inside a trial, use the *explore.T", mistake, nil)
+		} else if o.Goexit {
+			t.goexited("", "the trial's goroutine")
 		}
 	})
+}
+
+// goexited fails the trial for a goroutine that has exited, unless the trial's own FailNow or Skip has ended it.
+func (t *Trial) goexited(at, goroutine string) {
+	if !t.goroutines.exiting.Load() {
+		t.fail(at, goroutine+" exited, probably because it called Fatal or Skip on the enclosing test: inside a trial, use the *explore.T", mistake, nil)
+	}
 }
 
 // FailNow fails the trial unless it has failed, and ends the calling goroutine.

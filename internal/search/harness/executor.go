@@ -86,6 +86,8 @@ func (r reporter) Logf(format string, args ...any) {
 
 func (r reporter) Fail(f finding.Finding, text string) { r.trial.fail(r.at, text, f, nil) }
 
+func (r reporter) Goexited(what string) { r.trial.goexited(r.at, "the goroutine of "+what) }
+
 func (r reporter) Patiently(limit time.Duration, wait func(context.Context) bool) error {
 	if timeout := eventually.Patiently(r.tb, limit, wait); timeout != nil {
 		return timeout.Mark(errors.New(timeout.Within))
