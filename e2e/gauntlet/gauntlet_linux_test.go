@@ -147,6 +147,8 @@ func TestGauntlet(t *testing.T) {
 			struck := exists(filepath.Join(c.Dir, "struck"))
 			fair := !slices.Contains([]string{"starved", "near -timeout", "full disk"}, c.Condition) && !strings.Contains(out, "overloaded")
 			switch {
+			case passed && c.Condition == "full disk" && c.Search:
+				t.Errorf("the search passes, although no node could have logged a crash:\n%s", out)
 			case struck && passed && (fair || !strings.Contains(out, "excused: ")):
 				t.Errorf("the bug has struck, and the test passes:\n%s", out)
 			case !struck && (c.Bug == "" || c.Load == 0) && accusation.MatchString(out):

@@ -92,6 +92,7 @@ func (t *Trial) start(body func(*Trial)) (done <-chan struct{}) {
 		defer t.cancel()
 		if body != nil {
 			t.guard(func() { body(t) })
+			t.checkLogs()
 		}
 	}()
 	return ended

@@ -2,11 +2,9 @@ package harness
 
 import (
 	"cmp"
-	"errors"
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
@@ -115,18 +113,19 @@ func (t *Trial) withoutEchoes(f finding.Finding) finding.Finding {
 	return f
 }
 
+// checkLogs keeps a trial from passing on a full disk. It has to run before the cleanups, which free space.
+func (t *Trial) checkLogs() {
+	if t.Failed() || scope.Nodes.Get(t.scope) == nil {
+		return
+	}
+	if err := scope.CheckLogs(); err != nil {
+		t.fail("", err.Error(), mistake, nil)
+	}
+}
+
 // diskFull returns a message if the directory of the nodes has no space left, and otherwise "".
 func diskFull() string {
-	root, err := scope.TempRoot()
-	if err == nil {
-		var f *os.File
-		if f, err = os.CreateTemp(root, "space-"); err == nil {
-			defer os.Remove(f.Name())
-			_, err = f.Write(make([]byte, 1<<20))
-			err = cmp.Or(err, f.Close())
-		}
-	}
-	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+	if !scope.LacksSpace(1 << 20) {
 		return ""
 	}
 	return "the machine's disk is full, so this failure says nothing about the system under test: free some space in " + os.TempDir() + ", or set TMPDIR"

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/exchange"
 	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -216,6 +217,9 @@ func (s *sweep) lackOfEvidence() error {
 		return nil
 	}
 	unknown := finding.Finding{Kind: finding.Unknown}
+	if err := scope.CheckLogs(); err != nil {
+		return unknown.Mark(err)
+	}
 	if t := s.vanished; t != nil {
 		return unknown.Mark(fmt.Errorf("not checked: exchange %d (%s) was recorded, and then missing from %d runs: the request has to do the same for each new id; if a node only backs off, pass explore.Lease",
 			s.numberOf(t), s.glossary.Label(t.Exchange), regularTries))
