@@ -82,7 +82,9 @@ func TestUntornWritesAreAGap(t *testing.T) {
 // writesOnce returns a store that makes one write of some bytes, and survives anything.
 func writesOnce(name string, size int) store {
 	return store{name: name, verify: func(context.Context, []string) error { return nil }, fill: func(_ context.Context, ack func(int)) {
-		write("log", []byte(strings.Repeat("x", size)))
+		f := must(os.OpenFile("log", os.O_CREATE|os.O_WRONLY|os.O_SYNC, 0o600))
+		defer f.Close()
+		must(f.WriteString(strings.Repeat("x", size)))
 		ack(0)
 	}}
 }

@@ -89,7 +89,7 @@ var (
 	Tear = &Kind{
 		Name:   "tear",
 		Missed: "`Crashes` tears no write.",
-		Remedy: "write values of over 512 bytes",
+		Remedy: "write and sync values of over 512 bytes, which cross a sector boundary",
 	}
 )
 

@@ -100,7 +100,7 @@ func (s *sweep) run(ctx context.Context) error {
 	}
 	capture.Notef(s.t, "explore: verified %s; %d failed", summary, failed)
 	torn := slices.ContainsFunc(states, func(state crash.State) bool { return state.Model == crash.Torn })
-	account.Settle(s.t, owed.Tear.Item("", torn, "no write was torn, because none crosses a sector boundary"))
+	account.Settle(s.t, owed.Tear.Item("", torn, "no write was torn"))
 	return nil
 }
 
