@@ -70,18 +70,20 @@ func TestUnusualCrashes(t *testing.T) {
 	for _, test := range []struct {
 		name, log string
 		exit      Exit
-		want      blame.Blame
 	}{
-		{"an empty message", "panic: " + header + frame, Exit{Code: 2}, blame.Crash},
-		{"behind an unterminated line", "working...panic: boom" + header + frame, Exit{Code: 2}, blame.Crash},
-		{"likewise, a fatal error", "50%fatal error: concurrent map writes" + header + frame, Exit{Code: 2}, blame.Crash},
-		{"likewise, with a signal", "working...panic: runtime error: nil\n[signal SIGSEGV: segmentation violation]" + header + frame, Exit{Code: 2}, blame.Crash},
-		{"recovered and logged", "12:00 panic: boom" + header + frame + "panic({0x1, 0x2})\n\t/go/panic.go:8 +0x1\n" + frame, Exit{Code: 2}, blame.Exit},
-		{"a trap", "", Exit{Code: -1, Signal: "illegal instruction"}, blame.Crash},
+		{"an empty message", "panic: " + header + frame, Exit{Code: 2}},
+		{"behind an unterminated line", "working...panic: boom" + header + frame, Exit{Code: 2}},
+		{"likewise, a fatal error", "50%fatal error: concurrent map writes" + header + frame, Exit{Code: 2}},
+		{"likewise, with a signal", "working...panic: runtime error: nil\n[signal SIGSEGV: segmentation violation]" + header + frame, Exit{Code: 2}},
+		{"a trap", "", Exit{Code: -1, Signal: "illegal instruction"}},
 	} {
 		d := Diagnose(Failure{Phase: PhaseCall, Exit: &test.exit, Log: crashlog.Tail(strings.NewReader(test.log), 50)})
-		if got := blame.Of(d); got != test.want {
-			t.Errorf("%s: got %v, want %v:\n%v", test.name, got, test.want, d)
+		if got := blame.Of(d); got != blame.Crash {
+			t.Errorf("%s: got %v, want a crash:\n%v", test.name, got, d)
 		}
+	}
+	recovered := "12:00 panic: boom" + header + frame + "panic({0x1, 0x2})\n\t/go/panic.go:8 +0x1\n" + frame
+	if d := Diagnose(Failure{Phase: PhaseCall, Exit: &Exit{Code: 1}, Log: crashlog.Tail(strings.NewReader(recovered), 50)}); d.Code != NodeExit {
+		t.Errorf("a panic that was recovered and logged:\n%v", d)
 	}
 }
