@@ -64,6 +64,7 @@ func (s *Searcher) Run(ctx context.Context, strategy Strategy, t *Tally) {
 			s.starved, s.Parallel = true, half
 		}
 	}
+	r.blameRefusal(ctx)
 	t.Elapsed = time.Since(r.began)
 	t.served, t.interrupted = s.served, context.Cause(ctx) == ErrInterrupted
 }

@@ -23,6 +23,8 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 		return judge.Unusable, "no trial got as far as a successful write, so no fault is to blame: check the test's setup"
 	case t.End != nil && t.End.Verdict != judge.Unusable:
 		return t.End.Verdict, ""
+	case t.End != nil && t.End.Failure.Refused:
+		return judge.Unusable, "not checked: fresh clusters refuse the workload's requests without any fault: check the adapter and the server's limits"
 	case t.End != nil:
 		return judge.Unusable, "a trial could not run"
 	case t.unresolved != nil:

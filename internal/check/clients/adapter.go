@@ -64,8 +64,13 @@ func checkMethods(adapter any, own []reflect.Type) error {
 	return nil
 }
 
+// noResponse is a part of the error of each call that the Driver has given up on.
+const noResponse = "no response"
+
+var errDown = errors.New("the node is down")
+
 // errAbandoned is the error of a call that has not returned in time.
-var errAbandoned = errors.New("no response, and the adapter ignores its context's deadline")
+var errAbandoned = errors.New(noResponse + ", and the adapter ignores its context's deadline")
 
 // A callKind identifies a kind of adapter call: one bit for each oplog.Func, or one of the constants below.
 type callKind uint32
@@ -161,7 +166,7 @@ func (c *client) connect(ctx context.Context) error {
 		return nil
 	}
 	if !c.node.Running() {
-		return errors.New("the node is down")
+		return errDown
 	}
 	d := c.d
 	ctx, cancel := context.WithTimeout(ctx, dialTimeouts*d.Timeout)
@@ -174,7 +179,7 @@ func (c *client) connect(ctx context.Context) error {
 	})
 	switch {
 	case err == errAbandoned:
-		return fmt.Errorf("dial: no response for %v", time.Since(began).Round(time.Millisecond))
+		return fmt.Errorf("dial: %s for %v", noResponse, time.Since(began).Round(time.Millisecond))
 	case err != nil:
 		return fmt.Errorf("dial: %w", err)
 	}

@@ -150,7 +150,7 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	if _, ok := d.firstWrite(); !ok {
 		timeout.Unserved, details = true, details+d.lastWords()
 	}
-	timeout.Detail = d.refusals(finding.Gist(missing))
+	timeout.Detail, timeout.Refused = d.refusals(finding.Gist(missing))
 	return late(timeout, "no service", fmt.Errorf("liveness: %s within %s after healing (see workload.Liveness and Timeout)%s", missing, timeout.Within, details))
 }
 
@@ -235,7 +235,7 @@ func (d *Driver) readFinally(ctx context.Context, up []*dist.Node) error {
 	for i := range d.log.Ops { // the final read is incomplete, so unread data must not count as lost
 		d.log.Ops[i].Final = false
 	}
-	timeout.Detail = d.refusals("no progress")
+	timeout.Detail, timeout.Refused = d.refusals("no progress")
 	return late(timeout, "final read", fmt.Errorf("liveness: the final read made no progress within %s%s", timeout.Within, d.lastErrors()))
 }
 

@@ -60,6 +60,9 @@ func TestVerdict(t *testing.T) {
 	simulate(t, c, "without Check", func(t *testing.T, s *system) {
 		s.start()
 		s.tb.want(finding.Unusable, "without calling Check")
+		if len(s.tb.scope.Tally.Counts().Reached) == 0 {
+			t.Error("a search would not learn that any node has answered")
+		}
 	})
 	simulate(t, c, "Check twice", func(t *testing.T, s *system) {
 		d := s.start()
@@ -132,12 +135,24 @@ func TestLiveness(t *testing.T) {
 			s.run()
 			if test.failure == "" {
 				s.tb.want(passes, "")
-			} else if f := s.tb.want(finding.Timeout, test.failure); f.Unserved != test.unserved || f.Signature != "liveness: no service" {
+			} else if f := s.tb.want(finding.Timeout, test.failure); f.Unserved != test.unserved || !f.Refused || f.Signature != "liveness: no service" {
 				t.Errorf("got %+v, want no service; unserved: %t", f, test.unserved)
 			}
 			s.wantExcuses(test.excuses...)
 		})
 	}
+	simulate(t, c, "one node hangs, and the others refuse", func(t *testing.T, s *system) {
+		s.answer = func(ctx context.Context, r request) error {
+			if silentNode(r) {
+				return await(ctx)
+			}
+			return refuses(afterHealing)(ctx, r)
+		}
+		s.run()
+		if s.tb.want(finding.Timeout, "no client completed a write").Refused {
+			t.Error("a hang counts as a refusal")
+		}
+	})
 	for recovery, kind := range map[time.Duration]finding.Kind{liveness - time.Second: passes, liveness + time.Second: finding.Timeout} {
 		simulate(t, c, fmt.Sprint("recovery takes ", recovery), func(t *testing.T, s *system) {
 			back := time.Now().Add(3*time.Second + recovery)

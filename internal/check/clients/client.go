@@ -316,6 +316,9 @@ func (c *client) end(op *oplog.Op, result Result, err error, late bool) (sequel 
 func (d *Driver) serve(node string, wrote, read bool) {
 	s := d.served[node]
 	s.wrote, s.read = s.wrote || wrote, s.read || read
+	if !d.reached[node] { // a trial may end before Check
+		d.scope.Tally.Reach(node, true)
+	}
 	d.reached.Add(node, true)
 }
 

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ func (d *Driver) converge(up []*dist.Node) error {
 		applied uint64
 		hash    string
 	}
+	var failure string // the first error of State; the last may come from the end of the wait
 	err := Converge(d.t, d.nodePanicked, d.Liveness, append(intact, d.damaged(up)...), d.tolerating(func(ctx context.Context, n *dist.Node) (uint64, string, error) {
 		c := d.all[slices.Index(d.nodes, n)]
 		if err := c.connect(ctx); err != nil {
@@ -43,14 +45,19 @@ func (d *Driver) converge(up []*dist.Node) error {
 			return s, err
 		})
 		if err != nil {
+			failure = cmp.Or(failure, brief(err))
 			c.disconnect()
 		}
 		return s.applied, s.hash, err
 	}))
-	if err != nil {
-		return fmt.Errorf("convergence: %w", err)
+	if err == nil {
+		return nil
 	}
-	return nil
+	f := finding.Classify(finding.Unknown, err)
+	if f.Refused = callKind(d.worked.Load())&comparing == 0 && allAnswers([]string{failure}); f.Refused {
+		return f.Mark(fmt.Errorf("convergence: not checked: State never succeeded: %v", err))
+	}
+	return fmt.Errorf("convergence: %w", err)
 }
 
 // Converge is history.Agree for at least two nodes. It returns the failure, with its finding.

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/failure/finding"
@@ -30,7 +32,7 @@ func (d *Driver) awaitService() error {
 		return finding.Classify(finding.Unusable, d.rec.Broken).Mark(fmt.Errorf("workload: %s: %w", d.Name, d.rec.Broken))
 	case timeout != nil:
 		timeout.Signature, timeout.Unserved = "liveness: never served", true
-		timeout.Detail = d.refusals("no write")
+		timeout.Detail, timeout.Refused = d.refusals("no write")
 		return timeout.Mark(fmt.Errorf("workload: %s: liveness: no client completed a write within %s, before any fault (see workload.Liveness and Timeout)%s%s",
 			d.Name, timeout.Within, d.lastErrors(), d.lastWords()))
 	}
@@ -128,13 +130,21 @@ func (d *Driver) lastErrors() string {
 	return strings.Join(lines[:min(len(lines), shownErrors)], "")
 }
 
-// refusals is Refusals for the last error of each node. d.mu is held.
-func (d *Driver) refusals(missing string) string {
+// refusals is Refusals for the last error of each node. refused is finding.Finding.Refused. d.mu is held.
+func (d *Driver) refusals(missing string) (detail string, refused bool) {
 	var errs []string
 	for _, s := range d.served {
 		errs = append(errs, s.failure)
 	}
-	return Refusals(missing, errs)
+	refused = allAnswers(errs)
+	return Refusals(missing, errs), refused
+}
+
+// allAnswers reports whether there are errors other than "", and none of them may mean that a node hangs or is down.
+func allAnswers(errs []string) bool {
+	return cmp.Or(errs...) != "" && !slices.ContainsFunc(errs, func(text string) bool {
+		return check.Doubtful(errors.New(text)) || finding.IsNetworkError(text) || strings.Contains(text, noResponse) || text == errDown.Error()
+	})
 }
 
 // Refusals returns the detail of a liveness failure: what is missing, and the errors that the system answers with. Timeouts and

@@ -47,6 +47,7 @@ type Finding struct {
 	// These fields apply to a Timeout.
 	Load     load.State // during the wait; 0 if it was not measured
 	Unserved bool       // no write has ever been acknowledged
+	Refused  bool       // the system kept answering dist's own requests, but with errors
 
 	Diagnosis *diagnostics.Diagnosis // the diagnosis that the failure is about; may be nil
 }

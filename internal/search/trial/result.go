@@ -117,6 +117,7 @@ type Meaning struct {
 	Unanswered finding.Span
 	Load       load.State
 	Unserved   bool
+	Refused    bool
 }
 
 // NewFailure returns the Failure for a finding and its text.
@@ -126,7 +127,7 @@ func NewFailure(f finding.Finding, text string) Failure {
 		for _, code := range f.Code {
 			id.Code = append(id.Code, Text(code))
 		}
-		return Meaning{f.Kind, id, f.Unanswered, f.Load, f.Unserved}
+		return Meaning{f.Kind, id, f.Unanswered, f.Load, f.Unserved, f.Refused}
 	}
 	failure := Failure{Meaning: meaning(f), Text: Text(text)}
 	for _, also := range f.Also {
