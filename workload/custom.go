@@ -57,7 +57,8 @@ type Anomaly struct {
 
 // Custom starts clients that perform the requests of spec. They run like the clients of the other workloads: to
 // pass, the test needs an acknowledged write, service after healing, and a final read. [Workload.Check] fails on
-// the anomalies that spec finds, and fails with "not checked" if all reads returned the same result.
+// the anomalies that spec finds, and fails with "not checked" if all reads returned the same result. A kind of
+// request that never succeeds is reported as "not covered".
 //
 // Every request and result stays in memory, and is printed with %+v.
 func Custom[In, Out any](t testing.TB, c *dist.Cluster, spec Spec[In, Out], dial func(*dist.Node) (CustomClient[In, Out], error), opts ...Option) *Workload {
@@ -66,7 +67,7 @@ func Custom[In, Out any](t testing.TB, c *dist.Cluster, spec Spec[In, Out], dial
 		return &Workload{t, clients.Refuse(t, "custom", errors.New("the Spec is incomplete: set its Name, Next and Check"))}
 	}
 	g := &custom[In, Out]{spec: spec, reads: make(map[string]finalRead)}
-	w := clients.Workload{Name: "custom", Model: spec.Name, Checker: g, NeedsFinalRead: true}
+	w := clients.Workload{Name: "custom", Model: spec.Name, Checker: g, Owed: g.owed, NeedsFinalRead: true}
 	return start(t, c, w, dial, opts, func(clients.Options) clients.Generator { return g })
 }
 

@@ -42,8 +42,10 @@ const (
 // not increase, if a lock is still taken ttl plus [Liveness] after healing, or if a [Leased] lock is lost before
 // its TTL. docs/reference/locks.md has the rules.
 //
-// ttl is the time to live that the adapter asks for, from 1 ms to 24 hours. Keep it short: only a run of several
-// TTLs tests expiry. Names and owners look like "w5f3a09c1-17".
+// ttl is the time to live that the adapter asks for, from 1 ms to 24 hours. If there is time, Check waits for
+// 1.25 TTLs to test expiry and renewal; otherwise they may be reported as "not covered".
+//
+// Names and owners look like "w5f3a09c1-17".
 func Lock(t testing.TB, c *dist.Cluster, tenure Tenure, ttl time.Duration, dial func(*dist.Node) (LockClient, error), opts ...Option) *Workload {
 	t.Helper()
 	if ttl < time.Millisecond || ttl > 24*time.Hour {
@@ -51,7 +53,7 @@ func Lock(t testing.TB, c *dist.Cluster, tenure Tenure, ttl time.Duration, dial 
 	}
 	w := clients.Workload{Name: "lock", Model: string(tenure), TTL: ttl, NoReaders: true, NeedsFinalRead: true, Excuse: excuse.SkewedLease}
 	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
-		return &locks{items: items{prefix: newPrefix()}, ttl: ttl, awaitsExpiry: ttl <= o.Liveness/2, finishing: make(signal)}
+		return &locks{items: items{prefix: newPrefix()}, ttl: ttl, options: o, awaitsExpiry: ttl <= o.Liveness/2, finishing: make(signal)}
 	})
 }
 
@@ -78,6 +80,7 @@ const (
 type locks struct {
 	items        // generates the owners; lock names use the same prefix
 	ttl          time.Duration
+	options      clients.Options
 	holders      [freshLock]int  // the number of background holders, by lock
 	awaitsExpiry bool            // Check can afford to wait for a TTL
 	abandoned    [freshLock]bool // a holder of the lock has been told to vanish
@@ -87,6 +90,8 @@ type locks struct {
 	unfreed           []*finalLock // locks that the final read has yet to acquire
 	renewed, released bool         // the final read has renewed, or released, some lock
 	spare             *finalLock   // a new lock to renew and release, in case the others stay taken
+	probes            []*probe
+	expired           signal // the lock that a probe has abandoned was acquired again
 }
 
 // A finalLock is a lock that may never have been released. Only one client at a time tries to acquire it, because
@@ -96,6 +101,17 @@ type finalLock struct {
 	busy     bool
 	failed   bool // the last attempt has returned an error
 	notUntil time.Time
+}
+
+// due reports whether a client should try to acquire the lock now. An unanswered attempt may acquire it again, so nodes
+// that are not serving are only a last resort.
+func (f *finalLock) due(serves bool) bool {
+	return !f.busy && (serves || f.failed) && time.Now().After(f.notUntil)
+}
+
+// tried records an attempt that has ended.
+func (f *finalLock) tried(op *oplog.Op) {
+	f.busy, f.failed, f.notUntil = false, op.Outcome != oplog.OK, time.Now().Add(finalSpacing)
 }
 
 func (g *locks) Next(turn clients.Turn) []oplog.Step {
@@ -140,6 +156,9 @@ func (g *locks) Perform(ctx context.Context, adapter any, steps []oplog.Step) (c
 // hold returns the sequel that an owner runs after acquiring a lock.
 func (g *locks) hold(name, owner oplog.Value) clients.Sequel {
 	h := &holder{locks: g, name: name, owner: owner}
+	if p := g.probeOf(name); p != nil {
+		return p.grant(h)
+	}
 	if name == briefLock || name >= freshLock || g.finishing.fired() || g.holders[name] == maxHolders || name == loneSilentLock && g.holders[name] > 0 {
 		return h.finish
 	}
@@ -161,6 +180,9 @@ func (g *locks) Done(_ *oplog.Log, op *oplog.Op) {
 	if op.Final && op.Outcome == oplog.OK {
 		g.renewed, g.released = g.renewed || s.Func == oplog.Renew, g.released || s.Func == oplog.Release
 	}
+	if p := g.probeOf(s.Key); p != nil && (s.Func == oplog.Acquire || s.Func == oplog.AcquireMiss) {
+		p.tried(op)
+	}
 	i := slices.IndexFunc(g.unfreed, func(f *finalLock) bool { return f.name == s.Key })
 	switch {
 	case i < 0:
@@ -171,14 +193,14 @@ func (g *locks) Done(_ *oplog.Log, op *oplog.Op) {
 	case op.Outcome == oplog.OK && (s.Func == oplog.Acquire || g.recovery.Skewed): // after a clock fault, the expiry may be hours away
 		g.unfreed = slices.Delete(g.unfreed, i, i+1)
 	default:
-		f := g.unfreed[i]
-		f.busy, f.failed, f.notUntil = false, op.Outcome != oplog.OK, time.Now().Add(finalSpacing)
+		g.unfreed[i].tried(op)
 	}
 }
 
 func (g *locks) Finish(r clients.Recovery) {
 	g.recovery = r
 	close(g.finishing)
+	g.startProbes(r)
 }
 
 func (g *locks) Final(turn clients.Turn) []oplog.Step {
@@ -186,23 +208,40 @@ func (g *locks) Final(turn clients.Turn) []oplog.Step {
 		g.spare = &finalLock{name: freshLock + g.last, notUntil: time.Now().Add(finalSpacing)}
 		g.unfreed = append(g.unfreed, g.spare)
 	}
-	// An unanswered attempt may acquire the lock again, so use nodes that are not serving only as a last resort.
-	serves := slices.Contains(g.recovery.Serving, turn.Node)
-	for _, f := range g.unfreed {
-		if !f.busy && (serves || f.failed) && time.Now().After(f.notUntil) {
-			f.busy = true
-			return g.attempt(f.name)
+	// The lock that has waited longest goes first, so that slow or few clients get to all of them.
+	var next *finalLock
+	consider := func(f *finalLock) {
+		if f.due(slices.Contains(g.recovery.Serving, turn.Node)) && (next == nil || f.notUntil.Before(next.notUntil)) {
+			next = f
 		}
 	}
-	return nil
+	for _, f := range g.unfreed {
+		consider(f)
+	}
+	for _, p := range g.probes {
+		if p.grants < 2 && !p.timedOut() {
+			consider(&p.finalLock)
+		}
+	}
+	if next == nil {
+		return nil
+	}
+	next.busy = true
+	return g.attempt(next.name)
 }
 
 func (g *locks) Progress() (int, clients.Finality) {
+	left := len(g.unfreed)
+	for _, p := range g.probes {
+		if !p.over() {
+			left++
+		}
+	}
 	switch {
 	case !g.renewed, !g.released, slices.ContainsFunc(g.unfreed, func(f *finalLock) bool { return f.failed }):
-		return -len(g.unfreed), clients.Unfinished
-	case len(g.unfreed) == 0:
+		return -left, clients.Unfinished
+	case left == 0:
 		return 0, clients.Finished
 	}
-	return -len(g.unfreed), clients.Overdue
+	return -left, clients.Overdue
 }

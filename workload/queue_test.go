@@ -104,7 +104,7 @@ func (r receiving) Receive(ctx context.Context) (string, func(context.Context) e
 	return message, func(context.Context) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.acts("loses acks") || ctx.Err() == context.Canceled {
+		if r.acts("loses acks") || r.quirk == "cannot ack" || ctx.Err() == context.Canceled {
 			return errors.New("timeout")
 		}
 		if r.held = nil; r.acts("loses answers to acks") {
@@ -150,6 +150,7 @@ func TestQueueDoubts(t *testing.T) {
 		{"loses acks", true, workload.ExactlyOnceOrdered, 0, 0, nil},
 		{"loses answers to acks", true, workload.ExactlyOnceOrdered, 0, 0, nil},
 		{"ignores acks", true, workload.ExactlyOnce, 0, finding.Violation, []string{"duplicated message"}},
+		{"cannot ack", true, workload.AtLeastOnce, 0, finding.Unusable, []string{"calls of ack returned an error"}},
 		{"has no ack", true, workload.AtLeastOnce, 0, finding.Unusable, []string{"a nil ack"}},
 	} {
 		t.Run(fmt.Sprint(test.quirk, " ", test.receive, " ", test.guarantee), func(t *testing.T) {

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
 	"reflect"
 	"strconv"
@@ -10,10 +9,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/failure/finding"
 )
 
 // A RegisterClient is the adapter for a key-value store. It may also implement this method:
@@ -39,7 +36,7 @@ type swapper interface {
 // [Timeout].
 func Register(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (RegisterClient, error), opts ...Option) *Workload {
 	t.Helper()
-	w := clients.Workload{Name: "register", Optional: []reflect.Type{reflect.TypeFor[swapper]()}, Audit: auditRegisters}
+	w := clients.Workload{Name: "register", Optional: []reflect.Type{reflect.TypeFor[swapper]()}}
 	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator { return &registers{keys: newKeys(max(2, o.Clients/3))} })
 }
 
@@ -145,13 +142,3 @@ func (g *registers) Done(l *oplog.Log, op *oplog.Op) {
 }
 
 func (g *registers) Final(clients.Turn) []oplog.Step { return g.readNext(oplog.Read) }
-
-// auditRegisters returns an error if CompareAndSwap never works. This is not part of the checker, because Jepsen's
-// histories record a failed comparison as an error.
-func auditRegisters(l *oplog.Log) error {
-	reason := check.NeverWorks(l, oplog.Write, "CompareAndSwap", "fix or remove", oplog.CAS, oplog.CASMiss)
-	if reason == "" {
-		return nil
-	}
-	return finding.Finding{Kind: finding.Unusable}.Mark(errors.New("not checked: " + reason))
-}

@@ -61,32 +61,31 @@ const (
 // and one keeps restarting at other positions. [Workload.Check] fails if events are lost, skipped, repeated or
 // reordered, if a progress mark is wrong, or if a watch stalls. docs/reference/streams.md has the rules.
 //
-// Keys and values look like "w5f3a09c1-17"; in some runs, values are padded to 8 KiB. Events of other workloads are
-// ignored. Only this workload may trim the stream, so turn off the system's own retention.
+// Keys and values look like "w5f3a09c1-17"; in some runs, values are padded to 8 KiB, or to less if the system
+// refuses that. Events of other workloads are ignored.
+// Only this workload may trim the stream, so turn off the system's own retention.
 func Stream(t testing.TB, c *dist.Cluster, gaps Gaps, dial func(*dist.Node) (StreamClient, error), opts ...Option) *Workload {
 	t.Helper()
 	g := newStream(gaps)
 	w := clients.Workload{
 		Name: "stream", Model: string(gaps), Optional: []reflect.Type{reflect.TypeFor[deleter](), reflect.TypeFor[trimmer]()},
-		NoReaders: true, Background: g.addWatchers, NeedsFinalRead: true,
+		NoReaders: true, Background: g.addWatchers, NeedsFinalRead: true, Owed: g.padding.owed,
 	}
-	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
+	running := start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
 		// Trims hide bugs that affect old events, and padding slows the system down, so only some runs use them.
 		r := rand.New(rand.NewPCG(o.Seed, math.MaxUint64))
 		g.trimEvery = []int{0, eagerTrims, lazyTrims}[r.IntN(3)]
 		if r.IntN(3) == 0 {
-			g.padding = strings.Repeat(padByte, paddedSize)
+			g.padding.enable()
 		}
 		return g
 	})
+	// Find the size limit before any fault can be mistaken for one.
+	running.driver.Within(running.driver.Timeout, func() bool { return !g.begun.fired() || g.padding.settled() })
+	return running
 }
 
 const (
-	// Padding fills the buffers between the system and a slow watcher. Only the first paddedValues values are padded,
-	// or a long run would fill the disk.
-	paddedSize   = 8 << 10
-	paddedValues = 2000
-	padByte      = "x"
 	// The average number of writes between trims. Eager trims race with watches. Lazy trims leave events for faults to
 	// destroy.
 	eagerTrims = 15
@@ -98,8 +97,8 @@ const (
 type stream struct {
 	items       // generates the values; keys use the same prefix
 	gaps        Gaps
-	padding     string // paddedSize bytes; "" if this run pads no values
-	trimEvery   int    // the average number of writes between trims; 0 means never
+	padding     padder
+	trimEvery   int // the average number of writes between trims; 0 means never
 	trimWorks   bool
 	firstHealed oplog.Value // the first value published after healing; 0 until then
 
@@ -168,6 +167,7 @@ func (g *stream) Next(turn clients.Turn) []oplog.Step {
 	}
 	k.writes--
 	g.last++
+	g.padding.choose(g.last, turn.Node)
 	return g.write(oplog.Publish, k.number, g.last)
 }
 
@@ -194,23 +194,14 @@ func (g *stream) write(f oplog.Func, key, value oplog.Value) []oplog.Step {
 	return []oplog.Step{{Func: f, Key: key, Value: value}}
 }
 
-// payload returns the text of a value, and its padding.
-func (g *stream) payload(v oplog.Value) (text, pad string) {
-	text = g.text(v)
-	if g.padding != "" && v <= paddedValues {
-		pad = g.padding[len(text):]
-	}
-	return text, pad
-}
-
-// parseValue is the inverse of payload. Any other nonempty string is recorded as a symbol.
+// parseValue returns the value that was published as got. Any other nonempty string is recorded as a symbol.
 func (g *stream) parseValue(got string, symbols *oplog.Symbols) oplog.Value {
 	if got == "" {
 		return oplog.Nil
 	}
 	head, _, _ := strings.Cut(got, padByte)
 	v, _ := g.parse(head, symbols)
-	if text, pad := g.payload(v); head != text || got[len(head):] != pad {
+	if head != g.text(v) || got[len(head):] != g.padding.pad(v, head) {
 		return symbols.Value(fmt.Sprintf("%d bytes: %.100s", len(got), got))
 	}
 	return v
@@ -224,8 +215,8 @@ func (g *stream) Perform(ctx context.Context, adapter any, steps []oplog.Step) (
 	case oplog.Delete:
 		position, err = adapter.(deleter).Delete(ctx, g.text(s.Key))
 	default:
-		text, pad := g.payload(s.Value)
-		position, err = adapter.(StreamClient).Publish(ctx, g.text(s.Key), text+pad)
+		text := g.text(s.Value)
+		position, err = adapter.(StreamClient).Publish(ctx, g.text(s.Key), text+g.padding.pad(s.Value, text))
 	}
 	return func(op *oplog.Op, _ *oplog.Symbols) clients.Sequel {
 		op.Steps[0].Position = position
@@ -249,7 +240,11 @@ func (g *stream) Done(_ *oplog.Log, op *oplog.Op) {
 			g.end = s.Position
 		}
 	}
-	if s.Func == oplog.Publish && op.Outcome == oplog.OK {
+	if s.Func != oplog.Publish {
+		return
+	}
+	g.padding.observe(op)
+	if op.Outcome == oplog.OK {
 		g.published(s)
 	}
 }
@@ -279,12 +274,13 @@ func (g *stream) Finish(r clients.Recovery) {
 
 // Final publishes the sentinel, under a key of its own. No event follows it, because another event would wake a
 // watch that has missed its notification.
-func (g *stream) Final(clients.Turn) []oplog.Step {
+func (g *stream) Final(turn clients.Turn) []oplog.Step {
 	if g.sentinel != 0 {
 		return nil
 	}
 	g.lastKey++
 	g.last++
 	g.sentinel = g.last
+	g.padding.choose(g.sentinel, turn.Node)
 	return g.write(oplog.Publish, g.lastKey, g.sentinel)
 }

@@ -1,6 +1,9 @@
 package check
 
-import "github.com/distkit/dist/internal/check/oplog"
+import (
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/failure/owed"
+)
 
 // A Conclusion is the verdict on the history of a workload, with its evidence.
 type Conclusion struct {
@@ -11,4 +14,5 @@ type Conclusion struct {
 	Checked   string          // how much: "1204 transactions on 40 keys"
 	Excused   int             // messages that unanswered dequeues may have taken, or holds of a lock during a clock fault
 	Anomalies []oplog.Anomaly // if Invalid: one of each kind that the model forbids, the most severe first
+	Owed      owed.List       // what the history has to exercise, beyond what the verdict needs
 }

@@ -55,6 +55,7 @@ func Lock(ctx context.Context, l *oplog.Log) Conclusion {
 		}
 		k.checkFreed(steps)
 		k.countReleases(steps)
+		k.cover(holds)
 	}
 
 	return k.found.conclude(k.weigh(len(keys)), twoHolders, overlappingLeases, reusedToken, tokenRegression, lostLease, stuckLock)
@@ -63,21 +64,13 @@ func Lock(ctx context.Context, l *oplog.Log) Conclusion {
 // weigh returns the conclusion for a history without anomalies, depending on whether it has enough evidence. locks
 // is the number of locks in the history.
 func (k *locks) weigh(locks int) Conclusion {
-	c := Conclusion{Excused: min(k.excused, k.holds), Reason: cmp.Or( // a stuck hold may have been excused twice
-		NeverWorks(k.l, oplog.Acquire, "Renew", "fix", oplog.Renew, oplog.RenewMiss),
-		NeverWorks(k.l, oplog.Acquire, "Release", "fix", oplog.Release),
-	)}
+	c := Conclusion{Excused: min(k.excused, k.holds), Owed: k.owed()} // a stuck hold may have been excused twice
 	c.Checked = fmt.Sprintf("%s of %s, %d with tokens; %s, %s", plural.Of(k.holds, "hold"), plural.Of(locks, "lock"), k.tokens, plural.Of(k.renewals, "renewal"), plural.Of(k.refusals, "refusal"))
 	if k.excused > 0 {
 		c.Checked += fmt.Sprintf("; the expiry of %s is excused by clock faults", plural.Of(c.Excused, "hold"))
 	}
-	if !k.abandoned {
-		c.Checked += "; no lock was left to expire, which takes a longer run or a shorter TTL"
-	}
 	switch {
-	case c.Reason != "":
-		c.Mistake = true
-	case k.reacquired == 0 && k.stillTaken >= 20:
+	case k.reacquired == 0 && (k.stillTaken >= 20 || k.finallyTaken):
 		c.Reason = fmt.Sprintf("Release never freed a lock: all %d attempts on released locks were refused until those expired", k.stillTaken)
 	case k.handovers == 0:
 		c.Reason = nothing("no lock passed from one owner to another")
@@ -103,8 +96,9 @@ type locks struct {
 
 	holds, tokens, renewals, refusals, handovers, finals, excused int
 
-	abandoned              bool // some lock was abandoned
+	covered                leaseCoverage
 	reacquired, stillTaken int  // attempts that succeeded, and that were refused, between a release and the end of its lease
+	finallyTaken           bool // such a refusal was for a hold of the final read, in which no rival or fault explains it
 }
 
 // A hold is one owner's view of a lock, from its successful Acquire on.
@@ -112,10 +106,12 @@ type hold struct {
 	acquire access
 	confirm access // the last successful Acquire or Renew
 	lost    access // the first Renew that returned false; zero if none has
+	end     access // its Release or Abandon; zero if there is none
 
 	granted   time.Duration // the owner had acquired the lock by this time
 	confirmed time.Duration // the owner still held the lock at this time or later
 	promised  time.Duration // the owner can count on its lease until this time
+	silence   time.Duration // the longest time without a request that the hold has survived
 }
 
 // holdsOf returns the holds of one lock in the order of their grants. steps are in the order of their calls.
@@ -126,7 +122,7 @@ func (k *locks) holdsOf(steps []access) (holds []*hold, _ error) {
 		switch {
 		case a.Func == oplog.Release || a.Func == oplog.Abandon:
 			if h != nil {
-				h.promised = min(h.promised, a.Call)
+				h.end, h.promised = a, min(h.promised, a.Call)
 				delete(owners, a.Value)
 			}
 		case a.Outcome != oplog.OK:
@@ -140,6 +136,7 @@ func (k *locks) holdsOf(steps []access) (holds []*hold, _ error) {
 			return nil, fmt.Errorf("operation %d is out of turn: an owner acquires a lock once, and renews it until it loses or releases it", a.index+1)
 		case a.Func == oplog.Renew:
 			k.renewals++
+			h.silence = max(h.silence, a.Call-h.confirm.Return)
 			h.extend(a, k.l.TTL)
 		default:
 			h.lost = a
@@ -219,26 +216,42 @@ func (k *locks) checkTokens(holds []*hold) {
 	}
 }
 
-// skewAftermath is how long a server may go on using a time that it has read during a clock fault.
-const skewAftermath = 100 * time.Millisecond
+// SkewAftermath is how long a server may go on using a time that it has read during a clock fault.
+const SkewAftermath = 100 * time.Millisecond
+
+func (k *locks) isSkewed(h *hold) bool {
+	return slices.ContainsFunc(k.l.Skews, func(f oplog.Fault) bool { return f.From <= h.promised && h.acquire.Call <= f.To+SkewAftermath })
+}
 
 func (k *locks) checkLeases(all []*hold) {
-	holds := slices.DeleteFunc(slices.Clone(all), func(h *hold) bool {
-		return slices.ContainsFunc(k.l.Skews, func(f oplog.Fault) bool { return f.From <= h.promised && h.acquire.Call <= f.To+skewAftermath })
-	})
+	holds := slices.DeleteFunc(slices.Clone(all), k.isSkewed)
 	k.excused += len(all) - len(holds)
 	overlaps(holds, func(h *hold) time.Duration { return h.promised }, func(a, b *hold) {
-		k.report(overlappingLeases, a, b, "was granted to %s while %s could count on it for another %v (the TTL is %v)",
-			k.owner(b), k.owner(a), (a.promised - b.granted).Round(time.Microsecond), k.l.TTL)
+		k.found.add(overlappingLeases, func() oplog.Anomaly {
+			summary := fmt.Sprintf("lock %s was granted to %s while %s could count on it for another %v (the TTL is %v)",
+				k.l.Show(a.acquire.Key), k.owner(b), k.owner(a), (a.promised - b.granted).Round(time.Microsecond), k.l.TTL)
+			return inOrder(k.l, summary, a.acquire.index, a.confirm.index, b.acquire.index, b.confirm.index, lateRelease(all, a, b.granted))
+		})
 	})
 	for _, h := range holds {
 		if h.lost.Op != nil && h.lost.Return < h.promised {
 			k.found.add(lostLease, func() oplog.Anomaly {
 				summary := fmt.Sprintf("%s lost lock %s at most %v into a lease of %v", k.owner(h), k.l.Show(h.lost.Key), (h.lost.Return - h.confirmed).Round(time.Microsecond), k.l.TTL)
-				return inOrder(k.l, summary, h.acquire.index, h.confirm.index, h.lost.index)
+				return inOrder(k.l, summary, h.acquire.index, h.confirm.index, h.lost.index, lateRelease(all, h, h.lost.Return))
 			})
 		}
 	}
+}
+
+// lateRelease returns the index of a Release that a former owner called between the grant of h and its loss, or -1. It is
+// the likely cause of that loss.
+func lateRelease(holds []*hold, h *hold, lost time.Duration) int {
+	for _, former := range holds[:grantedBefore(holds, h.granted)] {
+		if e := former.end; e.Op != nil && e.Func == oplog.Release && h.granted <= e.Call && e.Call < lost {
+			return e.index
+		}
+	}
+	return -1
 }
 
 // countReleases gathers the evidence that locks are freed. A single refusal proves nothing, since a rival may have
@@ -249,10 +262,8 @@ func (k *locks) countReleases(steps []access) {
 	for _, a := range steps {
 		switch {
 		case a.Outcome != oplog.OK:
-		case a.Func == oplog.Abandon:
-			k.abandoned = true
 		case a.Func == oplog.Acquire:
-			if a.Return < last.promised {
+			if released != never && a.Return < last.promised {
 				k.reacquired++
 			}
 			last.extend(a, k.l.TTL)
@@ -261,11 +272,12 @@ func (k *locks) countReleases(steps []access) {
 			released = a.Return
 		case a.Func == oplog.AcquireMiss && released < a.Call && a.Return < last.promised:
 			k.stillTaken++
+			k.finallyTaken = k.finallyTaken || last.confirm.Final
 		}
 	}
 }
 
-// checkFreed checks that the final read has acquired a lock, if it has tried.
+// checkFreed checks that the final read has acquired a lock, if it has tried, and that a lock which it has abandoned expires.
 func (k *locks) checkFreed(steps []access) {
 	first := slices.IndexFunc(steps, func(a access) bool { return a.Final && (a.Func == oplog.Acquire || a.Func == oplog.AcquireMiss) })
 	if first < 0 {
@@ -274,10 +286,14 @@ func (k *locks) checkFreed(steps []access) {
 	k.finals++
 	// The lease may have restarted at the time of healing, or with any attempt that was not refused.
 	leased, taker, refusal := steps[first].Call, -1, steps[first]
+	var granted access // the last grant of the final read
+	abandoned := false
 	for _, a := range steps {
 		switch {
 		case a.Func == oplog.Acquire && a.Outcome == oplog.OK && a.Final:
-			return
+			granted, abandoned, taker = a, false, a.index
+		case a.Func == oplog.Abandon && granted.Op != nil && a.Value == granted.Value:
+			leased, abandoned = max(leased, a.Return), true
 		case (a.Func == oplog.Acquire || a.Func == oplog.Renew) && a.Outcome != oplog.Failed:
 			leased, taker = max(leased, a.Return), a.index
 		case a.Func == oplog.AcquireMiss:
@@ -285,6 +301,7 @@ func (k *locks) checkFreed(steps []access) {
 		}
 	}
 	switch name, wait := k.l.Show(refusal.Key), refusal.Call-leased; {
+	case granted.Op != nil && !abandoned:
 	case len(k.l.Skews) > 0: // even an earlier clock fault counts: a hybrid logical clock stands still after a step back
 		k.excused++
 	case waitedOut(k.l, wait-k.l.TTL):
@@ -292,7 +309,7 @@ func (k *locks) checkFreed(steps []access) {
 			summary := fmt.Sprintf("lock %s was refused for %v after healing, although nobody renewed it (the TTL is %v)", name, wait.Round(time.Millisecond), k.l.TTL)
 			return inOrder(k.l, summary, taker, steps[first].index, refusal.index)
 		})
-	default:
+	case granted.Op == nil:
 		k.undecided = fmt.Sprintf("lock %s was not acquired after healing, and not refused for long enough to be called stuck", name)
 	}
 }

@@ -56,11 +56,15 @@ func TestLock(t *testing.T) {
 		{Leased, "get 0-1 a; ?free 2-50 a; get 3-4 b; quit 5-5 b; get 6-7 c", "valid"},
 		{Leased, "get 0-1 a; lost 50-51 a; free 52-53 a", "1 lost lease [0 1]"},
 		{Leased, "get 0-1 a; lost 50-150 a", "valid"},
+		{Leased, "get 0-1 a; get 110-111 b; free 112-113 a; get 114-115 c; lost 116-117 b", "1 overlapping leases [1 2 3], 1 lost lease [1 2 4]"},
 		// Expiry.
 		{Leased, "get 0-1 a; $taken 10-11 b; $get 900-901 c", "valid"},
 		{Leased, "?get 0-1 a; $taken 10-11 b; $taken 1100-1101 c", "1 stuck lock [0 1 2]"},
 		{Leased, "get 0-1 a; $taken 10-11 b; $taken 200-201 c", "unknown"},
 		{Leased, "get 0-1 a; $taken 10-11 b; ?$get 1000-1050 c; $taken 1100-1101 d", "unknown"},
+		{Leased, "$get 0-1 a; quit 2-2 a; $taken 1100-1101 b", "1 stuck lock [0 2]"},
+		{Leased, "$get 0-1 a; quit 2-2 a; $taken 200-201 b", "valid"},
+		{Leased, "$get 0-1 a; $taken 1100-1101 b", "valid"}, // the adapter may keep it alive
 		// Clocks.
 		{Leased, "get 0-1 a; skew 10-11; get 20-21 b; lost 30-31 a", "valid"},
 		{Leased, "get 0-1 a; skew 0-2; $taken 10-11 b; $taken 1100-1101 c", "valid"},
@@ -75,13 +79,38 @@ func TestLock(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"$get 0-1 a; taken 2-3 b; renew 4-5 a":               "no lock passed",
-		"get 0-1 a; renew 4-5 a; $get 200-201 c":             "Acquire never returned false",
-		"get 0-1 a; taken 2-3 b; $get 200-201 c":             "Renew never returned true",
-		"get 0-1 a; taken 2-3 b; renew 4-5 a; get 200-201 c": "no final read",
+		"$get 0-1 a; taken 2-3 b; renew 4-5 a":                                "no lock passed",
+		"$get 0-1 a; $renew 2-3 a; $free 4-5 a; $taken 6-7 b; $get 200-201 c": "Release never freed a lock",
+		"get 0-1 a; renew 4-5 a; $get 200-201 c":                              "Acquire never returned false",
+		"get 0-1 a; taken 2-3 b; $get 200-201 c":                              "Renew never returned true",
+		"get 0-1 a; taken 2-3 b; renew 4-5 a; get 200-201 c":                  "no final read",
 	} {
 		if c := Lock(t.Context(), lockOf(Leased, text)); c.Verdict != Unknown || !strings.Contains(c.Reason, want) {
 			t.Errorf("%s: %v: %s", text, c.Verdict, c.Reason)
+		}
+	}
+}
+
+func TestLockCoverage(t *testing.T) {
+	for text, want := range map[string]string{
+		"get 0-1 a; renew 50-51 a; free 60-61 a; get 200-201 b":      "",
+		"get 0-1 a; free 2-3 a; get 4-5 b":                           "release",
+		"get 0-1 a; quit 2-2 a; get 4-5 b":                           "lease:expiry",
+		"get 0-1 a; renew 60-61 a; renew 120-121 a":                  "lease:renewal",
+		"get 0-1 a; renew 60-61 a; renew 120-121 a; skew 10-20":      "",
+		"get 0-1 a; get 110-111 b; free 120-121 a; renew 130-131 b":  "lease:expiry lease:late-release",
+		"get 0-1 a; get 110-111 b; ?free 120-121 a; renew 130-131 b": "lease:expiry",
+		"get 0-1 a; get 110-111 b; free 112-113 b; free 120-121 a":   "lease:expiry",
+	} {
+		all := Lock(t.Context(), lockOf(Leased, text)).Owed
+		var met []string
+		for _, item := range all {
+			if item.Met {
+				met = append(met, item.Name())
+			}
+		}
+		if got := strings.Join(met, " "); got != want || len(all) != 4 {
+			t.Errorf("%s: of %d items, it meets %q; want %q", text, len(all), got, want)
 		}
 	}
 }

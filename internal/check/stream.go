@@ -73,17 +73,9 @@ func Stream(ctx context.Context, l *oplog.Log) Conclusion {
 		s.checkUnplaced()
 	}
 
-	c := Conclusion{Reason: cmp.Or(
-		NeverWorks(l, oplog.Publish, "Delete", "fix or remove", oplog.Delete),
-		NeverWorks(l, oplog.Publish, "Trim", "fix or remove", oplog.Trim),
-	)}
-	switch {
-	case c.Reason != "":
-		c.Mistake = true
-	case s.reread == nil:
-		c.Reason = "no final read reached the end of the stream, so data loss would go undetected"
-	default:
-		c.Verdict = Valid
+	c := Conclusion{Verdict: Valid}
+	if s.reread == nil {
+		c = Conclusion{Reason: "no final read reached the end of the stream, so data loss would go undetected"}
 	}
 	c.Checked = fmt.Sprintf("%s and %s, with %d deliveries to %d watches", plural.Of(len(s.placed), "event"), plural.Of(len(s.trims), "trim"), s.deliveries, len(s.watches))
 	return s.found.conclude(c, unwrittenEvent, resurrectedEvent, reusedPosition, duplicateEvent, positionRegression,

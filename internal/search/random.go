@@ -15,6 +15,7 @@ import (
 type Random struct {
 	seed  uint64 // of the next trial
 	seeds *rand.Rand
+	begun bool // Next has been called
 
 	// fileMisses is trial.Spec.FileMisses. Stores have many files that they write only once, at startup, and a step that waits
 	// for such a file never fires.
@@ -49,6 +50,7 @@ func NewSeed(bits uint64) uint64 { return bits>>16 + 1 }
 func (r *Random) Next() (trial.Spec, bool) {
 	s := trial.Spec{Plan: faultplan.Plan{Seed: r.seed}, FileMisses: maps.Clone(r.fileMisses), Proven: slices.Clone(r.proven)}
 	s.Points = r.points
+	s.Brief, r.begun = isBrief(!r.begun, r.seed), true
 	r.seed = NewSeed(r.seeds.Uint64())
 	for !r.wants(faultplan.ThemeOf(r.seed)) {
 		r.seed = NewSeed(r.seeds.Uint64())

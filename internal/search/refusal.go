@@ -25,7 +25,7 @@ func (r *series) blameRefusal(ctx context.Context) {
 	started, repeats := 0, 0
 	r.searcher.Each(ctx, false, func() (trial.Spec, bool) {
 		started++
-		return trial.Spec{Plan: faultless, Replay: true, Discard: true}, started <= faultlessTries
+		return trial.Spec{Plan: faultless, Replay: true, Brief: !end.Waited, Discard: true}, started <= faultlessTries
 	}, func(_ trial.Spec, o Outcome) bool {
 		// A body may inject faults of its own, which show in Hits.
 		same := o.Failure.Refused && o.Failure.Signature == end.Failure.Signature && len(o.Hits) == 0

@@ -20,7 +20,7 @@ func NewReplay(p faultplan.Plan) *Replay { return &Replay{plan: p, neighbors: p.
 
 // Next implements [Strategy].
 func (r *Replay) Next() (trial.Spec, bool) {
-	s := trial.Spec{Plan: r.plan, Replay: true, Try: r.exact}
+	s := trial.Spec{Plan: r.plan, Replay: true, Try: r.exact, Brief: isBrief(r.tries == 0, r.plan.Seed)}
 	if len(r.neighbors) > 0 && r.tries%3 != 0 {
 		if !r.answered { // a neighbor must not get the credit for what the plan itself finds
 			return trial.Spec{}, false

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/eventually"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/text/nodeset"
 )
 
@@ -59,10 +59,8 @@ func (d *Driver) Check() {
 	if !d.report() {
 		d.noteUnreached()
 		problems = append(problems, d.excuse(err))
-		if d.Audit != nil {
-			problems = append(problems, d.Audit(&d.log))
-		}
-		d.conclude(slices.DeleteFunc(problems, func(err error) bool { return err == nil }))
+		passed := d.conclude(slices.DeleteFunc(problems, func(err error) bool { return err == nil }))
+		d.settle(passed)
 	}
 }
 
@@ -121,6 +119,9 @@ func (d *Driver) heal() (up []*dist.Node, err error) {
 func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	d.t.Helper()
 	d.addClients(len(d.nodes)) // the only node that serves may have had no client
+	d.mu.Lock()
+	d.healedAt = len(d.log.Ops)
+	d.mu.Unlock()
 	d.run(ctx, recovering)
 	var missing string
 	intact, damaged := d.intact(up), d.damaged(up)
@@ -131,7 +132,8 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	live := timeout == nil
 	if live {
 		d.Within(d.Patience(), func() bool {
-			return d.rec.Answers >= enough && d.nodesThat(damaged, func(s *service) bool { return !s.read }) == nil
+			allWork := d.tried&^callKind(d.worked.Load()) == 0 // faults may have hit every call of a rare method
+			return allWork && d.rec.Answers >= enough && d.nodesThat(damaged, func(s *service) bool { return !s.read }) == nil
 		})
 		// Wait briefly, so that a node is not reported as silent just because it is the last to recover. Trials cannot afford a
 		// long wait.
@@ -146,7 +148,7 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 		d.excuseSilent(intact)
 		return nil
 	}
-	details := d.lastErrors()
+	details := d.lastErrors() + d.unproven()
 	if _, ok := d.firstWrite(); !ok {
 		timeout.Unserved, details = true, details+d.lastWords()
 	}
@@ -197,12 +199,15 @@ func (d *Driver) nodesThat(nodes []*dist.Node, such func(*service) bool) (names 
 
 // readFinally runs the final read for as long as it makes progress.
 func (d *Driver) readFinally(ctx context.Context, up []*dist.Node) error {
-	intact, skews := nodeset.Names(d.intact(up)), historyfile.Faults(d.faults.Skews(), d.began)
+	intact := nodeset.Names(d.intact(up))
 	d.mu.Lock()
+	d.addFaults(&d.log)
 	d.Generator.Finish(Recovery{
 		Serving: d.nodesThat(up, func(s *service) bool { return s.read }),
 		Sound:   slices.DeleteFunc(intact, func(node string) bool { return !d.reached[node] }),
-		Skewed:  len(skews) > 0,
+		Skewed:  len(d.log.Skews) > 0,
+		History: &d.log,
+		Afford:  func(wait time.Duration) bool { return scope.Afford(d.t, wait) },
 	})
 	count, state := d.Generator.Progress()
 	d.mu.Unlock()

@@ -2,7 +2,6 @@ package clients_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -44,7 +43,6 @@ func TestVerdict(t *testing.T) {
 		"invalid": {func(s *system) { s.conclusion = invalid }, finding.Violation, "the explanation"},
 		"unknown": {func(s *system) { s.conclusion = check.Conclusion{Verdict: check.Unknown, Reason: "too hard"} }, finding.Unknown, "not checked: too hard"},
 		"mistake": {func(s *system) { s.conclusion = check.Conclusion{Verdict: check.Unknown, Mistake: true} }, finding.Unusable, "not checked"},
-		"audit":   {func(s *system) { s.workload.Audit = func(*oplog.Log) error { return errors.New("no swap") } }, finding.Unknown, "no swap"},
 		// Otherwise a busy machine could excuse the anomaly.
 		"invalid and not live": {func(s *system) { s.conclusion, s.answer = invalid, refuses(afterHealing) }, finding.Violation, "liveness"},
 	} {

@@ -287,6 +287,7 @@ func (c *client) end(op *oplog.Op, result Result, err error, late bool) (sequel 
 	defer d.mu.Unlock()
 	delete(d.pending, c)
 	op.Return, op.Error = now, failure
+	d.tried |= kindOf(op.Steps)
 	s := d.served[op.Node]
 	if !c.reader && c.standby == 0 && !c.background {
 		s.returned = now

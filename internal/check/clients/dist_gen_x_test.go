@@ -33,11 +33,17 @@ func init() {
 			{Name: "TestStandbys", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
 			{Name: "TestAwait", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
 			{Name: "TestTrialWaitsForFirstWrite", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
+			{Name: "TestLongTTL", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
+			{Name: "TestNoTimeForLeases", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
+			{Name: "TestMethodNeverWorks", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
+			{Name: "TestNodeNeverAnswers", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
+			{Name: "TestRequestNeverWorks", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
+			{Name: "TestSizeLimit", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
 			{Name: "TestDetachedSession", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
 			{Name: "TestSequel", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
 			{Name: "TestSubscription", Requirement: requirement.Requirement{Nodes: 3, Reuse: true}},
 		},
-		Digest: "dadc679265d0d3b6",
+		Digest: "3e4ff0172959ac5f",
 	})
 }
 

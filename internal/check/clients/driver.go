@@ -41,15 +41,18 @@ type Driver struct {
 	worked   atomic.Uint32 // the kinds of call that adapters have answered without an error
 
 	// Only the test's goroutine uses these.
-	all  []*client
-	stop func() // stops the running clients, and waits for them
+	all     []*client
+	stop    func() // stops the running clients, and waits for them
+	settled bool   // see settle
 
 	background background
 
 	mu        sync.Mutex
 	rec       *Recorder
 	log       oplog.Log
-	steps     int // in log
+	steps     int      // in log
+	healedAt  int      // the length of log.Ops at the end of healing
+	tried     callKind // the kinds of request that have ended
 	nextID    int
 	pending   map[*client]*oplog.Op
 	reached   scope.Flags          // by node: it has answered in any phase
@@ -140,6 +143,9 @@ func (d *Driver) cleanup() {
 	d.over = true
 	checked := d.checked
 	d.mu.Unlock()
+	if d.scope.Isolated && !d.settled {
+		d.settle(false)
+	}
 	if !d.report() && !checked && !d.t.Failed() && !d.t.Skipped() && !scope.Panics(d.t) {
 		d.errorf("not checked: the test ended without calling Check")
 	}

@@ -25,7 +25,7 @@ const (
 )
 
 // conclude checks the history, and reports the result together with the problems of the recovery.
-func (d *Driver) conclude(problems []error) {
+func (d *Driver) conclude(problems []error) (passed bool) {
 	d.t.Helper()
 	ctx, cancel := eventually.Context(d.t, checkTime)
 	defer cancel()
@@ -42,12 +42,12 @@ func (d *Driver) conclude(problems []error) {
 	}
 	if c.Verdict == check.Valid && len(problems) == 0 {
 		capture.Notef(d.t, "dist: workload: %s: valid: checked %s in %v (%s)", d.Name, c.Checked, time.Since(began).Round(10*time.Microsecond), summarize(&d.log))
-		return
+		return true
 	}
 	// Data that a system refuses to serve does not count as lost.
 	if c.Verdict == check.Unknown && len(problems) == 0 && d.excused && d.rec.Answers > 0 && ctx.Err() == nil && d.NeedsFinalRead {
 		capture.Notef(d.t, "dist: workload: %s: no anomaly in %s, but %s", d.Name, c.Checked, c.Reason)
-		return
+		return true
 	}
 
 	var parts []string
@@ -74,6 +74,7 @@ func (d *Driver) conclude(problems []error) {
 		parts[0] = d.Name + ": " + parts[0]
 	}
 	capture.Errorf(d.t, "workload: %v", meaning(d.Name, c, problems).Text(fit(parts, maxLines)))
+	return false
 }
 
 // meaning returns the finding that a failed Check reports to a trial of explore.Run.

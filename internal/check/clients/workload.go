@@ -10,6 +10,7 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/owed"
 )
 
 // A Workload is what a Driver runs.
@@ -27,8 +28,8 @@ type Workload struct {
 	TTL time.Duration
 
 	Checker Checker
-	// Audit returns an error if a history has not exercised what the adapter offers. It may be nil.
-	Audit func(*oplog.Log) error
+	// Owed returns the items that only the Generator knows of, once the clients have stopped. It may be nil.
+	Owed func(*oplog.Log) owed.List
 	// NeedsFinalRead is true if the checker cannot decide without a final read.
 	NeedsFinalRead bool
 	// Excuse is the excuse under which Conclusion.Excused is counted.
@@ -67,6 +68,9 @@ type Recovery struct {
 	Serving []string // the nodes that have answered a read since healing
 	Sound   []string // the nodes that run on intact files, and have answered at any time
 	Skewed  bool     // some node's clock has been changed
+
+	History *oplog.Log                    // so far, with its faults; only valid during Finish
+	Afford  func(wait time.Duration) bool // see scope.Afford
 }
 
 // A Turn is a client's request for an operation.

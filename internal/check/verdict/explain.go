@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -37,6 +38,9 @@ func Explain(l *oplog.Log, c check.Conclusion) string {
 	switch {
 	case c.Verdict == check.Valid:
 		lines = wrap("", head+c.Checked, 4)
+		for _, gap := range (owed.Policy{}).Settle("", c.Owed).Gaps {
+			lines = append(lines, wrap("", gap, 3)...)
+		}
 	case c.Verdict == check.Unknown || len(c.Anomalies) == 0:
 		lines = wrap("", head+"not checked: "+c.Reason, 8)
 		if c.Checked != "" {

@@ -85,13 +85,17 @@ func Validate(l *oplog.Log) error {
 }
 
 // Check checks l by its workload and model. The verdict is Unknown if ctx ends first, or if Validate
-// fails, or if the anomalies rest on doubtful operations having had no effect.
+// fails, if a method of the adapter never works, or if the anomalies rest on doubtful operations
+// having had no effect.
 func Check(ctx context.Context, l *oplog.Log) check.Conclusion {
 	if err := Validate(l); err != nil {
 		return check.Conclusion{Reason: err.Error()}
 	}
 	run := checkers[l.Workload].check
 	c := run(ctx, l)
+	if reason := check.BrokenMethod(l); reason != "" && c.Verdict != check.Invalid {
+		c.Verdict, c.Reason, c.Mistake, c.Vacuous = check.Unknown, reason, true, false
+	}
 	first := slices.IndexFunc(l.Ops, func(o oplog.Op) bool { return o.Doubtful })
 	if c.Verdict != check.Invalid || first < 0 {
 		return c

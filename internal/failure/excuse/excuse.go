@@ -136,7 +136,7 @@ var (
 	UnansweredDequeue = &Excuse{
 		Name: "unanswered dequeue", Forgives: "An acknowledged message that is never delivered",
 		Evidence: "A call of `Dequeue` without an answer may have taken it. Each such call explains one message, and under an ordered guarantee only the head of the queue.",
-		Noun:     "missing message", Outcome: "excused by dequeues without an answer: give the adapter a Receive method to close this gap",
+		Noun:     "missing message", Outcome: "excused by dequeues without an answer",
 	}
 	SkewedLease = &Excuse{
 		Name: "skewed lease", Forgives: "A lease of a lock that ends too early, or never",

@@ -62,7 +62,43 @@ var (
 )
 
 // What workloads owe.
-var ()
+var (
+	Method = &Kind{
+		Name: "method", Required: true,
+		Missed: "A method of an [adapter](workloads.md#adapters) never succeeds, not even after healing.",
+		Remedy: "fix that method of the adapter, or remove it if it is optional",
+	}
+	Request = &Kind{
+		Name:   "request",
+		Missed: "A [kind of custom request](workloads.md#custom-workloads), or a rarely called method, never succeeds.",
+		Remedy: "fix the request, run longer, or return a rightful refusal as a result",
+	}
+	Node = &Kind{
+		Name: "node", SearchOnly: true,
+		Missed: "A node never answers a workload's clients.",
+		Remedy: "check the dial function, or accept this gap for a standby",
+	}
+	Lease = &Kind{
+		Name:   "lease",
+		Missed: "There is [no time](locks.md#leases) to test a lock's expiry, its renewal, or a release by a former owner.",
+		Remedy: "use a shorter TTL, or raise -timeout and, for a TTL of over a minute, workload.Liveness",
+	}
+	Release = &Kind{
+		Name:   "release",
+		Missed: "No released lock is acquired again before it would have expired.",
+		Remedy: "use a TTL that is much longer than a request takes",
+	}
+	Loss = &Kind{
+		Name:   "loss",
+		Missed: "A `Dequeue` without an answer [excuses a missing message](workloads.md#queues).",
+		Remedy: "give the adapter a Receive method",
+	}
+	Size = &Kind{
+		Name:   "size",
+		Missed: "A [stream](streams.md#the-clients) fails all large values, without rejecting them.",
+		Remedy: "if the system limits their size, have Publish reject them with history.ErrNotDone",
+	}
+)
 
 // What ordinary tests and sweeps owe.
 var (
@@ -95,8 +131,9 @@ var (
 
 // Table has all kinds, in the order of docs/reference/verdicts.md, whose table is generated from it.
 var Table = []*Kind{
-	Begun, Action,
+	Begun, Action, Method,
 	Search, Plan, Fault, Hit, Disk, Link, Assertion,
+	Request, Node, Lease, Release, Loss, Size,
 	Idle, Server, Encrypted, ID, Tear,
 }
 

@@ -81,7 +81,7 @@ func (a *raceAttempt) untilStalled(r round) round {
 func (k *shrinker) findAgain(ctx context.Context, until time.Time) (found bool) {
 	k.searcher.Each(ctx, false, func() (trial.Spec, bool) {
 		plan := faultplan.Plan{Seed: search.NewSeed(k.rand.Uint64())}
-		return trial.Spec{Plan: plan, Discard: true, Proven: k.failure.Space.Actions}, time.Now().Before(until)
+		return trial.Spec{Plan: plan, Brief: !k.failure.Waited, Discard: true, Proven: k.failure.Space.Actions}, time.Now().Before(until)
 	}, func(_ trial.Spec, o search.Outcome) bool {
 		found = k.recognize(o) && len(sitesOf(o.Plan.Steps)) > 0
 		if found {

@@ -234,7 +234,7 @@ func (k *shrinker) try(ctx context.Context, r round) {
 			return trial.Spec{}, false
 		}
 		c.running++
-		return trial.Spec{Plan: c.plan, Replay: true, Discard: !r.record || c.recorded != nil}, true
+		return trial.Spec{Plan: c.plan, Replay: true, Brief: !k.failure.Waited, Discard: !r.record || c.recorded != nil}, true
 	}, func(sp trial.Spec, o search.Outcome) bool {
 		c, same := k.candidate(sp.Plan), k.recognize(o)
 		c.running--

@@ -39,6 +39,7 @@ type Result struct {
 	Reached    map[string]bool  // whether each node of a workload has answered a client
 	Took       time.Duration    // without Setup
 	Setup      time.Duration    // spent on building, waiting for capacity, starting and stopping the cluster
+	Waited     bool             // it has run a check that Spec.Brief would have left out
 
 	// What went wrong.
 	Exits     []Exit       // in order

@@ -22,6 +22,7 @@ type Spec struct {
 	Replay bool
 	Limit  time.Duration // the timeout after which the trial counts as hung; 0: five minutes
 	Known  finding.Set   // the failures that the user has accepted
+	Brief  bool          // leave out the checks that have to wait, such as for a lease to expire
 
 	// These fields describe the replay of a saved plan.
 	Try    int    // from 0; selects the values for the calls of Choose that the plan lacks

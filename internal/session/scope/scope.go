@@ -29,6 +29,7 @@ type Scope struct {
 	clock    clock
 	waits    [ForAnswers + 1]atomic.Int32 // the number of waits in progress, by Wait
 	futility futility
+	waited   atomic.Bool // see Afford
 	values   map[any]any // by *Key; guarded by the registry
 }
 
@@ -70,6 +71,7 @@ type Trial struct {
 	Name    string
 	Seed    uint64
 	Limit   time.Duration    // how long it may run
+	Brief   bool             // Afford allows nothing
 	Discard bool             // see Terms
 	Aborted context.Context  // canceled when the trial has to stop, including its cleanups
 	Log     func() []Message // returns its messages so far

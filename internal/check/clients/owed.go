@@ -1,0 +1,61 @@
+package clients
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/session/account"
+)
+
+// This file accounts for what the clients have exercised.
+
+// brokenAfter is the number of errors on a healed cluster after which a method that has never succeeded counts as broken.
+const brokenAfter = 5
+
+// settle reports what the workload owes, once its clients have stopped. A run that has not passed reports only what it
+// has met, which counts for the rest of a search: its failure may be why it has missed the other items.
+func (d *Driver) settle(passed bool) {
+	d.t.Helper()
+	d.settled = true
+	list := d.owedMethods()
+	for _, n := range d.nodes {
+		why := fmt.Sprintf("never answered a client (last error: %s)", cmp.Or(d.served[n.Name()].failure, noResponse))
+		list = append(list, owed.Node.Item(n.Name(), d.reached[n.Name()], why))
+	}
+	if d.Owed != nil {
+		list = append(list, d.Owed(&d.log)...)
+	}
+	if d.result != nil {
+		list = append(list, d.result.Owed...)
+	}
+	account.Settle(d.t, slices.DeleteFunc(list, func(i owed.Item) bool { return !i.Met && !passed })...)
+}
+
+func (d *Driver) owedMethods() (list owed.List) {
+	healed := check.Methods(d.Name, d.log.Ops[d.healedAt:])
+	for _, m := range check.Methods(d.Name, d.log.Ops) {
+		why := fmt.Sprintf("never succeeded (last error: %s)", m.LastError)
+		switch {
+		case m.Successes > 0:
+			list = append(list, owed.Method.Item(m.Name, true, ""), owed.Request.Item(m.Name, true, ""))
+		case !d.excused && slices.ContainsFunc(healed, func(h check.Method) bool { return h.Name == m.Name && h.Errors >= brokenAfter }):
+			list = append(list, owed.Method.Unmet(m.Name, why))
+		default:
+			list = append(list, owed.Request.Unmet(m.Name, why))
+		}
+	}
+	return list
+}
+
+// unproven returns a line for each method that has never succeeded, each preceded by a newline. d.mu is held.
+func (d *Driver) unproven() (lines string) {
+	for _, m := range check.Methods(d.Name, d.log.Ops) {
+		if m.Successes == 0 && !m.Secondary {
+			lines += fmt.Sprintf("\n  not checked: %s never succeeded", m.Name)
+		}
+	}
+	return lines
+}

@@ -1,0 +1,201 @@
+package clients_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/check/clients"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/workload"
+)
+
+// A trimming generator adds calls of Trim to the operations of its system.
+type trimming struct {
+	generator
+	calls *int // how many are left
+	works time.Time
+}
+
+func (g trimming) Next(turn clients.Turn) []oplog.Step {
+	if *g.calls == 0 || turn.Want != clients.Anything || turn.Rand.IntN(4) > 0 {
+		return g.generator.Next(turn)
+	}
+	*g.calls--
+	return []oplog.Step{{Func: oplog.Trim}}
+}
+
+func (g trimming) Perform(ctx context.Context, adapter any, steps []oplog.Step) (clients.Result, error) {
+	if steps[0].Func == oplog.Trim && time.Now().Before(g.works) {
+		return nil, errRefused
+	}
+	return g.generator.Perform(ctx, adapter, steps)
+}
+
+type stateless struct{ *conn }
+
+func (stateless) State(context.Context) (uint64, string, error) { return 0, "", errRefused }
+
+//dist:nodes=3 reuse
+func TestMethodNeverWorks(t *testing.T) {
+	c := dist.Require(t)
+	for name, test := range map[string]struct {
+		calls  int
+		broken time.Duration
+		unmet  []string
+	}{
+		"never":             {10, time.Hour, []string{"method:Trim"}},
+		"too few calls":     {2, time.Hour, []string{"request:Trim"}},
+		"recovers the last": {1000, patience / 2, nil},
+	} {
+		simulate(t, c, name, func(t *testing.T, s *system) {
+			s.workload.Generator = trimming{generator{s}, &test.calls, time.Now().Add(test.broken)}
+			s.start().Check()
+			s.tb.want(passes, "") // the search decides
+			s.wantUnmet(test.unmet...)
+		})
+	}
+	simulate(t, c, "the trial ends early", func(t *testing.T, s *system) {
+		s.workload.Generator = trimming{generator{s}, new(10), time.Now().Add(time.Hour)}
+		s.start()
+		time.Sleep(time.Second)
+		s.tb.end()
+		s.wantUnmet()
+		if got := s.tb.scope.Tally.Counts().Owed; !slices.Contains(got, owed.Method.Item("Put", true, "")) {
+			t.Errorf("Put is not met: %v", got)
+		}
+	})
+	simulate(t, c, "Get", func(t *testing.T, s *system) {
+		s.answer = refuses(func(r request) bool { return !r.write })
+		s.run()
+		s.tb.want(finding.Timeout, "not checked: Get never succeeded")
+	})
+	simulate(t, c, "State", func(t *testing.T, s *system) {
+		s.workload.Dial = func(n *dist.Node) (any, error) { return stateless{s.dial(n)}, nil }
+		s.run()
+		if !s.tb.want(finding.Timeout, "not checked: State never succeeded").Refused {
+			t.Error("a search would not try it without faults")
+		}
+	})
+}
+
+//dist:nodes=3 reuse
+func TestNodeNeverAnswers(t *testing.T) {
+	simulate(t, dist.Require(t), "standby", func(t *testing.T, s *system) {
+		s.answer = refuses(func(r request) bool { return r.node == "node-2" })
+		s.run()
+		s.tb.want(passes, "")
+		s.wantUnmet("node:node-2")
+	})
+}
+
+// A shop cannot sell.
+type shop struct{ requests atomic.Int64 }
+
+func (s *shop) Do(_ context.Context, verb string) (int64, error) {
+	time.Sleep(latency)
+	if verb == "sell" {
+		return 0, errUnknown
+	}
+	return s.requests.Add(1), nil
+}
+
+//dist:nodes=3 reuse
+func TestRequestNeverWorks(t *testing.T) {
+	simulate(t, dist.Require(t), "sell", func(t *testing.T, s *system) {
+		spec := workload.Spec[string, int64]{Name: "shop", Check: func([]workload.Operation[string, int64]) []workload.Anomaly { return nil }}
+		spec.Next = func(r *rand.Rand, write bool) string {
+			if write {
+				return []string{"buy", "sell"}[r.IntN(2)]
+			}
+			return "count"
+		}
+		dial := func(*dist.Node) (workload.CustomClient[string, int64], error) { return new(shop), nil }
+		workload.Custom(s.tb, s.cluster, spec, dial, workload.Seed(1)).Check()
+		s.tb.want(passes, "")
+		s.wantUnmet("request:shop/write=sell")
+	})
+}
+
+// A limitedLog is a correct stream that fails values above a size.
+type limitedLog struct {
+	limit  atomic.Int64
+	fail   func(context.Context) error
+	mu     sync.Mutex
+	events []workload.Event
+}
+
+func (l *limitedLog) Publish(ctx context.Context, key, value string) (uint64, error) {
+	time.Sleep(latency)
+	if int64(len(value)) > l.limit.Load() {
+		return 0, l.fail(ctx)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.events = append(l.events, workload.Event{Position: uint64(len(l.events) + 1), Key: key, Value: value})
+	return uint64(len(l.events)), nil
+}
+
+func (l *limitedLog) Watch(ctx context.Context, after uint64, emit func(workload.Event)) error {
+	for ; ctx.Err() == nil; time.Sleep(latency) {
+		l.mu.Lock()
+		events := l.events[after:]
+		l.mu.Unlock()
+		for _, e := range events {
+			emit(e)
+			after = e.Position
+		}
+	}
+	return ctx.Err()
+}
+
+//dist:nodes=3 reuse
+func TestSizeLimit(t *testing.T) {
+	c := dist.Require(t)
+	start := func(s *system, l *limitedLog) *workload.Workload {
+		dial := func(*dist.Node) (workload.StreamClient, error) { return l, nil }
+		return workload.Stream(s.tb, s.cluster, workload.NoGaps, dial, workload.Seed(1), workload.Liveness(liveness)) // this seed pads
+	}
+	rejects := func(context.Context) error { return errRefused }
+	for name, test := range map[string]struct {
+		limit int64
+		fail  func(context.Context) error
+		size  int // of the last value; 0: any
+		unmet []string
+	}{
+		"no limit":      {1 << 20, rejects, 8192, nil},
+		"NOTIFY":        {7999, rejects, 4096, nil},
+		"varchar":       {255, rejects, 128, nil},
+		"unknown error": {7999, func(context.Context) error { return errUnknown }, 4096, []string{"size"}},
+		"hangs":         {7999, await, 0, []string{"size"}},
+	} {
+		simulate(t, c, name, func(t *testing.T, s *system) {
+			l := &limitedLog{fail: test.fail}
+			time.AfterFunc(timeout/2, func() { l.limit.Store(test.limit) }) // a slow start is not a limit
+			start(s, l).Check()
+			s.tb.want(passes, "")
+			s.wantUnmet(test.unmet...)
+			if last := l.events[len(l.events)-1].Value; test.size > 0 && len(last) != test.size {
+				t.Errorf("%s has %d bytes, want %d", strings.TrimRight(last, "x"), len(last), test.size)
+			}
+		})
+	}
+	simulate(t, c, "begins after a fault", func(t *testing.T, s *system) {
+		l := &limitedLog{fail: rejects}
+		l.limit.Store(1 << 20)
+		w := start(s, l)
+		s.inject(fault.Pause, "node-1")
+		l.limit.Store(7999)
+		w.Check()
+		s.tb.want(finding.Timeout, "no client completed a write")
+	})
+}

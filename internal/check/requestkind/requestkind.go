@@ -1,0 +1,102 @@
+// Package requestkind finds the kinds of request in a custom workload that never succeed. A workload.Spec does not name its
+// kinds, so they are inferred: a kind is the requests that agree in a field that has only a few values.
+package requestkind
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+
+	"github.com/distkit/dist/internal/failure/owed"
+)
+
+// A Call is a request and its outcome.
+type Call struct {
+	In    any
+	OK    bool
+	Error string
+}
+
+const (
+	maxFields = 64
+	maxValues = 16 // a field with more is data, such as an ID
+	// A field with this many names, or plain numbers, is taken to select the operation.
+	fewNames   = 8
+	fewNumbers = 4
+	// A value of any other field counts only if the probability that all its calls failed by chance is below this.
+	unlikely = 1e-4
+)
+
+// A kind is the calls that share a trait.
+type kind struct {
+	trait
+	met    bool
+	failed []int // indexes of calls, until it is met
+}
+
+// Owed returns an item for each kind among calls that have the same chance of success, such as all writes. Subjects begin
+// with prefix. Of several unmet kinds that describe the same calls, only one is listed.
+func Owed(prefix string, calls []Call) (list owed.List) {
+	failures := 0
+	for _, c := range calls {
+		if !c.OK {
+			failures++
+		}
+	}
+	var suspects []*kind
+	for _, values := range group(calls) {
+		for _, k := range values {
+			chance := math.Pow(float64(failures)/float64(len(calls)), float64(len(k.failed)))
+			if k.met {
+				list = append(list, owed.Request.Item(prefix+k.String(), true, ""))
+			} else if len(k.failed) > 1 && (len(values) <= k.few || chance < unlikely) {
+				suspects = append(suspects, k)
+			}
+		}
+	}
+	slices.SortStableFunc(suspects, func(a, b *kind) int { return cmp.Or(len(b.failed)-len(a.failed), b.few-a.few) })
+	listed := make([]bool, len(calls))
+	for _, k := range suspects {
+		if !slices.ContainsFunc(k.failed, func(i int) bool { return !listed[i] }) {
+			continue
+		}
+		for _, i := range k.failed {
+			listed[i] = true
+		}
+		last := calls[k.failed[len(k.failed)-1]]
+		list = append(list, owed.Request.Unmet(prefix+k.String(), fmt.Sprintf("never succeeded (last error: %s)", last.Error)))
+	}
+	return list
+}
+
+// group returns the kinds of each field that has at most maxValues.
+func group(calls []Call) (fields [][]*kind) {
+	index := make(map[field]int)
+	for i, c := range calls {
+		walk(reflect.ValueOf(&c.In).Elem(), "", maxDepth, func(t trait) {
+			f, ok := index[t.field]
+			if !ok {
+				if len(fields) == maxFields {
+					return
+				}
+				f, fields = len(fields), append(fields, nil)
+				index[t.field] = f
+			}
+			if len(fields[f]) > maxValues {
+				return
+			}
+			at := slices.IndexFunc(fields[f], func(k *kind) bool { return k.value == t.value })
+			if at < 0 {
+				at, fields[f] = len(fields[f]), append(fields[f], &kind{trait: t})
+			}
+			if k := fields[f][at]; c.OK {
+				k.met = true
+			} else if !k.met {
+				k.failed = append(k.failed, i)
+			}
+		})
+	}
+	return slices.DeleteFunc(fields, func(values []*kind) bool { return len(values) > maxValues })
+}

@@ -1,0 +1,171 @@
+package workload
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/clients"
+	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/sys/sleep"
+)
+
+// This file takes leases through their whole life during the final read. The random holders of holders.go do that only in
+// a run of many TTLs. The probes run side by side on a healed cluster, so they need little more than one.
+
+// A probe is a new lock with two scripted owners. The second keeps asking for the lock while the first holds it.
+type probe struct {
+	finalLock
+	first, second script
+	patience      time.Duration // how long each owner may take to get the lock
+	giveUp        time.Time     // when that has passed; the checker then says what is missing
+	grants        int
+	replaced      signal // the second owner has had the lock
+	left          signal // the first owner's script has ended
+	done          signal // so has the second's
+}
+
+// A script is what an owner of a probe does once it has the lock.
+type script func(*probe, *holder, *clients.Session)
+
+// maxProbedTTL is the longest TTL that Check waits for, unless Liveness is longer.
+const maxProbedTTL = time.Minute
+
+// startProbes adds the probes for which there is time.
+func (g *locks) startProbes(r clients.Recovery) {
+	// More anomalies could change the identity of a failure, and so the meaning of its saved plan.
+	c := check.Lock(context.Background(), r.History)
+	if c.Verdict == check.Invalid {
+		return
+	}
+	begin, slack := time.Now(), g.options.Liveness
+	if r.Skewed { // the expiry may be hours away
+		begin, slack = begin.Add(check.SkewAftermath), g.options.Timeout
+	}
+	add := func(patience time.Duration, first, second script) *probe {
+		g.last++
+		p := &probe{
+			finalLock: finalLock{name: freshLock + g.last, notUntil: begin}, first: first, second: second,
+			patience: patience, giveUp: begin.Add(patience), replaced: make(signal), left: make(signal), done: make(signal),
+		}
+		g.last++ // the spare lock is named in the same way
+		g.probes = append(g.probes, p)
+		return p
+	}
+	if slices.ContainsFunc(c.Owed.Unmet(), func(i owed.Item) bool { return i.Kind == owed.Release.Name }) {
+		add(g.options.Patience(), releaseAtOnce, releaseAtOnce)
+	}
+	if g.ttl > max(maxProbedTTL, g.options.Liveness) || !r.Afford(g.ttl*5/4) {
+		return
+	}
+	patience := g.ttl + max(slack, g.expiryMargin()+g.options.Timeout)
+	g.expired = add(patience, abandon, releaseAtOnce).done
+	add(patience, afterRenewing(abandon), releaseAtOnce)
+	add(patience, outlast, releaseAtOnce)
+	add(patience, whenReplaced(releaseLate), awaitFirst)
+	add(patience, whenReplaced(releaseAtOnce), awaitFirst)
+	add(patience, afterRenewing(whenReplaced(releaseAtOnce)), releaseBeforeFirst)
+}
+
+// expiryMargin is how much later than one lease another may expire, since servers look for expired leases periodically.
+func (g *locks) expiryMargin() time.Duration { return max(g.ttl/4, min(g.ttl, time.Second)) }
+
+// probeOf returns the probe that is waiting for an owner of a lock, or nil.
+func (g *locks) probeOf(name oplog.Value) *probe {
+	for _, p := range g.probes {
+		if p.name == name && p.grants < 2 {
+			return p
+		}
+	}
+	return nil
+}
+
+// grant returns the sequel for the probe's next owner.
+func (p *probe) grant(h *holder) clients.Sequel {
+	p.grants++
+	p.giveUp = time.Now().Add(p.patience)
+	run, ended := p.first, p.left
+	if p.grants == 2 {
+		run, ended = p.second, p.done
+	}
+	return func(s *clients.Session) {
+		s.Detach(func(s *clients.Session) {
+			run(p, h, s)
+			s.Sync(func(*rand.Rand) { close(ended) })
+		})
+	}
+}
+
+// timedOut reports whether an attempt has failed to get the lock after the probe's patience had run out.
+func (p *probe) timedOut() bool { return p.notUntil.After(p.giveUp) }
+
+// over reports whether the final read need not wait for the probe.
+func (p *probe) over() bool { return p.left.fired() && p.done.fired() || p.timedOut() }
+
+// releaseAtOnce renews first, like any brief holder.
+func releaseAtOnce(_ *probe, h *holder, s *clients.Session) { h.finish(s) }
+
+func abandon(_ *probe, h *holder, s *clients.Session) { h.vanish(s) }
+
+// afterRenewing tests the lease that Renew grants, instead of the one from Acquire.
+func afterRenewing(next script) script {
+	return func(p *probe, h *holder, s *clients.Session) {
+		h.renew(s)
+		next(p, h, s)
+	}
+}
+
+// outlast keeps the lock until its first lease would have expired.
+func outlast(_ *probe, h *holder, s *clients.Session) {
+	for end := time.Now().Add(h.ttl * 6 / 5); !h.lost && time.Now().Before(end) && sleep.For(s.Context(), h.ttl/4) == nil; {
+		h.renew(s)
+	}
+	h.finish(s)
+}
+
+// whenReplaced stays silent until the lock has passed to the second owner. That never happens if the adapter keeps its lock
+// alive, so the owner gives up soon after an abandoned lock has expired.
+func whenReplaced(next script) script {
+	return func(p *probe, h *holder, s *clients.Session) {
+		ctx := s.Context()
+		if p.replaced.sleep(ctx, h.ttl) {
+			select {
+			case <-h.expired:
+				p.replaced.sleep(ctx, h.expiryMargin())
+			case <-p.replaced:
+			case <-ctx.Done():
+			}
+		}
+		if p.replaced.fired() {
+			next(p, h, s)
+		} else if ctx.Err() == nil {
+			h.finish(s)
+		}
+	}
+}
+
+// releaseLate releases another owner's lock, and then tries to take it: that owner's Renew may not notice the loss.
+func releaseLate(_ *probe, h *holder, s *clients.Session) {
+	h.release(s)
+	if s.Connected() {
+		var attempt oplog.Step
+		s.Sync(func(*rand.Rand) { attempt = h.attempt(h.name)[0] })
+		s.Do(attempt, nil)
+	}
+}
+
+// awaitFirst holds the lock while the first owner wakes up.
+func awaitFirst(p *probe, h *holder, s *clients.Session) {
+	close(p.replaced)
+	<-p.left
+	h.finish(s)
+}
+
+// releaseBeforeFirst lets the first owner wake up to a free lock.
+func releaseBeforeFirst(p *probe, h *holder, s *clients.Session) {
+	h.finish(s)
+	close(p.replaced)
+}
