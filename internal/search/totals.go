@@ -26,8 +26,8 @@ type Totals struct {
 	Uncounted  flags            `json:"uncounted"` // kinds that were injected where hits cannot be counted
 	Points     point.Hits       `json:"points"`
 	Sometimes  flags            `json:"sometimes"`
-	Reached    flags            `json:"reached"`            // by node
-	LeftOut    flags            `json:"left_out,omitempty"` // only in the results of earlier releases, which have no Owed
+	Reached    flags            `json:"reached"`  // by node
+	LeftOut    flags            `json:"left_out"` // only in the results of earlier releases, which have no Owed
 	Owed       owed.List        `json:"owed,omitempty"`
 	Limits     flags            `json:"limits"`
 	Excused    map[string]int   `json:"excused"` // by the name of the excuse
