@@ -145,6 +145,16 @@ func checkFileName(text string) (problem, remedy string) {
 	return checkText(text)
 }
 
+func checkServerName(text string) (problem, remedy string) {
+	invalid := func(r rune) bool {
+		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-._", r)
+	}
+	if strings.ContainsFunc(text, invalid) || !strings.ContainsFunc(text, unicode.IsLetter) {
+		return "is not a host name", `write a name from the server's certificate, without a port, such as "api.test"`
+	}
+	return "", ""
+}
+
 func checkEnvName(text string) (problem, remedy string) {
 	switch {
 	case text == "" || strings.ContainsFunc(text, func(r rune) bool { return r == '=' || !unicode.IsGraphic(r) }):

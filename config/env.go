@@ -64,13 +64,13 @@ func (l *loader) replace(prefix, key string, fields []field) {
 		switch key {
 		case "ready.https", "dockerfile":
 		case "ready.http":
-			others = append(slices.Clone(group), "ready.cert", "ready.key")
+			others = append(slices.Clone(group), "ready.cert", "ready.key", "ready.server_name")
 		case "ready.grpc":
 			others = append(slices.Clone(group), "ready.path")
 		case "package", "command", "image":
 			others = slices.Concat(group, buildKeys)
 		default:
-			others = append(slices.Clone(group), "ready.path", "ready.cert", "ready.key")
+			others = append(slices.Clone(group), "ready.path", "ready.cert", "ready.key", "ready.server_name")
 		}
 		for _, f := range fields {
 			s, set := l.config.sources[prefix+f.key]

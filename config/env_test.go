@@ -47,6 +47,8 @@ func another(t *testing.T, f field) string {
 		"ready.exec":                "other",
 		"ready.cert":                "/other",
 		"ready.key":                 "/other",
+		"ready.server_name":         "other",
+		"inputs":                    `["$OTHER"]`,
 		"ready.grpc":                "a",
 		"reset":                     "none",
 		"user":                      "other",

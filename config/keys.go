@@ -158,6 +158,8 @@ func (p *Program) fields() []field {
 			"Files and directories copied verbatim into each fresh node directory: maps the destination name to a path relative to this file. In a container the destination may be absolute."},
 		field{"init", commandsValue{&p.Init},
 			"Commands that run once in each fresh node directory, after `files` and `copy` and before the program first starts; Go templates."},
+		field{"inputs", inputsValue{&p.Inputs},
+			"Everything that the program and its commands read: files and directories relative to this file, and variables as `$NAME`. If not set, its tests are never [cached](inputs.md). A `package` also needs `$GOFLAGS` in the list."},
 	)...)
 }
 
@@ -190,6 +192,8 @@ func (r *Ready) fields(log bool) []field {
 			"A PEM file with the client certificate that `ready.https` or `ready.grpc` presents, relative to this file."},
 		{"ready.key", textValue{&r.Key, "a file", checkFileName},
 			"A PEM file with the key of `ready.cert`, if that file does not include it."},
+		{"ready.server_name", textValue{&r.ServerName, "a host name", checkServerName},
+			"The name that `ready.https` or `ready.grpc` sends in the TLS handshake (SNI) and as the request's host. It is not resolved."},
 		{"ready.timeout", durationValue{&r.Timeout, time.Millisecond, 24 * time.Hour},
 			"How long a node may take to become ready; defaults to the effective start timeout."},
 	}

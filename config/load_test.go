@@ -300,7 +300,7 @@ func TestWrongFile(t *testing.T) {
 			`distributed.toml:2:3: unknown section ["a\tb"]; known are cluster, fallback, ci, network, resources, kubernetes, artifacts, program, attach`}},
 		{"unknown table", "[cluster.x]\n[program.x.y]\n[program.x]\ncommand = ['x']", nil, []string{
 			`distributed.toml:1:10: unknown key "x" in [cluster]; known are mode, engine, default_nodes, max_nodes, reuse, short, start_timeout, stop_timeout, instrument`,
-			`distributed.toml:2:12: unknown key "y" in [program.x]; known are package, command, image, dockerfile, context, build_args, entrypoint, memory, cpus, failpoints, instrument, args, env, ports, derived_ports, ready, stop, reset, user, after, files, copy, init`}},
+			`distributed.toml:2:12: unknown key "y" in [program.x]; known are package, command, image, dockerfile, context, build_args, entrypoint, memory, cpus, failpoints, instrument, args, env, ports, derived_ports, ready, stop, reset, user, after, files, copy, init, inputs`}},
 		{"section as a value", "cluster = 3\nprogram = 'x'", nil, []string{
 			`distributed.toml:1:11: cluster is the integer 3; it must be a table: [cluster]`,
 			`distributed.toml:2:11: program is the string "x"; write a section [program.NAME]`}},
@@ -491,7 +491,7 @@ func TestWrongFile(t *testing.T) {
 			`distributed.toml:2:25: attach.s.nodes has the port a in element 1 and not in element 2; name the same ports for every node`,
 			`distributed.toml:2:27: attach.s.nodes has the port b in element 2 and not in element 1; name the same ports for every node`}},
 		{"ready of an attached cluster", "[attach.s]\nnodes = [{ a = 'h:1' }]\nready = { log = 'x' }\n[attach.t]\nnodes = [{ a = 'h:1' }]\nready = { tcp = 'b' }", nil, []string{
-			`distributed.toml:3:11: unknown key "log" in [attach.s.ready]; known are http, https, path, tcp, exec, grpc, cert, key, timeout`,
+			`distributed.toml:3:11: unknown key "log" in [attach.s.ready]; known are http, https, path, tcp, exec, grpc, cert, key, server_name, timeout`,
 			`distributed.toml:6:17: attach.t.ready.tcp names the port "b", which is not declared; *`}},
 
 		{"syntax", "[cluster]\nmax_nodes 3", nil, []string{`distributed.toml:2:11: expected '=' after key`}},

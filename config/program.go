@@ -41,6 +41,10 @@ type Program struct {
 	// path of a file or directory on this machine.
 	Copy map[string]string `toml:"copy" json:",omitempty"`
 
+	// Inputs lists what the program and its commands read: absolute paths of files and directories, and variables as "$NAME".
+	// If it is nil, that is unknown, and Go's test cache does not keep the results of the program's tests.
+	Inputs *[]string `toml:"inputs" json:",omitempty"`
+
 	// Only containers have these.
 	Dockerfile string            `toml:"dockerfile" json:",omitempty"` // that Image is built from; absolute
 	Context    string            `toml:"context" json:",omitempty"`    // the directory of that build; absolute
@@ -73,6 +77,8 @@ type Ready struct {
 	HTTPS string `toml:"https" json:",omitempty"` // as HTTP, over TLS
 	Cert  string `toml:"cert" json:",omitempty"`  // PEM file with the client certificate for HTTPS or GRPC; absolute
 	Key   string `toml:"key" json:",omitempty"`   // PEM file with its key; absolute; "": Cert has it
+
+	ServerName string `toml:"server_name" json:",omitempty"` // that HTTPS or GRPC asks for, by SNI and as the request's host; "": the node's address
 }
 
 // Stop says how a node is asked to end, and how long it may take.

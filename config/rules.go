@@ -161,6 +161,7 @@ func (l *loader) checkProgram(p *Program) {
 	l.checkTemplates(section, p.Ports, false, templates)
 	l.readFiles(p, prefix)
 	l.checkCopy(p, prefix+"copy")
+	l.resolveInputs(p, prefix+"inputs")
 	l.checkReady(&p.Ready, prefix, section, p.Ports, false)
 	if p.Image == "" { // otherwise the paths are those of the container
 		l.resolve(prefix+"command", p.Command)
@@ -263,6 +264,9 @@ func (l *loader) checkReady(r *Ready, prefix string, section pos, ports []string
 		if r.HTTPS == "" && r.GRPC == "" {
 			l.failKey(prefix+"ready.cert", section, "is given without https or grpc", `add https = "PORT", or remove cert`)
 		}
+	}
+	if r.ServerName != "" && r.HTTPS == "" && r.GRPC == "" {
+		l.failKey(prefix+"ready.server_name", section, "is given without https or grpc", `add https = "PORT", or remove server_name`)
 	}
 	if r.Key != "" {
 		r.Key = l.absolute(prefix+"ready.key", r.Key)

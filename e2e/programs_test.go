@@ -247,7 +247,7 @@ func TestEditProgram(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "a.test") // which is linked again only where it changes
 	test := func(status int, want ...string) {
 		t.Helper()
-		r := Prepare(t, "GOWORK=off DIST_FALLBACK_UNAVAILABLE=skip", exec.Command("go", "test", "-vet=off", "-o="+binary, "-run=Starts", "."))
+		r := Prepare(t, "GOWORK=off DIST_FALLBACK_UNAVAILABLE=skip DIST_PROGRAM_KV_INPUTS=$GOFLAGS", exec.Command("go", "test", "-vet=off", "-o="+binary, "-run=Starts", "."))
 		r.Cmd.Dir = dir
 		r.Cmd.Env = append(r.Cmd.Env, "XDG_CACHE_HOME="+cache, "TMPDIR="+tmp)
 		r.Cache, r.Tmp = cache, tmp

@@ -2,9 +2,12 @@ package runtime
 
 import (
 	"context"
+	"testing"
 
 	"github.com/distkit/dist/internal/node"
 	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/sys/inputs"
+	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -19,7 +22,10 @@ func Load(p requirement.Plan) { theSession.Load(p) }
 
 // Main is what dist.Main does.
 func Main(m interface{ Run() int }) int {
-	node.Divert()
+	node.Divert(m)
+	_, bare := m.(*testing.M)
+	workdir.Begin(!bare)
+	inputs.Begin()
 	theSession.Begin()
 	return theSession.End(m.Run())
 }

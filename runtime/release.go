@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sys/inputs"
 )
 
 // release ends the lease when its test ends.
@@ -18,6 +19,7 @@ func (h *Held) release() {
 	t := h.t
 	t.Helper()
 	defer h.request.Scope.Pause()()
+	defer inputs.Collect() // after the cleanups on the nodes
 	if !h.parallel && scope.IsParallel(t) {
 		t.Error(h.request.LateParallel().Error())
 	}

@@ -155,6 +155,13 @@ func TestTLS(t *testing.T) {
 	want(t, ask(t, open), "")
 	want(t, ask(t, mutual), "TLS failed")
 
+	byName := credentials.NewTLS(&tls.Config{GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		return map[string]*tls.Certificate{"api.test": &cert}[hello.ServerName], nil
+	}})
+	named := serve(t, func(s *grpc.Server) { healthpb.RegisterHealthServer(s, h) }, grpc.Creds(byName))
+	want(t, ask(t, named), "set ready.server_name")
+	want(t, askWith(t, named, config.Ready{GRPC: "rpc", ServerName: "api.test"}), "")
+
 	ready := config.Ready{GRPC: "rpc", Cert: filepath.Join(t.TempDir(), "cert"), Key: filepath.Join(t.TempDir(), "key")}
 	want(t, askWith(t, mutual, ready), "read ready.cert")
 	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)

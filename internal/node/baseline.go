@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
@@ -57,7 +58,7 @@ func (b *baseline) Restore() error {
 			}
 		}
 	}
-	return os.Chdir(b.dir)
+	return os.NewSyscallError("chdir", syscall.Chdir(b.dir)) // os.Chdir would make the directory an input
 }
 
 // Compare notes what is there now and was not then. What is just ending gets a

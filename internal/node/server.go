@@ -20,6 +20,8 @@ import (
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/node/profile"
+	"github.com/distkit/dist/internal/sys/inputs"
+	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/wire"
 )
 
@@ -34,11 +36,15 @@ type Parent interface {
 var Adopted Parent
 
 // Divert serves calls and exits if this process is a node. It returns only if this process is to run the tests.
-func Divert() {
+// m is the argument of dist.Main.
+func Divert(m any) {
+	parent := Adopted
 	if c := process.Inherited(); c != nil {
-		Serve(c)
-	} else if Adopted != nil {
-		Serve(Adopted)
+		parent = c
+	}
+	if parent != nil {
+		inputs.Report(m)
+		Serve(parent)
 	}
 }
 
@@ -117,6 +123,12 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 			wire.Unmarshal[nodeproto.Identity](body) // a rehearsal, see Identity
 		}
 		return nil, nil
+	case nodeproto.MethodChdir:
+		move, err := wire.Unmarshal[workdir.Move](body)
+		if err != nil {
+			return nil, fmt.Errorf("decode the working directory: %w", err)
+		}
+		return nil, move.Follow()
 	case nodeproto.MethodReset:
 		if l := n.lease(); l != nil && l.wantsSignal() { // the node is stopped instead
 			return nil, errors.New("a handler of SIGTERM may exit")
@@ -174,6 +186,10 @@ func (n *nodeSide) assign(id nodeproto.Identity) {
 	default:
 		// Keep the baseline: a node that was found clean at the end of a lease is still in the state that it began the lease
 		// with.
+	}
+	for _, v := range nodeproto.NoProxy(os.Environ(), &id) { // the baseline undoes this
+		name, value, _ := strings.Cut(v, "=")
+		os.Setenv(name, value)
 	}
 	if id.Debug {
 		allowTracer()

@@ -18,8 +18,10 @@ import (
 	"github.com/distkit/dist/internal/session/recording"
 	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/internal/sys/testflag"
+	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -43,6 +45,7 @@ type Session struct {
 	usesTempDir func() bool // see UsesTempDir
 
 	config    *config.Config // as last read
+	configDir string         // where the search for distributed.toml begins
 	configErr error
 	warned    bool   // a test has received the configuration's warnings
 	configFor uint64 // fingerprint of the environment it was read with; 0: not read inside m.Run yet
@@ -63,14 +66,14 @@ func (s *Session) Begin() {
 		return
 	}
 	s.began, s.start = true, time.Now()
-	engine := process.New()
+	engine := process.NewIn(workdir.Start())
 	standby.Enable(engine)
-	s.dir, _ = os.Getwd()
+	s.dir, s.configDir = directories()
 	s.shared.report = summary.Open(s.plans.All())
 	s.shared.leases, s.shared.ask = &s.stalls.tests, s.stalls.ask
 	owner := runsOwner()
 	s.cover = readCoverDirs()
-	s.manager = manager.New(engine, s.cover.NodeEnv)
+	s.manager = manager.New(engine, func() []string { return inputs.NodeEnv(s.cover.NodeEnv()) })
 	s.manager.Programs(s.cover.ProgramEnv)
 	s.manager.LeaseFrom(owner)
 	scope.TempRoot, scope.Skipped = s.manager.Root, s.shared.report.Unable
@@ -101,7 +104,7 @@ func (s *Session) prepare(short bool) {
 	s.manager.Prepare()
 	// This is only to warm up. Require reads the configuration again, at a time when Go's test cache records the read, and
 	// reports any errors in it.
-	if c, err := config.Load(s.dir, config.Expect(s.plans.ConfigFile())); err == nil {
+	if c, err := config.Load(s.configDir, config.Expect(s.plans.ConfigFile())); err == nil {
 		if os.Getenv(EnvDebug) != "" {
 			c = patient(c)
 		}
@@ -188,7 +191,7 @@ var environSeed = maphash.MakeSeed()
 func (s *Session) configuration() (*config.Config, error) {
 	print := maphash.String(environSeed, strings.Join(os.Environ(), "\x00")) | 1
 	if s.configFor != print {
-		s.config, s.configErr = config.Load(s.dir, config.Expect(s.plans.ConfigFile()))
+		s.config, s.configErr = config.Load(s.configDir, config.Expect(s.plans.ConfigFile()))
 		s.configFor = print
 	}
 	return s.config, s.configErr

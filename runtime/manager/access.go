@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -34,6 +35,7 @@ func (n *Node) access(ctx context.Context, name string, op lease.Op) (lease.Repl
 
 // Exec runs a command where the node runs, and returns its standard output. See dist.Node.Exec.
 func (n *Node) Exec(ctx context.Context, argv []string) ([]byte, error) {
+	inputs.Touch(inputs.Unknown) // the command may read anything
 	r, err := n.access(ctx, fmt.Sprintf("exec `%s` on %s", diagnostics.CommandLine(argv), n.Name()), lease.Op{Kind: lease.Exec, Argv: argv})
 	out := r.Output
 	if err != nil && len(out.Stderr) > 0 {

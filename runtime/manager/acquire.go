@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/spelling"
@@ -150,7 +151,6 @@ func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	defer cancel()
 	l, tried, err := build(startCtx, r, d, m.lease(found))
 	if err != nil {
-		m.touch(ctx, r)
 		return nil, r.failed(ctx, d, err, tried, begin)
 	}
 	l.Tried, l.Wait, l.began = tried, time.Since(begin), begin
@@ -208,7 +208,10 @@ func (m *Manager) leaseFrom(ctx context.Context, r Request, d Decision, found fi
 		return nil, failed, err
 	}
 	info := held.Info
-	program.Touch(info.Inputs)
+	inputs.Touch(info.Inputs...)
+	if m.attached(r) != nil || isAway(r.Config) {
+		inputs.Touch(inputs.Unknown)
+	}
 	l := &Lease{ID: info.ID, request: r, Decision: d, held: held}
 	for i, n := range info.Nodes {
 		l.Nodes = append(l.Nodes, &Node{lease: l, place: i, info: n})

@@ -9,7 +9,6 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/goflags"
@@ -149,19 +148,4 @@ func (m *Manager) attached(r Request) *config.Attach {
 		return r.Config.Attach[name]
 	}
 	return nil
-}
-
-// touch tells Go's test cache which files a program is built from, when a test is skipped
-// because it has no cluster of that program. To the cache, a skipped test has passed.
-func (m *Manager) touch(ctx context.Context, r Request) {
-	if skip, _ := skips(r.Requirement, r.Config); !skip || m.attached(r) != nil {
-		return
-	}
-	a := m.ask(r, 0, false)
-	built, _ := placement.Builder{Root: m.engine.Root}.BuildAll(ctx, &a)
-	for _, x := range built {
-		if x != nil {
-			program.Touch(x.Inputs)
-		}
-	}
 }

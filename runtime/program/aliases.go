@@ -78,4 +78,4 @@ func Stop(ctx context.Context, s Spec, n engine.Node) (killed bool, err error) {
 
 func TestFlags(coverMode string) Flags { return impl.TestFlags(coverMode) }
 
-func Touch(inputs []string) { impl.Touch(inputs) }
+func Touch(list []string) { impl.Touch(list) }

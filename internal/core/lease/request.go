@@ -47,6 +47,8 @@ type Local struct {
 type Terms struct {
 	// Disposable asks for a new cluster, which is removed afterwards without a long wait for its nodes.
 	Disposable bool
+	// Search names the test whose trial gets a disposable cluster.
+	Search string
 	// MayMiss says that a fault which happens to hit nothing is only logged.
 	MayMiss bool
 	// Preemptible asks for nodes that are instrumented, as far as their configuration says how.

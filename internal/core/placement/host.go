@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 
@@ -131,12 +132,16 @@ func (b Builder) Build(ctx context.Context, r *lease.Request, p *config.Program,
 		p = new(*p)
 		p.Instrument = r.Instrumented(p)
 	}
-	return program.Build(ctx, p, program.Options{
+	x, err := program.Build(ctx, p, program.Options{
 		Dir: dir, Env: r.Env, Flags: r.Flags, Root: b.Root,
 		Image: func(ctx context.Context, _ string) (*program.Executable, error) {
 			return b.image(ctx, p, plugin.Source{Dir: dir, Env: r.Env}, r.Announce)
 		},
 	})
+	if x != nil {
+		x.Inputs = slices.Concat(x.Inputs, program.CacheInputs(p))
+	}
+	return x, err
 }
 
 // testBinaries caches the instrumented test binaries of this process, by their patterns. Each is built only once, so that it

@@ -37,6 +37,7 @@ var protocols = map[int]string{
 	13: "edd339d70f645d34", // preemptions
 	14: "049c74b7f11d407f", // at rare sites
 	15: "dc46e6eb2002bb18", // crash points, the patch of pods, the directory of flags, client certificates
+	16: "fc82eb63cd16de74", // inputs, and ready.server_name
 }
 
 func TestProtocol(t *testing.T) {

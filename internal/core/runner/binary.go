@@ -23,6 +23,7 @@ import (
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -127,6 +128,9 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Sta
 		p = spawn(l.Log)
 		err = p.Assign(ctx, id, r.channel.Handler(), l.Spawned)
 	}
+	if err == nil && site.Pod == nil {
+		err = followTests(ctx, p.Node())
+	}
 	if err == nil && l.Life > 0 && r.identity.Debug {
 		err = r.debugger.await(ctx, p.Node())
 	}
@@ -139,6 +143,19 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Sta
 	defer r.mu.Unlock()
 	r.current, r.history, r.outputs = p, historyOf(p), append(r.outputs, p.Assertions)
 	return started, nil
+}
+
+// followTests moves a node to the working directory of the tests, if they have changed it.
+func followTests(ctx context.Context, n engine.Node) error {
+	move := workdir.OfTests()
+	if move == (workdir.Move{}) {
+		return nil
+	}
+	body, err := wire.Marshal(move)
+	if err == nil {
+		_, err = n.Conn().Call(ctx, nodeproto.MethodChdir, body)
+	}
+	return err
 }
 
 // Assertions implements [Runner].
@@ -353,9 +370,10 @@ func (r *Binary) Remove(log string) {
 // Workspace implements [Runner].
 func (r *Binary) Workspace(context.Context, *supervisor.Supervisor) (engine.Engine, program.Spec, error) {
 	n := &r.node
+	env := slices.Clip(n.Site.Env(r.pool.Env()))
 	return n.Site.Engine, program.Spec{
 		Program: new(config.Program), View: config.View{Nodes: []config.NodeView{{Name: n.Name, Dir: n.Dir}}},
-		Env: n.Site.Env(r.pool.Env()), Host: n.Site.Namespace, Away: n.Site.Pod,
+		Env: append(env, nodeproto.NoProxy(env, &r.identity)...), Host: n.Site.Namespace, Away: n.Site.Pod,
 	}, nil
 }
 

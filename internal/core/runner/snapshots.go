@@ -30,12 +30,19 @@ const (
 // identity.
 type snapshotOwner struct{ root, program, node string }
 
-// snapshots holds copies of freshly prepared directories, by recipe. The copies are in the engine's root directory, and are
-// removed with it. The path is "" while a copy is being made, or if no copy is possible.
+// A snapshot is a copy of a freshly prepared directory. It is in the engine's root directory, and is removed with it.
+type snapshot struct {
+	recipe string
+	search string // that took it
+	path   string // "" while the copy is being made, or if no copy is possible
+	users  int    // trials that are making or reading the copy
+}
+
+// snapshots holds the snapshots of each node, the oldest first. Its lock also guards their fields.
 var snapshots = struct {
 	sync.Mutex
-	paths map[snapshotOwner]map[string]string
-}{paths: make(map[snapshotOwner]map[string]string)}
+	of map[snapshotOwner][]*snapshot
+}{of: make(map[snapshotOwner][]*snapshot)}
 
 // prepareFirst prepares the directory of a new node, from a snapshot if it can. A node that is replaced later runs init again,
 // since it must be a different node.
@@ -49,7 +56,8 @@ func (d *directory) prepareFirst(ctx context.Context, spec program.Spec) error {
 	if err != nil {
 		return err
 	}
-	path, keep := findSnapshot(snapshotOwner{root, spec.Program.Name, d.node.Name}, recipe)
+	path, take, release := findSnapshot(snapshotOwner{root, spec.Program.Name, d.node.Name}, recipe, d.node.Request.Search)
+	defer func() { release(path) }()
 	if path != "" {
 		p := *spec.Program
 		p.Init, p.Files, p.Texts, p.Copy = nil, nil, nil, map[string]string{".": path}
@@ -57,29 +65,42 @@ func (d *directory) prepareFirst(ctx context.Context, spec program.Spec) error {
 	}
 	began := time.Now()
 	err = program.Prepare(ctx, e, spec)
-	if err == nil && keep != nil {
-		keep(takeSnapshot(ctx, d.node.Dir, root, spec.Program, began))
+	if err == nil && take && d.recipe(spec) == recipe { // an input may have changed while init ran
+		path = takeSnapshot(ctx, d.node.Dir, root, spec.Program, began)
 	}
 	return err
 }
 
-// findSnapshot returns the path of an existing snapshot. If there is none and the caller should take it, findSnapshot returns
-// keep, which stores its path. It may return neither.
-func findSnapshot(owner snapshotOwner, recipe string) (path string, keep func(path string)) {
+// findSnapshot returns the path of an existing snapshot, or else whether the caller should take one. The caller must call
+// release when it is done, with the path of the snapshot if it has taken one.
+func findSnapshot(owner snapshotOwner, recipe, search string) (path string, take bool, release func(path string)) {
 	snapshots.Lock()
 	defer snapshots.Unlock()
-	if snapshots.paths[owner] == nil {
-		snapshots.paths[owner] = make(map[string]string)
+	all := snapshots.of[owner]
+	i := slices.IndexFunc(all, func(s *snapshot) bool { return s.recipe == recipe })
+	if take = i < 0; take {
+		if len(all) == maxRecipes {
+			old := slices.IndexFunc(all, func(s *snapshot) bool { return s.search != search && s.users == 0 })
+			if old < 0 {
+				return "", false, func(string) {}
+			}
+			if all[old].path != "" {
+				nodefiles.RemoveAll(all[old].path)
+			}
+			all = slices.Delete(all, old, old+1)
+		}
+		i, all = len(all), append(all, &snapshot{recipe: recipe, search: search})
+		snapshots.of[owner] = all
 	}
-	paths := snapshots.paths[owner]
-	if path, ok := paths[recipe]; ok || len(paths) == maxRecipes {
-		return path, nil
-	}
-	paths[recipe] = ""
-	return "", func(path string) {
+	s := all[i]
+	s.users++
+	return s.path, take, func(path string) {
 		snapshots.Lock()
 		defer snapshots.Unlock()
-		paths[recipe] = path
+		s.users--
+		if take {
+			s.path = path
+		}
 	}
 }
 
@@ -114,7 +135,15 @@ func (d *directory) recipe(spec program.Spec) string {
 	if !reusable {
 		return ""
 	}
-	return fmt.Sprintf("%q", []any{x.Init, x.Env, x.Files, spec.Env, p.Copy, p.User, spec.Executable.Path})
+	digest, complete, err := program.InputDigest(spec)
+	if err != nil {
+		return ""
+	}
+	search := ""
+	if !complete { // another test may have rewritten a file that init reads
+		search = d.node.Request.Search
+	}
+	return fmt.Sprintf("%q", []any{x.Init, x.Env, x.Files, spec.Env, p.Copy, p.User, digest, search})
 }
 
 // relativeTo replaces dir with "." in a text. Only dir and the paths within it are the same in each trial, so ok is

@@ -92,3 +92,48 @@ func TestFailedReplaceGetsNoSnapshot(t *testing.T) {
 		t.Error("the restart after a failed Replace has the identity of the old node")
 	}
 }
+
+func TestSnapshotInputs(t *testing.T) {
+	e := process.New()
+	t.Cleanup(func() { e.Close() })
+	beside := t.TempDir()
+	schema := filepath.Join(beside, "schema")
+	// trial prepares a directory after the schema is written, and returns the identity that init has left in it.
+	trial := func(p config.Program, search, text string) string {
+		d := &directory{node: Node{Name: "db-1", Dir: filepath.Join(t.TempDir(), "db-1"), Request: new(lease.Request)}}
+		d.node.Site.Engine, d.node.Request.Disposable, d.node.Request.Search = e, true, search
+		p.Init = append(p.Init, []string{"sh", "-c", "umask 077; echo $$ >id"})
+		view := config.View{Beside: beside, Nodes: []config.NodeView{{Name: "db-1", Dir: d.node.Dir}}}
+		err := errors.Join(
+			os.WriteFile(schema, []byte(text), 0o600),
+			d.prepare(t.Context(), program.Spec{Program: &p, Executable: new(program.Executable), View: view}),
+		)
+		id, missing := os.ReadFile(filepath.Join(d.node.Dir, "id"))
+		if err := errors.Join(err, missing); err != nil {
+			t.Fatal(err)
+		}
+		return string(id)
+	}
+	for _, p := range []config.Program{
+		{Name: "copied", Copy: map[string]string{"schema": schema}},
+		{Name: "named", Init: [][]string{{"cp", "{{.Beside}}/schema", "."}}},
+		{Name: "listed", Inputs: &[]string{beside}},
+	} {
+		first := trial(p, "A", "one")
+		if trial(p, "A", "two") == first {
+			t.Errorf("%s: the snapshot has outlived its input", p.Name)
+		}
+		if trial(p, "A", "one") != first {
+			t.Errorf("%s: init has run again for the same contents", p.Name)
+		}
+		if shared := trial(p, "B", "one") == first; shared != (p.Inputs != nil) {
+			t.Errorf("%s: another search gets the snapshot: %t", p.Name, shared)
+		}
+	}
+	for i := range maxRecipes + 1 {
+		p, search := config.Program{Name: "many"}, fmt.Sprint(i)
+		if first := trial(p, search, ""); trial(p, search, "") != first {
+			t.Errorf("search %d gets no snapshot", i)
+		}
+	}
+}

@@ -41,7 +41,7 @@ func Greeted(hello chan<- struct{}) wire.Listener {
 
 // An Engine starts nodes as child processes of this one.
 type Engine struct {
-	wd  string // the package's directory, where every node works
+	wd  string // the package's directory, where every node starts
 	seq atomic.Int64
 
 	mu  sync.Mutex
@@ -51,10 +51,12 @@ type Engine struct {
 // New returns the engine. Nothing is created on disk, and no process started,
 // before the first Start.
 func New() *Engine {
-	e := &Engine{}
-	e.wd, _ = os.Getwd() // "": the node inherits it
-	return e
+	wd, _ := os.Getwd() // "": the node inherits it
+	return NewIn(wd)
 }
+
+// NewIn is like New, but nodes of the test binary start in dir instead of the working directory.
+func NewIn(dir string) *Engine { return &Engine{wd: dir} }
 
 // Root implements engine.Engine.
 func (e *Engine) Root() (string, error) {

@@ -51,15 +51,17 @@ func (o *Options) env() []string {
 	return env[:len(env):len(env)]
 }
 
+func (o *Options) getenv(name string) string { return value(o.env(), name) }
+
 // An Executable is a program that can be started.
 type Executable struct {
 	Path   string   // absolute
 	Key    string   // tells whether two are the same: changes with the file's contents
-	Inputs []string // files and directories, absolute, whose change must run the tests again; see Touch
+	Inputs []string // absolute paths, and variables as "$NAME", whose change must run the tests again; see Touch
 	Ports  []int    // that the image says its program listens on; Path is empty then, and Key the image's id
 
 	Health []string // the HEALTHCHECK of an image, as a command; nil: it has none
-	Copied string   // changes with the sources of the program's copy; "" if it has none
+	Copied string   // changes with the sources of the program's copy, and its other inputs at run time; "" if it has none
 }
 
 // Build returns the executable of a program: the result of go build for its package,
@@ -71,14 +73,15 @@ type Executable struct {
 // them.
 func Build(ctx context.Context, p *config.Program, o Options) (*Executable, error) {
 	x, err := executable(ctx, p, o)
-	if x == nil || len(p.Copy) == 0 {
-		return x, err
+	list, listErr := runInputs(p, o.Dir)
+	if x != nil && len(list) > 0 {
+		x = new(*x)
+		x.Inputs, x.Copied = slices.Concat(x.Inputs, list), list.Stamp(o.getenv)
 	}
-	x, listErr := withCopies(*x, p)
 	return x, cmp.Or(err, listErr)
 }
 
-// executable is Build without the program's copy.
+// executable is Build without the inputs that the program has at run time.
 func executable(ctx context.Context, p *config.Program, o Options) (*Executable, error) {
 	if err := BuildProbe(ctx, &p.Ready, o.Root); err != nil {
 		return &Executable{}, err

@@ -63,13 +63,15 @@
 // [Touch] makes Go's test cache depend on the files of a program, so that go
 // test runs the tests again after an edit of the program. These files are:
 //
-//   - the sources of its copy, with all that is in them;
+//   - the sources of its copy and its inputs, with all that is in them, and the files that its section names;
 //   - the sources and embedded files of packages in the module, in the
 //     workspace, and in modules that a replace directive takes from a directory;
 //   - the directories of those packages, which change with each new file;
 //   - go.mod, go.sum, go.work, go.work.sum and vendor/modules.txt;
 //   - the executable itself, if the program is a command;
 //   - [Uncached], if the program is an image that is named by a tag and not by a digest.
+//
+// [CacheInputs] adds Uncached unless the section lists its inputs.
 //
 // # Readiness
 //

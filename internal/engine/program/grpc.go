@@ -56,14 +56,14 @@ func (c *check) askGRPC(ctx context.Context, addr, port string) error {
 		if err != nil {
 			return err
 		}
-		conn.Write(healthRequest("http", addr)) // if it fails, so does the read
+		conn.Write(healthRequest("http", c.authority(addr))) // if it fails, so does the read
 		a, err := readAnswer(conn, conn)
 		conn.Close()
 		if plainErr = judgeHealth(a, err, addr, port); err == nil || ctx.Err() != nil {
 			return plainErr
 		}
 	}
-	err := c.overTLS(ctx, addr, "h2", healthRequest("https", addr), func(response io.Reader) error {
+	err := c.overTLS(ctx, addr, "h2", healthRequest("https", c.authority(addr)), func(response io.Reader) error {
 		plainErr = nil
 		a, err := readAnswer(response, io.Discard) // servers answer without waiting for acknowledgements
 		return judgeHealth(a, err, addr, port)

@@ -99,7 +99,16 @@ func (b *build) compileProbe(ctx context.Context) (path string, err error) {
 
 // askHTTPS is like askHTTP, over TLS.
 func (c *check) askHTTPS(ctx context.Context, addr, path string) error {
-	return c.overTLS(ctx, addr, "", []byte(httpRequest(addr, path)), func(response io.Reader) error { return readHTTP(response, addr) })
+	return c.overTLS(ctx, addr, "", []byte(httpRequest(c.authority(addr), path)), func(response io.Reader) error { return readHTTP(response, addr) })
+}
+
+// authority returns the host and port that a request to addr asks for.
+func (c *check) authority(addr string) string {
+	if c.ready.ServerName == "" {
+		return addr
+	}
+	_, port, _ := net.SplitHostPort(addr)
+	return net.JoinHostPort(c.ready.ServerName, port)
 }
 
 // overTLS sends a request without verifying the server's certificate, and returns the error of read. protocol is offered by ALPN
@@ -115,7 +124,7 @@ func (c *check) overTLS(ctx context.Context, addr, protocol string, request []by
 	if err != nil && ctx.Err() == nil {
 		return hopeless{err}
 	}
-	host, _, _ := net.SplitHostPort(addr)
+	host, _, _ := net.SplitHostPort(c.authority(addr))
 	var cmd *exec.Cmd
 	var response *bufio.Reader
 	for {
@@ -152,6 +161,9 @@ func (c *check) overTLS(ctx context.Context, addr, protocol string, request []by
 		return hopeless{fmt.Errorf("%w: set ready.cert and ready.key", err)}
 	case "no-tls":
 		return noTLS{err}
+	}
+	if net.ParseIP(host) != nil { // RFC 6066 allows no address there
+		return fmt.Errorf("%w; no server name (SNI) was sent: if the server needs one, set ready.server_name", err)
 	}
 	return err
 }

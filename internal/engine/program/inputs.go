@@ -10,57 +10,25 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/distkit/dist/internal/sys/forkexec"
 	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/stamp"
 )
 
 // Uncached is an input that keeps Go's test cache from ever answering, for tests that depend on
-// something other than files, such as a daemon. The cache compares the modification times of
-// inputs, and on Linux this one has a different time in each go command.
-const Uncached = "/proc/self"
+// something other than files, such as a daemon.
+const Uncached = inputs.Unknown
 
 // Touch looks at each input of an executable. If that happens in the test process inside
-// m.Run, Go's test cache notes the files, and runs the tests again when one of them has
-// changed. The cache ignores files whose names do not begin with the directory of the tests'
-// own module. So Touch looks at other files by a name that begins there and leads out of the
-// module.
-func Touch(inputs []string) {
-	for _, name := range inputs {
-		os.Stat(name)
-		if rel, err := filepath.Rel(TestedModule(), name); err != nil || filepath.IsLocal(rel) {
-			continue
-		}
-		if rel, err := filepath.Rel(realModule(), name); err == nil {
-			os.Stat(TestedModule() + string(filepath.Separator) + rel)
-		}
-	}
-}
-
-// realModule is TestedModule without symbolic links: ".." leads to the parent of a link's target.
-var realModule = sync.OnceValue(func() string {
-	dir, _ := filepath.EvalSymlinks(TestedModule())
-	return dir
-})
+// m.Run, Go's test cache notes them, and runs the tests again when one of them has changed.
+func Touch(list []string) { inputs.Touch(list...) }
 
 // TestedModule is the root of the module whose tests this process runs, by the name
 // that the go command has for it; "" if there is none.
-var TestedModule = sync.OnceValue(func() string {
-	dir, err := os.Getwd()
-	for err == nil {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			return dir
-		}
-		if dir == filepath.Dir(dir) {
-			break
-		}
-		dir = filepath.Dir(dir)
-	}
-	return ""
-})
+var TestedModule = inputs.Module
 
 // sources are the files of a program that can change. Files of the standard library and of
 // the module cache are not among them.

@@ -23,6 +23,7 @@ import (
 	"github.com/distkit/dist/internal/engine/launch"
 	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/sys/noproxy"
 	"github.com/distkit/dist/internal/text/shellword"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -126,10 +127,26 @@ func (s *Spec) env(x *config.Expanded) []string {
 		}
 		env = append(env[:len(env):len(env)], "PWD="+s.node().Dir)
 	}
+	ownProxy := false
 	for _, name := range slices.Sorted(maps.Keys(x.Env)) {
 		env = append(env, name+"="+x.Env[name])
+		ownProxy = ownProxy || x.Env[name] != "" && noproxy.IsProxy(name)
 	}
-	return env
+	if ownProxy { // it may be the system under test
+		return env
+	}
+	return append(env, noproxy.Exempt(env, s.clusterAddrs)...)
+}
+
+// clusterAddrs returns all addresses of the cluster that the node's templates can name.
+func (s *Spec) clusterAddrs() []string {
+	all := s.given()
+	for _, g := range s.View.Groups {
+		for _, n := range g.Nodes {
+			all = slices.AppendSeq(all, maps.Values(n.Addr))
+		}
+	}
+	return all
 }
 
 // container is what the node, or a command beside it, runs in; nil if the program has no image.
@@ -339,9 +356,9 @@ func (st *start) investigate(ctx context.Context, f *diagnostics.Failure) {
 
 // given returns the addresses at which the nodes of the cluster listen, or at which dist
 // listens for them.
-func (st *start) given() []string {
+func (s *Spec) given() []string {
 	var all []string
-	for _, n := range st.View.Nodes {
+	for _, n := range s.View.Nodes {
 		all = slices.AppendSeq(slices.AppendSeq(all, maps.Values(n.Listen)), maps.Values(n.Addr))
 	}
 	slices.Sort(all)

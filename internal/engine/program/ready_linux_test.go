@@ -85,6 +85,22 @@ func TestHTTPS(t *testing.T) {
 	defer cancel()
 	wantError(t, attached(ctx, secure, "/silent"), diagnostics.ClusterUnreachable, "no response in time")
 
+	named := serve(tls.NoClientCert)
+	named.TLS.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if hello.ServerName != "api.test" {
+			return nil, errors.New("no certificate")
+		}
+		return nil, nil
+	}
+	hosts := http.NewServeMux()
+	hosts.HandleFunc("api.test/", func(http.ResponseWriter, *http.Request) {})
+	named.Config.Handler = hosts
+	named.StartTLS()
+	wantError(t, attached(t.Context(), named, "/"), diagnostics.ClusterUnreachable, "TLS failed", "set ready.server_name")
+	if err := (&check{ready: &config.Ready{ServerName: "api.test"}, engine: e}).askHTTPS(t.Context(), named.Listener.Addr().String(), "/"); err != nil {
+		t.Errorf("with a server name: %v", err)
+	}
+
 	t.Setenv("PATH", "")
 	_, err := Build(t.Context(), s.Program, Options{})
 	wantError(t, err, diagnostics.ProgramProbe, "the go command is not in PATH")

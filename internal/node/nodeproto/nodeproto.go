@@ -15,6 +15,7 @@ import (
 // Requests from the test to a node, with their argument and result.
 const (
 	MethodAssign  = "dist.assign"  // Identity; it is not answered, and begins a lease
+	MethodChdir   = "dist.chdir"   // workdir.Move → nothing
 	MethodPing    = "dist.ping"    // nothing, or an Identity to decode and discard → nothing
 	MethodReset   = "dist.reset"   // nothing → EndReport; the lease ends, and the process stays
 	MethodStop    = "dist.stop"    // nothing, or the grace period of services → EndReport; the lease ends, and the process exits

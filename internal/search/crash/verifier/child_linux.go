@@ -30,14 +30,14 @@ func init() {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(launcher.ExitLost)
 	}
-	node.Adopted = parent{os.NewFile(uintptr(socket), "control")}
+	node.Adopted = parent{os.NewFile(uintptr(socket), "control"), b.WorkDir}
 }
 
 func (b *bind) enter() error {
 	unix.CloseOnExec(lifelineFD)
 	launcher.KillOnClose(lifelineFD, -os.Getpid()) // if the lifeline is already closed, so is the socket
 	if b.From == "" {
-		return os.Chdir(b.WorkDir)
+		return nil
 	}
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
 		return fmt.Errorf("make the mounts of a namespace private: %w", err)
@@ -45,12 +45,19 @@ func (b *bind) enter() error {
 	if err := unix.Mount(b.From, b.To, "", unix.MS_BIND, ""); err != nil {
 		return fmt.Errorf("mount %s over %s: %w", b.From, b.To, err)
 	}
-	return os.Chdir(b.WorkDir) // after the mount, since the working directory may be below it
+	return nil
 }
 
-type parent struct{ control *os.File }
+type parent struct {
+	control *os.File
+	workDir string // of the node
+}
 
 func (p parent) Serve(h wire.Handler, ready func(*wire.Conn)) error {
+	// After the mount, since the directory may be below it, and after init functions, which may change it.
+	if err := unix.Chdir(p.workDir); err != nil {
+		return &os.PathError{Op: "chdir", Path: p.workDir, Err: err}
+	}
 	stream, err := net.FileConn(p.control)
 	if err != nil {
 		return err

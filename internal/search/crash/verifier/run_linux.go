@@ -23,6 +23,7 @@ import (
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/procfs"
+	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/internal/wire"
 )
@@ -127,7 +128,7 @@ func start(env []string, b bind, namespaces launcher.Namespaces) (*process, erro
 	defer read.Close()
 	p := &process{lifeline: write, exited: make(chan struct{})}
 	p.cmd = &exec.Cmd{
-		Args: os.Args, Env: env, Stdout: &p.output, Stderr: &p.output, ExtraFiles: []*os.File{read},
+		Args: os.Args, Dir: workdir.Start(), Env: env, Stdout: &p.output, Stderr: &p.output, ExtraFiles: []*os.File{read},
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true},
 		WaitDelay:   100 * time.Millisecond, // a daemon may keep the output open
 	}

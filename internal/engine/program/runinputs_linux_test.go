@@ -1,0 +1,58 @@
+package program
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/config"
+)
+
+func TestRunInputs(t *testing.T) {
+	dir := module(t, map[string]string{"db/1.sql": "", "my conf": "", "loop/a": ""})
+	if err := os.Symlink(".", dir+"/loop/self"); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		p    config.Program
+		want string
+	}{
+		{config.Program{Args: []string{"-c={{.Beside}}/my conf", "{{.Beside}}", "{{.Beside}}/db"}}, "my conf"},
+		{config.Program{Env: map[string]string{"A": "{{ .Beside }}/a:{{$.Beside}}/b"}}, "a,b"},
+		{config.Program{Init: [][]string{{dir + "/sh", `cat "{{.Beside}}"/db/*.sql {{.Beside}}/x* >>{{.Beside}}/log`}}}, "db,db/1.sql,sh"},
+		{config.Program{Inputs: &[]string{dir + "/loop", "$MODE"}}, "$MODE,loop,loop/a,loop/self"},
+		{config.Program{Inputs: &[]string{dir + "/typo"}}, Uncached},
+	} {
+		list, err := runInputs(&test.p, dir)
+		if got := strings.ReplaceAll(strings.Join(list, ","), dir+"/", ""); got != test.want || err != nil {
+			t.Errorf("the inputs are %q, %v; want %q", got, err, test.want)
+		}
+	}
+}
+
+// A running cluster fits a test only while Copied is the same.
+func TestChangedInputs(t *testing.T) {
+	dir := module(t, map[string]string{"schema": ""})
+	p := &config.Program{Command: []string{"true", "{{.Beside}}/schema"}, Inputs: &[]string{"$MODE"}}
+	first := mustBuild(t, p, Options{Dir: dir})
+	write(t, dir, map[string]string{"schema": "edited"})
+	edited := mustBuild(t, p, Options{Dir: dir})
+	t.Setenv("MODE", "other")
+	if set := mustBuild(t, p, Options{Dir: dir}); first.Copied == edited.Copied || edited.Copied == set.Copied {
+		t.Errorf("the fingerprints are %s, %s and %s", first.Copied, edited.Copied, set.Copied)
+	}
+}
+
+func TestCacheInputs(t *testing.T) {
+	for p, want := range map[*config.Program]bool{
+		{Command: []string{"kv"}}:                        false,
+		{Command: []string{"kv"}, Inputs: &[]string{}}:   true,
+		{Package: "./kv", Inputs: &[]string{}}:           false,
+		{Package: "./kv", Inputs: &[]string{"$GOFLAGS"}}: true,
+	} {
+		if got := !slices.Contains(CacheInputs(p), Uncached); got != want {
+			t.Errorf("package %q with the inputs %v: cached is %t, want %t", p.Package, p.Inputs, got, want)
+		}
+	}
+}
