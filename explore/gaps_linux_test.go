@@ -18,7 +18,11 @@ import (
 func TestGapsFailOnlyWhenStrict(t *testing.T) {
 	s := newSubject(t)
 	const gap = `not covered: TestSubject: cut: left out: a single node has no links; [^\n]* \[fault:cut\]\n`
-	s.run("lacks a fault", `^`+gap+`PASS\n`, "DIST_ARTIFACTS_KEEP=always")
+	inputs := filepath.Join(s.dir, "testlog.txt")
+	s.run("lacks a fault", `^`+gap+`PASS\n`, "DIST_ARTIFACTS_KEEP=always", "-test.testlogfile="+inputs)
+	if _, err := os.Stat(inputs); err == nil {
+		t.Error("go test could cache the run, and then print no gap")
+	}
 
 	kept := must(filepath.Glob(filepath.Join(s.dir, "artifacts/*/trial.log")))
 	events := must(os.Open(filepath.Join(filepath.Dir(kept[0]), "events.jsonl")))

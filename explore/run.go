@@ -21,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/text/inert"
@@ -160,7 +161,7 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 		return nil, err
 	}
 	if s.search > 0 {
-		bypassTestCache()
+		inputs.Uncache() // a search runs new trials each time, even with the same seed
 	}
 	test := newTest(t, body)
 	test.Instrumented = s.instrumented

@@ -14,7 +14,6 @@ import (
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/scope"
-	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -101,12 +100,4 @@ func (s settings) shrinkBudget(failure trial.Result) time.Duration {
 		return 0
 	}
 	return shrink.Budget(failure)
-}
-
-// bypassTestCache prevents go test from caching this run, by deleting the log of the run's inputs, which the cache
-// requires. A search runs new trials each time, even with the same seed.
-func bypassTestCache() {
-	if log := testflag.Value("testlogfile"); log != "" {
-		os.Remove(log)
-	}
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/engine"
-	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -82,8 +81,8 @@ func TestSkipIsNotCached(t *testing.T) {
 	if out, err := exec.Command(os.Args[0], "-test.run=^TestOptionalDoesNotHideMistakes$", "-test.testlogfile="+file).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if log, err := os.ReadFile(file); err != nil || !strings.Contains(string(log), "stat "+program.Uncached+"\n") {
-		t.Errorf("%v\n%s", err, log)
+	if _, err := os.Stat(file); err == nil {
+		t.Error("the run leaves the log of its inputs, so go test could cache it")
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/recording"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sys/inputs"
 )
 
 // Settle accounts for the items of a workload, a sweep or a lease that has ended. Pass the met items too.
@@ -82,6 +83,7 @@ func settle(test string, l owed.List) (a owed.Account, strict bool) {
 	a = owed.PolicyOf(c).Settle(test, l)
 	if a.Gaps != nil {
 		scope.NotCovered(test, a.Gaps)
+		inputs.Uncache() // a cached pass would have none
 	}
 	return a, c.Strict
 }

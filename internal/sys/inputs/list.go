@@ -58,8 +58,15 @@ func Touch(list ...string) {
 		}
 		touchFile(input)
 		if input == Unknown {
-			touchFile(testflag.Value("testlogfile")) // for systems without /proc: the next run finds this file gone
+			Uncache()
 		}
+	}
+}
+
+// Uncache keeps go test from caching this run, by deleting the log of its inputs. That also works after m.Run, and without /proc.
+func Uncache() {
+	if log := testflag.Value("testlogfile"); log != "" {
+		os.Remove(log)
 	}
 }
 
