@@ -17,7 +17,7 @@ import (
 //	n.PowerOff(ctx)
 //	n.Restart(ctx)
 //
-// PowerOff affects only [Node.Dir], where the following is durable:
+// PowerOff rolls back only [Node.Dir], where the following is durable:
 //
 //   - File data, after fsync or fdatasync. Until then a file keeps its old contents and size, and a
 //     new file is empty. An O_SYNC or O_DSYNC write, or an msync, syncs only its own blocks.
@@ -31,6 +31,9 @@ import (
 //
 // The test log and [Disk.Lost] report what was lost. A node that was already killed also loses its
 // unsynced writes.
+//
+// Peers see the node's connections close, unless its links to them are cut or severed. What it had
+// sent into those is lost, which leaves half-open connections; see docs/reference/network.md.
 //
 // PowerOff needs Linux with FUSE, and user namespaces, root or fusermount3; see
 // docs/reference/disks.md. A test's nodes are set up for it only if distgen has seen the call.

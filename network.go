@@ -110,7 +110,8 @@ func (l *Link) Cut() error {
 // Sever stops all traffic in the direction of the link, as [Link.Cut] does. When the link heals, what
 // was sent meanwhile is lost, instead of arriving late: connections between the two nodes end in a
 // reset, at both ends, and new ones work. So a node comes back with nothing but what the others
-// send it then.
+// send it then. TCP keep-alives fail across a severed link. A connection that [Node.PowerOff] has
+// left half-open is not reset until its remaining end sends something.
 //
 // Whole sides are severed by the links between them, and a node by its links to all:
 //

@@ -58,6 +58,11 @@ func (in *Injector) Heal(ctx context.Context) error {
 			errs = append(errs, UnlessExcused(err))
 		}
 	}
+	if in.cluster.Proxy != nil {
+		if proxy, err := in.Proxy(); err == nil {
+			proxy.ExpireKeepAlives() // also if the test has healed the links itself
+		}
+	}
 	// Errors are only logged here: a paused node cannot clear a failpoint, and a failpoint may be terminating its process right
 	// now.
 	lenient := in.Logging(Log{T: in.log.T, Logf: in.log.Logf})

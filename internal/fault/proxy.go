@@ -1,6 +1,9 @@
 package fault
 
-import "net/netip"
+import (
+	"net/netip"
+	"time"
+)
 
 // A Proxy gives the packages of this module access to a network of links, beyond the network's released methods.
 type Proxy struct {
@@ -12,6 +15,21 @@ type Proxy struct {
 	// Untapped returns the addresses outside the cluster that the tap's nodes have dialed. It returns an error if they have
 	// dialed a node directly, bypassing the links.
 	Untapped func() ([]netip.AddrPort, error)
+
+	// SetSevered sets the links across which TCP keep-alives fail. Call it after each change of the conditions.
+	SetSevered func(map[Target]bool)
+	// ResetSevered resets the connections of severed links that are about to heal, except those that stay half-open.
+	ResetSevered func([]Target) error
+	// PowerOff discards what a node had sent into blocked links when it lost power, including the ends of its connections,
+	// which become half-open. A second call with the same time does no harm.
+	PowerOff func(node int, at time.Time)
+	// HalfOpen returns the number of half-open connections.
+	HalfOpen func() int
+	// ExpireKeepAlives skips the wait for the next probe of the half-open connections that have keep-alives. That wait can last
+	// hours, and must not count against a time limit that dist has chosen.
+	ExpireKeepAlives func()
+	// ResetHalfOpen resets all half-open connections.
+	ResetHalfOpen func()
 }
 
 // A Tap observes the TCP connections that Nodes dial, and the client's connections to Nodes.

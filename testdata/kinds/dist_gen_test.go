@@ -21,8 +21,10 @@ func init() {
 		Tests: []requirement.Test{
 			{Name: "TestKinds", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true, Disks: true},
 			{Name: "TestHitsAreNotInherited", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
+			{Name: "TestHalfOpen", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true, Disks: true},
+			{Name: "TestKeepAliveFails", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 		},
-		Digest: "10fcf297c36d3b92",
+		Digest: "c85f3ebaffcf9129",
 	})
 }
 

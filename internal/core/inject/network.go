@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/network"
@@ -92,6 +93,15 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	severed := active.Links(fault.Broken)
 	maps.Copy(severed, l.severed)
 	l.severed = severed
+	if proxy, err := l.lease.Proxy(); err == nil {
+		proxy.SetSevered(severed)
+		if c.Op.Undoes != 0 { // the brief outages of schedules and searches stand for outages of any length
+			proxy.ExpireKeepAlives()
+		}
+		if n := proxy.HalfOpen(); n > 0 && c.Op.Kind == fault.Heal {
+			r.Detail = halfOpen(n)
+		}
+	}
 	if meter != nil {
 		meter.Watch(active)
 	}
@@ -111,6 +121,9 @@ func (l *links) resetSevered(net network.Faults, next map[network.Pair]network.C
 	if healing == nil {
 		return nil
 	}
+	if proxy, err := l.lease.Proxy(); err == nil {
+		return proxy.ResetSevered(healing)
+	}
 	_, err := net.Reset(pairs(healing))
 	return err
 }
@@ -120,10 +133,21 @@ func (l *links) Close() error {
 	if err != nil {
 		return nil // without a network there are no faults to end
 	}
+	if proxy, err := l.lease.Proxy(); err == nil {
+		proxy.SetSevered(nil)
+		defer proxy.ResetHalfOpen() // neither the nodes' cleanups nor the next test may wait on one
+	}
 	if err := net.Set(nil); err != nil {
 		return fmt.Errorf("network faults by %v: %w", net, l.lease.withNames(err))
 	}
 	return nil
+}
+
+// lostPower tells the links, if the cluster has any, when a node lost power.
+func (l Lease) lostPower(node int, at time.Time) {
+	if proxy, err := l.Proxy(); err == nil {
+		proxy.PowerOff(node, at)
+	}
 }
 
 // Faults returns the network that injects faults, or an error that says why the cluster cannot have network faults.
@@ -194,6 +218,12 @@ func pairs(targets []fault.Target) []network.Pair {
 type connections int
 
 func (n connections) String() string { return plural.Of(int(n), "connection") }
+
+type halfOpen int
+
+func (n halfOpen) String() string {
+	return fmt.Sprintf("%v left half-open by a power failure", connections(n))
+}
 
 var placeName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\bnode-[0-9]+\b`) })
 

@@ -130,6 +130,7 @@ func (p processes) powerOff(c fault.Change) (r fault.Result, err error) {
 	if err != nil {
 		return fault.Result{Hits: fault.Unknown}, failed(c, err)
 	}
+	p.lostPower(c.Node(), time.Now())
 	for _, f := range lost.Files {
 		r.Hits += f.Bytes
 	}

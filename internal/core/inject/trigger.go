@@ -23,6 +23,9 @@ func (t trigger) name() string { return t.lease.Info.Nodes[t.node].Name }
 func (t trigger) Fired() (fault.Firing, bool) {
 	r, _ := t.lease.onDisk(lease.Op{Kind: lease.DiskCrash, Node: t.node, Fault: t.id})
 	crash, fired := r.Crash, r.Found
+	if fired && crash.PowerOff { // the injector asks before each op, so before the links heal
+		t.lease.lostPower(t.node, crash.Time)
+	}
 	f := fault.Firing{At: crash.Time, PID: crash.PID, Point: crash.Point, Detail: crash}
 	if crash.Err != "" {
 		f.Err = fmt.Errorf("undo what %s had not synced: %s", t.name(), crash.Err)

@@ -23,7 +23,7 @@ func Since(from time.Duration) Span { return Span{from, Now()} }
 // because only the text survives a call on a node or an assertion library.
 func IsNetworkError(text string) bool {
 	return containsAny(text, "connection refused", "connection reset", "broken pipe", "i/o timeout", "EOF", "no route to host",
-		"use of closed network connection", "deadline exceeded", "actively refused", "forcibly closed")
+		"connection timed out", "use of closed network connection", "deadline exceeded", "actively refused", "forcibly closed")
 }
 
 // SaysUnanswered reports whether a message may only mean that a node did not answer.

@@ -46,14 +46,17 @@
 //
 // # Connections
 //
-// A proxy holds bytes up and never loses them, unless the link was severed.
-// After a cut, both ends see what they would see after a network failure: TCP
-// has sent again what had not arrived.
+// A proxy holds bytes up and never loses them, unless the link was severed or
+// the sender lost power behind a cut. After a cut, both ends see what they would
+// see after a network failure: TCP has sent again what had not arrived.
 //
 //   - An open connection across a cut stays open and hangs. What is sent
 //     meanwhile arrives after Heal. The end of a connection does not cross the
 //     cut either: neither side learns that the other one has closed it or was
 //     killed.
+//   - TCP keep-alives are answered across a cut, and fail across a severed link.
+//   - A power failure behind a cut leaves the other end half-open. After Heal,
+//     its first write or keep-alive probe gets a reset.
 //   - A new connection across a cut is accepted, because no proxy can keep the
 //     kernel from that, and then hangs. The dialler sees the first read time
 //     out instead of the dial. The connection reaches the node after Heal,

@@ -35,6 +35,8 @@ type link struct {
 	holding bool               // the connection waits to be let through to the node
 	dialing context.CancelFunc // gives up a try at that; nil if none is made
 	ended   bool
+	dead    *half // the half whose sender has lost power behind a cut; nil unless the link is half-open
+	expired bool  // the survivor's keep-alive, if it has one, counts as due
 }
 
 // A half is one direction of a link. Its fields are guarded by the link's mu,
@@ -44,10 +46,13 @@ type half struct {
 	src, dst  *net.TCPConn
 	condition network.Condition
 	direction atomic.Pointer[direction] // set by the network, before the condition
+	connected time.Time                 // when src was set
 
 	writing     bool // something is on its way to dst
 	interrupted bool // dst has a deadline that has passed
 	parked      bool // something waits for the end of a cut
+	unacked     bool // on a real network, the sender would be retransmitting
+	muted       bool // src drops all packets
 
 	// What is held back by delay or bandwidth. In between there is nothing here,
 	// and whoever reads writes himself.
@@ -79,7 +84,7 @@ func newLink(client *net.TCPConn, to int, s *shortage) *link {
 	l := &link{from: unasked, to: to, client: client, shortage: s}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.changed.L = &l.mu
-	l.up = &half{link: l, src: client, wake: make(chan struct{}, 1)}
+	l.up = &half{link: l, src: client, connected: time.Now(), wake: make(chan struct{}, 1)}
 	l.down = &half{link: l, dst: client, wake: make(chan struct{}, 1)}
 	return l
 }
@@ -104,12 +109,29 @@ func (l *link) work(dial func(context.Context) (net.Conn, error)) error {
 		return nil
 	}
 	l.server, l.up.dst, l.down.src = server, server, server
+	l.down.connected = time.Now()
 	l.mu.Unlock()
 	var both sync.WaitGroup
 	both.Go(l.up.run)
 	both.Go(l.down.run)
 	both.Wait()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.dead != nil && !l.ended { // closing would tell the survivor
+		l.changed.Wait()
+	}
 	return nil
+}
+
+// blocked reports whether either direction is cut. l.mu is held.
+func (l *link) blocked() bool { return l.up.condition.Cut || l.down.condition.Cut }
+
+// reverse returns the other direction of the link.
+func (h *half) reverse() *half {
+	if h == h.up {
+		return h.down
+	}
+	return h.up
 }
 
 // barred reports whether a cut keeps a new connection from the node. A handshake takes both
@@ -176,10 +198,17 @@ func (l *link) reach(dial func(context.Context) (net.Conn, error)) (*net.TCPConn
 func (l *link) end(hard bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.endLocked(hard)
+}
+
+// endLocked is end with l.mu held.
+func (l *link) endLocked(hard bool) bool {
 	if l.ended {
 		return false
 	}
 	l.ended = true
+	l.up.mute(false)
+	l.down.mute(false)
 	l.cancel()
 	l.hurry()
 	for _, c := range []*net.TCPConn{l.client, l.server} {
@@ -223,6 +252,9 @@ func (l *link) set(up, down network.Condition) {
 	defer l.mu.Unlock()
 	l.up.set(up)
 	l.down.set(down)
+	if !l.blocked() && l.dead == nil {
+		l.up.unacked, l.down.unacked = false, false
+	}
 	if l.barred() {
 		l.hurry()
 	}
@@ -393,6 +425,7 @@ func (h *half) workOff() {
 func (h *half) write(p parcel) error {
 	for {
 		h.mu.Lock()
+		h.unacked = h.unacked || h.blocked()
 		for h.condition.Cut && !h.ended {
 			h.parked = true
 			h.hit(fault.Held)
@@ -403,6 +436,15 @@ func (h *half) write(p parcel) error {
 			h.changed.Broadcast()
 			h.mu.Unlock()
 			return errEnded
+		}
+		if h.dead != nil {
+			h.unacked = true
+			if h != h.dead && !h.blocked() {
+				h.endLocked(true)
+			}
+			h.changed.Broadcast()
+			h.mu.Unlock()
+			return errHalfOpen
 		}
 		if h.interrupted {
 			h.interrupted = false
@@ -441,12 +483,8 @@ func (h *half) write(p parcel) error {
 // refused tells src that dst is gone. That comes from dst: it is held up by a
 // cut of the other direction.
 func (h *half) refused() {
-	back := h.up
-	if h == h.up {
-		back = h.down
-	}
 	h.mu.Lock()
-	for back.condition.Cut && !h.ended {
+	for h.reverse().condition.Cut && !h.ended {
 		h.changed.Wait()
 	}
 	h.mu.Unlock()

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/network"
@@ -48,6 +49,8 @@ type Network struct {
 	dialled    map[netip.AddrPort]dials  // by front; see sender
 	observed   error                     // a bypass that the next Set reports
 	links      map[*link]bool
+	severed    map[fault.Target]bool
+	nextReview *time.Timer
 	tap        *tap // nil if there is none
 	closed     bool
 	done       chan struct{} // closed, too
@@ -98,7 +101,11 @@ func newNetwork(dial dialFunc) (*Network, error) {
 		fronts: make(map[netip.AddrPort]bool), advertised: make(map[netip.Addr]netip.Addr),
 		datagrams: newDatagrams(),
 	}
-	n.proxy = fault.Proxy{Meter: new(fault.Meter), Identify: n.identifyOpen, Tap: n.install, Untapped: n.untapped}
+	n.proxy = fault.Proxy{
+		Meter: new(fault.Meter), Identify: n.identifyOpen, Tap: n.install, Untapped: n.untapped,
+		SetSevered: n.setSevered, ResetSevered: n.resetSevered,
+		PowerOff: n.powerOff, HalfOpen: n.countHalfOpen, ExpireKeepAlives: n.expireKeepAlives, ResetHalfOpen: n.resetHalfOpen,
+	}
 	if err := n.shortage.end(); err != nil {
 		return nil, err
 	}
@@ -407,6 +414,21 @@ func (n *Network) change(changing bool) {
 
 // Reset implements network.Faults.
 func (n *Network) Reset(pairs []network.Pair) (int, error) {
+	return n.reset(pairs, func(*link) bool { return false })
+}
+
+// resetSevered implements fault.Proxy.ResetSevered.
+func (n *Network) resetSevered(links []fault.Target) error {
+	var pairs []network.Pair
+	for _, t := range links {
+		pairs = append(pairs, network.Pair(t))
+	}
+	_, err := n.reset(pairs, n.staysHalfOpen)
+	return err
+}
+
+// reset is Reset, except for the links that are exempt. exempt is called with n.mu held.
+func (n *Network) reset(pairs []network.Pair, exempt func(*link) bool) (int, error) {
 	n.setting.Lock()
 	defer n.setting.Unlock()
 	for _, p := range pairs {
@@ -421,7 +443,7 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 	}
 	var links []*link
 	for l := range n.links {
-		if l.from == outside && n.proxy.SparesIdle(fault.Target{From: l.to, To: outside}) && !l.holdsReply() {
+		if exempt(l) || l.from == outside && n.proxy.SparesIdle(fault.Target{From: l.to, To: outside}) && !l.holdsReply() {
 			continue
 		}
 		for _, p := range pairs {

@@ -30,6 +30,10 @@ func (*look) dialler(uint32) int { return foreign }
 
 func (*finder) bound(protocol, netip.AddrPort) bool { return false }
 
+func (*finder) peerOf(*net.TCPConn) peerSocket { return peerSocket{} }
+
+func dropIncoming(*net.TCPConn, bool) {}
+
 func backlog(*net.TCPListener) int { return 0 }
 
 func canLook() error { return nil }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"sync"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -33,6 +34,11 @@ type Socket struct {
 	Local, Remote netip.AddrPort
 	State         States
 	Inode         uint32 // 0 if no process has it open: closed, or not accepted yet
+
+	// KeepAlive says that TCP's keep-alive timer is running. The kernel hides it while the socket has unacknowledged data.
+	KeepAlive    bool
+	KeepAliveDue time.Duration // until the timer expires; it sends a probe only if the connection has been idle
+	Probes       int           // unanswered keep-alive probes
 }
 
 // A Diag is a connection to the kernel. It is safe for concurrent use.
@@ -171,5 +177,12 @@ func parse(b []byte) Socket {
 		}
 		return netip.AddrPortFrom(addr, binary.BigEndian.Uint16(b[port:]))
 	}
-	return Socket{Local: end(4, 8), Remote: end(6, 24), State: 1 << b[1], Inode: binary.NativeEndian.Uint32(b[68:])}
+	s := Socket{Local: end(4, 8), Remote: end(6, 24), State: 1 << b[1], Inode: binary.NativeEndian.Uint32(b[68:])}
+	const keepAliveTimer = 2 // see idiag_timer in sock_diag(7)
+	if b[2] == keepAliveTimer {
+		s.KeepAlive = true
+		s.KeepAliveDue = time.Duration(binary.NativeEndian.Uint32(b[52:])) * time.Millisecond
+		s.Probes = int(b[3])
+	}
+	return s
 }
