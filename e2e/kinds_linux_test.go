@@ -14,17 +14,17 @@ func TestKinds(t *testing.T) {
 	t.Parallel()
 	t.Run("links", func(t *testing.T) {
 		t.Parallel()
-		NewRun(t, kinds, "DIST_NETWORK_FAULTS=links", "-test.v").Check(t, 0, `network faults by links`, `PASS: TestKinds/loss`)
+		NewRun(t, kinds, "DIST_NETWORK_FAULTS=links", "-test.v").Check(t, 0, `network faults by links`, `PASS: TestKinds/loss`, `!not covered.*keep-alives`)
 	})
 	t.Run("namespaces", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		t.Parallel()
 		needNamespaces(t)
-		NewRun(t, kinds, "DIST_NETWORK_FAULTS=namespaces", "-test.v").Check(t, 0, `network faults by namespaces`, `PASS: TestKinds/cut`)
+		NewRun(t, kinds, "DIST_NETWORK_FAULTS=namespaces", "-test.v").Check(t, 0, `network faults by namespaces`, `PASS: TestKinds/cut`, `not covered.*keep-alives`)
 	})
 	t.Run("pods", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		t.Parallel()
-		inPods(t, NewRun(t, kinds, "DIST_NETWORK_FAULTS=auto", "-test.v", "-place=pod")).Check(t, 0, `dist.backend kubernetes`, `!SKIP`)
+		inPods(t, NewRun(t, kinds, "DIST_NETWORK_FAULTS=auto", "-test.v", "-place=pod")).Check(t, 0, `dist.backend kubernetes`, `!SKIP`, `not covered.*keep-alives`)
 	})
 }

@@ -98,6 +98,9 @@ type Result struct {
 	Limits  []string     // how the fault differs from a real one; each is logged once for a cluster
 	PID     int          // of the node's process afterwards, for the log; 0 if there is none
 	Anyway  bool         // the op took effect despite the error
+
+	// AnswersKeepAlives says that the op severs a link on which a relay still answers TCP keep-alives.
+	AnswersKeepAlives bool
 }
 
 // An Applied is an op that has taken effect.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // executorFunc stands in for a cluster where a test needs errors and timing of its choice.
@@ -63,6 +65,24 @@ func TestRefused(t *testing.T) {
 		if _, err := in.Apply(t.Context(), parse(t, op)); err == nil || !strings.Contains(err.Error(), want) || len(in.Applied()) != 1 {
 			t.Errorf("%s: got %v, want %q; applied: %v", op, err, want, in.Applied())
 		}
+	}
+}
+
+func TestAnsweredKeepAlives(t *testing.T) {
+	for _, test := range []struct {
+		relayed bool
+		lasts   time.Duration
+		want    bool
+	}{{true, time.Second, false}, {true, time.Minute, true}, {false, time.Minute, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			in := newInjector(func(Change) (Result, error) { return Result{AnswersKeepAlives: test.relayed}, nil })
+			in.Apply(t.Context(), parse(t, `"kind":"sever",`+ab))
+			time.Sleep(test.lasts)
+			in.Close()
+			if got := in.AnsweredKeepAlives(); got != test.want {
+				t.Errorf("%+v: got %t", test, got)
+			}
+		})
 	}
 }
 

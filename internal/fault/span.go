@@ -46,6 +46,16 @@ func (in *Injector) Spans() (spans []Span) {
 	return spans
 }
 
+// keepAliveOutage is how long a sever has to last for keep-alives to matter: even aggressive settings take seconds to fail.
+const keepAliveOutage = 5 * time.Second
+
+// AnsweredKeepAlives reports whether a sever that has ended could have made TCP keep-alives fail, had a relay not answered them.
+func (in *Injector) AnsweredKeepAlives() bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return slices.ContainsFunc(in.order, func(r *record) bool { return r.answersKeepAlives && r.ended.Sub(r.began) >= keepAliveOutage })
+}
+
 // Skews returns the spans in which some node's clock was not the machine's. Unlike Spans, they include a speed-up.
 func (in *Injector) Skews() (spans []Span) {
 	in.mu.Lock()

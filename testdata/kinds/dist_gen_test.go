@@ -23,8 +23,9 @@ func init() {
 			{Name: "TestHitsAreNotInherited", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 			{Name: "TestHalfOpen", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true, Disks: true},
 			{Name: "TestKeepAliveFails", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
+			{Name: "TestKeepAliveGap", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 		},
-		Digest: "c85f3ebaffcf9129",
+		Digest: "0d2c8918cb8cf779",
 	})
 }
 

@@ -72,6 +72,7 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	}
 
 	var r fault.Result
+	r.AnswersKeepAlives = c.Op.Kind == fault.Sever && l.lease.relayed(net.Backend(), c.Targets)
 	meter := meterOf(net)
 	if meter != nil {
 		l.cleared.Do(meter.Clear)
@@ -193,6 +194,17 @@ func unwrap(net network.Faults) network.Faults {
 // byKernel reports whether the kernel injects the faults on any of these links, rather than a proxy.
 func byKernel(net network.Faults, targets []fault.Target) bool {
 	return net.Backend() == namespaces.Backend && slices.ContainsFunc(targets, func(t fault.Target) bool { return !t.OfClient() })
+}
+
+// relayed reports whether the proxy of any of these links cannot see the socket at one of its ends.
+func (l Lease) relayed(backend string, targets []fault.Target) bool {
+	hidden := func(end int) bool {
+		if end == fault.Client {
+			return backend == namespaces.Backend
+		}
+		return l.Info.Nodes[end].In != ""
+	}
+	return slices.ContainsFunc(targets, func(t fault.Target) bool { return hidden(t.From) || hidden(t.To) })
 }
 
 // meterOf returns the meter of a network, or nil for a backend that cannot count hits.

@@ -107,6 +107,11 @@ var (
 		Missed: "An ordinary test injects faults, and none of them hits.",
 		Remedy: "make the system work while a fault is active",
 	}
+	KeepAlive = &Kind{
+		Name:   "keepalive",
+		Missed: "A link is severed for 5 s or more where [TCP keep-alives](network.md#silent-peers) cannot fail.",
+		Remedy: `run the nodes as local processes with faults = "links", or accept this gap if nothing relies on keep-alives`,
+	}
 	Server = &Kind{
 		Name:   "server",
 		Missed: "In `Exchanges`, the group dials a server that is not a node.",
@@ -134,7 +139,7 @@ var Table = []*Kind{
 	Begun, Action, Method,
 	Search, Plan, Fault, Hit, Disk, Link, Assertion,
 	Request, Node, Lease, Release, Loss, Size,
-	Idle, Server, Encrypted, ID, Tear,
+	Idle, KeepAlive, Server, Encrypted, ID, Tear,
 }
 
 // unknown stands for the kinds in the result of a later release. They may be required, so they do not pass.
