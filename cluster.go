@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime"
@@ -47,12 +48,12 @@ func (c *Cluster) Group(name string) *Cluster {
 		}
 	}
 	switch {
-	case len(part.nodes) > 0:
-		return part
 	case names == nil:
-		panic(fmt.Sprintf("dist: Cluster.Group(%q): the test names no groups: add group=NAME to its directives, or use dist.Group", name))
+		misuse.Panic(fmt.Sprintf("dist: Cluster.Group(%q): the test names no groups: add group=NAME to its directives, or use dist.Group", name))
+	case len(part.nodes) == 0:
+		misuse.Panic(fmt.Sprintf("dist: Cluster.Group(%q): there is no such group; %sthere are %s", name, spelling.DidYouMean(name, names), strings.Join(names, ", ")))
 	}
-	panic(fmt.Sprintf("dist: Cluster.Group(%q): there is no such group; %sthere are %s", name, spelling.DidYouMean(name, names), strings.Join(names, ", ")))
+	return part
 }
 
 // places are those of the nodes among all nodes of the test; nil if the cluster has all.
@@ -79,7 +80,7 @@ func (c *Cluster) Nodes() []*Node { return append([]*Node(nil), c.nodes...) }
 // no such node.
 func (c *Cluster) Node(i int) *Node {
 	if i < 0 || i >= len(c.nodes) {
-		panic(fmt.Sprintf("dist: Cluster.Node(%d) of a cluster of %d: indexes are 0 to %d", i, len(c.nodes), len(c.nodes)-1))
+		misuse.Panic(fmt.Sprintf("dist: Cluster.Node(%d) of a cluster of %d: indexes are 0 to %d", i, len(c.nodes), len(c.nodes)-1))
 	}
 	return c.nodes[i]
 }

@@ -2,10 +2,10 @@ package dist
 
 import (
 	"context"
-	"fmt"
 	"regexp"
 
 	"github.com/distkit/dist/internal/engine/logwatch"
+	"github.com/distkit/dist/internal/failure/misuse"
 )
 
 // WaitLog is like [Node.WaitLog], but waits for any node and also returns the one that printed the
@@ -43,7 +43,7 @@ type LogWatch struct {
 func watchLog(start func(string, *regexp.Regexp, ...logwatch.Source) *logwatch.Watch, of string, nodes []*Node, pattern string) *LogWatch {
 	re, err := regexp.Compile(pattern)
 	if err != nil {
-		return &LogWatch{err: fmt.Errorf("wait for a line of %s: %w", of, err)}
+		return &LogWatch{err: misuse.Errorf("wait for a line of %s: %w", of, err)}
 	}
 	var sources []logwatch.Source
 	for _, n := range nodes {

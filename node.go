@@ -2,11 +2,11 @@ package dist
 
 import (
 	"context"
-	"fmt"
 	"regexp"
 	"time"
 
 	"github.com/distkit/dist/internal/engine/logwatch"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime"
@@ -79,7 +79,7 @@ func (n *Node) Log() string { return n.node.Log() }
 func (n *Node) WaitLog(ctx context.Context, pattern string) (string, error) {
 	re, err := regexp.Compile(pattern)
 	if err != nil {
-		return "", fmt.Errorf("wait for a line of %s: %w", n.Name(), err)
+		return "", misuse.Errorf("wait for a line of %s: %w", n.Name(), err)
 	}
 	return n.node.WaitLog(ctx, re)
 }

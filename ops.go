@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/nodeset"
@@ -55,9 +56,10 @@ func (c *Cluster) apply(op fault.Op) error {
 // refuse fails the test because of arguments that do not form a valid op.
 func (c *Cluster) refuse(err error) error {
 	c.held.T().Helper()
-	if c.tester != nil {
-		c.held.Fail(err)
+	if c.tester == nil { // c comes from Try
+		return misuse.Mark(err)
 	}
+	c.held.Fail(err)
 	return c.tester.injected(err)
 }
 

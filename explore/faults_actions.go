@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/search/execute"
 	"github.com/distkit/dist/internal/search/faultplan"
 )
@@ -53,7 +54,7 @@ type action func(context.Context, *dist.Node) error
 // order. Undo panics if ctx does not come from an action.
 func Undo(ctx context.Context, f func(ctx context.Context) error) {
 	if err := execute.Undo(ctx, f); err != nil {
-		panic("explore.Undo: " + err.Error())
+		misuse.Panic("explore.Undo: " + err.Error())
 	}
 }
 
@@ -63,6 +64,6 @@ func Undo(ctx context.Context, f func(ctx context.Context) error) {
 // restarted. ExpectExit panics if ctx does not come from an action.
 func ExpectExit(ctx context.Context, n *dist.Node) {
 	if err := execute.ExpectExit(ctx, n.Name()); err != nil {
-		panic("explore.ExpectExit: " + err.Error())
+		misuse.Panic("explore.ExpectExit: " + err.Error())
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/plural"
@@ -37,7 +38,7 @@ func PowerOffAt(within int, v Victims) Fault {
 func at(what, kind string, within int, v Victims) Fault {
 	return builtin(func(s *Scene) (Strike, error) {
 		if within < 1 {
-			return Strike{}, fmt.Errorf("%s within %d file operations: pass at least 1", what, within)
+			return Strike{}, misuse.Errorf("%s within %d file operations: pass at least 1", what, within)
 		}
 		args := fault.Args{At: 1 + s.Rand.Int64N(int64(within))}
 		var armed sync.Map // maps each node to its armed op
@@ -122,7 +123,7 @@ func Reorder(f Fault) Fault {
 		}
 		losesPower := func(op fault.Op) bool { return fault.LifeOf(op.Kind).LosesPower }
 		if s.dryRun && !s.blind && !slices.ContainsFunc(slices.Concat(s.needs[earlier:]...), losesPower) {
-			return Strike{}, errors.New("reorder writes: that has no effect without a power failure: pass PowerOff or PowerOffAt to Reorder")
+			return Strike{}, misuse.Errorf("reorder writes: that has no effect without a power failure: pass PowerOff or PowerOffAt to Reorder")
 		}
 		nodes := slices.DeleteFunc(slices.Clone(free), func(n *dist.Node) bool { return !s.taken[n.Name()] })
 		if len(nodes) == 0 && !ours {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/nodeset"
@@ -34,7 +35,7 @@ func Minority(s *Scene) ([]*dist.Node, error) {
 	size := len(s.members())
 	most := (size-1)/2 - (size - len(s.Free()))
 	if size < 3 {
-		return nil, fmt.Errorf("cannot choose a minority: that needs 3 nodes, and %s been started", plural.Either(size, "has", "have"))
+		return nil, misuse.Errorf("cannot choose a minority: that needs 3 nodes, and %s been started", plural.Either(size, "has", "have"))
 	}
 	free := s.Free()
 	if nodes, limited := s.expendable(); limited {
@@ -52,7 +53,7 @@ func Majority(s *Scene) ([]*dist.Node, error) {
 	size := len(s.members())
 	least := size/2 + 1
 	if size < 3 {
-		return nil, fmt.Errorf("cannot choose a majority short of all nodes: that needs 3 nodes, and %s been started", plural.Either(size, "has", "have"))
+		return nil, misuse.Errorf("cannot choose a majority short of all nodes: that needs 3 nodes, and %s been started", plural.Either(size, "has", "have"))
 	}
 	if len(s.Free()) < least {
 		return nil, choiceError{fmt.Errorf("cannot choose a majority: %d of %d nodes are free in this round", len(s.Free()), size)}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/text/nodeset"
 	"github.com/distkit/dist/internal/text/plural"
@@ -145,10 +146,10 @@ func (s *Scene) links(what, name string, v Victims, peers []string, op func(targ
 // shuffle returns the indexes of the members in a random order.
 func (s *Scene) shuffle(what string, least int) ([]int, error) {
 	if size := s.Cluster.Size(); size < least {
-		return nil, fmt.Errorf("%s: this fault needs %d nodes, the cluster has %d", what, least, size)
+		return nil, misuse.Errorf("%s: this fault needs %d nodes, the cluster has %d", what, least, size)
 	}
 	if started := len(s.members()); started < least {
-		return nil, fmt.Errorf("%s: this fault needs %d nodes, and only %s been started: start late nodes first, with Node.Restart", what, least, plural.Either(started, "has", "have"))
+		return nil, misuse.Errorf("%s: this fault needs %d nodes, and only %s been started: start late nodes first, with Node.Restart", what, least, plural.Either(started, "has", "have"))
 	}
 	// Of all nodes: released seeds draw as much.
 	return slices.DeleteFunc(s.Rand.Perm(s.Cluster.Size()), func(i int) bool { return i >= len(s.members()) }), nil

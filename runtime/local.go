@@ -10,6 +10,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/node"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/text/spelling"
@@ -58,9 +59,10 @@ func (l *Local) Group(name string) *LocalGroup {
 		names = append(names, g.Group)
 	}
 	if names == nil {
-		panic(node.Misuse(fmt.Sprintf("dist: Local.Group(%q): the test names no groups: add group=NAME to its directives", name)))
+		misuse.Panic(node.Misuse(fmt.Sprintf("dist: Local.Group(%q): the test names no groups: add group=NAME to its directives", name)))
 	}
-	panic(node.Misuse(fmt.Sprintf("dist: Local.Group(%q): there is no such group; %sthe test has %s", name, spelling.DidYouMean(name, names), strings.Join(names, ", "))))
+	misuse.Panic(node.Misuse(fmt.Sprintf("dist: Local.Group(%q): there is no such group; %sthe test has %s", name, spelling.DidYouMean(name, names), strings.Join(names, ", "))))
+	return nil // not reached
 }
 
 // A LocalGroup is a group of nodes as the functions on any node of the cluster see it.
@@ -147,7 +149,7 @@ func unknownPort(method, port string, g *nodeproto.GroupIdentity) {
 	if g.Group != "" {
 		of = " in group " + g.Group
 	}
-	panic(node.Misuse(fmt.Sprintf("dist: %s(%q): the test did not ask for this port%s (%s): %s", method, port, of, has, askForPort)))
+	misuse.Panic(node.Misuse(fmt.Sprintf("dist: %s(%q): the test did not ask for this port%s (%s): %s", method, port, of, has, askForPort)))
 }
 
 // Listen listens on a named port, over TCP. dist closes the listener when the

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/catch"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/wire"
 )
@@ -38,7 +39,7 @@ type localKey struct{}
 func Self(ctx context.Context) *Lease {
 	l, ok := ctx.Value(localKey{}).(*Lease)
 	if !ok {
-		panic("dist.Self: this context does not come from a call on a node: pass on the ctx that the node function receives; in the test itself there is no Self, use the *dist.Cluster")
+		misuse.Panic("dist.Self: this context does not come from a call on a node: pass on the ctx that the node function receives; in the test itself there is no Self, use the *dist.Cluster")
 	}
 	return l
 }
@@ -152,7 +153,9 @@ func (l *Lease) cleanUp() (errs []string) {
 func protect(l *Lease, f func(), result chan<- string) {
 	catch.Call(f, func(o catch.Outcome) {
 		text := ""
-		if o.Panic != nil {
+		if err := misuse.Recovered(o.Panic); err != nil {
+			text = fmt.Sprintf("a cleanup panicked: %v", misuse.WithPlace(err))
+		} else if o.Panic != nil {
 			text = fmt.Sprintf("a cleanup panicked: %v\n\n%s", o.Panic, o.Stack)
 		} else if o.Goexit && !l.failed.Load() {
 			text = "a cleanup called runtime.Goexit"

@@ -1,9 +1,7 @@
 package node
 
 import (
-	"fmt"
-
-	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/node/nodeproto"
 )
 
@@ -16,11 +14,11 @@ func (m Misuse) Error() string { return string(m) }
 // Is reports whether target is nodeproto.ErrMisuse.
 func (m Misuse) Is(target error) bool { return target == nodeproto.ErrMisuse }
 
-// withPlace adds the user's line that has made the mistake. Call it in the deferred function that recovers m.
-func (m Misuse) withPlace() error {
-	callers := stack.OfUser(stack.Callers())
-	if len(callers) == 0 {
-		return m
+// recoveredMisuse returns the error for a panic that is a misuse of dist, with the user's line, and otherwise nil. Call it in
+// the deferred function that has recovered v.
+func recoveredMisuse(v any) error {
+	if err := misuse.Recovered(v); err != nil {
+		return misuse.WithPlace(Misuse(err.Error()))
 	}
-	return fmt.Errorf("%s: %w", callers[0].Place(), m)
+	return nil
 }

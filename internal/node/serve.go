@@ -62,8 +62,8 @@ func (l *Lease) run(s *service, argument []byte) {
 	}
 	catch.Call(call, func(o catch.Outcome) {
 		err := s.err
-		if m, ok := o.Panic.(Misuse); ok {
-			o.Panic, err = nil, m.withPlace()
+		if m := recoveredMisuse(o.Panic); m != nil {
+			o.Panic, err = nil, m
 		} else if o.Goexit {
 			err = errors.New("it has exited its goroutine, as FailNow does")
 		}

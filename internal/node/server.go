@@ -228,11 +228,10 @@ func (n *nodeSide) call(ctx context.Context, name string, body []byte) (out []by
 	}
 	defer l.done()
 	defer func() {
-		switch v := recover().(type) {
-		case nil:
-		case Misuse:
-			err = v.withPlace()
-		default:
+		v := recover()
+		if m := recoveredMisuse(v); m != nil {
+			err = m
+		} else if v != nil {
 			panic(v) // for package wire, which still finds its frames on the stack
 		}
 	}()

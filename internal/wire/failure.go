@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/distkit/dist/internal/failure/catch"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/wire/cause"
 )
 
@@ -62,7 +63,7 @@ func Carry(errs ...error) {
 	defer carried.Unlock()
 	for _, err := range errs {
 		if err == nil || !reflect.ValueOf(err).Comparable() {
-			panic(fmt.Sprintf("dist.RegisterErrors: %T cannot be told from other errors by errors.Is: give a variable, as in var ErrNotFound = errors.New(\"not found\")", err))
+			misuse.Panic(fmt.Sprintf("dist.RegisterErrors: %T cannot be told from other errors by errors.Is: give a variable, as in var ErrNotFound = errors.New(\"not found\")", err))
 		}
 		if slices.Contains(carried.errs, err) {
 			continue

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/node/nodeproto"
@@ -148,6 +149,10 @@ func (h *Hub) send(ctx context.Context, e *endpoint, p *supervisor.Process, c *c
 		if errors.As(err, new(*supervisor.LostError)) && attended(ctx) {
 			h.witness.Noticed(p)
 		}
+	case errors.Is(err, nodeproto.ErrMisuse):
+		if report := unattended.Of(ctx); report != nil {
+			report(misuse.Errorf("%s: %w", c.Op, err))
+		}
 	case errors.As(err, &panicked):
 		panicked.Stack = stack.Trim(panicked.Stack)
 		if report := unattended.Of(ctx); report != nil && !e.node.DiskFailed(p) {
@@ -246,11 +251,11 @@ func (h *Hub) barriersOf(group string) (*barriers, error) {
 	case b != nil:
 		return b, nil
 	case ok:
-		return nil, lease.ErrNoBarriers
+		return nil, misuse.Mark(lease.ErrNoBarriers)
 	}
 	var names []string
 	for _, g := range h.config.Groups {
 		names = append(names, g.Name)
 	}
-	return nil, fmt.Errorf("each group has barriers of its own, and the cluster has the groups %s: use Cluster.Group", strings.Join(names, ", "))
+	return nil, misuse.Errorf("each group has barriers of its own, and the cluster has the groups %s: use Cluster.Group", strings.Join(names, ", "))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -361,9 +362,9 @@ func accessFile(ctx context.Context, o *operation) error {
 	case !ok:
 		return errors.New("the node's engine gives no access to files")
 	case path.IsAbs(o.Name) && dir.Image == "":
-		return errors.New("only a container's files have absolute names: give the name relative to the node's directory")
+		return misuse.Errorf("only a container's files have absolute names: give the name relative to the node's directory")
 	case !path.IsAbs(o.Name) && !filepath.IsLocal(o.Name):
-		return errors.New("the name is not in the node's directory")
+		return misuse.Errorf("the name is not in the node's directory")
 	case o.Kind == lease.WriteFile:
 		return files.WriteFile(ctx, dir, o.Name, o.Data, o.Perm)
 	}

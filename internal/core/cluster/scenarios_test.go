@@ -165,7 +165,7 @@ var scenarios = []struct {
 		write: ok
 		get: "written"
 		read: "written"
-		write: error: the name is not in the node's directory`},
+		write: error: the name is not in the node's directory (misuse of dist)`},
 	{name: "failpoints", ask: func(a *lease.Request) { a.Groups[0].Program.Failpoints = true }, play: func(s *scene) {
 		s.failpoint("beforeSaev")
 		s.failpoint("beforeSave")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/failure/misuse"
 )
 
 // Calls reaches the code on nodes of the test binary. It takes no lock of a supervisor, so a call
@@ -68,12 +69,12 @@ func (NoCalls) RecordPending() {}
 
 // Barrier returns ErrNoBarriers.
 func (NoCalls) Barrier(_ context.Context, _, name string) error {
-	return fmt.Errorf("wait at barrier %q: %w", name, ErrNoBarriers)
+	return misuse.Errorf("wait at barrier %q: %w", name, ErrNoBarriers)
 }
 
 // Join returns ErrNoBarriers.
 func (NoCalls) Join(_ string, names ...string) error {
-	return fmt.Errorf("join barriers %q: %w", names, ErrNoBarriers)
+	return misuse.Errorf("join barriers %q: %w", names, ErrNoBarriers)
 }
 
 // Leave does nothing.

@@ -7,11 +7,13 @@ package finding
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/failure/catch"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -121,6 +123,9 @@ func classify(otherwise Kind, args []any) (_ Finding, identify func() Identity) 
 			kind := kindOf(d)
 			return Finding{Kind: kind, Diagnosis: d}, func() Identity { return identifyDiagnosis(d, kind) }
 		}
+		if err != nil && misuse.In(fmt.Sprint(err)) {
+			return Finding{Kind: Unusable}, nil
+		}
 		if p, ok := errors.AsType[*catch.PanicError](err); ok {
 			return Finding{Kind: Violation}, func() Identity { return Crash("a node panicked", p.Value+"\n"+p.Stack) }
 		}
@@ -146,9 +151,23 @@ func Refusal(err error) Finding {
 	return f
 }
 
+// MisuseOnNode is the signature of a diagnosis for which [IsMisuse] is true.
+const MisuseOnNode = "a node misused dist"
+
+// IsMisuse reports whether a node has exited or panicked because its code has misused dist.
+func IsMisuse(d *diagnostics.Diagnosis) bool {
+	if d.Code == diagnostics.NodePanic && misuse.In(d.Cause) { // in a cleanup
+		return true
+	}
+	o := blame.OriginOf(d)
+	return !o.Doubtful && (misuse.Raised(o.Calls) || misuse.In(o.Message))
+}
+
 // kindOf returns the meaning of a diagnosis in a cluster that has started.
 func kindOf(d *diagnostics.Diagnosis) Kind {
 	switch {
+	case IsMisuse(d):
+		return Unusable
 	case blame.Of(d) == blame.Exit, blame.Of(d) == blame.Crash: // even if the code points to the machine
 		return Violation
 	case slices.Contains(accidents, d.Code):

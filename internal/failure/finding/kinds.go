@@ -55,6 +55,8 @@ func Detail(label string, messages ...string) string {
 func identifyDiagnosis(d *diagnostics.Diagnosis, k Kind) (id Identity) {
 	o := blame.OriginOf(d)
 	switch {
+	case IsMisuse(d):
+		return Identity{Signature: MisuseOnNode}
 	case d.Code == diagnostics.NodeAssertion:
 		return Identity{Signature: "assertion: " + d.Signature}
 	case d.Code == diagnostics.NodeRace:
@@ -93,10 +95,10 @@ func dataRace(accesses []stack.Frame) (id Identity) {
 }
 
 // LastWords returns what a node logged as it exited. A correct service may give up with log.Fatal or panic(err). defect reports
-// whether the cause was a runtime error, a fatal signal or a data race instead.
+// whether the cause was a runtime error, a fatal signal, a data race or a misuse of dist instead.
 func LastWords(d *diagnostics.Diagnosis) (words string, defect bool) {
 	origin := blame.OriginOf(d)
 	words = strings.TrimSpace(origin.Message + "\n" + origin.LastLine)
 	p, _ := stack.ParsePanic(words)
-	return words, crashlog.IsRuntimeError(words) || blame.Of(d) == blame.Crash && p.Kind != stack.Unrecovered
+	return words, IsMisuse(d) || crashlog.IsRuntimeError(words) || blame.Of(d) == blame.Crash && p.Kind != stack.Unrecovered
 }

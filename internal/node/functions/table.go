@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -116,11 +117,11 @@ func (k key) declared(caller string) string {
 	name := symbol(k.pc)
 	switch {
 	case k.pc == 0:
-		panic("dist." + caller + ": nil function")
+		misuse.Panic("dist." + caller + ": nil function")
 	case isMethodValue(name):
-		panic(fmt.Sprintf("dist.%s: %s is a method value, and its receiver does not exist on a node: register a package-level function", caller, name))
+		misuse.Panic(fmt.Sprintf("dist.%s: %s is a method value, and its receiver does not exist on a node: register a package-level function", caller, name))
 	case isClosure(name):
-		panic(fmt.Sprintf("dist.%s: %s is a function literal, and its variables do not exist on a node: register a package-level function", caller, name))
+		misuse.Panic(fmt.Sprintf("dist.%s: %s is a function literal, and its variables do not exist on a node: register a package-level function", caller, name))
 	}
 	return strings.TrimSuffix(name, "[...]")
 }

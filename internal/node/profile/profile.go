@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/testflag"
@@ -229,7 +230,7 @@ func Record(ctx context.Context, r nodeproto.ProfileRequest) ([]byte, error) {
 		for _, p := range pprof.Profiles() {
 			names = append(names, p.Name())
 		}
-		return nil, fmt.Errorf("there is no profile %q; the profiles are cpu, trace, %s", r.Name, strings.Join(names, ", "))
+		return nil, misuse.Errorf("there is no profile %q; the profiles are cpu, trace, %s", r.Name, strings.Join(names, ", "))
 	}
 	if err := p.WriteTo(&b, 0); err != nil {
 		return nil, err

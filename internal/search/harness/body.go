@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/trial"
 )
@@ -123,7 +124,9 @@ func (t *Trial) cleanUp(goroutine string) {
 // guard calls f, and turns a panic into a failure.
 func (t *Trial) guard(f func()) {
 	catch.Call(f, func(o catch.Outcome) {
-		if o.Panic != nil {
+		if err := misuse.Recovered(o.Panic); err != nil {
+			t.fail(t.Caller(), err.Error(), mistake, nil)
+		} else if o.Panic != nil {
 			text := fmt.Sprintf("%v\n%s", o.Panic, o.Stack)
 			f := finding.Finding{Kind: finding.Assertion, Identity: finding.Crash("the trial panicked", text)}
 			f.Released = finding.ReleasedPanic()

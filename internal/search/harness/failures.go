@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/scope"
@@ -43,6 +44,9 @@ func (t *Trial) fail(at, text string, f finding.Finding, misfit *trial.Misfit) {
 		t.transcript.doom("")
 		t.transcript.log(at, text)
 		return
+	}
+	if f.Kind != finding.Violation && f.Kind != finding.Unusable && misuse.In(text) {
+		f = mistake
 	}
 	if f.Kind == finding.Timeout && f.Load == 0 {
 		f.Load = t.scope.Load(min(time.Since(t.began), unknownLimit))

@@ -98,6 +98,9 @@ func decide(r trial.Result) Judgment {
 	if i := kind(finding.Violation); i >= 0 {
 		return by(i, Failed, nil)
 	}
+	if i := first(func(f trial.Failure) bool { return f.Signature == finding.MisuseOnNode }); i >= 0 {
+		return by(i, Unusable, nil)
+	}
 	accident, timeout := kind(finding.Accident), kind(finding.Timeout)
 	for i, f := range r.Failures {
 		switch {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/calls"
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/node/functions"
 	"github.com/distkit/dist/internal/node/nodeproto"
@@ -17,13 +18,13 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// Mistake marks the error of a call that was not made because dist was used wrongly, and keeps its text. A diagnosis of misuse is
+// Mistake marks the error of a call that was not made because dist was used wrongly. A diagnosis of misuse is
 // returned unchanged, since callers assert its type, and its code already marks it as a mistake.
 func Mistake(err error) error {
 	if IsMistake(err) {
 		return err
 	}
-	return mistake{err}
+	return mistake{misuse.Mark(err)}
 }
 
 type mistake struct{ error }
@@ -63,21 +64,21 @@ func send[In any](ctx context.Context, n *manager.Node, op, method string, in In
 	case n.Program() != "":
 		return nil, Mistake(fmt.Errorf("%s: %w", op, err))
 	case errors.Is(err, nodeproto.ErrMisuse):
-		return nil, fmt.Errorf("%s: %w", op, &misuse{wire.PanicError{Value: err.Error()}})
+		return nil, fmt.Errorf("%s: %w", op, &misusePanic{wire.PanicError{Value: misuse.Mark(err).Error()}})
 	case errors.As(err, new(*supervisor.LostError)), errors.As(err, new(*diagnostics.Diagnosis)):
 		return nil, err // the error already says what was called, and where
 	}
 	return nil, fmt.Errorf("%s: %w", op, err)
 }
 
-// A misuse is a panic that dist itself has raised on a node. It needs no stack trace.
-type misuse struct{ wire.PanicError }
+// A misusePanic is a panic that dist itself has raised on a node. It needs no stack trace.
+type misusePanic struct{ wire.PanicError }
 
-func (m *misuse) Error() string { return m.Value }
-func (m *misuse) Unwrap() error { return &m.PanicError }
+func (m *misusePanic) Error() string { return m.Value }
+func (m *misusePanic) Unwrap() error { return &m.PanicError }
 
 // IsMisuse reports whether a function has asked its node for something that the test has not declared.
-func IsMisuse(err error) bool { return errors.As(err, new(*misuse)) }
+func IsMisuse(err error) bool { return errors.As(err, new(*misusePanic)) }
 
 // Serve starts a function of the table on several nodes at once, and returns when they listen.
 func Serve[In any](ctx context.Context, nodes []*manager.Node, f *functions.Function, in In) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/manager"
@@ -29,7 +30,7 @@ func Goroutines(ctx context.Context, n *manager.Node) ([]byte, error) {
 
 func ask(ctx context.Context, n *manager.Node, op, method string, body []byte) ([]byte, error) {
 	if program := n.Program(); program != "" {
-		return nil, fmt.Errorf("%s: the node runs program %s, and dist.Node can ask only nodes of the test binary; if the program serves net/http/pprof, use the command go tool distkit dump", op, program)
+		return nil, misuse.Errorf("%s: the node runs program %s, and dist.Node can ask only nodes of the test binary; if the program serves net/http/pprof, use the command go tool distkit dump", op, program)
 	}
 	b, err := n.Call(ctx, op, method, body)
 	if lost := (*supervisor.LostError)(nil); err == nil || errors.As(err, &lost) {

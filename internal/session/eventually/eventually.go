@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/session/capture"
@@ -94,7 +95,9 @@ func (r *retrier) until(ctx context.Context) bool {
 				return false
 			}
 		}
-		if r.running = nil; try.panicked != nil {
+		if r.running = nil; try.misused {
+			misuse.Panic(try.panicked)
+		} else if try.panicked != nil {
 			panic(try.panicked)
 		}
 		if !try.Failed() {
@@ -125,6 +128,7 @@ type attempt struct {
 	ctx      context.Context
 	over     chan struct{} // closed when the try has returned
 	panicked any
+	misused  bool // the panic is a misuse of dist
 	inTrial  bool // nothing else needs the identities of failures
 
 	mu     sync.Mutex
@@ -136,7 +140,7 @@ type attempt struct {
 func (t *attempt) run(f func(testing.TB)) {
 	defer close(t.over)
 	catch.Call(func() { f(t) }, func(o catch.Outcome) {
-		t.panicked = o.Panic
+		t.panicked, t.misused = o.Panic, misuse.Recovered(o.Panic) != nil
 		if o.Goexit { // by FailNow, possibly of another testing.TB
 			t.Fail()
 		}

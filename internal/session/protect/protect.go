@@ -7,6 +7,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/stack"
 )
 
@@ -28,6 +29,9 @@ func Go(name string, f func()) <-chan error {
 // frames are on the stack. If such calls have worked before, the code has probably received a wrong answer, and a search must
 // keep the failure: evidence then gives that reason. If evidence is "", the panic counts as a mistake in the test.
 func Panicked(who string, v any, evidence string) error {
+	if err := misuse.Recovered(v); err != nil {
+		return fmt.Errorf("%s panicked: %w", who, misuse.WithPlace(err))
+	}
 	what := who + " panicked in " + panicSite()
 	if evidence == "" {
 		return fmt.Errorf("%s: %v\n%s", what, v, debug.Stack())

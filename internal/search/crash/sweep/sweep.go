@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/disk/crash"
 	"github.com/distkit/dist/internal/engine/antithesis"
 	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/crash/verifier"
 	"github.com/distkit/dist/internal/session/account"
@@ -198,6 +199,9 @@ func (s *sweep) verifyTree(ctx context.Context, tree crash.Tree, acked []string)
 	s.mu.Unlock()
 	r, err := verifier.Run(ctx, job)
 	s.judgeAssertions(output, &r)
+	if misuse.In(r.Symptom) {
+		return r, fmt.Errorf("%s: %s", s.name(), r.Symptom)
+	}
 	if remedy := fullDisk(r.Symptom); remedy != "" { // not the store's fault
 		return r, fmt.Errorf("%s: %s%s", s.name(), r.Symptom, remedy)
 	}

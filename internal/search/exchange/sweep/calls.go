@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/session/protect"
 	"github.com/distkit/dist/internal/sys/sleep"
@@ -24,7 +25,7 @@ type call struct {
 	ended    time.Time
 	err      error
 	timedOut bool
-	misuse   error // the function has panicked, or has called t.Fatal
+	misuse   error // the function has panicked, has called t.Fatal, or has misused dist
 }
 
 func (c *call) isDone() bool {
@@ -56,6 +57,9 @@ func (r *run) start(ctx context.Context, name string, timeout time.Duration, f f
 			case c.misuse = <-returned:
 				c.ended, c.err = time.Now(), err
 			}
+		}
+		if c.err != nil && misuse.In(fmt.Sprint(c.err)) {
+			c.misuse = fmt.Errorf("%s: %w", name, c.err)
 		}
 		c.timedOut = c.ended.Sub(c.began) >= timeout
 	}()

@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/exchange"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -88,6 +89,10 @@ func (r *run) judgeExit(ctx context.Context, n *dist.Node) {
 	var words, log string
 	if lost, ok := errors.AsType[*dist.LostError](s.faults.Lost(ctx, n.Name())); ok && lost.Diagnosis != nil {
 		words, facts.Defect = finding.LastWords(lost.Diagnosis)
+		if finding.IsMisuse(lost.Diagnosis) {
+			r.fail(misuse.Mark(lost))
+			return
+		}
 		facts.Disconnected = finding.IsNetworkError(words)
 		cause := crashlog.Find(lost.Log)
 		log = strings.Join(lost.Log[cause.From:cause.To], "\n")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/search/exchange"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/load"
@@ -52,8 +53,13 @@ func (s *sweep) newRun() *run {
 
 func (r *run) note(node, text string) { r.notes = append(r.notes, note{time.Now(), node, text}) }
 
-// fail keeps the first failure.
-func (r *run) fail(err error) { r.failure = cmp.Or(r.failure, err) }
+// fail keeps the first failure. A misuse of dist also ends the sweep, which then does not report the run.
+func (r *run) fail(err error) {
+	r.failure = cmp.Or(r.failure, err)
+	if misuse.In(err.Error()) {
+		r.s.misuse = cmp.Or(r.s.misuse, err)
+	}
+}
 
 // once performs a run without a fault or a retry.
 func (r *run) once(ctx context.Context, n *dist.Node) error {
@@ -212,7 +218,7 @@ func (r *run) perform(ctx context.Context, trap *exchange.Trap, calls func() err
 	if err == nil && r.failure == nil && ctx.Err() == nil {
 		err = r.check(ctx)
 	}
-	return cmp.Or(context.Cause(ctx), err)
+	return cmp.Or(context.Cause(ctx), s.misuse, err)
 }
 
 // check calls the invariant. It retries if the check could not reach the service, because the check's client may still be

@@ -48,6 +48,7 @@ type sweep struct {
 	latest   *exchange.Recording // of the last run without a fault
 	glossary exchange.Glossary
 	limits   limits
+	misuse   error // the first failure that was a misuse of dist
 
 	progress atomic.Pointer[string]
 	results
@@ -236,7 +237,7 @@ func (s *sweep) conclude(ctx context.Context, r *run) error {
 	case len(next.calls) == 1:
 		s.latest = next.recording
 	}
-	if r.failure != nil {
+	if r.failure != nil && r.failure != s.misuse {
 		s.failures = append(s.failures, r)
 	}
 	return err
