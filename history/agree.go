@@ -28,9 +28,12 @@ func Agree[At, State comparable](t testing.TB, limit time.Duration, nodes []*dis
 		return
 	}
 	var panicked atomic.Pointer[error] // the first panic
-	if err := clients.Converge(t, func(err error) { panicked.CompareAndSwap(nil, &err) }, limit, nodes, look); err != nil {
-		capture.Errorf(t, "history: %v", err)
-	}
+	guard(t, "Agree", "look", func() {
+		t.Helper()
+		if err := clients.Converge(t, func(err error) { panicked.CompareAndSwap(nil, &err) }, limit, nodes, look); err != nil {
+			capture.Errorf(t, "history: %v", err)
+		}
+	})
 	if err := panicked.Load(); err != nil {
 		failf(t, finding.Classify(finding.Violation, *err), "history: a node panicked: %v", *err)
 	}

@@ -17,6 +17,9 @@ import (
 // state is the zero S. key partitions the history into independent parts, such as the keys of a
 // store, each with its own state. If key is nil, there is one part.
 //
+// step also gets states that the system never had. It may panic for them, as for a pop of an empty
+// queue. If no ordering is valid without such a step, the test fails with that state and input.
+//
 // The search is exponential in the number of concurrent operations. If it needs more than one
 // minute or about 1 GiB of memory, the test fails with "not checked": use more keys, fewer clients
 // or fewer indeterminate writes. The test also fails if there is nothing to check: every read
@@ -42,16 +45,30 @@ func linearizable[S, In, Out comparable](h *History[In, Out], key func(In) strin
 	defer cancel()
 	began, all := time.Now(), h.withPending()
 	model := check.Model[S, In, Out]{Key: key, Step: step}
-	r := check.Linearizable(ctx, all, model, most.memory)
+	var r check.Result[In, Out]
+	decide := func() { r = check.Linearizable(ctx, all, model, most.memory) }
+	if !guard(h.t, "Linearizable", "key", decide) {
+		return
+	}
 	h.mu.Lock()
 	doubted, doubt := h.doubted, h.doubt
 	h.mu.Unlock()
 	if r.Verdict == check.Invalid && doubt != nil {
 		all.Ops = slices.Concat(all.Ops, doubted)
-		if r = check.Linearizable(ctx, all, model, most.memory); r.Verdict != check.Invalid {
+		if !guard(h.t, "Linearizable", "key", decide) {
+			return
+		}
+		if r.Verdict != check.Invalid {
 			failf(h.t, mistake, "history: Linearizable: not checked: %s", check.DoubtReason("not linearizable", len(doubted), doubt.Error()))
 			return
 		}
+	}
+	if u := r.Undefined; u != nil {
+		what := fmt.Sprintf("the verdict depends on the state %.200s with the input %.200s, so step has to handle them, but it", fmt.Sprintf("%#v", u.State), fmt.Sprintf("%#v", u.In))
+		if guard(h.t, "Linearizable", what, u.Repeat) {
+			failf(h.t, mistake, "history: Linearizable: not checked: %s panicked, though not each time: step must be a pure function", what)
+		}
+		return
 	}
 	if !h.fail("Linearizable", r, explainOrder) {
 		note(h.t, began, fmt.Sprintf("linearizable: checked %s on %s", plural.Of(len(all.Ops), "operation"), plural.Of(r.Checked, "key")), all.Counts())

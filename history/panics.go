@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"fmt"
+	"testing"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/catch"
@@ -93,4 +94,24 @@ func (h *History[In, Out]) report() {
 	for _, err := range errs {
 		capture.Errorf(h.t, "history: %v", err)
 	}
+}
+
+// guard runs the part of a checker that calls a function of the test, and reports whether it has returned. A panic
+// fails the test as a mistake, which the message attributes to who.
+func guard(t testing.TB, checker, who string, f func()) bool {
+	t.Helper()
+	var err error
+	func() { // not catch.Call, which is not a test helper, and so would be the position of f's messages
+		t.Helper()
+		defer func() {
+			if v := recover(); v != nil {
+				err = protect.Panicked(who, v, "")
+			}
+		}()
+		f()
+	}()
+	if err != nil {
+		failf(t, mistake, "history: %s: not checked: %v", checker, err)
+	}
+	return err == nil
 }

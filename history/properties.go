@@ -20,7 +20,10 @@ func Kept[In, Out comparable](h *History[In, Out], there func(In) bool) {
 		return
 	}
 	began, all := time.Now(), h.snapshot()
-	r := check.Durable(all, there)
+	var r check.Result[In, Out]
+	if !guard(h.t, "Kept", "the function there", func() { r = check.Durable(all, there) }) {
+		return
+	}
 	explain := func(w check.Witness[In, Out]) (string, []check.Op[In, Out]) {
 		shown := w.Ops[:min(len(w.Ops), shownMost)]
 		text := fmt.Sprintf("%d of %s were acknowledged but lost:%s", len(w.Ops), plural.Of(r.Checked, "write"), list(shown))
@@ -44,7 +47,10 @@ func Kept[In, Out comparable](h *History[In, Out], there func(In) bool) {
 func InOrder[In, Out comparable, V cmp.Ordered](h *History[In, Out], key func(In) string, version func(Out) V) {
 	h.t.Helper()
 	began, all := time.Now(), h.snapshot()
-	r := check.Monotonic(all, key, version)
+	var r check.Result[In, Out]
+	if !guard(h.t, "InOrder", "key or version", func() { r = check.Monotonic(all, key, version) }) {
+		return
+	}
 	explain := func(w check.Witness[In, Out]) (string, []check.Op[In, Out]) {
 		return fmt.Sprintf("the version went backwards, from %v to %v:%s", version(w.Ops[0].Out), version(w.Ops[1].Out), list(w.Ops)), w.Ops
 	}

@@ -40,6 +40,7 @@ type History[In, Out comparable] struct {
 type Result[In, Out comparable] struct {
 	Verdict   Verdict
 	Reason    string             // if Unknown
+	Undefined *Undefined         // if Unknown because the model has panicked
 	Checked   int                // how much was checked; each checker states the unit
 	Witnesses []Witness[In, Out] // if Invalid; ordered by key
 	More      int                // further keys known to be invalid

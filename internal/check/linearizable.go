@@ -7,14 +7,8 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
-
-// A Model is the sequential specification of a store.
-type Model[S, In, Out comparable] struct {
-	Init S                    // the state of each key before all operations
-	Key  func(In) string      // splits a history into independent parts; nil for one part
-	Step func(S, In) (S, Out) // must be pure; called concurrently
-}
 
 // Searches start with firstBudget bytes, and are repeated with budgetGrowth times as much memory.
 const (
@@ -27,6 +21,9 @@ const (
 //
 // It gives up when ctx ends, or when one key needs more than about memory bytes. That limit also
 // holds for all concurrent searches together, and does not depend on the number of processors.
+//
+// An order in which the model panics is not valid. If no other order is, the verdict is Unknown, and
+// Undefined is set. If the model exits its goroutine, as t.Fatal does, so does Linearizable.
 func Linearizable[S, In, Out comparable](ctx context.Context, h History[In, Out], m Model[S, In, Out], memory int) Result[In, Out] {
 	keys, parts := h.split(m.Key)
 	open := make([]*problem[S, In, Out], len(keys))
@@ -39,6 +36,7 @@ func Linearizable[S, In, Out comparable](ctx context.Context, h History[In, Out]
 	r := Result[In, Out]{Checked: len(keys)}
 	for budget := min(firstBudget, memory); len(open) > 0; budget = min(budget*budgetGrowth, memory) {
 		var wg sync.WaitGroup
+		var finished atomic.Int64
 		slots := make(chan struct{}, max(1, min(runtime.GOMAXPROCS(0), memory/max(budget, 1))))
 		for _, p := range open {
 			slots <- struct{}{}
@@ -47,9 +45,13 @@ func Linearizable[S, In, Out comparable](ctx context.Context, h History[In, Out]
 				if p.verdict = p.solve(ctx, budget); p.verdict == Unknown && p.needsUnseen {
 					p.verdict = p.refuteLocally(ctx, budget)
 				}
+				finished.Add(1)
 			})
 		}
 		wg.Wait()
+		if int(finished.Load()) < len(open) {
+			runtime.Goexit()
+		}
 		for _, p := range open {
 			switch {
 			case p.verdict != Invalid:
@@ -63,6 +65,12 @@ func Linearizable[S, In, Out comparable](ctx context.Context, h History[In, Out]
 			return r
 		}
 		open = slices.DeleteFunc(open, func(p *problem[S, In, Out]) bool { return p.verdict == Valid })
+		for _, p := range open {
+			if p.obstacle != nil {
+				r.Reason, r.Undefined = "the model panicked", p.obstacle
+				return r
+			}
+		}
 		if len(open) > 0 && (budget == memory || ctx.Err() != nil) {
 			limit := fmt.Sprintf("with %d MiB of memory", memory>>20)
 			if ctx.Err() != nil {
@@ -97,8 +105,8 @@ func Linearizable[S, In, Out comparable](ctx context.Context, h History[In, Out]
 // observes reports whether any answer says something about a write. ops are in order of call.
 func (m Model[S, In, Out]) observes(ops []Op[In, Out]) bool {
 	written := slices.IndexFunc(ops, func(o Op[In, Out]) bool {
-		next, _ := m.Step(m.Init, o.In)
-		return o.Known && next != m.Init
+		next, _, defined := m.try(m.Init, o.In)
+		return o.Known && defined && next != m.Init
 	})
 	return slices.ContainsFunc(ops, func(o Op[In, Out]) bool {
 		if !o.Known {
@@ -112,7 +120,10 @@ func (m Model[S, In, Out]) observes(ops []Op[In, Out]) bool {
 		const repeats = 64
 		state := m.Init
 		for range repeats {
-			next, out := m.Step(state, o.In)
+			next, out, defined := m.try(state, o.In)
+			if !defined { // it was defined in the state that the history gave it
+				return true
+			}
 			if out != o.Out || next == state {
 				return out != o.Out
 			}
@@ -132,6 +143,8 @@ type problem[S, In, Out comparable] struct {
 	needsUnseen bool  // there is no order without the unseen writes
 	tooFew      int   // there is also no order with only this many guesses
 	culprits    []int // answers that refuteLocally proved contradictory
+
+	obstacle *Undefined // why the full search has ended without a verdict, if the model is the reason
 }
 
 // solve runs searches of at most budget bytes each. Two restricted searches can find an order when
@@ -146,11 +159,12 @@ func (p *problem[S, In, Out]) solve(ctx context.Context, budget int) Verdict {
 			p.needsUnseen = v == Invalid
 		}
 	}
-	if v := p.search(ctx, p.ops, unlimited, budget); v != Unknown {
+	if v, obstacle := p.searchPartial(ctx, p.ops, unlimited, budget); v != Unknown || obstacle != nil {
+		p.obstacle = obstacle
 		return v
 	}
 	for unanswered := (History[In, Out]{Ops: p.ops}).Counts().UnansweredWrites; p.tooFew+1 < unanswered; p.tooFew++ {
-		if v := p.search(ctx, p.ops, p.tooFew+1, budget); v != Invalid {
+		if v, obstacle := p.searchPartial(ctx, p.ops, p.tooFew+1, budget); v != Invalid && obstacle == nil {
 			return v
 		}
 	}
@@ -162,7 +176,7 @@ func (p *problem[S, In, Out]) solve(ctx context.Context, budget int) Verdict {
 func (m Model[S, In, Out]) withoutUnseen(ctx context.Context, ops []Op[In, Out]) []Op[In, Out] {
 	var telling []Op[In, Out]
 	for _, o := range ops {
-		if _, initial := m.Step(m.Init, o.In); o.Known && o.Out != initial {
+		if _, initial, defined := m.try(m.Init, o.In); o.Known && (!defined || o.Out != initial) {
 			telling = append(telling, o)
 		}
 	}
@@ -170,13 +184,13 @@ func (m Model[S, In, Out]) withoutUnseen(ctx context.Context, ops []Op[In, Out])
 		if w.Known || ctx.Err() != nil {
 			return false
 		}
-		after, _ := m.Step(m.Init, w.In)
-		return !slices.ContainsFunc(telling, func(o Op[In, Out]) bool {
+		after, _, defined := m.try(m.Init, w.In)
+		return defined && !slices.ContainsFunc(telling, func(o Op[In, Out]) bool {
 			if o.Return < w.Call {
 				return false
 			}
-			_, out := m.Step(after, o.In)
-			return out == o.Out
+			_, out, defined := m.try(after, o.In)
+			return defined && out == o.Out
 		})
 	})
 }

@@ -231,3 +231,40 @@ func TestHardKeyHidesNoViolation(t *testing.T) {
 		t.Errorf("%+v, want key z to be invalid", r)
 	}
 }
+
+// A partial model has to give the verdict of a total one, unless that depends on a step at which it panics.
+func TestPartialModel(t *testing.T) {
+	isUndefined := func(s string, in input) bool { return s == "" && in.kind == "swap" }
+	partial := Model[string, input, string]{Step: func(s string, in input) (string, string) {
+		if isUndefined(s, in) {
+			panic("nothing to swap")
+		}
+		return store.Step(s, in)
+	}}
+	refusing := Model[string, input, string]{Step: func(s string, in input) (string, string) {
+		if isUndefined(s, in) {
+			return s, "refused"
+		}
+		return store.Step(s, in)
+	}}
+	seen := make(map[Verdict]bool)
+	r := rand.New(rand.NewPCG(1, 1))
+	for range 1000 {
+		ops := simulate(r, 7, 3, 3, "put", "swap", "get")
+		if r.IntN(2) == 0 {
+			ops[r.IntN(len(ops))].Out = "1"
+		}
+		got := Linearizable(t.Context(), History[input, string]{Ops: ops}, partial, 1<<20)
+		hasOrder := got.Verdict != Invalid && got.Undefined == nil
+		if want := refusing.search(t.Context(), ops, unlimited, 1<<20); hasOrder != (want == Valid) {
+			t.Fatalf("got %+v, want %v, for %v", got, want, ops)
+		}
+		if got.Verdict == Invalid && store.search(t.Context(), ops, unlimited, 1<<20) != Invalid {
+			t.Fatalf("a panic counts as a violation in %v", ops)
+		}
+		seen[got.Verdict] = true
+	}
+	if len(seen) != 3 {
+		t.Errorf("the only verdicts were %v", seen)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"math"
 	"reflect"
+	"runtime"
 
 	"github.com/anishathalye/porcupine"
 )
@@ -36,24 +37,34 @@ const (
 )
 
 // search looks for an order of ops with at most maxGuesses unconfirmed guesses at a time. ops are in
-// order of call. The verdict is Unknown if ctx ends, or if it needs more than budget bytes.
+// order of call. The verdict is Unknown if ctx ends, if it needs more than budget bytes, or if
+// the only orders that are left make the model panic.
 func (m Model[S, In, Out]) search(ctx context.Context, ops []Op[In, Out], maxGuesses, budget int) Verdict {
+	v, _ := m.searchPartial(ctx, ops, maxGuesses, budget)
+	return v
+}
+
+// searchPartial is like search. If only the model's panics have prevented a verdict, it also returns the first.
+func (m Model[S, In, Out]) searchPartial(ctx context.Context, ops []Op[In, Out], maxGuesses, budget int) (_ Verdict, obstacle *Undefined) {
 	if ctx.Err() != nil {
-		return Unknown
+		return Unknown, nil
 	}
 	history, bits := moves(ops)
 	start := &position[S]{state: m.Init, twins: string(make([]byte, bits/8+1))}
 	fixed := entrySize + int(reflect.TypeFor[position[S]]().Size()) + len(ops)/8 + len(start.twins)
 	charged, gaveUp, seed := 0, false, maphash.MakeSeed()
 	// Porcupine's own timeout would return while its goroutine still calls the model.
-	found := porcupine.CheckOperations(porcupine.Model{
+	found := checkOperations(porcupine.Model{
 		Init: func() any { return start },
 		Step: func(state, in, _ any) (bool, any) {
 			if gaveUp {
 				return false, nil
 			}
-			from := state.(*position[S])
-			to, ok := m.advance(from, in.(*move[In, Out]), maxGuesses)
+			from, o := state.(*position[S]), in.(*move[In, Out])
+			to, ok, undefined := m.advance(from, o, maxGuesses)
+			if undefined && obstacle == nil {
+				obstacle = m.undefined(from.state, o.In)
+			}
 			if !ok {
 				return false, nil
 			}
@@ -73,11 +84,36 @@ func (m Model[S, In, Out]) search(ctx context.Context, ops []Op[In, Out], maxGue
 	}, history)
 	switch {
 	case found:
-		return Valid
+		return Valid, nil
 	case gaveUp:
-		return Unknown
+		return Unknown, nil
+	case obstacle != nil:
+		return Unknown, obstacle
 	}
-	return Invalid
+	return Invalid, nil
+}
+
+// checkOperations is porcupine.CheckOperations, except that it exits the calling goroutine if a step exits
+// porcupine's. Porcupine would wait for that goroutine forever.
+func checkOperations(m porcupine.Model, history []porcupine.Operation) bool {
+	result, step := make(chan bool), m.Step
+	m.Step = func(state, in, out any) (bool, any) {
+		returned := false
+		defer func() {
+			if !returned {
+				close(result)
+			}
+		}()
+		ok, next := step(state, in, out)
+		returned = true
+		return ok, next
+	}
+	go func() { result <- porcupine.CheckOperations(m, history) }()
+	found, ok := <-result
+	if !ok {
+		runtime.Goexit()
+	}
+	return found
 }
 
 // growth estimates the bytes that a step allocated: a string that got longer is probably a copy.
@@ -111,24 +147,27 @@ func moves[In, Out comparable](ops []Op[In, Out]) (history []porcupine.Operation
 	return append(history, porcupine.Operation{Input: new(move[In, Out]), Call: math.MaxInt64, Return: math.MaxInt64}), bits
 }
 
-// advance places o next, and reports whether that is legal and worth pursuing.
-func (m Model[S, In, Out]) advance(from *position[S], o *move[In, Out], maxGuesses int) (to position[S], ok bool) {
+// advance places o next, and reports whether that is legal and worth pursuing. undefined says that the model has panicked.
+func (m Model[S, In, Out]) advance(from *position[S], o *move[In, Out], maxGuesses int) (to position[S], ok, undefined bool) {
 	if from.done || o.Op == nil {
-		return position[S]{done: true}, true
+		return position[S]{done: true}, true, false
 	}
 	if !o.Known && (from.guesses == maxGuesses || o.after > 0 && from.twins[o.after/8]&(1<<(o.after%8)) == 0) {
-		return to, false
+		return to, false, false
 	}
-	next, out := m.Step(from.state, o.In)
+	next, out, defined := m.try(from.state, o.In)
+	if !defined {
+		return to, false, true
+	}
 	if o.Known && out != o.Out || !o.Known && next == from.state {
-		return to, false
+		return to, false, false
 	}
 	to = position[S]{state: next, twins: from.twins}
 	if from.guesses > 0 {
-		switch without, out := m.Step(from.without, o.In); {
-		case o.Known && out != o.Out: // this answer needs the guess
+		switch without, out, defined := m.try(from.without, o.In); {
+		case !defined, o.Known && out != o.Out: // this operation needs the guess
 		case without == next: // the guess has left no trace
-			return to, false
+			return to, false, false
 		default:
 			to.guesses, to.without = from.guesses, without
 		}
@@ -141,5 +180,5 @@ func (m Model[S, In, Out]) advance(from *position[S], o *move[In, Out], maxGuess
 		twins[o.bit/8] |= 1 << (o.bit % 8)
 		to.twins = string(twins)
 	}
-	return to, true
+	return to, true, false
 }
