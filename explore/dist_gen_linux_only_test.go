@@ -17,6 +17,8 @@ func init() {
 		Config:  "../distributed.toml",
 		OwnMain: true,
 		Tests: []requirement.Test{
+			{Name: "TestMisuseIsNoFinding", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
+			{Name: "TestRecoveredPanics", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 			{Name: "TestHungActionIsNamed", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestOnlyAnnouncedExitsAreNoCrashes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestAnnouncedExitOverlapsTheUndo", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
@@ -49,6 +51,7 @@ func init() {
 			{Name: "TestKnownCrashEndsWaits", Requirement: requirement.Requirement{Nodes: 1}},
 		},
 	})
+	runtime.Func("github.com/distkit/dist/explore.addrOfPort", addrOfPort)   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.connect", connect)         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.countGaps", countGaps)     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore.dieOf", dieOf)             // undefined? run: go generate
@@ -59,4 +62,5 @@ func init() {
 	runtime.Func("github.com/distkit/dist/explore.longestGap", longestGap)   // undefined? run: go generate
 	dist.RegisterFunc(renewLease)                                            // undefined? run: go generate
 	dist.RegisterFunc(resign)                                                // undefined? run: go generate
+	dist.RegisterFunc(serveMishaps)                                          // undefined? run: go generate
 }

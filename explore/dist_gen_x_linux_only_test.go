@@ -34,6 +34,7 @@ func init() {
 			{Name: "TestExchangesLiveness", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchangesInBackground", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchangesWithoutEvidence", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestExchangesBlame", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestServerThatIsNoNodeIsAGap", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestUntornWritesAreAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestAgainstLive", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},

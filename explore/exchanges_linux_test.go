@@ -179,3 +179,24 @@ func TestExchangesWithoutEvidence(t *testing.T) {
 	s.sweep(explore.Only("cut")).want(`unknown way .* "cut": use one of \[lost-reply`)
 	s.sweep(explore.Also("pause")).want(`are for Faults`)
 }
+
+//dist:nodes=1 group=db ports=http,https
+//dist:nodes=1 group=api ports=http
+func TestExchangesBlame(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Setenv("DIST_EXCHANGE", "all")
+	c, only := dist.Require(t), explore.Only("lost-reply")
+	const panicked = `.*net/http on api-1 recovered a panic: runtime error: index out of range.*exchanges_service_linux_test.go:`
+	newShop(t, c, "panics").sweep(only).want(`^explore: exchange 2 `+panicked, `^explore: exchange 3 `+panicked)
+	newShop(t, c, "aborts").sweep(only).want()
+	newShop(t, c, "misspells").sweep(only).want(`^explore.Exchanges: .*no such group`)
+
+	s := newShop(t, c, "idempotent")
+	s.check = func(ctx context.Context, _ string, calls []error) (err error) {
+		if len(calls) > 1 {
+			_, err = c.Node(0).WaitLog(ctx, "(")
+		}
+		return err
+	}
+	s.sweep(only).want(`^explore.Exchanges: .*misuse of dist`)
+}

@@ -150,6 +150,24 @@ var handlers = map[string]func(o *order){
 			select {}
 		}
 	},
+	"panics": func(o *order) {
+		if o.do("get", ""); o.err != nil {
+			_ = o.body[0]
+		}
+		if o.do("set", ""); o.err != nil {
+			_ = o.body[1]
+		}
+	},
+	"aborts": func(o *order) {
+		if o.do("set", ""); o.err != nil {
+			panic(o.err)
+		}
+	},
+	"misspells": func(o *order) {
+		if o.do("set", ""); o.err != nil {
+			o.self.Group("bd")
+		}
+	},
 	"poisoned": func(o *order) {
 		if poisoned.Load() {
 			return

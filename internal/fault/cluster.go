@@ -24,6 +24,8 @@ type Cluster struct {
 	AwaitExit func(ctx context.Context, node int) error
 	// Lost returns the error that explains why a node is down. It does not tell the test either.
 	Lost func(ctx context.Context, node int) error
+	// LogFile returns the name of a node's log, or "". It may be nil.
+	LogFile func(node int) string
 	// Inventory returns the files and failpoints of a node, from which ops can select.
 	Inventory func(ctx context.Context, node int) Inventory
 	Points    func(node int) []string // see Injector.Points

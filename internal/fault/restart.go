@@ -56,6 +56,14 @@ func (in *Injector) Lost(ctx context.Context, name string) error {
 	return in.cluster.Lost(ctx, in.topology().index[name])
 }
 
+// LogFile returns the name of a node's log; "" if it has none.
+func (in *Injector) LogFile(name string) string {
+	if in.cluster.LogFile == nil {
+		return ""
+	}
+	return in.cluster.LogFile(in.topology().index[name])
+}
+
 // Servers returns the names of the nodes that run a program, or serve a function. Any other node would do nothing after a
 // restart.
 func (in *Injector) Servers() (names []string) {

@@ -125,6 +125,7 @@ func TestDiagnose(t *testing.T) {
 		{LimitProcesses, Failure{Phase: PhaseCall, Exit: &Exit{Code: 2}, Log: []string{"runtime/cgo: pthread_create failed: Resource temporarily unavailable", "SIGABRT: abort", "PC=0x7fb85cdfaeec m=4 sigcode=18446744073709551610", "", "goroutine 0 gp=0x3d8b6ea2d860 m=4 mp=0x3d8b6ea6b808 [idle]:"}}, "a shortage that dist could not find"},
 		{NodePanic, Failure{Phase: PhaseStop, Code: NodePanic, Err: errors.New("a cleanup panicked: close: bad\n\ngoroutine 7 [running]:"), Log: []string{"panic: recovered"}}, "a cleanup panicked: close: bad"},
 		{NodePanic, Failure{Phase: PhaseCall, Exit: &Exit{Code: 2}, Log: []string{"panic: dial tcp: cannot allocate memory", "", "goroutine 1 [running]:"}}, "cannot allocate memory"},
+		{NodeHandlerPanic, Failure{Code: NodeHandlerPanic, Err: errors.New("panic: send on closed channel")}, "closed channel"},
 		{NodeAssertion, Failure{Code: NodeAssertion, Err: errors.New(`the assertion Always("x") failed`)}, `Always("x")`},
 		{NodeRace, Failure{Phase: PhaseStop, Exit: &Exit{Code: 66}, Log: race}, "Write at 0x00c000012 by goroutine 7: example.com/p.f() /src/p.go:10 +0x1"},
 		{NodeExit, Failure{Phase: PhaseCall, Exit: &Exit{Code: 66}}, "os.Exit"}, // 66 alone is no race

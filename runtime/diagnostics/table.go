@@ -38,6 +38,7 @@ const (
 	NodeContainerGone    Code = "DIST-NODE-CONTAINER-GONE"
 	NodeOutOfMemory      Code = "DIST-NODE-OUT-OF-MEMORY"
 	NodePanic            Code = "DIST-NODE-PANIC"
+	NodeHandlerPanic     Code = "DIST-NODE-HANDLER-PANIC"
 	NodeRace             Code = "DIST-NODE-RACE"
 	NodeAssertion        Code = "DIST-NODE-ASSERTION"
 	NodeHung             Code = "DIST-NODE-HUNG"
@@ -477,6 +478,14 @@ var table = sync.OnceValue(func() []*row {
 			explain:  "A goroutine on the node panicked, or the Go runtime hit a fatal error (deadlock, concurrent map writes, stack overflow). Either terminates the whole process. The same diagnosis is used when a function passed to Local.Cleanup panics; the other cleanups still run. (If the called function itself panics, Call returns the panic as an error. This diagnosis is about other goroutines.)",
 			evidence: "the panic and its first goroutine, in the node's log",
 			remedies: always("read the first goroutine in the evidence: its topmost frame outside the runtime is where the panic happened", "read the node's full log and the events leading up to the panic: both are in the directory named on the test's last line (dist: artifacts: …), and go tool distkit report shows them"),
+		}, {
+			code:     NodeHandlerPanic,
+			title:    "an HTTP handler panicked",
+			problem:  "an HTTP handler of {node} panicked",
+			causes:   []string{"{err}", "the handler hit a runtime error"},
+			explain:  "net/http recovered a runtime error of a handler, such as a nil dereference, and logged it. The node kept running. That fails a search or explore.Exchanges, even if the client's retry succeeded. Deliberate panics and http.ErrAbortHandler do not.",
+			evidence: "the panic and its stack, in the node's log",
+			remedies: always("read the first function in the evidence: it may use the result of a call without checking the error"),
 		}, {
 			code:     NodeRace,
 			title:    "the race detector stopped a node",

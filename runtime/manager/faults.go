@@ -43,6 +43,7 @@ func (l *Lease) prepareFaults(info lease.Info) {
 		Exit:      l.target().Exit,
 		AwaitExit: l.target().AwaitExit,
 		Lost:      l.explainExit,
+		LogFile:   func(node int) string { return l.Nodes[node].Log() },
 		Seed:      func() (uint64, error) { return seedOf(l.Test()) },
 		Record:    l.recordOp,
 	})

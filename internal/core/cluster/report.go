@@ -100,6 +100,11 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 		end.Raced, end.Restarted = races != nil && e.Status.Code == nodeproto.ExitRace, i < len(processes)-1
 		r.Problems = append(r.Problems, t.witness.Report(end)...)
 	}
+	if n.Request.Recovered {
+		for _, end := range n.recoveredPanics(processes, t.holder) {
+			r.Problems = append(r.Problems, t.witness.Report(end)...)
+		}
+	}
 	for _, race := range races {
 		for i, line := range race {
 			race[i] = diagnostics.Printable(line)

@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/failure/exit"
+	"github.com/distkit/dist/internal/failure/recovered"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -34,6 +35,26 @@ func (n *node) ending(e *supervisor.Exit, h supervisor.Holder) lease.Ending {
 	end := endingOf(n.supervisor, e, h)
 	end.Cluster, end.HasPorts = n.cluster, len(n.Group.Ports) > 0
 	return end
+}
+
+// recoveredPanics describes the panics that net/http has recovered in some consecutive processes of a node.
+func (n *node) recoveredPanics(processes []*supervisor.Process, h supervisor.Holder) (all []lease.Ending) {
+	for i, p := range processes {
+		file := p.Node.LogFile()
+		to := engine.LogSize(file)
+		if i+1 < len(processes) && processes[i+1].Node.LogFile() == file {
+			to = processes[i+1].Node.LogFrom()
+		}
+		for _, found := range recovered.Find(file, p.Node.LogFrom(), to) {
+			end := lease.Ending{Facts: found.Facts, Cluster: n.cluster, Node: n.Name}
+			if e := p.Exit(); e == nil && n.supervisor.DiskFailed(p) || e != nil && e.DiskFault != "" {
+				end.Cause = exit.DiskFault
+			}
+			end.Diagnose = func(bool, ...string) *diagnostics.Diagnosis { return found.Diagnose(n.Name, h.Who) }
+			all = append(all, end)
+		}
+	}
+	return all
 }
 
 // witnessed is the supervisor.Listener that also tells the cluster's witness what happens to a node.

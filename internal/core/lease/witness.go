@@ -36,19 +36,20 @@ type Witness interface {
 	// Unexpected reports whether a node is down after a crash that the test has not accepted so far.
 	Unexpected(Ending) bool
 	// Report returns the problems to report to the test for an exit, except those that Review will return. It is called for
-	// each exit of a lease when the lease ends, and for each process that the cluster itself stops.
+	// each exit of a lease when the lease ends, and for each process that the cluster itself stops. If the terms ask for them,
+	// it also gets the panics that net/http has recovered.
 	Report(Ending) []Problem
 	// Review returns the remaining problems to report to the test. It is called at the end of the lease, and again when the
 	// cluster has stopped.
 	Review() []Problem
 }
 
-// An Ending is the exit of a process, or a start that has failed.
+// An Ending is the exit of a process, a start that has failed, or a recovered panic.
 type Ending struct {
 	exit.Facts // as far as the cluster knows them
 
 	Cluster, Node string
-	Exit          *supervisor.Exit // nil if a start has failed, and no process has exited by itself
+	Exit          *supervisor.Exit // nil if no process has exited by itself
 	Raced         bool             // the race detector has ended the process, which the lease reports
 	Restarted     bool             // the node has had another process since
 

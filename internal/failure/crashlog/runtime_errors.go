@@ -7,7 +7,8 @@ import (
 
 // runtimePanics are parts of the messages with which Go's runtime and packages sync and reflect panic.
 var runtimePanics = []string{
-	"runtime error", "nil map", "closed channel", "nil channel", "interface conversion", "makechan:", "called using nil", "panic: sync: ", "panic: reflect",
+	"runtime error", "entry in nil map", "send on closed channel", "close of closed channel", "close of nil channel",
+	"interface conversion", "makechan:", "called using nil", "panic: sync: ", "panic: reflect",
 }
 
 // IsRuntimeError reports whether a text has the message of such a panic, even of one that was recovered.

@@ -10,6 +10,7 @@ type Facts struct {
 	Moment Moment
 	Start  bool // the node had not become ready, so the code that started it got an error
 
+	Recovered bool // it has not exited: net/http has recovered its panic
 	Completed bool // it ran a program, which exited by itself with status 0
 	HasPorts  bool // its group declares ports
 	Panicked  bool // it died of a panic, a fatal error of its runtime, or a signal such as SIGSEGV

@@ -9,6 +9,7 @@ type Rules struct {
 	WaitExcuses      bool // the test accepts an exit by waiting for it
 	NoticeExcuses    bool // or merely by getting an error that tells of it
 	PanicsFail       bool // a panic fails the test even if it was expected, or came during setup or teardown
+	RecoveredFail    bool // a runtime error fails the test even if net/http has recovered it
 	OutagesExcuse    bool // a node may give up when it loses a dependency
 }
 
@@ -17,9 +18,9 @@ var (
 	// Ordinary tests have a script, so their own code judges the errors that it gets.
 	Ordinary = Rules{JobsMayFinish: true, ServersMayFinish: true, WaitExcuses: true, NoticeExcuses: true}
 	// Trial is for explore.Run, where faults make errors normal, and so an error must not hide a crash.
-	Trial = Rules{JobsMayFinish: true, WaitExcuses: true, PanicsFail: true, OutagesExcuse: true}
+	Trial = Rules{JobsMayFinish: true, WaitExcuses: true, PanicsFail: true, RecoveredFail: true, OutagesExcuse: true}
 	// Sweep is for explore.Exchanges, which needs every node of its group to keep running.
-	Sweep = Rules{PanicsFail: true, OutagesExcuse: true}
+	Sweep = Rules{PanicsFail: true, RecoveredFail: true, OutagesExcuse: true}
 )
 
 // A Verdict is the judgment on an exit. It is zero for an exit that dist has caused, which needs no excuse.
@@ -35,10 +36,14 @@ func (r Rules) Judge(f Facts) Verdict {
 		return Verdict{Fails: true}
 	case f.Cause == Requested, f.Cause == Injected:
 		return Verdict{}
+	case f.Recovered && !(f.Defect && r.RecoveredFail): // a handler may panic to abort its response
+		return Verdict{}
 	case f.Cause == DiskFault:
 		return Verdict{Excuse: excuse.DiskExit}
 	case f.Cause == Damaged:
 		return Verdict{Excuse: excuse.DamagedNode}
+	case f.Recovered:
+		return Verdict{Fails: true}
 	case r.Deprived(f):
 		return Verdict{Excuse: excuse.Deprived}
 	case r.Finished(f):

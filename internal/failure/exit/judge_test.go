@@ -41,6 +41,10 @@ func TestRules(t *testing.T) {
 		{"awaited, but reported", Facts{Awaited: true, Reported: true}, fails, fails, fails},
 		{"panic as a peer is stopped", Facts{Moment: InTeardown, Panicked: true}, "unclean stop", fails, fails},
 
+		{"recovered defect", Facts{Recovered: true, Defect: true, Outage: CurrentOutage}, caused, fails, fails},
+		{"recovered panic(err)", Facts{Recovered: true}, caused, caused, caused},
+		{"recovered defect on a failed disk", Facts{Cause: DiskFault, Recovered: true, Defect: true}, caused, "disk exit", "disk exit"},
+
 		{"during an outage", Facts{Outage: CurrentOutage}, fails, deprived, deprived},
 		{"panic(err) during an outage", Facts{Outage: CurrentOutage, Panicked: true}, fails, deprived, deprived},
 		{"defect during an outage", Facts{Outage: CurrentOutage, Disconnected: true, Defect: true}, fails, fails, fails},

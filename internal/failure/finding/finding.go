@@ -193,6 +193,6 @@ var (
 	}
 	violations = []diagnostics.Code{
 		diagnostics.NodePanic, diagnostics.NodeRace, diagnostics.NodeExit, diagnostics.NodeExitEarly, diagnostics.NodeExitUnnoticed, diagnostics.NodeSignal, diagnostics.NodeServe,
-		diagnostics.NodeAssertion,
+		diagnostics.NodeAssertion, diagnostics.NodeHandlerPanic,
 	}
 )

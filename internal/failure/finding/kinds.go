@@ -59,6 +59,8 @@ func identifyDiagnosis(d *diagnostics.Diagnosis, k Kind) (id Identity) {
 		return Identity{Signature: MisuseOnNode}
 	case d.Code == diagnostics.NodeAssertion:
 		return Identity{Signature: "assertion: " + d.Signature}
+	case d.Code == diagnostics.NodeHandlerPanic:
+		return Identify("a handler panicked", Gist(o.Message), site(o.Calls))
 	case d.Code == diagnostics.NodeRace:
 		id = dataRace(o.Calls)
 	case k != Violation:

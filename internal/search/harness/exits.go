@@ -217,8 +217,23 @@ func (x *exits) advance(from, to exit.Moment) {
 	}
 }
 
-// Report implements lease.Witness. It returns nil, because Exited has recorded the exit, and Review reports it.
-func (x *exits) Report(lease.Ending) []lease.Problem { return nil }
+// Report implements lease.Witness. It reports only recovered panics, because Exited has recorded each exit, and Review
+// reports it.
+func (x *exits) Report(end lease.Ending) []lease.Problem {
+	if !end.Recovered {
+		return nil
+	}
+	switch v := exit.Trial.Judge(end.Facts); {
+	case v.Fails:
+		return []lease.Problem{{Node: end.Node, Diagnosis: end.Diagnose(false), Fails: true}}
+	case v.Excuse != nil: // for the summary
+		e := trial.Exit{Facts: end.Facts, Node: end.Node, Summary: trial.Text("recovered " + end.Diagnose(false).Cause)}
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.all = append(x.all, &record{Exit: e})
+	}
+	return nil
+}
 
 // Review implements lease.Witness. Its problems only make exits appear in the log and the artifacts: the verdict takes the
 // exits from the result.

@@ -9,13 +9,16 @@ import (
 	"strings"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/misuse"
+	"github.com/distkit/dist/internal/failure/recovered"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/exchange"
 	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // This file acts as the service's supervisor.
@@ -71,12 +74,50 @@ func (r *run) revive(ctx context.Context) {
 		r.fail(err)
 	default:
 	}
+	r.reviewLogs()
 	for _, n := range r.s.members {
 		if why := r.s.faults.Exit(n.Name()); why != fault.NoExit && why != fault.ExitByOp && ctx.Err() == nil {
 			cmp.Or(r.after, r).judgeExit(ctx, n) // a retry may finish before the exit is noticed
 			r.restart(ctx, n)
 		}
 	}
+}
+
+// skipLogs marks all that the nodes have logged so far as reviewed.
+func (s *sweep) skipLogs() {
+	for _, n := range s.faults.Nodes() {
+		s.reviewed = append(s.reviewed, engine.LogSize(s.faults.LogFile(n.Name)))
+	}
+}
+
+// reviewLogs judges the panics that net/http has recovered since the last call, in any group.
+func (r *run) reviewLogs() {
+	s := r.s
+	for i, n := range s.faults.Nodes() {
+		file, from := s.faults.LogFile(n.Name), s.reviewed[i]
+		s.reviewed[i] = engine.LogSize(file)
+		for _, p := range recovered.Find(file, from, s.reviewed[i]) {
+			if exit.Sweep.Judge(p.Facts).Fails {
+				cmp.Or(r.after, r).fail(&handlerPanic{n.Name, p.Diagnose(n.Name, s.t.Name())})
+			}
+		}
+	}
+}
+
+// A handlerPanic is a runtime error that net/http has recovered.
+type handlerPanic struct {
+	node      string
+	diagnosis *diagnostics.Diagnosis
+}
+
+func (p *handlerPanic) Error() string {
+	return fmt.Sprintf("net/http on %s recovered a %s\n%s", p.node, p.diagnosis.Cause, strings.Join(p.diagnosis.Evidence, "\n"))
+}
+
+// symptom distinguishes two bugs with the same message.
+func (p *handlerPanic) symptom() string {
+	id := finding.Classify(finding.Violation, p.diagnosis).Identity
+	return id.Signature + ": " + strings.Join(id.Code, "; ")
 }
 
 // judgeExit excuses the exit of a node, or fails the run for it.

@@ -58,6 +58,9 @@ var zero = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(^|
 // symptom returns a key that is equal for failures with the same cause. It ignores numbers, except that it distinguishes zero
 // from other numbers: "none" is a different failure from "too many".
 func (r *run) symptom() string {
+	if p, ok := errors.AsType[*handlerPanic](r.failure); ok {
+		return p.symptom()
+	}
 	return finding.Gist(zero().ReplaceAllString(r.ownWords(r.failure), " zero "))
 }
 

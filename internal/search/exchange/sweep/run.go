@@ -66,6 +66,7 @@ func (r *run) once(ctx context.Context, n *dist.Node) error {
 	return r.perform(ctx, nil, func() error {
 		c := r.call(ctx, n, r.s.limits.patience)
 		<-c.done
+		r.reviewLogs() // a panic says more than the EOF that it causes
 		if c.err != nil {
 			r.fail(fmt.Errorf("the request to %s: %w", n.Name(), c.err))
 		}
@@ -233,6 +234,7 @@ func (r *run) check(ctx context.Context) error {
 		c := r.start(ctx, "check", s.Lease+s.limits.patience, func(ctx context.Context) error { return s.Check(ctx, r.id, outcomes) })
 		<-c.done
 		r.checkTook = time.Since(began)
+		r.reviewLogs()
 		if c.misuse != nil || c.err == nil {
 			return c.misuse
 		}

@@ -48,7 +48,8 @@ type sweep struct {
 	latest   *exchange.Recording // of the last run without a fault
 	glossary exchange.Glossary
 	limits   limits
-	misuse   error // the first failure that was a misuse of dist
+	reviewed []int64 // by node, how many bytes of its log have been searched for panics
+	misuse   error   // the first failure that was a misuse of dist
 
 	progress atomic.Pointer[string]
 	results
@@ -115,6 +116,7 @@ func (s *sweep) install() (remove func(), err error) {
 	if s.members == nil {
 		return nil, errors.New("no node of the group is running: start them first")
 	}
+	s.skipLogs()
 	s.tap = exchange.NewTap(all)
 	return s.proxy.Tap(fault.Tap{Nodes: indexes, Open: s.tap.Open})
 }
