@@ -22,6 +22,9 @@ type Options struct {
 	File     string   // a file that is in the build: the tags that takes are added; "": none
 	Lenient  bool     // pass over errors of the compiler that have nothing to do with package dist
 	Patterns []string // packages, as go test names them, or files of packages; none: "."
+
+	// Unmatched, if not nil, is called for each pattern that matches no package.
+	Unmatched func(pattern string)
 }
 
 // A Package is one directory: the package, its external test package, and what
@@ -106,6 +109,11 @@ func Generate(ctx context.Context, opts Options) ([]*Package, error) {
 	s := newScanner(dir, env)
 	if err := s.scan(ctx, patterns); err != nil {
 		return nil, err
+	}
+	for _, p := range patterns {
+		if !s.matched[p] && opts.Unmatched != nil {
+			opts.Unmatched(p)
+		}
 	}
 	if unsure := s.unsure(); len(unsure) > 0 {
 		if env, err = fetch(ctx, dir, env, unsure); err != nil {

@@ -63,6 +63,7 @@ type scanner struct {
 	modfiles map[string]string // what -modfile has the go command read instead
 	errors   errorList         // files that cannot be read
 	named    []string          // files that patterns name, absolute
+	matched  map[string]bool   // the patterns that match a package
 
 	workspace    *[]*module // see members
 	workReplaces []*modfile.Replace
@@ -77,6 +78,7 @@ func newScanner(dir string, env []string) *scanner {
 		modules: make(map[string]*module),
 		reaches: make(map[string]reach),
 		paths:   make(map[string]string),
+		matched: make(map[string]bool),
 		lists:   make(map[string][]fs.DirEntry),
 	}
 	if other := goflags.Value(goflags.Split(s.getenv("GOFLAGS")), "modfile"); other != "" {
@@ -189,7 +191,7 @@ func (s *scanner) isFile(pattern string) bool {
 // of the main modules count: what lies in the module cache is not ours to write.
 // Whether they have files in this build is of no concern here.
 func (s *scanner) find(ctx context.Context, paths []string) ([]string, error) {
-	const format = `{{if .Module}}{{if .Module.Main}}{{printf "%q" .Dir}}{{end}}{{else if .Error}}!{{printf "%q" .Error.Err}}{{end}}`
+	const format = `{{range .Match}}={{println .}}{{end}}{{if .Module}}{{if .Module.Main}}{{printf "%q" .Dir}}{{end}}{{else if .Error}}!{{printf "%q" .Error.Err}}{{end}}`
 	what := "find the directories of " + strings.Join(paths, " ")
 	out, err := goCommand(ctx, s.dir, s.env, what, append([]string{"list", "-e", "-find", "-tags=" + generateTag, "-f", format, "--"}, paths...)...)
 	if err != nil {
@@ -197,6 +199,12 @@ func (s *scanner) find(ctx context.Context, paths []string) ([]string, error) {
 	}
 	var dirs []string
 	for line := range strings.Lines(string(out)) {
+		if match, ok := strings.CutPrefix(strings.TrimSpace(line), "="); ok {
+			for _, p := range paths {
+				s.matched[p] = s.matched[p] || path.Clean(filepath.ToSlash(p)) == match
+			}
+			continue
+		}
 		quoted, missing := strings.CutPrefix(strings.TrimSpace(line), "!")
 		if quoted == "" {
 			continue
@@ -237,10 +245,16 @@ func (s *scanner) walk(pattern string) error {
 	if _, err := os.Stat(root); err != nil {
 		return fmt.Errorf("pattern %s: directory %s not found", pattern, relative(s.dir, root))
 	}
+	// Outside the modules of a workspace, as at its root, a wildcard stands for those below.
+	var enter []*module
+	if !slices.Contains(s.members(), s.module(root)) {
+		enter = s.members()
+	}
 	// As for the go command, a symbolic link is followed where it is the root.
 	var visit func(dir, rel string) error
 	visit = func(dir, rel string) error {
 		if match.MatchString(filepath.ToSlash(rel)) {
+			s.noteMatch(pattern, dir)
 			if err := s.readDir(dir, false); err != nil {
 				return err
 			}
@@ -253,7 +267,7 @@ func (s *scanner) walk(pattern string) error {
 			if !e.IsDir() {
 				continue
 			}
-			if sub := filepath.Join(dir, e.Name()); !s.skip(sub, e.Name()) {
+			if sub := filepath.Join(dir, e.Name()); !s.skip(sub, e.Name(), enter) {
 				if err := visit(sub, filepath.Join(rel, e.Name())); err != nil {
 					return err
 				}
@@ -262,6 +276,13 @@ func (s *scanner) walk(pattern string) error {
 		return nil
 	}
 	return visit(root, "")
+}
+
+// noteMatch records that a pattern matches a package, if dir has Go files for any build.
+func (s *scanner) noteMatch(pattern, dir string) {
+	if entries, _ := s.list(dir); slices.ContainsFunc(entries, isSource) {
+		s.matched[pattern] = true
+	}
 }
 
 // list returns what is in a directory. Each is asked about several times.
@@ -287,22 +308,23 @@ func (s *scanner) explicit(pattern, dir string) error {
 		return fmt.Errorf("package %s: %w", pattern, err)
 	case !info.IsDir() && strings.HasSuffix(dir, ".go"):
 		// Editors and hooks name the files that have changed.
-		s.named = append(s.named, dir)
+		s.named, s.matched[pattern] = append(s.named, dir), true
 		return s.readDir(filepath.Dir(dir), false)
 	case !info.IsDir():
 		return fmt.Errorf("package %s: neither a directory nor a Go file", pattern)
 	}
+	s.noteMatch(pattern, dir)
 	return s.readDir(dir, true)
 }
 
 // skip reports whether the go command's wildcards pass over a directory below
-// the one they begin at.
-func (s *scanner) skip(dir, name string) bool {
+// the one they begin at. The modules in enter are exempt.
+func (s *scanner) skip(dir, name string, enter []*module) bool {
 	if strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || name == "testdata" || name == "vendor" {
 		return true
 	}
 	if info, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil && !info.IsDir() {
-		return true // a module of its own
+		return !slices.Contains(enter, s.module(dir)) // a module of its own
 	}
 	m := s.module(dir)
 	return m != nil && m.ignores(dir)

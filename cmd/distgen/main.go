@@ -49,7 +49,17 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stdout, "distgen %s\n", version())
 		return exitOK
 	}
+	unmatched := 0
+	if len(c.options.Patterns) > 0 || c.diff {
+		c.options.Unmatched = func(pattern string) {
+			unmatched++
+			fmt.Fprintf(stderr, "distgen: warning: %q matched no packages\n", pattern)
+		}
+	}
 	pkgs, err := generator.Generate(ctx, c.options)
+	if err == nil && c.diff && unmatched == max(len(c.options.Patterns), 1) { // as go vet does
+		err = errors.New("no packages to check")
+	}
 	status := exitOK
 	if err != nil {
 		report(stderr, err)
@@ -121,7 +131,8 @@ const usage = `usage: distgen [-n | -diff] [-C dir] [-tags list] [packages]
 Distgen writes the dist_gen_test.go files of the packages whose tests need
 clusters, and removes those that nothing needs any more. Packages are specified as
 for go test; the default is the current directory. A file stands for its package,
-so that a commit hook can pass the changed files.
+so that a commit hook can pass the changed files. At the root of a workspace, ./...
+stands for all its modules; if that root is a module itself, use the pattern work.
 
 Add this line to a package, and go generate keeps its files up to date:
 

@@ -101,8 +101,9 @@ func TestExitStatus(t *testing.T) {
 		stdout string
 		stderr string
 	}{
-		{"nothing to do", nil, []string{"./..."}, 0, "", ""},
-		{"nothing differs", nil, []string{"-diff", "./..."}, 0, "", ""},
+		{"nothing to do", map[string]string{"a.go": "package a\n"}, []string{"./..."}, 0, "", ""},
+		{"nothing differs", map[string]string{"a.go": "package a\n"}, []string{"-diff", "./..."}, 0, "", ""},
+		{"nothing to check", nil, []string{"-diff"}, 2, "", "no packages to check"},
 		{"done", map[string]string{"a/dist_gen_test.go": orphan}, []string{"./..."}, 0, "removed a/dist_gen_test.go\n", ""},
 		{"would be done", map[string]string{"a/dist_gen_test.go": orphan}, []string{"-n", "./..."}, 0, "would remove a/dist_gen_test.go\n", ""},
 		{"differs", map[string]string{"a/dist_gen_test.go": orphan}, []string{"-diff", "./..."}, 1, "--- a/a/dist_gen_test.go\n", ""},

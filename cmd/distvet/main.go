@@ -3,6 +3,9 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
+	"slices"
+	"strings"
 
 	"golang.org/x/tools/go/analysis/multichecker"
 
@@ -25,5 +28,23 @@ func main() {
 	if dir, err := os.Getwd(); err == nil {
 		os.Setenv("GOFLAGS", goflags.Loadable(os.Getenv("GOFLAGS"), dir))
 	}
+	warnUnmatched(os.Args[1:])
 	multichecker.Main(analyzer.Analyzer)
+}
+
+// warnUnmatched passes on the go command's warnings about wildcards that match no package. multichecker drops them, and
+// complains only if no pattern matches.
+func warnUnmatched(args []string) {
+	wildcards := slices.DeleteFunc(slices.Clone(args), func(arg string) bool {
+		return strings.HasPrefix(arg, "-") || !strings.Contains(arg, "...") || strings.HasSuffix(arg, ".cfg")
+	})
+	if len(args) < 2 || len(wildcards) == 0 {
+		return
+	}
+	out, _ := exec.Command("go", append([]string{"list", "-e", "-find", "--"}, wildcards...)...).CombinedOutput() // loading reports errors
+	for line := range strings.Lines(string(out)) {
+		if strings.HasSuffix(line, " matched no packages\n") {
+			fmt.Fprint(os.Stderr, "distvet: ", strings.TrimPrefix(line, "go: "))
+		}
+	}
 }

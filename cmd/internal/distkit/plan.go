@@ -151,6 +151,7 @@ func showConfig(asJSON bool, s streams) error {
 }
 
 func runPlan(ctx context.Context, opts generator.Options, short, asJSON, explain bool, s streams) error {
+	opts.Unmatched = func(pattern string) { fmt.Fprintf(s.err, "distkit plan: warning: %q matched no packages\n", pattern) }
 	packages, mistakes := generator.Generate(ctx, opts)
 	p, err := makePlan(packages, short)
 	if err != nil {

@@ -384,6 +384,9 @@ func packagesOf(ctx context.Context, arg string) (func(pkg string) bool, error) 
 		return nil, fmt.Errorf("go list %s: %w: %s", arg, err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	paths := strings.Fields(string(b))
+	if len(paths) == 0 || strings.Contains(paths[0], "...") { // go list -e repeats a pattern that it refuses
+		return nil, fmt.Errorf("no packages match %s", arg)
+	}
 	return func(pkg string) bool { return slices.Contains(paths, pkg) }, nil
 }
 

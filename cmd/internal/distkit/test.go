@@ -189,11 +189,21 @@ func (r *testRun) generate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	unmatched := 0
 	r.packages, err = generator.Generate(ctx, generator.Options{
 		Env:      env,
 		Tags:     r.line.value("tags"),
 		Patterns: r.line.Packages,
+		Unmatched: func(pattern string) {
+			if r.only { // otherwise go test gets the pattern, and says so
+				unmatched++
+				fmt.Fprintf(r.err, "distkit test: warning: %q matched no packages\n", pattern)
+			}
+		},
 	})
+	if unmatched == max(len(r.line.Packages), 1) {
+		return errors.New("no packages to test")
+	}
 	var mistakes generator.Errors
 	if errors.As(err, &mistakes) && !slices.ContainsFunc(mistakes, func(e *generator.Error) bool { return !e.Build }) {
 		r.unbuilt, err = err, nil // go test says so, and tests the others
