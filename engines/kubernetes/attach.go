@@ -46,8 +46,8 @@ func (r *run) attach(ctx context.Context, m *made, name string, b *payload, stre
 	looked, explained := began, began // when the status was last read, and when it last said "not running yet"
 	var attempt *try                  // nil between two attempts
 	var attachErr error
-	var firstFailedPull time.Time
-	scheduled := true // as far as is known; a pod without a node cannot be attached to
+	firstFailed := make(map[string]time.Time) // by the step that the kubelet retries
+	scheduled := true                         // as far as is known; a pod without a node cannot be attached to
 	for {
 		if attempt == nil && scheduled {
 			attempt = r.try(attaching, m, name, b, stream)
@@ -95,10 +95,11 @@ func (r *run) attach(ctx context.Context, m *made, name string, b *payload, stre
 			return &plugin.Problem{Code: diagnostics.NodePodGone, Text: "somebody has deleted the pod before it ran"}
 		}
 		if statusErr == nil {
-			if firstFailedPull.IsZero() && retriesPull(p) {
-				firstFailedPull = looked
+			step := retriedStep(p)
+			if step != "" && firstFailed[step].IsZero() {
+				firstFailed[step] = looked
 			}
-			if problem := hopeless(p, time.Since(cmp.Or(firstFailedPull, began)), scheduleTimeout); problem != nil {
+			if problem := hopeless(p, time.Since(cmp.Or(firstFailed[step], began)), scheduleTimeout); problem != nil {
 				return problem
 			}
 			if scheduled = unscheduled(p) == nil; p.Status.Phase != v1.PodRunning {

@@ -15,12 +15,12 @@ import (
 	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
-// hopeless returns an error if a pod that is not running yet never will. waited is the time since the pod's creation or, if a
-// pull has failed, since the first failed pull.
+// hopeless returns an error if a pod that is not running yet never will. waited is the time since the pod's creation or, if the
+// kubelet is retrying a step, since that step first failed.
 func hopeless(p *v1.Pod, waited, scheduleTimeout time.Duration) error {
 	if why := ending(p); why != "" {
 		problem := &plugin.Problem{Code: diagnostics.EngineStart, Text: "the pod has ended: " + why}
-		if p.DeletionTimestamp != nil || p.Status.Reason == "Evicted" { // a new pod may well run
+		if replaceable(p) {
 			problem.Code = diagnostics.NodePodGone
 		}
 		return problem
@@ -36,18 +36,22 @@ func hopeless(p *v1.Pod, waited, scheduleTimeout time.Duration) error {
 		if w == nil {
 			continue
 		}
+		var problem *plugin.Problem
 		switch w.Reason {
 		case "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName", "ErrImagePull":
-			problem := &plugin.Problem{Code: diagnostics.EngineImage, Text: text(w.Reason, w.Message), Details: []string{"image: " + p.Spec.Containers[0].Image}}
-			if !retriesPull(p) || noSuchImage.MatchString(w.Message) {
-				return problem
-			}
-			if waited > scheduleTimeout {
-				problem.Details = append(problem.Details, fmt.Sprintf("the kubelet has retried for %v: schedule_timeout in [kubernetes] waits longer", scheduleTimeout))
+			problem = &plugin.Problem{Code: diagnostics.EngineImage, Text: text(w.Reason, w.Message), Details: []string{"image: " + p.Spec.Containers[0].Image}}
+			if retriedStep(p) == "" || noSuchImage.MatchString(w.Message) {
 				return problem
 			}
 		case "CreateContainerConfigError", "CreateContainerError", "RunContainerError":
-			return &plugin.Problem{Code: diagnostics.EngineStart, Text: text(w.Reason, w.Message)}
+			problem = &plugin.Problem{Code: diagnostics.EngineStart, Text: text(w.Reason, w.Message)}
+			if retriedStep(p) == "" {
+				return problem
+			}
+		}
+		if problem != nil && waited > scheduleTimeout {
+			problem.Details = append(problem.Details, fmt.Sprintf("the kubelet has retried for %v: schedule_timeout in [kubernetes] waits longer", scheduleTimeout))
+			return problem
 		}
 	}
 	return nil
@@ -56,12 +60,34 @@ func hopeless(p *v1.Pod, waited, scheduleTimeout time.Duration) error {
 // noSuchImage matches the errors of containerd, CRI-O and Docker when the registry reports that an image does not exist.
 var noSuchImage = regexp.MustCompile(`code = NotFound|: not found|manifest unknown|repository does not exist`)
 
-// retriesPull reports whether a pull has failed, and the kubelet is going to try again.
-func retriesPull(p *v1.Pod) bool {
-	return slices.ContainsFunc(p.Status.ContainerStatuses, func(c v1.ContainerStatus) bool {
-		w := c.State.Waiting
-		return w != nil && (w.Reason == "ErrImagePull" || w.Reason == "ImagePullBackOff")
+// retriedStep returns the step that has failed, and that the kubelet is going to try again: "pull", "create", or "" for none.
+// Creating a container times out on a machine that starts many at once (containerd/containerd#4604).
+func retriedStep(p *v1.Pod) string {
+	for _, c := range p.Status.ContainerStatuses {
+		switch w := c.State.Waiting; {
+		case w == nil:
+		case w.Reason == "ErrImagePull", w.Reason == "ImagePullBackOff":
+			return "pull"
+		case w.Reason == "CreateContainerError", w.Reason == "CreateContainerConfigError" && strings.Contains(w.Message, "timed out"):
+			return "create"
+		}
+	}
+	return ""
+}
+
+// machineReasons are the reasons for which a pod is rejected or terminated because of the state of its machine. So is "OutOf"
+// followed by a resource.
+var machineReasons = []string{
+	"Evicted", "Preempting", "NodeLost", "NodeShutdown", "Shutdown", "Terminated",
+	"NodeAffinity", "NodePorts", "TaintToleration", "InvalidNodeInfo", "UnexpectedAdmissionError", "TopologyAffinityError",
+}
+
+// replaceable reports whether a pod has ended for a reason that a new pod may not meet.
+func replaceable(p *v1.Pod) bool {
+	disrupted := slices.ContainsFunc(p.Status.Conditions, func(c v1.PodCondition) bool {
+		return c.Type == v1.DisruptionTarget && c.Status == v1.ConditionTrue
 	})
+	return disrupted || p.DeletionTimestamp != nil || strings.HasPrefix(p.Status.Reason, "OutOf") || slices.Contains(machineReasons, p.Status.Reason)
 }
 
 // unscheduled returns the condition that says why the scheduler has found no node for a pod, or nil.

@@ -48,6 +48,14 @@ func TestHopeless(t *testing.T) {
 		{"no shell", waits("RunContainerError", `exec: "sh": executable file not found in $PATH`), time.Second, diagnostics.EngineStart, `exec: "sh"`},
 		{"loader is missing", ended(v1.ContainerStateTerminated{Reason: "Error", Message: "the image has no /lib64/ld-linux-x86-64.so.2\n", ExitCode: 126}), time.Second, diagnostics.EngineStart, "no /lib64/ld-linux-x86-64.so.2: exit status 126"},
 		{"last words between frames", ended(v1.ContainerStateTerminated{Reason: "Error", Message: "\x02\x00\x01abc\nout of disk\n", ExitCode: 1}), time.Second, diagnostics.EngineStart, "the pod has ended: Error: out of disk: exit status 1"},
+		{"creation is retried", waits("CreateContainerError", "failed to reserve container name"), 20 * time.Second, "", ""},
+		{"creation keeps failing", waits("CreateContainerError", "failed to reserve container name"), time.Minute, diagnostics.EngineStart, "failed to reserve"},
+		{"secret is late", waits("CreateContainerConfigError", "failed to sync secret cache: timed out waiting for the condition"), time.Second, "", ""},
+		{"secret is missing", waits("CreateContainerConfigError", `secret "x" not found`), time.Second, diagnostics.EngineStart, "not found"},
+		{"machine is full", v1.PodStatus{Phase: v1.PodFailed, Reason: "OutOfcpu"}, time.Second, diagnostics.NodePodGone, "OutOfcpu"},
+		{"machine shuts down", v1.PodStatus{Phase: v1.PodFailed, Reason: "NodeShutdown"}, time.Second, diagnostics.NodePodGone, "NodeShutdown"},
+		{"disrupted", v1.PodStatus{Phase: v1.PodFailed, Conditions: []v1.PodCondition{{Type: v1.DisruptionTarget, Status: v1.ConditionTrue}}}, time.Second, diagnostics.NodePodGone, "Failed"},
+		{"rejected for its spec", v1.PodStatus{Phase: v1.PodFailed, Reason: "SysctlForbidden"}, time.Second, diagnostics.EngineStart, "SysctlForbidden"},
 		{"evicted", v1.PodStatus{Phase: v1.PodFailed, Reason: "Evicted", Message: "The node was low on resource: memory."}, time.Second, diagnostics.NodePodGone, "Evicted: The node was low on resource: memory."},
 	} {
 		p := &v1.Pod{Spec: v1.PodSpec{Containers: []v1.Container{{Image: "x:1"}}}, Status: test.status}

@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/away"
 	"github.com/distkit/dist/internal/search/shard"
+	"github.com/distkit/dist/internal/sys/sleep"
 	"github.com/distkit/dist/internal/text/rerun"
 )
 
@@ -74,15 +75,15 @@ func (w *worker) search(ctx context.Context, s Search) error {
 			return fmt.Errorf("%v: a node may be leaking memory; otherwise raise memory in [kubernetes]", err)
 		case isLost(err):
 			w.Log.Printf("%s is lost, and will be replaced: %s", w.name, oneLine(errors.Unwrap(err).Error()))
+			if w.pod == nil { // it never ran, and the scheduler may pick the same machine until it learns why
+				sleep.For(ctx, retryPause)
+			}
 			w.pod, w.replacing = nil, true
 			if left <= 0 {
 				return nil
 			}
 		case w.pod == nil && w.replacing:
-			select {
-			case <-time.After(retryPause):
-			case <-ctx.Done():
-			}
+			sleep.For(ctx, retryPause)
 		default:
 			return err
 		}
