@@ -16,6 +16,7 @@ func init() {
 		Package: "github.com/distkit/dist/examples/standby",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestInterruptLeavesNoSharedMemory", Requirement: requirement.Requirement{Nodes: 1, Program: "primary", Timeout: time.Minute}},
 			{Name: "TestSignalsReachBackends", Requirement: requirement.Requirement{Nodes: 1, Program: "primary", Timeout: time.Minute}},
 		},
 	})

@@ -142,6 +142,7 @@ func (v *Volume) PowerOff(seed uint64) (Lost, error) {
 	if v.lost != nil {
 		return Lost{}, v.lost
 	}
+	nodefiles.FreePostgresMemory(v.dir) // the rollback may undo the file that names it
 	a, err := v.askLocked(Request{Op: OpPowerOff, Seed: seed})
 	return a.Lost, err
 }

@@ -10,11 +10,13 @@ import (
 )
 
 // RemoveAll is like [os.RemoveAll], but also removes directories that their owner may not read or write. It follows no symbolic
-// link, and first unmounts the disks that fusermount3 has mounted there.
+// link, and first unmounts the disks that fusermount3 has mounted there. On Linux, it also frees the shared memory that killed
+// PostgreSQL servers have left, if path has their data and is in the directory of their run.
 func RemoveAll(path string) error {
 	if err := fusermount.UnmountBelow(path); err != nil {
 		return err
 	}
+	FreePostgresMemory(path)
 	if err := os.RemoveAll(path); !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
