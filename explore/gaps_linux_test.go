@@ -44,10 +44,13 @@ func TestSkippedSearchIsAGap(t *testing.T) {
 	s.run("skips", `not covered: TestSubject: the search was skipped: .*not today.*\nFAIL\n`, "DIST_STRICT=1", "DIST_EXPLORE=1ms")
 }
 
-func TestUntriedChoicesAreAGap(t *testing.T) {
+func TestUnreplayedPlansAreGaps(t *testing.T) {
 	s := newSubject(t)
 	s.save("large.json", planOfLarge)
 	s.run("new choices", `^PASS\n`)
+	s.save("once.json", `{"version": 3, "seed": 1, "steps": []}`)
+	s.run("skips plans", `^not covered: TestSubject: once: its replay was skipped: .*\nPASS\n`, "-test.skip=/large")
+	os.Remove(s.plans()[1])
 	s.run("many new choices", `^not covered: TestSubject: large: not tried with \d+ combinations.*\nPASS\n`)
 }
 

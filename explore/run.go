@@ -100,6 +100,9 @@ func Run(t testing.TB, body func(t *T)) {
 		sub("search", e.search)
 	}
 	e.reviewMarks()
+	if skips < selected { // otherwise the test does not claim to pass
+		e.owed = e.owed.With(e.skipped...)
+	}
 	e.shard.finish()
 	parts.finish()
 	account.Report(t, e.owed.Optional()) // each subtest has judged its required items
@@ -141,6 +144,7 @@ type exploration struct {
 	reported finding.Set // the failures reported so far, and their symptoms
 	failures int         // the number of distinct failures reported
 	owed     owed.List   // by the replays and the search together
+	skipped  owed.List   // the saved plans whose trials have skipped themselves
 	shard    shardFile
 }
 

@@ -77,6 +77,10 @@ func TestSubject(t *testing.T) {
 			if os.Getenv("BUGGY") == fmt.Sprint(cache, " ", sync) {
 				t.Errorf("lost with %s", sync)
 			}
+		case "skips plans":
+			if t.Name() == "TestSubject/trial-1" {
+				t.Skip("not this one")
+			}
 		case "many new choices":
 			explore.Choose(t, 1, 2, 3, 4, 5, 6)
 			explore.Choose(t, 7, 8, 9, 10, 11, 12)

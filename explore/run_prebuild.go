@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/failure/source"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -26,7 +27,7 @@ func prebuild(t testing.TB) error {
 	}
 	prebuilding.Lock()
 	defer prebuilding.Unlock()
-	c, err := config.Load(source.WorkDir)
+	c, err := config.Load(scope.ConfigDir)
 	if err != nil {
 		return err
 	}

@@ -69,6 +69,8 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 	if verdict != judge.Skipped && verdict != judge.Unusable {
 		e.owed = e.owed.With(owed.Plan.Item(p.Name(), verdict != judge.Passed || r.Untried == 0,
 			"not tried with "+plural.Of(r.Untried, "combination")+` of the new choices: add those that matter to "choices", or raise "tries"`))
+	} else if verdict == judge.Skipped {
+		e.skipped = e.skipped.With(owed.Plan.Unmet(p.Name(), "its replay was skipped: "+reason))
 	}
 	switch {
 	case verdict == judge.Known, verdict == judge.Failed && p.Known != "" && p.Identity.Signature == "":

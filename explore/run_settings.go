@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
@@ -45,7 +44,7 @@ const maxParallel = 1024
 func readSettings() (settings, error) {
 	s := settings{shrink: -1, failures: 1}
 	var errs [5]error
-	c, _ := config.Load(source.WorkDir) // the first trial reports an error
+	c, _ := config.Load(scope.ConfigDir) // the first trial reports an error
 	if text := os.Getenv(envExplore); text != "" {
 		if s.search, errs[0] = time.ParseDuration(text); errs[0] != nil || s.search < 0 {
 			errs[0] = fmt.Errorf("%s=%s is not a valid duration: write a number with a unit, such as 30s or 5m", envExplore, text)

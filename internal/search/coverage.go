@@ -23,7 +23,7 @@ func newCoverage() coverage {
 }
 
 func (c *coverage) cover(r trial.Result) {
-	c.Add(Totals{Operations: r.Operations, Outage: r.Outage, Hits: r.Hits, Points: r.Points[point.Anywhere], Owed: owedBy(r), Sometimes: r.Sometimes, Reached: r.Reached})
+	c.Add(Totals{Operations: r.Operations, Outage: r.Outage, Hits: r.Hits, Points: r.Points[point.Anywhere], Owed: c.admit(owedBy(r)), Sometimes: r.Sometimes, Reached: r.Reached})
 	c.exposed += r.Exposed
 	for _, action := range r.Space.Actions {
 		c.offered.set(action)

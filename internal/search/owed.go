@@ -26,6 +26,17 @@ func owedBy(r trial.Result) owed.List {
 	return items
 }
 
+// maxOwed bounds the items of a search, since the kinds of a custom request may be new in each trial.
+const maxOwed = 2000
+
+// admit returns the items that there is room for. Half of it is reserved for items that are not met.
+func (t *Totals) admit(items owed.List) owed.List {
+	return slices.DeleteFunc(items, func(i owed.Item) bool {
+		full := len(t.Owed) >= maxOwed || len(t.Owed) >= maxOwed/2 && i.Met
+		return full && i.Kind == owed.Request.Name && !t.Owed.Has(i)
+	})
+}
+
 // Items returns what a search owes: the items of its trials, and those that follow from its counts.
 func (t *Totals) Items() owed.List {
 	var items owed.List

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -129,5 +130,21 @@ func TestOnlySearchesOweHitsAndAssertions(t *testing.T) {
 		if strings.Join(got, " ") != test.want {
 			t.Errorf("%+v: got %q, want %s", test.goal, got, test.want)
 		}
+	}
+}
+
+func TestItemsAreBounded(t *testing.T) {
+	r := NewTally(Goal{})
+	r.add(judged(trial.Result{Owed: owed.List{owed.Request.Unmet("early", "404")}}))
+	for i := range 50 {
+		var items owed.List
+		for k := range 100 {
+			items = append(items, owed.Request.Item(fmt.Sprint(i, k), true, ""))
+		}
+		r.add(judged(trial.Result{Owed: items}))
+	}
+	r.add(judged(trial.Result{Owed: owed.List{owed.Request.Item("early", true, ""), owed.Request.Unmet("late", "404")}}))
+	if unmet := r.Due().Unmet(); len(r.Owed) > maxOwed || len(unmet) != 1 || unmet[0].Subject != "late" {
+		t.Errorf("%d items, and these are not met: %v", len(r.Owed), unmet)
 	}
 }

@@ -56,6 +56,14 @@ func (s *Session) outletOf(sc *scope.Scope) *outlet {
 // Recording returns where a scope is recorded; nil if it is not.
 func (s *Session) Recording(sc *scope.Scope) *recording.Recording { return s.outletOf(sc).recording }
 
+// notCovered implements scope.NotCovered.
+func (s *Session) notCovered(test string, lines []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.shared.report.NotCovered(test, lines)
+	s.shared.recording.NotCovered(test, lines)
+}
+
 // recordingOf returns the recording, or nil if the test's configuration keeps nothing.
 func (s *Session) recordingOf(h *tenant.Tenant) *recording.Recording {
 	if h.Config.Artifacts.Keep == "never" {

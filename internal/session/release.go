@@ -109,7 +109,7 @@ func Owed(h *tenant.Tenant) (items owed.List) {
 			items = append(items, owed.Idle.Item("", !a.IsIdle(), "no fault hit anything"))
 		}
 	}
-	if h.Faults.AnsweredKeepAlives() && !h.Scope.MayMiss { // a search does not wait for them to fail
+	if h.Faults.AnsweredKeepAlives() {
 		items = append(items, owed.KeepAlive.Unmet("", "TCP keep-alives could not fail across a severed link"))
 	}
 	return items

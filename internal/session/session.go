@@ -77,7 +77,7 @@ func (s *Session) Begin() {
 	s.manager.Programs(s.cover.ProgramEnv)
 	s.manager.LeaseFrom(owner)
 	scope.TempRoot, scope.Skipped = s.manager.Root, s.shared.report.Unable
-	scope.NotCovered = s.shared.report.NotCovered
+	scope.NotCovered, scope.ConfigDir = s.notCovered, s.configDir
 	var tests []requirement.Test
 	for _, p := range s.plans.All() {
 		tests = append(tests, p.Tests...)

@@ -191,10 +191,23 @@ func (c *searchCommand) listPackage(ctx context.Context, p *searchedPackage) (er
 		}
 		p.bundle.FillBy(cmd)
 	}
+	report := ""
+	if p.specFiles != nil {
+		dir, err := os.MkdirTemp("", "dist-specs-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(dir)
+		report = filepath.Join(dir, "report.json")
+		cmd.Args = append(cmd.Args, "-ginkgo.json-report="+report)
+	}
 	events, err := cmd.CombinedOutput()
 	run := parseDryRun(events)
 	if err != nil {
 		return fmt.Errorf("%w\n%s", err, strings.TrimSpace(run.output))
+	}
+	if specs, err := os.ReadFile(report); err == nil { // the test of the suite may have been skipped
+		run.addSpecs(specs, p.specFiles)
 	}
 	return p.plan(run)
 }
@@ -209,7 +222,7 @@ func (c *searchCommand) goTest(ctx context.Context, p *searchedPackage, share ti
 	for _, call := range p.searches {
 		args = append(args, call.Flags...)
 	}
-	if !p.hasSpecs { // Ginkgo refuses the flag
+	if p.specFiles == nil { // Ginkgo refuses the flag
 		args = append(args, "-parallel=1") // searches would only starve each other
 	}
 	status, err := runGo(s, append(os.Environ(), shard.Environment(share, c.failures, dir)...), args, inOwnGroup)

@@ -25,7 +25,8 @@ type searchSource struct {
 	tests map[string]bool
 	calls map[string][]string // the calls of explore.Run in test files, as "kv_test.go:12", each with the tests that may reach it
 
-	hasSpecs bool // a test runs a Ginkgo suite
+	methods   map[string]bool // the names of the methods that look like the tests of a suite: whether one can reach explore.Run
+	specFiles []string        // the base names of the files that declare Ginkgo specs, some of which may search
 }
 
 // A searchFinder reads the packages that some patterns match.
@@ -70,7 +71,7 @@ func (f *searchFinder) find(ctx context.Context, tags []string) ([]*searchSource
 		path := strings.TrimSuffix(p.PkgPath, "_test")
 		users = append(users, path)
 		if slices.Contains(roots, p) {
-			sources[p.Dir] = &searchSource{path: path, dir: p.Dir, tests: make(map[string]bool), calls: make(map[string][]string)}
+			sources[p.Dir] = &searchSource{path: path, dir: p.Dir, tests: make(map[string]bool), calls: make(map[string][]string), methods: make(map[string]bool)}
 			for _, file := range p.GoFiles {
 				f.seen[file] = true
 			}
@@ -89,7 +90,8 @@ func (f *searchFinder) find(ctx context.Context, tags []string) ([]*searchSource
 	return slices.SortedFunc(maps.Values(sources), func(a, b *searchSource) int { return cmp.Compare(a.dir, b.dir) }), nil
 }
 
-// A declaration identifies a package-level declaration, or a method of one.
+// A declaration identifies a package-level declaration, or a method of one. With a directory as pkg and a file as name, it stands
+// for the part of [initOf] that is in that file.
 type declaration struct{ pkg, name, method string }
 
 var exploreRun = declaration{pkg: explorePath, name: "Run"}
@@ -98,7 +100,7 @@ var exploreRun = declaration{pkg: explorePath, name: "Run"}
 func initOf(dir string) declaration { return declaration{pkg: dir, name: "init"} }
 
 func (d declaration) runsSpecs() bool {
-	return strings.Contains(d.pkg, "/ginkgo") && strings.HasPrefix(d.name, "RunSpecs")
+	return strings.Contains(d.pkg, "/ginkgo/v2") && strings.HasPrefix(d.name, "RunSpecs")
 }
 
 func declarationOf(o types.Object) (d declaration, ok bool) {
@@ -120,9 +122,10 @@ func declarationOf(o types.Object) (d declaration, ok bool) {
 
 // mentions is the graph of which declaration uses which.
 type mentions struct {
-	users map[declaration][]declaration
-	tests map[declaration]string // with their directories
-	calls []runCall
+	users   map[declaration][]declaration
+	tests   map[declaration]string // with their directories
+	methods map[declaration]string // likewise
+	calls   []runCall
 }
 
 // A runCall is a call of explore.Run in a test file.
@@ -132,7 +135,7 @@ type runCall struct {
 }
 
 func newMentions(loaded []*packages.Package) *mentions {
-	g := &mentions{users: make(map[declaration][]declaration), tests: make(map[declaration]string)}
+	g := &mentions{users: make(map[declaration][]declaration), tests: make(map[declaration]string), methods: make(map[declaration]string)}
 	for _, p := range loaded {
 		for _, file := range p.Syntax {
 			for _, decl := range file.Decls {
@@ -171,17 +174,21 @@ func (g *mentions) add(p *packages.Package, decl ast.Node) {
 			}
 		}
 	}
+	file := filepath.Base(p.Fset.File(decl.Pos()).Name())
 	if defined == nil {
-		defined = []declaration{initOf(p.Dir)}
+		defined = []declaration{initOf(p.Dir), {pkg: p.Dir, name: file}}
 	}
 	for _, d := range used {
 		g.users[d] = append(g.users[d], defined...)
 	}
-	if !strings.HasSuffix(p.Fset.File(decl.Pos()).Name(), "_test.go") {
+	if !strings.HasSuffix(file, "_test.go") {
 		return
 	}
-	if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Test") && f.Name.Name != "TestMain" {
-		g.tests[declaration{pkg: p.PkgPath, name: f.Name.Name}] = p.Dir
+	switch _, isFunc := decl.(*ast.FuncDecl); {
+	case strings.HasPrefix(defined[0].method, "Test"):
+		g.methods[defined[0]] = p.Dir
+	case isFunc && defined[0].method == "" && strings.HasPrefix(defined[0].name, "Test") && defined[0].name != "TestMain":
+		g.tests[defined[0]] = p.Dir
 	}
 	for _, at := range calls {
 		g.calls = append(g.calls, runCall{p.Dir, at, defined})
@@ -210,7 +217,14 @@ func (g *mentions) describe(sources map[string]*searchSource) {
 	for d := range g.reaching(true, exploreRun) {
 		if s := sources[g.tests[d]]; s != nil {
 			s.tests[d.name] = surely[d]
-			s.hasSpecs = g.users[initOf(s.dir)] != nil
+		}
+		if s := sources[d.pkg]; s != nil && d != initOf(s.dir) && g.users[initOf(s.dir)] != nil {
+			s.specFiles = append(s.specFiles, d.name)
+		}
+	}
+	for d, dir := range g.methods {
+		if s := sources[dir]; s != nil {
+			s.methods[d.method] = s.methods[d.method] || surely[d]
 		}
 	}
 	for _, call := range g.calls {

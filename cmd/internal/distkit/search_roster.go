@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -94,10 +95,10 @@ func (p *searchedPackage) plan(run dryRun) (err error) {
 		reached[call.At] = true
 	}
 	searches := func(test string) bool {
-		return slices.ContainsFunc(p.searches, func(c shard.Call) bool { return shard.IsWithin(c.Test, test) })
+		return slices.ContainsFunc(p.searches, func(c shard.Call) bool { return c.Name == test || shard.IsWithin(c.Test, test) })
 	}
 	for test, reason := range run.skipped {
-		if !searches(test) {
+		if !searches(test) && !p.isOtherMethod(test) {
 			p.roster.Owe(test, shard.Skipped(reason))
 		}
 	}
@@ -112,6 +113,14 @@ func (p *searchedPackage) plan(run dryRun) (err error) {
 		}
 	}
 	return nil
+}
+
+// isOtherMethod reports whether a subtest belongs to a method of a suite that has no search.
+func (p *searchedPackage) isOtherMethod(test string) bool {
+	return slices.ContainsFunc(strings.Split(test, "/")[1:], func(name string) bool {
+		searches, isMethod := p.methods[name]
+		return isMethod && !searches
+	})
 }
 
 // A dryRun is the outcome of a package's tests under shard.EnvList.
@@ -138,6 +147,27 @@ func parseDryRun(events []byte) dryRun {
 		}
 	}
 	return dryRun{output.String(), skipped}
+}
+
+// addSpecs adds the specs of some files that a JSON report of Ginkgo lists as skipped or pending. go test sees none of them.
+func (run dryRun) addSpecs(report []byte, files []string) {
+	var suites []struct {
+		SpecReports []struct {
+			ContainerHierarchyTexts []string
+			LeafNodeText, State     string
+			LeafNodeLocation        struct{ FileName string }
+			Failure                 struct{ Message string }
+		}
+	}
+	json.Unmarshal(report, &suites) // in any case, a call that is not reached is a gap
+	for _, suite := range suites {
+		for _, spec := range suite.SpecReports {
+			if (spec.State == "skipped" || spec.State == "pending") && slices.Contains(files, filepath.Base(spec.LeafNodeLocation.FileName)) {
+				texts := slices.DeleteFunc(append(spec.ContainerHierarchyTexts, spec.LeafNodeText), func(text string) bool { return text == "" })
+				run.skipped[strings.Join(texts, " ")] = cmp.Or(spec.Failure.Message, "the spec is "+spec.State)
+			}
+		}
+	}
 }
 
 // gapLines returns the gaps in the rosters of some packages. Each line begins with a newline.

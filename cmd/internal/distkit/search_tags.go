@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"go/build"
 	"go/build/constraint"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -79,7 +80,7 @@ func tagsFor(current build.Context, file string) []string {
 	return nil
 }
 
-// constraintTags returns the tags in the //go:build line of a file, except "ignore", which by convention is never set.
+// constraintTags returns the tags in the //go:build line of a file that a user can set.
 func constraintTags(file string) (tags []string) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -89,7 +90,7 @@ func constraintTags(file string) (tags []string) {
 	for lines := bufio.NewScanner(f); lines.Scan() && !strings.HasPrefix(lines.Text(), "package "); {
 		if expr, err := constraint.Parse(strings.TrimLeft(lines.Text(), "\ufeff \t")); err == nil {
 			expr.Eval(func(tag string) bool { // Eval visits every tag
-				if tag != "ignore" && !slices.Contains(tags, tag) {
+				if isCustom(tag) && !slices.Contains(tags, tag) {
 					tags = append(tags, tag)
 				}
 				return false
@@ -97,4 +98,12 @@ func constraintTags(file string) (tags []string) {
 		}
 	}
 	return tags
+}
+
+// isCustom reports whether a tag is meant for -tags. The others select a platform or a toolchain, or are never set.
+func isCustom(tag string) bool {
+	// Package build does not list the platforms, but it leaves out a file that is named after one.
+	nowhere := build.Context{OpenFile: func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("package p")), nil }}
+	portable, _ := nowhere.MatchFile("", "p_"+strings.ReplaceAll(tag, "_", "-")+".go")
+	return portable && !strings.HasPrefix(tag, "go1.") && !slices.Contains([]string{"ignore", "unix", "gc", "gccgo"}, tag)
 }

@@ -16,7 +16,7 @@ type Kind struct {
 var (
 	Begun = &Kind{
 		Name: "begun", Required: true,
-		Missed: "`distkit search` has ended before it began one of its searches.",
+		Missed: "`distkit search` has ended before it began one of its searches, even if only on one shard.",
 		Remedy: "search again, and leave time for all searches",
 	}
 	Action = &Kind{
@@ -41,7 +41,7 @@ var (
 	}
 	Hit = &Kind{
 		Name: "hit", SearchOnly: true,
-		Missed: "A kind of fault never [hits](hits.md), or an action is never called.",
+		Missed: "A kind of fault that was drawn or named never [hits](hits.md), or an action is never called.",
 		Remedy: "search longer, or add work that it can hit",
 	}
 	Disk = &Kind{

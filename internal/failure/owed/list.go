@@ -52,8 +52,13 @@ func (l List) With(items ...Item) List {
 	slices.SortFunc(all, func(a, b Item) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject), preferred(a, b))
 	})
-	return slices.CompactFunc(all, func(a, b Item) bool { return a.Kind == b.Kind && a.Subject == b.Subject })
+	return slices.CompactFunc(all, Item.isCopyOf)
 }
+
+func (i Item) isCopyOf(other Item) bool { return i.Kind == other.Kind && i.Subject == other.Subject }
+
+// Has reports whether the list has an item of the same name, met or not.
+func (l List) Has(item Item) bool { return slices.ContainsFunc(l, item.isCopyOf) }
 
 // preferred orders two copies of an item: one that is met comes first, and then the one with the most detailed reason.
 func preferred(a, b Item) int {

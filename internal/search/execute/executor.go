@@ -124,8 +124,7 @@ func (x *Executor) noteUntested(began time.Time) {
 	needsDisk := func(k fault.Kind) bool { return k.Needs&fault.NeedDisk != 0 && x.able[k.Name] != nil }
 	// Having files is not enough: a server may read its configuration there, and keep its data elsewhere.
 	wrote := func(node string) bool { return x.Lenient.Inventory(x.lasting, node).Modified.After(began) }
-	isService := x.grouped && len(x.dependencies()) > 0 // its data may well be in the groups that it uses
-	if slices.ContainsFunc(fault.Kinds, needsDisk) && !isService {
+	if slices.ContainsFunc(fault.Kinds, needsDisk) {
 		x.journal.owe(owed.Disk.Item("", slices.ContainsFunc(x.Targets, wrote), "no node wrote to its own directory during the faults, so none could lose unsynced data"))
 	}
 }

@@ -127,6 +127,9 @@ func (o FaultOptions) owed(refused map[string]error) (items owed.List) {
 		switch err := refused[kind]; {
 		case err == nil:
 			items = append(items, owed.Fault.Item(kind, true, ""))
+			if slices.Contains(o.Named, kind) && kind != fault.DiskReorder { // that one is an option of power failures
+				items = append(items, owed.Hit.Unmet(kind, "never drawn")) // the search adds its hits
+			}
 		case !errors.Is(err, execute.ErrNoLinks) || slices.Contains(o.Named, kind): // a single node misses nothing by default
 			items = append(items, owed.Fault.Unmet(kind, "left out: "+reasonOf(err)))
 		}

@@ -40,6 +40,7 @@ const Version = 1
 const (
 	MaxSize     = 8 << 20 // bytes
 	MaxFailures = 100
+	maxName     = 16 << 10 // bytes in the name of a test
 )
 
 // A Result is what one call of explore.Run has found so far. docs/reference/shards.md describes its JSON.
@@ -130,7 +131,7 @@ func Read(f io.Reader) (*Result, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case r.Version < 1 || r.ID == "" || r.Test == "" || !fs.ValidPath(r.Package):
+	case r.Version < 1 || r.ID == "" || r.Test == "" || len(r.Test+r.Suite) > maxName || !fs.ValidPath(r.Package):
 		return nil, errors.New("it lacks a valid version, id, package or test")
 	case len(r.Failures) > MaxFailures:
 		return nil, fmt.Errorf("it has more than %d failures", MaxFailures)

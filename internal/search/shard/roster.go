@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"github.com/distkit/dist/internal/failure/owed"
 )
@@ -43,6 +44,8 @@ func readRoster(f io.Reader) (*Roster, error) {
 	if r.Version < 1 || !fs.ValidPath(r.Package) {
 		return nil, errors.New("it lacks a valid version or package")
 	}
+	slices.Sort(r.Planned)
+	r.Planned = slices.Compact(r.Planned)
 	return r, nil
 }
 

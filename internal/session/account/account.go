@@ -6,15 +6,11 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/owed"
-	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/session/capture"
-	"github.com/distkit/dist/internal/session/recording"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/inputs"
 )
@@ -45,9 +41,6 @@ func Report(t testing.TB, l owed.List) {
 		capture.Notef(t, "%s", line)
 	}
 	for _, line := range a.Gaps {
-		if lease := recording.LeaseOf(scope.Identify(t).Path); lease != nil {
-			lease.Record(time.Now(), events.Gap(t.Name(), line))
-		}
 		capture.Notef(t, "%s", line)
 		// Ginkgo hides the log of a spec that passes, even with -v.
 		if shown := t.Failed() || failures != nil || testing.Verbose() && scope.IsStandard(t); !shown {
@@ -71,12 +64,12 @@ func ReportAfterTests(test string, gaps ...owed.Item) (fails bool) {
 	return fails
 }
 
-// settle applies the configured policy, and passes the gaps on to distkit test.
+// settle applies the configured policy, and passes the gaps on to the report and to distkit test.
 func settle(test string, l owed.List) (a owed.Account, strict bool) {
 	if len(l.Unmet()) == 0 {
 		return a, false
 	}
-	c, err := config.Load(source.WorkDir)
+	c, err := config.Load(scope.ConfigDir)
 	if err != nil {
 		return owed.Account{Unchecked: []string{"not checked: cannot tell which gaps are allowed: " + err.Error()}}, false
 	}

@@ -134,6 +134,16 @@ func (r *Recording) Print(test, text string) {
 	}
 }
 
+// NotCovered records the gaps of a test.
+func (r *Recording) NotCovered(test string, lines []string) {
+	if r == nil {
+		return
+	}
+	for _, line := range lines {
+		r.events.Add(events.Gap(test, line))
+	}
+}
+
 // Refused notes why a test has no cluster.
 func (r *Recording) Refused(test string, err error) {
 	if r == nil {

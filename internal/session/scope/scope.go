@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/internal/failure/source"
 )
 
 // A Scope is one test, subtest or trial. It is safe for concurrent use.
@@ -154,11 +156,14 @@ func FailVerbatim(t testing.TB, message error) {
 // Skipped reports to the summary of distkit test that a test is skipped because the machine lacks something.
 var Skipped = func(test, reason string) {}
 
-// NotCovered reports the gaps of a test to the summary of distkit test.
+// NotCovered reports the gaps of a test to the recording, and to the summary of distkit test.
 var NotCovered = func(test string, lines []string) {}
 
 // AfterTests is called when all tests have run, and reports whether the run fails.
 var AfterTests = func() (fails bool) { return false }
+
+// ConfigDir is where the search for distributed.toml begins. The session sets it before any test.
+var ConfigDir = source.WorkDir
 
 // TempRoot returns the directory for the files of trials. The session sets it, before any test, to the run's directory, which is
 // removed even if the test binary is killed.
