@@ -118,10 +118,17 @@ func afterRenewing(next script) script {
 	}
 }
 
-// outlast keeps the lock until its first lease would have expired.
+// outlast keeps the lock until its first lease would have expired. A server may grant more than the TTL, so it also outlasts
+// a lock that was abandoned at the same time.
 func outlast(_ *probe, h *holder, s *clients.Session) {
-	for end := time.Now().Add(h.ttl * 6 / 5); !h.lost && time.Now().Before(end) && sleep.For(s.Context(), h.ttl/4) == nil; {
+	began := time.Now()
+	for !h.lost && h.expired.sleep(s.Context(), h.ttl/4) {
 		h.renew(s)
+	}
+	end := began.Add(max(h.ttl*6/5, time.Since(began)+h.expiryMargin()))
+	for !h.lost && time.Now().Before(end) && s.Context().Err() == nil {
+		h.renew(s)
+		sleep.For(s.Context(), min(h.ttl/4, time.Until(end)))
 	}
 	h.finish(s)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -52,7 +53,7 @@ func (s *lockServer) extend(method, name, owner string) {
 		length /= 2
 	case method + " grants a day":
 		length = 24 * time.Hour
-	case "expires late":
+	case "expires late", "expires late, and extends nothing":
 		length += length / 2
 	}
 	s.leases[name] = lease{owner, time.Now().Add(length)}
@@ -72,7 +73,7 @@ func (l *locker) Renew(_ context.Context, name, owner string) (bool, error) {
 	holder := l.enter(name)
 	defer l.mu.Unlock()
 	held := holder == owner || l.quirk == "renews a free lock" && holder == "" || l.quirk == "renews for anyone" && holder != ""
-	if held && l.quirk != "extends nothing" {
+	if held && !strings.HasSuffix(l.quirk, "extends nothing") {
 		l.extend("Renew", name, owner)
 	}
 	return held, nil
@@ -123,7 +124,7 @@ func TestLongTTL(t *testing.T) {
 	testenv.NeedExtended(t)
 	const ttl = 8 * time.Second
 	c := dist.Require(t)
-	for quirk, ttls := range map[string]float64{"none": 1.3, "rejects a late release": 1.3, "sessions": 1.3, "expires late": 1.5} {
+	for quirk, ttls := range map[string]float64{"none": 1.3, "rejects a late release": 1.3, "sessions": 1.3, "expires late": 1.8} {
 		simulate(t, c, quirk, func(t *testing.T, s *system) {
 			took := s.checkLock(quirk, ttl)
 			s.tb.want(passes, "")
@@ -139,6 +140,7 @@ func TestLongTTL(t *testing.T) {
 		anomaly string
 	}{
 		{"extends nothing", ttl, "overlapping leases"},
+		{"expires late, and extends nothing", ttl, "overlapping leases"},
 		{"releases for anyone", 30 * time.Second, "overlapping leases"},
 		{"Acquire grants half", ttl, "overlapping leases"},
 		{"Renew grants half", ttl, "overlapping leases"},
