@@ -43,11 +43,11 @@ func measureMerge(shards int) (nanoseconds float64, err error) {
 	}
 	runtime.GC() // the garbage of writing them
 	began := time.Now()
-	results, problems, err := shard.Load(root)
-	if len(results) != shards {
-		return 0, fmt.Errorf("read %d of %d shards: %v %v", len(results), shards, err, problems)
+	in, err := shard.Load(root)
+	if len(in.Results) != shards {
+		return 0, fmt.Errorf("read %d of %d shards: %v %v", len(in.Results), shards, err, in.Problems)
 	}
-	shard.Merge(results, func(string) string { return "code" })
+	shard.Merge(in, func(string) string { return "code" })
 	return float64(time.Since(began)), nil
 }
 

@@ -48,9 +48,7 @@ func TestUnreplayedPlansAreGaps(t *testing.T) {
 	s := newSubject(t)
 	s.save("large.json", planOfLarge)
 	s.run("new choices", `^PASS\n`)
-	s.save("once.json", `{"version": 3, "seed": 1, "steps": []}`)
-	s.run("skips plans", `^not covered: TestSubject: once: its replay was skipped: .*\nPASS\n`, "-test.skip=/large")
-	os.Remove(s.plans()[1])
+	s.run("skips plans", `^not covered: TestSubject: large: its replay was skipped: .*\nPASS\n`)
 	s.run("many new choices", `^not covered: TestSubject: large: not tried with \d+ combinations.*\nPASS\n`)
 }
 

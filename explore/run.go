@@ -63,6 +63,7 @@ func Run(t testing.TB, body func(t *T)) {
 		t.Fatalf("explore.Run: %v", err)
 	}
 	if interrupted.Load() {
+		account.Report(t, owed.List{shard.Skipped("Ctrl-C has ended an earlier one")})
 		t.Skip("explore: interrupted")
 	}
 	_, file, line, _ := runtime.Caller(1)

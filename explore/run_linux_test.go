@@ -78,7 +78,7 @@ func TestSubject(t *testing.T) {
 				t.Errorf("lost with %s", sync)
 			}
 		case "skips plans":
-			if t.Name() == "TestSubject/trial-1" {
+			if t.Name() != "TestSubject/trial-4" { // which follows the tries of planOfLarge
 				t.Skip("not this one")
 			}
 		case "many new choices":

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
@@ -45,6 +46,9 @@ func (t *Totals) Items() owed.List {
 	}
 	for assertion, held := range t.Sometimes {
 		items = append(items, owed.Assertion.Item(assertion, held, "never held"))
+	}
+	if t.With(judge.Passed) > 0 {
+		items = append(items, owed.Search.Item("trials", 2*t.With(judge.Skipped) <= t.Trials(), "most of them skipped themselves"))
 	}
 	for text := range t.LeftOut {
 		items = append(items, owed.Fault.Unmet(text, "left out of some or all trials"))

@@ -20,8 +20,8 @@ const explorePath = "github.com/distkit/dist/explore"
 // A searchSource is what the source of one package says about its searches.
 type searchSource struct {
 	path, dir string
-	// tests has the tests that may reach explore.Run. The value is true if the test leads there through functions and variables,
-	// and false if it only uses a type with such a method, as in a suite.
+	// tests has the tests that may reach explore.Run. The value is true if the test leads there through functions, variables
+	// and the tests of suites, and false if it only uses a type with such a method, or a registry.
 	tests map[string]bool
 	calls map[string][]string // the calls of explore.Run in test files, as "kv_test.go:12", each with the tests that may reach it
 
@@ -122,10 +122,11 @@ func declarationOf(o types.Object) (d declaration, ok bool) {
 
 // mentions is the graph of which declaration uses which.
 type mentions struct {
-	users   map[declaration][]declaration
-	tests   map[declaration]string // with their directories
-	methods map[declaration]string // likewise
-	calls   []runCall
+	users     map[declaration][]declaration
+	tests     map[declaration]string // with their directories
+	methods   map[declaration]string // likewise
+	calls     []runCall
+	variables []declaration
 }
 
 // A runCall is a call of explore.Run in a test file.
@@ -174,6 +175,9 @@ func (g *mentions) add(p *packages.Package, decl ast.Node) {
 			}
 		}
 	}
+	if _, ok := decl.(*ast.ValueSpec); ok {
+		g.variables = append(g.variables, defined...)
+	}
 	file := filepath.Base(p.Fset.File(decl.Pos()).Name())
 	if defined == nil {
 		defined = []declaration{initOf(p.Dir), {pkg: p.Dir, name: file}}
@@ -195,26 +199,51 @@ func (g *mentions) add(p *packages.Package, decl ast.Node) {
 	}
 }
 
-// reaching returns the targets, and each declaration that uses one, directly or indirectly. With viaTypes, the use of a type
-// counts as a use of all its methods.
-func (g *mentions) reaching(viaTypes bool, targets ...declaration) map[declaration]bool {
+// reaching returns the targets, and each declaration that uses one, directly or indirectly. also returns what else a
+// declaration may be reached through.
+func (g *mentions) reaching(also func(declaration) []declaration, targets ...declaration) map[declaration]bool {
 	found := make(map[declaration]bool)
 	for queue := slices.Clone(targets); len(queue) > 0; queue = queue[1:] {
 		if d := queue[0]; !found[d] {
 			found[d] = true
-			queue = append(queue, g.users[d]...)
-			if viaTypes {
-				queue = append(queue, declaration{pkg: d.pkg, name: d.name})
-			}
+			queue = append(append(queue, g.users[d]...), also(d)...)
 		}
 	}
 	return found
 }
 
+// directly adds nothing to the uses of a declaration.
+func directly(declaration) []declaration { return nil }
+
+// bySuite adds the type of a method that a suite runs as a test.
+func bySuite(d declaration) []declaration {
+	if !strings.HasPrefix(d.method, "Test") {
+		return nil
+	}
+	return []declaration{{pkg: d.pkg, name: d.name}}
+}
+
+// possibly adds the type of any method, and the variables in which initialization may have registered something: those that it
+// uses itself, or through a function.
+func (g *mentions) possibly(d declaration) (also []declaration) {
+	if d.method != "" {
+		return []declaration{{pkg: d.pkg, name: d.name}}
+	}
+	if d != initOf(d.pkg) || g.users[d] != nil { // Ginkgo has its own registry
+		return nil
+	}
+	for _, v := range g.variables {
+		if slices.ContainsFunc(g.users[v], func(user declaration) bool { return user == d || slices.Contains(g.users[user], d) }) {
+			also = append(also, v)
+		}
+	}
+	return also
+}
+
 // describe fills in the tests and the calls of the sources, which are keyed by their directories.
 func (g *mentions) describe(sources map[string]*searchSource) {
-	surely := g.reaching(false, exploreRun)
-	for d := range g.reaching(true, exploreRun) {
+	surely, direct := g.reaching(bySuite, exploreRun), g.reaching(directly, exploreRun)
+	for d := range g.reaching(g.possibly, exploreRun) {
 		if s := sources[g.tests[d]]; s != nil {
 			s.tests[d.name] = surely[d]
 		}
@@ -224,12 +253,12 @@ func (g *mentions) describe(sources map[string]*searchSource) {
 	}
 	for d, dir := range g.methods {
 		if s := sources[dir]; s != nil {
-			s.methods[d.method] = s.methods[d.method] || surely[d]
+			s.methods[d.method] = s.methods[d.method] || direct[d]
 		}
 	}
 	for _, call := range g.calls {
 		var tests []string
-		for d := range g.reaching(true, call.within...) {
+		for d := range g.reaching(g.possibly, call.within...) {
 			if g.tests[d] == call.dir {
 				tests = append(tests, d.name)
 			}

@@ -67,6 +67,19 @@ func (p *searchedPackage) oweTagged(other *searchSource, tags []string) {
 			p.roster.Owe(test, owed.Search.Unmet("", why))
 		}
 	}
+	if len(p.roster.Owed) > 0 && p.tests == nil { // that says it all
+		return
+	}
+	for method, searches := range other.methods {
+		if searches && !p.methods[method] {
+			p.roster.Owe("", owed.Search.Unmet(method, why))
+		}
+	}
+	for _, file := range other.specFiles {
+		if !slices.Contains(p.specFiles, file) {
+			p.roster.Owe("", owed.Search.Unmet(file, why))
+		}
+	}
 	for at, tests := range other.calls {
 		if _, built := p.calls[at]; !built && !slices.ContainsFunc(tests, p.hasGap) {
 			p.roster.Owe(cmp.Or(tests...), owed.Search.Unmet(at, why))
@@ -93,6 +106,9 @@ func (p *searchedPackage) plan(run dryRun) (err error) {
 	for _, call := range p.searches {
 		p.roster.Planned = append(p.roster.Planned, call.Name)
 		reached[call.At] = true
+	}
+	for _, name := range slices.Concat(p.specFiles, slices.Collect(maps.Keys(p.methods))) { // for shards that lack their tags
+		p.roster.Owe("", owed.Search.Item(name, true, ""))
 	}
 	searches := func(test string) bool {
 		return slices.ContainsFunc(p.searches, func(c shard.Call) bool { return c.Name == test || shard.IsWithin(c.Test, test) })

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/distkit/dist/internal/failure/owed"
 )
 
 func TestSkipsThatAreGaps(t *testing.T) {
@@ -23,6 +25,7 @@ func TestSkipsThatAreGaps(t *testing.T) {
 	if err := p.plan(run); err != nil {
 		t.Fatal(err)
 	}
+	maps.DeleteFunc(p.roster.Owed, func(_ string, l owed.List) bool { return len(l.Unmet()) == 0 })
 	if got, want := slices.Sorted(maps.Keys(p.roster.Owed)), []string{"TestSuite/TestSearch", "a store waits"}; !slices.Equal(got, want) {
 		t.Errorf("got gaps for %q, want %q", got, want)
 	}

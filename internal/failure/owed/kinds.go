@@ -26,7 +26,7 @@ var (
 	}
 	Search = &Kind{
 		Name: "search", SearchOnly: true,
-		Missed: "A search in the source is skipped, needs a build tag, or has no result.",
+		Missed: "A search in the source is skipped, skips most trials, needs a build tag, or has no result.",
 		Remedy: "run it where it has what it needs",
 	}
 	Plan = &Kind{

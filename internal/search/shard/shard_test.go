@@ -116,6 +116,7 @@ func TestMergeAccountsForWhatIsOwed(t *testing.T) {
 		"a fault left out":     {[]string{noFUSE}, "not covered: TestX: power-off: no FUSE"},
 		"a fault on one shard": {[]string{noFUSE, withFUSE}, ""},
 		"an earlier release":   {[]string{result("A", `"hits"`, `"left_out":{"cut: why":true},"hits"`)}, "not covered: TestX: cut: why"},
+		"most trials skipped":  {[]string{result("A", `"passed":2`, `"passed":2,"skipped":3`)}, "not covered: TestX: trials: most"},
 		"no hit":               {[]string{result("A", `"kill":3`, `"kill":3,"cut":0`)}, "not covered: TestX: cut: never hit"},
 		"an assertion":         {[]string{shardWith(t)}, "not covered: TestX: compacts: never held"},
 		"a skipped plan":       {[]string{result("A", "null", `null,"replays":[{"name":"a.json","verdict":"skipped"}]`)}, "not covered: TestX: a: every shard skipped"},
