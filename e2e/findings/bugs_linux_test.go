@@ -120,7 +120,11 @@ var ways = map[string]way{
 		history.Linearizable(orders, strconv.Itoa, readZero)
 		history.Linearizable(payments, strconv.Itoa, readZero)
 	}},
-	"liveness": {strike: func(t *explore.T, n *dist.Node, b bug) { serveThen(t, b.err) }},
+	"liveness": {strike: func(t *explore.T, n *dist.Node, b bug) {
+		n.Pause() // without any fault, a refusal is a mistake in the test
+		n.Resume()
+		serveThen(t, b.err)
+	}},
 	"adapter panic": {strike: func(t *explore.T, n *dist.Node, b bug) {
 		serveThen(t, func() error { return dereference(t.Context(), b) })
 	}},
