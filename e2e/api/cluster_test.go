@@ -23,7 +23,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/testenv"
 )
 
@@ -263,7 +263,8 @@ func leaveDeadOrphan(ctx context.Context) error {
 	}
 	// It has closed its output by now, but a busy machine may delay the rest of its exit.
 	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
-		if p, ok := host.Stat(pid); !ok || p.Zombie() {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+		if p, ok := procfs.ParseStat(string(stat)); !ok || p.Zombie() {
 			return nil
 		}
 	}
