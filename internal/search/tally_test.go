@@ -93,6 +93,7 @@ hits: cut 4, kill 3, loss (not counted)
 never hit: kill-at, sever
 never answered a client: node-2
 Sometimes assertions: 2 of 3 held
+  never held: c
 excused: 1 trial could not be checked
   the first: out of time
 excused: 1 node did not stop cleanly

@@ -112,6 +112,9 @@ func (t *Totals) Coverage(uncalled ...string) string {
 	if len(t.Sometimes) > 0 {
 		lines += line("Sometimes assertions", fmt.Sprintf("%d of %d held", len(t.Sometimes.names(true)), len(t.Sometimes)))
 	}
+	for _, name := range t.Sometimes.names(false) {
+		lines += line("  never held", name)
+	}
 	return lines
 }
 
