@@ -86,7 +86,7 @@ func TestMisuseIsNoFinding(t *testing.T) {
 		h.Stop()
 	}
 	for name, body := range map[string]func(*T, *dist.Cluster){
-		"group":      func(t *T, c *dist.Cluster) { c.Group("api") },
+		"group":      func(t *T, c *dist.Cluster) { c.Group("api") }, //dist:ignore nosuchgroup this is the mistake under test
 		"index":      func(t *T, c *dist.Cluster) { c.Node(c.Size()) },
 		"nil node":   func(t *T, c *dist.Cluster) { (*dist.Node)(nil).Kill() },
 		"Undo":       func(t *T, c *dist.Cluster) { Undo(t.Context(), nil) },
