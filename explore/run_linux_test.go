@@ -340,7 +340,9 @@ func TestRunGoesPastKnownFailures(t *testing.T) {
 	marked := strings.Replace(found, "{", `{"known": "issue 7",`, 1)
 	for _, plan := range []string{regexp.MustCompile(`"signature".*`).ReplaceAllString(marked, ""), marked} {
 		write(path, []byte(plan))
-		s.run("large fails", `is a known failure: issue 7.*\(\d+ known\).*excused: \d+ trials? hit a known failure.*--- PASS: TestSubject/search`, "-test.v", "DIST_EXPLORE=300ms")
+		// A busy machine runs only the six trials that start at once. With this seed, they include both sizes.
+		s.run("large fails", `is a known failure: issue 7.*\(\d+ known\).*excused: \d+ trials? hit a known failure.*--- PASS: TestSubject/search`,
+			"-test.v", "DIST_EXPLORE=300ms", "DIST_SEED=1")
 	}
 	s.run("large fails twice", `found a failure.*another bug.*\nFAIL\n`, "-test.run=^TestSubject$/search", "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")
 	s.run("passes", `no longer fails \(\d+ tries passed.*remove "known".*\nPASS\n`)
