@@ -1,11 +1,13 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"reflect"
+	"strings"
 	"time"
 
 	"github.com/distkit/dist"
@@ -31,10 +33,17 @@ func (d *Driver) dial(n *dist.Node) (any, error) {
 		d.rec.Break(err)
 		return nil, err
 	}
+	d.adapterType.Store(typeName(adapter))
 	if _, ok := adapter.(replica); ok {
 		d.replicas.Store(true)
 	}
 	return adapter, nil
+}
+
+// typeName returns the name of an adapter's type, without its package and type arguments.
+func typeName(adapter any) string {
+	name, _, _ := strings.Cut(reflect.Indirect(reflect.ValueOf(adapter)).Type().Name(), "[")
+	return cmp.Or(name, "adapter")
 }
 
 // checkMethods returns an error if an adapter has an optional method that would silently not be used.

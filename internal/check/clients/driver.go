@@ -37,8 +37,9 @@ type Driver struct {
 
 	callers *unattended.Pool // runs the goroutines that call adapters
 
-	replicas atomic.Bool   // an adapter has had the method State
-	worked   atomic.Uint32 // the kinds of call that adapters have answered without an error
+	replicas    atomic.Bool   // an adapter has had the method State
+	adapterType atomic.Value  // the string of typeName, once a dial has succeeded
+	worked      atomic.Uint32 // the kinds of call that adapters have answered without an error
 
 	// Only the test's goroutine uses these.
 	all     []*client

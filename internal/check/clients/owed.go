@@ -38,13 +38,14 @@ func (d *Driver) owedMethods() (list owed.List) {
 	healed := check.Methods(d.Name, d.log.Ops[d.healedAt:])
 	for _, m := range check.Methods(d.Name, d.log.Ops) {
 		why := fmt.Sprintf("never succeeded (last error: %s)", m.LastError)
+		name := fmt.Sprint(d.adapterType.Load(), ".", m.Name) // another adapter of the search must not vouch for this one
 		switch {
 		case m.Successes > 0:
-			list = append(list, owed.Method.Item(m.Name, true, ""), owed.Request.Item(m.Name, true, ""))
+			list = append(list, owed.Method.Item(name, true, ""), owed.Request.Item(name, true, ""))
 		case !d.excused && slices.ContainsFunc(healed, func(h check.Method) bool { return h.Name == m.Name && h.Errors >= brokenAfter }):
-			list = append(list, owed.Method.Unmet(m.Name, why))
+			list = append(list, owed.Method.Unmet(name, why))
 		default:
-			list = append(list, owed.Request.Unmet(m.Name, why))
+			list = append(list, owed.Request.Unmet(name, why))
 		}
 	}
 	return list

@@ -53,8 +53,8 @@ func TestMethodNeverWorks(t *testing.T) {
 		broken time.Duration
 		unmet  []string
 	}{
-		"never":             {10, time.Hour, []string{"method:Trim"}},
-		"too few calls":     {2, time.Hour, []string{"request:Trim"}},
+		"never":             {10, time.Hour, []string{"method:conn.Trim"}},
+		"too few calls":     {2, time.Hour, []string{"request:conn.Trim"}},
 		"recovers the last": {1000, patience / 2, nil},
 	} {
 		simulate(t, c, name, func(t *testing.T, s *system) {
@@ -70,7 +70,7 @@ func TestMethodNeverWorks(t *testing.T) {
 		time.Sleep(time.Second)
 		s.tb.end()
 		s.wantUnmet()
-		if got := s.tb.scope.Tally.Counts().Owed; !slices.Contains(got, owed.Method.Item("Put", true, "")) {
+		if got := s.tb.scope.Tally.Counts().Owed; !slices.Contains(got, owed.Method.Item("conn.Put", true, "")) {
 			t.Errorf("Put is not met: %v", got)
 		}
 	})
