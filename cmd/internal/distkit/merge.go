@@ -186,7 +186,7 @@ func (m *merger) settle(s *shard.Search) {
 		m.Gaps = append(m.Gaps, line+" in "+s.Package)
 	}
 	m.Problems, m.Notes = append(m.Problems, a.Unchecked...), append(m.Notes, a.Accepted...)
-	if cfg.Strict && a.Gaps != nil && !slices.Contains(m.Problems, owed.StrictFailure) {
+	if a.GapsFail && !slices.Contains(m.Problems, owed.StrictFailure) {
 		m.Problems = append(m.Problems, owed.StrictFailure)
 	}
 }

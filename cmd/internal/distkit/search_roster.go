@@ -107,8 +107,14 @@ func (p *searchedPackage) plan(run dryRun) (err error) {
 		p.roster.Planned = append(p.roster.Planned, call.Name)
 		reached[call.At] = true
 	}
-	for _, name := range slices.Concat(p.specFiles, slices.Collect(maps.Keys(p.methods))) { // for shards that lack their tags
-		p.roster.Owe("", owed.Search.Item(name, true, ""))
+	// These meet the items of shards that lack their build tags.
+	for _, file := range p.specFiles {
+		p.roster.Owe("", owed.Search.Item(file, true, ""))
+	}
+	for method, searches := range p.methods {
+		if searches {
+			p.roster.Owe("", owed.Search.Item(method, true, ""))
+		}
 	}
 	searches := func(test string) bool {
 		return slices.ContainsFunc(p.searches, func(c shard.Call) bool { return c.Name == test || shard.IsWithin(c.Test, test) })

@@ -46,3 +46,14 @@ func TestTagsFor(t *testing.T) {
 		}
 	}
 }
+
+func TestNamesakeDoesNotMeetTaggedMethod(t *testing.T) {
+	p := &searchedPackage{searchSource: searchSource{tests: map[string]bool{}, methods: map[string]bool{"TestStore": false}}}
+	p.oweTagged(&searchSource{methods: map[string]bool{"TestStore": true}}, []string{"slow"})
+	if err := p.plan(dryRun{}); err != nil {
+		t.Fatal(err)
+	}
+	if unmet := p.roster.Owed[""].Unmet(); len(unmet) != 1 || unmet[0].Name() != "search:TestStore" {
+		t.Errorf("unmet: %v", unmet)
+	}
+}

@@ -24,8 +24,9 @@ const StrictFailure = "DIST_STRICT, or strict in distributed.toml, allows no gap
 // An Account has a test's unmet items as lines, which are safe to print.
 type Account struct {
 	Unchecked []string // "not checked: …"; they fail the test
-	Gaps      []string // "not covered: …"; they fail it under Policy.Strict
+	Gaps      []string // "not covered: …"; they fail it if GapsFail is set
 	Accepted  []string // "accepted gap: …"
+	GapsFail  bool     // there are Gaps, and the policy is strict
 }
 
 // Settle accounts for the items of a test. test may be "" where the context names it.
@@ -44,7 +45,12 @@ func (p Policy) Settle(test string, l List) Account {
 	if test != "" {
 		test += ": "
 	}
-	return Account{unchecked.lines("not checked: " + test), gaps.lines("not covered: " + test), accepted.lines("accepted gap: " + test)}
+	return Account{
+		Unchecked: unchecked.lines("not checked: " + test),
+		Gaps:      gaps.lines("not covered: " + test),
+		Accepted:  accepted.lines("accepted gap: " + test),
+		GapsFail:  p.Strict && gaps != nil,
+	}
 }
 
 // accepts reports whether an entry of Accept names the item, for all tests, for this one, or for one of its parents.

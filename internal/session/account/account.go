@@ -32,9 +32,9 @@ func Settle(t testing.TB, items ...owed.Item) {
 // DIST_STRICT, for a gap. A test that has already failed only logs its gaps: the failure may be why it has missed the rest.
 func Report(t testing.TB, l owed.List) {
 	t.Helper()
-	a, strict := settle(t.Name(), l)
+	a := settle(t.Name(), l)
 	failures := a.Unchecked
-	if strict && a.Gaps != nil {
+	if a.GapsFail {
 		failures = append(failures, "dist: "+owed.StrictFailure)
 	}
 	for _, line := range a.Accepted {
@@ -54,29 +54,29 @@ func Report(t testing.TB, l owed.List) {
 
 // ReportAfterTests is [Report] for gaps that show only when all tests have run. It reports whether they fail the run.
 func ReportAfterTests(test string, gaps ...owed.Item) (fails bool) {
-	a, strict := settle(test, gaps)
+	a := settle(test, gaps)
 	for _, line := range a.Gaps {
 		fmt.Fprintln(os.Stderr, line)
 	}
-	if fails = strict && a.Gaps != nil; fails {
+	if a.GapsFail {
 		fmt.Fprintln(os.Stderr, "dist:", owed.StrictFailure)
 	}
-	return fails
+	return a.GapsFail
 }
 
 // settle applies the configured policy, and passes the gaps on to the report and to distkit test.
-func settle(test string, l owed.List) (a owed.Account, strict bool) {
+func settle(test string, l owed.List) (a owed.Account) {
 	if len(l.Unmet()) == 0 {
-		return a, false
+		return a
 	}
 	c, err := config.Load(scope.ConfigDir)
 	if err != nil {
-		return owed.Account{Unchecked: []string{"not checked: cannot tell which gaps are allowed: " + err.Error()}}, false
+		return owed.Account{Unchecked: []string{"not checked: cannot tell which gaps are allowed: " + err.Error()}}
 	}
 	a = owed.PolicyOf(c).Settle(test, l)
 	if a.Gaps != nil {
 		scope.NotCovered(test, a.Gaps)
 		inputs.Uncache() // a cached pass would have none
 	}
-	return a, c.Strict
+	return a
 }
