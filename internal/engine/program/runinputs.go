@@ -1,6 +1,7 @@
 package program
 
 import (
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -67,43 +68,95 @@ func namedInputs(p *config.Program, beside string) (list inputs.List) {
 			list = append(list, command[0])
 		}
 	}
-	for _, path := range besidePaths(slices.Concat(p.Init...), beside) {
-		list = append(list, inputs.Tree(path)...)
+	for _, pattern := range besidePatterns(slices.Concat(p.Init...), beside) {
+		if dir, rest := splitPattern(pattern); rest != "" && !namesEverything(dir) {
+			pattern = dir
+		}
+		list = append(list, patternInputs(beside, pattern, inputs.Tree)...)
 	}
 	texts := slices.Concat(p.Command, p.Args, p.Ready.Exec, p.Reset.Exec, slices.Collect(maps.Values(p.Env)), slices.Collect(maps.Values(p.Texts)))
-	for _, path := range besidePaths(texts, beside) {
-		if info, err := os.Stat(path); err != nil || !info.IsDir() {
-			list = append(list, path)
-		}
+	for _, pattern := range besidePatterns(texts, beside) {
+		list = append(list, patternInputs(beside, pattern, unlessDir)...)
 	}
 	return list
 }
 
-// besidePath matches a path below {{.Beside}}. Its groups are a shell's redirection of output to the path, the path, and the
-// start of a wildcard or a template that continues it.
+func unlessDir(path string) inputs.List {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return nil
+	}
+	return inputs.List{path}
+}
+
+// besidePath matches a path below {{.Beside}}. Its groups are a shell's redirection of output to the path, and the path.
 var besidePath = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(>\s*["']?)?\{\{-?\s*\$?\.Beside\s*-?\}\}["']?/([^\s"',:;&|<>()*?\[{$]+)([*?\[{$])?`)
+	return regexp.MustCompile(`(>\s*["']?)?\{\{-?\s*\$?\.Beside\s*-?\}\}["']?/([^\s"',:;&|<>()]+)`)
 })
 
-// besidePaths returns the paths that templates name with {{.Beside}}, or their directories if the file name varies.
-func besidePaths(templates []string, beside string) (paths []string) {
+// nameAction matches the template actions whose values cannot contain a slash.
+var nameAction = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\{\{-?\s*(\$\w*)?\.(Name|Index|Cluster|Size)\s*-?\}\}`)
+})
+
+// besidePatterns returns the relative paths that templates name with {{.Beside}}, with a * for each nameAction.
+func besidePatterns(templates []string, beside string) (patterns []string) {
 	for _, text := range templates {
 		if !strings.Contains(text, ".Beside") { // a template may have megabytes
 			continue
 		}
-		if _, rel, _ := strings.Cut(text, "{{.Beside}}/"); strings.Contains(rel, " ") && existing(beside, rel) != "" {
-			paths = append(paths, filepath.Join(beside, rel)) // the space does not end the name
+		text = nameAction().ReplaceAllString(text, "*")
+		if _, rel, _ := strings.Cut(text, "{{.Beside}}/"); strings.Contains(rel, " ") && matchingPaths(beside, rel) != nil {
+			patterns = append(patterns, rel) // the space does not end the name
 			continue
 		}
 		for _, m := range besidePath().FindAllStringSubmatch(text, -1) {
-			isOutput, rel, varies := m[1] != "", m[2], m[3] != ""
-			if varies {
-				rel = filepath.Dir(rel)
-			}
-			if !isOutput && strings.Trim(rel, "./") != "" { // not the whole repository
-				paths = append(paths, filepath.Join(beside, rel))
+			if isOutput, rel := m[1] != "", m[2]; !isOutput && strings.Trim(rel, "./") != "" { // not the whole repository
+				patterns = append(patterns, rel)
 			}
 		}
+	}
+	return patterns
+}
+
+// patternInputs returns the inputs that a result of besidePatterns stands for. expand returns those of one path.
+func patternInputs(beside, pattern string, expand func(path string) inputs.List) inputs.List {
+	dir, rest := splitPattern(pattern)
+	if rest == "" || existing(beside, pattern) != "" {
+		return expand(filepath.Join(beside, pattern))
+	}
+	matches := matchingPaths(beside, pattern)
+	if matches == nil || namesEverything(pattern) { // a shell variable or another action matches nothing
+		return inputs.List{inputs.Unknown}
+	}
+	list := inputs.List{filepath.Join(beside, dir)} // it changes when a file is added
+	for _, path := range matches {
+		list = append(list, expand(path)...)
+	}
+	return list
+}
+
+// namesEverything reports whether a pattern may cover the whole repository, which is too much to read.
+func namesEverything(pattern string) bool { return strings.Trim(pattern, "./*") == "" }
+
+// splitPattern splits a pattern before its first element that varies. rest is "" if none does.
+func splitPattern(pattern string) (dir, rest string) {
+	i := strings.IndexAny(pattern, "*?[{$")
+	if i < 0 {
+		return pattern, ""
+	}
+	i = strings.LastIndexByte(pattern[:i], '/') + 1
+	return pattern[:i], pattern[i:]
+}
+
+// matchingPaths returns the paths that match a pattern relative to root, whose own name may contain wildcard characters.
+func matchingPaths(root, pattern string) (paths []string) {
+	if existing(root, pattern) != "" {
+		return []string{filepath.Join(root, pattern)}
+	}
+	dir, rest := splitPattern(pattern)
+	names, _ := fs.Glob(os.DirFS(filepath.Join(root, dir)), rest) // a malformed pattern matches nothing
+	for _, name := range names {
+		paths = append(paths, filepath.Join(root, dir, name))
 	}
 	return paths
 }

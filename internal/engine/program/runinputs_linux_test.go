@@ -10,7 +10,7 @@ import (
 )
 
 func TestRunInputs(t *testing.T) {
-	dir := module(t, map[string]string{"db/1.sql": "", "my conf": "", "loop/a": ""})
+	dir := module(t, map[string]string{"db/1.sql": "", "my conf": "", "loop/a": "", "node-1.conf": ""})
 	if err := os.Symlink(".", dir+"/loop/self"); err != nil {
 		t.Fatal(err)
 	}
@@ -20,7 +20,14 @@ func TestRunInputs(t *testing.T) {
 	}{
 		{config.Program{Args: []string{"-c={{.Beside}}/my conf", "{{.Beside}}", "{{.Beside}}/db"}}, "my conf"},
 		{config.Program{Env: map[string]string{"A": "{{ .Beside }}/a:{{$.Beside}}/b"}}, "a,b"},
-		{config.Program{Init: [][]string{{dir + "/sh", `cat "{{.Beside}}"/db/*.sql {{.Beside}}/x* >>{{.Beside}}/log`}}}, "db,db/1.sql,sh"},
+		{config.Program{Init: [][]string{{dir + "/sh", `cat "{{.Beside}}"/db/*.sql >>{{.Beside}}/log`}}}, "db,db/1.sql,sh"},
+		{config.Program{Args: []string{"-c={{.Beside}}/{{.Name}}.conf"}}, dir + ",node-1.conf"},
+		{config.Program{Init: [][]string{{"cat", "{{.Beside}}/node-{{ .Index }}.conf"}}}, dir + ",node-1.conf"},
+		{config.Program{Args: []string{"{{.Beside}}/db/{{.Index}}.sql"}}, "db,db/1.sql"},
+		{config.Program{Args: []string{"{{.Beside}}/{{.Name}}/a", "{{.Beside}}/my {{.Name}}"}}, dir + ",loop/a,my conf"},
+		{config.Program{Args: []string{"{{.Beside}}/{{if .Index}}a{{else}}b{{end}}.conf"}}, Uncached},
+		{config.Program{Args: []string{"{{.Beside}}/db/$FILE"}}, Uncached},
+		{config.Program{Init: [][]string{{"ls", "{{.Beside}}/{{.Name}}"}}}, Uncached},
 		{config.Program{Inputs: &[]string{dir + "/loop", "$MODE"}}, "$MODE,loop,loop/a,loop/self"},
 		{config.Program{Inputs: &[]string{dir + "/typo"}}, Uncached},
 	} {
