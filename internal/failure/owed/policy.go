@@ -45,12 +45,29 @@ func (p Policy) Settle(test string, l List) Account {
 	if test != "" {
 		test += ": "
 	}
-	return Account{
+	a := Account{
 		Unchecked: unchecked.lines("not checked: " + test),
 		Gaps:      gaps.lines("not covered: " + test),
 		Accepted:  accepted.lines("accepted gap: " + test),
 		GapsFail:  p.Strict && gaps != nil,
 	}
+	if i := slices.IndexFunc(p.Accept, isMistyped); i >= 0 && gaps != nil {
+		a.Gaps[0] += inert.Line(fmt.Sprintf(` (%.80q in accept_gaps or DIST_ACCEPT_GAPS names no gap; write a list such as ["idle", "fault:cut"])`, p.Accept[i]))
+	}
+	return a
+}
+
+// isMistyped reports whether an entry of Accept has no kind of gap, or is several entries joined by commas.
+func isMistyped(entry string) bool {
+	_, rest, _ := strings.Cut(entry, ",") // a subject may have commas too
+	next, _, _ := strings.Cut(rest, ",")
+	return !hasGapKind(entry) || hasGapKind(strings.TrimSpace(next))
+}
+
+func hasGapKind(entry string) bool {
+	name, _, _ := strings.Cut(entry, "@")
+	kind, _, _ := strings.Cut(name, ":")
+	return !kindOf(Item{Kind: kind}).Required
 }
 
 // accepts reports whether an entry of Accept names the item, for all tests, for this one, or for one of its parents.

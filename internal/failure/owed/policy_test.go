@@ -33,6 +33,18 @@ func TestAccept(t *testing.T) {
 	}
 }
 
+func TestMistypedEntryIsNamed(t *testing.T) {
+	for entry, want := range map[string]bool{
+		"idel": true, "idle,tear": true, "fault:cut, idle,tear": true, "begun": true,
+		"tear": false, "fault:cut@TestB": false, "idle@TestB": false, "assertion:full, then empty": false,
+	} {
+		gaps := Policy{Accept: []string{"id", entry}}.Settle("TestA", List{Idle.Unmet("", "why")}).Gaps
+		if len(gaps) != 1 || strings.Contains(gaps[0], fmt.Sprintf("%q in accept_gaps", entry)) != want {
+			t.Errorf("with %q: %q", entry, gaps)
+		}
+	}
+}
+
 func TestRequiredItemsCannotBeAccepted(t *testing.T) {
 	a := Policy{Accept: []string{"begun", "future"}}.Settle("TestA", List{Begun.Unmet("", "why"), {Kind: "future"}})
 	if len(a.Unchecked) != 2 {
