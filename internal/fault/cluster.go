@@ -103,6 +103,8 @@ type Result struct {
 
 	// AnswersKeepAlives says that the op severs a link on which a relay still answers TCP keep-alives.
 	AnswersKeepAlives bool
+	// DeliversFIN names the nodes whose links the op blocks, but whose power failure would still close a peer's connections.
+	DeliversFIN []string
 }
 
 // An Applied is an op that has taken effect.

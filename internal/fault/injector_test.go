@@ -86,6 +86,34 @@ func TestAnsweredKeepAlives(t *testing.T) {
 	}
 }
 
+func TestDeliveredFIN(t *testing.T) {
+	const cut, heal, off = `"kind":"cut",` + ab, `"kind":"heal"`, `"kind":"power-off","nodes":["a"]`
+	for _, test := range []struct {
+		node string
+		ops  []string
+		want bool
+	}{
+		{"a", []string{cut, off}, true},
+		{"a", []string{cut, off, heal}, true},
+		{"b", []string{cut, off}, false},
+		{"a", []string{off, cut}, false},
+		{"a", []string{cut, heal, off}, false},
+		{"a", []string{cut, `"kind":"kill","nodes":["a"]`}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			in := newInjector(func(Change) (Result, error) { return Result{DeliversFIN: []string{test.node}}, nil })
+			for _, op := range test.ops {
+				in.Apply(t.Context(), parse(t, op))
+				time.Sleep(time.Second)
+			}
+			in.Close()
+			if got := in.DeliveredFIN(); got != test.want {
+				t.Errorf("%+v: got %t", test, got)
+			}
+		})
+	}
+}
+
 func TestFailedOp(t *testing.T) {
 	for _, anyway := range []bool{false, true} {
 		in := newInjector(func(Change) (Result, error) { return Result{Anyway: anyway}, io.EOF })

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -104,15 +105,39 @@ func (s *Session) Finish(h *tenant.Tenant, outcome string, panicking bool) (kept
 
 // Owed returns what the faults of a lease had to exercise, after Release.
 func Owed(h *tenant.Tenant) (items owed.List) {
-	for _, a := range h.Faults.Applied() {
-		if !a.Op.IsRepair() && !h.Scope.MayMiss { // a search accounts for each kind of fault
-			items = append(items, owed.Idle.Item("", !a.IsIdle(), "no fault hit anything"))
-		}
+	if !h.Scope.MayMiss { // a search accounts for each kind of fault
+		items = owedHits(h.Faults.Applied())
+	}
+	if h.Faults.DeliveredFIN() {
+		items = append(items, owed.KeepAlive.Unmet("", "a power failure behind a blocked link could not leave connections half-open"))
 	}
 	if h.Faults.AnsweredKeepAlives() {
 		items = append(items, owed.KeepAlive.Unmet("", "TCP keep-alives could not fail across a severed link"))
 	}
 	return items
+}
+
+// owedHits returns the items that one hit meets. A fault that hits even an idle system, such as a restart, does not vouch for
+// those that need work.
+func owedHits(applied []fault.Applied) (items owed.List) {
+	anyNeedsWork := slices.ContainsFunc(applied, needsWork)
+	for _, a := range applied {
+		if needsWork(a) {
+			items = append(items, owed.Idle.Item("", !a.IsIdle(), "no network fault, disk fault or failpoint hit anything"))
+		} else if !anyNeedsWork && !a.Op.IsRepair() {
+			items = append(items, owed.Idle.Item("", !a.IsIdle(), "no fault hit anything"))
+		}
+	}
+	return items
+}
+
+// needsWork reports whether a fault hits only if the system works while it is active.
+func needsWork(a fault.Applied) bool {
+	if a.Op.IsRepair() || a.Op.Kind == fault.DiskReorder { // a careful store leaves nothing to reorder
+		return false
+	}
+	layer := fault.Lookup(a.Op.Kind).Layer
+	return layer == fault.Network || layer == fault.Disk || a.Op.Kind == fault.Failpoint
 }
 
 // countHits adds the hits of a test's faults to its scope's tally.

@@ -73,6 +73,7 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 
 	var r fault.Result
 	r.AnswersKeepAlives = c.Op.Kind == fault.Sever && l.lease.relayed(net.Backend(), c.Targets)
+	r.DeliversFIN = l.lease.deliversFIN(net.Backend(), c.Entry)
 	meter := meterOf(net)
 	if meter != nil {
 		l.cleared.Do(meter.Clear)
@@ -205,6 +206,16 @@ func (l Lease) relayed(backend string, targets []fault.Target) bool {
 		return l.Info.Nodes[end].In != ""
 	}
 	return slices.ContainsFunc(targets, func(t fault.Target) bool { return hidden(t.From) || hidden(t.To) })
+}
+
+// deliversFIN returns fault.Result.DeliversFIN. Only a proxy that sees the survivor's socket can keep it half-open.
+func (l Lease) deliversFIN(backend string, e fault.Entry) (nodes []string) {
+	for _, t := range e.Targets {
+		if e.Kind.Effect&fault.Held != 0 && t.From != fault.Client && (backend != proxies.Backend || l.relayed(backend, []fault.Target{t})) {
+			nodes = append(nodes, l.Info.Nodes[t.From].Name)
+		}
+	}
+	return nodes
 }
 
 // meterOf returns the meter of a network, or nil for a backend that cannot count hits.

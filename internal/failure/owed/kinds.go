@@ -104,13 +104,13 @@ var (
 var (
 	Idle = &Kind{
 		Name:   "idle",
-		Missed: "An ordinary test injects faults, and none of them hits.",
+		Missed: "An ordinary test injects faults, and none of them hits. Beside network faults, disk faults or failpoints, only these count.",
 		Remedy: "make the system work while a fault is active",
 	}
 	KeepAlive = &Kind{
 		Name:   "keepalive",
-		Missed: "A link is severed for 5 s or more where [TCP keep-alives](network.md#silent-peers) cannot fail.",
-		Remedy: `run the nodes as local processes with faults = "links", or accept this gap if nothing relies on keep-alives`,
+		Missed: "A link is severed for 5 s or more where [TCP keep-alives](network.md#silent-peers) cannot fail, or a node loses power behind a blocked link that cannot leave connections half-open.",
+		Remedy: `run the nodes as local processes with faults = "links", or accept this gap if nothing has to detect a silent peer`,
 	}
 	Server = &Kind{
 		Name:   "server",
