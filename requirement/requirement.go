@@ -14,6 +14,7 @@ type Requirement struct {
 	Shared   bool          // a program's cluster may be leased by others at the same time
 	Optional bool          // the test may be skipped if no cluster can be had
 	Timeout  time.Duration // how long to wait for the cluster; 0: as configured
+	Simulate bool          // the trials of the test's explore.Run are simulated
 
 	// Args and Env are added to those of the program. No directive says them, only a call.
 	Args []string

@@ -1,0 +1,49 @@
+// Package support says what can be simulated. The analyzer, distkit doctor and a search all ask it, so they agree.
+package support
+
+import (
+	"fmt"
+	"go/version"
+	"slices"
+	"strings"
+
+	"github.com/distkit/dist/config"
+)
+
+// Releases are the releases of Go whose runtime the simulator is known to edit correctly. An edit may still apply to another
+// release, and mean something else there.
+var Releases = []string{"go1.26", "go1.27"}
+
+// Platform returns an error, with a remedy, unless trials can be simulated on a system with a version of Go, such as "go1.26.8".
+func Platform(goos, goarch, goVersion string) error {
+	if goos != "linux" || goarch != "amd64" {
+		return fmt.Errorf("simulation needs linux/amd64, not %s/%s: run the search there", goos, goarch)
+	}
+	release, _, _ := strings.Cut(goVersion, " ") // experiments may follow
+	if !slices.Contains(Releases, version.Lang(release)) {
+		return fmt.Errorf("simulation needs %s, not %s: set GOTOOLCHAIN, or upgrade github.com/distkit/dist", strings.Join(Releases, " or "), goVersion)
+	}
+	return nil
+}
+
+// Program returns an error, with a remedy, if its section shows that a program cannot be simulated.
+func Program(p *config.Program) error {
+	var problem string
+	switch _, at := p.Source(); {
+	case p.Image != "":
+		problem = "runs in a container: build it from a Go package"
+	case p.Package == "":
+		problem = "is a command: build it from a Go package"
+	case at != "":
+		problem = "has the version @" + at + ", but one binary has one version of a module: require that version in go.mod instead"
+	case p.Failpoints:
+		problem = "has gofail's failpoints: remove that key"
+	case len(p.Init) > 0:
+		problem = "has init commands: use the keys files or copy instead"
+	case p.Ready.Exec != nil, p.Ready.HTTPS != "":
+		problem = "is probed by another process: use tcp, http, grpc or log in ready"
+	default:
+		return nil
+	}
+	return fmt.Errorf("program %s cannot be simulated, because it %s", p.Name, problem)
+}
