@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/disk/durable"
 )
 
 // FUSE does not pass on some arguments of system calls. They can be read from /proc while the
@@ -35,21 +37,21 @@ func callOf(tid uint32) (c systemCall, ok bool) {
 }
 
 // msyncSpan returns the part of a file that a thread is syncing with msync. For any other call, and
-// when in doubt, it returns wholeFile.
+// when in doubt, it returns durable.WholeFile.
 func msyncSpan(tid uint32, n *inode) span {
 	n.mu.Lock()
-	mapped, size := n.mapped && n.data.dirty, n.stamp.size
+	mapped, size := n.mapped && n.data.Dirty(), n.stamp.size
 	n.mu.Unlock()
 	if !mapped {
-		return wholeFile
+		return durable.WholeFile
 	}
 	call, ok := callOf(tid)
 	if !ok || call.number != unix.SYS_MSYNC {
-		return wholeFile
+		return durable.WholeFile
 	}
 	page := uint64(os.Getpagesize())
 	from, to := call.args[0], (call.args[0]+call.args[1]+page-1)/page*page
-	s := span{size, 0}
+	s := span{Off: size, End: 0}
 	maps, _ := os.ReadFile(fmt.Sprintf("/proc/%d/maps", tid))
 	for line := range bytes.Lines(maps) {
 		// 7f0c6a400000-7f0c6a401000 rw-s 00000000 00:2f 12 /path
@@ -60,12 +62,12 @@ func msyncSpan(tid uint32, n *inode) span {
 		var mode, device string
 		fmt.Sscanf(string(line), "%x-%x %s %x %s %d", &start, &end, &mode, &off, &device, &ino)
 		if ino == n.key.ino && start < to && from < end {
-			s.off = min(s.off, int64(off+max(from, start)-start))
-			s.end = max(s.end, min(size, int64(off+min(to, end)-start)))
+			s.Off = min(s.Off, int64(off+max(from, start)-start))
+			s.End = max(s.End, min(size, int64(off+min(to, end)-start)))
 		}
 	}
-	if s.off >= s.end || s == (span{0, size}) {
-		return wholeFile
+	if s.Off >= s.End || s == (span{Off: 0, End: size}) {
+		return durable.WholeFile
 	}
 	return s
 }

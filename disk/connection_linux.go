@@ -12,12 +12,13 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/durable"
 	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/sys/lineage"
 )
 
 // maxWrite is the maximum size of one write request from the kernel, in bytes.
-const maxWrite = 1 << 20
+const maxWrite = durable.MaxWrite
 
 // A connection is one mount of the disk, with the inodes and open files that the kernel refers to. All operations
 // use descriptors, never paths, because another process may be renaming a parent directory.

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/durable"
 	"github.com/distkit/dist/internal/testenv"
 )
 
@@ -76,7 +77,7 @@ func (w *walker) step() (result string, err error) {
 	case "read":
 		// File systems disagree about a misaligned read of a hole.
 		if flags, _ := unix.FcntlInt(uintptr(*fd), unix.F_GETFL, 0); flags&unix.O_DIRECT != 0 {
-			off, buf = roundDown(off), aligned[:blockSize]
+			off, buf = durable.RoundDown(off), aligned[:blockSize]
 		}
 		var n int
 		n, err = unix.Pread(*fd, buf, off)

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/disk/durable"
 )
 
 // A Disk is a directory that can be rolled back to the state that a power failure would leave. It tracks the
@@ -48,9 +50,9 @@ type Disk struct {
 	powerless bool      // a trigger has cut the power, so later writes do not replace last
 	idle      list.List // the inodes that are open and not pinned, least recently used first
 	locations map[key][]location
-	reserved  map[key]spans   // the space reserved by fallocate
-	seen      map[string]bool // all paths that have existed
-	kept      []string        // for the next Lost.Kept
+	reserved  map[key]durable.Spans // the space reserved by fallocate
+	seen      map[string]bool       // all paths that have existed
+	kept      []string              // for the next Lost.Kept
 }
 
 // New returns a Disk for the directory dir. grave must be a path on the same file system. New creates that
@@ -65,7 +67,7 @@ func New(dir, grave string) (*Disk, error) {
 	}
 	d := &Disk{
 		dir: dir, inodes: make(map[key]*inode), dirty: make(map[*inode]bool),
-		locations: make(map[key][]location), reserved: make(map[key]spans), seen: make(map[string]bool),
+		locations: make(map[key][]location), reserved: make(map[key]durable.Spans), seen: make(map[string]bool),
 	}
 	if d.grave, err = d.findDir(grave); err != nil {
 		return nil, err

@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +14,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/disk/volume"
-	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/sys/procfs"
 )
 
@@ -73,7 +71,7 @@ type request struct {
 
 // selects reports whether a fault applies to a request.
 func (d *Disk) selects(f volume.Fault, r *request) bool {
-	if f.Ops != 0 && f.Ops&r.op == 0 || f.Point != "" && !slices.Contains(strings.Split(f.Point, point.Or), r.point) {
+	if !volume.Covers(f, r.op, r.point) {
 		return false
 	}
 	if f.Files == "" {

@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/disk/durable"
 )
 
 // A key identifies an inode. File systems reuse inode numbers at once, so it includes the birth
@@ -41,19 +43,10 @@ type inode struct {
 	fresh   bool // its creation is not durable; under Disk.naming
 	changed tick // the tick of the last change to its names or attributes; under Disk.naming
 
-	mu    sync.Mutex
-	gone  bool  // it has permanently lost its last name, so it needs no undo information
-	stamp stamp // after the last change through the disk
-	data  data
-
-	layout tick // the tick of the last journal entry that any sync of the file must commit
-	holes  holeSet
+	mu     sync.Mutex
+	stamp  stamp // after the last change through the disk
+	data   durable.File
 	mapped bool // the kernel has written back a page of a mapping
-
-	// blank is set from a file's creation until it is changed or synced. A size that the file gets in
-	// that time becomes durable like a name: stores such as Badger create a segment, size it and sync
-	// only the directory, after which ext4 never leaves them an empty file.
-	blank bool
 }
 
 // A location is a directory entry at which an inode was seen.

@@ -7,6 +7,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/durable"
 	"github.com/distkit/dist/internal/disk/volume"
 )
 
@@ -33,13 +34,13 @@ func (c *connection) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (
 }
 
 func (c *connection) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
-	f, s := c.file(in.Fh), span{int64(in.Offset), int64(in.Offset) + int64(len(data))}
+	f, s := c.file(in.Fh), span{Off: int64(in.Offset), End: int64(in.Offset) + int64(len(data))}
 	r := fileRequest(volume.Write, cancel, &in.InHeader, f.n)
 	r.written, r.writeback = s, in.WriteFlags&fuse.WRITE_CACHE != 0
 	if !r.writeback && misaligned(in.Flags, in.Offset, in.Size) {
 		return 0, fuse.EINVAL
 	}
-	r.room = c.d.faults.Load() != nil && c.d.needsSpace(f.n, f.n.fd, s)
+	r.room = c.d.faults.Load() != nil && c.d.needsSpace(f.n, s)
 	err := c.inject(r)
 	// A real full disk rejects a store to a mapped hole immediately, with SIGBUS. Here the store has
 	// already succeeded, so msync gets the error. The page is still written, because dropping it would
@@ -49,7 +50,7 @@ func (c *connection) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte
 			if in.WriteFlags&fuse.WRITE_KILL_SUIDGID != 0 {
 				c.d.dropSetID(f.n)
 			}
-			return c.d.write(f.n, data, s.off, r.writeback)
+			return c.d.write(f.n, data, s.Off, r.writeback)
 		}), err)
 	}
 	if err != nil {
@@ -69,8 +70,8 @@ func (f *file) expectSync(tid uint32, s span) {
 	if f.syncing == nil {
 		f.syncing = make(map[uint32]span)
 	}
-	if before, ok := f.syncing[tid]; ok && before.end == s.off {
-		s.off = before.off
+	if before, ok := f.syncing[tid]; ok && before.End == s.Off {
+		s.Off = before.Off
 	}
 	f.syncing[tid] = s
 }
@@ -87,18 +88,18 @@ func (f *file) takeSync(in *fuse.FsyncIn) span {
 	case dataOnly(in):
 		return msyncSpan(in.Pid, f.n)
 	}
-	return wholeFile
+	return durable.WholeFile
 }
 
 // dataOnly reports whether a request has FUSE_FSYNC_FDATASYNC, as for fdatasync, O_DSYNC and msync.
 func dataOnly(in *fuse.FsyncIn) bool { return in.FsyncFlags&1 != 0 }
 
 func (c *connection) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.Status {
-	if in.Mode&^(clearingModes|unix.FALLOC_FL_KEEP_SIZE) != 0 {
+	if in.Mode&^(durable.Clearing|unix.FALLOC_FL_KEEP_SIZE) != 0 {
 		return fuse.Status(unix.EOPNOTSUPP)
 	}
-	n, s := c.file(in.Fh).n, span{int64(in.Offset), int64(in.Offset + in.Length)}
-	room := in.Mode&unix.FALLOC_FL_PUNCH_HOLE == 0 && c.d.needsSpace(n, n.fd, s)
+	n, s := c.file(in.Fh).n, span{Off: int64(in.Offset), End: int64(in.Offset + in.Length)}
+	room := in.Mode&unix.FALLOC_FL_PUNCH_HOLE == 0 && c.d.needsSpace(n, s)
 	return c.write(cancel, &in.InHeader, "", room, func(n *inode) error {
 		if in.Uid != 0 { // this request has no KILL_SUIDGID flag
 			c.d.dropSetID(n)
@@ -145,7 +146,7 @@ func (c *connection) syncfs(tid uint32) fuse.Status {
 		for _, n := range files {
 			one := fileRequest(volume.Sync, nil, h, n)
 			if slices.ContainsFunc(c.d.faults.Load().list(), func(f volume.Fault) bool { return f.Errno != 0 && c.d.selects(f, &one) }) {
-				c.d.failSync(n, wholeFile)
+				c.d.failSync(n, durable.WholeFile)
 			}
 		}
 		return failure

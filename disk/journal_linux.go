@@ -1,10 +1,11 @@
 package disk
 
 import (
-	"slices"
 	"sort"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/disk/durable"
 )
 
 // This file decides how much of the journal a sync commits. No other code does: a sweep's crash
@@ -17,15 +18,13 @@ import (
 
 // sync makes a span of an open file durable, or a directory. dataOnly is the flag of fdatasync.
 func (d *Disk) sync(n *inode, s span, dataOnly bool) error {
-	if s == wholeFile {
-		d.syncData(n)
-	} else if err := d.syncSpan(n, s); err != nil {
+	if err := d.syncData(n, s); err != nil {
 		return err
 	}
 	d.naming.Lock()
 	defer d.naming.Unlock()
 	n.mu.Lock()
-	through := n.layout
+	through := n.data.Layout
 	n.mu.Unlock()
 	switch {
 	case n.isDir:
@@ -41,7 +40,7 @@ func (d *Disk) sync(n *inode, s span, dataOnly bool) error {
 // syncAll makes everything durable, except what a failed sync has lost. d.power is held.
 func (d *Disk) syncAll() {
 	for _, n := range d.unsynced() {
-		d.syncData(n)
+		d.syncData(n, durable.WholeFile)
 	}
 	d.naming.Lock()
 	defer d.naming.Unlock()
@@ -56,21 +55,13 @@ func (d *Disk) commitThrough(t tick) {
 	}
 }
 
-// noteResize adds a truncation or an fallocate to the journal. n.mu is held, and n.stamp still has
-// the old size.
-func (d *Disk) noteResize(n *inode, size int64) {
-	n.layout = tick(d.clock.Add(1))
-	n.data.history.resize(size, n.layout)
-	n.holes.add(span{roundUp(n.stamp.size), roundUp(size)})
-}
-
 // presize records the first size that a blank file has just been given as a journal change, like a
 // name. The kernel holds the file's lock, so no sync can intervene.
 func (d *Disk) presize(n *inode) {
 	defer d.begin()()
 	n.mu.Lock()
 	d.clean(n)
-	n.layout = d.now
+	n.data.Layout = d.now
 	n.mu.Unlock()
 	d.note(change{
 		what: func() string { return "size of " + d.name(n) },
@@ -85,40 +76,9 @@ func (d *Disk) presize(n *inode) {
 			err = unix.Ftruncate(fd, 0)
 			n.stamp = stampOf(fd)
 			d.clean(n)
-			d.setReservation(n, nil)
+			d.closed(n).Reserve(nil)
 			return err
 		},
 		uses: []*inode{n}, sizes: n,
 	})
-}
-
-// A holeSet is the parts of a file that have never been written, in ascending order. The first
-// write to such a block needs the journal, even if fallocate has reserved it. SEEK_DATA cannot find
-// these holes: it counts reserved blocks as data once they are cached. A hole that is not in the
-// set only makes a sync commit less.
-type holeSet []span
-
-func (h *holeSet) add(s span) {
-	if s.off < s.end {
-		h.remove(s)
-		*h = slices.Insert(*h, h.after(s.off), s)
-	}
-}
-
-// remove reports whether any of the span was in the set.
-func (h *holeSet) remove(s span) bool {
-	i := h.after(s.off)
-	j := i
-	for j < len(*h) && (*h)[j].off < s.end {
-		j++
-	}
-	if i < j {
-		*h = slices.Replace(*h, i, j, spans((*h)[i:j]).without(s)...)
-	}
-	return i < j
-}
-
-// after returns the index of the first hole that ends after an offset.
-func (h holeSet) after(off int64) int {
-	return sort.Search(len(h), func(i int) bool { return h[i].end > off })
 }

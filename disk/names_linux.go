@@ -100,7 +100,7 @@ func (d *Disk) exhume(c change) {
 	if last {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		n.gone = true
+		n.data.Gone = true
 		d.clean(n)
 	}
 }
@@ -129,19 +129,12 @@ func (d *Disk) reclaim(n *inode) {
 	case n.fresh && d.reordering() == nil && unix.Truncate(n.link(), 0) == nil:
 		// Its creation and its sizes are still in the journal, so it may come back without its data.
 		unix.Truncate(n.link(), st.Size)
-		a := &n.data
-		for _, b := range a.blocks {
-			d.undo.release(b.old)
-		}
-		if a.history.appends = nil; a.blocks != nil {
-			a.blocks = make(map[int64]block)
-		}
-		d.complete(n)
+		n.data.DropContents(d.closed(n))
 	default:
 		return
 	}
 	n.stamp = stampOf(n.fd)
-	d.setReservation(n, nil)
+	d.closed(n).Reserve(nil)
 }
 
 // path returns the path of a name, relative to the root.
@@ -323,7 +316,7 @@ func (d *Disk) make(what string, dir *inode, name string, f func() error) error 
 	if what == "create" {
 		n.fresh, c.creates = true, n
 		n.mu.Lock()
-		n.blank, n.layout = true, d.now
+		n.data.Blank, n.data.Layout = true, d.now
 		n.mu.Unlock()
 	}
 	d.reconcile(n)

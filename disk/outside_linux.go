@@ -96,10 +96,9 @@ func (d *Disk) keepData(n *inode) bool {
 	if now == n.stamp {
 		return false
 	}
-	n.stamp, n.holes = now, nil
-	if n.data.blocks != nil {
+	n.stamp = now
+	if n.data.ChangedOutside(d.closed(n)) {
 		d.noteKept("data of " + d.name(n))
-		d.clean(n)
 	}
 	return true
 }

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/durable"
 	"github.com/distkit/dist/internal/disk/volume"
 )
 
@@ -36,10 +36,10 @@ func (d *Disk) powerOff(seed uint64, reorder []int) (volume.Lost, error) {
 	d.reconcileAll()
 	lost.Kept, d.kept = d.kept, nil
 	last, keep := d.last, 0
-	var order *reordering
+	var order *durable.Reordering
 	if reorder != nil {
-		order, last = newReordering(seed, d.cuts()), lastWrite{}
-		keep, _ = slices.BinarySearchFunc(d.names, order.cut, func(c change, cut tick) int { return cmp.Compare(c.at, cut) })
+		order, last = d.newReordering(seed), lastWrite{}
+		keep, _ = slices.BinarySearchFunc(d.names, order.Cut, func(c change, cut tick) int { return cmp.Compare(c.at, cut) })
 	}
 	d.last, d.powerless = lastWrite{}, false
 	names := d.names[keep:]
@@ -56,7 +56,6 @@ func (d *Disk) powerOff(seed uint64, reorder []int) (volume.Lost, error) {
 		lost.Survived = append(lost.Survived, c.what())
 	}
 	d.commit()
-	torn := last.tear(rand.New(rand.NewPCG(seed, 0)))
 	var resized, survived []string
 	for _, n := range d.unsynced() {
 		name := d.name(n)
@@ -74,7 +73,7 @@ func (d *Disk) powerOff(seed uint64, reorder []int) (volume.Lost, error) {
 					survived = append(survived, kept)
 				}
 			}
-			bytes, err := d.revert(n, last, torn)
+			bytes, err := d.revert(n, last, seed)
 			if bytes > 0 {
 				lost.Files = append(lost.Files, volume.LostFile{Name: name, Bytes: bytes})
 			} else if stampOf(n.fd).size != st.Size {
@@ -103,4 +102,27 @@ func (d *Disk) powerOff(seed uint64, reorder []int) (volume.Lost, error) {
 	}
 	slices.SortFunc(lost.Files, func(a, b volume.LostFile) int { return strings.Compare(a.Name, b.Name) })
 	return lost, errors.Join(errs...)
+}
+
+// reordering returns the IDs of the faults that make a power failure keep unsynced changes.
+func (d *Disk) reordering() (ids []int) {
+	for _, f := range d.faults.Load().list() {
+		if f.Reorder {
+			ids = append(ids, f.ID)
+		}
+	}
+	return ids
+}
+
+// newReordering draws the choices of a reordering power failure. d.power is held for writing.
+func (d *Disk) newReordering(seed uint64) *durable.Reordering {
+	var names []tick
+	for _, c := range d.names {
+		names = append(names, c.at)
+	}
+	var files []*durable.File
+	for _, n := range d.unsynced() {
+		files = append(files, &n.data)
+	}
+	return durable.NewReordering(seed, d.committed, names, files)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/durable"
 	"github.com/distkit/dist/internal/disk/record"
 	"github.com/distkit/dist/internal/disk/volume"
 )
@@ -230,7 +231,7 @@ func (r *recorder) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) 
 		op := r.describe(record.Write, in.NodeId)
 		op.Off, op.Data, op.Mapped = int64(in.Offset), data, in.WriteFlags&fuse.WRITE_CACHE != 0
 		piece := fileRequest(volume.Write, cancel, &in.InHeader, r.file(in.Fh).n)
-		piece.written = span{op.Off, op.Off + int64(len(data))}
+		piece.written = span{Off: op.Off, End: op.Off + int64(len(data))}
 		op.Joined = op.Mapped || r.writes.continues(&piece)
 		r.add(op)
 	})
@@ -241,7 +242,7 @@ func (r *recorder) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.
 	return r.do(func() fuse.Status { return r.connection.Fallocate(cancel, in) }, func() {
 		op := r.describe(record.Allocate, in.NodeId)
 		op.Off, op.Size = int64(in.Offset), 0
-		if in.Mode&clearingModes != 0 {
+		if in.Mode&durable.Clearing != 0 {
 			op.Len = int64(in.Length)
 		}
 		if in.Mode&unix.FALLOC_FL_KEEP_SIZE == 0 {
@@ -259,8 +260,8 @@ func (r *recorder) Fsync(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
 	s := f.takeSync(in)
 	return r.do(func() fuse.Status { return r.fsync(cancel, in, f.n, s) }, func() {
 		op := record.Op{Kind: record.Sync, File: f.n.key.ino}
-		if s != wholeFile {
-			op.Off, op.Len = s.off, s.end-s.off
+		if s != durable.WholeFile {
+			op.Off, op.Len = s.Off, s.End-s.Off
 		}
 		r.add(op)
 	})

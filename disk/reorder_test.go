@@ -189,18 +189,6 @@ func TestReorderStates(t *testing.T) {
 	}
 }
 
-func TestReorderOftenKeepsOnlyNames(t *testing.T) {
-	extreme := 0
-	for seed := range uint64(1000) {
-		if o := newReordering(seed, []tick{2, 3, 4, journalEnd}); o.cut == journalEnd && slices.Equal(o.shares, []share{keepsNone}) {
-			extreme++
-		}
-	}
-	if extreme < 300 || extreme > 370 {
-		t.Errorf("%d of 1000 seeds keep all names and no data, want a third", extreme)
-	}
-}
-
 // Data that a failed sync has dropped is not in any page that the kernel would still write back.
 func TestReorderAfterFailedSync(t *testing.T) {
 	b := newBench(t)

@@ -132,8 +132,8 @@ func (t *triggers) continues(r *request) bool {
 	tid, n, s := r.header.Pid, r.targets[0].dir, r.written
 	last, cut := t.pieces[tid]
 	delete(t.pieces, tid)
-	adjoins := cut && last.n == n && last.end == s.off
-	more := s.end%blockSize == 0 && (s.off%blockSize != 0 || s.end-s.off >= largeWrite)
+	adjoins := cut && last.n == n && last.end == s.Off
+	more := s.End%blockSize == 0 && (s.Off%blockSize != 0 || s.End-s.Off >= largeWrite)
 	if !adjoins && !more {
 		return false
 	}
@@ -142,7 +142,7 @@ func (t *triggers) continues(r *request) bool {
 		if t.pieces == nil {
 			t.pieces = make(map[uint32]piece)
 		}
-		t.pieces[tid] = piece{n, s.end, call}
+		t.pieces[tid] = piece{n, s.End, call}
 	}
 	return ok && adjoins && call == last.call
 }
@@ -193,7 +193,7 @@ func (d *Disk) describe(r *request) string {
 	case len(r.targets) > 1:
 		text += " to " + path(r.targets[0])
 	case r.written != span{}:
-		text += fmt.Sprintf(" at offset %d", r.written.off)
+		text += fmt.Sprintf(" at offset %d", r.written.Off)
 	}
 	return text
 }

@@ -3,6 +3,8 @@ package disk
 import (
 	"os"
 	"sync"
+
+	"github.com/distkit/dist/internal/disk/durable"
 )
 
 // An undoFile stores the durable contents of overwritten blocks. In memory they would need a size
@@ -16,7 +18,7 @@ type undoFile struct {
 }
 
 // A slot is the number of a block in an undoFile. Slot 0 stands for a block of zeros.
-type slot int64
+type slot = durable.Slot
 
 var zeros [blockSize]byte
 

@@ -21,7 +21,7 @@ func Fallback() error { return wayHere().fallback }
 // Dir returns the path by which the node's processes reach the disk, and all other processes reach the plain directory. It is the
 // argument of [New], unless there is a [Fallback].
 func (v *Volume) Dir() string {
-	if Fallback() != nil {
+	if v.viaHelper {
 		return v.layout().Dir()
 	}
 	return v.dir

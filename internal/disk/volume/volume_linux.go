@@ -25,8 +25,9 @@ func Link(f func(requests int)) {
 
 // A Volume is the disk of one node.
 type Volume struct {
-	dir      string
-	unusable error // why Dir does not lead to dir
+	dir       string
+	viaHelper bool  // fusermount3 mounts it
+	unusable  error // why Dir does not lead to dir
 
 	mounting   sync.Mutex // separate from mu: a request may be waiting for the unmount
 	mountedFor *Started   // the start for which fusermount3 has mounted; nil if nothing is mounted
@@ -35,20 +36,44 @@ type Volume struct {
 	socket  *os.File   // of the latest mount
 
 	mu      sync.Mutex
-	server  *launcher.Server // nil: there is none
-	lost    error            // why it is no longer known what was synced
-	faults  []Fault          // without the triggers that have fired: another server would arm them again
+	server  server  // nil: there is none
+	lost    error   // why it is no longer known what was synced
+	faults  []Fault // without the triggers that have fired: another server would arm them again
 	crashes []Crash
 }
 
 // New returns the disk for a directory. No process is started until a node starts.
 func New(dir string) *Volume {
-	v := &Volume{dir: dir}
-	if Fallback() != nil {
+	v := &Volume{dir: dir, viaHelper: Fallback() != nil}
+	if v.viaHelper {
 		v.unusable = v.layout().Create()
 	}
 	return v
 }
+
+// A server answers the requests of a Volume.
+type server interface {
+	Call(request, reply any, descriptors ...int) ([]int, error)
+	Stderr() string
+	Kill()
+	Close()
+}
+
+// Served returns a disk whose requests a function answers, as in a simulation. It is never mounted.
+func Served(dir string, answer func(Request) Reply) *Volume {
+	return &Volume{dir: dir, server: inProcess(answer)}
+}
+
+type inProcess func(Request) Reply
+
+func (answer inProcess) Call(request, reply any, _ ...int) ([]int, error) {
+	*reply.(*Reply) = answer(*request.(*Request))
+	return nil, nil
+}
+
+func (inProcess) Stderr() string { return "" }
+func (inProcess) Kill()          {}
+func (inProcess) Close()         {}
 
 // open starts the server, if there is none.
 func (v *Volume) open() error {
@@ -80,7 +105,7 @@ func (v *Volume) open() error {
 func (v *Volume) grave() string { return v.dir + ".removed" }
 
 func (v *Volume) stop() {
-	if v.server != nil { // a failed request has stopped it already
+	if _, stays := v.server.(inProcess); !stays && v.server != nil { // a failed request has stopped it already
 		v.server.Close()
 		v.server = nil
 	}

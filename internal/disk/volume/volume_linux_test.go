@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/sys/launcher"
 )
 
 func TestRequestsAndReplies(t *testing.T) {
@@ -167,7 +169,7 @@ func TestClose(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := started(t)
-			pid, data := f.server.PID(), filepath.Join(f.dir, "wal")
+			pid, data := f.server.(*launcher.Server).PID(), filepath.Join(f.dir, "wal")
 			check(t, os.WriteFile(data, nil, 0o600))
 			test.before(f)
 			if err := f.Close(); !errors.Is(err, test.want) {

@@ -1,4 +1,4 @@
-package disk
+package durable
 
 import (
 	"cmp"
@@ -19,47 +19,37 @@ import (
 //
 // A reordering picks such a state and makes it durable. The usual rollback then undoes the rest.
 
-// A tick is a position in the journal; see Disk.clock. Data has the tick of the last entry before it.
-type tick int64
+// A Tick is a position in the journal, from 1. Data has the tick of the last entry before it.
+type Tick int64
 
 // A history records the changes to a dirty file's size since its last sync.
 type history struct {
-	first, last tick  // the ticks of the first and last truncation, extension or punched hole; 0 if there is none
+	first, last Tick  // the ticks of the first and last truncation, extension or punched hole; 0 if there is none
 	size        int64 // the size after the last such change
 	appends     []appended
 }
 
 // An appended is a write that has made its file longer.
 type appended struct {
-	span
-	at tick
+	Span
+	at Tick
 }
 
 // exactAppends is how many appends to a file are recorded individually. Later appends are merged by
 // block.
 const exactAppends = 1024
 
-func (h *history) append(s span, at tick) {
-	if n := len(h.appends); n >= exactAppends && h.appends[n-1].end == s.off && roundDown(h.appends[n-1].off) == roundDown(s.off) {
-		h.appends[n-1] = appended{span{h.appends[n-1].off, s.end}, at}
+func (h *history) append(s Span, at Tick) {
+	if n := len(h.appends); n >= exactAppends && h.appends[n-1].End == s.Off && RoundDown(h.appends[n-1].Off) == RoundDown(s.Off) {
+		h.appends[n-1] = appended{Span{h.appends[n-1].Off, s.End}, at}
 		return
 	}
 	h.appends = append(h.appends, appended{s, at})
 }
 
 // resize records a journal entry that leaves the file with the given size.
-func (h *history) resize(size int64, at tick) {
+func (h *history) resize(size int64, at Tick) {
 	*h = history{first: cmp.Or(h.first, at), last: at, size: size}
-}
-
-// reordering returns the IDs of the faults that make a power failure keep unsynced changes.
-func (d *Disk) reordering() (ids []int) {
-	for _, f := range d.faults.Load().list() {
-		if f.Reorder {
-			ids = append(ids, f.ID)
-		}
-	}
-	return ids
 }
 
 // A share is how much of its unsynced data a file keeps.
@@ -71,51 +61,48 @@ const (
 	keepsSome
 )
 
-// A reordering holds the random choices of one power failure.
-type reordering struct {
+// A Reordering holds the random choices of one power failure.
+type Reordering struct {
 	seed   uint64
-	cut    tick    // the first entry of the journal that is lost
+	Cut    Tick    // the first entry of the journal that is lost
 	shares []share // each file picks one of these shares at random
 }
 
 // journalEnd is the cut that loses no entry.
-const journalEnd tick = math.MaxInt64
+const journalEnd Tick = math.MaxInt64
 
-// newReordering returns a reordering that picks one of cuts, which must be in ascending order and
-// end with journalEnd.
-func newReordering(seed uint64, cuts []tick) *reordering {
+// NewReordering returns the reordering of a disk whose journal is durable through committed. names has the ticks of its later
+// changes of names, and files its files with unsynced data.
+func NewReordering(seed uint64, committed Tick, names []Tick, files []*File) *Reordering {
+	cuts := cuts(committed, names, files)
 	r := rand.New(rand.NewPCG(seed, 1))
-	o := &reordering{seed, journalEnd, []share{keepsNone, keepsAll, keepsSome, keepsSome}}
+	o := &Reordering{seed, journalEnd, []share{keepsNone, keepsAll, keepsSome, keepsSome}}
 	switch r.IntN(6) {
 	case 0, 1: // all names and no data: the old file is gone, and the new one is empty
 		o.shares = []share{keepsNone}
 	case 2:
 	default:
-		o.cut = cuts[r.IntN(len(cuts))]
+		o.Cut = cuts[r.IntN(len(cuts))]
 	}
 	return o
 }
 
-// cuts returns the ticks at which a power failure can cut off the journal. d.power is held for
-// writing.
-func (d *Disk) cuts() []tick {
+// cuts returns the ticks at which a power failure can cut off the journal.
+func cuts(committed Tick, names []Tick, files []*File) []Tick {
 	// Only the durable and the current contents of a file are known, so no cut lies within a series of
 	// truncations, whose intermediate contents are gone.
-	type interval struct{ first, last tick }
+	type interval struct{ first, last Tick }
 	var intervals []interval
-	cuts := []tick{journalEnd}
-	for _, n := range d.unsynced() {
-		if h := n.data.history; n.data.dirty && h.first != 0 {
+	cuts := append([]Tick{journalEnd}, names...)
+	for _, f := range files {
+		if h := f.history; f.dirty && h.first != 0 {
 			intervals, cuts = append(intervals, interval{h.first, h.last}), append(cuts, h.first)
 		}
 	}
-	for _, c := range d.names {
-		cuts = append(cuts, c.at)
-	}
 	slices.Sort(cuts)
 	slices.SortFunc(intervals, func(a, b interval) int { return cmp.Compare(a.first, b.first) })
-	past := d.committed
-	return slices.DeleteFunc(slices.Compact(cuts), func(cut tick) bool {
+	past := committed
+	return slices.DeleteFunc(slices.Compact(cuts), func(cut Tick) bool {
 		for ; len(intervals) > 0 && intervals[0].first < cut; intervals = intervals[1:] {
 			past = max(past, intervals[0].last)
 		}
@@ -123,38 +110,36 @@ func (d *Disk) cuts() []tick {
 	})
 }
 
-// keepUnsynced makes some of a file's unsynced changes durable, and returns a description of them,
+// KeepSome makes some of a file's unsynced changes durable, and returns a description of them,
 // or "" if there are none.
-func (d *Disk) keepUnsynced(n *inode, name string, o *reordering) (string, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	a, h := &n.data, n.data.history
-	if !a.dirty || h.first >= o.cut {
+func (f *File) KeepSome(m Medium, name string, o *Reordering) (string, error) {
+	a, h := &f.data, f.history
+	if !a.dirty || h.first >= o.Cut {
 		return "", nil
 	}
 	if h.first != 0 {
-		if err := d.syncCleared(n); err != nil {
+		if err := f.syncCleared(m); err != nil {
 			return "", err
 		}
-		a.size, a.reserved = h.size, d.reservation(n)
+		a.size, a.reserved = h.size, m.Reservation()
 	}
 	// Seed by file name, so that the result does not depend on the order in which files are visited.
 	r := rand.New(rand.NewPCG(o.seed, 2+uint64(crc32.ChecksumIEEE([]byte(name)))))
 	share, base := o.shares[r.IntN(len(o.shares))], a.size
-	if sizes := a.sizes(o.cut); share == keepsAll {
+	if sizes := a.sizes(o.Cut); share == keepsAll {
 		a.size = sizes[len(sizes)-1]
 	} else if share == keepsSome {
 		a.size = sizes[r.IntN(len(sizes))]
 	}
 	var bytes int64
 	for _, i := range slices.Sorted(maps.Keys(a.blocks)) {
-		b, start := a.blocks[i], i*blockSize
+		b, start := a.blocks[i], i*BlockSize
 		inPlace := b.old != 0 && h.first == 0
-		if share == keepsNone || start >= a.size || b.lost || !inPlace && b.since >= o.cut {
+		if share == keepsNone || start >= a.size || b.lost || !inPlace && b.since >= o.Cut {
 			continue
 		}
-		if isAppend := a.size > base && start+blockSize > base; isAppend || share == keepsAll || r.IntN(2) == 0 {
-			length := int32(min(blockSize, a.size-start))
+		if isAppend := a.size > base && start+BlockSize > base; isAppend || share == keepsAll || r.IntN(2) == 0 {
+			length := int32(min(BlockSize, a.size-start))
 			bytes += int64(max(0, length-b.intact))
 			b.kept, b.intact = true, length
 			a.blocks[i] = b
@@ -171,17 +156,17 @@ func (d *Disk) keepUnsynced(n *inode, name string, o *reordering) (string, error
 
 // sizes returns the sizes that a file can have after its appends before a cut, in ascending order:
 // ext4 records the end of a write, or of a page that it has written back.
-func (a *data) sizes(cut tick) []int64 {
+func (a *data) sizes(cut Tick) []int64 {
 	sizes := []int64{a.size}
 	for _, w := range a.history.appends {
 		if w.at >= cut {
 			break
 		}
-		for i := range (span{max(w.off, a.size), w.end}).blocks() {
+		for i := range (Span{max(w.Off, a.size), w.End}).blocks() {
 			if a.blocks[i].lost {
 				return sizes
 			}
-			sizes = append(sizes, min(w.end, (i+1)*blockSize))
+			sizes = append(sizes, min(w.End, (i+1)*BlockSize))
 		}
 	}
 	return sizes
